@@ -108,7 +108,10 @@ class Agent {
 
   Status prepare() {
     TRY(disk_.prepare());
-    if (options_.disk_bytes > 0) TRY(disk_.mount_own(options_.disk_bytes));
+    if (options_.disk_bytes > 0) {
+      const Status mounted = disk_.mount_own(options_.disk_bytes);
+      if (!options_.does_without_disk) TRY(mounted);
+    }
     if (options_.touches_network) net_ = firewall_.try_out().has_value();
     // Before the node has any connection.
     if (net_ && options_.touches_messages) messages_ = proxy_.start().has_value();

@@ -45,6 +45,7 @@ struct AgentOptions {
   std::uint16_t raft_port = 4002;         // of all nodes
   std::string folder = "/lockstep/file";  // data_disk.h
   std::uint64_t disk_bytes = 0;           // of a disk of its own there; 0: a plain folder
+  bool does_without_disk = false;         // where none can be mounted, a plain folder will do
   bool touches_network = true;            // false: the network namespace is not ours
   bool touches_messages = false;          // all that the node says leads through message_proxy.h
   bool spare = false;                     // the node is down until it is started

@@ -111,10 +111,11 @@ AgentOptions agent_of(const ClusterOptions& options, std::size_t number, const P
   agent.port = place.agent_port;
   agent.raft_port = place.raft_port;
   agent.folder = options.folder + "/" + place.name;
-  agent.disk_bytes = options.disk_bytes;
   agent.touches_messages = options.proxied;
   agent.log = agent.folder + ".log";
   agent.spare = number == options.nodes;
+  agent.disk_bytes = agent.spare ? 0 : options.disk_bytes;  // No fault is meant for that one's.
+  agent.does_without_disk = options.rootless;
   agent.command = {options.program};
   return agent;
 }

@@ -39,6 +39,7 @@ struct ClusterOptions {
   std::vector<std::string> flags;       // of every node
   std::string folder;                   // for logs, and for data where the disks are plain folders
   std::uint64_t disk_bytes = 0;         // of a disk for each; 0: plain folders
+  bool rootless = false;                // then plain folders will do, where no disk can be mounted
   bool proxied = false;                 // with faults of messages
   std::uint16_t first_port = 15001;     // processes: HTTP, Raft and agent
   bool spare = true;                    // there is a place for one more node; not for agents

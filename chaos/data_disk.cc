@@ -108,7 +108,14 @@ Status DataDisk::write_canary(char letter, bool sync) {
   return {};
 }
 
+// A plain folder lies on a disk that others use.
+Status DataDisk::demand_own() const {
+  if (!own()) return fail(Errc::refused, "the node has no disk of its own");
+  return {};
+}
+
 Status DataDisk::cut_power() {
+  TRY(demand_own());
   TRY(write_canary('B', false));
   const File folder(folder_, O_RDONLY | O_DIRECTORY);
   std::uint32_t how = kWithoutLogFlush;
@@ -143,6 +150,7 @@ bool DataDisk::take_rest(int filler) const {
 }
 
 Result<std::string> DataDisk::fill() {
+  TRY(demand_own());
   const File file(filler(), O_RDWR | O_CREAT);
   const std::string text(1u << 16, 'x');
   // The node writes and removes files meanwhile.

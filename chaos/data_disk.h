@@ -27,7 +27,7 @@ class DataDisk {
   Status mount_own(std::uint64_t bytes);
   [[nodiscard]] bool own() const { return !image_.empty(); }
 
-  // The rest needs own().
+  // These need own(); Errc::refused without.
   // Nothing reaches the disk any more, not even what was written before and not synced.
   Status cut_power();
   // After cut_power(), once the node is gone: mounts the disk again. "what was not synced is gone",
@@ -43,6 +43,7 @@ class DataDisk {
   Result<std::string> rot(std::uint64_t seed);
 
  private:
+  Status demand_own() const;
   Status mount_image();
   Status write_canary(char letter, bool sync);
   bool take_rest(int filler) const;

@@ -1,5 +1,7 @@
 #include "chaos/options.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -169,6 +171,7 @@ Result<Options> parse_options(const std::vector<Text>& arguments, const std::str
     return fail(Errc::invalid,
                 "unknown verb " + std::string(arguments.front()) + " (-h lists all)");
   options.verb = verb->second;
+  options.swarm.rootless = ::geteuid() != 0;
   if (options.verb == Verb::table) options.tries = 1;
   for (std::size_t i = 1; i < arguments.size(); ++i) {
     if (options.verb == Verb::agent && arguments[i] == "--") {

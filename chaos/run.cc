@@ -52,6 +52,7 @@ Result<std::unique_ptr<Cluster>> raise(const SwarmOptions& options, std::uint64_
                          .flags = draw_flags(Rng(seed).derive("flags")),
                          .folder = folder,
                          .disk_bytes = kDiskBytes,
+                         .rootless = options.rootless,
                          .proxied = wants_messages(options, seed),
                          .first_port = options.port,
                          .names = options.nodes};

@@ -27,8 +27,9 @@ struct SwarmOptions {
   std::vector<std::string> faults = {};                 // only these
   std::vector<std::string> nodes = {"n1", "n2", "n3"};  // agents, docker
   std::uint16_t port = 15001;                           // processes: the first of three
-  bool null_run = false;                                // no fault: a control
-  sim::Story story = {};                                // in place of drawn faults, if it has steps
+  bool rootless = false;  // who started it is not root, whatever he seems to be in the namespaces
+  bool null_run = false;  // no fault: a control
+  sim::Story story = {};  // in place of drawn faults, if it has steps
 };
 
 // The exit code of the worst run.

@@ -56,8 +56,11 @@ Result<std::string> run_tool(const std::vector<std::string>& command, std::strin
   posix_spawn_file_actions_adddup2(&files, out.descriptor(), 1);
   posix_spawn_file_actions_adddup2(&files, out.descriptor(), 2);
   pid_t pid = 0;
-  const int problem =
-      ::posix_spawnp(&pid, arguments[0], &files, nullptr, arguments.data(), environ);
+  int problem = ::posix_spawnp(&pid, arguments[0], &files, nullptr, arguments.data(), environ);
+  // Only root has that folder in the PATH.
+  if (problem == ENOENT || problem == EACCES)
+    problem = ::posix_spawn(&pid, ("/usr/sbin/" + command.front()).c_str(), &files, nullptr,
+                            arguments.data(), environ);
   posix_spawn_file_actions_destroy(&files);
   if (problem != 0)
     return fail(problem == ENOENT ? Errc::not_found : Errc::io,
