@@ -70,8 +70,7 @@ class Agent {
       return std::to_string(hits);
     };
     verbs_["mend"] = [this](const Words&) -> Result<std::string> {
-      TRY(firewall_.heal());
-      proxy_.set(MessageFault::none, 1);
+      TRY(mend());
       return "no rule is left";
     };
     verbs_["message"] = [this](const Words& words) -> Result<std::string> {
@@ -180,7 +179,16 @@ class Agent {
 
   Result<std::string> cut(const Words& words) {
     TRY_ASSIGN(const Cut how, cut_of(words.at(1)));
+    if (!net_) return fail(Errc::refused, "the network cannot be cut here");
+    cut_ = true;
     return firewall_.cut(how, {words.begin() + 2, words.end()});
+  }
+
+  Status mend() {
+    if (cut_) TRY(firewall_.heal());
+    cut_ = false;
+    proxy_.set(MessageFault::none, 1);
+    return {};
   }
 
   // Stopped first: the node must not see how its disk goes.
@@ -205,8 +213,7 @@ class Agent {
 
   Result<std::string> heal() {
     if (!broken_ && server_.running() != options_.spare) return "whole";
-    if (net_) TRY(firewall_.heal());
-    proxy_.set(MessageFault::none, 1);
+    TRY(mend());
     if (filled_) TRY(disk_.make_room());
     filled_ = false;
     TRY(bender_.heal());
@@ -250,6 +257,7 @@ class Agent {
   bool net_ = false;
   bool messages_ = false;
   bool bends_ = false;
+  bool cut_ = false;
   bool filled_ = false;
   bool moved_ = false;
   bool broken_ = false;  // something may be, since it last healed

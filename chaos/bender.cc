@@ -5,10 +5,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <fstream>
 #include <new>
-#include <sstream>
 
 #include "base/check.h"
 
@@ -51,9 +51,16 @@ Bender::~Bender() {
 }
 
 bool Bender::can_bend(const std::string& program) {
-  std::ostringstream bytes;
-  bytes << std::ifstream(program, std::ios::binary).rdbuf();
-  return bytes.view().contains(kBendVariable);
+  // Piece by piece: most of a program is for debuggers, and lies behind its texts.
+  const std::string_view name = kBendVariable;
+  std::ifstream file(program, std::ios::binary);
+  std::string piece(1u << 16, '\0');
+  while (file) {
+    std::copy(piece.end() - std::ssize(name), piece.end(), piece.begin());
+    file.read(piece.data() + name.size(), std::ssize(piece) - std::ssize(name));
+    if (piece.contains(name)) return true;
+  }
+  return false;
 }
 
 std::string Bender::put(const Bend& bend) {

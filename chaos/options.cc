@@ -88,6 +88,7 @@ const std::map<Text, Setter>& setters(Verb verb) {
          o.swarm.port = static_cast<std::uint16_t>(n);
        })},
       {"jobs", number_into([](Options& o, std::uint64_t n) { o.swarm.jobs = n; })},
+      {"rate", number_into([](Options& o, std::uint64_t n) { o.swarm.rate = n; })},
       {"out", text_into([](Options& o) -> std::string& { return o.swarm.folder; })},
       {"lockstepd", text_into([](Options& o) -> std::string& { return o.swarm.program; })},
       {"bug", text_into([](Options& o) -> std::string& { return o.swarm.bug; })},
@@ -190,6 +191,8 @@ Result<Options> parse_options(const std::vector<Text>& arguments, const std::str
   if (options.swarm.jobs == 0 ||
       (options.swarm.jobs > 1 && options.swarm.backend != Backend::namespaces))
     return fail(Errc::invalid, "--jobs: one at least, and more only in namespaces");
+  if (options.swarm.rate > 0 && options.swarm.rate < 2 * kRateMin)
+    return fail(Errc::invalid, "--rate: " + std::to_string(2 * kRateMin) + " at least");
   if (options.tries == 0) return fail(Errc::invalid, "--tries: one at least");
   if (options.swarm.program.empty())
     options.swarm.program = program_beside(beside, !options.swarm.bug.empty());
@@ -208,6 +211,7 @@ lockstep-chaos swarm [--seed=N] [--minutes=N] [--seconds=N] [--faults=A,B] [--ba
                   docker: any containers of nodes, named by --nodes=ID,ID,ID, whose port 4001 is published; they
                   are killed, stopped and paused by the `docker` command, and their network is not touched
     --jobs        so many runs at a time (1), where there is a processor for each or they mostly wait
+    --rate        operations a second in each run, at most: leaves processors to more runs at a time
     --faults      only these (see doctor), or none: a control
     --lockstepd   the program (default: the one that was built with this one, whose clocks can be wrong)
     --bug         one of `lockstep-sim --list-bugs`, in a lockstepd that has them: target lockstepd-with-bugs

@@ -19,7 +19,6 @@ namespace {
 constexpr Duration kFormingBound = seconds(60);
 constexpr Duration kCalm = seconds(1);
 constexpr Duration kStoryCalm = milliseconds(200);  // as in the simulator
-constexpr std::uint64_t kRateMin = 50;
 constexpr std::uint64_t kDiskBytes = 256u << 20;
 
 Verdict trouble(const std::string& words) {
@@ -88,6 +87,7 @@ std::string replay_command(const SwarmOptions& options, std::uint64_t seed) {
   if (options.backend == Backend::agents) command += " --backend=agents";
   if (options.backend == Backend::docker)
     command += fmt::format(" --backend=docker --nodes={}", fmt::join(options.nodes, ","));
+  if (options.rate > 0) command += fmt::format(" --rate={}", options.rate);
   if (options.null_run) command += " --faults=none";
   if (!options.faults.empty())
     command += fmt::format(" --faults={}", fmt::join(options.faults, ","));
@@ -107,7 +107,7 @@ class Run {
         seed_(seed),
         folder_(folder),
         cluster_(cluster),
-        workload_(cluster.places(), {.seed = seed, .disks_fill = true}),
+        workload_(cluster.places(), {.seed = seed, .rate = options.rate, .disks_fill = true}),
         journal_(folder + "/faults.jsonl", workload_.began()),
         nemesis_(cluster, workload_, journal_, {.seed = seed, .only = options.faults}) {}
 

@@ -17,7 +17,7 @@
 namespace lockstep::chaos {
 namespace {
 
-constexpr Duration kPoll = microseconds(200);
+constexpr Duration kPoll = milliseconds(1);
 
 std::string how(int status) {
   if (WIFSIGNALED(status)) return "ended by signal " + std::to_string(WTERMSIG(status));

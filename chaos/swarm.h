@@ -15,12 +15,16 @@ namespace lockstep::chaos {
 
 enum class Backend { namespaces, processes, agents, docker };
 
+// Operations a second before the first fault, below which a run could show too little.
+inline constexpr std::uint64_t kRateMin = 50;
+
 struct SwarmOptions {
   Backend backend = Backend::namespaces;
   std::uint64_t seed = 1;
   Duration run_length = seconds(15);  // of clients; faults in all but its first and last second
   Duration length{};                  // of all runs together; 0: one run
   std::uint64_t jobs = 1;             // runs at a time; more than one in namespaces only
+  std::uint64_t rate = 0;             // operations a second in each run, at most; 0: no limit
   std::string folder = "chaos-out";
   std::string program;                                  // lockstepd
   std::string bug;                                      // to switch on in it

@@ -110,11 +110,17 @@ void Workload::live(std::size_t number) {
   std::deque<HttpClient> clients;  // which cannot be moved
   for (const Place& place : places_) clients.emplace_back(place);
   std::uint64_t process = number;
+  const Duration think_max =
+      options_.rate == 0 ? options_.think_max
+                         : Duration(Duration(seconds(2)) * options_.clients / options_.rate);
   while (!ends_) {
+    const auto began = std::chrono::steady_clock::now();
     const sim::Task task = draw(rng);
     if (perform(clients[task.machine], task, process) == Outcome::info) process += lanes();
-    const auto most = static_cast<std::uint64_t>(options_.think_max.count());
-    std::this_thread::sleep_for(Duration(rng.below(most + 1)));
+    const Duration pause(rng.below(static_cast<std::uint64_t>(think_max.count()) + 1));
+    // At a given rate, to wait for the answer is a part of the pause.
+    std::this_thread::sleep_until((options_.rate == 0 ? std::chrono::steady_clock::now() : began) +
+                                  pause);
   }
 }
 

@@ -26,6 +26,7 @@ class Workload {
     std::size_t clients = 6;
     std::size_t keys = 5;
     Duration think_max = milliseconds(6);
+    std::uint64_t rate = 0;  // operations a second of all together, at most; 0: they only think
     Duration timeout = seconds(1);
     bool disks_fill = false;  // "database or disk is full" is an answer that can be
   };
