@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <deque>
 #include <numeric>
 
 #include "chaos/http_client.h"
@@ -25,6 +24,8 @@ constexpr std::array<std::pair<Act, unsigned>, 9> kActs{{{Act::write, 30},
                                                          {Act::transaction, 10}}};
 constexpr std::array<std::pair<Level, unsigned>, 4> kLevels{
     {{Level::none, 3}, {Level::weak, 3}, {Level::linearizable, 4}, {Level::strong, 1}}};
+
+constexpr std::size_t kSendsMax = 4;  // of one request with a key
 
 template <class T, std::size_t n>
 T draw_weighted(Rng& rng, const std::array<std::pair<T, unsigned>, n>& weights) {
@@ -107,8 +108,7 @@ void Workload::stop() {
 
 void Workload::live(std::size_t number) {
   Rng rng = Rng(options_.seed).derive("client", number);
-  std::deque<HttpClient> clients;  // which cannot be moved
-  for (const Place& place : places_) clients.emplace_back(place);
+  Clients clients(places_.begin(), places_.end());
   std::uint64_t process = number;
   const Duration think_max =
       options_.rate == 0 ? options_.think_max
@@ -116,7 +116,7 @@ void Workload::live(std::size_t number) {
   while (!ends_) {
     const auto began = std::chrono::steady_clock::now();
     const sim::Task task = draw(rng);
-    if (perform(clients[task.machine], task, process) == Outcome::info) process += lanes();
+    if (perform(clients, task, process) == Outcome::info) process += lanes();
     const Duration pause(rng.below(static_cast<std::uint64_t>(think_max.count()) + 1));
     // At a given rate, to wait for the answer is a part of the pause.
     std::this_thread::sleep_until((options_.rate == 0 ? std::chrono::steady_clock::now() : began) +
@@ -140,6 +140,7 @@ sim::Task Workload::draw(Rng& rng) {
   }
   if (task.act == Act::transfer)
     task.key = static_cast<std::int64_t>(rng.between(1, sim::kAccounts));
+  task.has_key = (task.act == Act::increment || task.act == Act::insert_random) && rng.chance(1, 2);
   task.value = ++record_.last_value;
   return task;
 }
@@ -154,15 +155,36 @@ std::string Workload::answering_node(const sim::Exchange& exchange, std::size_t 
   return place.name;
 }
 
-Outcome Workload::perform(HttpClient& client, const sim::Task& task, std::uint64_t process) {
+Workload::Reply Workload::send(Clients& clients, const sim::Task& task, bool unified) const {
+  api::Request request = sim::make_request(task, options_.keys, options_.timeout, unified);
+  // A cluster of containers remembers the keys of the runs before.
+  for (auto& [name, value] : request.headers)
+    if (name == "idempotency-key")
+      value += " of " + std::to_string(began_.time_since_epoch().count());
+  const auto send_to = [&](std::size_t node) {
+    Reply reply{clients[node % clients.size()].ask(request, options_.timeout), {}};
+    reply.answer = sim::read_answer(reply.exchange);
+    if (options_.disks_fill) sim::take_lack_of_room_for_failure(reply.answer);
+    return reply;
+  };
+  Reply reply = send_to(task.machine);
+  if (!task.has_key) return reply;
+  // As if the answer had been lost: faults alone repeat too few requests that were carried out.
+  if (reply.answer.outcome == Outcome::ok && task.value % 4 == 0) (void)send_to(task.machine + 1);
+  for (std::size_t i = 1; i < kSendsMax && reply.answer.outcome == Outcome::info; ++i) {
+    // That a repetition is refused says nothing of the first one.
+    if (Reply again = send_to(task.machine + i); again.answer.outcome == Outcome::ok)
+      reply = std::move(again);
+  }
+  return reply;
+}
+
+Outcome Workload::perform(Clients& clients, const sim::Task& task, std::uint64_t process) {
   const std::uint64_t life = lives_[task.machine];
   const std::int64_t called = now();
-  sim::Exchange exchange = client.ask(
-      sim::make_request(task, options_.keys, options_.timeout, process % 4 == 0), options_.timeout);
+  auto [exchange, answer] = send(clients, task, process % 4 == 0);
   const std::int64_t returned = now();
   exchange.start = life;
-  sim::Answer answer = sim::read_answer(exchange);
-  if (options_.disks_fill) sim::take_lack_of_room_for_failure(answer);
   const bool one_life = lives_[task.machine] == life;
   const sim::Observed seen{.task = task,
                            .exchange = exchange,
@@ -172,7 +194,7 @@ Outcome Workload::perform(HttpClient& client, const sim::Task& task, std::uint64
                            .returned = returned,
                            .node = one_life ? answering_node(exchange, task.machine) : "",
                            .keys = options_.keys};
-  if (answer.outcome != Outcome::info) ++answered_;
+  if (answer.outcome == Outcome::ok) ++answered_;
   const std::lock_guard lock(mutex_);
   const auto wrong = sim::add_to_record(seen, record_);
   if (wrong && !impossible_)
@@ -187,12 +209,12 @@ Outcome Workload::perform(HttpClient& client, const sim::Task& task, std::uint64
 
 bool Workload::insist(sim::Task task, Duration patience) {
   const auto deadline = std::chrono::steady_clock::now() + patience;
-  HttpClient client(places_[task.machine]);
+  Clients clients(places_.begin(), places_.end());
   while (std::chrono::steady_clock::now() < deadline) {
     // A transaction of no number reads all lists.
     if (task.act != Act::transaction) task.value = ++record_.last_value;
     last_insisting_ += lanes();
-    if (perform(client, task, last_insisting_ - 1) == Outcome::ok) return true;
+    if (perform(clients, task, last_insisting_ - 1) == Outcome::ok) return true;
     std::this_thread::sleep_for(milliseconds(50));
   }
   return false;

@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -46,7 +47,7 @@ class Workload {
   // Half of the requests go there, until it is another one's turn. places.size(): none's.
   void prefer(std::size_t node) { preferred_ = node; }
 
-  // Operations with a certain answer, so far.
+  // Operations that succeeded, so far.
   [[nodiscard]] std::uint64_t answered() const { return answered_; }
   // An answer that can never be, at once; from any thread.
   [[nodiscard]] std::optional<std::string> impossible() const;
@@ -65,7 +66,15 @@ class Workload {
  private:
   void live(std::size_t number);
   sim::Task draw(Rng& rng);
-  check::Outcome perform(class HttpClient& client, const sim::Task& task, std::uint64_t process);
+  struct Reply {
+    sim::Exchange exchange;
+    sim::Answer answer;
+  };
+  // One for each place; they cannot be moved.
+  using Clients = std::deque<class HttpClient>;
+  // What has a key goes to one node after another, until one knows what became of it.
+  Reply send(Clients& clients, const sim::Task& task, bool unified) const;
+  check::Outcome perform(Clients& clients, const sim::Task& task, std::uint64_t process);
   [[nodiscard]] std::int64_t now() const;
   [[nodiscard]] std::string answering_node(const sim::Exchange& exchange, std::size_t asked) const;
 
