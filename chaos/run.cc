@@ -19,6 +19,9 @@ namespace {
 constexpr Duration kFormingBound = seconds(60);
 constexpr Duration kCalm = seconds(1);
 constexpr Duration kStoryCalm = milliseconds(200);  // as in the simulator
+constexpr int kCalmTries = 5;
+constexpr Duration kRateWindow = milliseconds(250);
+constexpr Duration kRecoveryPatience = seconds(10);
 constexpr std::uint64_t kDiskBytes = 256u << 20;
 
 Verdict trouble(const std::string& words) {
@@ -121,8 +124,10 @@ class Run {
       verdict = {Cause::no_progress, "no progress\nthe cluster takes no write in its first minute"};
       return;
     }
+    const auto began = std::chrono::steady_clock::now();
     workload_.start();
     break_it(summary);
+    summary.used = std::chrono::steady_clock::now() - began;
     workload_.stop();
     add(verdict, nemesis_.heal());
     if (const auto wrong = workload_.impossible())
@@ -133,6 +138,9 @@ class Run {
     summary.faults = journal_.counts();
     if (!options_.null_run && verdict.cause == Cause::none && journal_.sum().effective == 0)
       verdict = {Cause::inconclusive, "no fault had an effect"};
+    if (options_.null_run && summary.unknown > 0)
+      add(verdict, trouble(fmt::format("nothing was broken, yet {} operations had no answer",
+                                       summary.unknown)));
     if (is_bug(verdict.cause)) keep_data(cluster_, folder_);
     std::vector<Place> places = cluster_.places();
     if (cluster_.spare() != nullptr) places.push_back(*cluster_.spare());
@@ -154,21 +162,43 @@ class Run {
       std::this_thread::sleep_for(kStoryCalm);
       return;
     }
-    std::this_thread::sleep_for(kCalm);
-    const std::uint64_t before = workload_.answered();
-    summary.rate_before = before * seconds(1) / kCalm;
+    // A machine that is busy for a moment is not one that has failed.
+    for (int i = 0; i < kCalmTries && summary.rate_before < kRateMin; ++i)
+      summary.rate_before = rate_over(kCalm);
     if (summary.rate_before < kRateMin)
       add(summary.verdict, trouble(fmt::format("only {} answers a second before the first fault",
                                                summary.rate_before)));
     const Duration broken = std::max(options_.run_length - 2 * kCalm, kCalm);
-    const Deadline end = std::chrono::steady_clock::now() + broken;
+    const std::uint64_t before = workload_.answered();
+    const Deadline began = std::chrono::steady_clock::now();
+    const Deadline end = began + broken;
     if (options_.null_run) {
       std::this_thread::sleep_until(end);
     } else {
       add(summary.verdict, nemesis_.run(end));
     }
-    summary.rate_during = (workload_.answered() - before) * seconds(1) / broken;
-    std::this_thread::sleep_for(kCalm);
+    const Deadline whole = std::chrono::steady_clock::now();
+    summary.rate_during = (workload_.answered() - before) * seconds(1) / (whole - began);
+    if (!journal_.entries().empty()) summary.recovery = await_rate(summary.rate_before / 2);
+    std::this_thread::sleep_until(whole + kCalm);
+  }
+
+  // Successes a second, from now on for so long.
+  std::uint64_t rate_over(Duration time) const {
+    const auto began = std::chrono::steady_clock::now();
+    const std::uint64_t before = workload_.answered();
+    std::this_thread::sleep_for(time);
+    return (workload_.answered() - before) * seconds(1) /
+           (std::chrono::steady_clock::now() - began);
+  }
+
+  // How long it took since the last fault was healed, with the window that shows it.
+  Duration await_rate(std::uint64_t rate) const {
+    const Deadline healed = workload_.began() + journal_.entries().back().at;
+    while (rate_over(kRateWindow) < rate &&
+           std::chrono::steady_clock::now() < healed + kRecoveryPatience) {
+    }
+    return std::chrono::steady_clock::now() - healed;
   }
 
   void judge_record(Summary& summary) {
@@ -225,6 +255,7 @@ void save(const Summary& summary, const std::string& path) {
                         summary.staleness.stale[i]);
   file << fmt::format("operations {} {}\n", summary.operations, summary.unknown);
   file << fmt::format("rate {} {}\n", summary.rate_before, summary.rate_during);
+  file << fmt::format("times {} {}\n", summary.used.count(), summary.recovery.count());
   file << fmt::format("verdict {}\n{}", static_cast<int>(summary.verdict.cause),
                       summary.verdict.words);
 }
@@ -250,6 +281,12 @@ Summary load_summary(const std::string& path) {
       words >> summary.operations >> summary.unknown;
     } else if (what == "rate") {
       words >> summary.rate_before >> summary.rate_during;
+    } else if (what == "times") {
+      for (Duration* each : {&summary.used, &summary.recovery}) {
+        Duration::rep count = 0;
+        words >> count;
+        *each = Duration(count);
+      }
     } else if (what == "verdict") {
       int cause = 0;
       words >> cause;

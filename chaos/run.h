@@ -14,14 +14,21 @@
 
 namespace lockstep::chaos {
 
+// What Summary::recovery should not exceed.
+inline constexpr Duration kRecoveryBar = seconds(2);
+
 struct Summary {
   Verdict verdict = {};
   std::map<std::string, FaultCount> faults = {};
   Staleness staleness = {};
   std::uint64_t operations = 0;
   std::uint64_t unknown = 0;
-  std::uint64_t rate_before = 0;  // certain answers a second before the first fault
+  std::uint64_t rate_before = 0;  // successes a second before the first fault
   std::uint64_t rate_during = 0;
+  Duration used{};  // for so long clients were at work
+  // From the healing of the last fault until clients had half of rate_before again, or were waited
+  // for no longer. Zero: not measured.
+  Duration recovery{};
 };
 
 // Breaks a cluster and judges. Everything is written to `folder`, which is there: faults.jsonl,

@@ -33,6 +33,11 @@ struct Totals {
   Verdict worst;
   std::uint64_t runs = 0;
   std::uint64_t bugs = 0;
+  std::uint64_t troubles = 0;  // of the machine
+  std::uint64_t inconclusive = 0;
+  std::uint64_t recoveries = 0;
+  std::uint64_t quick_recoveries = 0;
+  Duration used{};
   std::uint64_t operations = 0;
   std::map<std::string, FaultCount> faults;
   Staleness staleness;
@@ -41,6 +46,13 @@ struct Totals {
 void count(Totals& totals, const Summary& summary) {
   ++totals.runs;
   totals.bugs += is_bug(summary.verdict.cause) ? 1 : 0;
+  totals.troubles += summary.verdict.cause == Cause::infrastructure ? 1 : 0;
+  totals.inconclusive += summary.verdict.cause == Cause::inconclusive ? 1 : 0;
+  totals.used += summary.used;
+  if (summary.recovery > Duration()) {
+    ++totals.recoveries;
+    totals.quick_recoveries += summary.recovery <= kRecoveryBar ? 1 : 0;
+  }
   totals.operations += summary.operations;
   for (const auto& [name, each] : summary.faults) {
     totals.faults[name].asked += each.asked;
@@ -63,6 +75,8 @@ void print_run(std::uint64_t seed, const Summary& summary, const std::string& fo
   std::string rates;
   if (summary.rate_before > 0)
     rates = fmt::format("{}/s calm, {}/s broken, ", summary.rate_before, summary.rate_during);
+  if (summary.recovery > Duration())
+    rates += fmt::format("half again in {} ms, ", summary.recovery / milliseconds(1));
   fmt::print("seed {}: {}; {} of {} faults effective, {} operations ({} unknown), {}{:.1f} s\n",
              seed, in_a_word(summary.verdict.cause), faults.effective, faults.asked,
              summary.operations, summary.unknown, rates,
@@ -73,8 +87,12 @@ void print_run(std::uint64_t seed, const Summary& summary, const std::string& fo
 }
 
 void print_totals(const Totals& totals) {
-  fmt::print("\n{} runs, {} operations, {} bugs\n{:<16}{:>8}{:>11}\n", totals.runs,
-             totals.operations, totals.bugs, "fault", "asked", "effective");
+  fmt::print("\n{} runs, {} s of clients, {} operations; {} bugs, {} INFRA, {} INCONCLUSIVE\n",
+             totals.runs, totals.used / seconds(1), totals.operations, totals.bugs, totals.troubles,
+             totals.inconclusive);
+  fmt::print("half of the calm rate within {} s of the last fault: {} of {} runs\n",
+             kRecoveryBar / seconds(1), totals.quick_recoveries, totals.recoveries);
+  fmt::print("{:<16}{:>8}{:>11}\n", "fault", "asked", "effective");
   for (const auto& [name, each] : totals.faults)
     fmt::print("{:<16}{:>8}{:>11}\n", name, each.asked, each.effective);
   fmt::print("stale reads: none {} of {}, weak {} of {}, linearizable {} of {}, strong {} of {}\n",
@@ -124,8 +142,8 @@ int run_swarm(const SwarmOptions& options) {
     count(totals, summary);
     // The last one stays, for who wants to see a report.
     std::error_code ignored;
-    if (summary.verdict.cause == Cause::none && (goes_on() || !going.empty()))
-      fs::remove_all(run.folder, ignored);
+    const bool is_dull = summary.verdict.cause == Cause::none && summary.recovery <= kRecoveryBar;
+    if (is_dull && (goes_on() || !going.empty())) fs::remove_all(run.folder, ignored);
   }
   print_totals(totals);
   return static_cast<int>(totals.worst.cause);

@@ -16,6 +16,7 @@ namespace fs = std::filesystem;
 struct Row {
   FaultCount faults;
   Staleness staleness;
+  Duration recovery{};  // the longest
   Verdict worst;
 };
 
@@ -28,6 +29,7 @@ void count(Row& row, const Summary& summary) {
     row.staleness.reads[i] += summary.staleness.reads[i];
     row.staleness.stale[i] += summary.staleness.stale[i];
   }
+  row.recovery = std::max(row.recovery, summary.recovery);
   add(row.worst, summary.verdict);
 }
 
@@ -35,15 +37,16 @@ void print(const std::string& name, const Row& row) {
   fmt::print("| `{}` | {} of {} |", name, row.faults.effective, row.faults.asked);
   for (std::size_t i = 0; i < row.staleness.reads.size(); ++i)
     fmt::print(" {} of {} |", row.staleness.stale[i], row.staleness.reads[i]);
-  fmt::print(" {} |\n", in_a_word(row.worst.cause));
+  fmt::print(" {} ms | {} |\n", row.recovery / milliseconds(1), in_a_word(row.worst.cause));
   std::fflush(stdout);
 }
 
 }  // namespace
 
 int run_table(const SwarmOptions& options, std::uint64_t tries) {
-  fmt::print("| fault | effective | `none` | `weak` | `linearizable` | `strong` | verdict |\n");
-  fmt::print("|---|---|---|---|---|---|---|\n");
+  fmt::print(
+      "| fault | effective | `none` | `weak` | `linearizable` | `strong` | recovery | verdict |\n");
+  fmt::print("|---|---|---|---|---|---|---|---|\n");
   Verdict worst;
   std::uint64_t seed = options.seed;
   for (const Nemesis::Kind& kind : Nemesis::kinds()) {
