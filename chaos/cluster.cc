@@ -27,7 +27,7 @@ namespace {
 // An agent may wait 20 s for a node whose disk failed.
 constexpr Duration kPatience = seconds(40);
 
-class AgentCluster final : public Cluster {
+class AgentCluster : public Cluster {
  public:
   AgentCluster(std::vector<Place> places, std::optional<Place> spare)
       : places_(std::move(places)), spare_(std::move(spare)) {}
@@ -58,6 +58,31 @@ class AgentCluster final : public Cluster {
  private:
   const std::vector<Place> places_;
   const std::optional<Place> spare_;
+};
+
+std::string cable_of(const Place& place) {
+  return "to-" + place.name;
+}
+
+// The other end of each node's cable is in the network namespace of this process.
+class CabledCluster final : public AgentCluster {
+ public:
+  using AgentCluster::AgentCluster;
+
+  Result<std::string> ask(std::size_t node, const std::string& line) override {
+    if (line == "plug" || line == "unplug") return plug(node, line == "plug");
+    TRY_ASSIGN(const std::string answer, AgentCluster::ask(node, line));
+    return line == "can" ? answer + " cable" : answer;
+  }
+
+ private:
+  Result<std::string> plug(std::size_t node, bool in) {
+    const std::string cable = cable_of(places().at(node));
+    TRY(run_tool({"ip", "link", "set", cable, in ? "up" : "down"}));
+    TRY_ASSIGN(const std::string state, run_tool({"ip", "-brief", "link", "show", cable}));
+    if (state.contains("LOWER_UP") != in) return fail(Errc::io, "the cable is as it was: " + state);
+    return cable + (in ? " has a carrier" : " has no carrier");
+  }
 };
 
 // An agent as a child of this process, which ends with it. `before` runs in the child.
@@ -97,13 +122,14 @@ std::vector<std::string> founding_flags(const ClusterOptions& options,
   return {fmt::format("-bootstrap-expect={}", options.nodes), "-join=" + list};
 }
 
+template <class Made>
 std::unique_ptr<Cluster> cluster_of(const ClusterOptions& options, std::vector<Place> places) {
   std::optional<Place> spare;
   if (options.spare) {
     spare = std::move(places.back());
     places.pop_back();
   }
-  return std::make_unique<AgentCluster>(std::move(places), std::move(spare));
+  return std::make_unique<Made>(std::move(places), std::move(spare));
 }
 
 AgentOptions agent_of(const ClusterOptions& options, std::size_t number, const Place& place) {
@@ -174,13 +200,13 @@ Result<std::unique_ptr<Cluster>> raise_in_namespaces(const ClusterOptions& optio
                  return {};
                }));
     has_namespace.take();
-    const std::string cable = "to-" + place.name;
+    const std::string cable = cable_of(place);
     TRY(run_tool({"ip", "link", "add", cable, "type", "veth", "peer", "name", "eth0", "netns",
                   std::to_string(pid)}));
     TRY(run_tool({"ip", "link", "set", cable, "master", "lk0", "up"}));
     has_cable.pass();
   }
-  auto cluster = cluster_of(options, std::move(places));
+  auto cluster = cluster_of<CabledCluster>(options, std::move(places));
   TRY(await_agents(*cluster));
   return cluster;
 }
@@ -213,7 +239,7 @@ Result<std::unique_ptr<Cluster>> raise_processes(const ClusterOptions& options) 
     agent.command.push_back(agent.folder + "/data");
     TRY(fork_agent(agent, [] { return Status(); }));
   }
-  auto cluster = cluster_of(options, std::move(places));
+  auto cluster = cluster_of<AgentCluster>(options, std::move(places));
   TRY(await_agents(*cluster));
   return cluster;
 }

@@ -30,6 +30,7 @@ class Cluster {
   [[nodiscard]] virtual const Place* spare() const = 0;
   // A line of agent.h, and what follows the "ok" of its answer. Errc::refused: a "no", with its
   // reason. Errc::io: nobody answers, which is no node's fault. From any thread.
+  // Where `can` says "cable", there are two more, which no agent could hear: "unplug" and "plug".
   virtual Result<std::string> ask(std::size_t node, const std::string& line) = 0;
 };
 

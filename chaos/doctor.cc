@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <map>
 
 #include "chaos/bender.h"
@@ -38,10 +39,12 @@ int examine(const std::string& program) {
       {"net", &net}, {"messages", &net}, {"disk", &disk}, {"clock", &clock}};
   int missing = 0;
   for (const Nemesis::Kind& kind : Nemesis::kinds()) {
-    const auto needed = needs.find(kind.needs);
-    const bool can = needed == needs.end() || needed->second->has_value();
+    const auto needed = std::ranges::find_if(needs, [&kind](const auto& each) {
+      return kind.needs.contains(each.first) && !*each.second;
+    });
+    const bool can = needed == needs.end();
     missing += can ? 0 : 1;
-    fmt::print("{:<16}{:<5}{}\n", kind.name, can ? "yes" : "no",
+    fmt::print("{:<18}{:<5}{}\n", kind.name, can ? "yes" : "no",
                can ? std::string(kind.story) : needed->second->error().text);
   }
   return missing == 0 ? 0 : 1;

@@ -31,6 +31,12 @@ std::span<const Nemesis::Kind> Nemesis::kinds() {
       {"isolate-all", "net", "no node reaches another", [](Nemesis& n) { n.cut_all(); }},
       {"bridge", "net", "two nodes reach each other only through the third",
        [](Nemesis& n) { n.cut(n.leader_or_any(), "both", 1); }},
+      {"halves", "net spare", "a fourth node joins, and two are cut off from the other two",
+       [](Nemesis& n) { n.cut_four({{0, 2}, {0, 3}, {1, 2}, {1, 3}}); }},
+      {"ring", "net spare", "a fourth node joins, and each reaches another majority",
+       [](Nemesis& n) { n.cut_four({{0, 2}, {1, 3}}); }},
+      {"unplug", "cable", "a node's cable is pulled: clients lose it, too",
+       [](Nemesis& n) { n.unplug(n.leader_or_any()); }},
       {"deaf", "net", "a node is heard but hears nothing",
        [](Nemesis& n) { n.cut(n.leader_or_any(), "deaf", 2); }},
       {"mute", "net", "a node hears but is not heard",
@@ -63,7 +69,7 @@ std::span<const Nemesis::Kind> Nemesis::kinds() {
        [](Nemesis& n) { n.remove(n.any()); }},
       {"fourth-node", "spare", "a new node joins, and is removed again",
        [](Nemesis& n) { n.add_fourth(); }},
-      {"new-port", "process", "a node comes back where the others do not look for it",
+      {"new-port", "files", "a node comes back where the others do not look for it",
        [](Nemesis& n) { n.move_port(n.leader_or_any()); }},
       {"rolling-restart", "process", "one node after another is told to end, and started again",
        [](Nemesis& n) { n.restart_all(); }},
@@ -157,12 +163,7 @@ void Nemesis::cut(std::size_t node, const std::string& how, std::size_t others) 
   workload_.prefer(node);
   play(
       name_of(node), [&] { return ask(node, line); },
-      [&]() -> Result<std::string> {
-        TRY_ASSIGN(const std::string hits, ask(node, "hits"));
-        if (hits == "0") return fail(Errc::refused, "no packet has met it");
-        return hits + " packets";
-      },
-      [&] { return ask(node, "mend"); });
+      [&] { return counted(node, "hits", "packets"); }, [&] { return ask(node, "mend"); });
 }
 
 void Nemesis::cut_all() {
@@ -178,18 +179,14 @@ void Nemesis::cut_all() {
         }
         return "all cut";
       },
-      [&] { return ask_all("hits"); }, [&] { return ask_all("mend"); });
+      [&] { return counted(0, "hits", "packets at " + name_of(0)); },
+      [&] { return ask_all("mend"); });
 }
 
 void Nemesis::spoil_messages(std::size_t node, const std::string& fault, unsigned one_in) {
   play(
       name_of(node), [&] { return ask(node, fmt::format("message {} {}", fault, one_in)); },
-      [&]() -> Result<std::string> {
-        TRY_ASSIGN(const std::string hits, ask(node, "messages"));
-        if (hits == "0") return fail(Errc::refused, "no message has met it");
-        return hits + " messages";
-      },
-      [&] { return ask(node, "mend"); });
+      [&] { return counted(node, "messages", "messages"); }, [&] { return ask(node, "mend"); });
 }
 
 void Nemesis::power(std::size_t node) {
@@ -232,26 +229,19 @@ void Nemesis::fail_disk(std::size_t node) {
 void Nemesis::rot(std::size_t node) {
   // Only a minority may be damaged, and those that mend it have to be there.
   if (!await_ready()) return;
-  const auto noticed = [&] { return ask(node, "said damaged storage"); };
+  constexpr const char* kDamaged = "damaged storage";
   std::string before;
   play(
       name_of(node),
       [&]() -> Result<std::string> {
-        TRY_ASSIGN(before, noticed());
+        TRY_ASSIGN(before, ask(node, std::string("said ") + kDamaged));
         TRY(ask(node, "kill"));
         TRY_ASSIGN(const std::string what,
                    ask(node, "rot " + std::to_string(rng_.below(1u << 15))));
         TRY(ask(node, "start"));
         return what;
       },
-      [&]() -> Result<std::string> {
-        for (int i = 0; i < 100; ++i) {
-          TRY_ASSIGN(const std::string now, noticed());
-          if (now != before) return "the node has noticed";
-          std::this_thread::sleep_for(milliseconds(50));
-        }
-        return fail(Errc::refused, "the node has not noticed");
-      },
+      [&] { return await_line(node, kDamaged, before); },
       [&]() -> Result<std::string> {
         if (!await_ready()) return fail(Errc::refused, "it is not repaired");
         return "ready";

@@ -16,15 +16,8 @@ constexpr int kPortsOn = 10;  // where a node goes that moves
 
 // A cluster that has just lost its leader refuses for a moment.
 Result<std::string> Nemesis::remove_member(const std::string& id, std::size_t asked) {
-  const auto deadline = std::chrono::steady_clock::now() + kRemovalPatience;
-  while (true) {
-    auto answer =
-        order(cluster_.places()[asked],
-              json_request("DELETE", "/remove", fmt::format(R"({{"id":"{}"}})", id)), seconds(5));
-    if (answer || std::chrono::steady_clock::now() > deadline) return answer;
-    keep_in_touch();
-    std::this_thread::sleep_for(milliseconds(50));
-  }
+  const auto request = json_request("DELETE", "/remove", fmt::format(R"({{"id":"{}"}})", id));
+  return eventually([&] { return order(place_of(asked), request, seconds(5)); }, kRemovalPatience);
 }
 
 void Nemesis::lose_disk(std::size_t node) {
@@ -76,10 +69,12 @@ void Nemesis::add_fourth() {
         if (!await_ready(fourth, kReadyPatience)) return fail(Errc::refused, "it is not let in");
         return "it is a member and ready";
       },
-      [&]() -> Result<std::string> {
-        TRY(remove_member(fourth.name, any()));
-        return cluster_.ask(number, "heal");
-      });
+      [&] { return dismiss_fourth(); });
+}
+
+Result<std::string> Nemesis::dismiss_fourth() {
+  TRY(remove_member(cluster_.spare()->name, any()));
+  return cluster_.ask(cluster_.places().size(), "heal");
 }
 
 void Nemesis::move_port(std::size_t node) {
@@ -125,6 +120,7 @@ void Nemesis::restart_all() {
 }
 
 void Nemesis::hand_over() {
+  if (!await_ready()) return;
   const auto before = leader();
   const std::size_t node = before.value_or(0);
   play(
@@ -141,6 +137,7 @@ void Nemesis::hand_over() {
 }
 
 void Nemesis::snapshot(std::size_t node) {
+  if (!await_ready()) return;
   play(
       name_of(node),
       [&] {

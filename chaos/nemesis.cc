@@ -1,10 +1,10 @@
 #include "chaos/nemesis.h"
 
 #include <algorithm>
-#include <set>
 #include <thread>
 
 #include "chaos/http_client.h"
+#include "chaos/tool.h"
 #include "sim/check/history_text.h"
 
 namespace lockstep::chaos {
@@ -17,19 +17,18 @@ Nemesis::Nemesis(Cluster& cluster, Workload& workload, Journal& journal, Options
       rng_(Rng(options_.seed).derive("nemesis")) {}
 
 Status Nemesis::prepare() {
-  std::set<std::string> able;
   for (std::size_t i = 0; i < cluster_.places().size(); ++i) {
     TRY_ASSIGN(const std::string can, cluster_.ask(i, "can"));
-    std::set<std::string> here;
-    for (const char* each : {"process", "net", "messages", "disk", "files", "log", "clock"})
-      if ((" " + can + " ").contains(" " + std::string(each) + " ")) here.insert(each);
-    if (i == 0) able = here;
-    std::erase_if(able, [&here](const std::string& each) { return !here.contains(each); });
+    const auto here = words_of(can);
+    if (i == 0) able_.insert(here.begin(), here.end());
+    std::erase_if(able_,
+                  [&here](const std::string& each) { return std::ranges::count(here, each) == 0; });
   }
-  if (cluster_.spare() != nullptr) able.insert("spare");
+  if (cluster_.spare() != nullptr) able_.insert("spare");
+  const auto has = [this](const std::string& need) { return able_.contains(need); };
   for (const Kind& kind : kinds()) {
     const bool wanted = options_.only.empty() || std::ranges::count(options_.only, kind.name) > 0;
-    if (wanted && able.contains(std::string(kind.needs))) kinds_.push_back(&kind);
+    if (wanted && std::ranges::all_of(words_of(kind.needs), has)) kinds_.push_back(&kind);
   }
   if (kinds_.empty()) return fail(Errc::invalid, "none of these faults can be had here");
   return {};
@@ -117,6 +116,56 @@ void Nemesis::play(const std::string& where, const Step& install, const Step& ev
   reach(Stage::healed, heal);
 }
 
+Result<std::string> Nemesis::eventually(const Step& step, Duration patience) {
+  const auto deadline = std::chrono::steady_clock::now() + patience;
+  while (true) {
+    auto seen = step();
+    if (seen || seen.error().code != Errc::refused || std::chrono::steady_clock::now() > deadline)
+      return seen;
+    keep_in_touch();
+    std::this_thread::sleep_for(milliseconds(50));
+  }
+}
+
+Result<std::string> Nemesis::counted(std::size_t node, const std::string& line,
+                                     const std::string& what) {
+  return eventually([&]() -> Result<std::string> {
+    TRY_ASSIGN(const std::string count, ask(node, line));
+    if (count == "0") return fail(Errc::refused, "no " + what);
+    return count + " " + what;
+  });
+}
+
+Result<std::string> Nemesis::await_line(std::size_t node, const std::string& text,
+                                        const std::string& before) {
+  return eventually(
+      [&]() -> Result<std::string> {
+        TRY_ASSIGN(const std::string now, ask(node, "said " + text));
+        if (now == before) return fail(Errc::refused, name_of(node) + " has not noticed");
+        return name_of(node) + " says: " + text;
+      },
+      seconds(5));
+}
+
+Result<std::string> Nemesis::raft_fact(std::size_t node, const std::string& name) const {
+  const auto words =
+      words_of(get_page(place_of(node), "/status?key=store.raft." + name).value_or(""));
+  if (words.empty()) return fail(Errc::refused, name_of(node) + " does not tell its " + name);
+  return words.front();
+}
+
+Result<std::string> Nemesis::await_voters(std::size_t nodes) {
+  return eventually(
+      [&]() -> Result<std::string> {
+        for (std::size_t i = 0; i < nodes; ++i)
+          if (!get_page(place_of(i), "/readyz?sync") ||
+              raft_fact(i, "voter").value_or("") != "true")
+            return fail(Errc::refused, name_of(i) + " is no voter that is ready");
+        return std::to_string(nodes) + " voters are ready";
+      },
+      kReadyPatience);
+}
+
 std::optional<std::size_t> Nemesis::leader() const {
   std::optional<std::size_t> newest;
   std::uint64_t newest_term = 0;
@@ -139,7 +188,7 @@ bool Nemesis::await_ready(const Place& place, Duration patience) {
   while (!get_page(place, "/readyz")) {
     if (std::chrono::steady_clock::now() > deadline) return false;
     keep_in_touch();
-    std::this_thread::sleep_for(milliseconds(20));
+    std::this_thread::sleep_for(milliseconds(50));
   }
   return true;
 }

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -44,7 +45,7 @@ class Nemesis {
   // A kind of fault, and what it needs of those beside the nodes (agent.h, `can`).
   struct Kind {
     std::string_view name;
-    std::string_view needs;
+    std::string_view needs;  // words, all of them
     std::string_view story;
     void (*act)(Nemesis&);
   };
@@ -55,12 +56,23 @@ class Nemesis {
 
   // One fault from the beginning to the end.
   void play(const std::string& where, const Step& install, const Step& evidence, const Step& heal);
+  // Again and again while it is Errc::refused, for `patience` at most.
+  Result<std::string> eventually(const Step& step, Duration patience = seconds(3));
+  // What an agent counts, once that is more than nothing: "3 packets".
+  Result<std::string> counted(std::size_t node, const std::string& line, const std::string& what);
+  // Until a node's log holds this text more often than `before`, an answer to `said`.
+  Result<std::string> await_line(std::size_t node, const std::string& text,
+                                 const std::string& before);
+  // A member of store.raft in a node's /status. Errc::refused: it does not answer.
+  [[nodiscard]] Result<std::string> raft_fact(std::size_t node, const std::string& name) const;
+  // Until all of the first so many nodes are ready, and each says that it votes.
+  Result<std::string> await_voters(std::size_t nodes);
   Result<std::string> ask(std::size_t node, const std::string& line);
   Result<std::string> ask_all(const std::string& line);
-  [[nodiscard]] std::string name_of(std::size_t node) const {
-    const auto& places = cluster_.places();
-    return node < places.size() ? places[node].name : cluster_.spare()->name;
+  [[nodiscard]] const Place& place_of(std::size_t node) const {
+    return node < cluster_.places().size() ? cluster_.places()[node] : *cluster_.spare();
   }
+  [[nodiscard]] std::string name_of(std::size_t node) const { return place_of(node).name; }
 
   // Of those that take themselves for the leader, the one of the newest term.
   [[nodiscard]] std::optional<std::size_t> leader() const;
@@ -99,11 +111,17 @@ class Nemesis {
   // By SIGTERM. A bug if the exit code is not 0.
   Result<std::string> end_well(std::size_t node);
 
+  // link_faults.cc
+  // The spare node joins first. Pairs of seats, 0 to 3, whose nodes do not reach each other.
+  void cut_four(const std::vector<std::pair<std::size_t, std::size_t>>& apart);
+  void unplug(std::size_t node);
+
   // member_faults.cc
   Result<std::string> remove_member(const std::string& id, std::size_t asked);
   void lose_disk(std::size_t node);
   void remove(std::size_t node);
   void add_fourth();
+  Result<std::string> dismiss_fourth();
   void move_port(std::size_t node);
   void restart_all();
   void hand_over();
@@ -123,6 +141,7 @@ class Nemesis {
   Journal& journal_;
   const Options options_;
   Rng rng_;
+  std::set<std::string> able_;      // what all nodes can have
   std::vector<const Kind*> kinds_;  // to draw from
   const Kind* kind_ = nullptr;      // the present one
   Verdict verdict_;

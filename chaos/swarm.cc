@@ -92,9 +92,9 @@ void print_totals(const Totals& totals) {
              totals.inconclusive);
   fmt::print("half of the calm rate within {} s of the last fault: {} of {} runs\n",
              kRecoveryBar / seconds(1), totals.quick_recoveries, totals.recoveries);
-  fmt::print("{:<16}{:>8}{:>11}\n", "fault", "asked", "effective");
+  fmt::print("{:<18}{:>8}{:>11}\n", "fault", "asked", "effective");
   for (const auto& [name, each] : totals.faults)
-    fmt::print("{:<16}{:>8}{:>11}\n", name, each.asked, each.effective);
+    fmt::print("{:<18}{:>8}{:>11}\n", name, each.asked, each.effective);
   fmt::print("stale reads: none {} of {}, weak {} of {}, linearizable {} of {}, strong {} of {}\n",
              totals.staleness.stale[0], totals.staleness.reads[0], totals.staleness.stale[1],
              totals.staleness.reads[1], totals.staleness.stale[2], totals.staleness.reads[2],

@@ -1,0 +1,75 @@
+// Faults between nodes that take more than one line to one agent.
+#include <fmt/format.h>
+
+#include <array>
+
+#include "chaos/http_client.h"
+#include "chaos/nemesis.h"
+
+namespace lockstep::chaos {
+
+// Of three nodes, halves would be `isolate` and a ring no cut at all.
+void Nemesis::cut_four(const std::vector<std::pair<std::size_t, std::size_t>>& apart) {
+  constexpr std::size_t kSeats = 4;
+  if (!await_ready()) return;
+  const std::size_t first = rng_.below(kSeats);
+  std::array<std::string, kSeats> others;
+  std::string told = "cut:";
+  for (const auto& [one, other] : apart) {
+    const std::size_t node = (first + one) % kSeats;
+    const Place& far = place_of((first + other) % kSeats);
+    others[node] += " " + far.address;
+    told += fmt::format(" {}/{}", name_of(node), far.name);
+  }
+  const auto packets = [&]() -> Result<std::string> {
+    std::uint64_t sum = 0;
+    for (std::size_t i = 0; i < kSeats; ++i) {
+      if (others[i].empty()) continue;
+      TRY_ASSIGN(const std::string hits, ask(i, "hits"));
+      sum += std::stoull(hits);
+    }
+    if (sum == 0) return fail(Errc::refused, "no packets");
+    return fmt::format("{} packets", sum);
+  };
+  play(
+      "all",
+      [&]() -> Result<std::string> {
+        TRY(cluster_.ask(kSeats - 1, "start"));
+        TRY(await_voters(kSeats));
+        for (std::size_t i = 0; i < kSeats; ++i)
+          if (!others[i].empty()) TRY(ask(i, "cut both" + others[i]));
+        return told;
+      },
+      [&] { return eventually(packets); },
+      [&]() -> Result<std::string> {
+        for (std::size_t i = 0; i < kSeats; ++i) TRY(ask(i, "mend"));
+        return dismiss_fourth();
+      });
+}
+
+void Nemesis::unplug(std::size_t node) {
+  if (!await_ready()) return;
+  const Place& place = place_of(node);
+  const auto connect = [&place] {
+    return Socket().open(place.address, place.http_port,
+                         std::chrono::steady_clock::now() + milliseconds(100));
+  };
+  play(
+      place.name, [&] { return ask(node, "unplug"); },
+      [&]() -> Result<std::string> {
+        const Status reached = connect();
+        if (reached) return fail(Errc::refused, "a client reaches it");
+        return reached.error().text;
+      },
+      [&]() -> Result<std::string> {
+        TRY_ASSIGN(const std::string told, ask(node, "plug"));
+        return eventually(
+            [&]() -> Result<std::string> {
+              TRY(connect());
+              return told + ", and a client reaches the node";
+            },
+            kReadyPatience);
+      });
+}
+
+}  // namespace lockstep::chaos
