@@ -81,6 +81,15 @@ class Agent {
     verbs_["messages"] = [this](const Words&) -> Result<std::string> {
       return std::to_string(proxy_.hits());
     };
+    verbs_["hold"] = [this](const Words& words) -> Result<std::string> {
+      TRY(proxy_.hold({words.at(1), std::stoull(words.at(2)), std::stoull(words.at(3)),
+                       std::stoull(words.at(4))}));
+      return words[1] + " number " + words[4] + " of term " + words[2] + " from index " + words[3];
+    };
+    verbs_["held"] = [this](const Words&) { return proxy_.held(); };
+    verbs_["release"] = [this](const Words&) -> Result<std::string> {
+      return proxy_.release() ? "it is on its way" : "no connection holds a message";
+    };
     verbs_["fill"] = [this](const Words&) { return filled_ = true, disk_.fill(); };
     verbs_["room"] = [this](const Words&) { return filled_ = false, disk_.make_room(); };
     verbs_["wipe"] = [this](const Words&) { return disk_.wipe(); };
@@ -126,7 +135,7 @@ class Agent {
     const auto verb = words.empty() ? verbs_.end() : verbs_.find(words.front());
     if (verb == verbs_.end()) return "no such word: " + line + "\n";
     // To look harms nothing, and to heal takes a while where processors are short.
-    constexpr std::string_view kLooks = " can watch fell heal hits messages syncs said keep ";
+    constexpr std::string_view kLooks = " can watch fell heal hits held messages syncs said keep ";
     if (!kLooks.contains(" " + words.front() + " ")) broken_ = true;
     Result<std::string> done = fail(Errc::invalid, "wrong arguments");
     try {
@@ -187,6 +196,7 @@ class Agent {
   Status mend() {
     if (cut_) TRY(firewall_.heal());
     cut_ = false;
+    proxy_.release();
     proxy_.set(MessageFault::none, 1);
     return {};
   }

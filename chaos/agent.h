@@ -14,6 +14,7 @@
 //  - message FAULT N: one in N of the node's messages meets this (message_proxy.h): lost, late,
 //    doubled, flipped or slow
 //  - messages: how many have met it
+//  - hold TYPE TERM INDEX NTH: one message waits (message_pick.h); held: which; release
 //  - mend: no cut any more, and every message passes
 //  - power: the power of node and disk is cut; `start` is next
 //  - fail: the disk fails from now on, and the node has to end by itself; then it is whole again

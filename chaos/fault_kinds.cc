@@ -55,6 +55,8 @@ std::span<const Nemesis::Kind> Nemesis::kinds() {
        [](Nemesis& n) { n.spoil_messages(n.leader_or_any(), "flipped", 20); }},
       {"slow-link", "messages", "100 KB a second are all that a node can say",
        [](Nemesis& n) { n.spoil_messages(n.leader_or_any(), "slow", 1); }},
+      {"held-message", "messages", "one message waits, perhaps until another node leads",
+       [](Nemesis& n) { n.hold_message(); }},
       {"power", "disk", "a machine loses power: what was not synced is gone",
        [](Nemesis& n) { n.power(n.leader_or_any()); }},
       {"power-all", "disk", "all machines lose power at once", [](Nemesis& n) { n.power_all(); }},

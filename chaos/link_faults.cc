@@ -72,4 +72,40 @@ void Nemesis::unplug(std::size_t node) {
       });
 }
 
+void Nemesis::hold_message() {
+  struct Choice {
+    const char* type;
+    bool of_leader;
+    bool in_log;  // it has a term and an index
+  };
+  constexpr std::array<Choice, 6> kChoices{{{"append", true, true},
+                                            {"append-reply", false, true},
+                                            {"forward", false, false},
+                                            {"forward-reply", true, false},
+                                            {"read", false, false},
+                                            {"read-reply", true, false}}};
+  if (!await_voters(cluster_.places().size())) return;
+  const Choice& choice = kChoices[rng_.below(kChoices.size())];
+  const std::size_t leads = leader_or_any();
+  const std::size_t node = choice.of_leader ? leads : next_to(leads);
+  workload_.prefer(next_to(leads));
+  play(
+      name_of(node),
+      [&]() -> Result<std::string> {
+        std::string where = "0 0";
+        if (choice.in_log) {
+          TRY_ASSIGN(const std::string term, raft_fact(leads, "term"));
+          TRY_ASSIGN(const std::string last, raft_fact(leads, "last_log_index"));
+          where = fmt::format("{} {}", term, std::stoull(last) + rng_.between(1, 5));
+        }
+        return ask(node, fmt::format("hold {} {} {}", choice.type, where, rng_.between(1, 3)));
+      },
+      [&] { return eventually([&] { return ask(node, "held"); }); },
+      [&] {
+        // It does most harm in a later term.
+        if (rng_.chance(1, 2)) (void)ask_to_hand_over(leads);
+        return ask(node, "release");
+      });
+}
+
 }  // namespace lockstep::chaos

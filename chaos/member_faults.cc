@@ -119,15 +119,16 @@ void Nemesis::restart_all() {
       []() -> Result<std::string> { return "nothing to heal"; });
 }
 
+Result<std::string> Nemesis::ask_to_hand_over(std::size_t node) {
+  return order(place_of(node), json_request("POST", "/leader?wait"), seconds(3));
+}
+
 void Nemesis::hand_over() {
   if (!await_ready()) return;
   const auto before = leader();
   const std::size_t node = before.value_or(0);
   play(
-      name_of(node),
-      [&] {
-        return order(cluster_.places()[node], json_request("POST", "/leader?wait"), seconds(3));
-      },
+      name_of(node), [&] { return ask_to_hand_over(node); },
       [&]() -> Result<std::string> {
         const auto after = leader();
         if (!after || after == before) return fail(Errc::refused, "nobody else leads");

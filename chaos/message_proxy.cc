@@ -72,7 +72,29 @@ void MessageProxy::set(MessageFault fault, std::uint64_t one_in) {
   hits_ = 0;
 }
 
+Status MessageProxy::hold(MessagePick pick) {
+  TRY(pick.check());
+  release();
+  const std::lock_guard lock(mutex_);
+  pick_ = std::move(pick);
+  return {};
+}
+
+Result<std::string> MessageProxy::held() {
+  const std::lock_guard lock(mutex_);
+  if (!held_) return fail(Errc::not_found, "the message has not come");
+  return *held_;
+}
+
+bool MessageProxy::release() {
+  const std::lock_guard lock(mutex_);
+  pick_.reset();
+  held_.reset();
+  return std::ranges::any_of(links_, [](const auto& link) { return link->release(); });
+}
+
 void MessageProxy::run() {
+  std::unique_lock lock(mutex_);
   std::vector<pollfd> waits;
   while (!ends_) {
     waits.assign(1, {listener_, POLLIN, 0});
@@ -82,8 +104,10 @@ void MessageProxy::run() {
       next = std::min(next, link->next());
     }
     const auto left = std::chrono::ceil<milliseconds>(next - std::chrono::steady_clock::now());
+    lock.unlock();
     (void)::poll(waits.data(), waits.size(), std::max(0, static_cast<int>(left.count())));
-    accept();
+    lock.lock();
+    if (waits.front().revents != 0) accept();
     std::erase_if(links_, [](const auto& link) { return !link->turn(); });
   }
   links_.clear();
@@ -108,7 +132,11 @@ void MessageProxy::treat(std::string_view frame, ProxyLink::Queue& queue) {
   const auto header = host::link_header(frame);
   std::string bytes(header.data(), header.size());
   bytes += frame;
-  const std::lock_guard lock(mutex_);
+  if (auto picked = pick_ ? pick_->take(frame) : std::nullopt) {
+    held_ = std::move(picked);
+    queue.emplace(ProxyLink::kHeld, std::move(bytes));
+    return;
+  }
   const bool is_hit = fault_ != MessageFault::none && rng_.chance(1, one_in_);
   Deadline due = now;
   if (is_hit) ++hits_;

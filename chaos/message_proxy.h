@@ -13,6 +13,7 @@
 
 #include "base/result.h"
 #include "base/rng.h"
+#include "chaos/message_pick.h"
 #include "chaos/proxy_link.h"
 
 namespace lockstep::chaos {
@@ -43,6 +44,12 @@ class MessageProxy {
   void set(MessageFault fault, std::uint64_t one_in);
   // How many did since set().
   [[nodiscard]] std::uint64_t hits() const { return hits_; }
+  // That one message waits, and those behind it pass. Errc::invalid: MessagePick::check().
+  Status hold(MessagePick pick);
+  // Which one waits. Errc::not_found: it has not come.
+  Result<std::string> held();
+  // It is sent, and none is looked for any more. False: none waited, or its connection has ended.
+  bool release();
 
  private:
   void run();
@@ -54,11 +61,11 @@ class MessageProxy {
   std::thread thread_;
   std::atomic<bool> ends_ = false;
   std::atomic<std::uint64_t> hits_ = 0;
-  std::mutex mutex_;  // guards the fault
+  std::mutex mutex_;  // guards all that follows
   MessageFault fault_ = MessageFault::none;
   std::uint64_t one_in_ = 1;
-
-  // The thread's.
+  std::optional<MessagePick> pick_;
+  std::optional<std::string> held_;
   std::vector<std::unique_ptr<ProxyLink>> links_;
   Rng rng_{0};
   Deadline free_at_{};  // of the slow way

@@ -115,6 +115,7 @@ class Nemesis {
   // The spare node joins first. Pairs of seats, 0 to 3, whose nodes do not reach each other.
   void cut_four(const std::vector<std::pair<std::size_t, std::size_t>>& apart);
   void unplug(std::size_t node);
+  void hold_message();
 
   // member_faults.cc
   Result<std::string> remove_member(const std::string& id, std::size_t asked);
@@ -125,6 +126,7 @@ class Nemesis {
   void move_port(std::size_t node);
   void restart_all();
   void hand_over();
+  Result<std::string> ask_to_hand_over(std::size_t node);
   void snapshot(std::size_t node);
 
   // clock_faults.cc

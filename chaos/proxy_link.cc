@@ -76,8 +76,16 @@ bool ProxyLink::turn() {
   return !is_last_ || !out_.empty() || !queue_.empty();
 }
 
+bool ProxyLink::release() {
+  auto held = queue_.extract(kHeld);
+  if (held.empty()) return false;
+  held.key() = std::chrono::steady_clock::now();
+  queue_.insert(std::move(held));
+  return true;
+}
+
 bool ProxyLink::take_near() {
-  std::array<char, 65536> piece{};
+  std::array<char, 65536> piece;  // NOLINT: to clear it takes longer than all the rest
   const ssize_t got = ::recv(near_, piece.data(), piece.size(), 0);
   if (got < 0) return would_wait();
   is_last_ = got == 0;
@@ -86,7 +94,7 @@ bool ProxyLink::take_near() {
 }
 
 bool ProxyLink::take_far() {
-  std::array<char, 65536> piece{};
+  std::array<char, 65536> piece;  // NOLINT: as above
   const ssize_t got = ::recv(far_, piece.data(), piece.size(), 0);
   if (got > 0) answer_.append(piece.data(), static_cast<std::size_t>(got));
   const bool lives = got > 0 || (got < 0 && would_wait());

@@ -21,6 +21,8 @@ class ProxyLink {
  public:
   // Bytes by the time when they are due.
   using Queue = std::multimap<Deadline, std::string>;
+  // What is due then waits for release().
+  static constexpr Deadline kHeld = Deadline::max();
   // Puts into the queue what is to become of a frame; nothing: it is lost.
   using Treat = std::function<void(std::string_view frame, Queue& queue)>;
 
@@ -36,6 +38,8 @@ class ProxyLink {
   [[nodiscard]] Deadline next() const;
   // Does what can be done now. False: the connection is over.
   bool turn();
+  // What is held is due now. False: nothing was.
+  bool release();
 
  private:
   bool take_near();
