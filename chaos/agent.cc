@@ -53,7 +53,13 @@ class Agent {
     };
     plain("can", &Agent::can);
     plain("power", &Agent::power);
-    plain("fail", &Agent::fail_disk);
+    plain("trapped", &Agent::trapped);
+    plain("untrap", &Agent::untrap);
+    verbs_["trap"] = [this](const Words& words) { return bender_.set_trap(words.at(1)); };
+    verbs_["fail"] = [this](const Words&) { return fail_disk(&DataDisk::cut_power); };
+    verbs_["read-only"] = [this](const Words&) { return fail_disk(&DataDisk::refuse_writes); };
+    verbs_["copy"] = [this](const Words&) { return disk_.copy(); };
+    verbs_["roll-back"] = [this](const Words&) { return disk_.roll_back(); };
     plain("heal", &Agent::heal);
     plain("fell", &Agent::fell);
     verbs_["watch"] = [this](const Words&) -> Result<std::string> {
@@ -209,15 +215,25 @@ class Agent {
     return disk_.restore_power();
   }
 
-  Result<std::string> fail_disk() {
-    TRY(disk_.cut_power());
+  Result<std::string> trapped() {
+    if (!bender_.trapped() || !server_.stopped())
+      return fail(Errc::not_found, "it has not come there");
+    return "it has stopped itself there";
+  }
+
+  // SIGCONT could come before the node has stopped itself.
+  Result<std::string> untrap() {
+    if (bender_.clear_trap() && server_.running()) TRY(server_.end(SIGKILL, kLease));
+    return server_.running() ? "it runs on" : server_.start();
+  }
+
+  Result<std::string> fail_disk(Status (DataDisk::*how)()) {
+    TRY((disk_.*how)());
     const auto ended = server_.expect_end(kFailPatience);
-    if (!ended) {
-      (void)server_.end(SIGKILL, kLease);
-      (void)disk_.restore_power();
-      return fail(Errc::timeout, "the node goes on with a disk that fails");
-    }
-    TRY(disk_.restore_power());
+    if (!ended) (void)server_.end(SIGKILL, kLease);
+    const Status mounted = disk_.mount_again();
+    if (!ended) return fail(Errc::timeout, "the node goes on with a disk that fails");
+    TRY(mounted);
     return *ended;
   }
 
@@ -227,6 +243,8 @@ class Agent {
     if (filled_) TRY(disk_.make_room());
     filled_ = false;
     TRY(bender_.heal());
+    disk_.drop_copy();
+    if (bender_.clear_trap() && server_.running()) TRY(server_.end(SIGKILL, kLease));
     if (server_.running()) TRY(server_.go_on());
     if (std::exchange(moved_, false)) {
       server_.set_arguments(options_.command);

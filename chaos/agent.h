@@ -18,8 +18,12 @@
 //  - mend: no cut any more, and every message passes
 //  - power: the power of node and disk is cut; `start` is next
 //  - fail: the disk fails from now on, and the node has to end by itself; then it is whole again
+//  - read-only: the same, but the disk can still be read
+//  - trap POINT: the node stops there (bender.h); trapped: whether it has; untrap: no trap any
+//  more,
+//    and the node runs, anew if it had stopped
 //  - fill, room: data_disk.h
-//  - wipe, rot SEED: likewise, while the node is down
+//  - wipe, rot SEED, copy, roll-back: likewise, while the node is down
 //  - clock wall MS, clock rate MS, clock leap MS, clock strobe MS HALF_MS: bender.h;
 //    clock right: none of these, and syncs as the disk is
 //  - sync MS: each sync of the node's takes so much longer; syncs: how many did

@@ -104,6 +104,13 @@ std::string Bender::slow_syncs(Duration delay) {
   return put(next);
 }
 
+Result<std::string> Bender::set_trap(const std::string& point) {
+  const auto found = std::ranges::find(kCrashPoints, point, &CrashPoint::name);
+  if (found == kCrashPoints.end()) return fail(Errc::invalid, "no point is called " + point);
+  shared_->trap = static_cast<int>(found - kCrashPoints.begin());
+  return "it will stop at " + point;
+}
+
 Result<std::string> Bender::heal() {
   const Bend bent = from_now(bend());
   const Bend right{

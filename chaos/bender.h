@@ -35,6 +35,13 @@ class Bender {
   // All is right from now on. What the monotonic clock is ahead it stays: it cannot go back.
   Result<std::string> heal();
 
+  // The node stops (SIGSTOP) when it next comes to this one of kCrashPoints. Errc::invalid: none
+  // has that name.
+  Result<std::string> set_trap(const std::string& point);
+  [[nodiscard]] bool trapped() const { return shared_->trap == SharedBend::kSprung; }
+  // True: too late, the node has stopped or is about to.
+  bool clear_trap() { return shared_->trap.exchange(SharedBend::kNoTrap) == SharedBend::kSprung; }
+
   // So many syncs took longer so far.
   [[nodiscard]] std::uint64_t slowed() const { return shared_->slow_syncs; }
   [[nodiscard]] Bend bend() const { return shared_->read(); }

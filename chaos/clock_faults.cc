@@ -18,8 +18,6 @@ using Steady = std::chrono::steady_clock;
 
 constexpr const char* kTimeQuery =
     "SELECT CAST(round(unixepoch('now', 'subsec') * 1000) AS INTEGER)";
-// Changes nothing, and is an entry of the log all the same.
-constexpr const char* kIdleWrite = R"(["DELETE FROM noise WHERE id < 0"])";
 constexpr Duration kQuick = milliseconds(100);  // an answer that tells a time has to be
 constexpr int kTries = 20;
 
@@ -71,8 +69,7 @@ double seconds_between(const Uptime& first, const Uptime& second) {
 std::optional<Duration> write_time(const Place& place) {
   for (int i = 0; i < kTries; ++i) {
     const auto before = Steady::now();
-    if (order(place, json_request("POST", "/db/execute", kIdleWrite), seconds(3)))
-      return Steady::now() - before;
+    if (commit_nothing(place)) return Steady::now() - before;
     std::this_thread::sleep_for(milliseconds(50));
   }
   return std::nullopt;
@@ -175,6 +172,11 @@ void Nemesis::slow_disk(std::size_t node) {
   const Duration delay = milliseconds(rng_.between(20, 400));
   const auto count = [&] { return ask(node, "syncs"); };
   std::string before;
+  const auto more = [&]() -> Result<std::string> {
+    TRY_ASSIGN(std::string now, count());
+    if (now == before) return fail(Errc::refused, "it has not synced anything");
+    return now;
+  };
   play(
       name_of(node),
       [&]() -> Result<std::string> {
@@ -184,8 +186,7 @@ void Nemesis::slow_disk(std::size_t node) {
       [&]() -> Result<std::string> {
         // The others may be a majority without it: what every write must wait for is its own sync.
         const auto took = write_time(cluster_.places()[node]);
-        TRY_ASSIGN(const std::string now, count());
-        if (now == before) return fail(Errc::refused, "it has not synced anything");
+        TRY_ASSIGN(const std::string now, eventually(more));
         return fmt::format("{} syncs took {} longer; a write takes {}",
                            std::stoull(now) - std::stoull(before), in_ms(delay),
                            took ? in_ms(*took) : "too long");

@@ -123,13 +123,29 @@ Status DataDisk::cut_power() {
   return {};
 }
 
-Result<std::string> DataDisk::restore_power() {
+// A plain remount is refused while files are open for writing.
+Status DataDisk::refuse_writes() {
+  TRY(demand_own());
+  // Some kernels do it and report a failure: the write decides.
+  (void)::mount(nullptr, folder_.c_str(), nullptr, MS_REMOUNT, "abort");
+  const File probe(folder_ + "/lost+found/probe", O_RDWR | O_CREAT | O_TRUNC);
+  if (probe.get() >= 0 && ::write(probe.get(), "x", 1) == 1)
+    return fail(Errc::io, "the disk still takes writes");
+  return {};
+}
+
+Status DataDisk::mount_again() {
+  TRY(demand_own());
   int tries = 0;
   while (::umount2(folder_.c_str(), 0) != 0) {
     if (errno != EBUSY || ++tries == kUnmountTries) return system_failure("umount " + folder_);
     std::this_thread::sleep_for(std::chrono::milliseconds(5));
   }
-  TRY(mount_image());
+  return mount_image();
+}
+
+Result<std::string> DataDisk::restore_power() {
+  TRY(mount_again());
   char letter = '?';
   {
     const File file(canary(), O_RDONLY);
@@ -180,6 +196,29 @@ Result<std::string> DataDisk::wipe() {
   if (error) return fail(Errc::io, folder_ + ": " + error.message());
   if (files == 0) return fail(Errc::not_found, "there was nothing to lose");
   return std::to_string(files) + " files removed";
+}
+
+Result<std::string> DataDisk::copy() {
+  drop_copy();
+  TRY(run_tool({"cp", "-a", folder_ + "/data", older()}));
+  // Or the next power cut would make of an old disk a damaged one.
+  for (const auto& each : fs::recursive_directory_iterator(older()))
+    if (::fsync(File(each.path(), O_RDONLY).get()) != 0) return system_failure(each.path());
+  return "copied";
+}
+
+Result<std::string> DataDisk::roll_back() {
+  if (!fs::exists(older())) return fail(Errc::not_found, "there is no copy");
+  TRY_ASSIGN(const std::string wiped, wipe());
+  if (::rename(older().c_str(), (folder_ + "/data").c_str()) != 0 ||
+      ::fsync(File(folder_, O_RDONLY).get()) != 0)
+    return system_failure(older());
+  return wiped + ", older ones in their place";
+}
+
+void DataDisk::drop_copy() {
+  std::error_code ignored;
+  fs::remove_all(older(), ignored);
 }
 
 // In each page, since nobody reads one whose successor is in the write-ahead file.

@@ -33,6 +33,10 @@ class DataDisk {
   // After cut_power(), once the node is gone: mounts the disk again. "what was not synced is gone",
   // or Errc::corrupt if it is not, and the cut was none.
   Result<std::string> restore_power();
+  // The file system turns read-only under its writers, as after an error; shown by a write of ours.
+  Status refuse_writes();
+  // After either, once the node is gone.
+  Status mount_again();
   // "no space left": shown by a write of our own.
   Result<std::string> fill();
   Result<std::string> make_room();
@@ -41,12 +45,18 @@ class DataDisk {
   Result<std::string> wipe();
   // One bit flips in each page of the database.
   Result<std::string> rot(std::uint64_t seed);
+  // Keeps a copy of all its data,
+  Result<std::string> copy();
+  // which takes the place of the data, durably. Errc::not_found: there is none.
+  Result<std::string> roll_back();
+  void drop_copy();
 
  private:
   Status demand_own() const;
   Status mount_image();
   Status write_canary(char letter, bool sync);
   bool take_rest(int filler) const;
+  [[nodiscard]] std::string older() const { return folder_ + "/older"; }
   [[nodiscard]] std::string canary() const { return folder_ + "/lost+found/canary"; }
   [[nodiscard]] std::string filler() const { return folder_ + "/lost+found/filler"; }
 

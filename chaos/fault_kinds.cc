@@ -18,6 +18,8 @@ std::span<const Nemesis::Kind> Nemesis::kinds() {
        [](Nemesis& n) { n.kill_again_and_again(n.leader_or_any()); }},
       {"kill-frozen", "process", "a node stands still for a while and never goes on",
        [](Nemesis& n) { n.kill_frozen(n.leader_or_any()); }},
+      {"kill-at-point", "clock", "kill -9 just before or after the sync of a certain file",
+       [](Nemesis& n) { n.crash_at_point("kill"); }},
       {"terminate", "process", "a node is told to end, as for an upgrade",
        [](Nemesis& n) { n.terminate(n.leader_or_any()); }},
       {"freeze", "process", "a node stands still (SIGSTOP) and goes on",
@@ -60,9 +62,16 @@ std::span<const Nemesis::Kind> Nemesis::kinds() {
       {"power", "disk", "a machine loses power: what was not synced is gone",
        [](Nemesis& n) { n.power(n.leader_or_any()); }},
       {"power-all", "disk", "all machines lose power at once", [](Nemesis& n) { n.power_all(); }},
+      {"power-at-point", "disk clock",
+       "power is lost just before or after the sync of a certain file",
+       [](Nemesis& n) { n.crash_at_point("power"); }},
       {"full-disk", "disk", "a disk is full", [](Nemesis& n) { n.fill_disk(n.leader_or_any()); }},
       {"failing-disk", "disk", "a disk fails every write, and the node has to end",
-       [](Nemesis& n) { n.fail_disk(n.leader_or_any()); }},
+       [](Nemesis& n) { n.fail_disk(n.leader_or_any(), "fail"); }},
+      {"read-only-disk", "disk", "a disk turns read-only, and the node has to end",
+       [](Nemesis& n) { n.fail_disk(n.leader_or_any(), "read-only"); }},
+      {"rolled-back-disk", "files log", "a follower comes back with an older copy of its data",
+       [](Nemesis& n) { n.roll_back(); }},
       {"rot", "log", "bits of the database flip while a node is down",
        [](Nemesis& n) { n.rot(n.any()); }},
       {"lost-disk", "files", "a node comes back with nothing, and is let in again",
@@ -189,65 +198,6 @@ void Nemesis::spoil_messages(std::size_t node, const std::string& fault, unsigne
   play(
       name_of(node), [&] { return ask(node, fmt::format("message {} {}", fault, one_in)); },
       [&] { return counted(node, "messages", "messages"); }, [&] { return ask(node, "mend"); });
-}
-
-void Nemesis::power(std::size_t node) {
-  play(
-      name_of(node), [&] { return ask(node, "power"); },
-      [&]() -> Result<std::string> { return "the canary says so"; },
-      [&] { return ask(node, "start"); });
-}
-
-void Nemesis::power_all() {
-  play(
-      "all", [&] { return ask_all("power"); },
-      [&]() -> Result<std::string> { return "the canaries say so"; },
-      [&] { return ask_all("start"); });
-}
-
-void Nemesis::fill_disk(std::size_t node) {
-  play(
-      name_of(node), [&] { return ask(node, "fill"); },
-      [&]() -> Result<std::string> { return "a write of the agent failed"; },
-      [&] { return ask(node, "room"); });
-}
-
-void Nemesis::fail_disk(std::size_t node) {
-  play(
-      name_of(node),
-      [&]() -> Result<std::string> {
-        const auto how = ask(node, "fail");
-        const std::string& words = how ? *how : how.error().text;
-        // Whatever else it does: it took what it could not keep.
-        if (how ? words != "exit code 1" : words.contains("goes on with a disk that fails"))
-          add(verdict_, {Cause::node_ended, "a failing disk does not end a node as it should\n" +
-                                                name_of(node) + ": " + words});
-        return how;
-      },
-      [&]() -> Result<std::string> { return "the node has ended"; },
-      [&] { return ask(node, "start"); });
-}
-
-void Nemesis::rot(std::size_t node) {
-  // Only a minority may be damaged, and those that mend it have to be there.
-  if (!await_ready()) return;
-  constexpr const char* kDamaged = "damaged storage";
-  std::string before;
-  play(
-      name_of(node),
-      [&]() -> Result<std::string> {
-        TRY_ASSIGN(before, ask(node, std::string("said ") + kDamaged));
-        TRY(ask(node, "kill"));
-        TRY_ASSIGN(const std::string what,
-                   ask(node, "rot " + std::to_string(rng_.below(1u << 15))));
-        TRY(ask(node, "start"));
-        return what;
-      },
-      [&] { return await_line(node, kDamaged, before); },
-      [&]() -> Result<std::string> {
-        if (!await_ready()) return fail(Errc::refused, "it is not repaired");
-        return "ready";
-      });
 }
 
 }  // namespace lockstep::chaos

@@ -95,6 +95,13 @@ Result<std::string> order(const Place& place, const api::Request& request, Durat
   return text;
 }
 
+Result<std::string> commit_nothing(const Place& place) {
+  const auto request = json_request("POST", "/db/execute", R"(["DELETE FROM noise WHERE id < 0"])");
+  TRY_ASSIGN(std::string answer, order(place, request, seconds(3)));
+  if (answer.contains("\"error\"")) return fail(Errc::refused, answer);
+  return answer;
+}
+
 api::Request json_request(std::string method, std::string target, std::string body) {
   return {.method = std::move(method),
           .target = std::move(target),

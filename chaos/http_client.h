@@ -28,6 +28,9 @@ std::optional<std::string> get_page(const Place& place, const std::string& targe
 // One request by a connection of its own: status and body, if the status is 2xx. Errc::refused: it
 // is another one, or there was no answer in time.
 Result<std::string> order(const Place& place, const api::Request& request, Duration timeout);
+// A write that changes nothing, and is an entry of the log all the same. Errc::refused: it is not
+// known to be committed within three seconds.
+Result<std::string> commit_nothing(const Place& place);
 // With a body of JSON, or none.
 api::Request json_request(std::string method, std::string target, std::string body = {});
 

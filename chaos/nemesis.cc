@@ -69,8 +69,8 @@ Verdict Nemesis::heal() {
 
 Result<std::string> Nemesis::ask(std::size_t node, const std::string& line) {
   // Before and after, so that no read is taken for one of a life that it may not be of.
-  const bool changes_life =
-      std::string_view(" start kill term power fail ").contains(" " + line + " ");
+  const bool changes_life = std::string_view(" start kill term power fail read-only untrap heal ")
+                                .contains(" " + line + " ");
   if (changes_life) workload_.new_life(node);
   auto answer = cluster_.ask(node, line);
   if (changes_life) workload_.new_life(node);

@@ -103,13 +103,19 @@ class Nemesis {
   void cut_all();
   // One in `one_in` of its messages is what `fault` says (message_proxy.h).
   void spoil_messages(std::size_t node, const std::string& fault, unsigned one_in);
+  // By SIGTERM. A bug if the exit code is not 0.
+  Result<std::string> end_well(std::size_t node);
+
+  // disk_faults.cc
   void power(std::size_t node);
   void power_all();
   void fill_disk(std::size_t node);
-  void fail_disk(std::size_t node);
+  // `line`: "fail" or "read-only".
+  void fail_disk(std::size_t node, const std::string& line);
   void rot(std::size_t node);
-  // By SIGTERM. A bug if the exit code is not 0.
-  Result<std::string> end_well(std::size_t node);
+  void roll_back();
+  // `line`: how it ends there, "kill" or "power".
+  void crash_at_point(const std::string& line);
 
   // link_faults.cc
   // The spare node joins first. Pairs of seats, 0 to 3, whose nodes do not reach each other.

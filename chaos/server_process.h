@@ -41,6 +41,7 @@ class ServerProcess {
   // "state T": stopped, all its threads, as /proc tells.
   Result<std::string> stop();
   Result<std::string> go_on();
+  [[nodiscard]] bool stopped() const { return running() && state() == 'T'; }
   // Looks whether it ended by itself, and remembers how.
   void reap();
   // How it last ended though nobody asked it to; "" if it never did. Told once, however often it

@@ -6,6 +6,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <string_view>
 
 #include "base/time.h"
 
@@ -34,6 +35,27 @@ struct Bend {
   friend bool operator==(const Bend&, const Bend&) = default;
 };
 
+// Where a node can be stopped: at the sync of a file whose name fits a pattern of the shell.
+struct CrashPoint {
+  std::string_view name;
+  const char* file;
+  bool synced;  // false: all is written, and the sync has not begun
+};
+inline constexpr std::array<CrashPoint, 12> kCrashPoints{{
+    {"log-written", "log-*", false},
+    {"log-synced", "log-*", true},
+    {"vote-written", "vote", false},
+    {"vote-synced", "vote", true},
+    {"wal-written", "db.sqlite-wal", false},
+    {"wal-synced", "db.sqlite-wal", true},
+    {"database-written", "db.sqlite", false},
+    {"database-synced", "db.sqlite", true},
+    {"sums-written", "sums-?", false},
+    {"sums-synced", "sums-?", true},
+    {"manifest-written", "manifest", false},
+    {"manifest-synced", "manifest", true},
+}};
+
 // One writer; readers see all of a bend or nothing of it.
 class SharedBend {
  public:
@@ -59,6 +81,10 @@ class SharedBend {
   }
   // Syncs that took longer, counted by the node.
   std::atomic<std::uint64_t> slow_syncs = 0;
+  // The agent sets a place in kCrashPoints. The node that comes there makes it kSprung, and stops.
+  static constexpr int kNoTrap = -1;
+  static constexpr int kSprung = -2;
+  std::atomic<int> trap = kNoTrap;
 
  private:
   using Values = std::array<std::int64_t, 7>;

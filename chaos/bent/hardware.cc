@@ -2,13 +2,16 @@
 // node's agent wants them.
 #include "host/hardware.h"
 
+#include <fnmatch.h>
 #include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
+#include <csignal>
 #include <cstdlib>
+#include <filesystem>
 #include <thread>
 
 #include "base/check.h"
@@ -44,6 +47,18 @@ std::int64_t read_clock(clockid_t clock) {
   return Duration(seconds(t.tv_sec) + nanoseconds(t.tv_nsec)).count();
 }
 
+// The whole process stands still, so that the agent can choose how it ends.
+void pass_point(int descriptor, bool synced) {
+  int trap = shared() != nullptr ? shared()->trap.load() : SharedBend::kNoTrap;
+  if (trap < 0) return;
+  const chaos::CrashPoint& point = chaos::kCrashPoints.at(static_cast<std::size_t>(trap));
+  std::error_code ignored;
+  const auto file =
+      std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(descriptor), ignored);
+  if (point.synced != synced || ::fnmatch(point.file, file.filename().c_str(), 0) != 0) return;
+  if (shared()->trap.compare_exchange_strong(trap, SharedBend::kSprung)) std::raise(SIGSTOP);
+}
+
 }  // namespace
 
 // Where the agent changes the rate between our look at the clock and at the bend, the difference
@@ -72,7 +87,10 @@ int sync_data(int descriptor) {
     std::this_thread::sleep_for(delay);
     ++shared()->slow_syncs;
   }
-  return ::fdatasync(descriptor);
+  pass_point(descriptor, false);
+  const int result = ::fdatasync(descriptor);
+  if (result == 0) pass_point(descriptor, true);
+  return result;
 }
 
 }  // namespace lockstep::host

@@ -3,9 +3,12 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <chrono>
+#include <csignal>
+#include <filesystem>
 
 #include "chaos/agent.h"
 #include "host/hardware.h"
@@ -48,6 +51,32 @@ TEST(Bender, a_node_sees_a_wrong_wall_clock_until_it_is_right_again) {
   EXPECT_NEAR(static_cast<double>(wall_ahead_ms()), -100'000, 50);
   ASSERT_TRUE(bender().heal());
   EXPECT_NEAR(static_cast<double>(wall_ahead_ms()), 0, 50);
+}
+
+// Whether a process stops that syncs a file of this name.
+bool stops_at(const std::string& name) {
+  const std::string folder = testing::TempDir() + "trap-" + std::to_string(::getpid());
+  std::filesystem::create_directory(folder);
+  const pid_t pid = ::fork();
+  if (pid == 0) ::_exit(host::sync_data(::creat((folder + "/" + name).c_str(), 0600)));
+  int status = 0;
+  ::waitpid(pid, &status, WUNTRACED);
+  if (WIFSTOPPED(status) && ::kill(pid, SIGKILL) == 0) ::waitpid(pid, nullptr, 0);
+  std::filesystem::remove_all(folder);
+  return WIFSTOPPED(status);
+}
+
+TEST(Bender, a_node_stops_at_the_named_point_only_and_once) {
+  EXPECT_FALSE(bender().set_trap("nowhere"));
+  ASSERT_TRUE(bender().set_trap("database-synced"));
+  EXPECT_FALSE(stops_at("db.sqlite-wal"));
+  EXPECT_FALSE(bender().trapped());
+  EXPECT_TRUE(stops_at("db.sqlite"));
+  EXPECT_FALSE(stops_at("db.sqlite"));
+  EXPECT_TRUE(bender().clear_trap());
+  ASSERT_TRUE(bender().set_trap("log-written"));
+  EXPECT_FALSE(bender().clear_trap());
+  EXPECT_FALSE(stops_at("log-01"));
 }
 
 TEST(Bender, a_monotonic_clock_never_goes_back) {
