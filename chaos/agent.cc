@@ -15,6 +15,7 @@
 #include <fstream>
 #include <functional>
 #include <map>
+#include <thread>
 #include <utility>
 
 #include "chaos/bender.h"
@@ -32,6 +33,7 @@ constexpr Duration kLease = seconds(5);
 constexpr Duration kTermPatience = seconds(15);
 constexpr Duration kFailPatience = seconds(20);
 constexpr int kLookMs = 50;
+constexpr Duration kRation = milliseconds(2);  // for so long a starved node runs at each look
 
 volatile std::sig_atomic_t told_to_end = 0;
 
@@ -69,7 +71,8 @@ class Agent {
     verbs_["kill"] = [this](const Words&) { return server_.end(SIGKILL, kLease); };
     verbs_["term"] = [this](const Words&) { return server_.end(SIGTERM, kTermPatience); };
     verbs_["stop"] = [this](const Words&) { return server_.stop(); };
-    verbs_["cont"] = [this](const Words&) { return server_.go_on(); };
+    verbs_["cont"] = [this](const Words&) { return starved_ = false, server_.go_on(); };
+    verbs_["starve"] = [this](const Words&) { return starved_ = true, server_.stop(); };
     verbs_["cut"] = [this](const Words& words) { return cut(words); };
     verbs_["hits"] = [this](const Words&) -> Result<std::string> {
       TRY_ASSIGN(const std::uint64_t hits, firewall_.hits());
@@ -159,6 +162,11 @@ class Agent {
     // Children of the node that outlived it are ours in a container.
     while (!server_.running() && ::waitpid(-1, nullptr, WNOHANG) > 0) {
     }
+    // What a quota of a control group does, which would need root and outlive a killed agent.
+    if (starved_ && server_.go_on()) {
+      std::this_thread::sleep_for(kRation);
+      (void)server_.stop();
+    }
     if (broken_ && Clock::now() - heard_ > kLease) (void)heal();
   }
 
@@ -170,9 +178,9 @@ class Agent {
 
  private:
   Result<std::string> can() {
-    return std::string("process files") + (net_ ? " net" : "") + (messages_ ? " messages" : "") +
-           (disk_.own() ? " disk" : "") + (options_.log.empty() ? "" : " log") +
-           (bends_ ? " clock" : "");
+    return std::string("process processor files") + (net_ ? " net" : "") +
+           (messages_ ? " messages" : "") + (disk_.own() ? " disk" : "") +
+           (options_.log.empty() ? "" : " log") + (bends_ ? " clock" : "");
   }
 
   Result<std::string> fell() {
@@ -242,6 +250,7 @@ class Agent {
     TRY(mend());
     if (filled_) TRY(disk_.make_room());
     filled_ = false;
+    starved_ = false;
     TRY(bender_.heal());
     disk_.drop_copy();
     if (bender_.clear_trap() && server_.running()) TRY(server_.end(SIGKILL, kLease));
@@ -287,6 +296,7 @@ class Agent {
   bool bends_ = false;
   bool cut_ = false;
   bool filled_ = false;
+  bool starved_ = false;
   bool moved_ = false;
   bool broken_ = false;  // something may be, since it last healed
 };

@@ -2,10 +2,11 @@
 // node's: process, network, disk. It obeys lines over TCP, one per connection, and answers each
 // with one line, "ok ..." and what it saw, or "no ..." and why not:
 //
-//  - can: what there is to break or to read here: "process", "files", "net",
+//  - can: what there is to break or to read here: "process", "processor", "files", "net",
 //    "messages", "disk", "log", "clock"
 //  - start, kill, term: the node; `term` waits for its end in good order
 //  - stop, cont: SIGSTOP, SIGCONT
+//  - starve: the node runs for 2 ms in 50, until `cont`
 //  - watch: "running" or "down"
 //  - fell: how the node ended though nobody asked it to, since this was last asked; "no": it did
 //  not

@@ -47,15 +47,11 @@ struct Uptime {
   Steady::time_point at;
 };
 std::optional<Uptime> uptime_of(const Place& place) {
-  constexpr std::string_view kName = "\nlockstep_uptime_seconds ";
   for (int i = 0; i < kTries; ++i) {
     const auto before = Steady::now();
-    const auto page = get_page(place, "/metrics");
+    const auto uptime = get_metric(place, "lockstep_uptime_seconds");
     const auto after = Steady::now();
-    const std::size_t at = page ? page->find(kName) : std::string::npos;
-    if (at != std::string::npos && after - before < kQuick)
-      return Uptime{std::strtod(page->c_str() + at + kName.size(), nullptr),
-                    before + (after - before) / 2};
+    if (uptime && after - before < kQuick) return Uptime{*uptime, before + (after - before) / 2};
     std::this_thread::sleep_for(milliseconds(20));
   }
   return std::nullopt;

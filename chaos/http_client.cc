@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstdlib>
 #include <string_view>
 
 namespace lockstep::chaos {
@@ -42,6 +43,8 @@ std::size_t body_bytes(const api::Response& response) {
   return bytes;
 }
 
+}  // namespace
+
 Result<api::Response> receive(Socket& socket, Deadline deadline) {
   std::string bytes;
   std::size_t head = std::string::npos;
@@ -60,18 +63,20 @@ Result<api::Response> receive(Socket& socket, Deadline deadline) {
   return response;
 }
 
-}  // namespace
+std::string bytes_of(const api::Request& request, const Place& place) {
+  std::string bytes =
+      fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\n", request.method, request.target, place.name);
+  for (const auto& [name, value] : request.headers) bytes += name + ": " + value + "\r\n";
+  bytes += fmt::format("Content-Length: {}\r\n\r\n", request.body.size()) + request.body;
+  return bytes;
+}
 
 sim::Exchange HttpClient::ask(const api::Request& request, Duration timeout) {
   const Deadline deadline = std::chrono::steady_clock::now() + timeout;
   // Nothing was sent as long as there is no connection.
   if (!socket_.fresh() && !socket_.open(place_.address, place_.http_port, deadline))
     return {.fate = Fate::refused, .response = {}};
-  std::string bytes =
-      fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\n", request.method, request.target, place_.name);
-  for (const auto& [name, value] : request.headers) bytes += name + ": " + value + "\r\n";
-  bytes += fmt::format("Content-Length: {}\r\n\r\n", request.body.size()) + request.body;
-  const Status sent = socket_.send(bytes, deadline);
+  const Status sent = socket_.send(bytes_of(request, place_), deadline);
   auto response = sent ? receive(socket_, deadline) : std::unexpected(sent.error());
   if (response) return {.fate = Fate::answered, .response = std::move(*response)};
   socket_.close();
@@ -85,6 +90,13 @@ std::optional<std::string> get_page(const Place& place, const std::string& targe
       client.ask({.method = "GET", .target = target, .headers = {}, .body = {}}, timeout);
   if (exchange.fate != Fate::answered || exchange.response.status != 200) return std::nullopt;
   return std::move(exchange.response.body);
+}
+
+std::optional<double> get_metric(const Place& place, const std::string& name) {
+  const std::string page = get_page(place, "/metrics").value_or("");
+  const std::size_t at = page.find("\n" + name + " ");
+  if (at == std::string::npos) return std::nullopt;
+  return std::strtod(page.c_str() + at + name.size() + 2, nullptr);
 }
 
 Result<std::string> order(const Place& place, const api::Request& request, Duration timeout) {

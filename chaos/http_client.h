@@ -25,6 +25,14 @@ class HttpClient {
 std::optional<std::string> get_page(const Place& place, const std::string& target,
                                     Duration timeout = seconds(1));
 
+// The value of a metric without labels; nothing: the node does not tell it within a second.
+std::optional<double> get_metric(const Place& place, const std::string& name);
+
+// A request as it is sent.
+std::string bytes_of(const api::Request& request, const Place& place);
+// The next answer, whole. Errc::io, Errc::timeout: socket.h.
+Result<api::Response> receive(Socket& socket, Deadline deadline);
+
 // One request by a connection of its own: status and body, if the status is 2xx. Errc::refused: it
 // is another one, or there was no answer in time.
 Result<std::string> order(const Place& place, const api::Request& request, Duration timeout);

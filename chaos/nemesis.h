@@ -123,6 +123,11 @@ class Nemesis {
   void unplug(std::size_t node);
   void hold_message();
 
+  // load_faults.cc
+  void starve(std::size_t node);
+  void slow_clients(std::size_t node);
+  void half_clients(std::size_t node);
+
   // member_faults.cc
   Result<std::string> remove_member(const std::string& id, std::size_t asked);
   void lose_disk(std::size_t node);
