@@ -36,7 +36,8 @@ class Nemesis {
   Status prepare();
   // Until `end`, or until something is proven that ends the run. In between the cluster is whole.
   Verdict run(Deadline end);
-  // Does what the story says. inconclusive: a step missed its moment; the words say which.
+  // Does what the story says. inconclusive: a step missed its moment, or is not mappable; the words
+  // say which.
   Verdict tell(const sim::Story& story);
   // Everything is healed, and the agents say so. infrastructure: one does not. node_ended: one had
   // ended.

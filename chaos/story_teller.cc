@@ -1,45 +1,18 @@
 // Nemesis::tell(): what the simulator's stories say, done to real nodes.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <thread>
 
 #include "chaos/nemesis.h"
+#include "chaos/story_map.h"
 
 namespace lockstep::chaos {
-namespace {
 
 using sim::Deed;
 
-const char* verb_of(Deed deed) {
-  switch (deed) {
-    case Deed::kill:
-      return "kill";
-    case Deed::power:
-      return "power";
-    case Deed::isolate:
-      return "cut both";
-    case Deed::deaf:
-      return "cut deaf";
-    case Deed::mute:
-      return "cut mute";
-    case Deed::freeze:
-      return "stop";
-    case Deed::start:
-      return "start";
-    case Deed::mend:
-      return "mend";
-    case Deed::thaw:
-      return "cont";
-    case Deed::count_:
-      break;
-  }
-  return "";
-}
-
-}  // namespace
-
 std::string Nemesis::line_for(Deed deed, std::size_t node) const {
-  std::string line = verb_of(deed);
+  std::string line(real_deed(deed).verb);
   if (!line.starts_with("cut ")) return line;
   for (const Place& each : cluster_.places())
     if (each.name != name_of(node)) line += " " + each.address;
@@ -57,6 +30,8 @@ bool Nemesis::await_new_leader(const sim::Cast& cast) {
 }
 
 Verdict Nemesis::tell(const sim::Story& story) {
+  if (const Status mappable = check_mappable(story, able_); !mappable)
+    return {Cause::inconclusive, mappable.error().text};
   sim::Cast cast(cluster_.places().size());
   for (std::size_t i = 0; i < story.steps.size(); ++i) {
     const sim::StoryStep& step = story.steps[i];
@@ -64,7 +39,11 @@ Verdict Nemesis::tell(const sim::Story& story) {
       return Verdict{Cause::inconclusive, fmt::format("step {} missed its moment: {}", i + 1, why)};
     };
     if (step.awaits_leader && !await_new_leader(cast)) return missed("nobody new leads");
-    std::this_thread::sleep_for(step.after);
+    // A step may wait longer than an agent does before it heals.
+    for (Duration left = step.after; left > Duration(); left -= seconds(1)) {
+      keep_in_touch();
+      std::this_thread::sleep_for(std::min<Duration>(left, seconds(1)));
+    }
     const std::vector<std::size_t> whom = cast.find(step.who, leader());
     if (whom.empty()) return missed(std::string("there is no ") + sim::who_name(step.who));
     std::vector<std::thread> threads;

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "chaos/run.h"
+#include "chaos/story_map.h"
 #include "sim/check/history_parse.h"
 
 namespace lockstep::chaos {
@@ -150,6 +151,7 @@ int run_swarm(const SwarmOptions& options) {
 }
 
 int run_replay(const SwarmOptions& options, std::uint64_t tries) {
+  fmt::print("{}", describe_mapping(options.story));
   std::uint64_t missed = 0;
   Verdict last;
   for (std::uint64_t i = 0; i < tries; ++i) {
