@@ -57,7 +57,7 @@ int run(const std::vector<std::string_view>& arguments) {
     case Verb::agent:
       return run_agent(options->agent);
     case Verb::check:
-      return check_folder(options->subject);
+      return check_folder(options->subject, options->swarm.foreign);
     case Verb::doctor:
       return run_doctor(options->swarm.program);
     case Verb::heal:

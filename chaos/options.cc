@@ -134,6 +134,12 @@ Status take(Options& options, Text argument) {
     options.subject = argument;
     return {};
   }
+  const bool judges = options.verb == Verb::swarm || options.verb == Verb::check;
+  if (judges && (argument == "--knossos" || argument == "--porcupine")) {
+    options.swarm.foreign =
+        argument == "--knossos" ? check::Foreign::knossos : check::Foreign::porcupine;
+    return {};
+  }
   const std::size_t equals = argument.find('=');
   const auto& known = setters(options.verb);
   const auto setter = argument.starts_with("--") && equals != Text::npos
@@ -215,6 +221,7 @@ lockstep-chaos swarm [--seed=N] [--minutes=N] [--seconds=N] [--faults=A,B] [--ba
     --faults      only these (see doctor), or none: a control
     --lockstepd   the program (default: the one that was built with this one, whose clocks can be wrong)
     --bug         one of `lockstep-sim --list-bugs`, in a lockstepd that has them: target lockstepd-with-bugs
+    --porcupine, --knossos   that judge is asked about each run as well; check takes these, too
     --out         folder for what a run leaves (chaos-out)
 lockstep-chaos replay STORY [--tries=10] [--bug=...] ...
     tells a story that lockstep-sim --find-story has found to real nodes, until it breaks a promise there, too

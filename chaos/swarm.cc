@@ -30,6 +30,24 @@ std::string text_of(const std::string& path) {
   return text.str();
 }
 
+Verdict judge_folder(const std::string& folder, std::optional<check::Foreign> foreign) {
+  const auto history =
+      check::parse_history(text_of(folder + "/history.jsonl"), check::Format::jsonl, {});
+  const auto lists = check::parse_lists(text_of(folder + "/transactions.edn"));
+  Verdict verdict;
+  if (!history || !lists || history->operations.empty()) {
+    const std::string problem = !history ? history.error().text : !lists ? lists.error().text : "";
+    verdict = {Cause::infrastructure, "there is no history to judge in " + folder + "\n" + problem};
+  } else {
+    verdict = judge(*history, nullptr);
+    add(verdict, judge(*lists));
+    if (foreign) add(verdict, ask_foreign(*foreign, *history, *lists));
+    fmt::print("{} operations, {} transactions\n", history->operations.size(),
+               lists->transactions.size());
+  }
+  return verdict;
+}
+
 struct Totals {
   Verdict worst;
   std::uint64_t runs = 0;
@@ -138,7 +156,10 @@ int run_swarm(const SwarmOptions& options) {
     if (ended == going.end()) continue;
     const Going run = std::move(ended->second);
     going.erase(ended);
-    const Summary summary = load_summary(run.folder + "/summary");
+    Summary summary = load_summary(run.folder + "/summary");
+    // Not within the run, whose namespaces have no network to fetch a judge from.
+    if (options.foreign && summary.verdict.cause == Cause::none)
+      summary.verdict = judge_folder(run.folder, options.foreign);
     print_run(run.seed, summary, run.folder, Clock::now() - run.began);
     count(totals, summary);
     // The last one stays, for who wants to see a report.
@@ -176,20 +197,8 @@ int run_replay(const SwarmOptions& options, std::uint64_t tries) {
   return static_cast<int>(last.cause);
 }
 
-int check_folder(const std::string& folder) {
-  const auto history =
-      check::parse_history(text_of(folder + "/history.jsonl"), check::Format::jsonl, {});
-  const auto lists = check::parse_lists(text_of(folder + "/transactions.edn"));
-  Verdict verdict;
-  if (!history || !lists || history->operations.empty()) {
-    const std::string problem = !history ? history.error().text : !lists ? lists.error().text : "";
-    verdict = {Cause::infrastructure, "there is no history to judge in " + folder + "\n" + problem};
-  } else {
-    verdict = judge(*history, nullptr);
-    add(verdict, judge(*lists));
-    fmt::print("{} operations, {} transactions\n", history->operations.size(),
-               lists->transactions.size());
-  }
+int check_folder(const std::string& folder, std::optional<check::Foreign> foreign) {
+  const Verdict verdict = judge_folder(folder, foreign);
   fmt::print("{}\n{}\n", in_a_word(verdict.cause), verdict.words);
   return static_cast<int>(verdict.cause);
 }

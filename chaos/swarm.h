@@ -3,12 +3,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "base/time.h"
 #include "chaos/verdict.h"
+#include "sim/check/foreign.h"
 #include "sim/run/story.h"
 
 namespace lockstep::chaos {
@@ -33,7 +35,8 @@ struct SwarmOptions {
   std::uint16_t port = 15001;                           // processes: the first of three
   bool rootless = false;  // who started it is not root, whatever he seems to be in the namespaces
   bool null_run = false;  // no fault: a control
-  sim::Story story = {};  // in place of drawn faults, if it has steps
+  std::optional<check::Foreign> foreign = {};  // is asked about each run that ours find well
+  sim::Story story = {};                       // in place of drawn faults, if it has steps
 };
 
 // The exit code of the worst run.
@@ -45,6 +48,6 @@ int run_replay(const SwarmOptions& options, std::uint64_t tries);
 // each level that were stale meanwhile. The exit code of the worst run.
 int run_table(const SwarmOptions& options, std::uint64_t tries);
 // Judges the history in a run's folder again. The exit code.
-int check_folder(const std::string& folder);
+int check_folder(const std::string& folder, std::optional<check::Foreign> foreign);
 
 }  // namespace lockstep::chaos

@@ -95,4 +95,20 @@ Verdict judge(const check::ListHistory& lists) {
   return {Cause::inconclusive, "transactions not judged: " + result.reason};
 }
 
+Verdict ask_foreign(check::Foreign foreign, const check::History& history,
+                    const check::ListHistory& lists) {
+  constexpr unsigned kSeconds = 120;
+  const auto verdict_of = [](const check::Opinion& opinion, Cause broken) -> Verdict {
+    if (opinion.exit == 0) return {};
+    if (opinion.exit == 1) return {broken, "the second judge says: invalid\n" + opinion.words};
+    return {opinion.exit == 2 ? Cause::inconclusive : Cause::infrastructure,
+            "no second opinion\n" + opinion.words};
+  };
+  Verdict verdict =
+      verdict_of(check::ask(foreign, check::Model::cas_register, std::nullopt, {history}, kSeconds),
+                 Cause::not_linearizable);
+  add(verdict, verdict_of(check::ask(foreign, {lists}, kSeconds), Cause::not_serializable));
+  return verdict;
+}
+
 }  // namespace lockstep::chaos

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/check/foreign.h"
 #include "sim/check/history.h"
 #include "sim/check/lists.h"
 
@@ -63,5 +64,9 @@ void settle(check::History& history, std::int64_t end);
 Verdict judge(const check::History& history, Staleness* staleness);
 // Whether all transactions were strictly serializable. inconclusive: nothing can be said.
 Verdict judge(const check::ListHistory& lists);
+// Both, by a judge that others wrote, who has two minutes for each. inconclusive: it did not
+// decide. infrastructure: it is not there; the words say how to get it.
+Verdict ask_foreign(check::Foreign foreign, const check::History& history,
+                    const check::ListHistory& lists);
 
 }  // namespace lockstep::chaos

@@ -35,6 +35,18 @@ TEST(Options, a_story_is_replayed_some_times) {
   EXPECT_NE(trouble_of({"replay", "s.json", "--faults=kill"}), "") << "it says itself what happens";
 }
 
+TEST(Options, a_second_judge_is_asked_by_swarm_and_check) {
+  EXPECT_EQ(parse_options({"swarm", "--knossos"}, "/b")->swarm.foreign, check::Foreign::knossos);
+  EXPECT_EQ(parse_options({"check", "--porcupine", "run"}, "/b")->swarm.foreign,
+            check::Foreign::porcupine);
+  EXPECT_NE(trouble_of({"table", "--knossos"}), "");
+}
+
+TEST(Options, a_rate_is_well_above_what_counts_as_a_failed_machine) {
+  EXPECT_EQ(parse_options({"swarm", "--rate=300"}, "/b")->swarm.rate, 300u);
+  EXPECT_NE(trouble_of({"swarm", "--rate=50"}), "");
+}
+
 TEST(Options, a_table_takes_each_fault_once) {
   const auto options = parse_options({"table", "--seconds=5", "--faults=kill"}, "/b");
   ASSERT_TRUE(options) << options.error().text;
