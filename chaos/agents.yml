@@ -1,5 +1,5 @@
-# Over docker-compose.yml: each node has an agent beside it, and `chaos` breaks the cluster and judges it.
-#   docker compose -f docker-compose.yml -f chaos/agents.yml up --exit-code-from chaos
+# Over docker-compose.yml: each node has an agent beside it, and `nemesis` breaks the cluster and judges it.
+#   docker compose -f docker-compose.yml -f chaos/agents.yml up --exit-code-from nemesis
 # With power cuts and full disks, which take more privileges, add -f chaos/power.yml.
 x-agent: &agent
   image: ${LOCKSTEP_CHAOS_IMAGE:-lockstep/chaos:latest}
@@ -13,7 +13,7 @@ services:
   n1: {<<: *agent}
   n2: {<<: *agent}
   n3: {<<: *agent}
-  chaos:
+  nemesis:
     image: ${LOCKSTEP_CHAOS_IMAGE:-lockstep/chaos:latest}
     build: {context: ., target: chaos}
     depends_on: {n1: {condition: service_healthy}, n2: {condition: service_healthy}, n3: {condition: service_healthy}}

@@ -16,9 +16,9 @@ compose() { docker-compose -p "$project" "${compose_files[@]}" "$@"; }
 
 # Also where the engine gave up in the middle: by label, not by what compose remembers.
 remove_project() {
-  compose down -v --remove-orphans -t 5 >>"$scratch/compose.log" 2>&1 || true
+  compose --profile chaos down -v --remove-orphans -t 5 >>"$scratch/compose.log" 2>&1 || true
   local mine="label=com.docker.compose.project=$project"
-  docker ps -aq --filter "$mine" | xargs -r docker rm -f >/dev/null
+  docker ps -aq --filter "$mine" | xargs -r docker rm -fv >/dev/null
   docker network ls -q --filter "$mine" | xargs -r docker network rm >/dev/null
   docker volume ls -q --filter "$mine" | xargs -r docker volume rm -f >/dev/null
 }
