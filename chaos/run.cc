@@ -110,7 +110,11 @@ class Run {
         seed_(seed),
         folder_(folder),
         cluster_(cluster),
-        workload_(cluster.places(), {.seed = seed, .rate = options.rate, .disks_fill = true}),
+        workload_(cluster.places(), {.seed = seed,
+                                     .rate = options.rate,
+                                     .used_before = options.backend == Backend::agents ||
+                                                    options.backend == Backend::docker,
+                                     .disks_fill = true}),
         journal_(folder + "/faults.jsonl", workload_.began()),
         nemesis_(cluster, workload_, journal_, {.seed = seed, .only = options.faults}) {}
 

@@ -42,7 +42,7 @@ T draw_weighted(Rng& rng, const std::array<std::pair<T, unsigned>, n>& weights) 
 
 api::Request post_transaction(std::string body) {
   return {.method = "POST",
-          .target = "/db/execute?transaction&timeout=1s",
+          .target = "/db/execute?transaction&raft_index&timeout=1s",
           .headers = {{"content-type", "application/json"}},
           .body = std::move(body)};
 }
@@ -61,8 +61,7 @@ api::Request log_request() {
 "CREATE TRIGGER IF NOT EXISTS kv_set AFTER UPDATE ON kv BEGIN INSERT INTO kvlog(k, v) VALUES(NEW.k, NEW.v); END"])j");
 }
 
-bool went_well(const sim::Exchange& exchange) {
-  const sim::Answer answer = sim::read_answer(exchange);
+bool went_well(const sim::Answer& answer) {
   return answer.outcome == Outcome::ok &&
          std::ranges::all_of(answer.results, [](const auto& each) { return each.error.empty(); });
 }
@@ -87,7 +86,9 @@ bool Workload::set_up(Duration patience) {
        {clearing_request(), sim::setup_request(), sim::transactions_request(), log_request()}) {
     for (std::size_t attempt = 0;; ++attempt) {
       HttpClient client(places_[attempt % places_.size()]);
-      if (went_well(client.ask(request, seconds(2)))) break;
+      const sim::Answer answer = sim::read_answer(client.ask(request, seconds(2)));
+      set_up_at_ = answer.raft_index.value_or(set_up_at_);
+      if (went_well(answer)) break;
       if (std::chrono::steady_clock::now() > deadline) return false;
       std::this_thread::sleep_for(milliseconds(20));
     }
@@ -155,7 +156,10 @@ std::string Workload::answering_node(const sim::Exchange& exchange, std::size_t 
   return place.name;
 }
 
-Workload::Reply Workload::send(Clients& clients, const sim::Task& task, bool unified) const {
+Workload::Reply Workload::send(Clients& clients, sim::Task task, bool unified) const {
+  // A node that goes through its log again shows the values of earlier runs to a stale read, as it
+  // may; this run's record would take them for never written.
+  if (options_.used_before) task.min_index = set_up_at_;
   api::Request request = sim::make_request(task, options_.keys, options_.timeout, unified);
   // A cluster of containers remembers the keys of the runs before.
   for (auto& [name, value] : request.headers)

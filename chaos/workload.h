@@ -29,7 +29,8 @@ class Workload {
     Duration think_max = milliseconds(6);
     std::uint64_t rate = 0;  // operations a second of all together, at most; 0: they only think
     Duration timeout = seconds(1);
-    bool disks_fill = false;  // "database or disk is full" is an answer that can be
+    bool used_before = false;  // the cluster may have had the tables of another run
+    bool disks_fill = false;   // "database or disk is full" is an answer that can be
   };
 
   // `places` outlives it.
@@ -73,7 +74,7 @@ class Workload {
   // One for each place; they cannot be moved.
   using Clients = std::deque<class HttpClient>;
   // What has a key goes to one node after another, until one knows what became of it.
-  Reply send(Clients& clients, const sim::Task& task, bool unified) const;
+  Reply send(Clients& clients, sim::Task task, bool unified) const;
   check::Outcome perform(Clients& clients, const sim::Task& task, std::uint64_t process);
   [[nodiscard]] std::int64_t now() const;
   [[nodiscard]] std::string answering_node(const sim::Exchange& exchange, std::size_t asked) const;
@@ -84,6 +85,7 @@ class Workload {
   std::vector<std::atomic<std::uint64_t>> lives_;
   std::atomic<std::size_t> preferred_;
   std::atomic<std::uint64_t> answered_ = 0;
+  std::uint64_t set_up_at_ = 0;       // index of the log
   std::uint64_t last_insisting_ = 0;  // its process
   std::atomic<bool> ends_ = false;
   std::vector<std::thread> threads_;
