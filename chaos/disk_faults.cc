@@ -51,6 +51,8 @@ void Nemesis::rot(std::size_t node) {
       name_of(node),
       [&]() -> Result<std::string> {
         TRY_ASSIGN(before, ask(node, std::string("said ") + kDamaged));
+        // Nobody reads a page of the database while the write-ahead file has a newer one.
+        (void)order(place_of(node), json_request("POST", "/snapshot"), seconds(3));
         TRY(ask(node, "kill"));
         TRY_ASSIGN(const std::string what,
                    ask(node, "rot " + std::to_string(rng_.below(1u << 15))));

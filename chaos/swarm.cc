@@ -9,6 +9,7 @@
 #include <fstream>
 #include <map>
 #include <sstream>
+#include <thread>
 #include <utility>
 
 #include "chaos/run.h"
@@ -23,6 +24,9 @@ namespace fs = std::filesystem;
 // A swarm has a run without faults now and then: what is wrong there is wrong with the judges, or
 // with the machine.
 constexpr std::uint64_t kControlEvery = 20;
+
+// To found a cluster takes more processor than to run it: not all at once.
+constexpr Duration kStagger = seconds(3);
 
 std::string text_of(const std::string& path) {
   std::ostringstream text;
@@ -140,6 +144,7 @@ int run_swarm(const SwarmOptions& options) {
   };
   while (goes_on() || !going.empty()) {
     while (going.size() < options.jobs && goes_on()) {
+      if (started > 0 && started < options.jobs) std::this_thread::sleep_for(kStagger);
       const std::uint64_t seed = options.seed + started++;
       const std::string folder =
           fs::absolute(options.folder).string() + "/seed-" + std::to_string(seed);
