@@ -156,11 +156,12 @@ std::string Workload::answering_node(const sim::Exchange& exchange, std::size_t 
   return place.name;
 }
 
-Workload::Reply Workload::send(Clients& clients, sim::Task task, bool unified) const {
+Workload::Reply Workload::send(Clients& clients, const sim::Task& task, bool unified) const {
+  api::Request request = sim::make_request(task, options_.keys, options_.timeout, unified);
   // A node that goes through its log again shows the values of earlier runs to a stale read, as it
   // may; this run's record would take them for never written.
-  if (options_.used_before) task.min_index = set_up_at_;
-  api::Request request = sim::make_request(task, options_.keys, options_.timeout, unified);
+  if (options_.used_before && !request.target.starts_with("/db/execute"))
+    request.target += "&min_index=" + std::to_string(set_up_at_);
   // A cluster of containers remembers the keys of the runs before.
   for (auto& [name, value] : request.headers)
     if (name == "idempotency-key")

@@ -74,7 +74,7 @@ class Workload {
   // One for each place; they cannot be moved.
   using Clients = std::deque<class HttpClient>;
   // What has a key goes to one node after another, until one knows what became of it.
-  Reply send(Clients& clients, sim::Task task, bool unified) const;
+  Reply send(Clients& clients, const sim::Task& task, bool unified) const;
   check::Outcome perform(Clients& clients, const sim::Task& task, std::uint64_t process);
   [[nodiscard]] std::int64_t now() const;
   [[nodiscard]] std::string answering_node(const sim::Exchange& exchange, std::size_t asked) const;
