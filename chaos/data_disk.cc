@@ -184,6 +184,8 @@ Result<std::string> DataDisk::fill() {
 
 Result<std::string> DataDisk::make_room() {
   if (::unlink(filler().c_str()) != 0) return system_failure(filler());
+  // Or the filler would be there again after a power cut.
+  if (::fsync(File(folder_ + "/lost+found", O_RDONLY).get()) != 0) return system_failure(folder_);
   struct statvfs space{};
   if (::statvfs(folder_.c_str(), &space) != 0 || space.f_bavail == 0)
     return fail(Errc::io, "the disk is still full");

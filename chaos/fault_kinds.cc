@@ -152,6 +152,15 @@ void Nemesis::terminate(std::size_t node) {
 }
 
 Result<std::string> Nemesis::end_well(std::size_t node) {
+  // No program can catch a signal in its first moments. Any answer shows that those are over.
+  TRY(eventually(
+      [&]() -> Result<std::string> {
+        const auto asked =
+            HttpClient(place_of(node)).ask(json_request("GET", "/readyz"), seconds(1));
+        if (asked.fate != sim::Fate::answered) return fail(Errc::refused, "it has not started");
+        return "started";
+      },
+      kReadyPatience));
   TRY_ASSIGN(std::string how, ask(node, "term"));
   if (how != "exit code 0")
     add(verdict_, {Cause::node_ended, "a node that was told to end did not do so well\n" +
