@@ -59,7 +59,13 @@ void Nemesis::rot(std::size_t node) {
         TRY(ask(node, "start"));
         return what;
       },
-      [&] { return await_line(node, kDamaged, before); },
+      [&] {
+        // A backup reads the pages that no client does. Damage that stayed hidden would meet the
+        // next node's.
+        if (await_ready(place_of(node), kReadyPatience))
+          (void)get_page(place_of(node), "/db/backup?noleader", seconds(3));
+        return await_line(node, kDamaged, before);
+      },
       [&]() -> Result<std::string> {
         if (!await_ready()) return fail(Errc::refused, "it is not repaired");
         return "ready";
