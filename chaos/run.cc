@@ -19,7 +19,7 @@ namespace {
 constexpr Duration kFormingBound = seconds(60);
 constexpr Duration kCalm = seconds(1);
 constexpr Duration kStoryCalm = milliseconds(200);  // as in the simulator
-constexpr int kCalmTries = 5;
+constexpr int kCalmTries = 30;
 constexpr Duration kRateWindow = milliseconds(250);
 constexpr Duration kRecoveryPatience = seconds(10);
 constexpr std::uint64_t kDiskBytes = 256u << 20;
