@@ -1,4 +1,6 @@
 // Faults of disks, and crashes at the moments at which a node relies on its disk.
+#include <thread>
+
 #include "chaos/bent/bend.h"
 #include "chaos/http_client.h"
 #include "chaos/nemesis.h"
@@ -75,6 +77,7 @@ void Nemesis::rot(std::size_t node) {
 // Raft keeps no promise that only the forgetful node knew of. So the two others commit something
 // without it first: then both hold all that it acknowledged, and are past the terms it voted in.
 void Nemesis::roll_back() {
+  constexpr int kSettlingCommits = 10;
   const std::string noticed = "its disk is older than it was";
   const std::size_t nodes = cluster_.places().size();
   if (!await_voters(nodes)) return;
@@ -100,7 +103,14 @@ void Nemesis::roll_back() {
       [&] { return await_line(leads, noticed, before); },
       [&]() -> Result<std::string> {
         TRY(ask(node, "heal"));
-        TRY(commit());
+        // It takes itself for a voter until it hears that it was set aside, which the leader does a
+        // few commits after it has noticed. Another disk lost meanwhile would be the second of
+        // three.
+        for (int i = 0; i < kSettlingCommits; ++i) {
+          TRY(commit());
+          TRY(await_voters(nodes));
+          std::this_thread::sleep_for(milliseconds(100));
+        }
         return await_voters(nodes);
       });
 }
