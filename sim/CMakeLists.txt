@@ -11,7 +11,7 @@ target_link_libraries(lockstep_check PUBLIC lockstep_base_sim)
 
 add_library(lockstep_sim STATIC ${sim_sources})
 target_include_directories(lockstep_sim PUBLIC ${CMAKE_SOURCE_DIR})
-target_link_libraries(lockstep_sim PUBLIC lockstep_check lockstep_api_sim)
+target_link_libraries(lockstep_sim PUBLIC lockstep_check lockstep_api_sim PRIVATE lockstep_sqlite3)
 
 add_executable(lockstep-check check/check_main.cc)
 target_link_libraries(lockstep-check PRIVATE lockstep_check)

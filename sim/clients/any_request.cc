@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/rng.h"
+#include "sim/clients/orders.h"
 #include "sim/clients/sql_grammar.h"
 
 namespace lockstep::sim {
@@ -86,19 +87,19 @@ constexpr std::array kOdd = {
 
 }  // namespace
 
-std::string any_setup() {
+std::string any_setup(Act act) {
   std::string body = "[";
-  for (const std::string& statement : grammar_schema()) {
+  for (const std::string& statement : act == Act::any ? grammar_schema() : orders_schema()) {
     if (body.size() > 1) body += ",";
     body += quoted(statement);
   }
   return body + "]";
 }
 
-AnyRequest any_request(std::uint64_t seed, Duration timeout) {
+AnyRequest any_request(Act act, std::uint64_t seed, Duration timeout) {
   Rng rng = Rng(seed).derive("any request");
   AnyRequest any;
-  if (rng.chance(1, 10)) {
+  if (act == Act::any && rng.chance(1, 10)) {
     const Odd& odd = kOdd[rng.below(kOdd.size())];
     any.request = {.method = odd.method, .target = odd.target, .headers = {}, .body = odd.body};
     any.request.headers.emplace_back("content-type", "application/json");
@@ -133,7 +134,7 @@ AnyRequest any_request(std::uint64_t seed, Duration timeout) {
   any.request = {.method = "POST",
                  .target = std::move(target),
                  .headers = {{"content-type", "application/json"}},
-                 .body = body_of(rng)};
+                 .body = act == Act::any ? body_of(rng) : orders_body(rng)};
   return any;
 }
 

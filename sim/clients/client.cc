@@ -95,6 +95,7 @@ Task Client::draw_task() {
   }
   if (task.act == Act::transfer) task.key = static_cast<std::int64_t>(rng_.between(1, kAccounts));
   task.value = ++record_.last_value;
+  task.seed = rng_.next();
   // Every fourth wants to read its own writes, wherever it asks.
   if (task.value % 4 == 0) task.min_index = newest_index_;
   const std::size_t bytes = world_.swarm().long_write_bytes;

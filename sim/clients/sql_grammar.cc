@@ -72,8 +72,10 @@ std::string Writer::select(int depth) {
     case 10:
       return joined({"SELECT DISTINCT ", expression(depth), " FROM t ORDER BY 1"});
     default:
-      return joined({"SELECT name,type FROM ", pick({"sqlite_schema", "pragma_table_xinfo('t')"}),
-                     " ORDER BY name"});
+      return joined(
+          {"SELECT name,type FROM ",
+           pick({"sqlite_schema WHERE name NOT LIKE '%lockstep%'", "pragma_table_xinfo('t')"}),
+           " ORDER BY name"});
   }
 }
 

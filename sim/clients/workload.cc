@@ -66,10 +66,11 @@ std::string body_of(const Task& task, std::size_t keys) {
           R"j([["INSERT INTO noise(tag, p, s) VALUES(?, ?, abs(random()) % 1000)", {}, "{}"]])j",
           task.value, padding(task));
     case Act::evolve:
-      return evolution_step(static_cast<std::uint64_t>(task.value));
+      return evolution_step(task.seed);
     case Act::transaction:
     case Act::any:
     case Act::queue:
+    case Act::order:
     case Act::count_:
       break;
   }
@@ -142,10 +143,10 @@ void add_write(const Observed& seen, check::Operation operation, Record& record)
 }
 
 std::optional<std::string> add_any(const Observed& seen, Record& record) {
-  const auto seed = static_cast<std::uint64_t>(seen.task.value);
-  const AnyRequest asked = any_request(seed, seconds(1));
+  const Task& task = seen.task;
+  const AnyRequest asked = any_request(task.act, task.seed, seconds(1));
   const Answer& answer = seen.answer;
-  auto& count = record.counts[static_cast<std::size_t>(Act::any)];
+  auto& count = record.counts[static_cast<std::size_t>(task.act)];
   if (seen.exchange.fate != Fate::answered) {
     ++(seen.exchange.fate == Fate::refused ? count.failed : count.unknown);
     return std::nullopt;
@@ -167,7 +168,8 @@ std::optional<std::string> add_any(const Observed& seen, Record& record) {
   ++count.ok;
   const bool is_judged =
       asked.is_judged && answer.raft_index && answer.outcome == check::Outcome::ok;
-  if (is_judged) record.given[*answer.raft_index] = {seed, seen.exchange.response.body};
+  if (is_judged)
+    record.given[*answer.raft_index] = {task.act, task.seed, seen.exchange.response.body};
   return std::nullopt;
 }
 
@@ -200,14 +202,14 @@ api::Request transactions_request() {
   return post("/db/execute?transaction&timeout=1s", transactions_setup());
 }
 
-api::Request any_setup_request() {
-  return post("/db/execute?transaction&timeout=1s", any_setup());
+api::Request any_setup_request(Act act) {
+  return post("/db/execute?transaction&timeout=1s", any_setup(act));
 }
 
 api::Request make_request(const Task& task, std::size_t keys, Duration timeout, bool unified) {
   if (task.act == Act::transaction) return transaction_request(task, timeout, unified);
-  if (task.act == Act::any)
-    return any_request(static_cast<std::uint64_t>(task.value), timeout).request;
+  if (task.act == Act::any || task.act == Act::order)
+    return any_request(task.act, task.seed, timeout).request;
   if (task.act == Act::queue) return queued_request(task, timeout);
   const std::string wait = milliseconds_text(timeout);
   if (task.by_backup) {
@@ -245,7 +247,7 @@ api::Request dump_request(const std::string& sql, check::Level level) {
 
 std::optional<std::string> add_to_record(const Observed& seen, Record& record) {
   const Task& task = seen.task;
-  if (task.act == Act::any) return add_any(seen, record);
+  if (task.act == Act::any || task.act == Act::order) return add_any(seen, record);
   if (task.act == Act::queue) return add_queued(seen, record);
   const Answer& answer = seen.answer;
   if (task.act == Act::transaction) return add_transaction(seen, record);

@@ -39,6 +39,7 @@ struct Increments {
 
 // An answer to a write of any_request.h.
 struct GivenAnswer {
+  Act act = Act::any;
   std::uint64_t request = 0;  // its seed
   std::string body;
 };
@@ -67,6 +68,7 @@ struct Task {
   std::int64_t key = 0;
   std::int64_t value = 0;
   std::int64_t expected = 0;
+  std::uint64_t seed = 0;  // of statements that a grammar makes
   std::size_t machine = 0;
   std::uint64_t min_index = 0;  // of a read: to see this entry at least
   std::size_t bytes = 0;        // that the command is to have at least, if it writes or inserts
@@ -78,10 +80,10 @@ struct Task {
 };
 
 api::Request setup_request();
-// The same for Act::evolve, Act::transaction and Act::any.
+// The same for Act::evolve, Act::transaction, and Act::any or Act::order.
 api::Request evolution_request();
 api::Request transactions_request();
-api::Request any_setup_request();
+api::Request any_setup_request(Act act);
 api::Request make_request(const Task& task, std::size_t keys, Duration timeout, bool unified);
 // "SELECT ..." of a whole table at level none, for comparing replicas.
 api::Request dump_request(const std::string& sql, check::Level level);

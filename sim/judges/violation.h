@@ -76,6 +76,9 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "table differs from the log",
     "log makes another database",
     "answer differs from the log",
+    // sim/judges/differential.h
+    "plain SQLite answers otherwise",
+    "plain SQLite has other rows",
     // sim/clients/loader.h, sim/run/last_load.h
     "half a file was loaded",
     "a load was not what was told",

@@ -80,7 +80,7 @@ bool last_reads(World& world, Record& record) {
       if (!insist(world, record, task)) return false;
     }
     if (!insist(world, record, {.act = Act::read_many, .level = level, .machine = i})) return false;
-    if (world.swarm().acts[static_cast<std::size_t>(Act::transaction)] == 0) continue;
+    if (!world.swarm().draws(Act::transaction)) continue;
     if (!insist(world, record, {.act = Act::transaction, .level = level, .machine = i}))
       return false;
   }
@@ -199,11 +199,11 @@ bool converge(World& world, Duration bound) {
 
 namespace {
 
-bool insist_on_setup(World& world, Duration bound, api::Request (*request)()) {
+bool insist_on_setup(World& world, Duration bound, const api::Request& request) {
   const TimePoint end = world.now() + bound;
   for (std::size_t attempt = 0; world.now() < end && !world.violations().any(); ++attempt) {
     const std::size_t machine = world.leader().value_or(attempt % world.size());
-    auto response = world.ask(machine, request(), seconds(1));
+    auto response = world.ask(machine, request, seconds(1));
     if (response) {
       const Answer answer = read_answer({.fate = Fate::answered, .response = std::move(*response)});
       bool all = answer.outcome == check::Outcome::ok && !answer.results.empty();
@@ -218,13 +218,14 @@ bool insist_on_setup(World& world, Duration bound, api::Request (*request)()) {
 }  // namespace
 
 bool set_up(World& world, Duration bound) {
-  if (!insist_on_setup(world, bound, setup_request)) return false;
-  const auto draws = [&world](Act act) {
-    return world.swarm().acts[static_cast<std::size_t>(act)] > 0;
+  const auto for_act = [&](Act act, const api::Request& request) {
+    return !world.swarm().draws(act) || insist_on_setup(world, bound, request);
   };
-  if (draws(Act::any) && !insist_on_setup(world, bound, any_setup_request)) return false;
-  return (!draws(Act::evolve) || insist_on_setup(world, bound, evolution_request)) &&
-         (!draws(Act::transaction) || insist_on_setup(world, bound, transactions_request));
+  return insist_on_setup(world, bound, setup_request()) &&
+         for_act(Act::any, any_setup_request(Act::any)) &&
+         for_act(Act::order, any_setup_request(Act::order)) &&
+         for_act(Act::evolve, evolution_request()) &&
+         for_act(Act::transaction, transactions_request());
 }
 
 std::optional<Tables> read_tables(World& world, std::size_t machine) {
@@ -259,7 +260,7 @@ void run_finale(World& world, Record& record, bool is_set_up) {
   if (world.violations().any()) return;
   const auto tables = compare_tables(world);
   if (tables) judge_tables(world, record, *tables);
-  const bool any = world.swarm().acts[static_cast<std::size_t>(Act::any)] > 0;
+  const bool any = world.swarm().draws(Act::any) || world.swarm().draws(Act::order);
   if (any && !world.violations().any()) judge_replay(world, record);
 }
 

@@ -6,20 +6,13 @@
 
 #include "api/json_response.h"
 #include "sim/clients/any_request.h"
+#include "sim/judges/differential.h"
 
 namespace lockstep::sim {
 namespace {
 
-// A little before the first byte that differs.
-std::string difference(const std::string& said, const std::string& right) {
-  std::size_t at = 0;
-  while (at < said.size() && at < right.size() && said[at] == right[at]) ++at;
-  const std::size_t from = at < 80 ? 0 : at - 80;
-  return fmt::format("..{}.. instead of ..{}..", said.substr(from, 200), right.substr(from, 200));
-}
-
 void judge_answer(World& world, const GivenAnswer& given, const sql::Applied& applied) {
-  const AnyRequest asked = any_request(given.request, seconds(1));
+  const AnyRequest asked = any_request(given.act, given.request, seconds(1));
   const auto right =
       api::render({.result = &applied.result, .error = {}, .time = {}, .raft_index = applied.index},
                   asked.render);
@@ -34,21 +27,18 @@ void judge_answer(World& world, const GivenAnswer& given, const sql::Applied& ap
 }  // namespace
 
 void judge_replay(World& world, const Record& record) {
-  SimDisk disk(Rng(1));
   sql::DatabaseOptions options = world.swarm().node.database;
   options.seed = 1;
   options.cache_pages = 100;
   const auto fails = [&world](const Error& error) {
     world.violations().report(world.now(), "history not judged", "replay: " + error.text);
   };
-  auto opened = sql::Database::open(disk, options);
-  if (!opened) return fails(opened.error());
-  sql::Database& database = **opened;
+  Differential database(world.violations(), world.now(), options);
   const auto& committed = world.raft_oracle().committed();
   for (std::size_t i = 0; i < committed.size(); ++i) {
     const raft::Entry* entry = world.wire_oracle().entry(LogIndex{i + 1}, committed[i].term);
     if (entry == nullptr) return fails({Errc::not_found, "index " + std::to_string(i + 1)});
-    const auto applied = database.apply({entry, 1});
+    const auto applied = database.apply(*entry);
     if (!applied) return fails(applied.error());
     const auto given = record.given.find(i + 1);
     if (given == record.given.end()) continue;
@@ -56,8 +46,9 @@ void judge_replay(World& world, const Record& record) {
     if (!command) return fails(command.error());
     // A strong read has its place in the log, and may see what came after that, too.
     const bool is_write = command->kind != wire::CommandKind::strong_read;
-    if (is_write) judge_answer(world, given->second, applied->front());
+    if (is_write) judge_answer(world, given->second, *applied);
   }
+  if (const Status compared = database.compare_rows(); !compared) return fails(compared.error());
   for (std::size_t i = 0; i < world.size(); ++i) {
     if (world.is_lost(i) || !world.machine(i).running()) continue;
     const wire::HashPoint point = world.machine(i).node().newest_hash();

@@ -1,5 +1,6 @@
 // Replay: the committed entries once more, one by one, in a database of their own. It must come to
-// the hash that the nodes have, and to the very answers that clients were given.
+// the hash that the nodes have, and to the very answers that clients were given; and plain SQLite
+// must agree (sim/judges/differential.h).
 #pragma once
 
 #include "sim/clients/workload.h"

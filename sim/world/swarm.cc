@@ -54,8 +54,9 @@ constexpr std::array<const char*, kFaults> kFaultNames = {
     "address of another cluster",
 };
 constexpr std::array<const char*, kActs> kActNames = {
-    "write",     "cas",           "read",   "read many",   "increment",   "transfer",
-    "read bank", "insert random", "evolve", "transaction", "any request", "queued write",
+    "write",       "cas",          "read",          "read many", "increment",
+    "transfer",    "read bank",    "insert random", "evolve",    "transaction",
+    "any request", "queued write", "order",
 };
 // How often a fault is taken when it is switched on; rare ones stop the whole cluster.
 constexpr std::array<unsigned, kFaults> kFaultWeights = {
@@ -285,6 +286,9 @@ Swarm draw_swarm(Rng rng) {
     swarm.node.database.limits.steps_max = 600'000;
     swarm.node.database.step_limit = 3'000;
   }
+  if (rng.derive("orders").chance(1, 12)) swarm.acts[static_cast<std::size_t>(Act::order)] = 60;
+  swarm.node.database.foreign_keys =
+      rng.derive("foreign keys").chance(1, 2) && (swarm.draws(Act::order) || swarm.draws(Act::any));
   if (Rng queue = rng.derive("queued writes"); queue.chance(1, 3)) {
     swarm.acts[static_cast<std::size_t>(Act::queue)] = 30;
     swarm.write_queue.capacity = pick<std::uint64_t>(queue, {1, 4, 1024});

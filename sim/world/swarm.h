@@ -76,6 +76,7 @@ enum class Act : std::uint8_t {
   transaction,  // sim/clients/transactions.h
   any,          // sim/clients/any_request.h
   queue,        // sim/clients/queued.h
+  order,        // sim/clients/orders.h
   count_
 };
 inline constexpr std::size_t kActs = static_cast<std::size_t>(Act::count_);
@@ -107,7 +108,8 @@ struct Swarm {
   std::size_t damaged_max = 1;
   // Now and then what a node's database would be after a restart is compared with what it is.
   bool reopens = false;
-  std::array<unsigned, kActs> acts{};      // weights
+  std::array<unsigned, kActs> acts{};  // weights
+  [[nodiscard]] bool draws(Act act) const { return acts[static_cast<std::size_t>(act)] > 0; }
   std::array<unsigned, 4> levels{};        // weights of read levels, weakest first
   Duration think_max = milliseconds(200);  // between two requests of a client
   Duration client_timeout = seconds(1);

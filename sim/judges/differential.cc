@@ -1,0 +1,145 @@
+#include "sim/judges/differential.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "sim/machine/excluded.h"
+#include "wire/joined_command.h"
+
+namespace lockstep::sim {
+namespace {
+
+// Unlike JSON, it tells every two values apart.
+struct Text {
+  std::string operator()(wire::Null) const { return "NULL"; }
+  std::string operator()(std::int64_t value) const { return std::to_string(value); }
+  std::string operator()(double value) const { return fmt::format("{:#}", value); }
+  std::string operator()(const std::string& value) const { return "'" + value + "'"; }
+  std::string operator()(const sql::Bytes& blob) const {
+    return fmt::format("blob({}, {:x})", blob.value.size(), hash64(blob.value));
+  }
+  std::string operator()(std::monostate) const { return "nothing"; }
+  std::string operator()(const sql::SqlError& error) const { return "error: " + error.text; }
+  std::string operator()(const sql::Counters& counters) const {
+    return fmt::format("id {}, {} changed", counters.last_insert_id, counters.rows_affected);
+  }
+  std::string operator()(const sql::Rows& rows) const {
+    std::string text;
+    for (std::size_t i = 0; i < rows.columns.size(); ++i)
+      text += fmt::format("{}.{} {},", rows.tables[i], rows.columns[i], rows.decltypes[i]);
+    for (const sql::Cell& cell : rows.cells) text.append(" ").append(std::visit(*this, cell));
+    return text;
+  }
+};
+
+std::string text_of(const sql::CommandResult& result) {
+  std::string text = result.error;
+  for (const auto& each : result.statements)
+    text += fmt::format("[{}]", std::visit(Text{}, each.outcome));
+  return text;
+}
+
+std::string text_of(const wire::Command& command) {
+  std::string text = command.transaction ? "transaction " : "";
+  for (const auto& each : command.statements) text += fmt::format("[{:.300}]", each.sql);
+  return text;
+}
+
+// Of a transaction that was left open only the first error is told: a later one may be such.
+bool met_a_bound(const std::string& answer) {
+  return answer.contains("execute timeout") || answer.contains("query timeout") ||
+         answer.contains("database or disk is full") || answer.contains("rolled back (");
+}
+
+bool is_all_or_nothing(const wire::Command& command) {
+  return command.transaction ||
+         (command.statements.size() == 1 && !command.statements.front().sql.contains(';'));
+}
+
+}  // namespace
+
+std::string difference(const std::string& said, const std::string& right) {
+  const auto at = static_cast<std::size_t>(std::ranges::mismatch(said, right).in1 - said.begin());
+  const std::size_t from = at < 80 ? 0 : at - 80;
+  return fmt::format("..{}.. instead of ..{}..", said.substr(from, 200), right.substr(from, 200));
+}
+
+Differential::Differential(Violations& violations, TimePoint now,
+                           const sql::DatabaseOptions& options)
+    : violations_(violations), now_(now) {
+  auto opened = sql::Database::open(disk_, options);
+  CHECK(opened.has_value());  // The disk is empty, and nothing of it fails.
+  database_ = std::move(*opened);
+  plain_.emplace();
+}
+
+Result<sql::Applied> Differential::apply(const raft::Entry& entry) {
+  TRY_ASSIGN(auto applied, database_->apply({&entry, 1}));
+  if (entry.kind == raft::EntryKind::command) {
+    TRY_ASSIGN(const wire::Command command, wire::decode_command(entry.payload.view()));
+    TRY(follow(command, applied.front()));
+  }
+  return std::move(applied.front());
+}
+
+Status Differential::follow(const wire::Command& command, const sql::Applied& applied) {
+  if (command.kind != wire::CommandKind::execute && command.kind != wire::CommandKind::request)
+    return {};
+  const std::string said = text_of(applied.result);
+  if (said.contains("no room to remember") || !is_first_time(command.key)) return {};
+  if (met_a_bound(said) && excluded("where a request meets its bounds"))
+    return is_all_or_nothing(command) ? take_counters() : take_all();
+  const std::string right = text_of(plain_->run(command));
+  if (plain_->met_held_back_text() && excluded("when full text is written out")) return take_all();
+  violations_.judged("plain SQLite answers otherwise");
+  if (said != right)
+    violations_.report(now_, "plain SQLite answers otherwise",
+                       fmt::format("index {}: {}: {}", applied.index.value, text_of(command),
+                                   difference(said, right)));
+  return {};
+}
+
+bool Differential::is_first_time(std::string_view key) {
+  if (key.empty()) return true;
+  std::string& newest = keys_[std::string(wire::is_numbered(key) ? wire::sender_part(key) : key)];
+  if (key <= newest) return false;
+  newest = key;
+  return true;
+}
+
+Result<std::string> Differential::file() {
+  TRY(database_->checkpoint(sql::Checkpoint::beside_writer));
+  return disk_.contents(sql::kMainName).value();
+}
+
+Status Differential::take_all() {
+  TRY_ASSIGN(std::string bytes, file());
+  plain_.emplace(std::move(bytes));
+  return take_counters();
+}
+
+Status Differential::take_counters() {
+  TRY(database_->durable_point());
+  const storage::DurableState state = database_->durable();
+  plain_->set_counters({state.last_insert_id, state.rows_affected});
+  return {};
+}
+
+Status Differential::compare_rows() {
+  TRY_ASSIGN(std::string bytes, file());
+  auto found = PlainSqlite(std::move(bytes)).tables();
+  for (const auto& [name, rows] : plain_->tables()) {
+    violations_.judged("plain SQLite has other rows");
+    const std::string said = text_of(found[name]);
+    const std::string right = text_of(rows);
+    if (said != right)
+      violations_.report(now_, "plain SQLite has other rows",
+                         name + ": " + difference(said, right));
+  }
+  return {};
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,307 @@
+#include "sim/judges/plain_sqlite.h"
+
+#include <sqlite3.h>
+#include <sqlite3_work.h>
+
+#include <algorithm>
+#include <cctype>
+#include <cstring>
+#include <optional>
+#include <span>
+#include <utility>
+
+#include "base/check.h"
+#include "base/rng.h"
+
+namespace lockstep::sim {
+namespace {
+
+using Prepared = std::unique_ptr<sqlite3_stmt, decltype(&sqlite3_finalize)>;
+
+// SQLite asks its VFS for the time. This is the system's, but for that; no file is ever opened.
+class Clock {
+ public:
+  static Clock& of_process() {
+    static Clock clock;
+    return clock;
+  }
+  static constexpr char kName[] = "plain";
+  WallTime now;
+
+ private:
+  Clock() : vfs_(*sqlite3_vfs_find("unix")) {
+    vfs_.zName = kName;
+    vfs_.xCurrentTimeInt64 = [](sqlite3_vfs*, sqlite3_int64* julian_ms) {
+      constexpr sqlite3_int64 kOf1970 = 210'866'760'000'000;
+      *julian_ms = kOf1970 + of_process().now.unix_ms;
+      return SQLITE_OK;
+    };
+    CHECK(sqlite3_vfs_register(&vfs_, 0) == SQLITE_OK);
+  }
+  sqlite3_vfs vfs_;
+};
+
+std::uint64_t draw(sqlite3_context* call) {
+  return static_cast<Rng*>(sqlite3_user_data(call))->next();
+}
+
+void drawn_number(sqlite3_context* call, int, sqlite3_value**) {
+  sqlite3_result_int64(call, static_cast<sqlite3_int64>(draw(call)));
+}
+
+void drawn_blob(sqlite3_context* call, int, sqlite3_value** arguments) {
+  const int length = std::max(1, sqlite3_value_int(arguments[0]));
+  Encoder words;
+  for (int i = 0; i < length; i += 8) words.u64(draw(call));
+  sqlite3_result_blob(call, words.view().data(), length, SQLITE_TRANSIENT);
+}
+
+void zero(sqlite3_context* call, int, sqlite3_value**) {
+  sqlite3_result_int(call, 0);
+}
+
+std::string lower(const char* text) {
+  std::string out = text == nullptr ? "" : text;
+  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return out;
+}
+
+void bind_value(sqlite3_stmt* statement, int at, const wire::Value& value) {
+  if (const auto* integer = std::get_if<std::int64_t>(&value))
+    sqlite3_bind_int64(statement, at, *integer);
+  if (const auto* real = std::get_if<double>(&value)) sqlite3_bind_double(statement, at, *real);
+  if (const auto* text = std::get_if<std::string_view>(&value))
+    sqlite3_bind_text64(statement, at, std::string(*text).c_str(), text->size(), SQLITE_TRANSIENT,
+                        SQLITE_UTF8);
+  if (const auto* blob = std::get_if<wire::BlobBytes>(&value))
+    sqlite3_bind_blob64(statement, at, std::string(blob->bytes).c_str(), blob->bytes.size(),
+                        SQLITE_TRANSIENT);
+}
+
+// Each place takes the value of its name, or else the one whose turn it is; `used` are gone.
+void bind_places(sqlite3_stmt* statement, std::span<const wire::Parameter> all, std::size_t used) {
+  for (int at = 1; at <= sqlite3_bind_parameter_count(statement); ++at) {
+    const wire::Parameter& in_turn = all[used++];
+    const char* const name = sqlite3_bind_parameter_name(statement, at);
+    const auto named = std::ranges::find_if(
+        all, [name](const auto& each) { return name != nullptr && each.name == name + 1; });
+    if (named != all.end())
+      bind_value(statement, at, named->value);
+    else if (in_turn.name.empty())
+      bind_value(statement, at, in_turn.value);
+  }
+}
+
+sql::Cell cell_of(sqlite3_stmt* row, int column) {
+  const int type = sqlite3_column_type(row, column);
+  if (type == SQLITE_NULL) return wire::Null{};
+  if (type == SQLITE_INTEGER) return std::int64_t{sqlite3_column_int64(row, column)};
+  if (type == SQLITE_FLOAT) return sqlite3_column_double(row, column);
+  const auto* const first = static_cast<const char*>(sqlite3_column_blob(row, column));
+  std::string bytes(first, first + sqlite3_column_bytes(row, column));
+  if (type == SQLITE_TEXT) return bytes;
+  return sql::Bytes{std::move(bytes)};
+}
+
+sql::StatementResult error(std::string text) {
+  return sql::error_result(std::move(text), false);
+}
+
+}  // namespace
+
+struct PlainSqlite::State {
+  sqlite3* db = nullptr;
+  Rng rng{0};
+  bool began = false;  // the request is one transaction, and is in it
+  bool met_held_back_text = false;
+  bool plans_may_change = false;           // by the last statement
+  std::string forbidden;                   // why the last statement was not prepared
+  std::optional<bool> foreign_keys_asked;  // by the last statement
+
+  void must(const char* text) const {
+    CHECK(sqlite3_exec(db, text, nullptr, nullptr, nullptr) == SQLITE_OK);
+  }
+  [[nodiscard]] bool in_transaction() const { return sqlite3_get_autocommit(db) == 0; }
+  // -1 leaves them as they are.
+  bool foreign_keys(int set = -1) const {
+    int on = 0;
+    sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, set, &on);
+    return on != 0;
+  }
+  static int watch(void* self, int action, const char* what, const char* value, const char*,
+                   const char*);
+  sql::StatementResult run_text(const wire::Command& command, const wire::Statement& text);
+  sql::StatementResult step(const wire::Command& command, sqlite3_stmt* statement) const;
+  std::string end_transaction(const wire::Command& command, const sql::CommandResult& result) const;
+};
+
+int PlainSqlite::State::watch(void* self, int action, const char* what, const char* value,
+                              const char*, const char*) {
+  State& state = *static_cast<State*>(self);
+  if (action == SQLITE_PRAGMA && value != nullptr && lower(what) == "foreign_keys")
+    state.foreign_keys_asked = lower(value) == "1" || lower(value) == "on";
+  const bool of_schema =
+      action == SQLITE_ANALYZE || action == SQLITE_CREATE_INDEX || action == SQLITE_DROP_INDEX;
+  if (of_schema) state.plans_may_change = true;
+  // That a second one cannot begin, SQLite says itself.
+  if (action != SQLITE_TRANSACTION || !state.began || lower(what) == "begin") return SQLITE_OK;
+  state.forbidden = std::string(what) + " is not allowed in a transaction request";
+  return SQLITE_DENY;
+}
+
+sql::StatementResult PlainSqlite::State::step(const wire::Command& command,
+                                              sqlite3_stmt* statement) const {
+  const bool reads = sqlite3_stmt_readonly(statement) != 0;
+  const bool returns = lower(sqlite3_sql(statement)).contains(" returning ") ||
+                       sqlite3_stmt_isexplain(statement) != 0;
+  const bool shows_rows =
+      (reads && command.kind == wire::CommandKind::request) || (returns && !command.no_parse);
+  sql::Rows rows;
+  int code = sqlite3_step(statement);
+  const int columns = sqlite3_column_count(statement);
+  for (; code == SQLITE_ROW && (shows_rows || !reads); code = sqlite3_step(statement))
+    for (int i = 0; i < columns; ++i) rows.cells.push_back(cell_of(statement, i));
+  if (code != SQLITE_ROW && code != SQLITE_DONE) return error(sqlite3_errmsg(db));
+  if (!shows_rows)
+    return {.outcome = sql::Counters{sqlite3_last_insert_rowid(db), sqlite3_changes64(db)}};
+  if (columns == 0) return {};
+  for (int i = 0; i < columns; ++i) {
+    rows.columns.emplace_back(sqlite3_column_name(statement, i));
+    rows.decltypes.push_back(lower(sqlite3_column_decltype(statement, i)));
+    rows.tables.push_back(lower(sqlite3_column_table_name(statement, i)));
+  }
+  return {.outcome = std::move(rows)};
+}
+
+// The answer is that of its last statement, or of the first that fails.
+sql::StatementResult PlainSqlite::State::run_text(const wire::Command& command,
+                                                  const wire::Statement& text) {
+  const std::string whole(text.sql);
+  sql::StatementResult result;
+  std::size_t used = 0;
+  for (const char* rest = whole.c_str(); *rest != '\0' && !sql::failed(result);) {
+    if (lockstep_sqlite3_has_modules_under_way(db) != 0) met_held_back_text = true;
+    // Plans follow from the file alone, not from what this connection has done before.
+    if (std::exchange(plans_may_change, false) || whole.starts_with("PRAGMA optimize"))
+      must("PRAGMA writable_schema=RESET; SELECT 1 FROM sqlite_schema LIMIT 0");
+    const auto asked_before = std::exchange(foreign_keys_asked, std::nullopt);
+    sqlite3_stmt* statement = nullptr;
+    if (sqlite3_prepare_v2(db, rest, -1, &statement, &rest) != SQLITE_OK)
+      return error(forbidden.empty() ? sqlite3_errmsg(db) : std::exchange(forbidden, {}));
+    const Prepared owned(statement, &sqlite3_finalize);
+    if (statement == nullptr) {
+      foreign_keys_asked = asked_before;
+      continue;
+    }
+    const auto places = static_cast<std::size_t>(sqlite3_bind_parameter_count(statement));
+    if (used + places > text.parameters.size())
+      return error("not enough args to execute query: want " + std::to_string(places) + " got " +
+                   std::to_string(text.parameters.size()));
+    bind_places(statement, text.parameters, used);
+    used += places;
+    result = step(command, statement);
+    if (foreign_keys_asked && *foreign_keys_asked != foreign_keys())
+      return error("PRAGMA foreign_keys cannot be changed inside a transaction");
+  }
+  return result;
+}
+
+// Returns the error of the whole request; empty: there is none.
+std::string PlainSqlite::State::end_transaction(const wire::Command& command,
+                                                const sql::CommandResult& result) const {
+  const auto failure = std::ranges::find_if(result.statements, &sql::failed);
+  const bool has_failed = failure != result.statements.end();
+  std::string text;
+  if (!command.transaction) {
+    text = "transaction left open by the request: rolled back";
+    if (has_failed) text += " (" + std::get<sql::SqlError>(failure->outcome).text + ")";
+  } else if (!has_failed && sqlite3_exec(db, "COMMIT", nullptr, nullptr, nullptr) != SQLITE_OK) {
+    text = sqlite3_errmsg(db);
+  }
+  if (in_transaction()) must("ROLLBACK");
+  return text;
+}
+
+PlainSqlite::PlainSqlite(std::string file) : state_(std::make_unique<State>()) {
+  sqlite3*& db = state_->db;
+  Clock::of_process().now = {};
+  CHECK(sqlite3_open_v2(":memory:", &db, SQLITE_OPEN_READWRITE, Clock::kName) == SQLITE_OK);
+  if (!file.empty()) {
+    file.replace(18, 2, "\1\1");  // In memory there is no write-ahead file.
+    auto* const bytes = static_cast<unsigned char*>(sqlite3_malloc64(file.size()));
+    std::memcpy(bytes, file.data(), file.size());
+    constexpr unsigned kFlags = SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE;
+    CHECK(sqlite3_deserialize(db, "main", bytes, std::ssize(file), std::ssize(file), kFlags) ==
+          SQLITE_OK);
+  }
+  state_->must("PRAGMA temp_store=MEMORY");
+  sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
+  sqlite3_set_authorizer(db, &State::watch, state_.get());
+  const auto define = [&](const char* name, int arguments, auto function) {
+    sqlite3_create_function(db, name, arguments, SQLITE_UTF8 | SQLITE_INNOCUOUS, &state_->rng,
+                            function, nullptr, nullptr);
+  };
+  define("random", 0, &drawn_number);
+  define("randomblob", 1, &drawn_blob);
+  define("total_changes", 0, &zero);
+}
+
+PlainSqlite::~PlainSqlite() {
+  CHECK(sqlite3_close(state_->db) == SQLITE_OK);
+}
+
+sql::CommandResult PlainSqlite::run(const wire::Command& command) {
+  State& s = *state_;
+  Clock::of_process().now = command.stamp;
+  s.rng = Rng(command.seed);
+  const bool enforced = s.foreign_keys(command.foreign_keys.value_or(false) ? 1 : 0);
+  s.must("PRAGMA defer_foreign_keys=0");
+  if (command.transaction) s.must("BEGIN");
+  s.met_held_back_text = false;
+  s.began = command.transaction;
+  sql::CommandResult result;
+  for (const wire::Statement& text : command.statements) {
+    if (text.sql.empty()) continue;
+    result.statements.push_back(s.run_text(command, text));
+    if (command.transaction && sql::failed(result.statements.back())) break;
+  }
+  s.began = false;
+  if (s.foreign_keys_asked && s.foreign_keys() != enforced)
+    result.statements.back() = error(
+        "PRAGMA foreign_keys holds for the statements that follow it in its own request, and "
+        "there are none; no SQL sets it for good");
+  // What full text tables write as they commit is no statement of the client's.
+  const sql::Counters counters{sqlite3_last_insert_rowid(s.db), sqlite3_changes64(s.db)};
+  if (s.in_transaction()) result.error = s.end_transaction(command, result);
+  set_counters(counters);
+  if (!result.error.empty()) result.statements.clear();
+  return result;
+}
+
+bool PlainSqlite::met_held_back_text() const {
+  return state_->met_held_back_text;
+}
+
+void PlainSqlite::set_counters(const sql::Counters& counters) {
+  sqlite3_set_last_insert_rowid(state_->db, counters.last_insert_id);
+  lockstep_sqlite3_set_changes(state_->db, counters.rows_affected);
+}
+
+std::map<std::string, sql::CommandResult> PlainSqlite::tables() {
+  const auto ask = [this](const std::string& text) {
+    return run({.kind = wire::CommandKind::request, .stamp = {}, .statements = {{text, {}}}});
+  };
+  std::map<std::string, sql::CommandResult> all;
+  all["sqlite_schema"] =
+      ask("SELECT name, sql, (SELECT * FROM pragma_user_version) FROM sqlite_schema WHERE name NOT "
+          "LIKE 'sqlite%' ORDER BY name");
+  const sql::CommandResult list =
+      ask("SELECT name, format('SELECT %s* FROM \"%w\" ORDER BY 1', iif(wr, '', 'rowid,'), name) "
+          "FROM pragma_table_list WHERE type IN ('table', 'virtual') AND name NOT LIKE 'sqlite%'");
+  const auto& cells = std::get<sql::Rows>(list.statements.at(0).outcome).cells;
+  for (std::size_t i = 0; i < cells.size(); i += 2)
+    all[std::get<std::string>(cells[i])] = ask(std::get<std::string>(cells[i + 1]));
+  return all;
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,39 @@
+// PlainSqlite: what a request means (docs/api.md), said a second time and as simply as can be: one
+// bare connection to a database in memory, one statement after the other, each committed by SQLite
+// itself. It has no batches, no savepoints of its own and no cached statements, and shares no code
+// with sql/ but the types of results; so it does not make the mistakes that all replicas make
+// alike. It knows nothing of keys, of bounds on what a request may cost, or of forbidden SQL.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "sql/result.h"
+#include "wire/command.h"
+
+namespace lockstep::sim {
+
+class PlainSqlite {
+ public:
+  // Begins with the database whose main file has these bytes; none: with an empty one.
+  // Precondition: sql/ has set the library up, as it does when it opens its first database.
+  explicit PlainSqlite(std::string file = {});
+  ~PlainSqlite();
+
+  // Carries out a command of kind `execute` or `request`, however long that takes.
+  sql::CommandResult run(const wire::Command& command);
+  // A statement of the last command began while a full text table held back what an earlier one
+  // had written. When that is written out shows in changes(), and nothing says when it is to be.
+  [[nodiscard]] bool met_held_back_text() const;
+  // What last_insert_rowid() and changes() answer from here on.
+  void set_counters(const sql::Counters& counters);
+  // The rows of the schema and of each table that a client made, by the table's name.
+  std::map<std::string, sql::CommandResult> tables();
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace lockstep::sim

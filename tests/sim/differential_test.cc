@@ -1,0 +1,86 @@
+#include "sim/judges/differential.h"
+
+#include <gtest/gtest.h>
+
+#include "api/json_request.h"
+#include "base/bugs.h"
+#include "sim/clients/any_request.h"
+
+namespace lockstep::sim {
+namespace {
+
+// Both databases, without a cluster around them.
+class Both {
+ public:
+  explicit Both(bool foreign_keys) : foreign_keys_(foreign_keys) {}
+
+  void ask(std::string_view target, std::string_view body) {
+    auto command = api::parse_statements(
+        body, {.kind = target.contains("execute") ? wire::CommandKind::execute
+                                                  : wire::CommandKind::request,
+               .transaction = target.contains("transaction"),
+               .no_parse = target.contains("noparse"),
+               .db_timeout = milliseconds(target.contains("db_timeout") ? 1 : 0)});
+    ASSERT_TRUE(command.has_value()) << body;
+    last_ = last_.next();
+    wire::stamp_command(*command, {{1'700'000'000'123}, last_.value, foreign_keys_});
+    ASSERT_TRUE(differential_.apply({Term{1}, last_, raft::EntryKind::command, Blob(*command)}));
+  }
+  // Empty: they agree.
+  std::string verdict() {
+    EXPECT_TRUE(differential_.compare_rows());
+    return violations_.any() ? violations_.first()->rule + ": " + violations_.first()->text : "";
+  }
+
+ private:
+  bool foreign_keys_;
+  LogIndex last_;
+  Violations violations_;
+  Differential differential_{
+      violations_, {}, {.step_limit = 3'000, .limits = {.steps_max = 600'000}}};
+};
+
+std::string verdict_on_grammar(Act act, std::uint64_t seed) {
+  Both both(seed % 2 == 0);
+  both.ask("execute?transaction", any_setup(act));
+  Rng rng(seed);
+  for (int i = 0; i < 100; ++i) {
+    const AnyRequest any = any_request(act, rng.next(), seconds(1));
+    if (any.status == 0) both.ask(any.request.target, any.request.body);
+  }
+  return both.verdict();
+}
+
+TEST(Differential, orders_do_what_they_do_in_plain_sqlite) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed)
+    EXPECT_EQ(verdict_on_grammar(Act::order, seed), "") << "seed " << seed;
+}
+
+TEST(Differential, the_whole_grammar_does_what_it_does_in_plain_sqlite) {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed)
+    EXPECT_EQ(verdict_on_grammar(Act::any, seed), "") << "seed " << seed;
+}
+
+std::string verdict_with(Bug bug, std::string_view body) {
+  Both both(false);
+  both.ask("execute", R"j(["CREATE TABLE t(a NOT NULL)"])j");
+  switch_bug_on(bug);
+  both.ask("execute?transaction", body);
+  switch_bug_on(Bug::none);
+  return both.verdict();
+}
+
+TEST(Differential, a_wrong_answer_is_seen) {
+  EXPECT_TRUE(
+      verdict_with(Bug::random_not_seeded, R"j(["INSERT INTO t VALUES(random()) RETURNING a"])j")
+          .starts_with("plain SQLite answers otherwise"));
+}
+
+TEST(Differential, wrong_rows_behind_a_right_answer_are_seen) {
+  EXPECT_TRUE(verdict_with(Bug::failed_transaction_kept,
+                           R"j(["INSERT INTO t VALUES(1)", "INSERT INTO t VALUES(NULL)"])j")
+                  .starts_with("plain SQLite has other rows"));
+}
+
+}  // namespace
+}  // namespace lockstep::sim
