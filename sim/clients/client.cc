@@ -133,6 +133,7 @@ void Client::send(Call call) {
                                        {.weak = call.task.level == check::Level::weak,
                                         .freshness = call.task.freshness,
                                         .strict = call.task.strict});
+  call.began = {world_.now(), LogIndex{world_.raft_oracle().committed().size()}};
   api::Request request = call.request;
   world_.clients().send(machine, std::move(request), world_.swarm().client_timeout,
                         [this, call = std::move(call)](const Exchange& exchange) mutable {
@@ -155,10 +156,23 @@ void Client::answered(Call call, const Exchange& exchange) {
     return;
   }
   take_down(call, exchange, answer);
+  judge_round(call, exchange, answer);
   judge_standing(call, exchange, answer);
   const bool is_kept = call.task.has_key && answer.outcome == check::Outcome::ok;
   if (is_kept && call.task.value % 4 == 0) abuse_key(call.task);
   think();
+}
+
+void Client::judge_round(const Call& call, const Exchange& exchange, const Answer& answer) {
+  const Machine& machine = world_.machine(call.task.machine);
+  const bool reads = is_read(call.task.act) || call.task.act == Act::transaction;
+  const bool by_round = reads && call.task.level == check::Level::linearizable &&
+                        answer.outcome == check::Outcome::ok && !answer.raft_index;
+  const bool by_this_process = machine.running() && machine.starts() == exchange.start &&
+                               !answering_node(exchange, machine.name()).empty();
+  if (by_round && by_this_process && world_.swarm().asks_for_grounds)
+    world_.read_oracle().judge(world_.now(), machine.number(), call.began,
+                               machine.node().applied());
 }
 
 // A read that was answered from the state of the node that was asked, without a round or an entry.

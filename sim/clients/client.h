@@ -31,6 +31,7 @@ class Client {
     std::int64_t called = 0;
     bool may_have_happened = false;
     StandingOracle::Asked asked{};
+    ReadOracle::Began began = {};
   };
   void act();
   void send(Call call);
@@ -38,6 +39,7 @@ class Client {
   std::size_t draw_machine();
   void answered(Call call, const Exchange& exchange);
   void take_down(const Call& call, const Exchange& exchange, const Answer& answer);
+  void judge_round(const Call& call, const Exchange& exchange, const Answer& answer);
   void judge_standing(const Call& call, const Exchange& exchange, const Answer& answer);
   void abuse_key(const Task& task);
 

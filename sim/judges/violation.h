@@ -39,6 +39,17 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "acknowledged entries lost",
     "two entries at one place",
     "stamps went back",
+    // sim/judges/conduct_oracle.h
+    "vote without a ground",
+    "acknowledged without a ground",
+    "believed without a ground",
+    "a working leader disturbed",
+    // sim/judges/read_oracle.h
+    "read without a round",
+    "read behind the commit",
+    // sim/judges/power_oracle.h
+    "would not open after a power loss",
+    "would forget at a power loss",
     // Databases.
     "replicas differ",
     "copy does not open",

@@ -13,8 +13,7 @@
 
 namespace lockstep::sim {
 
-Promise WireOracle::sent(TimePoint now, std::size_t from, std::string_view bytes) {
-  const auto frame = wire::decode_frame(bytes);
+Promise WireOracle::sent(TimePoint now, std::size_t from, const Result<wire::Frame>& frame) {
   violations_.judged("malformed frame sent");
   if (!frame) {
     violations_.report(now, "malformed frame sent", frame.error().text);
@@ -142,7 +141,8 @@ void WireOracle::check_stamps(TimePoint now, const raft::Entry& earlier, const r
                   later.term.value, first->stamp.unix_ms - second->stamp.unix_ms));
 }
 
-void WireOracle::stored(TimePoint now, std::string_view bytes) {
+std::vector<raft::Position> WireOracle::stored(TimePoint now, std::string_view bytes) {
+  std::vector<raft::Position> places;
   for (std::size_t at = 0; at + storage::kBatchHeaderBytes <= bytes.size();
        at += storage::kBlockBytes) {
     const auto header = storage::decode_batch_header(bytes.substr(at));
@@ -154,8 +154,10 @@ void WireOracle::stored(TimePoint now, std::string_view bytes) {
                      .index = each.index,
                      .kind = each.kind,
                      .payload = Blob(std::string(each.payload))});
+      places.push_back({each.index, each.term});
     }
   }
+  return places;
 }
 
 void WireOracle::recovered(TimePoint now, std::size_t number, const raft::Core& core) {

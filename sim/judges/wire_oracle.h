@@ -26,10 +26,11 @@ class WireOracle {
     promises_.resize(machines);
   }
 
-  // A frame leaves machine `from`.
-  Promise sent(TimePoint now, std::size_t from, std::string_view frame);
-  // Machine wrote `bytes` to a file of its Raft log: the entries of the batches in it.
-  void stored(TimePoint now, std::string_view bytes);
+  // A frame leaves machine `from`; this is what it decodes to.
+  Promise sent(TimePoint now, std::size_t from, const Result<wire::Frame>& frame);
+  // Machine wrote `bytes` to a file of its Raft log: the entries of the batches in it,
+  // whose places are returned.
+  std::vector<raft::Position> stored(TimePoint now, std::string_view bytes);
   // Machine `number` has just sent a vote: had it once acknowledged more than its log now shows, a
   // leader without a committed entry could be elected by it.
   void voted(TimePoint now, std::size_t number, const raft::Core& core);

@@ -315,6 +315,30 @@ std::optional<std::string> SimDisk::contents(std::string_view name) const {
   return bytes;
 }
 
+void SimDisk::copy_from(const SimDisk& other, std::string_view prefix) {
+  // One file may stand in all three places, under different names.
+  std::vector<std::pair<FilePtr, FilePtr>> copies;
+  const auto copy_of = [&copies](const FilePtr& file) {
+    for (const auto& [original, copy] : copies)
+      if (original == file) return copy;
+    return copies.emplace_back(file, std::make_shared<FileImage>(*file)).second;
+  };
+  for (const auto& [name, file] : other.state_->folder)
+    if (name.starts_with(prefix)) state_->folder.emplace(name, copy_of(file));
+  for (const auto& [name, file] : other.state_->durable_folder)
+    if (name.starts_with(prefix)) state_->durable_folder.emplace(name, copy_of(file));
+  for (const auto& [change, name, file] : other.state_->folder_pending)
+    if (name.starts_with(prefix)) state_->folder_pending.push_back({change, name, copy_of(file)});
+}
+
+std::vector<std::string> SimDisk::unsynced() const {
+  std::vector<std::string> names;
+  for (const auto& [name, file] : state_->folder)
+    if (!file->is_durable()) names.push_back(name);
+  for (const FolderOperation& operation : state_->folder_pending) names.push_back(operation.name);
+  return names;
+}
+
 bool SimDisk::tampered_with() const {
   return state_->tampered_with;
 }

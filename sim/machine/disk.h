@@ -107,6 +107,13 @@ class SimDisk final : public env::Disk {
   // The disk is replaced by an empty one. Precondition: no process uses it.
   void wipe();
 
+  // This disk, which is empty, gets the files of `other` whose names begin so, as durable or not as
+  // they are there.
+  void copy_from(const SimDisk& other, std::string_view prefix = {});
+  // The names of files that a power loss may change, and then one for each change of the folder
+  // that it may undo.
+  [[nodiscard]] std::vector<std::string> unsynced() const;
+
   // All names, for oracles and tests: never fails.
   [[nodiscard]] std::vector<std::string> names() const;
   // Current contents as a process would read them; nullopt if absent. For oracles and tests.

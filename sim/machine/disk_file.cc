@@ -17,6 +17,18 @@ bool all_zero(std::string_view bytes) {
 
 }  // namespace
 
+FileImage::FileImage(const FileImage& other)
+    : name_(other.name_),
+      size_(other.size_),
+      durable_size_(other.durable_size_),
+      pending_(other.pending_),
+      pending_bytes_(other.pending_bytes_),
+      unreadable_(other.unreadable_) {
+  for (const Slot& slot : other.slots_) slots_.push_back({copy_of(slot.bytes), slot.copy});
+  for (const Saved& saved : other.saved_) saved_.push_back({saved.number, copy_of(saved.bytes)});
+  for (const auto& [number, bytes] : other.stray_) stray_.emplace(number, copy_of(bytes));
+}
+
 FileImage::Block FileImage::copy_of(const Block& block) {
   return block ? std::make_unique<Block::element_type>(*block) : nullptr;
 }

@@ -22,10 +22,14 @@ namespace lockstep::sim {
 class FileImage {
  public:
   explicit FileImage(std::string name) : name_(std::move(name)) {}
+  // With all that is pending, but without what lose_write() needs.
+  FileImage(const FileImage& other);
 
   [[nodiscard]] const std::string& name() const { return name_; }
   void set_name(std::string name) { name_ = std::move(name); }
   [[nodiscard]] std::uint64_t size() const { return size_; }
+  // No power loss would change it.
+  [[nodiscard]] bool is_durable() const { return pending_.empty() && stray_.empty(); }
 
   // The block of that byte cannot be read until something is written to it.
   void spoil(std::uint64_t offset) { unreadable_.insert(offset / kBlock); }

@@ -49,6 +49,8 @@ class MachineHost {
   // The process writes to a file of its Raft log. Called inside the job, before the bytes are
   // there.
   virtual void log_written(Machine& machine, std::string_view bytes) = 0;
+  // The process is about to sync that file, or (empty) the folder. Likewise inside the job.
+  virtual void before_sync(Machine& /*machine*/, std::string_view /*file*/) {}
 };
 
 struct DiskSpeed {

@@ -46,6 +46,7 @@ void SimNetwork::trade_addresses(std::size_t one, std::size_t other) {
 
 void SimNetwork::send(std::size_t from, const std::string& address, std::string frame) {
   trace_.add_bytes("send", from, frame);
+  ++frames_sent_;
   if (watch_) watch_(from, frame);
   const auto found = addresses_.find(address);
   if (found == addresses_.end()) return;  // Legal: an address that nobody listens at.
@@ -63,11 +64,11 @@ void SimNetwork::send(std::size_t from, const std::string& address, std::string 
 void SimNetwork::repeat_late(std::size_t from, std::size_t to,
                              std::shared_ptr<const std::string> frame) {
   const Duration wait(late_.below(static_cast<std::uint64_t>(options_.late_max.count())));
-  queue_.after(wait, [this, from, to, frame = std::move(frame)] {
+  queue_.after(wait, [this, from, to, number = frames_sent_, frame = std::move(frame)] {
     if (link(from, to).cut || options_.late_per_10k == 0) return;
     trace_.add("deliver late", from, to);
     trace_.count(Sign::late_frame);
-    deliver_(from, to, *frame);
+    deliver_(from, to, *frame, number);
   });
 }
 
@@ -97,12 +98,12 @@ void SimNetwork::launch(std::size_t from, std::size_t to,
   if (options_.in_order) when = std::max(when, way.last_delivery);
   way.last_delivery = std::max(way.last_delivery, when);
   way.bytes += frame->size();
-  queue_.at(when, [this, from, to, frame = std::move(frame)] {
+  queue_.at(when, [this, from, to, number = frames_sent_, frame = std::move(frame)] {
     Link& arrived = link(from, to);
     arrived.bytes -= frame->size();
     if (arrived.cut) return trace_.count(Sign::cut_frame);
     trace_.add("deliver", from, to);
-    deliver_(from, to, *frame);
+    deliver_(from, to, *frame, number);
   });
 }
 

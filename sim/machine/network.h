@@ -39,7 +39,9 @@ class SimNetwork {
     std::uint64_t bytes_per_second_min = 0;
     std::uint64_t bytes_per_second_max = 0;
   };
-  using Deliver = std::function<void(std::size_t from, std::size_t to, std::string frame)>;
+  // `number`: what frames_sent() was while the frame was watched.
+  using Deliver = std::function<void(std::size_t from, std::size_t to, std::string frame,
+                                     std::uint64_t number)>;
   // Sees every frame a machine sends, before the network decides on it.
   using Watch = std::function<void(std::size_t from, std::string_view frame)>;
 
@@ -68,6 +70,7 @@ class SimNetwork {
   void heal(bool calm);
 
   [[nodiscard]] std::size_t machines() const { return addresses_.size(); }
+  [[nodiscard]] std::uint64_t frames_sent() const { return frames_sent_; }
 
  private:
   struct Link {
@@ -94,6 +97,7 @@ class SimNetwork {
   Watch watch_;
   std::map<std::string, std::size_t> addresses_;
   std::vector<Link> links_;
+  std::uint64_t frames_sent_ = 0;
 };
 
 // env::Peers of one machine.

@@ -273,6 +273,8 @@ Swarm draw_swarm(Rng rng) {
   Rng evolution = rng.derive("evolution");
   if (evolution.chance(1, 3)) swarm.acts[static_cast<std::size_t>(Act::evolve)] = 40;
   swarm.reopens = evolution.chance(1, 4);
+  swarm.asks_for_grounds = true;
+  swarm.tries_power_losses = rng.derive("power losses of copies").chance(1, 12);
   if (rng.derive("transactions").chance(1, 3)) {
     swarm.acts[static_cast<std::size_t>(Act::transaction)] = 25;
   }

@@ -108,6 +108,11 @@ struct Swarm {
   std::size_t damaged_max = 1;
   // Now and then what a node's database would be after a restart is compared with what it is.
   bool reopens = false;
+  // Nobody forges frames or files, or takes the network's watch away, as dramas do: all that a node
+  // does can be asked for its ground (judges/conduct_oracle.h, power_oracle.h, read_oracle.h).
+  bool asks_for_grounds = false;
+  // With that: copies of disks lose power in every new situation.
+  bool tries_power_losses = false;
   std::array<unsigned, kActs> acts{};  // weights
   [[nodiscard]] bool draws(Act act) const { return acts[static_cast<std::size_t>(act)] > 0; }
   std::array<unsigned, 4> levels{};        // weights of read levels, weakest first

@@ -27,7 +27,12 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink text)
       late_frames_(rng_.derive("late frames")),
       network_(queue_, trace_, rng_.derive("network"), swarm_.network),
       wire_oracle_(violations_, swarm_.machines()),
-      standing_(swarm_.machines(), 3 * swarm_.node.raft.election_timeout) {
+      standing_(swarm_.machines(), 3 * swarm_.node.raft.election_timeout),
+      conduct_(violations_, swarm_.machines(), swarm_.node.raft.election_timeout),
+      power_oracle_(
+          violations_, queue_, rng_.derive("power oracle"),
+          [this](std::size_t number) { return node_options(number, 0); },
+          swarm_.tries_power_losses) {
   if (text) trace_.want_text(std::move(text));
   trace_.add("seed", seed);
   std::vector<std::string> names;
@@ -40,6 +45,7 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink text)
     neighbours_ =
         std::make_unique<Neighbours>(Neighbours::Around{queue_, trace_, network_, violations_},
                                      swarm_, rng_.derive("neighbours"), machines_.size());
+  read_oracle_ = std::make_unique<ReadOracle>(violations_, names);
   raft_oracle_ = std::make_unique<RaftOracle>(violations_, names);
   hash_oracle_ = std::make_unique<HashOracle>(violations_, names);
   reopen_oracle_ = std::make_unique<ReopenOracle>(violations_, wire_oracle_,
@@ -48,25 +54,45 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink text)
       queue_, trace_, violations_, machines_, rng_.derive("client link"),
       ClientLink::Options{.loss_per_10k = swarm_.client_loss_per_10k,
                           .late_per_10k = swarm_.client_loss_per_10k / 2});
-  network_.on_deliver([this](std::size_t from, std::size_t to, std::string frame) {
-    if ((from < size()) != (to < size())) trace_.count(Sign::crossed_frame);
-    if (to >= size()) return neighbours_->receive(to, std::move(frame));
-    if (machines_[to]->running() && std::exchange(lives_[to].moved, false))
-      trace_.count(Sign::moved);
-    machines_[to]->receive(std::move(frame));
-  });
+  network_.on_deliver(
+      [this](std::size_t from, std::size_t to, std::string frame, std::uint64_t number) {
+        if ((from < size()) != (to < size())) trace_.count(Sign::crossed_frame);
+        if (to >= size()) return neighbours_->receive(to, std::move(frame));
+        if (machines_[to]->running() && std::exchange(lives_[to].moved, false))
+          trace_.count(Sign::moved);
+        read_oracle_->arrived(now(), from, to, number);
+        machines_[to]->receive(std::move(frame));
+      });
   network_.watch([this](std::size_t from, std::string_view frame) {
-    if (from >= size()) return;
-    if (on_frame) on_frame(frame);
-    if (machines_[from]->running() && !is_of_this_cluster(*machines_[from])) return;
-    const Promise promise = wire_oracle_.sent(queue_.now(), from, frame);
-    if (promise == Promise::vote)
-      wire_oracle_.voted(queue_.now(), from, machines_[from]->node().core());
-    if (strangers_until_ > queue_.now()) repeat_as_stranger(frame);
-    if (promise == Promise::none) return;
-    keep_for_late(frame);
-    if (on_promise) on_promise(from, promise);
+    if (from < size()) watch_frame(from, frame);
   });
+}
+
+void World::watch_frame(std::size_t from, std::string_view bytes) {
+  if (on_frame) on_frame(bytes);
+  Machine& machine = *machines_[from];
+  if (machine.running() && !is_of_this_cluster(machine)) return;
+  const auto frame = wire::decode_frame(bytes);
+  const Promise promise = wire_oracle_.sent(now(), from, frame);
+  if (promise == Promise::vote) wire_oracle_.voted(now(), from, machine.node().core());
+  if (swarm_.asks_for_grounds && frame)
+    read_oracle_->sent(now(), from, network_.frames_sent(), *frame);
+  const auto* message = frame ? std::get_if<raft::Message>(&frame->body) : nullptr;
+  if (swarm_.asks_for_grounds && message != nullptr && machine.running()) {
+    conduct_.sent(now(), machine, *message);
+    const auto* reply = std::get_if<raft::AppendReply>(&message->body);
+    const bool binds = promise == Promise::vote || (reply != nullptr && reply->success);
+    if (binds && may_copy_disk(from)) power_oracle_.promised(machine);
+  }
+  if (strangers_until_ > now()) repeat_as_stranger(bytes);
+  if (promise == Promise::none) return;
+  keep_for_late(bytes);
+  if (on_promise) on_promise(from, promise);
+}
+
+bool World::may_copy_disk(std::size_t number) const {
+  const bool damaged = lives_[number].rotten || lives_[number].rolled_back;
+  return swarm_.asks_for_grounds && !(damaged && excluded("copies of damaged files"));
 }
 
 World::~World() = default;
@@ -160,10 +186,12 @@ void World::start_machine(std::size_t number) {
     pause(number, opens_for);
   }
   if (started) standing_.recovered(number);
+  if (started) conduct_.recovered(machine);
   if (started && !is_of_this_cluster(machine)) return;
   if (started) {
     raft_oracle_->recovered(queue_.now(), number, machine.node());
     wire_oracle_.recovered(queue_.now(), number, machine.node().core());
+    if (may_copy_disk(number)) power_oracle_.opened(machine, life.sync_failed);
     return;
   }
   if (trace_.has_text()) trace_.say(machine.name() + " does not open: " + started.error().text);
@@ -202,6 +230,7 @@ bool World::is_of_this_cluster(const Machine& machine) {
 void World::after_step(Machine& machine) {
   const std::size_t number = machine.number();
   standing_.after_step(queue_.now(), machine);
+  read_oracle_->after_step(now(), number, machine.node().core());
   if (!is_of_this_cluster(machine)) return;
   check_fallen(machine.node().core());
   if (!lives_[number].is_member && !machine.node().core().membership().members.empty()) {
@@ -212,6 +241,7 @@ void World::after_step(Machine& machine) {
   if (core.durable_index() > LogIndex{} && !core.is_fenced()) lives_[number].holds_members = true;
   raft_oracle_->after_step(queue_.now(), number, machine.node());
   wire_oracle_.after_step(queue_.now(), number, machine.node().core());
+  if (swarm_.asks_for_grounds) conduct_.after_step(now(), machine);
   hash_oracle_->after_step(queue_.now(), number, machine.node());
   if (!lives_[number].rotten || !excluded("copies of damaged files"))
     reopen_oracle_->after_step(queue_.now(), machine, swarm_.node);
@@ -286,8 +316,15 @@ void World::sync_failed(Machine& machine) {
 }
 
 void World::log_written(Machine& machine, std::string_view bytes) {
-  if (!machine.running() || is_of_this_cluster(machine)) wire_oracle_.stored(queue_.now(), bytes);
+  if (!machine.running() || is_of_this_cluster(machine))
+    conduct_.stored(machine.number(), wire_oracle_.stored(queue_.now(), bytes));
   if (on_log_write) on_log_write(machine.number());
+}
+
+void World::before_sync(Machine& machine, std::string_view file) {
+  const std::size_t number = machine.number();
+  if (lives_[number].sync_failed && excluded("copies of damaged files")) return;
+  if (may_copy_disk(number)) power_oracle_.before_sync(machine, file);
 }
 
 void World::check_stopped_after_failed_sync(std::size_t number, std::uint64_t start) {

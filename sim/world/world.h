@@ -13,8 +13,11 @@
 #include <vector>
 
 #include "api/handler.h"
+#include "sim/judges/conduct_oracle.h"
 #include "sim/judges/hash_oracle.h"
+#include "sim/judges/power_oracle.h"
 #include "sim/judges/raft_oracle.h"
+#include "sim/judges/read_oracle.h"
 #include "sim/judges/reopen_oracle.h"
 #include "sim/judges/standing_oracle.h"
 #include "sim/judges/violation.h"
@@ -141,6 +144,7 @@ class World final : public MachineHost {
   [[nodiscard]] const HashOracle& hash_oracle() const { return *hash_oracle_; }
   [[nodiscard]] const ReopenOracle& reopen_oracle() const { return *reopen_oracle_; }
   [[nodiscard]] const StandingOracle& standing() const { return standing_; }
+  [[nodiscard]] ReadOracle& read_oracle() { return *read_oracle_; }
 
   // How often a machine began to repair itself, and took an image over.
   [[nodiscard]] std::uint64_t repairs() const { return seen(Sign::repair); }
@@ -169,6 +173,7 @@ class World final : public MachineHost {
   void sync_failed(Machine& machine) override;
   void write_failed(Machine& machine) override;
   void log_written(Machine& machine, std::string_view bytes) override;
+  void before_sync(Machine& machine, std::string_view file) override;
 
  private:
   struct Life {
@@ -198,6 +203,8 @@ class World final : public MachineHost {
   };
   void add_machine(std::size_t number);
   node::NodeOptions node_options(std::size_t number, std::uint64_t start) const;
+  void watch_frame(std::size_t from, std::string_view bytes);
+  [[nodiscard]] bool may_copy_disk(std::size_t machine) const;
   void check_fallen(const raft::Core& core);
   void note_damage(std::size_t machine);
   bool is_of_this_cluster(const Machine& machine);
@@ -207,7 +214,7 @@ class World final : public MachineHost {
   void repeat_as_stranger(std::string_view bytes);
   void finish_recoveries();
   [[nodiscard]] bool agree_on_members() const;
-  void deliver_late(const std::deque<std::string>& kept);
+  void deliver_late(std::size_t whose, const std::deque<std::string>& kept);
   void repeat_old_frames(std::size_t machine, TimePoint until);
   void restart_later(std::size_t machine, Duration after);
   void end_hanging(std::size_t machine);
@@ -222,6 +229,9 @@ class World final : public MachineHost {
   SimNetwork network_;
   WireOracle wire_oracle_;
   StandingOracle standing_;
+  ConductOracle conduct_;
+  PowerOracle power_oracle_;
+  std::unique_ptr<ReadOracle> read_oracle_;
   std::unique_ptr<RaftOracle> raft_oracle_;
   std::unique_ptr<HashOracle> hash_oracle_;
   std::unique_ptr<ReopenOracle> reopen_oracle_;

@@ -161,13 +161,15 @@ void World::keep_for_late(std::string_view bytes) {
   }
 }
 
-void World::deliver_late(const std::deque<std::string>& kept) {
+void World::deliver_late(std::size_t whose, const std::deque<std::string>& kept) {
   if (kept.empty()) return;
   const std::string& bytes = kept[late_frames_.below(kept.size())];
   const std::string to = std::get<raft::Message>(wire::decode_frame(bytes)->body).to.value;
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     if (machines_[i]->name() != to) continue;
     trace_.add("deliver late", i);
+    // When it was sent is not kept: the reads that it may serve get the benefit of the doubt.
+    read_oracle_->answer_arrived(now(), whose, i, now());
     machines_[i]->receive(bytes);
   }
 }
@@ -176,8 +178,8 @@ void World::deliver_late(const std::deque<std::string>& kept) {
 void World::repeat_old_frames(std::size_t number, TimePoint until) {
   const Life& life = lives_[number];
   if (!life.replaced || queue_.now() >= until) return;
-  deliver_late(life.vote_asks);
-  deliver_late(life.acks);
+  deliver_late(number, life.vote_asks);
+  deliver_late(number, life.acks);
   const Duration wait(late_frames_.below(kLateFrameInterval.count()));
   queue_.after(wait, [this, number, until] { repeat_old_frames(number, until); });
 }

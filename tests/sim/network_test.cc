@@ -11,7 +11,7 @@ namespace {
 struct Net {
   explicit Net(SimNetwork::Options options) : network(queue, trace, Rng(7), options) {
     for (const char* name : {"a", "b", "c"}) network.add_machine(name);
-    network.on_deliver([this](std::size_t, std::size_t to, std::string frame) {
+    network.on_deliver([this](std::size_t, std::size_t to, std::string frame, std::uint64_t) {
       arrived.push_back(std::to_string(to) + frame);
     });
   }

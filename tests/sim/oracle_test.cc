@@ -16,9 +16,8 @@ struct Wire {
 
   Promise send(const char* self, const char* to, std::uint64_t term, Body body) {
     raft::Message message{.from = {self}, .to = {to}, .term = {term}, .body = std::move(body)};
-    return oracle.sent(
-        TimePoint{}, 0,
-        wire::encode_frame({.from = {self}, .to = {to}, .body = std::move(message)}));
+    return oracle.sent(TimePoint{}, 0,
+                       wire::Frame{.from = {self}, .to = {to}, .body = std::move(message)});
   }
   std::string rule() const { return violations.any() ? violations.first()->rule : ""; }
 };

@@ -1,0 +1,129 @@
+#include "sim/judges/conduct_oracle.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace lockstep::sim {
+
+void ConductOracle::demand(bool holds, TimePoint now, Rule rule, const Machine& machine,
+                           const char* otherwise) {
+  violations_.judged(rule);
+  if (holds) return;
+  const raft::Core& core = machine.node().core();
+  violations_.report(now, rule,
+                     fmt::format("{} in term {}, with a log up to {}: {}", machine.name(),
+                                 core.term().value, core.last_index().value, otherwise));
+}
+
+void ConductOracle::recovered(const Machine& machine) {
+  Seen& seen = seen_[machine.number()] = {};
+  const raft::Core& core = machine.node().core();
+  for (LogIndex at = core.first_index().prev(); at <= core.last_index(); at = at.next())
+    seen.written[at] = core.term_at(at).value_or(Term{});
+}
+
+void ConductOracle::stored(std::size_t number, const std::vector<raft::Position>& entries) {
+  for (const raft::Position& entry : entries) seen_[number].written[entry.index] = entry.term;
+}
+
+void ConductOracle::sent(TimePoint now, const Machine& machine, const raft::Message& message) {
+  if (const auto* ask = std::get_if<raft::VoteAsk>(&message.body); ask && !ask->pre_vote)
+    on_ask(now, machine, message.term, *ask);
+  if (const auto* vote = std::get_if<raft::VoteReply>(&message.body); vote && vote->granted)
+    vote->pre_vote ? on_pre_vote(now, machine) : on_vote(now, machine, message);
+  if (const auto* ack = std::get_if<raft::AppendReply>(&message.body); ack && ack->success)
+    on_ack(now, machine, message.term, ack->match);
+  if (std::holds_alternative<raft::TimeoutNow>(message.body))
+    called_[message.to] = std::max(called_[message.to], message.term);
+}
+
+void ConductOracle::on_ask(TimePoint now, const Machine& machine, Term term,
+                           const raft::VoteAsk& ask) {
+  const NodeId self{machine.name()};
+  const raft::Core& core = machine.node().core();
+  demand(core.term_at(ask.last.index) == ask.last.term, now, "vote without a ground", machine,
+         "it campaigns with an entry that it lacks");
+  reigns_[term].candidates[self] = ask.last;
+  if (ask.transfer)
+    demand(called_[self] >= seen_[machine.number()].term_before, now, "a working leader disturbed",
+           machine, "it takes over, and its leader has not told it to");
+}
+
+// Section 9.6 of Ongaro's dissertation.
+void ConductOracle::on_pre_vote(TimePoint now, const Machine& machine) {
+  const raft::Core& core = machine.node().core();
+  const auto heard = core.leader_contact();
+  const bool is_led = core.role() == raft::Role::leader ||
+                      (heard && machine.clock().now() - *heard < election_timeout_);
+  demand(!is_led, now, "a working leader disturbed", machine, "it encourages a candidate");
+}
+
+// Section 3.6.1.
+void ConductOracle::on_vote(TimePoint now, const Machine& machine, const raft::Message& message) {
+  const Reign& reign = reigns_[message.term];
+  const auto asked = reign.candidates.find(message.to);
+  demand(asked != reign.candidates.end(), now, "vote without a ground", machine,
+         "it votes for one who has not asked in this term");
+  // A leader may have added to its log while the vote waited for the disk.
+  if (asked == reign.candidates.end() || !reign.leader.value.empty()) return;
+  const raft::Core& core = machine.node().core();
+  const std::pair own(core.term_at(core.last_index()).value_or(Term{}), core.last_index());
+  demand(std::pair(asked->second.term, asked->second.index) >= own, now, "vote without a ground",
+         machine, "it votes for a log that is behind its own");
+}
+
+void ConductOracle::on_ack(TimePoint now, const Machine& machine, Term term, LogIndex match) {
+  Reign& reign = reigns_[term];
+  LogIndex& most = reign.acknowledged[NodeId{machine.name()}];
+  if (match <= most) return;
+  most = match;
+  const raft::Core& core = machine.node().core();
+  demand(match <= core.durable_index(), now, "acknowledged without a ground", machine,
+         "the entry is not durable");
+  const auto own = core.term_at(match);
+  if (!own || match < reign.base) return;
+  const std::uint64_t at = match - reign.base;
+  demand(own == (at < reign.log.size() ? reign.log[at] : term), now,
+         "acknowledged without a ground", machine, "its leader has another entry there");
+}
+
+void ConductOracle::after_step(TimePoint now, const Machine& machine) {
+  const raft::Core& core = machine.node().core();
+  Seen& seen = seen_[machine.number()];
+  if (core.term() != seen.term) seen.term_before = std::exchange(seen.term, core.term());
+  if (core.role() == raft::Role::leader) check_leader(now, machine);
+  check_durable(now, machine);
+  if (seen.leader_of == seen.term || !core.leader()) return;
+  seen.leader_of = seen.term;
+  demand(core.leader() == reigns_[seen.term].leader, now, "believed without a ground", machine,
+         "it follows one who was not elected in this term");
+}
+
+void ConductOracle::check_leader(TimePoint now, const Machine& machine) {
+  const raft::Core& core = machine.node().core();
+  Reign& reign = reigns_[core.term()];
+  if (reign.leader.value.empty()) {
+    reign.leader = NodeId{machine.name()};
+    reign.base = core.first_index().prev();
+    for (LogIndex at = reign.base; at <= core.last_index(); at = at.next())
+      reign.log.push_back(core.term_at(at).value_or(Term{}));
+  }
+  // What it believes of a member lasts for many steps: one member a step is enough.
+  const auto& members = core.membership().members;
+  const NodeId& id = members[++steps_ % members.size()].id;
+  demand(core.match_index(id) <= reign.acknowledged[id], now, "believed without a ground", machine,
+         "it counts on more than a member has acknowledged in this term");
+}
+
+void ConductOracle::check_durable(TimePoint now, const Machine& machine) {
+  const raft::Core& core = machine.node().core();
+  Seen& seen = seen_[machine.number()];
+  const LogIndex index = core.durable_index();
+  const raft::Position durable{index, core.term_at(index).value_or(Term{})};
+  if (std::exchange(seen.durable, durable) == durable) return;
+  demand(seen.written[index] == durable.term, now, "believed without a ground", machine,
+         "it takes an entry for durable that it has not written");
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,62 @@
+// ConductOracle: whatever a node grants, acknowledges or believes must have its ground in what was
+// really said and written. Most such mistakes cost data only when two or three faults follow at the
+// right moments; here they count when they are made. For worlds in which nobody forges frames.
+#pragma once
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "raft/core.h"
+#include "sim/judges/violation.h"
+#include "sim/machine/machine.h"
+
+namespace lockstep::sim {
+
+class ConductOracle {
+ public:
+  // `violations` outlives it.
+  ConductOracle(Violations& violations, std::size_t machines, Duration election_timeout)
+      : violations_(violations), election_timeout_(election_timeout), seen_(machines) {}
+
+  // Precondition of all that take a machine: a node runs on it.
+  void recovered(const Machine& machine);
+  void sent(TimePoint now, const Machine& machine, const raft::Message& message);
+  // These entries are written to the machine's log.
+  void stored(std::size_t number, const std::vector<raft::Position>& entries);
+  void after_step(TimePoint now, const Machine& machine);
+
+ private:
+  struct Seen {
+    raft::Position durable;
+    std::map<LogIndex, Term> written;  // or found at the start
+    Term term;
+    Term term_before;
+    Term leader_of;  // the newest term whose leader it was asked for
+  };
+  // What happened in one term.
+  struct Reign {
+    std::map<NodeId, raft::Position> candidates;  // where their logs ended
+    NodeId leader;                                // empty: none so far
+    LogIndex base;                                // of the leader's log when it was elected
+    std::vector<Term> log;                        // from there on
+    std::map<NodeId, LogIndex> acknowledged;
+  };
+  void on_ask(TimePoint now, const Machine& machine, Term term, const raft::VoteAsk& ask);
+  void on_pre_vote(TimePoint now, const Machine& machine);
+  void on_vote(TimePoint now, const Machine& machine, const raft::Message& message);
+  void on_ack(TimePoint now, const Machine& machine, Term term, LogIndex match);
+  void check_leader(TimePoint now, const Machine& machine);
+  void check_durable(TimePoint now, const Machine& machine);
+  void demand(bool holds, TimePoint now, Rule rule, const Machine& machine, const char* otherwise);
+
+  Violations& violations_;
+  Duration election_timeout_;
+  std::vector<Seen> seen_;
+  std::uint64_t steps_ = 0;  // of leaders
+  std::map<Term, Reign> reigns_;
+  std::map<NodeId, Term> called_;  // the newest term whose leader told it to campaign
+};
+
+}  // namespace lockstep::sim

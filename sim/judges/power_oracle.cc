@@ -1,0 +1,130 @@
+#include "sim/judges/power_oracle.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "sql/vfs.h"
+#include "storage/vote_file.h"
+
+namespace lockstep::sim {
+namespace {
+
+// The node on the copy opens, and never takes a step.
+class Nobody final : public MachineHost {
+  void after_step(Machine&) override {}
+  void process_ended(Machine&, std::optional<node::End>) override {}
+  void sync_failed(Machine&) override {}
+  void write_failed(Machine&) override {}
+  void log_written(Machine&, std::string_view) override {}
+};
+
+// Its name without a number.
+std::string_view kind_of(std::string_view file) {
+  return file.substr(0, file.find_first_of("0123456789"));
+}
+
+}  // namespace
+
+struct PowerOracle::Trial {
+  std::string moment;  // for people
+  bool may_repair = false;
+  Term term = {};  // that it must have at least
+  raft::Position durable = {};
+  LogIndex applied = {};
+  node::NodeOptions options = {};
+  std::unique_ptr<SimDisk> disk = {};
+};
+
+PowerOracle::PowerOracle(Violations& violations, EventQueue& queue, Rng rng, OptionsOf options_of,
+                         bool thorough)
+    : violations_(violations),
+      queue_(queue),
+      rng_(rng),
+      options_of_(std::move(options_of)),
+      thorough_(thorough) {}
+
+void PowerOracle::before_sync(Machine& machine, std::string_view file) {
+  if (!thorough_) return;
+  std::string situation = fmt::format("before a sync of ./{}, with", kind_of(file));
+  // The write-ahead file nearly always is among them, and would only double their number.
+  for (const std::string& name : machine.disk().unsynced())
+    if (name != sql::kWalName) situation.append(" ").append(kind_of(name));
+  situation += machine.running() ? " not synced" : " not synced, while it opens";
+  if (!situations_.insert(situation).second) return;
+  constexpr std::array kLosses = {Loss::subset, Loss::subset, Loss::torn_512, Loss::all};
+  try_later(machine, {.moment = std::move(situation)}, kLosses[rng_.below(kLosses.size())]);
+}
+
+void PowerOracle::opened(Machine& machine, bool sync_failed) {
+  const auto matters = [](const std::string& name) { return !name.starts_with("tmp."); };
+  if (std::ranges::none_of(machine.disk().unsynced(), matters)) return;
+  try_later(machine,
+            {.moment = "when it has opened",
+             .may_repair = sync_failed,
+             .term = machine.node().core().term()},
+            Loss::all);
+}
+
+// Not now: SQLite may be in the middle of a call.
+void PowerOracle::try_later(Machine& machine, Trial trial, Loss loss) {
+  if (machine.running()) {
+    const raft::Core& core = machine.node().core();
+    trial.durable = {core.durable_index(), core.term_at(core.durable_index()).value_or(Term{})};
+    trial.applied = machine.node().applied();
+  }
+  trial.options = options_of_(machine.number());
+  trial.disk = std::make_unique<SimDisk>(Rng(rng_.next()));
+  trial.disk->copy_from(machine.disk());
+  trial.disk->lose_power(loss);
+  queue_.at(queue_.now(), [this, trial = std::move(trial)]() mutable { judge(trial); });
+}
+
+void PowerOracle::judge(Trial& trial) {
+  const std::string& name = trial.options.self.value;
+  const auto report = [&](Rule rule, const std::string& text) {
+    violations_.report(queue_.now(), rule, fmt::format("{}, {}: {}", name, trial.moment, text));
+  };
+  EventQueue never;
+  Trace trace;
+  SimNetwork network(never, trace, rng_, {});
+  Nobody nobody;
+  Machine::Options options;
+  options.name = name;
+  options.lanes.read_lanes = 1;
+  Machine twin(never, trace, network, nobody, rng_, std::move(options),
+               [&trial](std::uint64_t) { return trial.options; });
+  twin.disk().copy_from(*trial.disk);
+  const Status started = twin.start();
+  violations_.judged("would not open after a power loss");
+  if (!twin.running()) {
+    if (!trial.may_repair)
+      report("would not open after a power loss",
+             started ? twin.why_repairing() : started.error().text);
+    return;
+  }
+  violations_.judged("would forget at a power loss");
+  const raft::Core& core = twin.node().core();
+  if (core.term() < trial.term) report("would forget at a power loss", "its term");
+  // An image takes the place of a log that does not lead to it.
+  const bool has_image = core.first_index().prev() > trial.applied;
+  if (!has_image && core.term_at(trial.durable.index) != trial.durable.term &&
+      trial.durable.index >= core.first_index())
+    report("would forget at a power loss", "entry " + to_string(trial.durable.index));
+}
+
+void PowerOracle::promised(Machine& machine) {
+  const raft::HardState hard = machine.node().core().hard_state();
+  if (std::exchange(promised_[machine.number()], hard) == hard) return;
+  SimDisk copy(rng_);
+  copy.copy_from(machine.disk(), storage::VoteFile::kName);
+  copy.lose_power(Loss::all);
+  const auto file = storage::VoteFile::open(copy, NodeId{machine.name()});
+  violations_.judged("would forget at a power loss");
+  if (file && (*file)->state() == hard) return;
+  violations_.report(queue_.now(), "would forget at a power loss",
+                     fmt::format("{}: what it says in term {}", machine.name(), hard.term.value));
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,52 @@
+// PowerOracle: what if the power failed just now? A run has a few power losses, and a missing sync
+// shows only if one of them falls between two certain operations. So a copy of the disk loses
+// power instead, and a node is started on it: it must open without a repair, and know what the
+// living one takes for durable. That is tried before syncs, when most is at stake, once a run in
+// each situation: by the kind of file, and by what else is not synced.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "base/rng.h"
+#include "sim/judges/violation.h"
+#include "sim/machine/machine.h"
+
+namespace lockstep::sim {
+
+class PowerOracle {
+ public:
+  // What a node of that machine is started with.
+  using OptionsOf = std::function<node::NodeOptions(std::size_t machine)>;
+  // `violations` and `queue` outlive it. Not `thorough`: before_sync() does nothing.
+  PowerOracle(Violations& violations, EventQueue& queue, Rng rng, OptionsOf options_of,
+              bool thorough);
+
+  // Precondition of all three: no fault has damaged the machine's disk.
+  // Its process is about to sync that file, or (empty) the folder. The verdict comes in an event of
+  // its own.
+  void before_sync(Machine& machine, std::string_view file);
+  // Its node has just opened, and relies on all that it found. Likewise. `sync_failed`: one did on
+  // this disk, so that a repair may be needed.
+  void opened(Machine& machine, bool sync_failed);
+  // Its node sends a vote or an acknowledgement, for which term and vote have to be durable.
+  void promised(Machine& machine);
+
+ private:
+  struct Trial;
+  void try_later(Machine& machine, Trial trial, Loss loss);
+  void judge(Trial& trial);
+
+  Violations& violations_;
+  EventQueue& queue_;
+  Rng rng_;
+  OptionsOf options_of_;
+  bool thorough_;
+  std::set<std::string> situations_;
+  std::map<std::size_t, raft::HardState> promised_;  // the last that was looked for on each disk
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,87 @@
+#include "sim/judges/read_oracle.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "sim/machine/trace.h"
+
+namespace lockstep::sim {
+
+ReadOracle::ReadOracle(Violations& violations, std::vector<std::string> names)
+    : violations_(violations), names_(std::move(names)), known_(names_.size()) {
+  for (Knowledge& each : known_) each.answered.resize(names_.size());
+}
+
+void ReadOracle::sent(TimePoint now, std::size_t from, std::uint64_t number,
+                      const wire::Frame& frame) {
+  words_.resize(number + 1);
+  const auto* message = std::get_if<raft::Message>(&frame.body);
+  if (message != nullptr && std::holds_alternative<raft::AppendReply>(message->body))
+    words_[number] = {Word::Kind::follows, now};
+  const auto* reply = std::get_if<wire::ReadReply>(&frame.body);
+  if (reply == nullptr || !reply->granted) return;
+  // What it vouches for is settled after the step, which may have changed the voters.
+  words_[number] = {Word::Kind::index, now};
+  known_[from].granted.push_back(number);
+}
+
+void ReadOracle::arrived(TimePoint now, std::size_t from, std::size_t to, std::uint64_t number) {
+  if (number >= words_.size()) return;
+  const Word& word = words_[number];
+  if (word.kind == Word::Kind::follows) answer_arrived(now, from, to, word.of);
+  if (word.kind == Word::Kind::index)
+    known_[to].confirmed = std::max(known_[to].confirmed, word.of);
+}
+
+void ReadOracle::answer_arrived(TimePoint now, std::size_t from, std::size_t to, TimePoint sent) {
+  known_[to].answered[from] = std::max(known_[to].answered[from], sent);
+  count(now, to);
+}
+
+void ReadOracle::count(TimePoint now, std::size_t number) {
+  Knowledge& known = known_[number];
+  known.answered[number] = now;
+  for (const std::size_t voter : known.voters) {
+    const TimePoint time = known.answered[voter];
+    if (time <= known.confirmed) continue;
+    const auto since = [&](std::size_t other) { return known.answered[other] >= time; };
+    if (2 * std::ranges::count_if(known.voters, since) > std::ssize(known.voters))
+      known.confirmed = time;
+  }
+}
+
+void ReadOracle::after_step(TimePoint now, std::size_t number, const raft::Core& core) {
+  Knowledge& known = known_[number];
+  count(now, number);
+  const bool leads = core.role() == raft::Role::leader;
+  const bool changed = known.voters.empty() ? leads : known.voters_of != core.membership_index();
+  if (changed) {
+    known.voters_of = core.membership_index();
+    known.voters.clear();
+    for (std::size_t i = 0; i < names_.size(); ++i)
+      if (core.membership().is_voter(NodeId{names_[i]})) known.voters.push_back(i);
+    count(now, number);
+  }
+  if (!leads) known.voters.clear();
+  for (const std::uint64_t frame : known.granted) words_[frame].of = known.confirmed;
+  known.granted.clear();
+}
+
+void ReadOracle::judge(TimePoint now, std::size_t number, const Began& began, LogIndex applied) {
+  violations_.judged("read without a round");
+  if (known_[number].confirmed < began.at)
+    violations_.report(
+        now, "read without a round",
+        fmt::format("{} answered a read of {}, and knows of no majority since {}", names_[number],
+                    seconds_text(began.at), seconds_text(known_[number].confirmed)));
+  violations_.judged("read behind the commit");
+  if (applied < began.committed)
+    violations_.report(
+        now, "read behind the commit",
+        fmt::format("{} answered at index {} a read of {}, when {} was committed", names_[number],
+                    applied.value, seconds_text(began.at), began.committed.value));
+}
+
+}  // namespace lockstep::sim
