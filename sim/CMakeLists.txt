@@ -18,7 +18,7 @@ target_link_libraries(lockstep-check PRIVATE lockstep_check)
 add_executable(lockstep-sim run/sim_main.cc)
 target_link_libraries(lockstep-sim PRIVATE lockstep_sim)
 # An eighth less CPU than with the C library's malloc. Sanitizers bring their own.
-find_library(TCMALLOC tcmalloc_minimal)
+find_library(TCMALLOC NAMES libtcmalloc_minimal.a tcmalloc_minimal)
 if(TCMALLOC AND NOT LOCKSTEP_SANITIZE)
   target_link_libraries(lockstep-sim PRIVATE ${TCMALLOC})
 endif()

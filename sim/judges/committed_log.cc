@@ -49,9 +49,19 @@ bool lacks_room(const sql::StatementResult& result) {
   return error != nullptr && error->text == kFull;
 }
 
+// No database of this world comes near 100 MB.
+bool has_room(const raft::Entry& entry) {
+  const auto is_plenty = [](std::uint32_t pages) { return pages == 0 || pages > 25'000; };
+  if (entry.kind != raft::EntryKind::command) return true;
+  const auto command = wire::decode_command(entry.payload.view());
+  return command && is_plenty(command->room.pages_max) && is_plenty(command->room.writes_max);
+}
+
 // Those that came to nothing. (Clients of this world send one statement, or a transaction.)
 Result<std::set<LogIndex>> without_room(std::span<const raft::Entry> entries,
                                         const sql::DatabaseOptions& options) {
+  while (!entries.empty() && has_room(entries.back())) entries = entries.first(entries.size() - 1);
+  if (entries.empty()) return std::set<LogIndex>();
   SimDisk disk(Rng(1));
   TRY_ASSIGN(const auto database, sql::Database::open(disk, options));
   std::set<LogIndex> failed;

@@ -116,14 +116,14 @@ void FileImage::set_size(std::uint64_t size) {
 }
 
 void FileImage::remember(Operation operation, std::string_view bytes) {
-  if (pending_bytes_.size() + bytes.size() > kPendingBytesMax ||
+  if (pending_bytes_ + bytes.size() > kPendingBytesMax ||
       pending_.size() >= kPendingOperationsMax) {
     sync();
     return;
   }
-  operation.at = pending_bytes_.size();
-  pending_.push_back(operation);
-  pending_bytes_.append(bytes);
+  operation.bytes = bytes;
+  pending_.push_back(std::move(operation));
+  pending_bytes_ += bytes.size();
 }
 
 bool FileImage::is_readable(std::uint64_t offset, std::uint64_t bytes) const {
@@ -142,22 +142,21 @@ void FileImage::write(std::uint64_t offset, std::string_view bytes) {
     put_zeros(offset, bytes.size());
   else
     put_bytes(offset, bytes);
-  remember({.truncate = false, .zeros = zeros, .offset = offset, .length = bytes.size(), .at = 0},
+  remember({.truncate = false, .zeros = zeros, .offset = offset, .length = bytes.size()},
            zeros ? std::string_view() : bytes);
 }
 
 void FileImage::truncate(std::uint64_t size) {
   unreadable_.erase(unreadable_.lower_bound((size + kBlock - 1) / kBlock), unreadable_.end());
   set_size(size);
-  remember({.truncate = true, .zeros = false, .offset = size, .length = 0, .at = 0}, {});
+  remember({.truncate = true, .zeros = false, .offset = size, .length = 0}, {});
 }
 
 void FileImage::sync() {
   for (const Saved& saved : saved_) slots_[saved.number].copy = Copy::same;
   if (!saved_.empty()) before_sync_ = std::exchange(saved_, {});
   pending_.clear();
-  pending_bytes_.clear();
-  if (pending_bytes_.capacity() > (1u << 20)) pending_bytes_.shrink_to_fit();
+  pending_bytes_ = 0;
   durable_size_ = size_;
   const std::uint64_t blocks = (size_ + kBlock - 1) / kBlock;
   // A stray block past the end keeps its slot; its durable bytes are past the durable size.
@@ -195,11 +194,10 @@ void FileImage::sync_badly(Rng& rng) {
       return;
   }
   pending_.clear();
-  pending_bytes_.clear();
+  pending_bytes_ = 0;
 }
 
-void FileImage::replay(const Operation& operation, std::uint64_t from, std::uint64_t length,
-                       std::string_view bytes) {
+void FileImage::replay(const Operation& operation, std::uint64_t from, std::uint64_t length) {
   if (operation.truncate) {
     set_size(operation.offset);
     return;
@@ -208,15 +206,14 @@ void FileImage::replay(const Operation& operation, std::uint64_t from, std::uint
   if (operation.zeros)
     put_zeros(from, length);
   else
-    put_bytes(from, bytes.substr(operation.at + (from - operation.offset), length));
+    put_bytes(from, std::string_view(operation.bytes).substr(from - operation.offset, length));
 }
 
-void FileImage::replay_torn(const Operation& operation, std::uint64_t sector,
-                            std::string_view bytes, Rng& rng) {
+void FileImage::replay_torn(const Operation& operation, std::uint64_t sector, Rng& rng) {
   const std::uint64_t how = rng.below(4);
   if (how == 0) return;
   if (how == 1 || operation.truncate) {
-    replay(operation, operation.offset, operation.length, bytes);
+    replay(operation, operation.offset, operation.length);
     return;
   }
   const std::uint64_t end = operation.offset + operation.length;
@@ -228,7 +225,7 @@ void FileImage::replay_torn(const Operation& operation, std::uint64_t sector,
     const std::uint64_t luck = rng.below(16);
     if (next <= size_) {
       if (luck < 8) {
-        replay(operation, at, next - at, bytes);
+        replay(operation, at, next - at);
       } else if (luck == 8 && at >= size_before) {
         // The size is there, the data is not: some file systems show what the block held before.
         std::string garbage(next - at, '\0');
@@ -242,7 +239,6 @@ void FileImage::replay_torn(const Operation& operation, std::uint64_t sector,
 
 bool FileImage::lose(Loss loss, Rng& rng) {
   const auto operations = std::exchange(pending_, {});
-  const auto bytes = std::exchange(pending_bytes_, {});
   back_to_durable();
   const std::uint64_t prefix = loss == Loss::prefix ? rng.below(operations.size() + 1) : 0;
   for (std::size_t i = 0; i < operations.size(); ++i) {
@@ -251,16 +247,16 @@ bool FileImage::lose(Loss loss, Rng& rng) {
       case Loss::all:
         break;
       case Loss::prefix:
-        if (i < prefix) replay(operation, operation.offset, operation.length, bytes);
+        if (i < prefix) replay(operation, operation.offset, operation.length);
         break;
       case Loss::subset:
-        if (rng.chance(1, 2)) replay(operation, operation.offset, operation.length, bytes);
+        if (rng.chance(1, 2)) replay(operation, operation.offset, operation.length);
         break;
       case Loss::torn_512:
-        replay_torn(operation, 512, bytes, rng);
+        replay_torn(operation, 512, rng);
         break;
       case Loss::torn_4096:
-        replay_torn(operation, 4096, bytes, rng);
+        replay_torn(operation, 4096, rng);
         break;
     }
   }

@@ -80,7 +80,7 @@ class FileImage {
     bool zeros;     // the bytes written are all zero and not stored
     std::uint64_t offset;
     std::uint64_t length;
-    std::size_t at;  // where in pending_bytes_ the bytes stand
+    std::string bytes = {};
   };
 
   // Calls `change` with each copy of the block: what is read, and what is durable.
@@ -94,10 +94,8 @@ class FileImage {
   void set_size(std::uint64_t size);
   void remember(Operation operation, std::string_view bytes);
   void back_to_durable();
-  void replay(const Operation& operation, std::uint64_t from, std::uint64_t length,
-              std::string_view bytes);
-  void replay_torn(const Operation& operation, std::uint64_t sector, std::string_view bytes,
-                   Rng& rng);
+  void replay(const Operation& operation, std::uint64_t from, std::uint64_t length);
+  void replay_torn(const Operation& operation, std::uint64_t sector, Rng& rng);
 
   std::string name_;
   std::uint64_t size_ = 0;
@@ -107,7 +105,7 @@ class FileImage {
   std::vector<Saved> before_sync_;  // what the last one wrote over
   std::map<std::uint64_t, Block> stray_;
   std::vector<Operation> pending_;
-  std::string pending_bytes_;
+  std::size_t pending_bytes_ = 0;
   std::set<std::uint64_t> unreadable_;  // blocks
 };
 

@@ -9,26 +9,39 @@ namespace lockstep::sim {
 
 EventQueue::Id EventQueue::at(TimePoint when, env::Task task) {
   CHECK(when != kNever);
-  const Id id{std::max(when, now_), ++sequence_};
-  events_.emplace(id, std::move(task));
+  if (free_slots_.empty()) {
+    free_slots_.push_back(slots_.size());
+    slots_.emplace_back();
+  }
+  const Id id{std::max(when, now_), ++sequence_, free_slots_.back()};
+  free_slots_.pop_back();
+  slots_[id.slot].sequence = id.sequence;
+  slots_[id.slot].task = std::move(task);
+  order_.push(id);
   return id;
 }
 
+bool EventQueue::is_due(const Id& id) const {
+  return id.sequence != 0 && slots_[id.slot].sequence == id.sequence;
+}
+
+env::Task EventQueue::take(Id id) {
+  slots_[id.slot].sequence = 0;
+  free_slots_.push_back(id.slot);
+  while (!order_.empty() && !is_due(order_.top())) order_.pop();
+  return std::move(slots_[id.slot].task);
+}
+
 void EventQueue::cancel(Id id) {
-  events_.erase(id);
+  if (is_due(id)) take(id);
 }
 
 bool EventQueue::step() {
-  if (events_.empty()) return false;
-  auto node = events_.extract(events_.begin());
-  now_ = node.key().when;
+  if (order_.empty()) return false;
+  now_ = order_.top().when;
   ++events_run_;
-  node.mapped()();
+  take(order_.top())();
   return true;
-}
-
-TimePoint EventQueue::next_time() const {
-  return events_.empty() ? kNever : events_.begin()->first.when;
 }
 
 void EventQueue::advance(TimePoint when) {

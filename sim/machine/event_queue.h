@@ -4,7 +4,9 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
+#include <functional>
+#include <queue>
+#include <vector>
 
 #include "base/time.h"
 #include "env/turns.h"
@@ -17,6 +19,7 @@ class EventQueue {
   struct Id {
     TimePoint when{};
     std::uint64_t sequence = 0;
+    std::size_t slot = 0;
     friend auto operator<=>(const Id&, const Id&) = default;
   };
 
@@ -30,16 +33,26 @@ class EventQueue {
   // Runs the next event; false if there is none.
   bool step();
   // Time of the next event; kNever if there is none.
-  [[nodiscard]] TimePoint next_time() const;
+  [[nodiscard]] TimePoint next_time() const { return order_.empty() ? kNever : order_.top().when; }
   // Moves time forward to `when`. Precondition: no event is due before it.
   void advance(TimePoint when);
   [[nodiscard]] std::uint64_t events_run() const { return events_run_; }
 
  private:
+  struct Slot {
+    std::uint64_t sequence = 0;  // of the event that has it; 0: none
+    env::Task task;
+  };
+  [[nodiscard]] bool is_due(const Id& id) const;
+  env::Task take(Id id);
+
   TimePoint now_{};
   std::uint64_t sequence_ = 0;
   std::uint64_t events_run_ = 0;
-  std::map<Id, env::Task> events_;
+  // Those that were cancelled stay until they would be next.
+  std::priority_queue<Id, std::vector<Id>, std::greater<>> order_;
+  std::vector<Slot> slots_;
+  std::vector<std::size_t> free_slots_;
 };
 
 }  // namespace lockstep::sim

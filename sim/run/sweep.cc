@@ -28,6 +28,9 @@ using RealClock = std::chrono::steady_clock;
 
 constexpr std::size_t kErrorTailMax = 4096;  // bytes kept of what a child wrote to standard error
 constexpr std::uint32_t kReportMax = 1u << 20;
+// A process keeps the memory that its largest run needed, in ever smaller pieces: after so many
+// seeds a new one takes its place.
+constexpr unsigned kSeedsOfWorker = 100;
 // A run may wait for its turn on a busy machine for so many times what it may work.
 constexpr int kWaitFactor = 20;
 
@@ -83,12 +86,14 @@ struct Child {
   std::chrono::nanoseconds used{};  // by then
   std::string received;
   std::string error_tail;
+  unsigned seeds_done = 0;
   bool hung = false;
 };
 
 [[noreturn]] void run_child(const SimOptions& options, std::uint64_t first, unsigned stride,
                             int reports) {
-  for (std::uint64_t seed = first; seed <= options.last_seed; seed += stride) {
+  for (std::uint64_t done = 0; done < kSeedsOfWorker; ++done) {
+    const std::uint64_t seed = first + done * stride;
     const std::string bytes = encode(run_once_or_twice(seed, options));
     const auto size = static_cast<std::uint32_t>(bytes.size());
     std::string framed(sizeof size, '\0');
@@ -161,6 +166,7 @@ class Sweep {
     child.used = {};
     child.received.clear();
     child.error_tail.clear();
+    child.seeds_done = 0;
     child.hung = false;
   }
 
@@ -214,6 +220,7 @@ class Sweep {
       const auto report = decode_report(std::string_view(child.received).substr(sizeof size, size));
       CHECK(report.has_value());
       child.received.erase(0, sizeof size + size);
+      ++child.seeds_done;
       child.next += stride_;
       child.since = RealClock::now();
       child.used = used_by(child.pid);
@@ -226,6 +233,7 @@ class Sweep {
     read_errors(child);
     const int status = reap(child);
     if (child.next > options_.last_seed) return;
+    if (child.seeds_done == kSeedsOfWorker) return start(child);
     SeedReport report;
     report.seed = child.next;
     report.violation = Violation{.rule = "the process died", .text = cause(child, status)};
