@@ -31,8 +31,7 @@ std::string grammar(Rng& rng) {
 // What the grammar leaves to others: parameters, counters of the connection, long rows.
 std::string by_hand(Rng& rng) {
   const std::uint64_t n = rng.below(1'000);
-  // Now and then one that takes the database beyond a chunk of page sums (sql/sums_chunk.h).
-  const std::uint64_t bytes = n < 30 ? 2'500'000 : 5'000 + n * 60;
+  const std::uint64_t bytes = 5'000 + n * 60;
   const std::array texts = {
       fmt::format(R"j(["INSERT INTO log(x) VALUES(?)", {}])j", n),
       fmt::format(R"j(["INSERT INTO log(x,y) VALUES(:a,$b)", {{"a":"{}","b":null}}])j", n),

@@ -206,6 +206,12 @@ api::Request any_setup_request(Act act) {
   return post("/db/execute?transaction&timeout=1s", any_setup(act));
 }
 
+api::Request ballast_request(std::size_t bytes) {
+  return post("/db/execute?timeout=1s",
+              fmt::format(R"j(["CREATE TABLE IF NOT EXISTS ballast AS SELECT zeroblob({}) AS b"])j",
+                          bytes));
+}
+
 api::Request make_request(const Task& task, std::size_t keys, Duration timeout, bool unified) {
   if (task.act == Act::transaction) return transaction_request(task, timeout, unified);
   if (task.act == Act::any || task.act == Act::order)

@@ -84,6 +84,8 @@ api::Request setup_request();
 api::Request evolution_request();
 api::Request transactions_request();
 api::Request any_setup_request(Act act);
+// Adds a row of so many bytes. May be repeated.
+api::Request ballast_request(std::size_t bytes);
 api::Request make_request(const Task& task, std::size_t keys, Duration timeout, bool unified);
 // "SELECT ..." of a whole table at level none, for comparing replicas.
 api::Request dump_request(const std::string& sql, check::Level level);

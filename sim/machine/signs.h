@@ -44,6 +44,7 @@ enum class Sign : std::uint8_t {
   snapshot,         // made on demand
   repair,           // a machine mends its storage from others
   image,            // a node opens again with what another one has given it
+  later_sums,       // a chunk of page sums was written without the first one
   lost_request,     // or its answer
   late_request,     //
   refused_request,  // nobody listened
@@ -89,6 +90,7 @@ inline constexpr std::array<const char*, kSigns> kSignNames = {
     "snapshot on demand",
     "repair",
     "image taken over",
+    "page sums beyond the first chunk",
     "request or answer lost",
     "request late",
     "request refused",

@@ -221,7 +221,9 @@ bool set_up(World& world, Duration bound) {
   const auto for_act = [&](Act act, const api::Request& request) {
     return !world.swarm().draws(act) || insist_on_setup(world, bound, request);
   };
+  const std::size_t ballast = world.swarm().ballast_bytes;
   return insist_on_setup(world, bound, setup_request()) &&
+         (ballast == 0 || insist_on_setup(world, bound, ballast_request(ballast))) &&
          for_act(Act::any, any_setup_request(Act::any)) &&
          for_act(Act::order, any_setup_request(Act::order)) &&
          for_act(Act::evolve, evolution_request()) &&

@@ -62,6 +62,7 @@ void Nemesis::start(TimePoint until) {
   react_to_promises();
   react_to_leaders();
   react_to_log_writes();
+  react_to_syncs();
   react_to_reopenings();
   react_to_admissions();
   schedule();
@@ -341,8 +342,14 @@ void Nemesis::recover() {
 void Nemesis::hand_over() {
   const auto led_by = world_.leader();
   if (!led_by) return;
-  world_.machine(*led_by).as_step([&trace = world_.trace()](node::Node& node) {
-    node.transfer_leadership(std::nullopt, [&trace](const Status& status) {
+  std::optional<NodeId> successor;
+  if (const std::size_t named = draw_machine(); rng_.chance(1, 2)) {
+    successor = NodeId{world_.machine(named).name()};
+    // It never hears of that, and the leader has to go on.
+    if (rng_.chance(1, 2)) isolate(named);
+  }
+  world_.machine(*led_by).as_step([&trace = world_.trace(), successor](node::Node& node) {
+    node.transfer_leadership(successor, [&trace](const Status& status) {
       if (status) trace.count(Sign::handed_over);
     });
   });

@@ -97,6 +97,22 @@ void Nemesis::react_to_log_writes() {
   };
 }
 
+// A fault that comes at a drawn time nearly always meets the log. These meet the next step of a
+// vote, a checkpoint or an installation.
+void Nemesis::react_to_syncs() {
+  world_.on_sync = [this](std::size_t machine, std::string_view file) {
+    const bool is_rare = file == "vote" || file.starts_with("tmp.image");
+    if (file.contains("log-") || !reactions_.chance(1, is_rare ? 100 : 1'000)) return;
+    constexpr std::array kOfDisks = {Fault::failed_sync, Fault::failed_write, Fault::full_disk};
+    const Fault fault = kOfDisks[reactions_.below(kOfDisks.size())];
+    if (!wants(fault)) return;
+    count(fault);
+    if (fault == Fault::failed_sync) world_.fail_syncs(machine, 1);
+    if (fault == Fault::failed_write) world_.fail_writes(machine, 1);
+    if (fault == Fault::full_disk) fill_disk(machine);
+  };
+}
+
 // The steps of taking an image over are few and rare: half of them are cut short.
 void Nemesis::react_to_reopenings() {
   if (!wants(Fault::die_in_job)) return;

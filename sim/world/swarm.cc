@@ -212,6 +212,18 @@ void draw_clients(Rng rng, Swarm& swarm) {
   for (unsigned& level : swarm.levels) level *= pick(rng, {1u, 1u, 1u, 4u});
 }
 
+// Three chunks of page sums (sql/sums_chunk.h), of which the middle one rests while the others
+// change.
+void draw_ballast(Rng rng, Swarm& swarm) {
+  if (!rng.chance(1, 80) || swarm.draws(Act::any)) return;
+  swarm.ballast_bytes = 4'300'000;
+  if (!excluded("large databases beside what goes page by page")) return;
+  swarm.safety = std::min<Duration>(swarm.safety, seconds(15));
+  swarm.loads = swarm.reopens = swarm.tries_power_losses = false;
+  swarm.lanes.pauses_per_1k = 0;
+  swarm.node.image_piece_bytes = 256u << 10;
+}
+
 }  // namespace
 
 const char* fault_name(Fault fault) {
@@ -274,7 +286,7 @@ Swarm draw_swarm(Rng rng) {
   if (evolution.chance(1, 3)) swarm.acts[static_cast<std::size_t>(Act::evolve)] = 40;
   swarm.reopens = evolution.chance(1, 4);
   swarm.asks_for_grounds = true;
-  swarm.tries_power_losses = rng.derive("power losses of copies").chance(1, 12);
+  swarm.tries_power_losses = rng.derive("power losses of copies").chance(1, 25);
   if (rng.derive("transactions").chance(1, 3)) {
     swarm.acts[static_cast<std::size_t>(Act::transaction)] = 25;
   }
@@ -305,6 +317,7 @@ Swarm draw_swarm(Rng rng) {
     swarm.node.raft.first_term_jump_max = 1u << 16;
   if (Rng scrub = rng.derive("scrub"); scrub.chance(1, 3))
     swarm.node.scrub_interval = draw_between(scrub, seconds(10), seconds(40));
+  draw_ballast(rng.derive("ballast"), swarm);
   return swarm;
 }
 

@@ -323,6 +323,7 @@ void World::log_written(Machine& machine, std::string_view bytes) {
 
 void World::before_sync(Machine& machine, std::string_view file) {
   const std::size_t number = machine.number();
+  if (on_sync) on_sync(number, file);
   if (lives_[number].sync_failed && excluded("copies of damaged files")) return;
   if (may_copy_disk(number)) power_oracle_.before_sync(machine, file);
 }

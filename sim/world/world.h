@@ -162,6 +162,8 @@ class World final : public MachineHost {
   // Called when a machine that held nothing has become a member.
   std::function<void(std::size_t machine)> on_admitted;
   std::function<void(std::size_t machine)> on_log_write;
+  // Called inside the job that syncs a file, or (empty) the folder; that sync succeeds.
+  std::function<void(std::size_t machine, std::string_view file)> on_sync;
   // May change what a machine is started with.
   std::function<void(std::size_t machine, node::NodeOptions& options)> on_start;
   // Called just before a machine opens again what an image or a repair has left on its disk.
