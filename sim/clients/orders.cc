@@ -50,6 +50,7 @@ constexpr std::array kControls = {"BEGIN",
 
 constexpr std::array kByHand = {
     R"("BEGIN|%|%|COMMIT")",
+    R"("&|BEGIN|%|%|COMMIT")",
     R"("BEGIN|%|&|%|&")",
     R"("SAVEPOINT a|%|ROLLBACK TO a|%|RELEASE a")",
     R"("SAVEPOINT a|%|%|RELEASE a")",

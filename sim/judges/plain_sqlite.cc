@@ -255,7 +255,8 @@ sql::CommandResult PlainSqlite::run(const wire::Command& command) {
   Clock::of_process().now = command.stamp;
   s.rng = Rng(command.seed);
   const bool enforced = s.foreign_keys(command.foreign_keys.value_or(false) ? 1 : 0);
-  s.must("PRAGMA defer_foreign_keys=0");
+  // Were the schema read later, that would be a transaction, and end what a PRAGMA has deferred.
+  s.must("PRAGMA defer_foreign_keys=0; SELECT 1 FROM sqlite_schema LIMIT 0");
   if (command.transaction) s.must("BEGIN");
   s.met_held_back_text = false;
   s.began = command.transaction;
@@ -266,7 +267,8 @@ sql::CommandResult PlainSqlite::run(const wire::Command& command) {
     if (command.transaction && sql::failed(result.statements.back())) break;
   }
   s.began = false;
-  if (s.foreign_keys_asked && s.foreign_keys() != enforced)
+  if (s.foreign_keys_asked && s.foreign_keys() != enforced &&
+      !sql::failed(result.statements.back()))
     result.statements.back() = error(
         "PRAGMA foreign_keys holds for the statements that follow it in its own request, and "
         "there are none; no SQL sets it for good");

@@ -274,6 +274,8 @@ Result<Run> Executor::run_texts(const wire::Command& command) {
       run.result.statements.clear();
       return run;
     }
+    // A statement did follow, though it may never have run.
+    if (failed(outcome.result)) ends_with_foreign_keys_ = false;
     const bool stop = command.transaction && failed(outcome.result);
     run.result.statements.push_back(std::move(outcome.result));
     if (stop) break;

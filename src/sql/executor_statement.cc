@@ -114,7 +114,14 @@ bool Executor::outgrows_schema(const Statement& statement) const {
 Result<std::optional<Executor::Outcome>> Executor::renew_schema() {
   TRY_ASSIGN(std::optional<std::string> error, flush_modules());
   if (!error) {
+    // Reading it is a transaction if none is open, whose end would be taken for that of the one
+    // that the client has deferred foreign keys for.
+    std::string deferred;
+    if (!connection_.in_transaction()) {
+      TRY_ASSIGN(deferred, connection_.value_of("PRAGMA defer_foreign_keys"));
+    }
     TRY(reload_schema());
+    if (deferred == "1") TRY(connection_.exec("PRAGMA defer_foreign_keys=1"));
     connection_.budget().spend(connection_.schema_bytes() * StepBudget::kStepsPerSchemaByte);
     return std::optional<Outcome>();
   }

@@ -61,6 +61,21 @@ TEST(Differential, the_whole_grammar_does_what_it_does_in_plain_sqlite) {
     EXPECT_EQ(verdict_on_grammar(Act::any, seed), "") << "seed " << seed;
 }
 
+TEST(Differential, a_statement_behind_a_pragma_keeps_its_error) {
+  Both both(false);
+  both.ask("execute", R"(["PRAGMA foreign_keys=1", "DELETE FROM nowhere"])");
+  EXPECT_EQ(both.verdict(), "");
+}
+
+TEST(Differential, foreign_keys_can_be_deferred_before_a_transaction_begins) {
+  Both both(true);
+  both.ask("execute", any_setup(Act::order));
+  both.ask("execute",
+           R"j(["PRAGMA defer_foreign_keys=1", "BEGIN", "INSERT INTO note(buyer) VALUES(1)",
+                           "INSERT INTO buyer(id) VALUES(1)", "COMMIT"])j");
+  EXPECT_EQ(both.verdict(), "");
+}
+
 std::string verdict_with(Bug bug, std::string_view body) {
   Both both(false);
   both.ask("execute", R"j(["CREATE TABLE t(a NOT NULL)"])j");
