@@ -96,6 +96,8 @@ Task Client::draw_task() {
   if (task.act == Act::transfer) task.key = static_cast<std::int64_t>(rng_.between(1, kAccounts));
   task.value = ++record_.last_value;
   task.seed = rng_.next();
+  // Some orders have a key, and are done once however often they come.
+  if (task.act == Act::order) task.seed = last_order_ = rng_.chance(1, 6) ? last_order_ : task.seed;
   // Every fourth wants to read its own writes, wherever it asks.
   if (task.value % 4 == 0) task.min_index = newest_index_;
   const std::size_t bytes = world_.swarm().long_write_bytes;

@@ -28,8 +28,8 @@ void ConductOracle::stored(std::size_t number, const std::vector<raft::Position>
 }
 
 void ConductOracle::sent(TimePoint now, const Machine& machine, const raft::Message& message) {
-  if (const auto* ask = std::get_if<raft::VoteAsk>(&message.body); ask && !ask->pre_vote)
-    on_ask(now, machine, message.term, *ask);
+  if (const auto* ask = std::get_if<raft::VoteAsk>(&message.body))
+    ask->pre_vote ? on_pre_vote(now, machine) : on_ask(now, machine, message.term, *ask);
   if (const auto* vote = std::get_if<raft::VoteReply>(&message.body); vote && vote->granted)
     vote->pre_vote ? on_pre_vote(now, machine) : on_vote(now, machine, message);
   if (const auto* ack = std::get_if<raft::AppendReply>(&message.body); ack && ack->success)
@@ -53,10 +53,11 @@ void ConductOracle::on_ask(TimePoint now, const Machine& machine, Term term,
 // Section 9.6 of Ongaro's dissertation.
 void ConductOracle::on_pre_vote(TimePoint now, const Machine& machine) {
   const raft::Core& core = machine.node().core();
-  const auto heard = core.leader_contact();
+  const auto heard = seen_[machine.number()].heard;
   const bool is_led = core.role() == raft::Role::leader ||
                       (heard && machine.clock().now() - *heard < election_timeout_);
-  demand(!is_led, now, "a working leader disturbed", machine, "it encourages a candidate");
+  demand(!is_led, now, "a working leader disturbed", machine,
+         "it calls for an election, or agrees to one");
 }
 
 // Section 3.6.1.
@@ -92,6 +93,7 @@ void ConductOracle::after_step(TimePoint now, const Machine& machine) {
   const raft::Core& core = machine.node().core();
   Seen& seen = seen_[machine.number()];
   if (core.term() != seen.term) seen.term_before = std::exchange(seen.term, core.term());
+  seen.heard = core.leader_contact();
   if (core.role() == raft::Role::leader) check_leader(now, machine);
   check_durable(now, machine);
   if (seen.leader_of == seen.term || !core.leader()) return;
@@ -109,11 +111,31 @@ void ConductOracle::check_leader(TimePoint now, const Machine& machine) {
     for (LogIndex at = reign.base; at <= core.last_index(); at = at.next())
       reign.log.push_back(core.term_at(at).value_or(Term{}));
   }
+  if (core.membership_index() != reign.members_index) check_promotions(now, machine, reign);
   // What it believes of a member lasts for many steps: one member a step is enough.
   const auto& members = core.membership().members;
   const NodeId& id = members[++steps_ % members.size()].id;
   demand(core.match_index(id) <= reign.acknowledged[id], now, "believed without a ground", machine,
          "it counts on more than a member has acknowledged in this term");
+}
+
+// Section 4.2.1: a voter that holds nothing is one less that may fail.
+void ConductOracle::check_promotions(TimePoint now, const Machine& machine, Reign& reign) {
+  const raft::Core& core = machine.node().core();
+  const raft::Membership before = std::exchange(reign.members, core.membership());
+  reign.members_index = core.membership_index();
+  if (before.members.empty()) return;
+  for (const raft::Member& member : reign.members.members)
+    if (member.voter && !before.is_voter(member.id) && member.id != reign.leader)
+      demand(reign.acknowledged[member.id] > LogIndex{}, now, "a member too early", machine,
+             "it gives a vote to one who has acknowledged nothing");
+}
+
+void ConductOracle::admits(TimePoint now, const Machine& machine, const NodeId& whom) {
+  const raft::Core& core = machine.node().core();
+  const raft::Member* const place = core.membership_at(core.commit()).find(whom);
+  demand(place != nullptr && !place->voter, now, "a member too early", machine,
+         "it lets in one whom no committed entry calls a learner");
 }
 
 void ConductOracle::check_durable(TimePoint now, const Machine& machine) {

@@ -4,7 +4,7 @@
 #pragma once
 
 #include <map>
-#include <string>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -23,6 +23,8 @@ class ConductOracle {
   // Precondition of all that take a machine: a node runs on it.
   void recovered(const Machine& machine);
   void sent(TimePoint now, const Machine& machine, const raft::Message& message);
+  // It tells a node that it is let in.
+  void admits(TimePoint now, const Machine& machine, const NodeId& whom);
   // These entries are written to the machine's log.
   void stored(std::size_t number, const std::vector<raft::Position>& entries);
   void after_step(TimePoint now, const Machine& machine);
@@ -33,7 +35,8 @@ class ConductOracle {
     std::map<LogIndex, Term> written;  // or found at the start
     Term term;
     Term term_before;
-    Term leader_of;  // the newest term whose leader it was asked for
+    std::optional<TimePoint> heard;  // its leader, last, by its own clock
+    Term leader_of;                  // the newest term whose leader it was asked for
   };
   // What happened in one term.
   struct Reign {
@@ -42,12 +45,15 @@ class ConductOracle {
     LogIndex base;                                // of the leader's log when it was elected
     std::vector<Term> log;                        // from there on
     std::map<NodeId, LogIndex> acknowledged;
+    raft::Membership members;
+    LogIndex members_index;
   };
   void on_ask(TimePoint now, const Machine& machine, Term term, const raft::VoteAsk& ask);
   void on_pre_vote(TimePoint now, const Machine& machine);
   void on_vote(TimePoint now, const Machine& machine, const raft::Message& message);
   void on_ack(TimePoint now, const Machine& machine, Term term, LogIndex match);
   void check_leader(TimePoint now, const Machine& machine);
+  void check_promotions(TimePoint now, const Machine& machine, Reign& reign);
   void check_durable(TimePoint now, const Machine& machine);
   void demand(bool holds, TimePoint now, Rule rule, const Machine& machine, const char* otherwise);
 

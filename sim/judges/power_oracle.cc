@@ -57,12 +57,16 @@ void PowerOracle::before_sync(Machine& machine, std::string_view file) {
   try_later(machine, {.moment = std::move(situation)}, kLosses[rng_.below(kLosses.size())]);
 }
 
-void PowerOracle::opened(Machine& machine, bool sync_failed) {
-  const auto matters = [](const std::string& name) { return !name.starts_with("tmp."); };
+void PowerOracle::opened(Machine& machine, Past past) {
+  if (past.damage && past.failed_sync) return;
+  // Under a page that is not synced there may be a rotten one; a log that was mended is synced.
+  const auto matters = [past](const std::string& name) {
+    return past.damage ? name.starts_with("log-") : !name.starts_with("tmp.");
+  };
   if (std::ranges::none_of(machine.disk().unsynced(), matters)) return;
   try_later(machine,
             {.moment = "when it has opened",
-             .may_repair = sync_failed,
+             .may_repair = past.failed_sync,
              .term = machine.node().core().term()},
             Loss::all);
 }
@@ -122,7 +126,10 @@ void PowerOracle::promised(Machine& machine) {
   copy.lose_power(Loss::all);
   const auto file = storage::VoteFile::open(copy, NodeId{machine.name()});
   violations_.judged("would forget at a power loss");
-  if (file && (*file)->state() == hard) return;
+  // Which fence is the newest the node may not know yet, but that it has one.
+  const bool needs_fence = machine.node().core().fence() != raft::Position{};
+  if (file && (*file)->state() == hard && (!needs_fence || (*file)->fence() != raft::Position{}))
+    return;
   violations_.report(queue_.now(), "would forget at a power loss",
                      fmt::format("{}: what it says in term {}", machine.name(), hard.term.value));
 }

@@ -25,15 +25,19 @@ class PowerOracle {
   PowerOracle(Violations& violations, EventQueue& queue, Rng rng, OptionsOf options_of,
               bool thorough);
 
-  // Precondition of all three: no fault has damaged the machine's disk.
   // Its process is about to sync that file, or (empty) the folder. The verdict comes in an event of
-  // its own.
+  // its own. Precondition: no fault has damaged the machine's disk.
   void before_sync(Machine& machine, std::string_view file);
-  // Its node has just opened, and relies on all that it found. Likewise. `sync_failed`: one did on
-  // this disk, so that a repair may be needed.
-  void opened(Machine& machine, bool sync_failed);
-  // Its node sends a vote or an acknowledgement, for which term and vote have to be durable.
+  // Its node sends a vote or an acknowledgement, for which term and vote have to be durable. The
+  // same precondition.
   void promised(Machine& machine);
+  // What a disk has been through.
+  struct Past {
+    bool damage = false;
+    bool failed_sync = false;  // a repair may be needed after it
+  };
+  // Its node has just opened, and relies on all that it found. The verdict comes later, as above.
+  void opened(Machine& machine, Past past);
 
  private:
   struct Trial;

@@ -21,7 +21,11 @@ void ReadOracle::sent(TimePoint now, std::size_t from, std::uint64_t number,
   if (message != nullptr && std::holds_alternative<raft::AppendReply>(message->body))
     words_[number] = {Word::Kind::follows, now};
   const auto* reply = std::get_if<wire::ReadReply>(&frame.body);
-  if (reply == nullptr || !reply->granted) return;
+  // A leader that finds the answer to a forwarded read long names its index instead.
+  const auto* piece = std::get_if<wire::Piece>(&frame.body);
+  const bool may_name_index = std::holds_alternative<wire::ForwardReply>(frame.body) ||
+                              (piece != nullptr && piece->track == wire::Track::requests);
+  if (!may_name_index && (reply == nullptr || !reply->granted)) return;
   // What it vouches for is settled after the step, which may have changed the voters.
   words_[number] = {Word::Kind::index, now};
   known_[from].granted.push_back(number);
@@ -54,7 +58,7 @@ void ReadOracle::count(TimePoint now, std::size_t number) {
 
 void ReadOracle::after_step(TimePoint now, std::size_t number, const raft::Core& core) {
   Knowledge& known = known_[number];
-  count(now, number);
+  if (known.voters.size() == 1) count(now, number);  // No answer comes to one who is alone.
   const bool leads = core.role() == raft::Role::leader;
   const bool changed = known.voters.empty() ? leads : known.voters_of != core.membership_index();
   if (changed) {

@@ -43,6 +43,7 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "vote without a ground",
     "acknowledged without a ground",
     "believed without a ground",
+    "a member too early",
     "a working leader disturbed",
     // sim/judges/read_oracle.h
     "read without a round",

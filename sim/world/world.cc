@@ -75,19 +75,25 @@ void World::watch_frame(std::size_t from, std::string_view bytes) {
   const auto frame = wire::decode_frame(bytes);
   const Promise promise = wire_oracle_.sent(now(), from, frame);
   if (promise == Promise::vote) wire_oracle_.voted(now(), from, machine.node().core());
-  if (swarm_.asks_for_grounds && frame)
-    read_oracle_->sent(now(), from, network_.frames_sent(), *frame);
-  const auto* message = frame ? std::get_if<raft::Message>(&frame->body) : nullptr;
-  if (swarm_.asks_for_grounds && message != nullptr && machine.running()) {
-    conduct_.sent(now(), machine, *message);
-    const auto* reply = std::get_if<raft::AppendReply>(&message->body);
-    const bool binds = promise == Promise::vote || (reply != nullptr && reply->success);
-    if (binds && may_copy_disk(from)) power_oracle_.promised(machine);
-  }
+  if (swarm_.asks_for_grounds && frame && machine.running())
+    ask_for_ground(machine, *frame, promise);
   if (strangers_until_ > now()) repeat_as_stranger(bytes);
   if (promise == Promise::none) return;
   keep_for_late(bytes);
   if (on_promise) on_promise(from, promise);
+}
+
+void World::ask_for_ground(Machine& machine, const wire::Frame& frame, Promise promise) {
+  read_oracle_->sent(now(), machine.number(), network_.frames_sent(), frame);
+  const auto* join = std::get_if<wire::JoinReply>(&frame.body);
+  if (join != nullptr && join->answer == wire::JoinReply::Answer::admitted)
+    conduct_.admits(now(), machine, frame.to);
+  const auto* message = std::get_if<raft::Message>(&frame.body);
+  if (message == nullptr) return;
+  conduct_.sent(now(), machine, *message);
+  const auto* reply = std::get_if<raft::AppendReply>(&message->body);
+  const bool binds = promise == Promise::vote || (reply != nullptr && reply->success);
+  if (binds && may_copy_disk(machine.number())) power_oracle_.promised(machine);
 }
 
 bool World::may_copy_disk(std::size_t number) const {
@@ -191,7 +197,9 @@ void World::start_machine(std::size_t number) {
   if (started) {
     raft_oracle_->recovered(queue_.now(), number, machine.node());
     wire_oracle_.recovered(queue_.now(), number, machine.node().core());
-    if (may_copy_disk(number)) power_oracle_.opened(machine, life.sync_failed);
+    if (swarm_.asks_for_grounds)
+      power_oracle_.opened(machine,
+                           {.damage = !may_copy_disk(number), .failed_sync = life.sync_failed});
     return;
   }
   if (trace_.has_text()) trace_.say(machine.name() + " does not open: " + started.error().text);

@@ -206,6 +206,7 @@ class World final : public MachineHost {
   void add_machine(std::size_t number);
   node::NodeOptions node_options(std::size_t number, std::uint64_t start) const;
   void watch_frame(std::size_t from, std::string_view bytes);
+  void ask_for_ground(Machine& machine, const wire::Frame& frame, Promise promise);
   [[nodiscard]] bool may_copy_disk(std::size_t machine) const;
   void check_fallen(const raft::Core& core);
   void note_damage(std::size_t machine);
