@@ -13,7 +13,7 @@ void Gate::pass(Wake wake, env::Task task) {
   // The task may end the process, and with it the last outside share of this gate.
   const auto self = shared_from_this();
   task();
-  if (alive_) after_each_();
+  if (alive_ && wake != Wake::job) after_each_();
 }
 
 EventQueue::Id Gate::at(TimePoint when, Wake wake, env::Task task) {

@@ -15,12 +15,12 @@
 namespace lockstep::sim {
 
 // What wakes a process. After a pause, a real one finds ready sockets and expired timers together
-// and in no fixed order.
-enum class Wake { turn, timer, lane, message };
+// and in no fixed order. `job`: a lane works, which no turn sees; `lane`: it is done.
+enum class Wake { turn, timer, job, lane, message };
 
 class Gate : public std::enable_shared_from_this<Gate> {
  public:
-  // `after_each` runs after every step that ran, while the process still lives.
+  // `after_each` runs after every step that ran but those of jobs, while the process still lives.
   Gate(EventQueue& queue, std::function<void()> after_each)
       : queue_(queue), after_each_(std::move(after_each)) {}
 

@@ -52,7 +52,7 @@ void SimLanes::start_next(Lane& lane) {
   lane.busy = !lane.jobs.empty();
   if (!lane.busy) return;
   const Duration delay = draw_up_to(lane.rng, options_.start_delay_max);
-  gate_->at(queue_.now() + delay, Wake::lane, [this, &lane] { work(lane); });
+  gate_->at(queue_.now() + delay, Wake::job, [this, &lane] { work(lane); });
 }
 
 void SimLanes::work(Lane& lane) {
@@ -72,7 +72,7 @@ void SimLanes::go_on(Lane& lane) {
   if (options_.died()) return;
   if (lane.fiber->idle()) return worked(lane);
   const Duration wait = lane.fiber->wait() + options_.take_disk_time();
-  gate_->at(queue_.now() + wait, Wake::lane, [this, &lane] { go_on(lane); });
+  gate_->at(queue_.now() + wait, Wake::job, [this, &lane] { go_on(lane); });
 }
 
 void SimLanes::may_pause() {

@@ -54,9 +54,9 @@ void Machine::watch_disk() {
   });
   disk_.observe([this](std::string_view op, std::string_view file, std::uint64_t offset,
                        std::string_view bytes) {
+    if (op == "read") return trace_.add(file, offset, options_.number);
     trace_.add(op, offset, options_.number);
     trace_.add_bytes(file, options_.number, bytes);
-    if (op == "read") return;
     if (op == "sync" || op == "sync_dir") host_.before_sync(*this, file);
     if (op == "write" && offset > 0 && file.starts_with("sums-")) trace_.count(Sign::later_sums);
     if (op == "write" && file.find("log-") != std::string_view::npos)

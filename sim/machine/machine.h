@@ -37,7 +37,7 @@ struct Crash {
 class MachineHost {
  public:
   virtual ~MachineHost() = default;
-  // After every step of the process, while it lives. `machine.node()` may be looked at.
+  // After every turn of the process, while it lives. `machine.node()` may be looked at.
   virtual void after_step(Machine& machine) = 0;
   // The process has just ended by itself: as `end` says, or (empty) because its disk died in a job.
   // Called as an event of its own; the process is gone already.

@@ -79,7 +79,7 @@ void World::watch_frame(std::size_t from, std::string_view bytes) {
     ask_for_ground(machine, *frame, promise);
   if (strangers_until_ > now()) repeat_as_stranger(bytes);
   if (promise == Promise::none) return;
-  keep_for_late(bytes);
+  keep_for_late(*frame, bytes);
   if (on_promise) on_promise(from, promise);
 }
 

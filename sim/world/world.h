@@ -213,7 +213,7 @@ class World final : public MachineHost {
   bool is_of_this_cluster(const Machine& machine);
   void restart_removed();
   void replace_member(std::size_t machine);
-  void keep_for_late(std::string_view bytes);
+  void keep_for_late(const wire::Frame& frame, std::string_view bytes);
   void repeat_as_stranger(std::string_view bytes);
   void finish_recoveries();
   [[nodiscard]] bool agree_on_members() const;

@@ -145,9 +145,8 @@ void World::roll_back_disk(std::size_t number, Duration restart_after) {
     trace_.say("fault: the disk of " + machines_[number]->name() + " goes back");
 }
 
-void World::keep_for_late(std::string_view bytes) {
-  const auto frame = wire::decode_frame(bytes);
-  const auto* message = frame ? std::get_if<raft::Message>(&frame->body) : nullptr;
+void World::keep_for_late(const wire::Frame& frame, std::string_view bytes) {
+  const auto* message = std::get_if<raft::Message>(&frame.body);
   if (message == nullptr) return;
   const auto* reply = std::get_if<raft::AppendReply>(&message->body);
   const bool ask = std::holds_alternative<raft::VoteAsk>(message->body);
@@ -311,6 +310,9 @@ bool World::converged() const {
   if (!led_by) return false;
   const raft::Core& core = machines_[*led_by]->node().core();
   if (core.commit() != core.last_index()) return false;
+  // Asked after each event: first what is quick to tell.
+  for (const auto& each : machines_)
+    if (each->running() && each->node().applied() != core.commit()) return false;
   std::size_t lost = 0;
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     if (lives_[i].lost) {
@@ -322,7 +324,7 @@ bool World::converged() const {
     const raft::Member* member = core.membership().find(NodeId{machines_[i]->name()});
     if (member == nullptr || member->voter != (usual_membership(i) == Membership::voter))
       return false;
-    if (node.applied() != core.commit() || node.core().leader() != core.leader()) return false;
+    if (node.core().leader() != core.leader()) return false;
   }
   CHECK(lost < machines_.size());
   return true;
