@@ -125,10 +125,15 @@ void ConductOracle::check_promotions(TimePoint now, const Machine& machine, Reig
   const raft::Membership before = std::exchange(reign.members, core.membership());
   reign.members_index = core.membership_index();
   if (before.members.empty()) return;
-  for (const raft::Member& member : reign.members.members)
-    if (member.voter && !before.is_voter(member.id) && member.id != reign.leader)
+  for (const raft::Member& member : reign.members.members) {
+    if (!member.voter || member.id == reign.leader) continue;
+    const raft::Member* const was = before.find(member.id);
+    demand(was != nullptr && was->since == member.since, now, "a member too early", machine,
+           "it gives a vote to a new place");
+    if (!before.is_voter(member.id))
       demand(reign.acknowledged[member.id] > LogIndex{}, now, "a member too early", machine,
              "it gives a vote to one who has acknowledged nothing");
+  }
 }
 
 void ConductOracle::admits(TimePoint now, const Machine& machine, const NodeId& whom) {

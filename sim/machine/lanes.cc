@@ -32,6 +32,8 @@ SimLanes::Lane& SimLanes::lane_of(env::LaneId id) {
   if (found != lanes_.end()) return found->second;
   const auto number = (static_cast<std::uint64_t>(id.kind) << 32) + id.number;
   Lane& lane = lanes_.try_emplace(key, rng_.derive("lane", number)).first->second;
+  lane.pauses_per_1k = options_.pauses_per_1k;
+  if (id.kind == env::LaneKind::read) lane.pauses_per_1k += options_.read_pauses_per_1k;
   if (options_.pauses_per_1k > 0) lane.fiber = std::make_unique<Fiber>();
   return lane;
 }
@@ -78,7 +80,7 @@ void SimLanes::go_on(Lane& lane) {
 void SimLanes::may_pause() {
   if (running_ == nullptr || ending_) return;
   Lane& lane = *running_;
-  if (!lane.rng.chance(options_.pauses_per_1k, 1'000)) return;
+  if (!lane.rng.chance(lane.pauses_per_1k, 1'000)) return;
   const Duration wait = draw_up_to(lane.rng, options_.pause_max);
   trace_.count(Sign::paused_job);
   CHECK(Fiber::pause(wait));

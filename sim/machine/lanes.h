@@ -27,6 +27,7 @@ class SimLanes final : public env::Lanes {
     // Of operations of the disk, those before which a job pauses, for up to pause_max; 0: each job
     // is one step.
     unsigned pauses_per_1k = 0;
+    unsigned read_pauses_per_1k = 0;  // so many more on read lanes, which seldom come to the disk
     Duration pause_max = milliseconds(1);
     // What the last job's disk operations took.
     std::function<Duration()> take_disk_time;
@@ -57,6 +58,7 @@ class SimLanes final : public env::Lanes {
     Rng rng;
     std::deque<Job> jobs;
     bool busy = false;
+    unsigned pauses_per_1k = 0;
     std::unique_ptr<Fiber> fiber;  // if jobs pause
   };
   using Key = std::pair<env::LaneKind, unsigned>;

@@ -58,6 +58,7 @@ void Machine::watch_disk() {
     trace_.add(op, offset, options_.number);
     trace_.add_bytes(file, options_.number, bytes);
     if (op == "sync" || op == "sync_dir") host_.before_sync(*this, file);
+    if (op == "write" && file == "db.sqlite-wal") host_.wal_written(*this);
     if (op == "write" && offset > 0 && file.starts_with("sums-")) trace_.count(Sign::later_sums);
     if (op == "write" && file.find("log-") != std::string_view::npos)
       host_.log_written(*this, bytes);

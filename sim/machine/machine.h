@@ -51,6 +51,8 @@ class MachineHost {
   virtual void log_written(Machine& machine, std::string_view bytes) = 0;
   // The process is about to sync that file, or (empty) the folder. Likewise inside the job.
   virtual void before_sync(Machine& /*machine*/, std::string_view /*file*/) {}
+  // It writes to the write-ahead file of its database. Likewise.
+  virtual void wal_written(Machine& /*machine*/) {}
 };
 
 struct DiskSpeed {

@@ -63,6 +63,7 @@ void Nemesis::start(TimePoint until) {
   react_to_leaders();
   react_to_log_writes();
   react_to_syncs();
+  react_to_applying();
   react_to_reopenings();
   react_to_admissions();
   schedule();

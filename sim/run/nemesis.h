@@ -38,6 +38,7 @@ class Nemesis {
   void react_to_leaders();
   void react_to_log_writes();
   void react_to_syncs();
+  void react_to_applying();
   void react_to_reopenings();
   void crash_soon(Fault fault, std::size_t machine, Crash crash, Duration within);
   void count(Fault fault) { tally_.struck(fault, world_.trace().signs()); }

@@ -113,6 +113,17 @@ void Nemesis::react_to_syncs() {
   };
 }
 
+// Orders often make several transactions of one batch. What is committed of it when the disk fills
+// up cannot be taken back, and the rest has to wait in memory (sql/wal_tail.h).
+void Nemesis::react_to_applying() {
+  if (!world_.swarm().draws(Act::order)) return;
+  world_.on_wal_write = [this](std::size_t machine) {
+    if (!wants(Fault::full_disk) || !reactions_.chance(1, 300)) return;
+    count(Fault::full_disk);
+    fill_disk(machine);
+  };
+}
+
 // The steps of taking an image over are few and rare: half of them are cut short.
 void Nemesis::react_to_reopenings() {
   if (!wants(Fault::die_in_job)) return;

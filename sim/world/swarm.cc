@@ -154,6 +154,7 @@ void draw_machine(Rng rng, Swarm& swarm) {
   Rng pauses = rng.derive("pauses of jobs");
   swarm.lanes.pauses_per_1k = pick(pauses, {0u, 0u, 10u, 100u});
   swarm.lanes.pause_max = pick(pauses, {1, 10, 100}) * milliseconds(1);
+  swarm.lanes.read_pauses_per_1k = pick(pauses, {0u, 300u});
 }
 
 void draw_node(Rng rng, Swarm& swarm) {

@@ -164,6 +164,8 @@ class World final : public MachineHost {
   std::function<void(std::size_t machine)> on_log_write;
   // Called inside the job that syncs a file, or (empty) the folder; that sync succeeds.
   std::function<void(std::size_t machine, std::string_view file)> on_sync;
+  // Likewise inside one that applies entries.
+  std::function<void(std::size_t machine)> on_wal_write;
   // May change what a machine is started with.
   std::function<void(std::size_t machine, node::NodeOptions& options)> on_start;
   // Called just before a machine opens again what an image or a repair has left on its disk.
@@ -176,6 +178,9 @@ class World final : public MachineHost {
   void write_failed(Machine& machine) override;
   void log_written(Machine& machine, std::string_view bytes) override;
   void before_sync(Machine& machine, std::string_view file) override;
+  void wal_written(Machine& machine) override {
+    if (on_wal_write) on_wal_write(machine.number());
+  }
 
  private:
   struct Life {
