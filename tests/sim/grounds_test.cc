@@ -1,0 +1,49 @@
+// Negative controls of the oracles that ask for grounds: each sees its mistake in a world without
+// faults, where that has no consequence yet.
+#include <gtest/gtest.h>
+
+#include "base/bugs.h"
+#include "sim/clients/client.h"
+#include "sim/run/finale.h"
+
+namespace lockstep::sim {
+namespace {
+
+// The rule that is broken; empty: none.
+std::string verdict_with(Bug bug) {
+  Swarm swarm = calm_swarm();
+  swarm.asks_for_grounds = swarm.tries_power_losses = true;
+  swarm.node.checkpoint_wal_bytes = 16u << 10;
+  swarm.think_max = milliseconds(20);
+  switch_bug_on(bug);
+  World world(1, swarm);
+  Record record;
+  Client client(world, record, 0);
+  world.start();
+  if (converge(world, seconds(10)) && set_up(world, seconds(10))) {
+    client.start(world.now() + seconds(2));
+    world.run_for(seconds(3));
+  }
+  switch_bug_on(Bug::none);
+  return world.violations().any() ? world.violations().first()->rule : "";
+}
+
+TEST(Grounds, a_sound_node_has_them) {
+  EXPECT_EQ(verdict_with(Bug::none), "");
+}
+
+TEST(Grounds, a_read_without_a_round_is_seen_though_it_is_right) {
+  EXPECT_EQ(verdict_with(Bug::read_without_quorum), "read without a round");
+}
+
+TEST(Grounds, an_early_acknowledgement_is_seen_though_nobody_dies) {
+  EXPECT_EQ(verdict_with(Bug::append_ack_before_sync), "acknowledged without a ground");
+}
+
+TEST(Grounds, a_missing_sync_is_seen_though_no_power_fails) {
+  EXPECT_EQ(verdict_with(Bug::main_not_synced), "would not open after a power loss");
+  EXPECT_EQ(verdict_with(Bug::log_not_synced), "would forget at a power loss");
+}
+
+}  // namespace
+}  // namespace lockstep::sim
