@@ -239,8 +239,8 @@ void World::change_member(std::size_t number, Membership wanted, std::optional<s
   const bool holds_a_log = target.running() && !target.node().core().membership().members.empty();
   if (wanted == Membership::voter && !holds_a_log) return;
   const bool promotes = wanted == Membership::voter && (now == nullptr || !now->voter);
-  const bool holds_all =
-      now != nullptr && core.match_index(now->id).value_or(LogIndex{}) >= core.commit();
+  const bool holds_all = now != nullptr && core.term_at(core.commit()) == core.term() &&
+                         core.match_index(now->id).value_or(LogIndex{}) >= core.commit();
   if (promotes && !holds_all) {
     if (now != nullptr) return;
     wanted = Membership::learner;

@@ -268,7 +268,10 @@ void MembershipDesk::take_in(const wire::JoinAsk& ask, const raft::Member* known
     if (!status) return done(std::move(status));
     if (anew) admit(ask);
     auto& needed = joining_[ask.member.id].needed;
-    needed = std::max(needed, consensus_.core().commit());
+    // Until a leader has committed an entry of its own, any of its log may be committed.
+    const raft::Core& core = consensus_.core();
+    const bool knows = core.term_at(core.commit()) == core.term();
+    needed = std::max(needed, knows ? core.commit() : core.last_index());
     finish_join(std::move(member), std::move(done), give_up);
   };
   raft::Member learner = std::move(member);

@@ -45,5 +45,32 @@ TEST(Grounds, a_missing_sync_is_seen_though_no_power_fails) {
   EXPECT_EQ(verdict_with(Bug::log_not_synced), "would forget at a power loss");
 }
 
+// After all have restarted, a new leader knows of no commit until its own first one.
+TEST(Grounds, a_new_leader_makes_no_voter_of_a_learner_that_has_told_it_nothing) {
+  Swarm swarm = calm_swarm();
+  swarm.asks_for_grounds = swarm.learner = true;
+  swarm.node.join_interval = milliseconds(10);
+  World world(1, swarm);
+  world.start();
+  ASSERT_TRUE(converge(world, seconds(10)));
+  constexpr std::size_t kLearner = 3;
+  world.on_start = [](std::size_t, node::NodeOptions& options) { options.voter = true; };
+  world.on_new_leader = [&world](std::size_t) {
+    for (std::size_t i = 0; i < world.size(); ++i) {
+      const Duration sync = milliseconds(i == kLearner ? 1'000 : 200);
+      world.machine(i).set_disk_speed({.sync_min = sync, .sync_max = sync});
+    }
+    world.start_machine(kLearner);
+  };
+  world.crash(kLearner, {}, std::nullopt);
+  for (std::size_t i = 0; i < kLearner; ++i) world.crash(i, {}, milliseconds(1));
+  const auto votes = [&world] {
+    const auto leader = world.leader();
+    return leader && world.machine(*leader).node().core().membership().is_voter(NodeId{"n4"});
+  };
+  EXPECT_TRUE(world.run_until(votes, seconds(20)));
+  EXPECT_FALSE(world.violations().any()) << world.violations().first()->text;
+}
+
 }  // namespace
 }  // namespace lockstep::sim
