@@ -94,6 +94,9 @@ Status Differential::follow(const wire::Command& command, const sql::Applied& ap
     return is_all_or_nothing(command) ? take_counters() : take_all();
   const std::string right = text_of(plain_->run(command));
   if (plain_->met_held_back_text() && excluded("when full text is written out")) return take_all();
+  const auto vacuums = [](const wire::Statement& each) { return each.sql == "VACUUM"; };
+  if (std::ranges::any_of(command.statements, vacuums) && excluded("the row id behind a VACUUM"))
+    return command.statements.size() == 1 ? take_counters() : take_all();
   violations_.judged("plain SQLite answers otherwise");
   if (said != right)
     violations_.report(now_, "plain SQLite answers otherwise",
