@@ -16,7 +16,7 @@ namespace lockstep::api {
 namespace {
 
 // Pieces under way: while one is written to the disks, another one travels and a third is applied.
-constexpr std::size_t kPiecesMax = 4;
+constexpr std::size_t kPiecesMax = 8;
 // Another file may be coming, and then each piece is refused by an entry of its length: so the
 // first is short, and goes alone.
 constexpr std::size_t kFirstPieceBytes = 4u << 10;
@@ -112,13 +112,11 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
     };
     const auto aside = std::make_shared<Aside>();
     aside->hash = hash_;
-    if (gathered_.size() <= whole) {
-      aside->plain = std::exchange(gathered_, {});
-    } else {
-      aside->plain = gathered_.substr(0, whole);
-      // What came first was long, and its memory is not needed any more.
-      gathered_ = gathered_.substr(whole);
-    }
+    // Blocks of one length, of which each fits into the hole that the one before has left.
+    aside->plain = gathered_.substr(0, whole);
+    gathered_.erase(0, whole);
+    // What came first was long, and its memory is not needed any more.
+    if (gathered_.size() < usual && gathered_.capacity() > 4 * usual) gathered_.shrink_to_fit();
     const std::uint64_t offset = bytes_;
     bytes_ += aside->plain.size();
     context_.node.aside(

@@ -9,9 +9,14 @@ namespace {
 
 // What an entry costs in memory beside its payload, roughly.
 constexpr std::uint64_t kEntryOverhead = 96;
+// Long entries count several times: to read one from the log again is little beside sending it, and
+// a stream of them, as the pieces of a file are, leaves holes in the heap.
+constexpr std::uint64_t kLongBytes = 128u << 10;
+constexpr std::uint64_t kLongWeight = 4;
 
 std::uint64_t cost(const raft::Entry& entry) {
-  return entry.payload.size() + kEntryOverhead;
+  const std::uint64_t bytes = entry.payload.size();
+  return bytes * (bytes < kLongBytes ? 1 : kLongWeight) + kEntryOverhead;
 }
 
 }  // namespace

@@ -18,6 +18,8 @@ constexpr std::uint32_t kLockPage = 0x40000000 / kPageBytes + 1;
 // Of a trunk: the next one, the number of leaves, the leaves.
 constexpr std::uint32_t kTrunkHeaderBytes = 8;
 constexpr std::uint32_t kLeavesMax = (kPageBytes - kTrunkHeaderBytes) / 4;
+// Room for more is not kept for the next transaction.
+constexpr std::size_t kFramesKeptMax = 4096;
 
 std::uint64_t body_of(std::uint64_t frame) {
   return kWalHeaderBytes + (frame - 1) * kFrameBytes + kWalFrameHeaderBytes;
@@ -141,17 +143,20 @@ Status DatabaseHash::commit() {
 DatabaseHash::Changes DatabaseHash::take_frames(std::uint64_t frames) {
   CHECK(frames - committed_ <= frames_.size());
   Changes all;
+  all.reserve(frames - committed_);
   for (std::uint64_t i = 0; i < frames - committed_; ++i) {
     CHECK(frames_[i].term != 0);
     all.push_back({frames_[i].page, committed_ + i + 1, frames_[i].term});
   }
   std::ranges::sort(all, {}, [](const Change& each) { return std::pair(each.page, each.frame); });
-  Changes newest;
+  std::size_t newest = 0;
   for (std::size_t i = 0; i < all.size(); ++i)
-    if (i + 1 == all.size() || all[i + 1].page != all[i].page) newest.push_back(all[i]);
+    if (i + 1 == all.size() || all[i + 1].page != all[i].page) all[newest++] = all[i];
+  all.resize(newest);
   frames_.clear();
+  if (frames_.capacity() > kFramesKeptMax) frames_.shrink_to_fit();
   committed_ = frames;
-  return newest;
+  return all;
 }
 
 const DatabaseHash::Change* DatabaseHash::find(const Changes& changes, std::uint32_t page) {

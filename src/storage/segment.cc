@@ -90,7 +90,8 @@ Result<Segment> create_segment(env::Disk& disk, SegmentRequest request, bool& re
   segment.file_bytes = std::max(in_blocks(request.file_bytes), segment.used_bytes);
 
   const std::string name = segment_name(segment.header.sequence);
-  const std::string start = encode_segment_header(segment.header).append(request.batch);
+  std::string start = encode_segment_header(segment.header);
+  start += request.batch;
   std::string unfinished = std::move(request.spare);
   if (unfinished.empty()) {
     unfinished = "tmp." + name;
