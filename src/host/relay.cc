@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "host/large_blocks.h"
 
 namespace lockstep::host {
 
@@ -51,6 +52,7 @@ void Relay::retire() {
 }
 
 void Relay::serve(const std::function<Next()>& step, bool holds) {
+  leave_large_blocks_to_others();
   while (holds || stand_by()) {
     if (missing_.load(std::memory_order_relaxed)) start_thread(step, false);
     const Next next = step();

@@ -1,0 +1,81 @@
+#include "host/large_blocks.h"
+
+#include <malloc.h>
+#include <pthread.h>
+#include <sys/resource.h>
+
+#include <array>
+#include <chrono>
+#include <condition_variable>
+#include <cstdlib>
+#include <mutex>
+#include <thread>
+
+namespace lockstep::host {
+namespace {
+
+constexpr std::chrono::seconds kQuietTime{1};
+// Pages that were touched for the first time, after which there may be holes worth looking for.
+constexpr long kTrimFaults = 2048;
+
+long page_faults() {
+  rusage usage{};
+  (void)::getrusage(RUSAGE_SELF, &usage);
+  return usage.ru_minflt;
+}
+
+class Bin {
+ public:
+  Bin() {
+    std::thread thread([this] { serve(); });
+    (void)::pthread_setname_np(thread.native_handle(), "free");
+    thread.detach();
+  }
+
+  // False: it is full. So little memory waits, however busy the machine is.
+  bool put(void* block) {
+    const std::lock_guard lock(mutex_);
+    if (count_ == blocks_.size()) return false;
+    blocks_[count_++] = block;
+    filled_.notify_one();
+    return true;
+  }
+
+ private:
+  [[noreturn]] void serve() {
+    for (long trimmed_at = page_faults();;) {
+      if (void* const block = take()) {
+        std::free(block);
+      } else if (const long faults = page_faults(); faults - trimmed_at >= kTrimFaults) {
+        trimmed_at = faults;
+        (void)::malloc_trim(0);
+      }
+    }
+  }
+  // Null: none has come for a while.
+  void* take() {
+    std::unique_lock lock(mutex_);
+    if (!filled_.wait_for(lock, kQuietTime, [this] { return count_ > 0; })) return nullptr;
+    return blocks_[--count_];
+  }
+
+  std::mutex mutex_;
+  std::condition_variable filled_;
+  std::array<void*, 3> blocks_{};
+  std::size_t count_ = 0;
+};
+
+constinit thread_local Bin* bin_of_thread = nullptr;
+
+}  // namespace
+
+void leave_large_blocks_to_others() {
+  static Bin* const bin = new Bin;  // As its thread, it ends with the process.
+  bin_of_thread = bin;
+}
+
+void free_large_block(void* block) noexcept {
+  if (bin_of_thread == nullptr || !bin_of_thread->put(block)) std::free(block);
+}
+
+}  // namespace lockstep::host
