@@ -148,7 +148,7 @@ function check_banned(   i, reasoned) {
   for (i = 1; i <= bans; i++) {
     if (code !~ banned[i]) continue
     if (reasoned && (banned_rule[i] == "unordered" || top == "sim")) continue
-    if (lock_table && banned_rule[i] == "mutex") continue
+    if (lock_table && banned_rule[i] ~ /^(mutex|atomics)$/) continue
     report(banned_rule[i], "banned here: " substr(code, match(code, /[^ ]/), 60))
     return
   }
@@ -188,7 +188,7 @@ function check_include(   name, parts, other, reasoned) {
   }
   if (pure && (name in header_rule)) {
     if (reasoned && (header_rule[name] == "unordered" || top == "sim")) return
-    if (lock_table && header_rule[name] == "mutex") return
+    if (lock_table && header_rule[name] ~ /^(mutex|atomics)$/) return
     if (header_rule[name] == "unordered") return  # the use is judged, where its reason stands
     report(header_rule[name], "banned here: <" name ">")
   }

@@ -28,11 +28,12 @@ struct ToCell {
 sql::Rows echo(const wire::Statement& statement) {
   constexpr const char* kTypes[] = {"", "blob", "datetime", "boolean", "text"};
   sql::Rows rows;
+  std::vector<sql::Column> columns;
   for (std::size_t i = 0; i < statement.parameters.size(); ++i) {
-    rows.columns.emplace_back(statement.parameters[i].name);
-    rows.decltypes.emplace_back(kTypes[i % 5]);
+    columns.push_back({.name = std::string(statement.parameters[i].name), .type = kTypes[i % 5]});
     rows.cells.push_back(std::visit(ToCell{}, statement.parameters[i].value));
   }
+  rows.columns = sql::Columns(std::move(columns));
   return rows;
 }
 

@@ -32,7 +32,7 @@ std::string shown(const sql::CommandResult& result) {
           std::to_string(counters->last_insert_id) + ',' + std::to_string(counters->rows_affected);
     const auto* rows = std::get_if<sql::Rows>(&statement.outcome);
     if (rows == nullptr) continue;
-    for (const std::string& column : rows->columns) out += column + '|';
+    for (const sql::Column& column : rows->columns) out += column.name + '|';
     for (const sql::Cell& cell : rows->cells) out += '|' + shown(cell);
   }
   return out;

@@ -28,8 +28,8 @@ struct Text {
   }
   std::string operator()(const sql::Rows& rows) const {
     std::string text;
-    for (std::size_t i = 0; i < rows.columns.size(); ++i)
-      text += fmt::format("{}.{} {},", rows.tables[i], rows.columns[i], rows.decltypes[i]);
+    for (const sql::Column& column : rows.columns)
+      text += fmt::format("{}.{} {},", column.table, column.name, column.type);
     for (const sql::Cell& cell : rows.cells) text.append(" ").append(std::visit(*this, cell));
     return text;
   }

@@ -165,11 +165,13 @@ sql::StatementResult PlainSqlite::State::step(const wire::Command& command,
   if (!shows_rows)
     return {.outcome = sql::Counters{sqlite3_last_insert_rowid(db), sqlite3_changes64(db)}};
   if (columns == 0) return {};
+  std::vector<sql::Column> all;
   for (int i = 0; i < columns; ++i) {
-    rows.columns.emplace_back(sqlite3_column_name(statement, i));
-    rows.decltypes.push_back(lower(sqlite3_column_decltype(statement, i)));
-    rows.tables.push_back(lower(sqlite3_column_table_name(statement, i)));
+    all.push_back({.name = sqlite3_column_name(statement, i),
+                   .type = lower(sqlite3_column_decltype(statement, i)),
+                   .table = lower(sqlite3_column_table_name(statement, i))});
   }
+  rows.columns = sql::Columns(std::move(all));
   return {.outcome = std::move(rows)};
 }
 

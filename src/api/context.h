@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 
+#include "api/destination.h"
 #include "api/handler.h"
 #include "api/params.h"
 #include "api/url.h"
@@ -24,7 +25,7 @@ struct Context {
   // On results that this node gives its own clients: those, and what only results have.
   std::shared_ptr<const Headers> results_headers;
   node::Lifeline life;
-  ParamsParser params = {};
+  Destinations destinations = {};
   std::uint64_t loads = 0;  // that began to come in pieces
 
   [[nodiscard]] bool leads() const { return node.core().role() == raft::Role::leader; }
@@ -45,8 +46,8 @@ struct ReadAt {
 struct Exchange {
   Context& context;  // so that who waits for the node need keep nothing else
   Request request;
-  Target target;
-  Params params;
+  std::shared_ptr<const Destination> destination;  // with a route
+  const Params& params;                            // its
   Responder responder;
   TimePoint started;
   Serve serve = nullptr;    // the endpoint; called again when another try is due

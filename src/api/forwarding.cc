@@ -4,6 +4,7 @@
 
 #include "api/long_answers.h"
 #include "api/replies.h"
+#include "api/routes.h"
 #include "base/bugs.h"
 
 namespace lockstep::api {
@@ -46,7 +47,7 @@ void undecided(Context& context, ExchangePtr exchange, const Error& error) {
     return pass_on(context, std::move(exchange));
   }
   // Where no statements are answered, the status alone says how it went.
-  const bool has_results = exchange->target.path.starts_with("/db/");
+  const bool has_results = exchange->destination->route->path.starts_with("/db/");
   auto verdict =
       exchange->is_write || !has_results ? verdict_on_write(error) : verdict_on_read(error);
   if (!has_results) return exchange->responder.answer(text_response(500, verdict.text));
@@ -94,8 +95,8 @@ wire::Forward forward_of(const Request& request) {
 void pass_on(Context& context, ExchangePtr exchange) {
   if (exchange->forwarded) return exchange->responder.answer(empty_response(kMisdirected));
   if (exchange->params.redirect) {
-    return exchange->responder.answer(
-        redirect_response(context.node.status().leader_api_addr, exchange->target));
+    return exchange->responder.answer(redirect_response(context.node.status().leader_api_addr,
+                                                        *parse_target(exchange->request.target)));
   }
   const bool first = exchange->attempts++ == 0;
   if (!context.node.core().leader()) {

@@ -15,9 +15,11 @@
 namespace lockstep::api {
 namespace {
 
+using namespace std::string_view_literals;
+
 // Counts the answer, also one that nobody gave, and adds the headers that every one carries.
 Responder for_client(const Context& context, const Route* route, const Request& request,
-                     Responder responder) {
+                     Responder&& responder) {
   auto note = RequestNote::make(context.options, request, route != nullptr && is_sql(*route));
   auto outlet = note ? note->tag(responder.outlet()) : responder.outlet();
   return Responder(
@@ -58,25 +60,23 @@ void judge(Context& context, const Route& route, ExchangePtr exchange) {
 }
 
 void serve(Context& context, Request&& request, Responder&& given, bool forwarded) {
-  auto target = parse_target(request.target);
-  const Route* route = target ? find_route(target->path) : nullptr;
+  auto destination = context.destinations.of(request.target);
+  const auto& [route, params] = *destination;
   // The node that passed it on adds its own headers.
   Responder responder =
       forwarded ? std::move(given) : for_client(context, route, request, std::move(given));
-  if (request.method == "OPTIONS") return responder.answer(empty_response(200));
-  if (!target) return responder.answer(text_response(400, target.error().text));
-  auto params = context.params.parse(target->raw_query);
+  if (request.method == "OPTIONS"sv) return responder.answer(empty_response(200));
   if (!params) return responder.answer(text_response(400, params.error().text));
   if (route == nullptr) return responder.answer(empty_response(404));
-  auto exchange = std::make_unique<Exchange>(Exchange{.context = context,
-                                                      .request = std::move(request),
-                                                      .target = std::move(*target),
-                                                      .params = std::move(*params),
-                                                      .responder = std::move(responder),
-                                                      .started = context.clock.now(),
-                                                      .serve = route->serve,
-                                                      .route = number_of(route),
-                                                      .forwarded = forwarded});
+  ExchangePtr exchange(new Exchange{.context = context,
+                                    .request = std::move(request),
+                                    .destination = std::move(destination),
+                                    .params = *params,
+                                    .responder = std::move(responder),
+                                    .started = context.clock.now(),
+                                    .serve = route->serve,
+                                    .route = number_of(route),
+                                    .forwarded = forwarded});
   if (!forwarded && context.options.access == nullptr)
     note_client(context.options.audit, *route, exchange->request, true);
   if (forwarded || context.options.access == nullptr)
@@ -114,7 +114,7 @@ Headers common_headers(const HandlerOptions& options) {
 
 bool is_plain_text(const Request& request) {
   for (const auto& [name, value] : request.headers) {
-    if (name == "content-type") return value.starts_with("text/plain");
+    if (name == "content-type"sv) return value.starts_with("text/plain");
   }
   return false;
 }
@@ -122,7 +122,7 @@ bool is_plain_text(const Request& request) {
 Result<std::string> key_of(const Request& request) {
   const std::string* key = nullptr;
   for (const auto& [name, value] : request.headers) {
-    if (name != "idempotency-key") continue;
+    if (name != "idempotency-key"sv) continue;
     if (key != nullptr) return fail(Errc::invalid, "more than one Idempotency-Key");
     key = &value;
   }
@@ -134,14 +134,13 @@ Result<std::string> key_of(const Request& request) {
 }
 
 // "Abandoned" promises nothing: the request may have been on its way already.
-Responder::~Responder() {
-  if (!sink_) return;
+void Responder::abandon() {
   Response response = text_response(503, "request abandoned; it may or may not take effect");
   response.is_broken = true;
   sink_(std::move(response));
 }
 
-void Responder::answer(Response response) {
+void Responder::answer(Response&& response) {
   CHECK(sink_);
   auto sink = std::exchange(sink_, nullptr);
   sink(std::move(response));
@@ -175,7 +174,7 @@ Handler::~Handler() {
   if (WriteQueue* queue = state_->context.options.queue.get()) queue->detach();
 }
 
-void Handler::handle(Request request, Responder responder) {
+void Handler::handle(Request&& request, Responder&& responder) {
   serve(state_->context, std::move(request), std::move(responder), false);
 }
 

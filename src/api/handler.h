@@ -37,6 +37,10 @@ class BodyRest {
   virtual void next(Got got) = 0;
 };
 
+// The headers of a request that mean something here. Others need not be passed on.
+inline constexpr std::string_view kHeededHeaders[] = {"authorization", "content-type",
+                                                      "idempotency-key", "x-request-id"};
+
 struct Request {
   std::string method;  // "GET", "POST", ...
   std::string target;  // path and query, as on the request line
@@ -79,19 +83,23 @@ class Outlet {
 // for ever. Moved, never copied. Turns only.
 class Responder {
  public:
-  using Sink = std::move_only_function<void(Response)>;
-  explicit Responder(Sink sink, std::shared_ptr<Outlet> outlet = nullptr)
+  using Sink = std::move_only_function<void(Response&&)>;
+  explicit Responder(Sink&& sink, std::shared_ptr<Outlet> outlet = nullptr)
       : sink_(std::move(sink)), outlet_(std::move(outlet)) {}
   Responder(Responder&& other) noexcept
       : sink_(std::exchange(other.sink_, nullptr)), outlet_(std::move(other.outlet_)) {}
   Responder& operator=(Responder&&) = delete;
-  ~Responder();
+  ~Responder() {
+    if (sink_) abandon();
+  }
   // Precondition: not answered yet. After Outlet::begin() only the body counts, which is the rest.
-  void answer(Response response);
+  void answer(Response&& response);
   // Null: the answer can only be given whole.
   [[nodiscard]] const std::shared_ptr<Outlet>& outlet() const { return outlet_; }
 
  private:
+  void abandon();
+
   Sink sink_;
   std::shared_ptr<Outlet> outlet_;
 };
@@ -118,7 +126,7 @@ struct HandlerOptions {
   // A file to load that is longer than this, or comes in parts, becomes pieces of this length, each
   // an entry of the log (wire/staged_file.h).
   std::size_t staged_from = 127u << 20;
-  std::size_t staged_piece_bytes = 1u << 20;
+  std::size_t staged_piece_bytes = 256u << 10;
   // For what is written later; it outlives one node, so that a node that is opened again goes on
   // with it. Needs `turns`. Null: POST /db/execute?queue is answered 501.
   std::shared_ptr<WriteQueue> queue = nullptr;
@@ -144,7 +152,7 @@ class Handler {
   // `node`, `env` outlive the handler.
   Handler(node::Node& node, const env::Clock& clock, HandlerOptions options);
   ~Handler();
-  void handle(Request request, Responder responder);
+  void handle(Request&& request, Responder&& responder);
   // For Node::start(): serves what another node forwarded; never forwards it again. That node has
   // judged the client.
   void serve_forwarded(wire::Forward request, std::shared_ptr<sql::Demand> demand,

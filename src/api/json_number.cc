@@ -35,11 +35,9 @@ bool is_below_one(std::string_view text) {
 
 Result<Number> parse_number(std::string_view text) {
   const char* end = text.data() + text.size();
-  if (text.find_first_of(".eE") == std::string_view::npos) {
-    std::int64_t integer = 0;
-    const auto parsed = std::from_chars(text.data(), end, integer);
-    if (parsed.ec == std::errc() && parsed.ptr == end) return Number(integer);
-  }
+  std::int64_t integer = 0;
+  const auto whole = std::from_chars(text.data(), end, integer);
+  if (whole.ec == std::errc() && whole.ptr == end) return Number(integer);
   double real = 0;
   const auto parsed = std::from_chars(text.data(), end, real);
   if (parsed.ec == std::errc::result_out_of_range) {

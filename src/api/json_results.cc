@@ -21,14 +21,8 @@ void append_strings(std::string& out, std::size_t count, Text text) {
   out += ']';
 }
 
-// Empty if there is none.
-std::string_view declared_type(const sql::Rows& rows, std::size_t column) {
-  if (column >= rows.decltypes.size()) return {};
-  return rows.decltypes[column];
-}
-
 std::string_view shown_type(const sql::Rows& rows, std::size_t column) {
-  const std::string_view declared = declared_type(rows, column);
+  const std::string_view declared = rows.columns[column].type;
   const bool infer = declared.empty() && column < rows.cells.size();
   return infer ? inferred_type(rows.cells[column]) : declared;
 }
@@ -77,9 +71,8 @@ Status ResultsWriter::append_one(const sql::StatementResult& result, Duration ti
   return {};
 }
 
-std::string& ResultsWriter::member(std::string_view name) {
-  if (!std::exchange(first_member_, false)) out_ += ',';
-  return out_.append("\"").append(name).append("\":");
+std::string& ResultsWriter::member(Member name) {
+  return out_ += name.text(/*with_comma=*/!std::exchange(first_member_, false));
 }
 
 void ResultsWriter::append_time(Duration time) {
@@ -128,8 +121,8 @@ void ResultsWriter::begin_table(const sql::Rows& rows) {
   table.width = rows.columns.size();
   table.classes.reserve(table.width);
   for (std::size_t i = 0; i < table.width; ++i) {
-    const ColumnClass first = classify_column(declared_type(rows, i));
-    const bool is_declared = !declared_type(rows, i).empty();
+    const ColumnClass first = classify_column(rows.columns[i].type);
+    const bool is_declared = !rows.columns[i].type.empty();
     table.classes.push_back(
         {.first = first, .others = is_declared ? first : classify_column(shown_type(rows, i))});
   }
@@ -143,9 +136,9 @@ void ResultsWriter::begin_table(const sql::Rows& rows) {
 }
 
 std::string ResultsWriter::shown_name(const sql::Rows& rows, std::size_t column) const {
-  if (!options_.qualify_columns || column >= rows.tables.size() || rows.tables[column].empty())
-    return rows.columns[column];
-  return rows.tables[column] + "." + rows.columns[column];
+  const sql::Column& shown = rows.columns[column];
+  if (!options_.qualify_columns || shown.table.empty()) return shown.name;
+  return shown.table + "." + shown.name;
 }
 
 void ResultsWriter::append_types_by_name(const sql::Rows& rows) {

@@ -3,6 +3,7 @@
 // whole row need ever be in memory as text.
 #pragma once
 
+#include <array>
 #include <functional>
 #include <map>
 #include <optional>
@@ -48,6 +49,22 @@ class ResultsWriter {
   Status append(const sql::CommandResult& part, Duration time, bool goes_on);
 
  private:
+  // The name of a member as it is written, `,"name":`, put together by the compiler.
+  class Member {
+   public:
+    consteval Member(const char* name) {  // NOLINT: it stands for its name
+      for (const std::string_view part : {",\"", name, "\":"})
+        for (const char c : part) text_.at(size_++) = c;
+    }
+    [[nodiscard]] std::string_view text(bool with_comma) const {
+      return std::string_view(text_.data(), size_).substr(with_comma ? 0 : 1);
+    }
+
+   private:
+    std::array<char, 24> text_{};
+    std::size_t size_ = 0;
+  };
+
   Status append_one(const sql::StatementResult& result, Duration time, bool goes_on);
   Status append_table(const sql::Rows& rows, Duration time, bool goes_on);
   void begin_table(const sql::Rows& rows);
@@ -63,7 +80,7 @@ class ResultsWriter {
   // What was written of the result under way is taken back; an error stands in its place.
   Status fail_table(const sql::SqlError& error, bool goes_on);
   Status drain_if_long();
-  std::string& member(std::string_view name);
+  std::string& member(Member name);
   void append_time(Duration time);
 
   std::string& out_;

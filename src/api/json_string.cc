@@ -1,4 +1,6 @@
 // JSON strings, byte for byte as Go's encoding/json writes them.
+#include <array>
+
 #include "api/json_response.h"
 #include "base/utf8.h"
 
@@ -7,9 +9,13 @@ namespace {
 
 constexpr std::string_view kHexDigits = "0123456789abcdef";
 
-bool needs_escape(unsigned char c) {
-  return c < 0x20 || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&';
-}
+// By byte: it stands for itself.
+constexpr auto kIsPlain = [] {
+  std::array<bool, 256> plain{};
+  for (std::size_t c = 0x20; c < 0x80; ++c)
+    plain[c] = c != '"' && c != '\\' && c != '<' && c != '>' && c != '&';
+  return plain;
+}();
 
 void append_escaped(std::string& out, unsigned char c) {
   switch (c) {
@@ -71,7 +77,7 @@ void append_json_text(std::string& out, std::string_view text) {
   std::size_t at = 0;
   while (at < text.size()) {
     const auto c = static_cast<unsigned char>(text[at]);
-    if (c < 0x80 && !needs_escape(c)) {
+    if (kIsPlain[c]) {
       ++at;
       continue;
     }

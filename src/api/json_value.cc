@@ -15,7 +15,7 @@ namespace {
 void append_integer(std::string& out, std::int64_t value) {
   char buffer[24];
   const auto end = std::to_chars(buffer, buffer + sizeof buffer, value);
-  out.append(buffer, end.ptr);
+  out += std::string_view(buffer, end.ptr);
 }
 
 void append_byte_array(std::string& out, std::string_view bytes) {
@@ -94,6 +94,7 @@ struct TypeNamer {
 }  // namespace
 
 ColumnClass classify_column(std::string_view type) {
+  if (type == "integer") return ColumnClass::plain;  // the most common one
   if (type == "boolean") return ColumnClass::boolean;
   if (type == "date" || type == "datetime" || type == "timestamp") return ColumnClass::timestamp;
   if (type.empty() || type == "text" || type == "json") return ColumnClass::text_like;

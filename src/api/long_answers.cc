@@ -24,7 +24,7 @@ bool is_long(const sql::CommandResult& result) {
     const auto* rows = std::get_if<sql::Rows>(&statement.outcome);
     if (rows == nullptr || rows->columns.empty()) continue;
     std::size_t names = 0;
-    for (const std::string& name : rows->columns) names += name.size();
+    for (const sql::Column& column : rows->columns) names += column.name.size();
     bytes += names * (rows->cells.size() / rows->columns.size() + 1);
     for (std::size_t i = 0; i < rows->cells.size() && bytes < kShortBytes; ++i)
       bytes += sizeof(sql::Cell) + bytes_of(rows->cells[i]);
@@ -87,7 +87,7 @@ void answer_long_read(Context& context, ExchangePtr exchange, node::Answer answe
                });
 }
 
-void answer_results(Context& context, ExchangePtr exchange, node::Answer answer) {
+void answer_results(Context& context, ExchangePtr exchange, node::Answer&& answer) {
   if (!answer.result.error.empty() || !is_long(answer.result))
     return exchange->responder.answer(results_response(context, *exchange, &answer, {}));
   render_aside(context, std::move(exchange), std::move(answer), nullptr,

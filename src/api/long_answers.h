@@ -16,7 +16,7 @@ inline constexpr unsigned kReadItYourself = 422;
 void answer_long_read(Context& context, ExchangePtr exchange, node::Answer answer,
                       std::shared_ptr<JsonStream> stream);
 // Results that are held whole, rendered where nobody waits for it if they are long.
-void answer_results(Context& context, ExchangePtr exchange, node::Answer answer);
+void answer_results(Context& context, ExchangePtr exchange, node::Answer&& answer);
 
 // What the headers of a kReadItYourself say; nothing: they are not of that kind.
 std::optional<ReadAt> read_at(const Headers& headers);

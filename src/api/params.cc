@@ -10,8 +10,6 @@
 namespace lockstep::api {
 namespace {
 
-constexpr std::size_t kKnownBytesMax = 256;
-
 // All names that mean something to some endpoint.
 constexpr auto kNames = std::to_array<std::string_view>({"associative",
                                                          "blob_array",
@@ -194,18 +192,6 @@ Result<Params> parse_params(std::string_view raw_query) {
   params.key = values["key"];
   params.version = values["ver"];
   return result;
-}
-
-Result<Params> ParamsParser::parse(std::string_view raw_query) {
-  if (raw_query.empty()) return Params{};
-  if (raw_query == known_) return meaning_;
-  auto params = parse_params(raw_query);
-  // With a statement in it there is another one each time.
-  if (params && !params->q && raw_query.size() <= kKnownBytesMax) {
-    known_ = raw_query;
-    meaning_ = *params;
-  }
-  return params;
 }
 
 }  // namespace lockstep::api

@@ -56,15 +56,4 @@ struct Params {
 // Errc::invalid with the text of a 400 answer.
 Result<Params> parse_params(std::string_view raw_query);
 
-// The same, and knows what the newest short query string meant: many clients have one, and send it
-// with each request.
-class ParamsParser {
- public:
-  Result<Params> parse(std::string_view raw_query);
-
- private:
-  std::string known_;
-  Params meaning_;
-};
-
 }  // namespace lockstep::api

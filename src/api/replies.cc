@@ -107,11 +107,9 @@ Response results_head(const Context& context) {
 }
 
 Response results_response(const Context& context, const Exchange& exchange, std::string body) {
-  if (!exchange.forwarded) {
-    Response response = results_head(context);
-    response.body = std::move(body);
-    return response;
-  }
+  if (!exchange.forwarded)
+    return {
+        .status = 200, .headers = {}, .body = std::move(body), .common = context.results_headers};
   Response response = json_response(std::move(body));
   add_served_by(context, exchange, response);
   return response;

@@ -68,7 +68,9 @@ bool needs_leader(const Context& context, const Exchange& exchange, node::ReadLe
 }
 
 node::ReadLevel level_of(const Context& context, const Exchange& exchange) {
-  const bool voter = context.node.core().membership().is_voter(context.self);
+  // It matters to one level only, and takes a search.
+  const bool voter = exchange.params.level == Level::automatic &&
+                     context.node.core().membership().is_voter(context.self);
   return resolve_level(exchange.params.level, voter);
 }
 
@@ -126,14 +128,14 @@ namespace {
 
 void write(Context& context, ExchangePtr exchange, std::string command) {
   exchange->is_write = true;
-  auto done = [exchange = std::move(exchange)](Result<node::Answer> answer) mutable {
+  auto done = [exchange = std::move(exchange)](Result<node::Answer>&& answer) mutable {
     Context& its_context = exchange->context;
     answer_write(its_context, std::move(exchange), std::move(answer));
   };
   context.node.write(std::move(command), context.life.guard(std::move(done)));
 }
 
-void answer_read(Context& context, ExchangePtr exchange, Result<node::Answer> answer) {
+void answer_read(Context& context, ExchangePtr exchange, Result<node::Answer>&& answer) {
   auto stream = std::move(exchange->stream);
   if (answer && stream->has_taken())
     return answer_long_read(context, std::move(exchange), std::move(*answer), std::move(stream));
@@ -142,12 +144,12 @@ void answer_read(Context& context, ExchangePtr exchange, Result<node::Answer> an
   answer_error(context, std::move(exchange), answer.error().code, std::move(verdict));
 }
 
-void read_now(Context& context, ExchangePtr exchange, node::ReadLevel level, std::string command,
+void read_now(Context& context, ExchangePtr exchange, node::ReadLevel level, std::string&& command,
               Duration wait) {
   exchange->stream =
       std::make_shared<JsonStream>(context, exchange->params.render, exchange->responder.outlet());
   node::ReadTerms terms{.demand = exchange->request.demand, .stream = exchange->stream};
-  auto done = [exchange = std::move(exchange)](Result<node::Answer> answer) mutable {
+  auto done = [exchange = std::move(exchange)](Result<node::Answer>&& answer) mutable {
     Context& its_context = exchange->context;
     answer_read(its_context, std::move(exchange), std::move(answer));
   };
@@ -168,7 +170,7 @@ void read_at_index(Context& context, ExchangePtr exchange, std::string command) 
   context.node.when_applied(index, kQueryWait, context.life.guard(std::move(done)));
 }
 
-void read(Context& context, ExchangePtr exchange, node::ReadLevel level, std::string command,
+void read(Context& context, ExchangePtr exchange, node::ReadLevel level, std::string&& command,
           Duration wait) {
   exchange->is_write = false;
   if (exchange->read_at) return read_at_index(context, std::move(exchange), std::move(command));
@@ -208,19 +210,21 @@ void read_or_write(Context& context, ExchangePtr exchange, node::ReadLevel level
   write(context, std::move(exchange), std::move(command));
 }
 
-void execute(Context& context, ExchangePtr exchange, Result<std::string> command) {
+void execute(Context& context, ExchangePtr exchange, Result<std::string>&& command) {
   if (auto refusal = refusal_of(command)) return exchange->responder.answer(std::move(*refusal));
   exchange->is_write = true;
   if (!context.leads()) return pass_on(context, std::move(exchange));
   write(context, std::move(exchange), std::move(*command));
 }
 
-void query(Context& context, ExchangePtr exchange, Result<std::string> command) {
+void query(Context& context, ExchangePtr exchange, Result<std::string>&& command) {
   if (auto refusal = refusal_of(command)) return exchange->responder.answer(std::move(*refusal));
   const auto level = level_of(context, *exchange);
   if (needs_leader(context, *exchange, level)) return pass_on(context, std::move(exchange));
   Duration wait = exchange->params.linearizable_timeout.value_or(kQueryWait);
   if (wait <= Duration::zero()) wait = kRequestWait;
+  if (exchange->params.min_index == 0)
+    return read(context, std::move(exchange), level, std::move(*command), wait);
   when_seen(context, std::move(exchange),
             [&context, level, wait, text = std::move(*command)](ExchangePtr asked) mutable {
               read(context, std::move(asked), level, std::move(text), wait);
@@ -244,7 +248,7 @@ void classify(Context& context, ExchangePtr exchange, node::ReadLevel level, std
                         }));
 }
 
-void request(Context& context, ExchangePtr exchange, Result<std::string> command) {
+void request(Context& context, ExchangePtr exchange, Result<std::string>&& command) {
   if (auto refusal = refusal_of(command)) return exchange->responder.answer(std::move(*refusal));
   const auto level = level_of(context, *exchange);
   if (needs_leader(context, *exchange, level)) {
@@ -265,7 +269,7 @@ void serve_queued(Context& context, ExchangePtr exchange) {
   if (!key_of(exchange->request)->empty())
     return exchange->responder.answer(text_response(400, "a queued write has no Idempotency-Key"));
   read_command(context, std::move(exchange), wire::CommandKind::execute, false,
-               [&context](ExchangePtr asked, Result<std::string> command) {
+               [&context](ExchangePtr asked, Result<std::string>&& command) {
                  queue_write(context, std::move(asked), std::move(command));
                });
 }
@@ -278,7 +282,7 @@ void serve_execute(Context& context, ExchangePtr exchange) {
   if (exchange->params.queue) return serve_queued(context, std::move(exchange));
   const bool plain_text = is_plain_text(exchange->request);
   read_command(context, std::move(exchange), wire::CommandKind::execute, plain_text,
-               [&context](ExchangePtr asked, Result<std::string> command) {
+               [&context](ExchangePtr asked, Result<std::string>&& command) {
                  execute(context, std::move(asked), std::move(command));
                });
 }
@@ -287,7 +291,7 @@ void execute_text(Context& context, ExchangePtr exchange) {
   if (const auto key = key_of(exchange->request); !key)
     return exchange->responder.answer(text_response(400, key.error().text));
   read_command(context, std::move(exchange), wire::CommandKind::execute, true,
-               [&context](ExchangePtr asked, Result<std::string> command) {
+               [&context](ExchangePtr asked, Result<std::string>&& command) {
                  execute(context, std::move(asked), std::move(command));
                });
 }
@@ -301,7 +305,7 @@ void serve_query(Context& context, ExchangePtr exchange) {
   }
   const bool plain_text = is_plain_text(exchange->request);
   read_command(context, std::move(exchange), wire::CommandKind::query, plain_text,
-               [&context](ExchangePtr asked, Result<std::string> command) {
+               [&context](ExchangePtr asked, Result<std::string>&& command) {
                  query(context, std::move(asked), std::move(command));
                });
 }
@@ -310,7 +314,7 @@ void serve_request(Context& context, ExchangePtr exchange) {
   if (const auto key = key_of(exchange->request); !key)
     return exchange->responder.answer(text_response(400, key.error().text));
   read_command(context, std::move(exchange), wire::CommandKind::request, false,
-               [&context](ExchangePtr asked, Result<std::string> command) {
+               [&context](ExchangePtr asked, Result<std::string>&& command) {
                  request(context, std::move(asked), std::move(command));
                });
 }

@@ -1,5 +1,8 @@
 #include "base/utf8.h"
 
+#include <cstdint>
+#include <cstring>
+
 namespace lockstep {
 namespace {
 
@@ -27,6 +30,16 @@ Lead lead_of(unsigned char b) {
   return {};
 }
 
+// How many bytes at its front are ASCII, as far as whole words tell.
+std::size_t ascii_words(std::string_view text) {
+  std::size_t at = 0;
+  for (std::uint64_t word = 0; at + sizeof word <= text.size(); at += sizeof word) {
+    std::memcpy(&word, text.data() + at, sizeof word);
+    if ((word & 0x8080'8080'8080'8080) != 0) break;
+  }
+  return at;
+}
+
 }  // namespace
 
 std::size_t utf8_length(std::string_view text, std::size_t at) {
@@ -42,7 +55,7 @@ std::size_t utf8_length(std::string_view text, std::size_t at) {
 }
 
 bool is_valid_utf8(std::string_view text) {
-  for (std::size_t at = 0; at < text.size();) {
+  for (std::size_t at = ascii_words(text); at < text.size();) {
     if (byte_at(text, at) < 0x80) {
       ++at;
       continue;

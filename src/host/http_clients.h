@@ -41,7 +41,7 @@ struct HttpOptions {
 
 class HttpClients : public std::enable_shared_from_this<HttpClients> {
  public:
-  using Handle = std::function<void(api::Request, api::Responder)>;
+  using Handle = std::function<void(api::Request&&, api::Responder&&)>;
   enum class Doing : unsigned char {
     idle,     // nothing of a request has come
     sending,  // a request

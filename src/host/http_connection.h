@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "api/json_weight.h"
 #include "host/handler_memory.h"
 #include "host/http_clients.h"
 #include "host/http_message.h"
@@ -44,6 +45,7 @@ struct HttpConnection {
   std::shared_ptr<const std::string> client;
   ReadBuffer buffer;
   HttpParser parser;
+  api::JsonWeight weight;  // of its request
   ResponseBytes out;
   std::size_t sent = 0;  // of `out`
 };

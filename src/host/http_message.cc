@@ -16,7 +16,7 @@ constexpr std::size_t kJoinedBodyMax = 16u << 10;
 void append_number(std::string& out, std::uint64_t number) {
   std::array<char, 20> digits{};
   const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr;
-  out.append(digits.data(), end);
+  out += std::string_view(digits.data(), end);
 }
 
 // Every answer passes here: one look at each byte, no search for a set.
@@ -103,9 +103,11 @@ std::string_view reason_phrase(unsigned status) {
 
 void append_response_head(std::string& out, const api::Response& response,
                           const HeadOptions& options) {
-  out.append("HTTP/1.1 ");
-  append_number(out, response.status);
-  out.append(" ").append(reason_phrase(response.status)).append("\r\n");
+  if (response.status == 200) {
+    out.append("HTTP/1.1 200 OK\r\n");
+  } else {
+    out += fmt::format("HTTP/1.1 {} {}\r\n", response.status, reason_phrase(response.status));
+  }
   if (response.common && options.common.empty())
     append_headers(out, *response.common);
   else
@@ -129,7 +131,7 @@ void ResponseBytes::clear() {
   std::string().swap(body);
 }
 
-void ResponseBytes::set(api::Response response, const HeadOptions& options, bool head_only) {
+void ResponseBytes::set(api::Response&& response, const HeadOptions& options, bool head_only) {
   if (response.status == 204 || response.status == 304) response.body.clear();
   head.clear();
   body.clear();

@@ -35,7 +35,7 @@ struct ResponseBytes {
   // Gives the memory of the body back.
   void clear();
   // `head_only`: the answer to HEAD, which has the length of the body but not the body.
-  void set(api::Response response, const HeadOptions& options, bool head_only);
+  void set(api::Response&& response, const HeadOptions& options, bool head_only);
 
   // A body that comes in pieces instead, the first one with the head. None but the last is empty.
   void set_first_piece(const api::Response& response, const HeadOptions& options,

@@ -50,16 +50,6 @@ void HttpOutlet::close() {
   taken_.notify_all();
 }
 
-bool HttpOutlet::has_begun() {
-  const std::lock_guard lock(mutex_);
-  return begun_;
-}
-
-bool HttpOutlet::is_unused() {
-  const std::lock_guard lock(mutex_);
-  return !begun_ && !closed_;
-}
-
 HttpOutlet::Load HttpOutlet::take() {
   Load load;
   {

@@ -3,6 +3,7 @@
 // memory, however many there are, and however slow their clients.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <functional>
 #include <memory>
@@ -26,8 +27,8 @@ class HttpOutlet final : public api::Outlet, public std::enable_shared_from_this
   void close() override;
 
   // The rest is the strand's. Something was put into it; or nothing ever was, and something may be.
-  [[nodiscard]] bool has_begun();
-  [[nodiscard]] bool is_unused();
+  [[nodiscard]] bool has_begun() const { return begun_; }
+  [[nodiscard]] bool is_unused() const { return !begun_ && !closed_; }
   struct Load {
     std::optional<api::Response> head;  // the first time
     std::string bytes;
@@ -42,9 +43,10 @@ class HttpOutlet final : public api::Outlet, public std::enable_shared_from_this
   std::condition_variable taken_;
   std::optional<api::Response> head_;
   std::string bytes_;
-  bool begun_ = false;
   bool told_ = false;  // arrived_ is going to be called
-  bool closed_ = false;
+  // Set with the mutex.
+  std::atomic<bool> begun_ = false;
+  std::atomic<bool> closed_ = false;
 };
 
 }  // namespace lockstep::host

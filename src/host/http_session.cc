@@ -109,6 +109,7 @@ void HttpSession::begin_request() {
   if (doing_ != Doing::idle) change(Doing::idle);
   deadline_ = clients_->loop.now() + clients_->options.idle_timeout;
   connection_->parser.reset();
+  connection_->weight = {};
   header_bytes_ = 0;
   continued_ = false;
   if (connection_->buffer.empty()) connection_->buffer.shrink(kKeptBytesMax);
@@ -172,14 +173,20 @@ void HttpSession::parse() {
   const auto state = parser.state();
   if (state == HttpParser::State::refused)
     return refuse(parser.refusal_status(), parser.refusal_text());
-  hold(buffer.capacity() + header_bytes_ + body_bytes);
+  const std::uint64_t weight =
+      body_bytes < kReadBytesMin ? 0 : connection_->weight.of(parser.request().body);
+  hold(buffer.capacity() + header_bytes_ + body_bytes + weight);
+  if (const std::uint64_t most = clients_->options.held_bytes_max; weight > 0 && held_ > most)
+    return refuse(413, "request too large: its statements and values would take more than " +
+                           std::to_string(most >> 20) + " MiB of memory (-max-memory)");
   if (state == HttpParser::State::body && body_bytes >= kFirstPartBytes &&
       api::comes_in_parts(parser.request()))
     body_rest_ = std::make_shared<HttpRest>(parser, buffer, [this] { read(); });
-  if (state == HttpParser::State::done || body_rest_) return dispatch();
-  // A request that came whole is served; what may have to go is one of the unfinished.
-  clients_->make_room();
+  // A request that came whole is served, unless most of what it takes is still to come.
+  const bool is_whole = state == HttpParser::State::done || body_rest_;
+  if (!is_whole || weight > body_bytes) clients_->make_room();
   if (turned_away_) return refuse_for_room();
+  if (is_whole) return dispatch();
   set_deadline(clients_->options.send_timeout);
   if (state == HttpParser::State::body && parser.expects_continue() && body_bytes == 0 &&
       !std::exchange(continued_, true)) {
@@ -296,7 +303,7 @@ void HttpSession::end_body() {
   std::exchange(body_rest_, nullptr)->end();
 }
 
-void HttpSession::answer(api::Response response) {
+void HttpSession::answer(api::Response&& response) {
   if (doing_ == Doing::gone) return;
   end_body();
   if (outlet_ && outlet_->has_begun()) {

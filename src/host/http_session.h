@@ -61,7 +61,7 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   void refuse(unsigned status, std::string_view text);
   void refuse_for_room();
   void end_body();
-  void answer(api::Response response);
+  void answer(api::Response&& response);
   void send_pieces();
   void end_pieces(api::Response rest);
   void reset_at_close(bool on);

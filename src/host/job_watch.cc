@@ -1,8 +1,10 @@
 #include "host/job_watch.h"
 
+#include <sched.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 
 namespace lockstep::host {
@@ -12,6 +14,11 @@ namespace {
 // A tenth of the weight of others (sched(7)). With much less, a thread that is held up while it
 // holds a lock would hold up those that wait for it.
 constexpr int kGivesWay = 10;
+
+// A job lets nobody pass for so long after it began, and then for so long at least in between.
+constexpr Duration kUndisturbed = milliseconds(1);
+constexpr Duration kBetweenPasses = microseconds(50);
+thread_local JobWatch::Clock::time_point next_pass = JobWatch::Clock::time_point::max();
 
 pid_t thread_id() {
   thread_local const pid_t id = ::gettid();
@@ -24,13 +31,24 @@ void JobWatch::begin(Clock::time_point now) {
   const std::lock_guard lock(mutex_);
   thread_ = thread_id();
   since_ = now;
+  next_pass = now + kUndisturbed;
   gives_way_ = false;
 }
 
 bool JobWatch::end() {
   const std::lock_guard lock(mutex_);
   thread_ = 0;
+  next_pass = Clock::time_point::max();
   return !gives_way_;
+}
+
+// On a machine that is busy anyway each pass costs a whole time slice.
+void JobWatch::let_others_pass() {
+  const auto before = Clock::now();
+  if (before < next_pass) return;
+  (void)::sched_yield();
+  const auto now = Clock::now();
+  next_pass = now + std::max<Duration>(kBetweenPasses, (now - before) / 4);
 }
 
 // With the lock: the thread is in its job until end() has it.

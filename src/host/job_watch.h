@@ -24,6 +24,9 @@ class JobWatch {
   [[nodiscard]] bool end();
   // Any thread. If a job has taken this long, its thread gives way from now on.
   void check(Clock::time_point now, Duration long_job);
+  // Any thread, as often as it likes. If it has been in a job for a while, whoever waits for its
+  // processor goes first; but it keeps a fifth of the time for itself, as far as it is up to this.
+  static void let_others_pass();
 
  private:
   std::mutex mutex_;

@@ -1,6 +1,7 @@
 #include "node/read_pool.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <utility>
 
@@ -12,6 +13,15 @@ namespace {
 constexpr std::size_t kReadsPerJobMax = 32;
 // A job that has taken this long is a long read's. So often a read looks at its db_timeout, too.
 constexpr Duration kLongJob = milliseconds(10);
+
+// New reads are put on trial for so long after a long one was seen.
+constexpr Duration kTrialsLast = seconds(2);
+// Lengthy reads that got no lane for so long may take the last one.
+constexpr Duration kLengthyPatience = 5 * kLongJob;
+// A longer db_timeout is as good, and might not fit.
+constexpr Duration kTimeoutMax = std::chrono::hours(24 * 365);
+// For fewer reads a transaction that they share costs more than it saves.
+constexpr std::size_t kRowMin = 3;
 
 // Those that long reads leave are as many as may work at once; but one is theirs in any case.
 std::size_t lanes_for_long(std::size_t lanes, unsigned at_once) {
@@ -29,6 +39,7 @@ ReadPool::ReadPool(env::Env env, std::vector<std::unique_ptr<sql::Reader>> reade
                    std::function<void(Error)> failed)
     : env_(env),
       options_(options),
+      idle_(readers.size()),
       long_max_(lanes_for_long(readers.size(), options.at_once)),
       seats_(std::make_shared<sql::Seats>(seats_among(long_max_))),
       failed_(std::move(failed)),
@@ -38,33 +49,34 @@ ReadPool::ReadPool(env::Env env, std::vector<std::unique_ptr<sql::Reader>> reade
   for (auto& reader : readers) lanes_.push_back({.reader = std::move(reader), .batch = nullptr});
 }
 
-void ReadPool::query(std::string command, ReadTerms terms, LogIndex raft_index, AnswerFn done) {
+void ReadPool::query(std::string command, ReadTerms&& terms, LogIndex raft_index, AnswerFn&& done) {
   const bool first = terms.first;
   if (!first && is_full()) return done(fail(Errc::busy, "too many reads are waiting"));
-  Job job{Query{std::move(command), std::move(terms), raft_index, std::move(done)}};
+  auto job = std::make_unique<Job>(
+      Query{std::move(command), std::move(terms), raft_index, std::move(done)});
   first ? queue_.push_front(std::move(job)) : queue_.push_back(std::move(job));
   pump();
 }
 
 bool ReadPool::classify(std::string command, std::move_only_function<void(bool)> done) {
   if (is_full()) return false;
-  queue_.push_back({Classify{std::move(command), std::move(done)}});
+  queue_.push_back(std::make_unique<Job>(Classify{std::move(command), std::move(done)}));
   pump();
   return true;
 }
 
 void ReadPool::run(std::move_only_function<void()> work, std::move_only_function<void()> done) {
-  asides_.push_back({Aside{std::move(work), std::move(done)}});
+  asides_.push_back(std::make_unique<Job>(Aside{std::move(work), std::move(done)}));
   pump();
 }
 
 bool ReadPool::is_full() const {
-  return queue_.size() + put_off_.size() >= options_.queue_max;
+  return queue_.size() + lengthy_.size() + put_off_.size() >= options_.queue_max;
 }
 
 void ReadPool::interrupt(Duration age) {
   for (Lane& lane : lanes_) {
-    if (!lane.batch || env_.clock.now() - lane.since < age) continue;
+    if (!lane.batch || env_.clock.now() - lane.batch->since < age) continue;
     lane.reader->interrupt();
     end_stream(lane);
   }
@@ -81,12 +93,13 @@ void ReadPool::retire() {
 void ReadPool::end_stream(const Lane& lane) {
   const std::size_t begun = lane.batch ? lane.batch->row.begun() : 0;
   if (begun == 0) return;
-  const auto* query = std::get_if<Query>(&lane.batch->jobs[begun - 1].task);
+  const auto* query = std::get_if<Query>(&lane.batch->jobs[begun - 1]->task);
   if (query != nullptr && query->terms.stream) query->terms.stream->end();
 }
 
 bool ReadPool::is_long(const Lane& lane) const {
-  return lane.batch && (lane.again || env_.clock.now() - lane.since >= kLongJob);
+  return lane.batch &&
+         (lane.source == Source::put_off || env_.clock.now() - lane.batch->since >= kLongJob);
 }
 
 std::size_t ReadPool::long_ones() const {
@@ -94,151 +107,175 @@ std::size_t ReadPool::long_ones() const {
       std::ranges::count_if(lanes_, [this](const Lane& lane) { return is_long(lane); }));
 }
 
+std::size_t ReadPool::working(Source source) const {
+  return static_cast<std::size_t>(std::ranges::count_if(lanes_, [&](const Lane& lane) {
+    return lane.batch && lane.source == source && !is_long(lane);
+  }));
+}
+
 void ReadPool::pump() {
-  pump_asides();
-  if (queue_.empty()) return pump_long();
-  const std::size_t at_once = std::min<std::size_t>(options_.at_once, lanes_.size());
-  auto working = static_cast<std::size_t>(std::ranges::count_if(
-      lanes_, [this](const Lane& lane) { return lane.batch && !lane.aside && !is_long(lane); }));
-  for (unsigned lane = 0; lane < lanes_.size() && !queue_.empty() && working < at_once; ++lane) {
-    if (lanes_[lane].batch) continue;
-    // A fair share for each lane, so that one does not take all while another idles.
-    const std::size_t share = (queue_.size() + at_once - 1) / at_once;
-    const std::size_t count = std::min(share, kReadsPerJobMax);
-    std::vector<Job> jobs;
-    jobs.reserve(count);
-    for (std::size_t i = 0; i < count; ++i) {
-      jobs.push_back(std::move(queue_.front()));
-      queue_.pop_front();
-    }
-    start(lane, std::move(jobs));
-    ++working;
-  }
-  pump_long();
+  if (!asides_.empty()) pump_asides();
+  if (!lengthy_.empty()) pump_lengthy();
+  if (!queue_.empty()) pump_queue();
+  if (!put_off_.empty()) pump_long();
 }
 
 // With all seats taken and as many of these as there may be, a lane is left for others.
 void ReadPool::pump_asides() {
-  if (asides_.empty()) return;
   const std::size_t kept = seats_among(long_max_) + 1;
   const std::size_t asides_max = lanes_.size() > kept ? lanes_.size() - kept : 1;
-  auto asides = static_cast<std::size_t>(
-      std::ranges::count_if(lanes_, [](const Lane& lane) { return lane.batch && lane.aside; }));
-  for (unsigned lane = 0; lane < lanes_.size() && !asides_.empty() && asides < asides_max; ++lane) {
-    if (lanes_[lane].batch) continue;
-    std::vector<Job> jobs;
-    jobs.push_back(std::move(asides_.front()));
-    asides_.pop_front();
-    start(lane, std::move(jobs));
-    lanes_[lane].aside = true;
-    ++asides;
+  auto asides = static_cast<std::size_t>(std::ranges::count_if(
+      lanes_, [](const Lane& lane) { return lane.batch && lane.source == Source::asides; }));
+  for (; idle_ > 0 && !asides_.empty() && asides < asides_max; ++asides)
+    start(Source::asides, asides_, asides_.begin(), 1);
+}
+
+void ReadPool::pump_lengthy() {
+  while (idle_ > 0 && !lengthy_.empty() && working(Source::lengthy) < options_.at_once) {
+    const bool leaves_a_lane = idle_ > 1 || working(Source::queue) > 0;
+    // Where long reads leave a single lane, it serves both queues.
+    const bool has_no_other = lanes_.size() <= long_max_ + 1 && queue_.empty();
+    const bool is_overdue = env_.clock.now() - lengthy_moved_ >= kLengthyPatience;
+    if (!leaves_a_lane && !has_no_other && !is_overdue) return;
+    lengthy_moved_ = env_.clock.now();
+    start(Source::lengthy, lengthy_, lengthy_.begin(), 1);
+  }
+}
+
+void ReadPool::pump_queue() {
+  const std::size_t at_once = std::min<std::size_t>(options_.at_once, lanes_.size());
+  for (std::size_t busy = working(Source::queue); busy < at_once && idle_ > 0 && !queue_.empty();
+       ++busy) {
+    // A fair share for each lane, so that one does not take all while another idles.
+    const std::size_t share = (queue_.size() + at_once - 1) / at_once;
+    start(Source::queue, queue_, queue_.begin(), std::min(share, kReadsPerJobMax));
   }
 }
 
 // After the others, but on lanes that those have no use for.
 void ReadPool::pump_long() {
-  for (unsigned lane = 0; lane < lanes_.size(); ++lane) {
-    if (put_off_.empty() || long_ones() >= long_max_) return;
-    if (lanes_[lane].batch) continue;
+  while (idle_ > 0 && long_ones() < long_max_) {
     const auto next = next_put_off();
     if (next == put_off_.end()) return;
-    std::vector<Job> jobs;
-    jobs.push_back(std::move(*next));
-    put_off_.erase(next);
-    start(lane, std::move(jobs));
-    lanes_[lane].again = true;
+    start(Source::put_off, put_off_, next, 1);
   }
 }
 
 // The first that can go on; with its seat, if it wants one.
-std::deque<ReadPool::Job>::iterator ReadPool::next_put_off() {
+ReadPool::Jobs::iterator ReadPool::next_put_off() {
   for (auto job = put_off_.begin(); job != put_off_.end(); ++job) {
-    if (job->seat != Job::Seat::wanted) return job;
+    if ((*job)->seat != Job::Seat::wanted) return job;
     if (!seats_->take()) continue;
-    job->seat = Job::Seat::held;
+    (*job)->seat = Job::Seat::held;
     return job;
   }
   return put_off_.end();
 }
 
-void ReadPool::start(unsigned lane, std::vector<Job> jobs) {
-  auto batch = std::make_shared<Batch>(std::move(jobs));
-  lanes_[lane].batch = batch;
-  lanes_[lane].since = env_.clock.now();
-  lanes_[lane].again = false;
-  lanes_[lane].aside = false;
+void ReadPool::start(Source source, Jobs& from, Jobs::iterator first, std::size_t count) {
+  const auto end = first + static_cast<std::ptrdiff_t>(count);
+  CHECK(idle_ > 0);
+  --idle_;
+  // What is known to take its time keeps off the lanes of short reads, and out of their caches.
+  const auto is_idle = [](const Lane& each) { return !each.batch; };
+  Lane* const lane = source == Source::queue
+                         ? &*std::ranges::find_if(lanes_, is_idle)
+                         : &*std::find_if(lanes_.rbegin(), lanes_.rend(), is_idle);
+  lane->batch =
+      std::make_shared<Batch>(std::vector(std::move_iterator(first), std::move_iterator(end)));
+  from.erase(first, end);
+  lane->batch->since = env_.clock.now();
+  lane->source = source;
+  lane->batch->on_trial = source == Source::queue && lane->batch->since < trials_until_;
   watcher_.start();
-  env::run_on(
-      env_.lanes, {env::LaneKind::read, lane},
-      [reader = lanes_[lane].reader.get(), batch = std::move(batch), seats = seats_] {
-        return work(*reader, *batch, *seats);
+  const auto number = static_cast<unsigned>(lane - lanes_.data());
+  env_.lanes.run(
+      {env::LaneKind::read, number},
+      [reader = lane->reader.get(), batch = lane->batch, seats = seats_] {
+        work(*reader, *batch, *seats);
       },
-      life_.guard([this, lane](std::vector<Output> outputs) { finish(lane, std::move(outputs)); }));
+      life_.guard([this, number] { finish(number); }));
 }
 
 // Read lane. Of the jobs it touches only what it has begun.
-std::vector<ReadPool::Output> ReadPool::work(sql::Reader& reader, Batch& batch, sql::Seats& seats) {
-  std::vector<Output> outputs;
-  outputs.reserve(batch.jobs.size());
+void ReadPool::work(sql::Reader& reader, Batch& batch, sql::Seats& seats) {
+  const bool is_row = batch.jobs.size() >= kRowMin;
+  if (is_row) reader.begin_row();
   while (const auto i = batch.row.begin_next()) {
-    Job& job = batch.jobs[*i];
-    Output& output = outputs.emplace_back();
-    if (const auto* query = std::get_if<Query>(&job.task)) {
-      output.result =
+    Job& job = *batch.jobs[*i];
+    if (auto* query = std::get_if<Query>(&job.task)) {
+      query->result.emplace(
           reader.query(query->command, {.demand = query->terms.demand.get(),
                                         .stream = query->terms.stream.get(),
-                                        .seats = job.seat == Job::Seat::held ? nullptr : &seats});
-    } else if (auto* aside = std::get_if<Aside>(&job.task)) {
-      std::exchange(aside->work, nullptr)();
+                                        .seats = job.seat == Job::Seat::held ? nullptr : &seats,
+                                        .on_trial = batch.on_trial && !query->terms.first}));
+      if (!*query->result && query->deadline == kNever) set_deadline(*query, batch.since);
+    } else if (auto* classify = std::get_if<Classify>(&job.task)) {
+      classify->read_only = reader.is_read_only(classify->command);
     } else {
-      output.read_only = reader.is_read_only(std::get<Classify>(job.task).command);
+      std::exchange(std::get<Aside>(job.task).work, nullptr)();
     }
   }
-  return outputs;
+  if (is_row) batch.end = reader.end_row();
 }
 
-void ReadPool::finish(unsigned lane, std::vector<Output> outputs) {
+// Read lane: the command may be long.
+void ReadPool::set_deadline(Query& query, TimePoint began) {
+  const auto command = wire::decode_command(query.command);
+  if (!command || command->db_timeout == Duration::zero()) return;
+  query.deadline = began + std::min(command->db_timeout, kTimeoutMax);
+  query.too_late.statements.assign(command->statements.size(),
+                                   sql::error_result(sql::kQueryTimeout, true));
+}
+
+void ReadPool::finish(unsigned lane) {
   const auto batch = std::exchange(lanes_[lane].batch, nullptr);
-  for (std::size_t i = 0; i < outputs.size(); ++i) {
-    if (was_put_off(batch->jobs[i], outputs[i])) {
-      put_off_.push_back(std::move(batch->jobs[i]));
-    } else if (!outputs[i].result) {
-      return failed_(std::move(outputs[i].result).error());
-    }
+  ++idle_;
+  // Null: it is in a queue again.
+  for (std::unique_ptr<Job>& job : batch->jobs) {
+    const auto* query = job ? std::get_if<Query>(&job->task) : nullptr;
+    if (query == nullptr) continue;
+    if (std::exchange(job->seat, Job::Seat::none) == Job::Seat::held) seats_->give_back();
+    const Result<sql::CommandResult>& result = *query->result;
+    if (!result && !queue_again(job, result.error().code)) return failed_(result.error());
   }
+  if (!batch->end) return failed_(batch->end.error());
   pump();
-  // Without a result it was put off.
-  for (std::size_t i = 0; i < outputs.size(); ++i)
-    if (outputs[i].result) answer(batch->jobs[i], std::move(outputs[i]));
+  for (std::unique_ptr<Job>& job : batch->jobs)
+    if (job) answer(*std::exchange(job, nullptr));
 }
 
-void ReadPool::answer(Job& job, Output output) {
+void ReadPool::answer(Job& job) {
   if (auto* query = std::get_if<Query>(&job.task)) {
-    query->done(Answer{.result = std::move(*output.result), .raft_index = query->raft_index});
-  } else if (auto* aside = std::get_if<Aside>(&job.task)) {
-    aside->done();
+    query->done(Result<Answer>(std::in_place, std::move(**query->result), query->raft_index));
+  } else if (auto* classify = std::get_if<Classify>(&job.task)) {
+    classify->done(classify->read_only);
   } else {
-    std::get<Classify>(job.task).done(output.read_only);
+    std::get<Aside>(job.task).done();
   }
 }
 
-// The seat of one that is done is free.
-bool ReadPool::was_put_off(Job& job, const Output& output) {
-  if (job.seat == Job::Seat::held) seats_->give_back();
-  job.seat = Job::Seat::none;
-  if (output.result) return false;
-  if (output.result.error().code == Errc::refused) job.seat = Job::Seat::wanted;
-  return job.seat == Job::Seat::wanted || output.result.error().code == Errc::busy;
+// False: that is a failure, and no reason to run it again (sql::Reader::query()).
+bool ReadPool::queue_again(std::unique_ptr<Job>& job, Errc why) {
+  if (why == Errc::timeout) {
+    if (lengthy_.empty()) lengthy_moved_ = env_.clock.now();
+    lengthy_.push_back(std::move(job));
+    return true;
+  }
+  if (why != Errc::refused && why != Errc::busy) return false;
+  if (why == Errc::refused) job->seat = Job::Seat::wanted;
+  put_off_.push_back(std::move(job));
+  return true;
 }
 
 void ReadPool::watch() {
-  bool working = false;
   for (Lane& lane : lanes_) {
     if (lane.batch) lane.reader->tell_time(env_.clock.now());
-    if (is_long(lane)) take_back(lane);
-    working = working || lane.batch;
+    if (!is_long(lane)) continue;
+    if (lane.source != Source::asides) trials_until_ = env_.clock.now() + kTrialsLast;
+    take_back(lane);
   }
-  if (!working) watcher_.stop();
+  if (idle_ == lanes_.size()) watcher_.stop();
   if (long_ones() > long_max_) put_off_newest(long_ones() - long_max_);
   pump();
   drop_unwanted();
@@ -249,26 +286,34 @@ void ReadPool::watch() {
 void ReadPool::put_off_newest(std::size_t count) {
   std::multimap<TimePoint, Lane*, std::greater<>> running;
   for (Lane& lane : lanes_)
-    if (is_long(lane) && !lane.again && lane.batch->row.begun() > 0)
-      running.emplace(lane.since, &lane);
+    if (is_long(lane) && lane.source != Source::put_off && lane.batch->row.begun() > 0)
+      running.emplace(lane.batch->since, &lane);
   for (const auto& [since, lane] : running) {
     if (count == 0) return;
     if (lane->reader->put_off()) --count;
   }
 }
 
-// They need not wait for a lane to end.
+// Those whose client has gone, or whose time is up, need not wait for a lane to end.
 void ReadPool::drop_unwanted() {
-  std::vector<Job> unwanted;
-  std::erase_if(put_off_, [&](Job& job) {
-    const auto& demand = std::get<Query>(job.task).terms.demand;
-    if (!demand || !demand->has_ended()) return false;
-    unwanted.push_back(std::move(job));
-    return true;
-  });
-  for (Job& job : unwanted)
-    answer(job,
-           {.result = sql::CommandResult{.statements = {}, .error = "nobody wants the answer"}});
+  std::vector<std::unique_ptr<Job>> unwanted;
+  for (Jobs* jobs : {&lengthy_, &put_off_}) {
+    for (std::unique_ptr<Job>& job : *jobs) {
+      Query& query = std::get<Query>(job->task);
+      if (query.terms.demand && query.terms.demand->has_ended()) {
+        query.result = sql::CommandResult{.statements = {}, .error = "nobody wants the answer"};
+      } else if (query.deadline <= env_.clock.now()) {
+        query.result = std::move(query.too_late);
+      } else {
+        continue;
+      }
+      // What it has taken of the last run is void.
+      if (query.terms.stream) query.terms.stream->begin();
+      unwanted.push_back(std::move(job));
+    }
+    std::erase(*jobs, nullptr);
+  }
+  for (const std::unique_ptr<Job>& job : unwanted) answer(*job);
 }
 
 // A lane that has not begun at all waits for a processor, not for a read.

@@ -8,12 +8,18 @@
 // each other, and nobody else waits for them. Those whose answers go out while they are made wait
 // for their clients, too; they leave some of the lanes for long reads to others.
 //
+// To find out by the clock that a read is long takes a lane 10 ms, and behind fifty of them a short
+// one would wait for a quarter of a second. So while long reads are about, each new one is first
+// put on trial (sql::Asker), and if it is not short begins anew in a second queue, which leaves a
+// lane to the first.
+//
 // A read with a db_timeout is ended within 20 ms of it, and so is one whose client has gone.
 #pragma once
 
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -42,7 +48,7 @@ class ReadPool {
 
   // Runs the command on some lane; Errc::busy if the queue is full. `raft_index`: of the answer.
   // After a failure `done` is dropped.
-  void query(std::string command, ReadTerms terms, LogIndex raft_index, AnswerFn done);
+  void query(std::string command, ReadTerms&& terms, LogIndex raft_index, AnswerFn&& done);
   // False, and nothing is called, if the queue is full.
   bool classify(std::string command, std::move_only_function<void(bool)> done);
   // Runs what reads nothing, beside the reads; whatever waits already. It cannot be put off, so
@@ -59,10 +65,14 @@ class ReadPool {
     ReadTerms terms;
     LogIndex raft_index;
     AnswerFn done;
+    std::optional<Result<sql::CommandResult>> result{};  // of its last run
+    TimePoint deadline = kNever;    // by its db_timeout, once it has to run again
+    sql::CommandResult too_late{};  // its answer from then on
   };
   struct Classify {
     std::string command;
     std::move_only_function<void(bool)> done;
+    bool read_only = false;
   };
   struct Aside {
     std::move_only_function<void()> work;
@@ -73,36 +83,43 @@ class ReadPool {
     // For an answer so long that the lane waits for its client.
     enum class Seat : unsigned char { none, wanted, held } seat = Seat::none;
   };
-  struct Output {
-    Result<sql::CommandResult> result;
-    bool read_only = false;
-  };
+  using Jobs = std::deque<std::unique_ptr<Job>>;
   // What a lane was given. The turns may take back what it has not begun.
   struct Batch {
-    explicit Batch(std::vector<Job> all) : jobs(std::move(all)), row(jobs.size()) {}
-    std::vector<Job> jobs;
+    explicit Batch(std::vector<std::unique_ptr<Job>> all)
+        : jobs(std::move(all)), row(jobs.size()) {}
+    std::vector<std::unique_ptr<Job>> jobs;
     sql::JobRow row;
+    TimePoint since{};
+    bool on_trial = false;
+    Status end;  // of its read transaction
   };
+  // Where a lane's jobs come from. What was put off is a long read from the start.
+  enum class Source : unsigned char { queue, lengthy, put_off, asides };
   struct Lane {
     std::unique_ptr<sql::Reader> reader;
     std::shared_ptr<Batch> batch;  // under way
-    TimePoint since{};
-    bool again = false;  // its read was put off before: a long one from the start
-    bool aside = false;  // it reads nothing
+    Source source = Source::queue;
   };
 
   [[nodiscard]] bool is_full() const;
   void pump();
   void pump_asides();
+  void pump_lengthy();
+  void pump_queue();
   void pump_long();
   [[nodiscard]] bool is_long(const Lane& lane) const;
   [[nodiscard]] std::size_t long_ones() const;
-  void start(unsigned lane, std::vector<Job> jobs);
-  static std::vector<Output> work(sql::Reader& reader, Batch& batch, sql::Seats& seats);
-  void finish(unsigned lane, std::vector<Output> outputs);
-  static void answer(Job& job, Output output);
-  bool was_put_off(Job& job, const Output& output);
-  std::deque<Job>::iterator next_put_off();
+  // Lanes with jobs from there that are not long ones.
+  [[nodiscard]] std::size_t working(Source source) const;
+  // On a lane that is idle, `count` jobs of `from`, beginning with `first`.
+  void start(Source source, Jobs& from, Jobs::iterator first, std::size_t count);
+  static void work(sql::Reader& reader, Batch& batch, sql::Seats& seats);
+  static void set_deadline(Query& query, TimePoint began);
+  void finish(unsigned lane);
+  static void answer(Job& job);
+  bool queue_again(std::unique_ptr<Job>& job, Errc why);
+  Jobs::iterator next_put_off();
   void watch();
   void take_back(Lane& lane);
   void put_off_newest(std::size_t count);
@@ -112,13 +129,17 @@ class ReadPool {
   env::Env env_;
   const Options options_;
   std::vector<Lane> lanes_;
+  std::size_t idle_;                   // of these
   const std::size_t long_max_;         // lanes that long reads may have
   std::shared_ptr<sql::Seats> seats_;  // of those, for reads whose clients take their time
   std::function<void(Error)> failed_;
-  std::deque<Job> queue_;
-  std::deque<Job> asides_;
-  std::deque<Job> put_off_;  // while long_max_ others run
-  Ticker watcher_;           // while a lane works
+  Jobs queue_;
+  Jobs lengthy_;
+  Jobs asides_;
+  Jobs put_off_;  // while long_max_ others run
+  TimePoint trials_until_ = TimePoint::min();
+  TimePoint lengthy_moved_{};  // one was begun, or none was waiting
+  Ticker watcher_;             // while a lane works
   Lifeline life_;
 };
 

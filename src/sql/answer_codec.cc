@@ -45,10 +45,10 @@ struct OutcomeWriter {
   void operator()(const Rows& rows) const {
     what(What::rows);
     out.u32(static_cast<std::uint32_t>(rows.columns.size()));
-    for (std::size_t i = 0; i < rows.columns.size(); ++i) {
-      out.string(rows.columns[i]);
-      out.string(rows.decltypes.at(i));
-      out.string(rows.tables.at(i));
+    for (const Column& column : rows.columns) {
+      out.string(column.name);
+      out.string(column.type);
+      out.string(column.table);
     }
     out.u32(static_cast<std::uint32_t>(rows.cells.size()));
     for (const Cell& cell : rows.cells) std::visit(CellWriter{out}, cell);
@@ -85,11 +85,14 @@ bool read_cell(Decoder& in, Cell& cell) {
 bool read_rows(Decoder& in, Rows& rows) {
   const std::size_t columns = in.u32();
   if (columns > in.remaining()) return false;
-  for (std::size_t i = 0; i < columns && in.ok(); ++i) {
-    rows.columns.emplace_back(in.string());
-    rows.decltypes.emplace_back(in.string());
-    rows.tables.emplace_back(in.string());
+  std::vector<Column> all;
+  while (all.size() < columns && in.ok()) {
+    Column& column = all.emplace_back();
+    column.name = in.string();
+    column.type = in.string();
+    column.table = in.string();
   }
+  rows.columns = Columns(std::move(all));
   const std::size_t cells = in.u32();
   const bool even = columns == 0 ? cells == 0 : cells % columns == 0;
   if (!in.ok() || !even || cells > in.remaining()) return false;

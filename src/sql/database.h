@@ -64,6 +64,9 @@ struct Asker {
   // it may send, if there is a seat, which is given back in the end.
   ResultStream* stream = nullptr;
   Seats* seats = nullptr;  // null: there is one, and the caller's
+  // It is to end after a tenth of a millisecond or so, if it takes longer, and before anything goes
+  // to the stream.
+  bool on_trial = false;
 };
 
 class Reader {
@@ -72,12 +75,17 @@ class Reader {
   // Runs the command's statements (kind query or strong_read) read-only, in one read transaction if
   // command.transaction, and reports one result per statement (rqlite contract 3.4, 3.5). Never
   // fails as a whole for a user's SQL. Once nobody wants the answer it ends, and that is worth
-  // nothing. Errc::busy: it was put off. Errc::refused: there is no seat. After both it may run
-  // again, from the beginning. Errc::corrupt: a page is not what was written there;
-  // Errc::io: the disk failed: both are final for the whole Database, and nothing may be answered.
-  // Its own read lane only.
+  // nothing. Errc::busy: it was put off. Errc::refused: there is no seat. Errc::timeout: it was on
+  // trial, and is not short. After these it may run again, from the beginning. Errc::corrupt: a
+  // page is not what was written there; Errc::io: the disk failed: both are final for the whole
+  // Database, and nothing may be answered. Its own read lane only.
   virtual Result<CommandResult> query(std::string_view command, const Asker& asker) = 0;
   Result<CommandResult> query(std::string_view command) { return query(command, {}); }
+  // Queries between these two may share a read transaction, and so see no more than was committed
+  // at begin_row(): all of them must have been asked for before. A failure is final. Its own read
+  // lane only.
+  virtual void begin_row() = 0;
+  virtual Status end_row() = 0;
   // True if every non-empty statement prepares and only reads (contract 3.2), and none sets
   // PRAGMA foreign_keys. Its own read lane only.
   virtual bool is_read_only(std::string_view command) = 0;

@@ -29,8 +29,8 @@ struct WritesBound {
 bool is_single_change(const wire::Command& command) {
   if (command.transaction || command.statements.size() != 1) return false;
   static constexpr std::string_view kWords[] = {"insert", "update", "delete", "replace"};
-  const std::string word = first_word(command.statements.front().sql);
-  return std::ranges::find(kWords, word) != std::end(kWords);
+  const std::string_view sql = command.statements.front().sql;
+  return std::ranges::any_of(kWords, [sql](auto word) { return begins_with_word(sql, word); });
 }
 
 constexpr char kTooLarge[] = "result too large";
@@ -48,8 +48,8 @@ std::size_t bytes_of_texts(const StatementResult& result) {
   const auto* rows = std::get_if<Rows>(&result.outcome);
   if (rows == nullptr) return 0;
   std::size_t bytes = 0;
-  for (const auto* texts : {&rows->columns, &rows->decltypes, &rows->tables})
-    for (const std::string& text : *texts) bytes += text.size();
+  for (const Column& column : rows->columns)
+    bytes += column.name.size() + column.type.size() + column.table.size();
   return bytes;
 }
 
@@ -264,11 +264,10 @@ Result<Run> Executor::run_texts(const wire::Command& command) {
   for (const wire::Statement& text : command.statements) {
     if (text.sql.empty()) continue;  // rqlite gives it no entry in the answer
     const bool last = &text == &command.statements.back();
-    Outcome outcome{.result = error_result(kTooLarge, false)};
-    if (result_bytes_ <= limits_.result_bytes_max) {
-      TRY_ASSIGN(outcome, run_text(command, text, last));
-      result_bytes_ += bytes_of_texts(outcome.result);
-    }
+    const bool has_room = result_bytes_ <= limits_.result_bytes_max;
+    TRY_ASSIGN(Outcome && outcome, has_room ? run_text(command, text, last)
+                                            : Outcome{.result = error_result(kTooLarge, false)});
+    if (has_room) result_bytes_ += bytes_of_texts(outcome.result);
     if (outcome.end != End::done) {
       run.end = outcome.end;
       run.result.statements.clear();

@@ -25,7 +25,7 @@ std::uint64_t text_bytes_of(const Statement& statement) {
 }
 
 // False if it may change the schema, or how statements are planned.
-bool keeps_schema(const std::string& word) {
+bool keeps_schema(std::string_view word) {
   static constexpr std::string_view kWords[] = {"select", "insert", "update",  "delete",
                                                 "with",   "values", "replace", "explain"};
   return std::ranges::find(kWords, word) != std::end(kWords);
@@ -33,13 +33,13 @@ bool keeps_schema(const std::string& word) {
 
 // True if what it does or shows follows the schema in memory: its order, or, for PRAGMA optimize,
 // which tables this connection happened to look at.
-bool follows_schema_order(const std::string& word) {
+bool follows_schema_order(std::string_view word) {
   return word == "analyze" || word == "reindex" || word == "pragma";
 }
 
 // True if it can do with a schema to which something was added since it was read. So a dump, a
 // thousand tables and their rows in one request, does not have it read a thousand times.
-bool spares_renewal(const std::string& word) {
+bool spares_renewal(std::string_view word) {
   return word == "create" || word == "insert";
 }
 
@@ -70,7 +70,7 @@ Result<Executor::Outcome> Executor::run_text(const wire::Command& command,
   while (!preparer.at_end()) {
     Statement statement;
     ++statements_;
-    const std::string word = preparer.next_word();
+    const std::string_view word = preparer.next_word();
     if (follows_schema_order(word) || (schema_due_ && !spares_renewal(word))) {
       if (outgrew_batch()) return Outcome{.end = End::needs_alone};
       if (connection_.budget().spent())

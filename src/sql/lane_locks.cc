@@ -44,16 +44,6 @@ std::uint64_t StateGuard::copying() {
   return copying_;
 }
 
-void Demand::end() {
-  const Held held(lock_);
-  ended_ = true;
-}
-
-bool Demand::has_ended() {
-  const Held held(lock_);
-  return ended_;
-}
-
 bool Seats::take() {
   const Held held(lock_);
   if (free_ == 0) return false;
@@ -69,9 +59,6 @@ void Seats::give_back() {
 void Interruption::begin(Duration timeout, Demand* demand) {
   const Held held(lock_);
   running_ = true;
-  asked_ = false;
-  late_ = false;
-  put_off_ = false;
   kept_ = false;
   waits_ = false;
   demand_ = demand;
@@ -82,30 +69,8 @@ void Interruption::begin(Duration timeout, Demand* demand) {
 void Interruption::end() {
   const Held held(lock_);
   running_ = false;
-  asked_ = false;
-  late_ = false;
-  put_off_ = false;
+  if (asked_ || late_ || put_off_) asked_ = late_ = put_off_ = false;
   demand_ = nullptr;
-}
-
-bool Interruption::must_end() {
-  const Held held(lock_);
-  return asked_ || for_good_ || late_ || put_off_ || (demand_ != nullptr && demand_->has_ended());
-}
-
-bool Interruption::is_late() {
-  const Held held(lock_);
-  return late_;
-}
-
-bool Interruption::asked() {
-  const Held held(lock_);
-  return asked_ || for_good_ || (demand_ != nullptr && demand_->has_ended());
-}
-
-bool Interruption::is_put_off() {
-  const Held held(lock_);
-  return put_off_;
 }
 
 void Interruption::ask() {

@@ -56,12 +56,11 @@ class StateGuard {
 // lane, any turn.
 class Demand {
  public:
-  void end();
-  [[nodiscard]] bool has_ended();
+  void end() { ended_ = true; }
+  [[nodiscard]] bool has_ended() const { return ended_; }
 
  private:
-  Lock lock_;
-  bool ended_ = false;
+  SharedWord<bool> ended_ = false;
 };
 
 // How many queries may wait for their clients at a time: each has a lane to itself meanwhile. Any
@@ -88,11 +87,13 @@ class Interruption {
   void begin(Duration timeout, Demand* demand);
   void end();
   // Likewise. Is it to end? For one that was asked for, or because it is late?
-  [[nodiscard]] bool must_end();
-  [[nodiscard]] bool asked();
-  [[nodiscard]] bool is_late();
+  [[nodiscard]] bool must_end() const { return asked() || late_ || put_off_; }
+  [[nodiscard]] bool asked() const {
+    return asked_ || for_good_ || (demand_ != nullptr && demand_->has_ended());
+  }
+  [[nodiscard]] bool is_late() const { return late_; }
   // Or because it is to run at another time?
-  [[nodiscard]] bool is_put_off();
+  [[nodiscard]] bool is_put_off() const { return put_off_; }
   // Any lane. Without a query under way nothing happens.
   void ask();
   // Likewise. False: there is no query under way, or its answer has begun to go out.
@@ -107,12 +108,12 @@ class Interruption {
   void tell_time(TimePoint now);
 
  private:
-  Lock lock_;
+  Lock lock_;  // for every change; the reader's lane looks without it
   bool running_ = false;
-  bool asked_ = false;
-  bool for_good_ = false;
-  bool late_ = false;
-  bool put_off_ = false;
+  SharedWord<bool> asked_ = false;
+  SharedWord<bool> for_good_ = false;
+  SharedWord<bool> late_ = false;
+  SharedWord<bool> put_off_ = false;
   bool kept_ = false;
   bool waits_ = false;
   Demand* demand_ = nullptr;

@@ -14,8 +14,7 @@ namespace {
 // SQLite has one allocator for the process, and one kind of page cache.
 struct Watch {
   sqlite3_pcache_methods2 caches{};  // SQLite's own
-  Lock lock;
-  std::uint64_t refused = 0;
+  SharedWord<std::uint64_t> refused = 0;
 };
 
 Watch& watch() {
@@ -35,7 +34,6 @@ Header* header_of(void* memory) {
 
 void* memory_of(Header* header) {
   if (header != nullptr) return header + 1;
-  const Held held(watch().lock);
   ++watch().refused;
   return nullptr;
 }
@@ -125,7 +123,6 @@ void watch_allocations() {
 }
 
 std::uint64_t refused_allocations() {
-  const Held held(watch().lock);
   return watch().refused;
 }
 

@@ -14,16 +14,10 @@ namespace {
 constexpr unsigned kAllocationsPerLook = 1000;
 
 // Marks tell apart what was allocated for whom, and decide nothing else.
-struct Marks {
-  Lock lock;
-  std::uint32_t last = 0;
-};
-
 std::uint32_t next_mark() {
-  static Marks of_process;
-  const Held held(of_process.lock);
-  if (++of_process.last == 0) ++of_process.last;
-  return of_process.last;
+  static SharedWord<std::uint32_t> last = 0;
+  const std::uint32_t mark = ++last;
+  return mark != 0 ? mark : ++last;
 }
 
 }  // namespace

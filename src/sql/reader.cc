@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "sql/backup.h"
+#include "sql/courtesy.h"
 #include "sql/executor.h"
+#include "sql/sql_text.h"
 
 namespace lockstep::sql {
 namespace {
@@ -16,6 +18,20 @@ constexpr std::size_t kReadBytesMax = 256u << 20;
 
 StatementResult read_error(std::string text) {
   return {.outcome = SqlError{.text = std::move(text), .rows_wanted = true}, .time = {}};
+}
+
+// Of a query on trial. To prepare it counts, too.
+constexpr std::uint64_t kTrialSteps = 3'000;
+
+std::unexpected<Error> not_short() {
+  return fail(Errc::timeout, "not short");
+}
+
+// What cannot tell whether it is in a transaction, nor begin or end one.
+bool is_single_select(const wire::Command& command) {
+  if (command.kind == wire::CommandKind::backup || command.statements.size() != 1) return false;
+  const std::string_view sql = command.statements.front().sql;
+  return begins_with_word(sql, "select") && sql.find(';') >= sql.size() - 1;
 }
 
 // The time in which interrupt() means this query.
@@ -44,16 +60,40 @@ Result<std::unique_ptr<ConnectionReader>> ConnectionReader::open(DatabaseFiles& 
 }
 
 Result<CommandResult> ConnectionReader::query(std::string_view bytes, const Asker& asker) {
+  auto result = run(bytes, asker);
+  const bool fails_trial = !result && result.error().code == Errc::timeout;
+  if (fails_trial && finds_new_schema()) result = run(bytes, asker);
+  return result;
+}
+
+// To read a changed schema again may take more than a trial allows, and then none would ever pass
+// on this connection. So that is done outside of them. A failure is for the next query to meet.
+bool ConnectionReader::finds_new_schema() {
+  const auto version = connection_->value_of("PRAGMA schema_version");
+  if (!version || *version == schema_version_ || !connection_->load_schema()) return false;
+  schema_version_ = *version;
+  return true;
+}
+
+Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker& asker) {
   const auto command = wire::decode_command(bytes);
   if (!command) return CommandResult{.statements = {}, .error = "malformed command"};
   if (auto refusal = refused_whole(*command))
     return CommandResult{.statements = {}, .error = std::move(*refusal)};
+  if (asker.on_trial && command->kind == wire::CommandKind::backup) return not_short();
   const QueryScope scope(interruption_, command->db_timeout, asker.demand);
-  if (command->foreign_keys) TRY(connection_->use_foreign_keys(*command->foreign_keys));
+  const bool shares = in_row_ && is_single_select(*command);
+  const bool foreign_keys = command->foreign_keys.value_or(connection_->foreign_keys());
+  if (!shares || foreign_keys != connection_->foreign_keys()) {
+    TRY(end_transaction());
+    TRY(connection_->use_foreign_keys(foreign_keys));
+  }
   connection_->enter(command->stamp, command->seed);
   connection_->limit_read(command->db_timeout);
+  StepBudget& budget = connection_->budget();
+  if (asker.on_trial) budget.start(std::min(budget.left(), kTrialSteps), budget.granularity());
   const MeterScope meter(connection_->meter());
-  if (command->transaction) {
+  if ((shares || command->transaction) && !connection_->in_transaction()) {
     if (const Status begun = connection_->run(HostSql::begin_read); !begun) {
       if (connection_->is_fatal(SQLITE_ERROR)) return std::unexpected(begun.error());
       return CommandResult{.statements = {}, .error = begun.error().text};
@@ -63,9 +103,18 @@ Result<CommandResult> ConnectionReader::query(std::string_view bytes, const Aske
   if (asker.stream != nullptr) asker.stream->begin();
   const Status done = read_statements(*command, found);
   if (found.seated && asker.seats != nullptr) asker.seats->give_back();
-  if (connection_->in_transaction()) TRY(connection_->run(HostSql::rollback));
+  if (!shares) TRY(end_transaction());
   TRY(done);
   return std::move(found.result);
+}
+
+Status ConnectionReader::end_row() {
+  in_row_ = false;
+  return end_transaction();
+}
+
+Status ConnectionReader::end_transaction() {
+  return connection_->in_transaction() ? connection_->run(HostSql::rollback) : Status();
 }
 
 Status ConnectionReader::read_statements(const wire::Command& command, Found& found) {
@@ -78,7 +127,8 @@ Status ConnectionReader::read_statements(const wire::Command& command, Found& fo
       continue;
     }
     const bool is_backup = command.kind == wire::CommandKind::backup;
-    TRY_ASSIGN(StatementResult one, is_backup ? back_up(text, found) : read_text(text, found));
+    TRY_ASSIGN(StatementResult && one, is_backup ? back_up(text, found) : read_text(text, found));
+    if (found.asker.on_trial && connection_->budget().spent()) return not_short();
     if (found.ended) return {};
     const std::size_t bytes = sizeof(StatementResult) + bytes_of_texts(one);
     found.result.statements.push_back(std::move(one));
@@ -96,6 +146,8 @@ Status ConnectionReader::count(std::uint64_t bytes, Rows* rows, Found& found) {
 }
 
 Status ConnectionReader::give(Rows* rows, Found& found) {
+  if (found.asker.on_trial) return not_short();
+  offer_processor();
   found.given += std::exchange(found.bytes, 0);
   if (!found.seated && found.given >= whole_bytes_) {
     Seats* const seats = found.asker.seats;
@@ -164,7 +216,7 @@ Result<StatementResult> ConnectionReader::read_rows(Statement& statement, Found&
     if (!rows) {
       rows = statement.no_rows();
       // An answer may repeat the names in each row.
-      for (const std::string& name : rows->columns) row_overhead += name.size();
+      for (const Column& column : rows->columns) row_overhead += column.name.size();
     }
     const auto row_bytes = append_row(statement.get(), *rows);
     if (!row_bytes) {
@@ -181,13 +233,12 @@ Result<StatementResult> ConnectionReader::read_rows(Statement& statement, Found&
   if (code == SQLITE_ROW) return read_error("result too large");
   if (code != SQLITE_DONE) return failed_read(code);
   if (!rows) rows = statement.no_rows();
-  StatementResult result;
-  if (!rows->columns.empty()) result.outcome = std::move(*rows);
-  return result;
+  if (rows->columns.empty()) return StatementResult{};
+  return StatementResult{.outcome = std::move(*rows), .time = {}};
 }
 
 Result<StatementResult> ConnectionReader::back_up(const wire::Statement& form, Found& found) {
-  Rows rows{.columns = {"piece"}, .decltypes = {"blob"}, .tables = {""}, .cells = {}};
+  Rows rows{.columns = {{.name = "piece", .type = "blob"}}};
   Status counted;
   const BackupEnd end = write_backup(*connection_, form, [&](std::string piece) {
     if (interruption_.must_end()) return false;
@@ -209,6 +260,8 @@ bool ConnectionReader::is_read_only(std::string_view bytes) {
   if (!command) return false;
   // Refused by whoever runs it: a reader does that without a log entry.
   if (refused_whole(*command)) return true;
+  // Some PRAGMAs act as they are prepared, and otherwise in a transaction.
+  if (!end_transaction()) return false;
   const MeterScope meter(connection_->meter());
   connection_->limit_read(command->db_timeout);
   const TrustScope trust(connection_->authorizer(), Trust::reader);

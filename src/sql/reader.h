@@ -17,6 +17,8 @@ class ConnectionReader final : public Reader {
                                                         const DatabaseOptions& options);
   using Reader::query;
   Result<CommandResult> query(std::string_view command, const Asker& asker) override;
+  void begin_row() override { in_row_ = true; }
+  Status end_row() override;
   bool is_read_only(std::string_view command) override;
   void interrupt() override { interruption_.ask(); }
   bool put_off() override { return interruption_.put_off(); }
@@ -43,6 +45,9 @@ class ConnectionReader final : public Reader {
     bool seated = false;
     bool ended = false;  // the stream wants no more
   };
+  Result<CommandResult> run(std::string_view command, const Asker& asker);
+  bool finds_new_schema();
+  Status end_transaction();
   Status read_statements(const wire::Command& command, Found& found);
   Result<StatementResult> read_text(const wire::Statement& text, Found& found);
   Result<StatementResult> read_rows(Statement& statement, Found& found);
@@ -58,6 +63,8 @@ class ConnectionReader final : public Reader {
   StatementCache cache_;
   const std::uint64_t part_bytes_;
   const std::uint64_t whole_bytes_;
+  bool in_row_ = false;
+  std::string schema_version_;  // after the last trial that failed
 };
 
 }  // namespace lockstep::sql

@@ -14,11 +14,6 @@ struct CellHash {
   void operator()(const Bytes& v) const { hash.add(std::string_view(v.value)); }
 };
 
-void add_all(RunningHash& hash, const std::vector<std::string>& texts) {
-  hash.add(std::uint64_t{texts.size()});
-  for (const auto& text : texts) hash.add(std::string_view(text));
-}
-
 struct OutcomeHash {
   RunningHash& hash;
   void operator()(std::monostate) const {}
@@ -27,9 +22,10 @@ struct OutcomeHash {
     hash.add(static_cast<std::uint64_t>(v.rows_affected));
   }
   void operator()(const Rows& v) const {
-    add_all(hash, v.columns);
-    add_all(hash, v.decltypes);
-    add_all(hash, v.tables);
+    for (const auto text : {&Column::name, &Column::type, &Column::table}) {
+      hash.add(std::uint64_t{v.columns.size()});
+      for (const Column& column : v.columns) hash.add(std::string_view(column.*text));
+    }
     hash.add(std::uint64_t{v.cells.size()});
     for (const Cell& cell : v.cells) {
       hash.add(std::uint64_t{cell.index()});

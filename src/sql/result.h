@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
+#include <memory>
 #include <string>
 #include <utility>
 #include <variant>
@@ -27,14 +29,34 @@ struct Counters {
   std::int64_t rows_affected = 0;
 };
 
-// A statement that reports rows. `decltypes` are the columns' declared types, lower case; "" for
-// none. `cells` is row-major, columns.size() a row. qualify_columns: `tables[i]` is the column's
-// table or "".
+struct Column {
+  std::string name;
+  std::string type = {};   // as declared, in lower case; "" for none
+  std::string table = {};  // "" for none
+};
+
+// Immutable, so that all answers of one prepared statement share them, on any lane.
+class Columns {
+ public:
+  Columns() = default;
+  explicit Columns(std::vector<Column> all)
+      : all_(std::make_shared<const std::vector<Column>>(std::move(all))) {}
+  Columns(std::initializer_list<Column> all) : Columns(std::vector<Column>(all)) {}
+
+  [[nodiscard]] std::size_t size() const { return all_ ? all_->size() : 0; }
+  [[nodiscard]] bool empty() const { return size() == 0; }
+  [[nodiscard]] const Column* begin() const { return all_ ? all_->data() : nullptr; }
+  [[nodiscard]] const Column* end() const { return begin() + size(); }
+  const Column& operator[](std::size_t i) const { return (*all_)[i]; }
+
+ private:
+  std::shared_ptr<const std::vector<Column>> all_;
+};
+
+// A statement that reports rows. `cells` is row-major, columns.size() a row.
 struct Rows {
-  std::vector<std::string> columns;
-  std::vector<std::string> decltypes;
-  std::vector<std::string> tables;
-  std::vector<Cell> cells;
+  Columns columns;
+  std::vector<Cell> cells = {};
 };
 
 struct SqlError {

@@ -9,8 +9,8 @@ namespace lockstep::sql {
 class ResultStream {
  public:
   virtual ~ResultStream() = default;
-  // The reader's lane. The query begins, maybe anew: whatever was taken before, and not sent, is
-  // nothing.
+  // The reader's lane, or a turn while no lane has the query. It begins, maybe anew: whatever was
+  // taken before, and not sent, is nothing.
   virtual void begin() = 0;
   // The reader's lane. The next results; if the last one `goes_on`, it is rows, of which more
   // follow in the next part (or an error in their place). It keeps them, or, if it may send them,

@@ -63,16 +63,20 @@ std::string first_word(std::string_view sql) {
   return to_lower(take_word(sql));
 }
 
+bool begins_with_word(std::string_view sql, std::string_view word) {
+  sql = skip_blank(sql);
+  return std::ranges::equal(sql.substr(0, word.size()), word, {}, lower) &&
+         (sql.size() == word.size() || !is_word(sql[word.size()]));
+}
+
 bool is_blank(std::string_view sql) {
   return skip_blank(sql).empty();
 }
 
 bool is_disallowed_pragma(std::string_view sql) {
-  sql = skip_blank(sql);
-  // Every request passes here.
   constexpr std::string_view kPragma = "pragma";
-  if (!std::ranges::equal(take_word(sql), kPragma, {}, lower)) return false;
-  sql = skip_spaces(sql);
+  if (!begins_with_word(sql, kPragma)) return false;
+  sql = skip_spaces(skip_blank(sql).substr(kPragma.size()));
   std::string name = to_lower(take_word(sql));
   sql = skip_spaces(sql);
   if (sql.starts_with('.')) {

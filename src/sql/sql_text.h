@@ -14,6 +14,8 @@ bool is_word(char c);
 std::string to_lower(std::string_view text);
 // The first word in lower case, after white space, comments and empty statements; "" if none.
 std::string first_word(std::string_view sql);
+// Whether that is `word`, which is in lower case and not empty.
+bool begins_with_word(std::string_view sql, std::string_view word);
 // True if nothing but white space, comments and semicolons is left.
 bool is_blank(std::string_view sql);
 // rqlite's check (contract 6.5): the text begins with a PRAGMA that would change how the database

@@ -16,16 +16,16 @@ constexpr std::size_t kCachedTextMax = 4096;
 // A short text may stand for a long program: of views and triggers, or with long names.
 constexpr int kCachedBytesMax = 64 << 10;
 
-Rows columns_of(sqlite3_stmt* statement) {
+Columns columns_of(sqlite3_stmt* statement) {
   const auto text = [](const char* value) { return std::string(value == nullptr ? "" : value); };
-  Rows rows;
+  std::vector<Column> all;
   const int count = sqlite3_column_count(statement);
   for (int i = 0; i < count; ++i) {
-    rows.columns.push_back(text(sqlite3_column_name(statement, i)));
-    rows.decltypes.push_back(to_lower(text(sqlite3_column_decltype(statement, i))));
-    rows.tables.push_back(text(sqlite3_column_table_name(statement, i)));
+    all.push_back({.name = text(sqlite3_column_name(statement, i)),
+                   .type = to_lower(text(sqlite3_column_decltype(statement, i))),
+                   .table = text(sqlite3_column_table_name(statement, i))});
   }
-  return rows;
+  return Columns(std::move(all));
 }
 
 }  // namespace
@@ -129,14 +129,14 @@ int Statement::step() {
 }
 
 // They change only where SQLite prepares it anew.
-const Rows& Statement::no_rows() {
+Rows Statement::no_rows() {
   const int renewals =
       sqlite3_stmt_status(prepared_.statement, SQLITE_STMTSTATUS_REPREPARE, /*reset*/ 0);
-  if (!prepared_.no_rows || prepared_.renewals != renewals) {
-    prepared_.no_rows = std::make_unique<const Rows>(columns_of(prepared_.statement));
+  if (prepared_.renewals != renewals) {
+    prepared_.columns = columns_of(prepared_.statement);
     prepared_.renewals = renewals;
   }
-  return *prepared_.no_rows;
+  return {.columns = prepared_.columns};
 }
 
 bool Preparer::at_end() const {
@@ -150,8 +150,7 @@ const std::string& Preparer::next_word() {
 
 int Preparer::next(Statement& out) {
   out.release();
-  out.word_ = next_word();
-  word_.clear();
+  out.word_ = word_.empty() ? first_word(rest_) : std::exchange(word_, {});
   out.cache_ = cache_;
   out.cached_as_ = {};
   out.authorizer_ = &connection_.authorizer();
@@ -195,6 +194,7 @@ std::string error_text(Connection& connection, int code) {
 std::optional<std::size_t> append_row(sqlite3_stmt* statement, Rows& rows) {
   std::size_t size = 0;
   const int count = sqlite3_column_count(statement);
+  rows.cells.reserve(static_cast<std::size_t>(count));  // Many answers have one row.
   for (int i = 0; i < count; ++i) {
     size += sizeof(Cell);
     switch (sqlite3_column_type(statement, i)) {

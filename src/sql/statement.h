@@ -26,10 +26,10 @@ class StatementCache {
   ~StatementCache();
   struct Prepared {
     sqlite3_stmt* statement = nullptr;
-    std::uint64_t allocations = 0;          // that preparing it took
-    std::unique_ptr<const Rows> no_rows{};  // its columns, as they were; null: not known
-    int renewals = 0;                       // when SQLite had prepared it anew so often
-    int measured_at = -1;                   // so many renewals: it was not too long then
+    std::uint64_t allocations = 0;  // that preparing it took
+    Columns columns{};              // as they were
+    int renewals = -1;     // when SQLite had prepared it anew so often; -1: they are not known
+    int measured_at = -1;  // so many renewals: it was not too long then
   };
   // Takes it out; no statement if absent.
   Prepared take(std::string_view sql);
@@ -60,14 +60,14 @@ class Statement {
 
   [[nodiscard]] sqlite3_stmt* get() const { return prepared_.statement; }
   // The first word of its text, lower case.
-  [[nodiscard]] const std::string& word() const { return word_; }
+  [[nodiscard]] std::string_view word() const { return word_; }
   [[nodiscard]] bool is_read_only() const;
   [[nodiscard]] bool is_explain() const;
   // One step: SQLite's code.
   int step();
   // An answer without rows so far. Precondition: it was stepped once (before, what is known of its
   // columns may be out of date).
-  [[nodiscard]] const Rows& no_rows();
+  [[nodiscard]] Rows no_rows();
   // Ends it now; returns nothing, as errors were seen at the step.
   void release();
 

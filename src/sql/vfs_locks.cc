@@ -165,11 +165,7 @@ bool LockTable::copy_index(std::uint32_t* into, std::size_t words) {
 void LockTable::note_failure(Error error) {
   const std::lock_guard guard(mutex_);
   if (!failure_) failure_ = std::move(error);
-}
-
-bool LockTable::has_failed() {
-  const std::lock_guard guard(mutex_);
-  return failure_.has_value();
+  has_failed_ = true;
 }
 
 std::optional<Error> LockTable::failure() {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -50,6 +51,10 @@ class Held {
   const std::lock_guard<LaneMutex> guard_;
 };
 
+// A flag or a count that lanes share, and that is asked for with every request: it needs no lock.
+template <class T>
+using SharedWord = std::atomic<T>;
+
 // Levels of the main file's lock, with SQLite's values.
 enum class FileLock : int { none = 0, shared = 1, reserved = 2, pending = 3, exclusive = 4 };
 
@@ -89,7 +94,7 @@ class LockTable {
   // The first disk failure any connection met: what SQLite's result codes no longer tell.
   void note_failure(Error error);
   std::optional<Error> failure();
-  bool has_failed();
+  [[nodiscard]] bool has_failed() const { return has_failed_; }
 
  private:
   void release_all_slots(LockHolder& holder);
@@ -103,6 +108,7 @@ class LockTable {
   std::vector<std::unique_ptr<std::array<char, kRegionBytes>>> regions_;
   int mapped_ = 0;
   std::optional<Error> failure_;
+  SharedWord<bool> has_failed_ = false;
 };
 
 }  // namespace lockstep::sql

@@ -5,7 +5,7 @@ namespace lockstep::api {
 namespace {
 
 node::Answer pieces(const std::vector<std::string>& bytes) {
-  sql::Rows rows{.columns = {"piece"}, .decltypes = {"blob"}, .tables = {""}, .cells = {}};
+  sql::Rows rows{.columns = {{.name = "piece", .type = "blob"}}};
   for (const std::string& piece : bytes) rows.cells.emplace_back(sql::Bytes{piece});
   node::Answer answer;
   answer.result.statements.push_back({.outcome = std::move(rows), .time = {}});

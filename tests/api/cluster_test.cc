@@ -177,7 +177,7 @@ TEST_F(ClusterTest, readyz_says_what_rqlite_says) {
   start(Standing::follower);
   node::Answer row;
   row.result.statements.push_back(
-      {.outcome = sql::Rows{{"1"}, {""}, {}, {std::int64_t{1}}}, .time = {}});
+      {.outcome = sql::Rows{{sql::Column{"1"}}, {std::int64_t{1}}}, .time = {}});
   script_.answers.push_back(row);
   EXPECT_EQ(get("/readyz"), "[+]node ok\n[+]leader ok\n[+]store ok\n[+]db ok");
   script_.answers.push_back(row);  // of the linearizable read

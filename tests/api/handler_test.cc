@@ -333,7 +333,7 @@ TEST_F(HandlerTest, infinity_is_a_500) {
   start(Standing::leader);
   node::Answer answer;
   answer.result.statements.push_back(
-      {.outcome = sql::Rows{{"a"}, {""}, {}, {std::numeric_limits<double>::infinity()}},
+      {.outcome = sql::Rows{{sql::Column{"a"}}, {std::numeric_limits<double>::infinity()}},
        .time = {}});
   script_.answers.push_back(std::move(answer));
   const auto response = get("/db/query?q=A");

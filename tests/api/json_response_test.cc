@@ -38,7 +38,8 @@ std::string entry(decltype(sql::StatementResult::outcome) outcome,
 
 // One row, one column of the given type.
 std::string cell(const std::string& decltype_lower, Cell value, RenderOptions options = {}) {
-  const std::string text = entry(Rows{{"c"}, {decltype_lower}, {}, {std::move(value)}}, options);
+  const std::string text =
+      entry(Rows{{sql::Column{"c", decltype_lower}}, {std::move(value)}}, options);
   const auto at = text.find("[[");
   return at == std::string::npos ? text : text.substr(at + 2, text.size() - at - 5);
 }
@@ -64,41 +65,37 @@ TEST(Render, errors) {
 }
 
 TEST(Render, rows) {
-  const Rows rows{{"id", "name"}, {"integer", "text"}, {}, {std::int64_t{1}, "fiona"s}};
+  const Rows rows{{{"id", "integer"}, {"name", "text"}}, {std::int64_t{1}, "fiona"s}};
   EXPECT_EQ(entry(rows),
             R"({"columns":["id","name"],"types":["integer","text"],"values":[[1,"fiona"]]})");
   EXPECT_EQ(entry(rows, kAssociative),
             R"({"types":{"id":"integer","name":"text"},"rows":[{"id":1,"name":"fiona"}]})");
-  EXPECT_EQ(entry(Rows{{"id", "name"}, {"integer", "text"}, {}, {}}),
+  EXPECT_EQ(entry(Rows{{{"id", "integer"}, {"name", "text"}}, {}}),
             R"({"columns":["id","name"],"types":["integer","text"]})");
-  EXPECT_EQ(entry(Rows{{"name"}, {"text"}, {}, {}}, kAssociative),
+  EXPECT_EQ(entry(Rows{{sql::Column{"name", "text"}}, {}}, kAssociative),
             R"({"types":{"name":"text"},"rows":[]})");
   EXPECT_EQ(entry(Rows{}), "{}");
 }
 
 TEST(Render, associative_keys_are_sorted_and_the_last_of_equal_names_counts) {
-  const Rows rows{{"b", "a", "B", "a"},
-                  {"", "", "", "real"},
-                  {},
+  const Rows rows{{{"b"}, {"a"}, {"B"}, {"a", "real"}},
                   {std::int64_t{1}, std::int64_t{2}, std::int64_t{3}, std::int64_t{4}}};
   EXPECT_EQ(entry(rows, kAssociative),
             R"({"types":{"B":"integer","a":"real","b":"integer"},"rows":[{"B":3,"a":4,"b":1}]})");
 }
 
 TEST(Render, types_come_from_the_first_row_where_none_is_declared) {
-  const Rows rows{{"a", "b", "c", "d", "e", "f"},
-                  {"", "", "", "", "", "foo"},
-                  {},
+  const Rows rows{{{"a"}, {"b"}, {"c"}, {"d"}, {"e"}, {"f", "foo"}},
                   {std::int64_t{1}, 1.5, "x"s, Bytes{"SQLite"}, wire::Null{}, std::int64_t{2},
                    "later"s, wire::Null{}, std::int64_t{1}, 1.0, "x"s, wire::Null{}}};
   EXPECT_EQ(entry(rows), R"({"columns":["a","b","c","d","e","f"],)"
                          R"("types":["integer","real","text","text","","foo"],)"
                          R"("values":[[1,1.5,"x","SQLite",null,2],["later",null,1,1,"x",null]]})");
-  EXPECT_EQ(entry(Rows{{"a"}, {""}, {}, {}}), R"({"columns":["a"],"types":[""]})");
+  EXPECT_EQ(entry(Rows{{sql::Column{"a"}}, {}}), R"({"columns":["a"],"types":[""]})");
 }
 
 TEST(Render, qualified_columns) {
-  const Rows rows{{"id", "1+1"}, {"integer", ""}, {"p", ""}, {}};
+  const Rows rows{{{"id", "integer", "p"}, {"1+1"}}, {}};
   EXPECT_EQ(entry(rows, {.qualify_columns = true}),
             R"({"columns":["p.id","1+1"],"types":["integer",""]})");
   EXPECT_EQ(entry(rows), R"({"columns":["id","1+1"],"types":["integer",""]})");
@@ -126,7 +123,9 @@ TEST(RenderValues, dates) {
 
 // As rqlite, which takes the type that it shows for the declared one from the second row on.
 TEST(RenderValues, a_column_without_a_type_has_that_of_its_first_row_from_the_second_on) {
-  const auto column = [](std::vector<Cell> cells) { return entry(Rows{{"c"}, {""}, {}, cells}); };
+  const auto column = [](std::vector<Cell> cells) {
+    return entry(Rows{{sql::Column{"c"}}, cells});
+  };
   const Bytes blob{"\xc0\xff"};
   EXPECT_EQ(column({std::int64_t{1}, blob, "a"s}),
             R"({"columns":["c"],"types":["integer"],"values":[[1],["wP8="],["a"]]})");
@@ -139,7 +138,8 @@ TEST(RenderValues, a_column_without_a_type_has_that_of_its_first_row_from_the_se
 }
 
 TEST(RenderValues, a_date_beyond_four_digits_is_an_error_of_its_statement) {
-  const Rows rows{{"c"}, {"datetime"}, {}, {std::int64_t{0}, std::int64_t{1'000'000'000'000}}};
+  const Rows rows{{sql::Column{"c", "datetime"}},
+                  {std::int64_t{0}, std::int64_t{1'000'000'000'000}}};
   const std::string error = R"("error":"Time.MarshalText: year outside of range [0,9999]"})";
   EXPECT_EQ(entry(rows), "{" + error);
   EXPECT_EQ(entry(rows, kAssociative), R"({"rows":[],)" + error);
@@ -204,7 +204,7 @@ TEST(Envelope, a_statement_without_a_time_of_its_own_gets_a_share) {
 
 TEST(Envelope, pretty) {
   const auto result =
-      result_of({{.outcome = Rows{{"a"}, {"integer"}, {}, {std::int64_t{1}}}, .time = {}}});
+      result_of({{.outcome = Rows{{sql::Column{"a", "integer"}}, {std::int64_t{1}}}, .time = {}}});
   EXPECT_EQ(
       rendered(result, {.pretty = true}),
       "{\n    \"results\": [\n        {\n            \"columns\": [\n                \"a\"\n"
@@ -229,13 +229,14 @@ Cell any_cell() {
 }
 
 RC_GTEST_PROP(Render, every_result_is_json_and_indenting_keeps_it, ()) {
-  Rows rows;
   const int width = *rc::gen::inRange(0, 4);
-  for (int i = 0; i < width; ++i) {
-    rows.columns.push_back(*rc::gen::container<std::string>(rc::gen::arbitrary<char>()));
-    rows.decltypes.push_back(*rc::gen::elementOf(
-        std::vector<std::string>{"", "blob", "text", "datetime", "boolean", "integer"}));
+  std::vector<sql::Column> columns(static_cast<std::size_t>(width));
+  for (sql::Column& column : columns) {
+    column.name = *rc::gen::container<std::string>(rc::gen::arbitrary<char>());
+    column.type = *rc::gen::elementOf(
+        std::vector<std::string>{"", "blob", "text", "datetime", "boolean", "integer"});
   }
+  Rows rows{sql::Columns(std::move(columns))};
   const int height = *rc::gen::inRange(0, 4);
   for (int i = 0; i < width * height; ++i) rows.cells.push_back(any_cell());
   RenderOptions options;

@@ -21,17 +21,16 @@ std::string long_text() {
 
 sql::CommandResult all_kinds() {
   sql::CommandResult result;
-  Rows rows{{"id", "text", "blob"}, {"integer", "text", "blob"}, {"t", "t", "t"}, {}};
+  Rows rows{{{"id", "integer", "t"}, {"text", "text", "t"}, {"blob", "blob", "t"}}, {}};
   for (std::int64_t i = 0; i < 7; ++i) {
     rows.cells.insert(rows.cells.end(), {Cell(i), Cell(i == 3 ? long_text() : "x"s),
                                          Cell(sql::Bytes{i == 5 ? long_text() : "y"s})});
   }
-  result.statements = {
-      {.outcome = rows, .time = {}},
-      {.outcome = sql::Counters{1, 2}, .time = {}},
-      {.outcome = std::monostate{}, .time = {}},
-      {.outcome = sql::SqlError{"no", true}, .time = {}},
-      {.outcome = Rows{{"", ""}, {"", ""}, {}, {Cell(1.5), Cell("b"s)}}, .time = {}}};
+  result.statements = {{.outcome = rows, .time = {}},
+                       {.outcome = sql::Counters{1, 2}, .time = {}},
+                       {.outcome = std::monostate{}, .time = {}},
+                       {.outcome = sql::SqlError{"no", true}, .time = {}},
+                       {.outcome = Rows{{{""}, {""}}, {Cell(1.5), Cell("b"s)}}, .time = {}}};
   return result;
 }
 
@@ -46,7 +45,7 @@ std::vector<std::pair<sql::CommandResult, bool>> parts_of(const sql::CommandResu
     }
     const std::size_t width = rows->columns.size();
     for (std::size_t at = 0; at < rows->cells.size(); at += width) {
-      Rows row{rows->columns, rows->decltypes, rows->tables, {}};
+      Rows row{rows->columns};
       for (std::size_t i = 0; i < width; ++i) row.cells.push_back(rows->cells[at + i]);
       parts.push_back({{.statements = {{.outcome = row, .time = {}}}, .error = {}},
                        at + width < rows->cells.size()});
@@ -86,7 +85,7 @@ TEST(ResultsWriter, parts_and_pieces_are_the_same_bytes_as_the_whole) {
 }
 
 TEST(ResultsWriter, an_error_takes_the_place_of_rows_that_nobody_has_seen) {
-  const Rows rows{{"id"}, {"integer"}, {}, {Cell(std::int64_t{1})}};
+  const Rows rows{{sql::Column{"id", "integer"}}, {Cell(std::int64_t{1})}};
   const sql::CommandResult begin{.statements = {{.outcome = rows, .time = {}}}, .error = {}};
   const sql::CommandResult end{.statements = {{.outcome = sql::SqlError{"late", true}, .time = {}}},
                                .error = {}};

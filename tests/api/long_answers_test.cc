@@ -23,7 +23,7 @@ class Taker final : public Outlet {
 };
 
 sql::CommandResult rows(std::size_t count) {
-  sql::Rows rows{{"v"}, {"text"}, {}, {}};
+  sql::Rows rows{{sql::Column{"v", "text"}}, {}};
   for (std::size_t i = 0; i < count; ++i) rows.cells.emplace_back(std::string(100, 'x'));
   return {.statements = {{.outcome = std::move(rows), .time = {}}}, .error = {}};
 }

@@ -54,6 +54,7 @@ class SlowReader final : public sql::Reader {
       : meanwhile_(meanwhile), told_(told) {}
   Result<sql::CommandResult> query(std::string_view command, const sql::Asker& asker) override {
     put_off_ = false;
+    if (asker.on_trial && command.contains("lengthy")) return fail(Errc::timeout, "");
     // Its client takes its time.
     const bool sends = command.starts_with("sent");
     if (sends && asker.seats != nullptr && !asker.seats->take()) return fail(Errc::refused, "");
@@ -62,6 +63,8 @@ class SlowReader final : public sql::Reader {
     if (put_off_) return fail(Errc::busy, "put off");
     return sql::CommandResult{.statements = {}, .error = std::string(command)};
   }
+  void begin_row() override {}
+  Status end_row() override { return {}; }
   bool is_read_only(std::string_view) override { return true; }
   void interrupt() override {}
   bool put_off() override { return put_off_ = true; }
@@ -274,6 +277,82 @@ TEST_F(LongReads, nothing_is_watched_when_nothing_is_read) {
   lanes_.finish(0);
   EXPECT_TRUE(turns_.run_next());
   EXPECT_FALSE(turns_.run_next());
+}
+
+// A long read has just been seen.
+class Trials : public LongReads {
+ protected:
+  void begin_warily(unsigned at_once) {
+    begin(at_once);
+    meanwhile_ = [this] { ASSERT_TRUE(turns_.run_next()); };
+    ask("long");
+    lanes_.finish(0);
+    answered_.clear();
+  }
+  void finish_all() {
+    while (!busy().empty()) lanes_.finish(busy().front());
+  }
+};
+
+TEST_F(Trials, a_short_read_overtakes_all_that_are_not) {
+  begin_warily(2);
+  for (int i = 0; i < 50; ++i) ask("lengthy");
+  ask("short");
+  finish_all();
+  ASSERT_EQ(answered_.size(), 51u);
+  EXPECT_EQ(answered_.front(), "short");
+}
+
+TEST_F(Trials, lengthy_reads_leave_the_last_lane_to_short_ones) {
+  begin_warily(ManualLanes::kLanes);
+  for (int i = 0; i < 10; ++i) {
+    ask("lengthy");
+    lanes_.finish(0);
+  }
+  EXPECT_EQ(busy(), (Lanes{1, 2, 3}));
+  ask("short");
+  lanes_.finish(0);
+  EXPECT_EQ(answered_, (Answers{"short"}));
+  // But not for ever.
+  finish_when_there(0);
+  EXPECT_EQ(answered_, (Answers{"short", "lengthy"}));
+}
+
+TEST_F(Trials, a_lengthy_read_that_nobody_wants_gets_no_lane) {
+  begin_warily(1);
+  const auto demand = std::make_shared<sql::Demand>();
+  ask("lengthy 1");
+  ask("lengthy 2");
+  ask("lengthy 3", {.demand = demand});
+  lanes_.finish(0);
+  lanes_.finish(0);
+  demand->end();
+  ASSERT_TRUE(turns_.run_next());
+  EXPECT_EQ(answered_, (Answers{"nobody wants the answer"}));
+}
+
+TEST_F(Trials, nothing_runs_twice_where_no_long_read_was_seen) {
+  begin(2);
+  ask("lengthy");
+  lanes_.finish(0);
+  EXPECT_EQ(answered_, (Answers{"lengthy"}));
+}
+
+TEST_F(Trials, the_time_of_a_read_runs_while_it_waits_for_a_lane) {
+  begin_warily(1);
+  wire::CommandWriter writer(wire::CommandKind::query, false, false, milliseconds(5));
+  writer.statement("lengthy");
+  ask("lengthy 1");
+  ask("lengthy 2");
+  std::string error;
+  pool_->query(writer.take(), {}, {}, [&](const Result<Answer>& answer) {
+    error = std::get<sql::SqlError>(answer.value().result.statements.at(0).outcome).text;
+  });
+  lanes_.finish(0);
+  lanes_.finish(0);
+  EXPECT_EQ(error, "");
+  ASSERT_TRUE(turns_.run_next());
+  EXPECT_EQ(error, sql::kQueryTimeout);
 }
 
 }  // namespace

@@ -258,10 +258,9 @@ TEST_F(KeyedAnswersTest, without_room_to_remember_nothing_is_done) {
 TEST(AnswerCodec, refuses_what_is_no_answer) {
   CommandResult answer;
   answer.statements.push_back({.outcome = Counters{.last_insert_id = 3, .rows_affected = 1}});
-  answer.statements.push_back({.outcome = Rows{.columns = {"a"},
-                                               .decltypes = {"text"},
-                                               .tables = {"t"},
-                                               .cells = {std::string("x"), Bytes{"y"}}}});
+  answer.statements.push_back(
+      {.outcome = Rows{.columns = {{.name = "a", .type = "text", .table = "t"}},
+                       .cells = {std::string("x"), Bytes{"y"}}}});
   answer.statements.push_back(error_result("no", true));
   const std::string bytes = encode_answer(answer);
   const auto again = decode_answer(bytes);

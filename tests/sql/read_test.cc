@@ -33,7 +33,9 @@ TEST(Query, table_names_for_qualified_columns) {
   const auto result = rig.reader->query(
       command({"SELECT p.id, c.pid, 1+1 FROM p JOIN c"}, {.kind = wire::CommandKind::query}));
   const auto& rows = std::get<Rows>(result.value().statements.at(0).outcome);
-  EXPECT_EQ(rows.tables, (std::vector<std::string>{"p", "c", ""}));
+  std::vector<std::string> tables;
+  for (const Column& column : rows.columns) tables.push_back(column.table);
+  EXPECT_EQ(tables, (std::vector<std::string>{"p", "c", ""}));
 }
 
 TEST(Query, errors_and_empty_answers) {

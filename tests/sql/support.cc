@@ -47,7 +47,13 @@ struct ShowOutcome {
   }
   std::string operator()(const SqlError& v) const { return (v.rows_wanted ? "?!" : "!") + v.text; }
   std::string operator()(const Rows& v) const {
-    std::string out = join(v.columns, ",") + " [" + join(v.decltypes, ",") + "]";
+    std::vector<std::string> names;
+    std::vector<std::string> types;
+    for (const Column& column : v.columns) {
+      names.push_back(column.name);
+      types.push_back(column.type);
+    }
+    std::string out = join(names, ",") + " [" + join(types, ",") + "]";
     for (std::size_t i = 0; i < v.cells.size(); ++i) {
       const bool first = i % v.columns.size() == 0;
       out += first ? (i == 0 ? " " : " / ") : ",";

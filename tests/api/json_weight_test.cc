@@ -1,0 +1,23 @@
+#include "api/json_weight.h"
+
+#include <gtest/gtest.h>
+
+namespace lockstep::api {
+namespace {
+
+TEST(JsonWeight, counts_statements_and_values_in_whatever_pieces_they_come) {
+  constexpr std::string_view kBody =
+      R"( ["a,b:[", ["\\", 1, "\",]", [1,2,3], {"n": 1}], "c"] [1,2])";
+  constexpr std::uint64_t kRight = 2 * JsonWeight::kStatementBytes + 5 * JsonWeight::kValueBytes;
+  EXPECT_EQ(JsonWeight().of(kBody), kRight);
+  JsonWeight weight;
+  for (std::size_t size = 0; size < kBody.size(); ++size) weight.of(kBody.substr(0, size));
+  EXPECT_EQ(weight.of(kBody), kRight);
+}
+
+TEST(JsonWeight, plain_sql_weighs_nothing) {
+  EXPECT_EQ(JsonWeight().of("INSERT INTO [a,b] VALUES(:c, 1)"), 0u);
+}
+
+}  // namespace
+}  // namespace lockstep::api
