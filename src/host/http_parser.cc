@@ -2,16 +2,19 @@
 
 #include <algorithm>
 #include <boost/asio/buffer.hpp>
+#include <boost/beast/core/string.hpp>
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/error.hpp>
 #include <optional>
 
 #include "base/check.h"
+#include "host/known_head.h"
 
 namespace lockstep::host {
 
 namespace http = boost::beast::http;
 using boost::beast::error_code;
+using boost::beast::iequals;
 using View = boost::beast::string_view;
 
 namespace {
@@ -19,7 +22,8 @@ namespace {
 // A claimed length is believed up to here; further memory comes with the bytes.
 constexpr std::uint64_t kReserveMax = 1u << 20;
 constexpr std::uint64_t kBelievedFrom = 4u << 20;
-constexpr std::size_t kUsualHeaders = 8;
+// Of those that are kept, each of which takes many times the memory of its line.
+constexpr std::size_t kHeededMax = 32;
 // What is between chunks, and behind the last one, is kept until it is whole: longer lines than
 // anybody needs.
 constexpr std::size_t kChunkLineBytesMax = 4u << 10;
@@ -30,17 +34,6 @@ constexpr std::size_t kLastChunkBytesMin = 5;
 
 std::string_view std_view(View text) {
   return {text.data(), text.size()};
-}
-
-void make_lower(std::string& text) {
-  for (char& c : text)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-}
-
-std::string lower(View text) {
-  std::string result(text.data(), text.size());
-  make_lower(result);
-  return result;
 }
 
 // A name or address and maybe a port, as RFC 3986 spells them (3.2.2); may be empty.
@@ -61,7 +54,9 @@ struct Refusal {
 // pass: above all a body of which others might say that it ends elsewhere (RFC 9112, 6.1 and 11.2).
 class RequestParser final : public http::basic_parser<true> {
  public:
-  api::Request request;
+  explicit RequestParser(api::Request& filled) : request(filled) {}
+
+  api::Request& request;
   int http_version = 11;
   bool expects_continue = false;
   Refusal refusal;
@@ -88,16 +83,18 @@ class RequestParser final : public http::basic_parser<true> {
   }
   void on_field_impl(http::field field, View name, View value, error_code& error) override {
     if (is_header_done()) return;  // A trailer: no header, whatever its name.
-    if (request.headers.empty()) request.headers.reserve(kUsualHeaders);
-    make_lower(request.headers.emplace_back(std_view(name), std_view(value)).first);
+    for (const std::string_view heeded : api::kHeededHeaders)
+      if (name.size() == heeded.size() && iequals(name, heeded))
+        request.headers.emplace_back(heeded, std_view(value));
+    if (request.headers.size() > kHeededMax) error = http::error::header_limit;
     if (field == http::field::host) {
       ++hosts_;
       if (!is_host(value)) refuse(400, "malformed Host header", error);
     } else if (field == http::field::transfer_encoding) {
       ++codings_;
-      if (lower(value) != "chunked") refuse(501, "unsupported transfer encoding", error);
+      if (!iequals(value, "chunked")) refuse(501, "unsupported transfer encoding", error);
     } else if (field == http::field::expect) {
-      if (lower(value) != "100-continue") refuse(417, "unsupported expectation", error);
+      if (!iequals(value, "100-continue")) refuse(417, "unsupported expectation", error);
       expects_continue = http_version >= 11;
     }
   }
@@ -137,9 +134,14 @@ class RequestParser final : public http::basic_parser<true> {
 
 struct HttpParser::Impl {
   HttpLimits limits;
-  std::optional<RequestParser> parser;
+  KnownHead known;
+  std::optional<api::Request> request;
+  bool is_known = false;                // it is whole, and needed no parser
+  std::optional<RequestParser> parser;  // from the first bytes of any other
   error_code error;
 
+  std::size_t begin(std::string_view bytes);
+  std::size_t parse(std::string_view bytes);
   void bound_unused(std::string_view bytes);
 };
 
@@ -150,27 +152,48 @@ HttpParser::HttpParser(HttpLimits limits) : impl_(std::make_unique<Impl>()) {
 HttpParser::~HttpParser() = default;
 
 void HttpParser::reset() {
-  RequestParser& parser = impl_->parser.emplace();
-  parser.eager(true);
-  parser.header_limit(impl_->limits.header_bytes_max);
-  parser.body_limit(impl_->limits.body_bytes_max);
-  parser.held_max = impl_->limits.body_bytes_max;
+  impl_->parser.reset();
+  impl_->request.emplace();  // An assignment would keep the room of a long body.
+  impl_->is_known = false;
   impl_->error = {};
 }
 
 std::size_t HttpParser::put(std::string_view bytes) {
   CHECK(state() == State::header || state() == State::body);
-  const std::size_t size = bytes.size();
-  RequestParser& parser = *impl_->parser;
-  error_code error;
-  while (!bytes.empty() && !parser.is_done() && !error) {
-    if (parser.is_header_done() && parser.chunked() && bytes.size() < kLastChunkBytesMin) break;
-    bytes.remove_prefix(parser.put(boost::asio::buffer(bytes.data(), bytes.size()), error));
+  return impl_->parser ? impl_->parse(bytes) : impl_->begin(bytes);
+}
+
+std::size_t HttpParser::Impl::begin(std::string_view bytes) {
+  if (const std::size_t used = known.read(bytes, *request)) {
+    is_known = true;
+    return used;
   }
-  if (error != http::error::need_more) impl_->error = error;
-  if (parser.request.body.size() > parser.held_max) impl_->error = http::error::body_limit;
-  if (state() == State::body && parser.chunked() && bytes.size() > kChunkLineBytesMax)
-    impl_->bound_unused(bytes);
+  parser.emplace(*request);
+  parser->eager(true);
+  parser->header_limit(limits.header_bytes_max);
+  parser->body_limit(limits.body_bytes_max);
+  parser->held_max = limits.body_bytes_max;
+  const std::size_t used = parse(bytes);
+  const bool is_plain = !error && parser->is_done() && parser->http_version == 11 &&
+                        parser->keep_alive() && !parser->chunked() && !parser->expects_continue;
+  const bool keeps_limits = limits.header_bytes_max >= KnownHead::kBytesMax &&
+                            limits.body_bytes_max >= KnownHead::kBytesMax;
+  if (is_plain && keeps_limits) known.learn(bytes.substr(0, used), *request);
+  return used;
+}
+
+std::size_t HttpParser::Impl::parse(std::string_view bytes) {
+  const std::size_t size = bytes.size();
+  const auto in_chunks = [this] {
+    return parser->is_header_done() && !parser->is_done() && parser->chunked();
+  };
+  while (!bytes.empty() && !parser->is_done() && !error) {
+    if (in_chunks() && bytes.size() < kLastChunkBytesMin) break;
+    bytes.remove_prefix(parser->put(boost::asio::buffer(bytes.data(), bytes.size()), error));
+  }
+  if (error == http::error::need_more) error = {};
+  if (request->body.size() > parser->held_max) error = http::error::body_limit;
+  if (!error && in_chunks() && bytes.size() > kChunkLineBytesMax) bound_unused(bytes);
   return size - bytes.size();
 }
 
@@ -186,21 +209,22 @@ void HttpParser::Impl::bound_unused(std::string_view bytes) {
 
 HttpParser::State HttpParser::state() const {
   if (impl_->error) return State::refused;
+  if (!impl_->parser) return impl_->is_known ? State::done : State::header;
   if (impl_->parser->is_done()) return State::done;
   return impl_->parser->is_header_done() ? State::body : State::header;
 }
 
 api::Request& HttpParser::request() {
-  return impl_->parser->request;
+  return *impl_->request;
 }
 bool HttpParser::keep_alive() const {
-  return impl_->parser->keep_alive();
+  return impl_->is_known || impl_->parser->keep_alive();
 }
 bool HttpParser::http_1_0() const {
-  return impl_->parser->http_version < 11;
+  return !impl_->is_known && impl_->parser->http_version < 11;
 }
 bool HttpParser::expects_continue() const {
-  return impl_->parser->expects_continue;
+  return !impl_->is_known && impl_->parser->expects_continue;
 }
 
 unsigned HttpParser::refusal_status() const {

@@ -32,8 +32,9 @@ class HttpParser {
   std::size_t put(std::string_view bytes);
 
   [[nodiscard]] State state() const;
-  // Whole once done; grows with the bytes that came, not with the length that was claimed. What is
-  // taken out of its body meanwhile does not count for the limit, where api::may_come_in_parts().
+  // Of its headers it has api::kHeededHeaders. Whole once done; grows with the bytes that came, not
+  // with the length that was claimed. What is taken out of its body meanwhile does not count for
+  // the limit, where api::may_come_in_parts().
   [[nodiscard]] api::Request& request();
   // The rest: once the header is there.
   [[nodiscard]] bool keep_alive() const;

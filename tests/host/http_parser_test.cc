@@ -102,7 +102,21 @@ TEST(HttpParser, trailers_are_no_headers) {
   feed(parser, post("Transfer-Encoding: chunked\r\n",
                     "1\r\na\r\n0\r\nContent-Type: text/plain\r\nHost: b\r\n\r\n"));
   ASSERT_EQ(parser.state(), HttpParser::State::done);
-  EXPECT_EQ(parser.request().headers.size(), 2u);
+  EXPECT_TRUE(parser.request().headers.empty());
+}
+
+TEST(HttpParser, many_short_headers_take_no_more_memory_than_their_bytes) {
+  std::string unknown;
+  std::string heeded;
+  for (int i = 0; i < 300; ++i) {
+    unknown += "a:\r\n";
+    heeded += "X-Request-Id:\r\n";
+  }
+  HttpParser parser(kLimits);
+  feed(parser, post(unknown + "CONTENT-type: a\r\n", ""));
+  ASSERT_EQ(parser.state(), HttpParser::State::done);
+  EXPECT_EQ(parser.request().headers, (api::Headers{{"content-type", "a"}}));
+  EXPECT_EQ(refusal_of(post(heeded, "")), 431u);
 }
 
 }  // namespace

@@ -15,14 +15,13 @@ namespace {
 TEST_F(HttpServerTest, a_request_reaches_the_handler_and_its_answer_the_client) {
   serve();
   const std::string got =
-      ask("POST /db/execute?pretty HTTP/1.1\r\nHost: a\r\nX-MiXed: Some Value\r\n"
+      ask("POST /db/execute?pretty HTTP/1.1\r\nHost: a\r\nX-ReQuest-ID: Some Value\r\n"
           "Connection: close\r\nContent-Length: 5\r\n\r\nhello");
   ASSERT_EQ(requests_.size(), 1u);
   EXPECT_EQ(requests_[0].method, "POST");
   EXPECT_EQ(requests_[0].target, "/db/execute?pretty");
   EXPECT_EQ(requests_[0].body, "hello");
-  EXPECT_EQ(requests_[0].headers[1],
-            (std::pair<std::string, std::string>("x-mixed", "Some Value")));
+  EXPECT_EQ(requests_[0].headers, (api::Headers{{"x-request-id", "Some Value"}}));
   EXPECT_TRUE(got.starts_with("HTTP/1.1 200 OK\r\nX-Echo: POST /db/execute?pretty\r\nDate: "));
   EXPECT_TRUE(got.ends_with("GMT\r\nContent-Length: 5\r\nConnection: close\r\n\r\nhello")) << got;
 }
