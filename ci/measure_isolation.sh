@@ -37,14 +37,15 @@ rows_of_text() {  # N rows of 100 kB
 }
 read_slowly() { curl -s -o /dev/null "$@" -G "127.0.0.1:${http[a]}/db/query?level=none" --data-urlencode "q=$sql"; }
 long_result() { sql=$(rows_of_text 2400) read_slowly; }
+# By this shell itself: to start fifty programs would take the processors from whoever measures.
 abandoned() {
-  local i jobs=()
-  for ((i = 0; i < 50; i++)); do
-    sql='WITH RECURSIVE i(k) AS (SELECT 1 UNION ALL SELECT k+1 FROM i) SELECT max(k) FROM i' \
-      read_slowly -m 0.3 &
-    jobs+=($!)
+  local fd sql='WITH RECURSIVE i(k) AS (SELECT 1 UNION ALL SELECT k%2B1 FROM i) SELECT max(k) FROM i'
+  open_idle 50
+  for fd in "${idle_connections[@]}"; do
+    printf 'GET /db/query?level=none&q=%s HTTP/1.1\r\nHost: a\r\n\r\n' "${sql// /+}" >&"$fd"
   done
-  wait "${jobs[@]}" || true
+  sleep 0.3
+  close_idle
 }
 large_write() {
   curl -s -m 60 -o /dev/null "127.0.0.1:${http[a]}/db/execute" -H 'Content-Type: application/json' \
@@ -54,7 +55,6 @@ large_write() {
 idle_connections=()
 open_idle() {
   local i fd
-  ulimit -n "$(ulimit -Hn)"
   for ((i = 0; i < $1; i++)); do
     exec {fd}<>"/dev/tcp/127.0.0.1/${http[a]}" || die "connection $i is refused"
     idle_connections+=("$fd")
@@ -75,6 +75,7 @@ $write_times x" "3 x each, and the same term" \
 }
 row_isolation() {
   local alone_read alone_write read_p99 write_p99 told before i jobs=()
+  ulimit -n "$(ulimit -Hn)"
   serve_three
   execute a '["CREATE TABLE large(v)"]'
   { printf '[["INSERT INTO large VALUES(?)","' && head -c 60000000 /dev/zero | tr '\0' x && printf '"]]'; } >"$work/large"

@@ -1,10 +1,8 @@
 #!/bin/bash
 # The row `writes` of ci/measure: one writer and 64 of them, on one node and on three, each round
 # beside what the machine allows at that moment: the bare disk, GET /readyz, and lockstep-floor, a
-# server of one thread with a sync and no consensus. Medians of the rounds.
-
-# What the floor made on the machine that the bars were set on: writes/s, us of CPU a write, p99 in us.
-floor_rate=90609 floor_cpu=8 floor_p99=1400
+# server of one thread with a sync and no consensus. And `reads`: 64 readers beside GET /readyz.
+# Medians of the rounds.
 
 # take LIST KEY COMMAND...: appends that field of what lockstep-bench then says to LIST.
 take() {
@@ -63,34 +61,42 @@ row_writes() {
 disk ($(median_of disk) us) and /readyz ($(median_of ready) us)" "1.5" "$(verdict "$(median_of one) <= 1.5 * $sum")"
   rate=$(median_of floor)
   figure writes "64 writers, one node: $(median_of many)/s = $(calc "$(median_of many) / $rate" 2) of the floor's \
-$rate/s" "40,000 where the floor makes $floor_rate: $(calc "40000 / $floor_rate" 2)" \
-    "$(verdict "$(median_of many) >= 40000 || $(median_of many) / $rate >= 40000 / $floor_rate")"
+$rate/s" "0.65" "$(verdict "$(median_of many) >= 0.65 * $rate")"
   figure writes "64 writers, one node: $(median_of cpu) us of CPU a write = \
 $(calc "$(median_of cpu) / $(median_of floors_cpu)" 2) of the floor's $(median_of floors_cpu) us" \
-    "25 us where the floor takes $floor_cpu: $(calc "25 / $floor_cpu" 2)" \
-    "$(verdict "$(median_of cpu) <= 25 || $(median_of cpu) / $(median_of floors_cpu) <= 25 / $floor_cpu")"
+    "1.9" "$(verdict "$(median_of cpu) <= 1.9 * $(median_of floors_cpu)")"
   figure writes "64 writers, one node: p99 $(median_of p99) us = $(calc "$(median_of p99) / $(median_of floors_p99)" 2) \
-of the floor's $(median_of floors_p99) us" "4000 us where the floor has $floor_p99: $(calc "4000 / $floor_p99" 2)" \
-    "$(verdict "$(median_of p99) <= 4000 || $(median_of p99) / $(median_of floors_p99) <= 4000 / $floor_p99")"
+of the floor's $(median_of floors_p99) us" "2.86" "$(verdict "$(median_of p99) <= 2.86 * $(median_of floors_p99)")"
   stop_all
   rm -rf "${work:?}"/{a,floor}
 
-  disk=() ready=() one=() many=()
+  ready=() one=() many=()
   serve_three
   bench a --connections 64 --seconds 2 >/dev/null
   for ((round = 0; round < rounds; round++)); do
-    take disk p50_us bare_disk
     take disks p50_us three_disks
     take one p50_us load a 1
     rate_of_one+=("$(field per_second)")
     take ready p50_us bench a --work ready --seconds 1
     take many per_second load a 64
   done
-  sum=$(calc "$(median_of disk) + $(median_of ready)")
-  figure writes "one writer, three nodes: p50 $(median_of one) us = $(calc "$(median_of one) / $sum" 2) of the bare \
-disk ($(median_of disk) us) and /readyz ($(median_of ready) us); $(calc "$(median_of one) / ($(median_of disks) + \
-$(median_of ready))" 2) with three syncs at once ($(median_of disks) us)" "2" "$(verdict "$(median_of one) <= 2 * $sum")"
+  sum=$(calc "$(median_of disks) + $(median_of ready)")
+  figure writes "one writer, three nodes: p50 $(median_of one) us = $(calc "$(median_of one) / $sum" 2) of three syncs \
+at once ($(median_of disks) us) and /readyz ($(median_of ready) us)" "1.5" "$(verdict "$(median_of one) <= 1.5 * $sum")"
   figure writes "64 writers, three nodes: $(median_of many)/s = \
 $(calc "$(median_of many) / $(median_of rate_of_one)") of one writer's" "8" \
     "$(verdict "$(median_of many) >= 8 * $(median_of rate_of_one)")"
+}
+
+row_reads() {
+  local round ready=() reads=()
+  serve a && await_ready a
+  bench a --work read --level none --connections 64 --seconds 1 >/dev/null
+  for ((round = 0; round < rounds; round++)); do
+    take ready per_second load a 64 --work ready
+    take reads per_second load a 64 --work read --level none
+  done
+  figure reads "64 readers, level none, one node: $(median_of reads)/s = \
+$(calc "$(median_of reads) / $(median_of ready)" 2) of the $(median_of ready)/s of /readyz" "0.85" \
+    "$(verdict "$(median_of reads) >= 0.85 * $(median_of ready)")"
 }
