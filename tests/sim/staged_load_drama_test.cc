@@ -12,10 +12,10 @@ using Level = check::Level;
 
 class StagedLoadDrama : public MemberDrama {
  protected:
-  // The database with 7 for the key 1, in some twenty pieces; then it is 8.
+  // The database with 7 for the key 1, in some forty pieces; then it is 8.
   void begin_with_copy() {
     Swarm swarm = calm_swarm();
-    swarm.staged_piece_bytes = 1'000;
+    swarm.staged_piece_bytes = 500;
     swarm.node.log_keep_entries = 0;
     begin(swarm, 1);
     ASSERT_TRUE(write(*world->leader(), 1, 7));
