@@ -86,10 +86,11 @@ row_isolation() {
   figure isolation "three nodes, 200 requests/s to the leader: p99 of reads $read_p99 us, of writes $write_p99 us"
   beside "results of 240 MB" long_result && isolation_figure
   beside "50 long reads that are left" abandoned && isolation_figure
-  beside "writes of 60 MB" large_write && isolation_figure
   open_idle 5000
   beside "5,000 idle connections" && isolation_figure
   close_idle
+  # Last: the nodes are busy with these for seconds after their client has gone.
+  beside "writes of 60 MB" large_write && isolation_figure
 
   before=$(resident a)
   reset_peak a
