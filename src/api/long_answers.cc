@@ -21,6 +21,7 @@ bool is_long(const sql::CommandResult& result) {
   std::size_t bytes = 0;
   for (const auto& statement : result.statements) {
     bytes += sizeof statement;
+    if (bytes >= kShortBytes) return true;
     const auto* rows = std::get_if<sql::Rows>(&statement.outcome);
     if (rows == nullptr || rows->columns.empty()) continue;
     std::size_t names = 0;
