@@ -121,6 +121,10 @@ struct HandlerOptions {
   Access* access = nullptr;
   // Hears what clients of this node do that matters later; outlives the handler. Null: nobody does.
   Audit* audit = nullptr;
+  // Takes so many bytes of the memory that is meant for clients, for a request that another node
+  // has passed on, until what it returns is destroyed; null if they do not fit. Turns. Without it
+  // everything does.
+  std::function<std::shared_ptr<void>(std::uint64_t bytes)> take_memory = {};
   // A long answer goes out in pieces of about this size.
   std::size_t piece_bytes = 256u << 10;
   // A file to load that is longer than this, or comes in parts, becomes pieces of this length, each

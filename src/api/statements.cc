@@ -239,13 +239,11 @@ void classify(Context& context, ExchangePtr exchange, node::ReadLevel level, std
   if (is_logged && !exchange->read_at) {
     return read_or_write(context, std::move(exchange), level, std::move(command), false);
   }
-  std::string classified = command;
-  context.node.classify(std::move(classified),
-                        context.life.guard([&context, exchange = std::move(exchange), level,
-                                            text = std::move(command)](bool read_only) mutable {
-                          read_or_write(context, std::move(exchange), level, std::move(text),
-                                        read_only);
-                        }));
+  context.node.classify(
+      std::move(command), context.life.guard([&context, exchange = std::move(exchange), level](
+                                                 std::string text, bool read_only) mutable {
+        read_or_write(context, std::move(exchange), level, std::move(text), read_only);
+      }));
 }
 
 void request(Context& context, ExchangePtr exchange, Result<std::string>&& command) {

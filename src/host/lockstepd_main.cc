@@ -23,9 +23,7 @@
 #include "host/hangups.h"
 #include "host/health_probe.h"
 #include "host/import_command.h"
-#include "host/job_watch.h"
 #include "host/server.h"
-#include "sql/courtesy.h"
 #include "sql/fingerprint.h"
 
 namespace {
@@ -57,7 +55,6 @@ void prepare_process() {
   // an image, 256 KiB, would be pages mapped, faulted in and unmapped again, several times over.
   (void)::mallopt(M_MMAP_THRESHOLD, kMappedAloneBytes);
   (void)::mallopt(M_TOP_PAD, 256 << 10);
-  lockstep::sql::take_processor = &lockstep::host::JobWatch::let_others_pass;
   pthread_attr_t threads;
   (void)::pthread_attr_init(&threads);
   (void)::pthread_attr_setstacksize(&threads, kStackBytes);

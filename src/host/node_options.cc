@@ -4,6 +4,7 @@
 
 #include "base/rng.h"
 #include "base/version.h"
+#include "host/job_watch.h"
 #include "sql/fingerprint.h"
 
 namespace lockstep::host {
@@ -45,6 +46,7 @@ node::NodeOptions node_options(const Config& config, const Advertised& advertise
   options.log.seed = rng.derive("log").next();
   options.database.seed = rng.derive("database").next();
   options.database.foreign_keys = config.foreign_keys;
+  options.database.offer_processor = &JobWatch::let_others_pass;
   options.durable_point_entries = config.raft_snap;
   options.log_keep_entries = log_keep_entries(config);
   options.checkpoint_wal_bytes = config.raft_snap_wal_size;

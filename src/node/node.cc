@@ -205,12 +205,8 @@ void Node::when_applied(LogIndex index, Duration wait, std::move_only_function<v
   state_->applier.when_applied(index, state_->env.clock.now() + wait, std::move(done));
 }
 
-void Node::classify(std::string command, std::move_only_function<void(bool)> done) {
-  auto shared = std::make_shared<std::move_only_function<void(bool)>>(std::move(done));
-  // A full queue: "not read-only" sends it the way of a write, whose own bound refuses it.
-  if (!state_->read_pool.classify(std::move(command),
-                                  [shared](bool read_only) { (*shared)(read_only); }))
-    (*shared)(false);
+void Node::classify(std::string command, ClassifiedFn done) {
+  state_->read_pool.classify(std::move(command), std::move(done));
 }
 
 void Node::aside(std::move_only_function<void()> work, std::move_only_function<void()> done) {

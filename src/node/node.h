@@ -84,6 +84,9 @@ struct NodeOptions {
   // Read lanes that work at once; the rest takes the place of those that are busy with a long read.
   // 0: all of them at once.
   unsigned reads_at_once = 0;
+  // So many of the read lanes, fewer than all, only ever take the place of one that waits for a
+  // stalled client (node/read_pool.h).
+  unsigned spare_read_lanes = 0;
   std::uint64_t batch_bytes_max = 4u << 20;  // one log batch, one apply job
   std::uint64_t batch_entries_max = 1024;
   std::uint64_t cache_bytes_max = 16u << 20;  // entries kept in memory for lagging followers
@@ -118,6 +121,7 @@ struct Answer {
   LogIndex raft_index;
 };
 using AnswerFn = std::move_only_function<void(Result<Answer>)>;
+using ClassifiedFn = std::move_only_function<void(std::string command, bool read_only)>;
 using ForwardFn = std::move_only_function<void(Result<wire::ForwardReply>)>;
 // Serves a forwarded request, whose answer is wanted as long as there is a demand: called on the
 // node that received it; must call the function exactly once.
@@ -243,8 +247,8 @@ class Node {
             ReadTerms terms = {});
   // Once the index is applied here; false: not in time.
   void when_applied(LogIndex index, Duration wait, std::move_only_function<void(bool)> done);
-  // As Reader::is_read_only, on a read lane.
-  void classify(std::string command, std::move_only_function<void(bool)> done);
+  // As Reader::is_read_only, on a read lane. `done` gets the command back.
+  void classify(std::string command, ClassifiedFn done);
   // Does what takes long, and owns all that it touches, where nobody waits for it; then `done`.
   void aside(std::move_only_function<void()> work, std::move_only_function<void()> done);
   // Sends a client's request to the leader, once. no_leader: not sent. not_leader: the other side

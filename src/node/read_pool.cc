@@ -58,11 +58,10 @@ void ReadPool::query(std::string command, ReadTerms&& terms, LogIndex raft_index
   pump();
 }
 
-bool ReadPool::classify(std::string command, std::move_only_function<void(bool)> done) {
-  if (is_full()) return false;
+void ReadPool::classify(std::string command, ClassifiedFn done) {
+  if (is_full()) return done(std::move(command), false);
   queue_.push_back(std::make_unique<Job>(Classify{std::move(command), std::move(done)}));
   pump();
-  return true;
 }
 
 void ReadPool::run(std::move_only_function<void()> work, std::move_only_function<void()> done) {
@@ -204,11 +203,11 @@ void ReadPool::work(sql::Reader& reader, Batch& batch, sql::Seats& seats) {
   while (const auto i = batch.row.begin_next()) {
     Job& job = *batch.jobs[*i];
     if (auto* query = std::get_if<Query>(&job.task)) {
-      query->result.emplace(
-          reader.query(query->command, {.demand = query->terms.demand.get(),
-                                        .stream = query->terms.stream.get(),
-                                        .seats = job.seat == Job::Seat::held ? nullptr : &seats,
-                                        .on_trial = batch.on_trial && !query->terms.first}));
+      query->result.emplace(reader.query(
+          query->command, {.demand = query->terms.demand.get(),
+                           .stream = query->terms.stream.get(),
+                           .seats = job.seat == Job::Seat::held ? nullptr : &seats,
+                           .trial_steps = batch.on_trial && !query->terms.first ? 3000u : 0u}));
       if (!*query->result && query->deadline == kNever) set_deadline(*query, batch.since);
     } else if (auto* classify = std::get_if<Classify>(&job.task)) {
       classify->read_only = reader.is_read_only(classify->command);
@@ -249,7 +248,7 @@ void ReadPool::answer(Job& job) {
   if (auto* query = std::get_if<Query>(&job.task)) {
     query->done(Result<Answer>(std::in_place, std::move(**query->result), query->raft_index));
   } else if (auto* classify = std::get_if<Classify>(&job.task)) {
-    classify->done(classify->read_only);
+    classify->done(std::move(classify->command), classify->read_only);
   } else {
     std::get<Aside>(job.task).done();
   }

@@ -49,8 +49,9 @@ class ReadPool {
   // Runs the command on some lane; Errc::busy if the queue is full. `raft_index`: of the answer.
   // After a failure `done` is dropped.
   void query(std::string command, ReadTerms&& terms, LogIndex raft_index, AnswerFn&& done);
-  // False, and nothing is called, if the queue is full.
-  bool classify(std::string command, std::move_only_function<void(bool)> done);
+  // If the queue is full it is "not read-only", and goes the way of a write, which has its own
+  // bound.
+  void classify(std::string command, ClassifiedFn done);
   // Runs what reads nothing, beside the reads; whatever waits already. It cannot be put off, so
   // some lanes are never given to it.
   void run(std::move_only_function<void()> work, std::move_only_function<void()> done);
@@ -71,7 +72,7 @@ class ReadPool {
   };
   struct Classify {
     std::string command;
-    std::move_only_function<void(bool)> done;
+    ClassifiedFn done;
     bool read_only = false;
   };
   struct Aside {

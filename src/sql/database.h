@@ -55,6 +55,10 @@ struct DatabaseOptions {
   // Set once a statement asks for the time, or for a random number; null: nobody wants to know.
   // Apply lane.
   bool* asked_chance = nullptr;
+  // A query may compute for minutes, and a thread that wakes up behind it waits for the system's
+  // next tick. So it calls this now and then, on its lane and with no lock held; nothing of an
+  // answer depends on it. Null: nobody takes the offer.
+  void (*offer_processor)() = nullptr;
 };
 
 // Whom a query is for.
@@ -64,9 +68,9 @@ struct Asker {
   // it may send, if there is a seat, which is given back in the end.
   ResultStream* stream = nullptr;
   Seats* seats = nullptr;  // null: there is one, and the caller's
-  // It is to end after a tenth of a millisecond or so, if it takes longer, and before anything goes
-  // to the stream.
-  bool on_trial = false;
+  // It is on trial: it is to end after so many steps (sql/step_budget.h), those to prepare it
+  // included, and before anything goes to the stream. 0: it is not.
+  std::uint64_t trial_steps = 0;
 };
 
 class Reader {
@@ -99,6 +103,9 @@ class Reader {
   // it is at and those that follow. To be told every few milliseconds while one is under way; one
   // whose time nobody tells ends by its steps. Turns.
   virtual void tell_time(TimePoint now) = 0;
+  // For how long, by the times that were told, the query under way has been waiting for its client
+  // to take one part. Turns.
+  [[nodiscard]] virtual Duration stalled_for() = 0;
   // Like interrupt(), of the query under way and all that are still to come. Turns and every lane.
   virtual void retire() = 0;
 };
@@ -202,7 +209,8 @@ class Database {
   // those were. Failures as durable_point(). Image lane only.
   virtual Result<std::uint64_t> mend(std::uint64_t first, std::uint64_t count) = 0;
 
-  // A new reading connection for one read lane; the Database outlives it. Before the first turn.
+  // A new reading connection for one read lane; the Database outlives it. That lane, or before the
+  // first turn.
   virtual Result<std::unique_ptr<Reader>> new_reader() = 0;
 };
 

@@ -46,14 +46,18 @@ std::uint64_t StateGuard::copying() {
 
 bool Seats::take() {
   const Held held(lock_);
-  if (free_ == 0) return false;
+  if (free_ <= 0) return false;
   --free_;
   return true;
 }
 
 void Seats::give_back() {
+  add(1);
+}
+
+void Seats::add(std::ptrdiff_t count) {
   const Held held(lock_);
-  ++free_;
+  free_ += count;
 }
 
 void Interruption::begin(Duration timeout, Demand* demand) {
@@ -93,6 +97,12 @@ bool Interruption::keep() {
 void Interruption::wait(bool waits) {
   const Held held(lock_);
   waits_ = waits;
+  waits_since_.reset();
+}
+
+Duration Interruption::waited() {
+  const Held held(lock_);
+  return waits_since_ ? told_ - *waits_since_ : Duration::zero();
 }
 
 void Interruption::ask_for_good() {
@@ -102,12 +112,13 @@ void Interruption::ask_for_good() {
 
 void Interruption::tell_time(TimePoint now) {
   const Held held(lock_);
+  const Duration passed = now - std::exchange(told_, now);
+  if (waits_ && !waits_since_) waits_since_ = now;
   if (!running_ || timeout_ == Duration::zero()) return;
   if (!deadline_)
     deadline_ = now + timeout_;
   else if (waits_)
-    *deadline_ += now - told_;
-  told_ = now;
+    *deadline_ += passed;
   late_ = late_ || now >= *deadline_;
 }
 

@@ -67,14 +67,16 @@ class Demand {
 // lane.
 class Seats {
  public:
-  explicit Seats(std::size_t count) : free_(count) {}
+  explicit Seats(std::size_t count) : free_(static_cast<std::ptrdiff_t>(count)) {}
   // False: there is none.
   bool take();
   void give_back();
+  // There are so many more, or fewer, from now on; who has one keeps it.
+  void add(std::ptrdiff_t count);
 
  private:
   Lock lock_;
-  std::size_t free_;
+  std::ptrdiff_t free_;
 };
 
 // Ends a query from another lane, and the one after it only if that is what is asked for; or once
@@ -106,6 +108,8 @@ class Interruption {
   void ask_for_good();
   // Any turn.
   void tell_time(TimePoint now);
+  // Any turn. How long the present wait() has lasted by those times.
+  [[nodiscard]] Duration waited();
 
  private:
   Lock lock_;  // for every change; the reader's lane looks without it
@@ -119,7 +123,8 @@ class Interruption {
   Demand* demand_ = nullptr;
   Duration timeout_{};
   std::optional<TimePoint> deadline_;
-  TimePoint told_{};  // last, if there is a deadline
+  std::optional<TimePoint> waits_since_;
+  TimePoint told_{};  // last
 };
 
 // How far a lane has come with a row of jobs, the end of which somebody else may take back.

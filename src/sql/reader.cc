@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "sql/backup.h"
-#include "sql/courtesy.h"
 #include "sql/executor.h"
 #include "sql/sql_text.h"
 
@@ -16,12 +15,12 @@ namespace {
 // What would hold more bytes than this is an error instead. (What has a stream never does.)
 constexpr std::size_t kReadBytesMax = 256u << 20;
 
+// Bytes of a long answer.
+constexpr std::uint64_t kCacheKeptFor = 1u << 20;
+
 StatementResult read_error(std::string text) {
   return {.outcome = SqlError{.text = std::move(text), .rows_wanted = true}, .time = {}};
 }
-
-// Of a query on trial. To prepare it counts, too.
-constexpr std::uint64_t kTrialSteps = 3'000;
 
 std::unexpected<Error> not_short() {
   return fail(Errc::timeout, "not short");
@@ -80,7 +79,7 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
   if (!command) return CommandResult{.statements = {}, .error = "malformed command"};
   if (auto refusal = refused_whole(*command))
     return CommandResult{.statements = {}, .error = std::move(*refusal)};
-  if (asker.on_trial && command->kind == wire::CommandKind::backup) return not_short();
+  if (asker.trial_steps > 0 && command->kind == wire::CommandKind::backup) return not_short();
   const QueryScope scope(interruption_, command->db_timeout, asker.demand);
   const bool shares = in_row_ && is_single_select(*command);
   const bool foreign_keys = command->foreign_keys.value_or(connection_->foreign_keys());
@@ -91,7 +90,8 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
   connection_->enter(command->stamp, command->seed);
   connection_->limit_read(command->db_timeout);
   StepBudget& budget = connection_->budget();
-  if (asker.on_trial) budget.start(std::min(budget.left(), kTrialSteps), budget.granularity());
+  if (asker.trial_steps > 0)
+    budget.start(std::min(budget.left(), asker.trial_steps), budget.granularity());
   const MeterScope meter(connection_->meter());
   if ((shares || command->transaction) && !connection_->in_transaction()) {
     if (const Status begun = connection_->run(HostSql::begin_read); !begun) {
@@ -128,7 +128,7 @@ Status ConnectionReader::read_statements(const wire::Command& command, Found& fo
     }
     const bool is_backup = command.kind == wire::CommandKind::backup;
     TRY_ASSIGN(StatementResult && one, is_backup ? back_up(text, found) : read_text(text, found));
-    if (found.asker.on_trial && connection_->budget().spent()) return not_short();
+    if (found.asker.trial_steps > 0 && connection_->budget().spent()) return not_short();
     if (found.ended) return {};
     const std::size_t bytes = sizeof(StatementResult) + bytes_of_texts(one);
     found.result.statements.push_back(std::move(one));
@@ -146,8 +146,11 @@ Status ConnectionReader::count(std::uint64_t bytes, Rows* rows, Found& found) {
 }
 
 Status ConnectionReader::give(Rows* rows, Found& found) {
-  if (found.asker.on_trial) return not_short();
-  offer_processor();
+  if (found.asker.trial_steps > 0) return not_short();
+  connection_->budget().pause();
+  // Many may come to wait for their clients, each with a cache of pages that were read once.
+  if ((found.given + found.bytes) / kCacheKeptFor != found.given / kCacheKeptFor)
+    sqlite3_db_release_memory(connection_->handle());
   found.given += std::exchange(found.bytes, 0);
   if (!found.seated && found.given >= whole_bytes_) {
     Seats* const seats = found.asker.seats;

@@ -24,6 +24,7 @@ class ConnectionReader final : public Reader {
   bool put_off() override { return interruption_.put_off(); }
   void retire() override { interruption_.ask_for_good(); }
   void tell_time(TimePoint now) override { interruption_.tell_time(now); }
+  Duration stalled_for() override { return interruption_.waited(); }
 
   // For tests that hold a snapshot open across the writer's work.
   [[nodiscard]] Connection& connection() { return *connection_; }
@@ -34,6 +35,7 @@ class ConnectionReader final : public Reader {
         part_bytes_(options.part_bytes),
         whole_bytes_(options.whole_bytes) {
     connection_->budget().watch(&interruption_);
+    connection_->budget().offer_processor(options.offer_processor);
     connection_->meter().watch(&interruption_);
   }
   // What the query under way has found, and not given to its stream yet.

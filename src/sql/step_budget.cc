@@ -3,7 +3,6 @@
 #include <sqlite3.h>
 #include <sqlite3_work.h>
 
-#include "sql/courtesy.h"
 #include "sql/lane_locks.h"
 
 namespace lockstep::sql {
@@ -30,7 +29,7 @@ int StepBudget::on_step(void* self) {
   auto& budget = *static_cast<StepBudget*>(self);
   // Statements of ours are not to fail for what is asked of the user's: a rollback least of all.
   if (!budget.armed_) return 0;
-  if (budget.interruption_ != nullptr) offer_processor();
+  budget.pause();
   if (budget.interrupted()) return 1;
   budget.count();
   budget.spend(static_cast<std::uint64_t>(budget.granularity()));

@@ -46,6 +46,11 @@ class StepBudget {
   void arm(bool armed);
   // Asks whether the query is to end, too.
   void watch(Interruption* interruption) { interruption_ = interruption; }
+  // See DatabaseOptions::offer_processor: it is called between steps, and by pause().
+  void offer_processor(void (*offer)()) { offer_ = offer; }
+  void pause() const {
+    if (offer_ != nullptr) offer_();
+  }
   // The statement under way, which is not ended any more once it has done all it does: that would
   // be told a failure, and has happened.
   void mind(const Authorizer* authorizer) { authorizer_ = authorizer; }
@@ -62,6 +67,7 @@ class StepBudget {
   int granularity_ = kRough;
   bool armed_ = false;
   Interruption* interruption_ = nullptr;
+  void (*offer_)() = nullptr;
   const Authorizer* authorizer_ = nullptr;
   std::uint64_t moved_ = 0;        // bytes that were counted
   std::uint64_t comparisons_ = 0;  // that were

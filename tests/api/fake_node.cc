@@ -168,9 +168,9 @@ void Node::when_applied(LogIndex index, Duration wait, std::move_only_function<v
   done(state_->script.applied_in_time);
 }
 
-void Node::classify(std::string command, std::move_only_function<void(bool)> done) {
-  record(state_->script, "classify", std::move(command));
-  done(state_->script.read_only);
+void Node::classify(std::string command, ClassifiedFn done) {
+  record(state_->script, "classify", command);
+  done(std::move(command), state_->script.read_only);
 }
 
 void Node::aside(std::move_only_function<void()> work, std::move_only_function<void()> done) {

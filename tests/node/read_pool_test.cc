@@ -54,7 +54,7 @@ class SlowReader final : public sql::Reader {
       : meanwhile_(meanwhile), told_(told) {}
   Result<sql::CommandResult> query(std::string_view command, const sql::Asker& asker) override {
     put_off_ = false;
-    if (asker.on_trial && command.contains("lengthy")) return fail(Errc::timeout, "");
+    if (asker.trial_steps > 0 && command.contains("lengthy")) return fail(Errc::timeout, "");
     // Its client takes its time.
     const bool sends = command.starts_with("sent");
     if (sends && asker.seats != nullptr && !asker.seats->take()) return fail(Errc::refused, "");
@@ -70,6 +70,7 @@ class SlowReader final : public sql::Reader {
   bool put_off() override { return put_off_ = true; }
   void retire() override {}
   void tell_time(TimePoint now) override { told_ = now; }
+  Duration stalled_for() override { return {}; }
 
  private:
   const std::function<void()>& meanwhile_;

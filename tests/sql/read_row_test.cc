@@ -75,8 +75,8 @@ TEST(Trial, answers_as_without_or_not_at_all) {
         for (std::size_t i = 0; i < n; ++i) sql += ",1+" + std::to_string(i);
         sql += ") AS a";
       }
-      const auto tried =
-          rig.reader->query(command({sql}, {.kind = wire::CommandKind::query}), {.on_trial = true});
+      const auto tried = rig.reader->query(command({sql}, {.kind = wire::CommandKind::query}),
+                                           {.trial_steps = 3'000});
       const std::string right = rig.query({sql});
       EXPECT_FALSE(right.starts_with("?!")) << right;
       ++(tried ? passed : failed);
@@ -98,7 +98,7 @@ TEST(Trial, a_short_read_passes_though_a_long_schema_has_changed) {
     if (i % 50 != 49) continue;
     const auto tried = rig.reader->query(
         command({"SELECT c FROM t0 WHERE a=1"}, {.kind = wire::CommandKind::query}),
-        {.on_trial = true});
+        {.trial_steps = 3'000});
     ASSERT_TRUE(tried) << i;
     EXPECT_EQ(show(*tried), "c []");
   }
