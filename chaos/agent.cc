@@ -30,6 +30,7 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 constexpr Duration kLease = seconds(5);
+constexpr Duration kKillPatience = seconds(15);
 constexpr Duration kTermPatience = seconds(15);
 constexpr Duration kFailPatience = seconds(20);
 constexpr int kLookMs = 50;
@@ -67,8 +68,8 @@ class Agent {
     verbs_["watch"] = [this](const Words&) -> Result<std::string> {
       return server_.running() ? "running" : "down";
     };
-    verbs_["start"] = [this](const Words&) { return server_.start(); };
-    verbs_["kill"] = [this](const Words&) { return server_.end(SIGKILL, kLease); };
+    plain("start", &Agent::start);
+    verbs_["kill"] = [this](const Words&) { return server_.end(SIGKILL, kKillPatience); };
     verbs_["term"] = [this](const Words&) { return server_.end(SIGTERM, kTermPatience); };
     verbs_["stop"] = [this](const Words&) { return server_.stop(); };
     verbs_["cont"] = [this](const Words&) { return starved_ = false, server_.go_on(); };
@@ -138,7 +139,6 @@ class Agent {
   }
 
   std::string obey(const std::string& line) {
-    heard_ = Clock::now();
     server_.reap();
     const Words words = words_of(line);
     const auto verb = words.empty() ? verbs_.end() : verbs_.find(words.front());
@@ -151,6 +151,7 @@ class Agent {
       done = verb->second(words);
     } catch (const std::exception&) {  // An argument is missing, or no number.
     }
+    heard_ = Clock::now();  // Who waits for our answer is not silent.
     std::string answer = done ? "ok " + *done : "no " + done.error().text;
     for (char& c : answer)
       if (c == '\n') c = ' ';
@@ -167,7 +168,7 @@ class Agent {
       std::this_thread::sleep_for(kRation);
       (void)server_.stop();
     }
-    if (broken_ && Clock::now() - heard_ > kLease) (void)heal();
+    if (options_.heals_alone && broken_ && Clock::now() - heard_ > kLease) (void)heal();
   }
 
   int end() {
@@ -181,6 +182,12 @@ class Agent {
     return std::string("process processor files") + (net_ ? " net" : "") +
            (messages_ ? " messages" : "") + (disk_.own() ? " disk" : "") +
            (options_.log.empty() ? "" : " log") + (bends_ ? " clock" : "");
+  }
+
+  // Never on a disk that we failed to bring back: the node would be blamed for what it finds.
+  Result<std::string> start() {
+    if (!server_.running() && disk_.out_of_order()) TRY(disk_.mount_again());
+    return server_.start();
   }
 
   Result<std::string> fell() {
@@ -219,7 +226,7 @@ class Agent {
   Result<std::string> power() {
     TRY(server_.stop());
     TRY(disk_.cut_power());
-    TRY(server_.end(SIGKILL, kLease));
+    TRY(server_.end(SIGKILL, kKillPatience));
     return disk_.restore_power();
   }
 
@@ -231,14 +238,14 @@ class Agent {
 
   // SIGCONT could come before the node has stopped itself.
   Result<std::string> untrap() {
-    if (bender_.clear_trap() && server_.running()) TRY(server_.end(SIGKILL, kLease));
-    return server_.running() ? "it runs on" : server_.start();
+    if (bender_.clear_trap() && server_.running()) TRY(server_.end(SIGKILL, kKillPatience));
+    return server_.running() ? "it runs on" : start();
   }
 
   Result<std::string> fail_disk(Status (DataDisk::*how)()) {
     TRY((disk_.*how)());
     const auto ended = server_.expect_end(kFailPatience);
-    if (!ended) (void)server_.end(SIGKILL, kLease);
+    if (!ended) (void)server_.end(SIGKILL, kKillPatience);
     const Status mounted = disk_.mount_again();
     if (!ended) return fail(Errc::timeout, "the node goes on with a disk that fails");
     TRY(mounted);
@@ -253,14 +260,14 @@ class Agent {
     starved_ = false;
     TRY(bender_.heal());
     disk_.drop_copy();
-    if (bender_.clear_trap() && server_.running()) TRY(server_.end(SIGKILL, kLease));
+    if (bender_.clear_trap() && server_.running()) TRY(server_.end(SIGKILL, kKillPatience));
     if (server_.running()) TRY(server_.go_on());
     if (std::exchange(moved_, false)) {
       server_.set_arguments(options_.command);
       if (server_.running()) TRY(server_.end(SIGTERM, kTermPatience));
     }
     if (options_.spare) TRY(empty());
-    if (!options_.spare && !server_.running()) TRY(server_.start());
+    if (!options_.spare && !server_.running()) TRY(start());
     broken_ = false;
     return "whole";
   }
@@ -316,9 +323,9 @@ Result<int> listen_at(const AgentOptions& options) {
   return listener;
 }
 
-// One line, one answer. Who is silent for a second is not waited for.
+// One line, one answer. Who is silent for four seconds is not waited for.
 void serve(Agent& agent, int connection) {
-  const timeval patience{.tv_sec = 1, .tv_usec = 0};
+  const timeval patience{.tv_sec = 4, .tv_usec = 0};
   ::setsockopt(connection, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
   std::string line;
   std::array<char, 1024> piece{};

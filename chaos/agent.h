@@ -55,6 +55,7 @@ struct AgentOptions {
   bool touches_network = true;            // false: the network namespace is not ours
   bool touches_messages = false;          // all that the node says leads through message_proxy.h
   bool spare = false;                     // the node is down until it is started
+  bool heals_alone = true;                // false: it cannot outlive whoever breaks things
   std::optional<unsigned> uid;            // that the node runs as
   std::string log;                        // of the node; "": its outputs are the agent's
   std::vector<std::string> command;

@@ -15,6 +15,7 @@
 #include <fstream>
 #include <functional>
 #include <optional>
+#include <thread>
 
 #include "chaos/agent.h"
 #include "chaos/isolate.h"
@@ -58,6 +59,24 @@ class AgentCluster : public Cluster {
  private:
   const std::vector<Place> places_;
   const std::optional<Place> spare_;
+};
+
+// Its agents heal when they hear nothing, which must not happen in the middle of a fault, whatever
+// the nemesis waits for: a wiped node that is started too early is removed for good.
+class DistantCluster final : public AgentCluster {
+ public:
+  explicit DistantCluster(std::vector<Place> all) : AgentCluster(std::move(all), std::nullopt) {
+    for (std::size_t i = 0; i < places().size(); ++i)
+      callers_.emplace_back([this, i](const std::stop_token& token) {
+        while (!token.stop_requested()) {
+          (void)AgentCluster::ask(i, "watch");
+          std::this_thread::sleep_for(milliseconds(250));
+        }
+      });
+  }
+
+ private:
+  std::vector<std::jthread> callers_;
 };
 
 std::string cable_of(const Place& place) {
@@ -139,6 +158,7 @@ AgentOptions agent_of(const ClusterOptions& options, std::size_t number, const P
   agent.folder = options.folder + "/" + place.name;
   agent.touches_messages = options.proxied;
   agent.log = agent.folder + ".log";
+  agent.heals_alone = false;
   agent.spare = number == options.nodes;
   agent.disk_bytes = agent.spare ? 0 : options.disk_bytes;  // No fault is meant for that one's.
   agent.does_without_disk = options.rootless;
@@ -259,7 +279,7 @@ Result<std::unique_ptr<Cluster>> find_agents(const ClusterOptions& options) {
     ::freeaddrinfo(found);
     places.push_back({.name = name, .address = text.data()});
   }
-  auto cluster = std::make_unique<AgentCluster>(std::move(places), std::nullopt);
+  auto cluster = std::make_unique<DistantCluster>(std::move(places));
   TRY(await_agents(*cluster));
   return cluster;
 }

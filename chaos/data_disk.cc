@@ -120,6 +120,7 @@ Status DataDisk::cut_power() {
   const File folder(folder_, O_RDONLY | O_DIRECTORY);
   std::uint32_t how = kWithoutLogFlush;
   if (::ioctl(folder.get(), kShutdown, &how) != 0) return system_failure("shutdown of the disk");
+  out_of_order_ = true;
   return {};
 }
 
@@ -131,17 +132,21 @@ Status DataDisk::refuse_writes() {
   const File probe(folder_ + "/lost+found/probe", O_RDWR | O_CREAT | O_TRUNC);
   if (probe.get() >= 0 && ::write(probe.get(), "x", 1) == 1)
     return fail(Errc::io, "the disk still takes writes");
+  out_of_order_ = true;
   return {};
 }
 
 Status DataDisk::mount_again() {
   TRY(demand_own());
   int tries = 0;
-  while (::umount2(folder_.c_str(), 0) != 0) {
+  // EINVAL: an earlier try came so far.
+  while (::umount2(folder_.c_str(), 0) != 0 && errno != EINVAL) {
     if (errno != EBUSY || ++tries == kUnmountTries) return system_failure("umount " + folder_);
     std::this_thread::sleep_for(std::chrono::milliseconds(5));
   }
-  return mount_image();
+  TRY(mount_image());
+  out_of_order_ = false;
+  return {};
 }
 
 Result<std::string> DataDisk::restore_power() {
@@ -151,8 +156,9 @@ Result<std::string> DataDisk::restore_power() {
     const File file(canary(), O_RDONLY);
     if (::pread(file.get(), &letter, 1, 0) != 1) return system_failure(canary());
   }
-  if (letter != 'A') return fail(Errc::corrupt, "what was not synced is there: no power was cut");
-  return "what was not synced is gone";
+  if (letter == 'A') return "what was not synced is gone";
+  TRY(write_canary('A', true));  // Or no later cut could be seen either.
+  return fail(Errc::corrupt, "what was not synced is there: no power was cut");
 }
 
 // Takes what is left; false: the last bytes were not to be had.

@@ -37,6 +37,8 @@ class DataDisk {
   Status refuse_writes();
   // After either, once the node is gone.
   Status mount_again();
+  // It was made to fail, and has not been mounted again.
+  [[nodiscard]] bool out_of_order() const { return out_of_order_; }
   // "no space left": shown by a write of our own.
   Result<std::string> fill();
   Result<std::string> make_room();
@@ -63,7 +65,8 @@ class DataDisk {
   const std::string folder_;
   const std::optional<unsigned> uid_;
   std::string image_;  // file behind the loop device; "": the folder is a plain one
-  int kept_ = -1;      // holds that file
+  bool out_of_order_ = false;
+  int kept_ = -1;  // holds that file
 };
 
 }  // namespace lockstep::chaos

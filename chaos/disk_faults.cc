@@ -46,10 +46,10 @@ void Nemesis::fail_disk(std::size_t node, const std::string& line) {
 
 void Nemesis::rot(std::size_t node) {
   // Only a minority may be damaged, and those that mend it have to be there.
-  if (!await_ready()) return;
+  if (!can_spare_one()) return;
   constexpr const char* kDamaged = "damaged storage";
   std::string before;
-  play(
+  whole_ = play(
       name_of(node),
       [&]() -> Result<std::string> {
         TRY_ASSIGN(before, ask(node, std::string("said ") + kDamaged));
@@ -80,12 +80,12 @@ void Nemesis::roll_back() {
   constexpr int kSettlingCommits = 10;
   const std::string noticed = "its disk is older than it was";
   const std::size_t nodes = cluster_.places().size();
-  if (!await_voters(nodes)) return;
+  if (!can_spare_one()) return;
   const std::size_t leads = leader_or_any();
   const std::size_t node = next_to(leads);
   const auto commit = [&] { return eventually([&] { return commit_nothing(place_of(leads)); }); };
   std::string before;
-  play(
+  whole_ = play(
       name_of(node),
       [&]() -> Result<std::string> {
         TRY_ASSIGN(before, ask(leads, "said " + noticed));

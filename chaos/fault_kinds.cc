@@ -161,10 +161,11 @@ Result<std::string> Nemesis::end_well(std::size_t node) {
         return "started";
       },
       kReadyPatience));
-  TRY_ASSIGN(std::string how, ask(node, "term"));
-  if (how != "exit code 0")
+  const auto how = ask(node, "term");
+  const std::string& words = how ? *how : how.error().text;
+  if (how ? words != "exit code 0" : words.contains("it does not end"))
     add(verdict_, {Cause::node_ended, "a node that was told to end did not do so well\n" +
-                                          name_of(node) + ": " + how});
+                                          name_of(node) + ": " + words});
   return how;
 }
 

@@ -11,7 +11,7 @@ namespace lockstep::chaos {
 // Of three nodes, halves would be `isolate` and a ring no cut at all.
 void Nemesis::cut_four(const std::vector<std::pair<std::size_t, std::size_t>>& apart) {
   constexpr std::size_t kSeats = 4;
-  if (!await_ready()) return;
+  if (!can_spare_one()) return;
   const std::size_t first = rng_.below(kSeats);
   std::array<std::string, kSeats> others;
   std::string told = "cut:";
@@ -31,7 +31,7 @@ void Nemesis::cut_four(const std::vector<std::pair<std::size_t, std::size_t>>& a
     if (sum == 0) return fail(Errc::refused, "no packets");
     return fmt::format("{} packets", sum);
   };
-  play(
+  whole_ = play(
       "all",
       [&]() -> Result<std::string> {
         TRY(cluster_.ask(kSeats - 1, "start"));

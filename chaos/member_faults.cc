@@ -21,8 +21,8 @@ Result<std::string> Nemesis::remove_member(const std::string& id, std::size_t as
 }
 
 void Nemesis::lose_disk(std::size_t node) {
-  if (!await_ready()) return;
-  play(
+  if (!can_spare_one()) return;
+  whole_ = play(
       name_of(node),
       [&]() -> Result<std::string> {
         TRY(ask(node, "kill"));
@@ -31,16 +31,15 @@ void Nemesis::lose_disk(std::size_t node) {
       [&] { return remove_member(name_of(node), next_to(node)); },
       [&]() -> Result<std::string> {
         TRY(ask(node, "start"));
-        if (!await_ready()) return fail(Errc::refused, "it is not let in again");
-        return "ready";
+        return await_voters(cluster_.places().size());
       });
 }
 
 void Nemesis::remove(std::size_t node) {
-  if (!await_ready()) return;
+  if (!can_spare_one()) return;
   // Half of the clients go on asking who is a member no more.
   workload_.prefer(node);
-  play(
+  whole_ = play(
       name_of(node), [&] { return remove_member(name_of(node), next_to(node)); },
       [&]() -> Result<std::string> {
         // It is told at the next heartbeat, or when it asks.
@@ -54,16 +53,15 @@ void Nemesis::remove(std::size_t node) {
       [&]() -> Result<std::string> {
         TRY(end_well(node));
         TRY(ask(node, "start"));
-        if (!await_ready()) return fail(Errc::refused, "it is not let in again");
-        return "ready";
+        return await_voters(cluster_.places().size());
       });
 }
 
 void Nemesis::add_fourth() {
-  if (!await_ready()) return;
+  if (!can_spare_one()) return;
   const Place& fourth = *cluster_.spare();
   const std::size_t number = cluster_.places().size();
-  play(
+  whole_ = play(
       fourth.name, [&] { return cluster_.ask(number, "start"); },
       [&]() -> Result<std::string> {
         if (!await_ready(fourth, kReadyPatience)) return fail(Errc::refused, "it is not let in");

@@ -92,7 +92,7 @@ Result<std::string> Nemesis::ask_all(const std::string& line) {
   return all;
 }
 
-void Nemesis::play(const std::string& where, const Step& install, const Step& evidence,
+bool Nemesis::play(const std::string& where, const Step& install, const Step& evidence,
                    const Step& heal) {
   const std::string name(kind_->name);
   const auto reach = [&](Stage stage, const Step& step) {
@@ -106,14 +106,15 @@ void Nemesis::play(const std::string& where, const Step& install, const Step& ev
     return false;
   };
   journal_.note(name, where, Stage::asked, kind_->story.data());
+  bool effective = false;
   if (reach(Stage::installed, install)) {
     // Most are short, so that there are many; some last until others have taken over.
     const auto longest = static_cast<std::uint64_t>(options_.hold_max.count());
     const std::uint64_t most = rng_.chance(1, 4) ? longest : longest * 2 / 5;
     std::this_thread::sleep_for(Duration(rng_.between(most / 4, most)));
-    reach(Stage::effective, evidence);
+    effective = reach(Stage::effective, evidence);
   }
-  reach(Stage::healed, heal);
+  return reach(Stage::healed, heal) && effective;
 }
 
 Result<std::string> Nemesis::eventually(const Step& step, Duration patience) {
@@ -122,7 +123,6 @@ Result<std::string> Nemesis::eventually(const Step& step, Duration patience) {
     auto seen = step();
     if (seen || seen.error().code != Errc::refused || std::chrono::steady_clock::now() > deadline)
       return seen;
-    keep_in_touch();
     std::this_thread::sleep_for(milliseconds(50));
   }
 }
@@ -187,15 +187,17 @@ bool Nemesis::await_ready(const Place& place, Duration patience) {
   const auto deadline = std::chrono::steady_clock::now() + patience;
   while (!get_page(place, "/readyz")) {
     if (std::chrono::steady_clock::now() > deadline) return false;
-    keep_in_touch();
     std::this_thread::sleep_for(milliseconds(50));
   }
   return true;
 }
 
-void Nemesis::keep_in_touch() {
-  (void)ask_all("watch");
-  if (cluster_.spare() != nullptr) (void)cluster_.ask(cluster_.places().size(), "watch");
+// A node that was let in again is ready before it votes, and says that it votes before that is
+// committed.
+bool Nemesis::can_spare_one() {
+  const std::size_t nodes = cluster_.places().size();
+  return whole_ && await_voters(nodes) &&
+         eventually([this] { return commit_nothing(place_of(0)); }) && await_voters(nodes);
 }
 
 bool Nemesis::await_ready(Duration patience) {

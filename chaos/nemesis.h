@@ -55,8 +55,8 @@ class Nemesis {
  private:
   using Step = std::function<Result<std::string>()>;
 
-  // One fault from the beginning to the end.
-  void play(const std::string& where, const Step& install, const Step& evidence, const Step& heal);
+  // One fault from the beginning to the end. False: one of its states was not seen.
+  bool play(const std::string& where, const Step& install, const Step& evidence, const Step& heal);
   // Again and again while it is Errc::refused, for `patience` at most.
   Result<std::string> eventually(const Step& step, Duration patience = seconds(3));
   // What an agent counts, once that is more than nothing: "3 packets".
@@ -68,6 +68,9 @@ class Nemesis {
   [[nodiscard]] Result<std::string> raft_fact(std::size_t node, const std::string& name) const;
   // Until all of the first so many nodes are ready, and each says that it votes.
   Result<std::string> await_voters(std::size_t nodes);
+  // Whether a node may lose its data or its seat now, and the others are still a majority that has
+  // everything.
+  [[nodiscard]] bool can_spare_one();
   Result<std::string> ask(std::size_t node, const std::string& line);
   Result<std::string> ask_all(const std::string& line);
   [[nodiscard]] const Place& place_of(std::size_t node) const {
@@ -89,8 +92,6 @@ class Nemesis {
   [[nodiscard]] bool await_ready(const Place& place, Duration patience);
   // All that clients use.
   [[nodiscard]] bool await_ready(Duration patience = kReadyPatience);
-  // An agent that hears nothing heals.
-  void keep_in_touch();
 
   // The kinds.
   void kill(std::size_t node);
@@ -158,6 +159,8 @@ class Nemesis {
   std::set<std::string> able_;      // what all nodes can have
   std::vector<const Kind*> kinds_;  // to draw from
   const Kind* kind_ = nullptr;      // the present one
+  // False: a fault of data or of members may have left something behind that nobody sees.
+  bool whole_ = true;
   Verdict verdict_;
 };
 

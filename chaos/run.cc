@@ -22,10 +22,18 @@ constexpr Duration kStoryCalm = milliseconds(200);  // as in the simulator
 constexpr int kCalmTries = 30;
 constexpr Duration kRateWindow = milliseconds(250);
 constexpr Duration kRecoveryPatience = seconds(10);
+// Every operation of a null run must have an answer; that it comes late is no fault of the judges.
+constexpr Duration kNullTimeout = seconds(10);
 constexpr std::uint64_t kDiskBytes = 256u << 20;
 
 Verdict trouble(const std::string& words) {
   return {Cause::infrastructure, words};
+}
+
+// A cluster that this machine failed to heal owes no progress.
+void add_unless_excused(Verdict& verdict, Verdict other) {
+  if (verdict.cause != Cause::infrastructure || other.cause != Cause::no_progress)
+    add(verdict, std::move(other));
 }
 
 // Small limits bring snapshots and images into every run.
@@ -110,11 +118,13 @@ class Run {
         seed_(seed),
         folder_(folder),
         cluster_(cluster),
-        workload_(cluster.places(), {.seed = seed,
-                                     .rate = options.rate,
-                                     .used_before = options.backend == Backend::agents ||
-                                                    options.backend == Backend::docker,
-                                     .disks_fill = true}),
+        workload_(cluster.places(),
+                  {.seed = seed,
+                   .rate = options.rate,
+                   .timeout = options.null_run ? kNullTimeout : Workload::Options().timeout,
+                   .used_before =
+                       options.backend == Backend::agents || options.backend == Backend::docker,
+                   .disks_fill = true}),
         journal_(folder + "/faults.jsonl", workload_.began()),
         nemesis_(cluster, workload_, journal_, {.seed = seed, .only = options.faults}) {}
 
@@ -136,8 +146,8 @@ class Run {
     add(verdict, nemesis_.heal());
     if (const auto wrong = workload_.impossible())
       add(verdict, {Cause::impossible_answer, "impossible answer\n" + *wrong});
-    add(verdict, see_progress(cluster_.places(), workload_));
-    add(verdict, compare_replicas(cluster_.places()));
+    add_unless_excused(verdict, see_progress(cluster_.places(), workload_));
+    add_unless_excused(verdict, compare_replicas(cluster_.places()));
     judge_record(summary);
     summary.faults = journal_.counts();
     if (!options_.null_run && verdict.cause == Cause::none && journal_.sum().effective == 0)
@@ -207,14 +217,16 @@ class Run {
 
   void judge_record(Summary& summary) {
     sim::Record& record = workload_.record();
-    add(summary.verdict, audit_tables(cluster_.places(), record));
+    const Verdict audited = audit_tables(cluster_.places(), record);
+    add_unless_excused(summary.verdict, audited);
     std::int64_t last = 0;
     for (check::Operation& each : record.history.operations) {
       last = std::max(last, each.returned == check::kOpen ? each.called : each.returned);
       each.index.reset();  // The trigger counts otherwise than the Raft log.
     }
     seen_ = record.history;
-    settle(record.history, last + 1);
+    // Without the order of writes, all that are unknown would be taken for never done.
+    if (audited.cause != Cause::no_progress) settle(record.history, last + 1);
     forget_order_after_reopening(cluster_, record.history);
     std::ofstream(folder_ + "/history.jsonl") << check::to_jsonl(record.history);
     std::ofstream(folder_ + "/transactions.edn") << check::to_edn(record.lists);

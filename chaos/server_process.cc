@@ -76,7 +76,10 @@ Result<std::string> ServerProcess::end(int signal, Duration patience) {
   reap();
   if (!running()) return fail(Errc::not_found, "it does not run");
   ::kill(pid_, signal);
-  return expect_end(patience);
+  TRY_ASSIGN(std::string ended, expect_end(patience));
+  // It was on its way out already, which our signal must not cover up.
+  if (signal == SIGKILL && ended != how(SIGKILL)) fell_ = ended;
+  return ended;
 }
 
 Result<std::string> ServerProcess::expect_end(Duration patience) {
@@ -104,7 +107,7 @@ char ServerProcess::state() const {
 }
 
 Result<std::string> ServerProcess::await_state(bool stopped) {
-  if (!wait_until(seconds(1), [&] { return (state() == 'T') == stopped; }))
+  if (!wait_until(seconds(5), [&] { return (state() == 'T') == stopped; }))
     return fail(Errc::timeout, std::string("it stays in state ") + state());
   return std::string("state ") + state();
 }

@@ -23,7 +23,6 @@ bool Nemesis::await_new_leader(const sim::Cast& cast) {
   const auto deadline = std::chrono::steady_clock::now() + sim::kStoryPatience;
   while (!cast.is_new(leader())) {
     if (std::chrono::steady_clock::now() > deadline) return false;
-    keep_in_touch();
     std::this_thread::sleep_for(milliseconds(10));
   }
   return true;
@@ -39,11 +38,7 @@ Verdict Nemesis::tell(const sim::Story& story) {
       return Verdict{Cause::inconclusive, fmt::format("step {} missed its moment: {}", i + 1, why)};
     };
     if (step.awaits_leader && !await_new_leader(cast)) return missed("nobody new leads");
-    // A step may wait longer than an agent does before it heals.
-    for (Duration left = step.after; left > Duration(); left -= seconds(1)) {
-      keep_in_touch();
-      std::this_thread::sleep_for(std::min<Duration>(left, seconds(1)));
-    }
+    std::this_thread::sleep_for(step.after);
     const std::vector<std::size_t> whom = cast.find(step.who, leader());
     if (whom.empty()) return missed(std::string("there is no ") + sim::who_name(step.who));
     std::vector<std::thread> threads;

@@ -38,6 +38,8 @@ Verdict judge_linear(const check::History& history) {
 }
 
 Verdict judge_levels(const check::History& history, Staleness* staleness) {
+  if (history.log.empty())
+    return {Cause::inconclusive, "levels not judged: the order of writes is not known"};
   const auto result = check::check_levels(history, std::nullopt);
   if (!result) return {Cause::inconclusive, "levels not judged: " + result.error().text};
   for (std::size_t i = 0; staleness != nullptr && i < staleness->reads.size(); ++i) {

@@ -82,8 +82,10 @@ std::int64_t Workload::now() const {
 
 bool Workload::set_up(Duration patience) {
   const auto deadline = std::chrono::steady_clock::now() + patience;
-  for (const api::Request& request :
-       {clearing_request(), sim::setup_request(), sim::transactions_request(), log_request()}) {
+  std::vector requests{sim::setup_request(), sim::transactions_request(), log_request()};
+  // Only where it must be: an attempt that was given up may still drop the tables later.
+  if (options_.used_before) requests.insert(requests.begin(), clearing_request());
+  for (const api::Request& request : requests) {
     for (std::size_t attempt = 0;; ++attempt) {
       HttpClient client(places_[attempt % places_.size()]);
       const sim::Answer answer = sim::read_answer(client.ask(request, seconds(2)));
