@@ -1,7 +1,7 @@
 # Over chaos/agents.yml: each node's data lies on a disk of its own in a loop device, whose power can be cut.
 x-power: &power
   entrypoint: ["/bin/lockstep-chaos", "agent", "--uid=1000", "--messages=1", "--disk-mib=256", "--", "/bin/lockstepd", "run"]
-  cap_add: [NET_ADMIN, SYS_ADMIN]
+  cap_add: [SYS_ADMIN]  # added to that of agents.yml
   devices: ["/dev/loop-control"]
   device_cgroup_rules: ["b 7:* rmw"]
   security_opt: ["apparmor=unconfined", "seccomp=unconfined"]

@@ -2,17 +2,21 @@
 # Shared by the tests of containers: a compose project of its own name and ports, which is removed however the test
 # ends. Source after lib.sh and make_scratch.
 
+# Compose v2 is a part of the docker command; Debian 12 has the older program.
+composer=(docker-compose)
+command -v docker-compose >/dev/null || composer=(docker compose)
+
 # Without an engine there is nothing to test: says so and ends the script; an automatic run must have one.
 need_engine() {
-  docker info >/dev/null 2>&1 && command -v docker-compose >/dev/null && return
-  [[ ${CI:-} != true ]] || die "no container engine answers, or docker-compose is missing"
-  say "SKIPPED: no container engine answers (docker info), or docker-compose is missing"
+  docker info >/dev/null 2>&1 && "${composer[@]}" version >/dev/null 2>&1 && return
+  [[ ${CI:-} != true ]] || die "no container engine answers, or Compose is missing"
+  say "SKIPPED: no container engine answers (docker info), or Compose is missing"
   exit 0
 }
 
 project=lockstep-ci-$$
 compose_files=(-f docker-compose.yml)
-compose() { docker-compose -p "$project" "${compose_files[@]}" "$@"; }
+compose() { "${composer[@]}" -p "$project" "${compose_files[@]}" "$@"; }
 
 # Also where the engine gave up in the middle: by label, not by what compose remembers.
 remove_project() {
