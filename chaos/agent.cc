@@ -88,17 +88,20 @@ class Agent {
       proxy_.set(fault, std::stoull(words.at(2)));
       return "one message in " + words[2] + " is " + words[1];
     };
-    verbs_["messages"] = [this](const Words&) -> Result<std::string> {
-      return std::to_string(proxy_.hits());
+    verbs_["messages"] = [this](const Words& words) -> Result<std::string> {
+      TRY_ASSIGN(const MessageFault fault, message_fault_of(words.at(1)));
+      return std::to_string(proxy_.hits(fault));
     };
-    verbs_["hold"] = [this](const Words& words) -> Result<std::string> {
-      TRY(proxy_.hold({words.at(1), std::stoull(words.at(2)), std::stoull(words.at(3)),
-                       std::stoull(words.at(4))}));
-      return words[1] + " number " + words[4] + " of term " + words[2] + " from index " + words[3];
+    verbs_["pick"] = [this](const Words& words) -> Result<std::string> {
+      TRY_ASSIGN(const MessageFault fault, message_fault_of(words.at(1)));
+      TRY(proxy_.pick({words.at(2), std::stoull(words.at(3)), std::stoull(words.at(4)),
+                       std::stoull(words.at(5))},
+                      fault));
+      return words[2] + " number " + words[5] + " of term " + words[3] + " from index " + words[4];
     };
-    verbs_["held"] = [this](const Words&) { return proxy_.held(); };
+    verbs_["picked"] = [this](const Words&) { return proxy_.picked(); };
     verbs_["release"] = [this](const Words&) -> Result<std::string> {
-      return proxy_.release() ? "it is on its way" : "no connection holds a message";
+      return release() ? "it is on its way" : "every message passes";
     };
     verbs_["fill"] = [this](const Words&) { return filled_ = true, disk_.fill(); };
     verbs_["room"] = [this](const Words&) { return filled_ = false, disk_.make_room(); };
@@ -144,7 +147,8 @@ class Agent {
     const auto verb = words.empty() ? verbs_.end() : verbs_.find(words.front());
     if (verb == verbs_.end()) return "no such word: " + line + "\n";
     // To look harms nothing, and to heal takes a while where processors are short.
-    constexpr std::string_view kLooks = " can watch fell heal hits held messages syncs said keep ";
+    constexpr std::string_view kLooks =
+        " can watch fell heal hits picked messages syncs said keep ";
     if (!kLooks.contains(" " + words.front() + " ")) broken_ = true;
     Result<std::string> done = fail(Errc::invalid, "wrong arguments");
     try {
@@ -187,6 +191,8 @@ class Agent {
   // Never on a disk that we failed to bring back: the node would be blamed for what it finds.
   Result<std::string> start() {
     if (!server_.running() && disk_.out_of_order()) TRY(disk_.mount_again());
+    // A trap that has sprung was the last process's: healing must not end this one for it.
+    if (!server_.running() && bender_.trapped()) bender_.clear_trap();
     return server_.start();
   }
 
@@ -217,9 +223,12 @@ class Agent {
   Status mend() {
     if (cut_) TRY(firewall_.heal());
     cut_ = false;
-    proxy_.release();
-    proxy_.set(MessageFault::none, 1);
     return {};
+  }
+
+  bool release() {
+    proxy_.set(MessageFault::none, 1);
+    return proxy_.release();
   }
 
   // Stopped first: the node must not see how its disk goes.
@@ -255,6 +264,7 @@ class Agent {
   Result<std::string> heal() {
     if (!broken_ && server_.running() != options_.spare) return "whole";
     TRY(mend());
+    release();
     if (filled_) TRY(disk_.make_room());
     filled_ = false;
     starved_ = false;

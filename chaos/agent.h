@@ -14,9 +14,11 @@
 //  - hits: packets that the cut has met
 //  - message FAULT N: one in N of the node's messages meets this (message_proxy.h): lost, late,
 //    doubled, flipped or slow
-//  - messages: how many have met it
-//  - hold TYPE TERM INDEX NTH: one message waits (message_pick.h); held: which; release
-//  - mend: no cut any more, and every message passes
+//  - messages FAULT: how many have met it
+//  - pick FAULT TYPE TERM INDEX NTH: one message (sim/run/message_pick.h) meets this, which may be
+//    held or none as well; picked: which one did
+//  - release: what is held is sent, and every message passes
+//  - mend: no cut any more
 //  - power: the power of node and disk is cut; `start` is next
 //  - fail: the disk fails from now on, and the node has to end by itself; then it is whole again
 //  - read-only: the same, but the disk can still be read

@@ -1,4 +1,6 @@
 // lockstep-chaos: breaks real clusters and judges what their clients saw (docs/chaos.md).
+#include <unistd.h>
+
 #include <cstdio>
 #include <exception>
 #include <filesystem>
@@ -34,16 +36,31 @@ int heal(const SwarmOptions& options) {
 int replay(SwarmOptions options, const std::string& file, std::uint64_t tries) {
   std::ostringstream text;
   text << std::ifstream(file).rdbuf();
+  if (!text) return complain(file + ": there is nothing to read", 2);
   auto story = lockstep::sim::parse_story(text.str());
   if (!story) return complain(file + ": " + story.error().text, 2);
   options.story = std::move(*story);
+  options.story_file = file;
   return run_replay(options, tries);
+}
+
+bool starts_nodes(const Options& options) {
+  const Backend backend = options.swarm.backend;
+  return (options.verb == Verb::swarm || options.verb == Verb::replay ||
+          options.verb == Verb::table) &&
+         (backend == Backend::namespaces || backend == Backend::processes);
 }
 
 int run(const std::vector<std::string_view>& arguments) {
   const auto self = std::filesystem::read_symlink("/proc/self/exe");
   const auto options = parse_options(arguments, self.parent_path());
   if (!options) return complain(options.error().text, 2);
+  // Or a cluster that never was would be blamed for making no progress.
+  if (starts_nodes(*options) && ::access(options->swarm.program.c_str(), X_OK) != 0)
+    return complain(
+        "there is no program " + options->swarm.program +
+            (options->swarm.bug.empty() ? "" : " (build the target lockstepd-with-bugs)"),
+        2);
   switch (options->verb) {
     case Verb::help:
       std::fputs(usage().c_str(), stdout);

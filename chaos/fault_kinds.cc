@@ -213,7 +213,8 @@ void Nemesis::cut_all() {
 void Nemesis::spoil_messages(std::size_t node, const std::string& fault, unsigned one_in) {
   play(
       name_of(node), [&] { return ask(node, fmt::format("message {} {}", fault, one_in)); },
-      [&] { return counted(node, "messages", "messages"); }, [&] { return ask(node, "mend"); });
+      [&] { return counted(node, "messages " + fault, "messages"); },
+      [&] { return ask(node, "release"); });
 }
 
 }  // namespace lockstep::chaos

@@ -98,9 +98,9 @@ void Nemesis::hold_message() {
           TRY_ASSIGN(const std::string last, raft_fact(leads, "last_log_index"));
           where = fmt::format("{} {}", term, std::stoull(last) + rng_.between(1, 5));
         }
-        return ask(node, fmt::format("hold {} {} {}", choice.type, where, rng_.between(1, 3)));
+        return ask(node, fmt::format("pick held {} {} {}", choice.type, where, rng_.between(1, 3)));
       },
-      [&] { return eventually([&] { return ask(node, "held"); }); },
+      [&] { return eventually([&] { return ask(node, "picked"); }); },
       [&] {
         // It does most harm in a later term.
         if (rng_.chance(1, 2)) (void)ask_to_hand_over(leads);

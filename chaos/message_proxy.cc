@@ -26,8 +26,10 @@ constexpr const char* kTable = "ip lockstep_proxy";
 }  // namespace
 
 Result<MessageFault> message_fault_of(const std::string& name) {
-  constexpr std::array<std::pair<const char*, MessageFault>, 5> kNames{
-      {{"lost", MessageFault::lost},
+  constexpr std::array<std::pair<const char*, MessageFault>, 7> kNames{
+      {{"none", MessageFault::none},
+       {"held", MessageFault::held},
+       {"lost", MessageFault::lost},
        {"late", MessageFault::late},
        {"doubled", MessageFault::doubled},
        {"flipped", MessageFault::flipped},
@@ -67,30 +69,41 @@ Status MessageProxy::start() {
 
 void MessageProxy::set(MessageFault fault, std::uint64_t one_in) {
   const std::lock_guard lock(mutex_);
-  fault_ = fault;
-  one_in_ = std::max<std::uint64_t>(one_in, 1);
-  hits_ = 0;
+  if (fault == MessageFault::none)
+    one_in_.clear();
+  else
+    one_in_[fault] = std::max<std::uint64_t>(one_in, 1);
+  hits_[fault] = 0;
 }
 
-Status MessageProxy::hold(MessagePick pick) {
+std::uint64_t MessageProxy::hits(MessageFault fault) {
+  const std::lock_guard lock(mutex_);
+  return hits_[fault];
+}
+
+Status MessageProxy::pick(sim::MessagePick pick, MessageFault fault) {
   TRY(pick.check());
-  release();
   const std::lock_guard lock(mutex_);
   pick_ = std::move(pick);
+  picked_for_ = fault;
+  picked_.reset();
   return {};
 }
 
-Result<std::string> MessageProxy::held() {
+Result<std::string> MessageProxy::picked() {
   const std::lock_guard lock(mutex_);
-  if (!held_) return fail(Errc::not_found, "the message has not come");
-  return *held_;
+  if (!picked_) return fail(Errc::not_found, "the message has not come");
+  return *picked_;
 }
 
 bool MessageProxy::release() {
   const std::lock_guard lock(mutex_);
   pick_.reset();
-  held_.reset();
-  return std::ranges::any_of(links_, [](const auto& link) { return link->release(); });
+  picked_.reset();
+  bool any = false;
+  for (const auto& link : links_)
+    while (link->release()) any = true;
+  return any;
 }
 
 void MessageProxy::run() {
@@ -127,20 +140,29 @@ void MessageProxy::accept() {
       [this](std::string_view frame, ProxyLink::Queue& queue) { treat(frame, queue); }));
 }
 
+MessageFault MessageProxy::fault_of(std::string_view frame) {
+  if (auto picked = pick_ ? pick_->take(frame) : std::nullopt) {
+    picked_ = std::move(picked);
+    return picked_for_;
+  }
+  for (const auto& [fault, one_in] : one_in_) {
+    if (!rng_.chance(1, one_in)) continue;
+    ++hits_[fault];
+    return fault;
+  }
+  return MessageFault::none;
+}
+
 void MessageProxy::treat(std::string_view frame, ProxyLink::Queue& queue) {
   const Deadline now = std::chrono::steady_clock::now();
   const auto header = host::link_header(frame);
   std::string bytes(header.data(), header.size());
   bytes += frame;
-  if (auto picked = pick_ ? pick_->take(frame) : std::nullopt) {
-    held_ = std::move(picked);
-    queue.emplace(ProxyLink::kHeld, std::move(bytes));
-    return;
-  }
-  const bool is_hit = fault_ != MessageFault::none && rng_.chance(1, one_in_);
   Deadline due = now;
-  if (is_hit) ++hits_;
-  switch (is_hit ? fault_ : MessageFault::none) {
+  switch (fault_of(frame)) {
+    case MessageFault::held:
+      due = ProxyLink::kHeld;
+      break;
     case MessageFault::none:
       break;
     case MessageFault::lost:

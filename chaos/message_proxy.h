@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -13,8 +14,8 @@
 
 #include "base/result.h"
 #include "base/rng.h"
-#include "chaos/message_pick.h"
 #include "chaos/proxy_link.h"
+#include "sim/run/message_pick.h"
 
 namespace lockstep::chaos {
 
@@ -25,6 +26,7 @@ enum class MessageFault {
   doubled,  // and the second one comes later
   flipped,  // one bit, which TCP's checksum does not see
   slow,     // 100 KB a second for all together
+  held,     // until release(), and those behind it pass
 };
 
 // nothing: no fault has that name.
@@ -40,32 +42,34 @@ class MessageProxy {
 
   // For connections that the node opens from here on. Errc::io: this machine cannot.
   Status start();
-  // One message in `one_in` meets this fault from now on, the others none.
+  // One message in `one_in` meets this fault from now on, unless it meets another. `none` ends all.
   void set(MessageFault fault, std::uint64_t one_in);
   // How many did since set().
-  [[nodiscard]] std::uint64_t hits() const { return hits_; }
-  // That one message waits, and those behind it pass. Errc::invalid: MessagePick::check().
-  Status hold(MessagePick pick);
-  // Which one waits. Errc::not_found: it has not come.
-  Result<std::string> held();
-  // It is sent, and none is looked for any more. False: none waited, or its connection has ended.
+  [[nodiscard]] std::uint64_t hits(MessageFault fault);
+  // That one message meets this fault. Errc::invalid: sim::MessagePick::check().
+  Status pick(sim::MessagePick pick, MessageFault fault);
+  // Which one it was. Errc::not_found: it has not come.
+  Result<std::string> picked();
+  // What is held is sent, and none is looked for any more. False: none waited, or its connection
+  // has ended.
   bool release();
 
  private:
   void run();
   void accept();
+  MessageFault fault_of(std::string_view frame);
   void treat(std::string_view frame, ProxyLink::Queue& queue);
 
   const std::uint16_t raft_port_;
   int listener_ = -1;
   std::thread thread_;
   std::atomic<bool> ends_ = false;
-  std::atomic<std::uint64_t> hits_ = 0;
   std::mutex mutex_;  // guards all that follows
-  MessageFault fault_ = MessageFault::none;
-  std::uint64_t one_in_ = 1;
-  std::optional<MessagePick> pick_;
-  std::optional<std::string> held_;
+  std::map<MessageFault, std::uint64_t> one_in_;
+  std::map<MessageFault, std::uint64_t> hits_;
+  MessageFault picked_for_ = MessageFault::none;
+  std::optional<sim::MessagePick> pick_;
+  std::optional<std::string> picked_;
   std::vector<std::unique_ptr<ProxyLink>> links_;
   Rng rng_{0};
   Deadline free_at_{};  // of the slow way

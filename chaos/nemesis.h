@@ -80,9 +80,6 @@ class Nemesis {
 
   // Of those that take themselves for the leader, the one of the newest term.
   [[nodiscard]] std::optional<std::size_t> leader() const;
-  // While nobody is new, for sim::kStoryPatience at most.
-  bool await_new_leader(const sim::Cast& cast);
-  [[nodiscard]] std::string line_for(sim::Deed deed, std::size_t node) const;
   std::size_t any() { return rng_.below(cluster_.places().size()); }
   std::size_t leader_or_any() { return leader().value_or(any()); }
   [[nodiscard]] std::size_t next_to(std::size_t node) const {
@@ -107,6 +104,15 @@ class Nemesis {
   void spoil_messages(std::size_t node, const std::string& fault, unsigned one_in);
   // By SIGTERM. A bug if the exit code is not 0.
   Result<std::string> end_well(std::size_t node);
+
+  // story_teller.cc. Errc::timeout: the step missed its moment.
+  Status take(const sim::StoryStep& step, sim::Cast& cast);
+  Result<std::string> act(const sim::StoryStep& step, std::size_t node);
+  // Until the agent says yes.
+  Result<std::string> await_moment(std::size_t node, const std::string& line,
+                                   const std::string& missed);
+  // Of the messages that a story spoils by their share.
+  void count_spoiled();
 
   // disk_faults.cc
   void power(std::size_t node);
@@ -162,6 +168,9 @@ class Nemesis {
   // False: a fault of data or of members may have left something behind that nobody sees.
   bool whole_ = true;
   Verdict verdict_;
+  // Of a story, by node: how it is cut off, and what is done to a share of its messages.
+  std::vector<std::optional<sim::Deed>> cuts_;
+  std::vector<std::pair<std::size_t, sim::Deed>> spoiled_;
 };
 
 }  // namespace lockstep::chaos

@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 
+#include "base/bugs.h"
 #include "chaos/nemesis.h"
 
 namespace lockstep::chaos {
@@ -57,6 +58,13 @@ Status set_faults(SwarmOptions& swarm, Text value) {
   return {};
 }
 
+// A node refuses to start with any other, which would look like the bug that was asked for.
+Status set_bug(Options& options, Text value) {
+  if (!bug_from_name(value)) return fail(Errc::invalid, "unknown (lockstep-sim --list-bugs)");
+  options.swarm.bug = value;
+  return {};
+}
+
 using Setter = std::function<Status(Options&, Text)>;
 
 Setter text_into(std::function<std::string&(Options&)> member) {
@@ -91,7 +99,7 @@ const std::map<Text, Setter>& setters(Verb verb) {
       {"rate", number_into([](Options& o, std::uint64_t n) { o.swarm.rate = n; })},
       {"out", text_into([](Options& o) -> std::string& { return o.swarm.folder; })},
       {"lockstepd", text_into([](Options& o) -> std::string& { return o.swarm.program; })},
-      {"bug", text_into([](Options& o) -> std::string& { return o.swarm.bug; })},
+      {"bug", set_bug},
       {"nodes",
        [](Options& o, Text value) -> Status { return o.swarm.nodes = list(value), Status(); }},
   };
@@ -186,6 +194,7 @@ Result<Options> parse_options(const std::vector<Text>& arguments, const std::str
                                    arguments.end());
       break;
     }
+    if (arguments[i] == "-h" || arguments[i] == "--help") return Options();
     TRY(take(options, arguments[i]));
   }
   if (options.verb == Verb::agent && options.agent.command.empty())
@@ -199,6 +208,9 @@ Result<Options> parse_options(const std::vector<Text>& arguments, const std::str
     return fail(Errc::invalid, "--jobs: one at least, and more only in namespaces");
   if (options.swarm.rate > 0 && options.swarm.rate < 2 * kRateMin)
     return fail(Errc::invalid, "--rate: " + std::to_string(2 * kRateMin) + " at least");
+  // Of fewer, a lost disk is the end of the cluster, and no bug.
+  if (options.swarm.nodes.size() < (options.verb == Verb::heal ? 1 : 3))
+    return fail(Errc::invalid, "--nodes: too few; a cluster to be broken has three at least");
   if (options.tries == 0) return fail(Errc::invalid, "--tries: one at least");
   if (options.swarm.program.empty())
     options.swarm.program = program_beside(beside, !options.swarm.bug.empty());
@@ -224,7 +236,7 @@ lockstep-chaos swarm [--seed=N] [--minutes=N] [--seconds=N] [--faults=A,B] [--ba
     --porcupine, --knossos   that judge is asked about each run as well; check takes these, too
     --out         folder for what a run leaves (chaos-out)
 lockstep-chaos replay STORY [--tries=10] [--bug=...] ...
-    tells a story that lockstep-sim --find-story has found to real nodes, until it breaks a promise there, too
+    tells a story of lockstep-sim (--write-story, --find-story) to real nodes, until it breaks a promise there, too
 lockstep-chaos table [--faults=A,B] [--tries=1] [--seconds=N] ...
     each fault alone: how many reads at each level were stale meanwhile, as a table in Markdown
 lockstep-chaos check FOLDER        judges the history of a run again

@@ -49,7 +49,8 @@ std::vector<std::string> draw_flags(Rng rng) {
 
 // In half of the runs: the kernel's own ways with a broken network are to be seen as well.
 bool wants_messages(const SwarmOptions& options, std::uint64_t seed) {
-  if (!options.story.steps.empty()) return false;
+  if (!options.story.steps.empty())
+    return std::ranges::any_of(options.story.steps, sim::is_of_messages, &sim::StoryStep::deed);
   if (options.faults.empty()) return !options.null_run && Rng(seed).derive("proxy").chance(1, 2);
   return std::ranges::any_of(Nemesis::kinds(), [&options](const Nemesis::Kind& kind) {
     return kind.needs == "messages" && std::ranges::count(options.faults, kind.name) > 0;
@@ -92,8 +93,11 @@ void forget_order_after_reopening(Cluster& cluster, check::History& history) {
 }
 
 std::string replay_command(const SwarmOptions& options, std::uint64_t seed) {
-  std::string command = fmt::format("lockstep-chaos swarm --seed={} --seconds={}", seed,
-                                    options.run_length / seconds(1));
+  std::string command =
+      !options.story_file.empty()
+          ? fmt::format("lockstep-chaos replay {} --seed={}", options.story_file, seed)
+          : fmt::format("lockstep-chaos swarm --seed={} --seconds={}", seed,
+                        options.run_length / seconds(1));
   if (options.backend == Backend::processes) command += " --backend=processes";
   if (options.backend == Backend::agents) command += " --backend=agents";
   if (options.backend == Backend::docker)
@@ -150,7 +154,11 @@ class Run {
     add_unless_excused(verdict, compare_replicas(cluster_.places()));
     judge_record(summary);
     summary.faults = journal_.counts();
-    if (!options_.null_run && verdict.cause == Cause::none && journal_.sum().effective == 0)
+    const auto& steps = options_.story.steps;
+    const bool calm = steps.empty()
+                          ? options_.null_run
+                          : std::ranges::all_of(steps, sim::is_cure, &sim::StoryStep::deed);
+    if (!calm && verdict.cause == Cause::none && journal_.sum().effective == 0)
       verdict = {Cause::inconclusive, "no fault had an effect"};
     if (options_.null_run && summary.unknown > 0)
       add(verdict, trouble(fmt::format("nothing was broken, yet {} operations had no answer",
@@ -173,7 +181,7 @@ class Run {
     if (!options_.story.steps.empty()) {
       std::this_thread::sleep_for(kStoryCalm);
       add(summary.verdict, nemesis_.tell(options_.story));
-      std::this_thread::sleep_for(kStoryCalm);
+      std::this_thread::sleep_for(kCalm);
       return;
     }
     // A machine that is busy for a moment is not one that has failed.

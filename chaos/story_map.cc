@@ -17,9 +17,14 @@ constexpr auto kDeeds = std::to_array<RealDeed>({
     {"cut deaf", "net", kResent},
     {"cut mute", "net", kResent},
     {"stop", "process", ""},
+    {"lost", "messages", ""},
+    {"doubled", "messages", ""},
+    {"held", "messages", "it is lost if its connection ends"},
+    {"none", "messages", "the next step comes some milliseconds after the message"},
     {"start", "process", ""},
     {"mend", "process", "TCP takes a while to notice"},
     {"cont", "process", ""},
+    {"release", "process", ""},
 });
 static_assert(kDeeds.size() == static_cast<std::size_t>(sim::Deed::count_));
 
@@ -40,11 +45,15 @@ std::string describe_mapping(const sim::Story& story) {
     text +=
         title(story, i) + (differs.empty() ? "exact\n" : fmt::format("approximate: {}\n", differs));
   }
+  for (const std::string& each : story.untold) text += "not mappable: " + each + "\n";
   return text;
 }
 
 Status check_mappable(const sim::Story& story, const std::set<std::string>& able) {
   for (std::size_t i = 0; i < story.steps.size(); ++i) {
+    if (story.steps[i].at && !able.contains("clock"))
+      return fail(Errc::refused,
+                  title(story, i) + "not mappable: this lockstepd has no named points");
     const std::string needs(real_deed(story.steps[i].deed).needs);
     if (!able.contains(needs))
       return fail(Errc::refused,

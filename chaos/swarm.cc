@@ -188,7 +188,10 @@ int run_replay(const SwarmOptions& options, std::uint64_t tries) {
     const Summary summary = run_apart(options, seed, folder);
     print_run(seed, summary, folder, std::chrono::steady_clock::now() - began);
     if (is_bug(summary.verdict.cause)) {
-      fmt::print("REPRODUCED at try {}\n", i + 1);
+      const std::string& words = summary.verdict.words;
+      const std::string& there = options.story.breaks;
+      fmt::print("REPRODUCED at try {}: {}{}\n", i + 1, words.substr(0, words.find('\n')),
+                 there.empty() ? "" : " (in the simulator: " + there + ")");
       return static_cast<int>(summary.verdict.cause);
     }
     missed += summary.verdict.cause == Cause::none ? 0 : 1;
@@ -198,12 +201,17 @@ int run_replay(const SwarmOptions& options, std::uint64_t tries) {
     fmt::print("CLEAN: the story was told {} times, and no promise was broken\n", tries - missed);
     return 0;
   }
-  fmt::print("TRIGGER-MISSED: {}\n", last.words);
+  fmt::print("{}: {}\n", last.cause == Cause::infrastructure ? "INFRA" : "TRIGGER-MISSED",
+             last.words);
   return static_cast<int>(last.cause);
 }
 
 int check_folder(const std::string& folder, std::optional<check::Foreign> foreign) {
-  const Verdict verdict = judge_folder(folder, foreign);
+  Verdict verdict = judge_folder(folder, foreign);
+  // Hashes, tables and the ends of nodes are in no history: a clean one does not acquit the run.
+  if (const Verdict then = load_summary(folder + "/summary").verdict;
+      then.cause >= Cause::write_lost_or_doubled && then.cause <= Cause::impossible_answer)
+    add(verdict, {then.cause, then.words + "\n(as the run found; its history does not show it)"});
   fmt::print("{}\n{}\n", in_a_word(verdict.cause), verdict.words);
   return static_cast<int>(verdict.cause);
 }

@@ -37,6 +37,7 @@ struct SwarmOptions {
   bool null_run = false;  // no fault: a control
   std::optional<check::Foreign> foreign = {};  // is asked about each run that ours find well
   sim::Story story = {};                       // in place of drawn faults, if it has steps
+  std::string story_file = {};                 // that it was read from
 };
 
 // The exit code of the worst run.

@@ -62,10 +62,12 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
     options.bug = *bug;
     return {};
   }
-  if (name == "--story" || name == "--find-story") {
+  if (name == "--story" || name == "--find-story" || name == "--write-story") {
     if (value.empty()) return fail(Errc::invalid, fmt::format("{} needs the name of a file", name));
+    if (!options.story_file.empty() || !options.found_story_file.empty())
+      return fail(Errc::invalid, "--story, --write-story and --find-story exclude each other");
     options.draws_stories = name == "--find-story";
-    (options.draws_stories ? options.found_story_file : options.story_file) = value;
+    (name == "--story" ? options.story_file : options.found_story_file) = value;
     return {};
   }
   if (name == "--histories") {
@@ -93,7 +95,7 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
 bool takes_value(std::string_view name) {
   return name == "--seed" || name == "--seeds" || name == "--jobs" || name == "--bug" ||
          name == "--scale" || name == "--limit" || name == "--shard" || name == "--histories" ||
-         name == "--story" || name == "--find-story";
+         name == "--story" || name == "--find-story" || name == "--write-story";
 }
 
 }  // namespace
@@ -137,9 +139,6 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
   if (options.verbose && !options.single) {
     return fail(Errc::invalid, "--verbose goes with --seed");
   }
-  if (!options.story_file.empty() && !options.found_story_file.empty()) {
-    return fail(Errc::invalid, "--story and --find-story exclude each other");
-  }
   if (options.shards > 1) TRY(take_share(options));
   return options;
 }
@@ -147,7 +146,7 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
 std::string_view sim_usage() {
   return R"(usage: lockstep-sim --seed N [--verbose]
        lockstep-sim --seeds A..B [--jobs N] [--twice] [--bug NAME]
-       lockstep-sim --seeds A..B --find-story FILE --bug NAME
+       lockstep-sim --seed N --write-story FILE [--bug NAME]
 
 Runs clusters of real nodes in a simulated world that breaks network, disks, clocks and processes,
 and judges what their clients saw. One seed is one world; the same seed is always the same run.
@@ -160,6 +159,9 @@ and judges what their clients saw. One seed is one world; the same seed is alway
   --bug NAME     switch on a known bug; the sweep ends when it is found
   --list-bugs    the known bugs
   --story F      each seed lives through the story in the file F (docs/chaos.md)
+  --write-story F
+                 the faults of a seed that fails, cut down to those that matter, are written to F as a story;
+                 with --seeds, of the first whose story breaks half of all worlds
   --find-story F each seed draws a story; the first that breaks a promise is shortened, and written to F
   --scale N      make every run N times longer
   --limit S      give a seed S seconds of processor time (default 60)

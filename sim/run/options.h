@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,6 +14,8 @@
 #include "sim/run/story.h"
 
 namespace lockstep::sim {
+
+class World;
 
 struct SimOptions {
   std::uint64_t first_seed = 1;
@@ -30,13 +33,14 @@ struct SimOptions {
   std::uint64_t shard = 0;
   std::uint64_t shards = 1;
   std::string story_file;        // --story: to be read; "": none
-  std::string found_story_file;  // --find-story: to be written; "": none
+  std::string found_story_file;  // --write-story, --find-story: to be written; "": none
   // What the seeds live through in place of what they draw: this story, if it has steps, or one
   // that each draws.
   Story story = {};
   bool draws_stories = false;
   std::string histories;                  // a folder for what clients saw; "": nobody wants it
   std::optional<check::Foreign> foreign;  // to be asked, too
+  std::function<void(World&)> watch;      // as RunOptions::watch
 };
 
 // Errc::invalid: one line saying what is wrong.

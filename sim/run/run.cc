@@ -74,6 +74,7 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
   report.seed = seed;
   report.swarm = describe(swarm);
   World world(seed, std::move(swarm), options.text);
+  if (options.watch) options.watch(world);
   Nemesis nemesis(world);
   Record record;
   const bool is_set_up = begin(world, nemesis);

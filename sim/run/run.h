@@ -15,10 +15,13 @@
 
 namespace lockstep::sim {
 
+class World;
+
 struct RunOptions {
   unsigned scale = 1;                              // how many times longer faults and clients go on
   Trace::Sink text;                                // every event as text, if set
   std::function<void(const Record&)> record = {};  // gets what clients saw, if set, at the end
+  std::function<void(World&)> watch = {};          // gets the world, if set, before it starts
 };
 
 struct SeedReport {

@@ -1,6 +1,7 @@
 // lockstep-sim: runs seeds of the simulated world and says whether any promise was broken.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
@@ -64,9 +65,11 @@ int tell(const sim::SimOptions& options) {
   if (options.bug != Bug::none) switch_bug_on(options.bug);
   std::uint64_t worlds = 0;
   std::uint64_t broken = 0;
+  std::uint64_t missed = 0;
   std::optional<sim::SeedReport> first;
   sim::run_sweep(options, [&](const sim::SeedReport& report) {
     ++worlds;
+    missed += report.swarm.empty() ? 0 : 1;
     if (options.single) fmt::print("{}", sim::describe(report));
     if (!report.violation) return true;
     ++broken;
@@ -74,6 +77,7 @@ int tell(const sim::SimOptions& options) {
     return true;
   });
   fmt::print("the story broke a promise in {} of {} worlds\n", broken, worlds);
+  if (missed > 0) fmt::print("a step missed its moment in {}; --seed says which\n", missed);
   if (first) fmt::print("{}", sim::describe_violation(*first, options));
   return first ? 1 : 0;
 }
@@ -82,26 +86,35 @@ int seek_story(const sim::SimOptions& options) {
   if (options.bug != Bug::none) switch_bug_on(options.bug);
   const auto found = sim::find_story(options);
   if (!found) {
-    fmt::print("no story broke a promise\n");
-    return 0;
-  }
-  std::ofstream file(options.found_story_file);
-  file << sim::to_json(found->story);
-  file.close();
-  if (!file) {
-    fmt::print(stderr, "lockstep-sim: cannot write {}\n", options.found_story_file);
+    fmt::print(stderr, "lockstep-sim: {}\n", found.error().text);
     return 2;
   }
-  fmt::print("seed {} has a story that breaks a promise in {} of {} worlds:\n{}", found->seed,
-             found->broken, sim::kStoryWorlds, sim::to_json(found->story));
-  return 1;
+  if (!*found) {
+    fmt::print("no promise was broken: there is no story to write\n");
+    return 0;
+  }
+  const auto& [tried, run] = **found;
+  fmt::print("{}its story breaks a promise in {} of {} worlds:\n{}", sim::describe_briefly(run),
+             tried.broken, sim::kStoryWorlds, sim::to_json(tried.story));
+  if (tried.broken == 0)
+    fmt::print(
+        "expect nothing of real nodes: it takes luck or what is not mappable, or no client can "
+        "notice it; another seed may do better\n");
+  else if (std::ranges::all_of(tried.story.steps, sim::is_cure, &sim::StoryStep::deed))
+    fmt::print("it takes no fault at all\n");
+  std::ofstream file(options.found_story_file);
+  file << sim::to_json(tried.story);
+  file.close();
+  if (file) return 1;
+  fmt::print(stderr, "lockstep-sim: cannot write {}\n", options.found_story_file);
+  return 2;
 }
 
 // With --story.
 int read_and_tell(sim::SimOptions options) {
   std::ostringstream text;
   text << std::ifstream(options.story_file).rdbuf();
-  auto story = sim::parse_story(text.str());
+  auto story = text ? sim::parse_story(text.str()) : fail(Errc::io, "there is nothing to read");
   if (!story) {
     fmt::print(stderr, "lockstep-sim: {}: {}\n", options.story_file, story.error().text);
     return 2;

@@ -6,16 +6,20 @@
 #include <utility>
 
 #include "sim/check/history_text.h"
+#include "sim/run/message_pick.h"
 
 namespace lockstep::sim {
 namespace {
 
 constexpr std::array<const char*, static_cast<std::size_t>(Deed::count_)> kDeeds = {
-    "kill", "power", "isolate", "deaf", "mute", "freeze", "start", "mend", "thaw"};
+    "kill",   "power", "isolate", "deaf",  "mute", "freeze", "drop",
+    "repeat", "hold",  "pass",    "start", "mend", "thaw",   "release"};
 constexpr std::array<const char*, static_cast<std::size_t>(Who::count_)> kWho = {
-    "leader", "former leader", "follower", "all"};
+    "leader", "former leader", "follower", "other follower", "all"};
+constexpr std::array<const char*, static_cast<std::size_t>(Point::count_)> kPoints = {
+    "log-written", "log-synced", "vote-synced"};
 constexpr const char* kNewLeader = "new leader";
-constexpr std::size_t kStepsMax = 100;
+constexpr std::uint64_t kCountMax = 10'000;
 constexpr std::uint64_t kAfterMaxMs = 10'000;
 
 template <class T, std::size_t n>
@@ -23,6 +27,21 @@ std::optional<T> by_name(const std::array<const char*, n>& names, std::string_vi
   for (std::size_t i = 0; i < n; ++i)
     if (name == names[i]) return static_cast<T>(i);
   return std::nullopt;
+}
+
+// "": its keys go together.
+std::string contradiction_in(const StoryStep& step) {
+  const bool picks = !step.message.empty();
+  if (is_cure(step.deed) && step.who != Who::all) return "that is done to all who need it";
+  if (step.at && step.deed != Deed::kill && step.deed != Deed::power)
+    return "at goes with kill and power";
+  if (step.one_in > 0 && (picks || (step.deed != Deed::drop && step.deed != Deed::repeat)))
+    return "one_in goes with drop and repeat, in place of a message";
+  if (picks && !is_of_messages(step.deed)) return "that is not done to a message";
+  if (!picks && (step.nth != 1 || (is_of_messages(step.deed) && step.one_in == 0)))
+    return "it names no message";
+  if ((picks || step.at) && step.who == Who::all) return "who has to be one node";
+  return "";
 }
 
 Result<StoryStep> parse_step(const check::Datum& datum, std::size_t number) {
@@ -51,11 +70,24 @@ Result<StoryStep> parse_step(const check::Datum& datum, std::size_t number) {
       const auto who = by_name<Who>(kWho, value.name());
       if (!who) return wrong("nobody is called " + std::string(value.name()));
       step.who = *who;
+    } else if (key == "at") {
+      step.at = by_name<Point>(kPoints, value.name());
+      if (!step.at) return wrong("no story has a point called " + std::string(value.name()));
+    } else if (key == "message") {
+      step.message = value.name();
+      if (const Status known = MessagePick{step.message}.check(); !known)
+        return wrong(known.error().text);
+    } else if (key == "nth" || key == "one_in") {
+      const std::uint64_t count = check::to_unsigned(value.text).value_or(0);
+      if (count == 0 || count > kCountMax)
+        return wrong(fmt::format("{} is a number from 1 to 10000", key));
+      (key == "nth" ? step.nth : step.one_in) = count;
     } else {
       return wrong("unknown key " + std::string(key));
     }
   }
   if (!has_deed) return wrong("it does nothing");
+  if (const std::string why = contradiction_in(step); !why.empty()) return wrong(why);
   return step;
 }
 
@@ -63,6 +95,16 @@ Result<StoryStep> parse_step(const check::Datum& datum, std::size_t number) {
 
 const char* deed_name(Deed deed) {
   return kDeeds[static_cast<std::size_t>(deed)];
+}
+
+Deed cure_of(Deed deed) {
+  if (deed == Deed::kill || deed == Deed::power) return Deed::start;
+  if (deed == Deed::freeze) return Deed::thaw;
+  return is_of_messages(deed) ? Deed::release : Deed::mend;
+}
+
+const char* point_name(Point point) {
+  return kPoints[static_cast<std::size_t>(point)];
 }
 
 const char* who_name(Who who) {
@@ -77,9 +119,13 @@ Result<Story> parse_story(std::string_view json) {
   if (version == nullptr || version->text != "1")
     return fail(Errc::invalid, "this is no story of version 1");
   if (steps == nullptr || steps->kind != check::Datum::Kind::list || steps->items.empty() ||
-      steps->items.size() > kStepsMax)
+      steps->items.size() > kStoryStepsMax)
     return fail(Errc::invalid, "a story has 1 to 100 steps");
+  if (!reader.at_end()) return fail(Errc::invalid, "something follows the story");
   Story story;
+  if (const check::Datum* breaks = datum.find("breaks")) story.breaks = breaks->text;
+  if (const check::Datum* untold = datum.find("not_mappable"))
+    for (const check::Datum& each : untold->items) story.untold.push_back(each.text);
   for (const check::Datum& each : steps->items) {
     TRY_ASSIGN(StoryStep step, parse_step(each, story.steps.size() + 1));
     story.steps.push_back(step);
@@ -94,10 +140,19 @@ std::string to_json(const Story& story) {
     if (step.awaits_leader) text += fmt::format("\"when\": \"{}\", ", kNewLeader);
     text += fmt::format("\"after_ms\": {}, \"do\": \"{}\"", step.after / milliseconds(1),
                         deed_name(step.deed));
-    if (step.deed < Deed::start) text += fmt::format(", \"who\": \"{}\"", who_name(step.who));
+    if (!is_cure(step.deed)) text += fmt::format(", \"who\": \"{}\"", who_name(step.who));
+    if (step.at) text += fmt::format(", \"at\": \"{}\"", point_name(*step.at));
+    if (!step.message.empty())
+      text += fmt::format(", \"message\": \"{}\", \"nth\": {}", step.message, step.nth);
+    if (step.one_in > 0) text += fmt::format(", \"one_in\": {}", step.one_in);
     text += "}";
   }
-  return text + "]}\n";
+  text += "]";
+  if (!story.breaks.empty()) text += ",\n \"breaks\": " + check::json_string(story.breaks);
+  for (const std::string& each : story.untold)
+    text += (&each == story.untold.data() ? ",\n \"not_mappable\": [" : ", ") +
+            check::json_string(each);
+  return text + (story.untold.empty() ? "}\n" : "]}\n");
 }
 
 Story draw_story(Rng rng) {
@@ -122,9 +177,7 @@ Story draw_story(Rng rng) {
     const std::uint64_t who = rng.below(6);
     step.who = who < 4 ? Who::leader : who == 4 ? Who::follower : Who::all;
     story.steps.push_back(step);
-    const bool cuts =
-        step.deed == Deed::isolate || step.deed == Deed::deaf || step.deed == Deed::mute;
-    owed.push_back(cuts ? Deed::mend : step.deed == Deed::freeze ? Deed::thaw : Deed::start);
+    owed.push_back(cure_of(step.deed));
     if (rng.chance(2, 3)) settle();
   }
   settle();
@@ -139,7 +192,8 @@ std::vector<std::size_t> Cast::find(Who who, std::optional<std::size_t> leader) 
   }
   std::vector<std::size_t> found;
   for (std::size_t i = 0; i < nodes_; ++i) {
-    if (who == Who::follower && (i == leader || i == former_)) continue;
+    if (who != Who::all && (i == leader || i == former_)) continue;
+    if (who == Who::other) found.clear();
     found.push_back(i);
     if (who == Who::follower) break;
   }

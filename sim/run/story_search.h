@@ -2,23 +2,23 @@
 // real world: it runs sweeps.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 
 #include "sim/run/options.h"
-#include "sim/run/story.h"
+#include "sim/run/run.h"
+#include "sim/run/story_cut.h"
 
 namespace lockstep::sim {
 
 struct FoundStory {
-  Story story;
-  std::uint64_t seed = 0;    // that it was drawn from
-  std::uint64_t broken = 0;  // of kStoryWorlds worlds in which it was told
+  TriedStory tried;
+  SeedReport run;  // that it was taken from, with its violation
 };
-inline constexpr std::uint64_t kStoryWorlds = 8;
 
-// Each seed of the options draws a story. The first is taken that breaks a promise in half of all
-// worlds: what needs luck here needs more of it elsewhere. If there is none, the best.
-std::optional<FoundStory> find_story(const SimOptions& options);
+// The story of a seed that fails is the one that it drew (SimOptions::draws_stories), or the faults
+// of its ordinary run, cut down. The first is taken that breaks a promise in half of all worlds:
+// what needs luck here needs more of it elsewhere. If there is none, the best; nothing if no seed
+// fails. Errc::io: there is no room for a temporary file.
+Result<std::optional<FoundStory>> find_story(const SimOptions& options);
 
 }  // namespace lockstep::sim

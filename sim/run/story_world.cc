@@ -10,6 +10,7 @@
 #include "sim/clients/client.h"
 #include "sim/run/finale.h"
 #include "sim/run/judge.h"
+#include "sim/run/story_mail.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -29,29 +30,60 @@ Swarm story_swarm() {
 
 class Teller {
  public:
-  Teller(World& world, const Story& story) : world_(world), story_(story), cast_(world.size()) {}
+  explicit Teller(World& world) : world_(world), cast_(world.size()), mail_(world) {}
 
   // "": all of it happened.
-  std::string tell() {
-    for (std::size_t i = 0; i < story_.steps.size(); ++i) {
-      const StoryStep& step = story_.steps[i];
-      const auto somebody = [this] { return cast_.is_new(world_.leader()); };
-      if (step.awaits_leader && !world_.run_until(somebody, kStoryPatience))
-        return fmt::format("step {} missed its moment: nobody new leads", i + 1);
-      world_.run_for(step.after);
-      if (world_.violations().any()) return "";
-      const auto whom = cast_.find(step.who, world_.leader());
-      if (whom.empty())
-        return fmt::format("step {} missed its moment: there is no {}", i + 1, who_name(step.who));
-      for (const std::size_t machine : whom) act(step.deed, machine);
-    }
-    return "";
+  std::string tell(const Story& story) {
+    std::string missed;
+    std::size_t told = 0;
+    while (told < story.steps.size() && missed.empty() && !world_.violations().any())
+      missed = take(story.steps[told++]);
+    mail_.release();
+    if (missed.empty() || world_.violations().any()) return "";
+    return fmt::format("step {} missed its moment: {}", told, missed);
   }
 
  private:
-  void act(Deed deed, std::size_t number) {
+  bool await(const std::function<bool()>& moment) {
+    return world_.run_until(moment, kStoryPatience);
+  }
+
+  // "": it had its moment.
+  std::string take(const StoryStep& step) {
+    if (step.awaits_leader && !await([this] { return cast_.is_new(world_.leader()); }))
+      return "nobody new leads";
+    world_.run_for(step.after);
+    if (step.who == Who::leader) await([this] { return world_.leader().has_value(); });
+    if (world_.violations().any()) return "";
+    const auto whom = cast_.find(step.who, world_.leader());
+    if (whom.empty()) return fmt::format("there is no {}", who_name(step.who));
+    if (step.at && !end_at_point(step, whom.front()))
+      return fmt::format("it does not come to {}", point_name(*step.at));
+    for (const std::size_t machine : whom) act(step, machine);
+    return await([this] { return !mail_.waits(); }) ? "" : "it sends no " + step.message;
+  }
+
+  // The operation in which a hook is called is the last one of that disk.
+  bool end_at_point(const StoryStep& step, std::size_t number) {
+    bool there = false;
+    const auto pass = [&](std::size_t machine, Point point) {
+      if (machine != number || point != step.at || std::exchange(there, true)) return;
+      world_.machine(number).crash_in_job(0, {.power = step.deed == Deed::power});
+    };
+    world_.on_log_write = [&](std::size_t machine) { pass(machine, Point::log_written); };
+    world_.on_sync = [&](std::size_t machine, std::string_view file) {
+      if (file == "vote") pass(machine, Point::vote_synced);
+      if (file.starts_with("log-")) pass(machine, Point::log_synced);
+    };
+    await([&there] { return there; });
+    world_.on_log_write = nullptr;
+    world_.on_sync = nullptr;
+    return there;
+  }
+
+  void act(const StoryStep& step, std::size_t number) {
     Machine& machine = world_.machine(number);
-    switch (deed) {
+    switch (step.deed) {
       case Deed::kill:
         return world_.crash(number, {}, std::nullopt);
       case Deed::power:
@@ -66,6 +98,13 @@ class Teller {
       case Deed::freeze:
         if (machine.running()) machine.pause();
         return;
+      case Deed::drop:
+      case Deed::repeat:
+      case Deed::hold:
+      case Deed::pass:
+        return mail_.begin(step, number);
+      case Deed::release:
+        return mail_.release();
       case Deed::start:
         if (!machine.running() && !machine.repairing()) world_.start_machine(number);
         return;
@@ -87,8 +126,8 @@ class Teller {
   }
 
   World& world_;
-  const Story& story_;
   Cast cast_;
+  StoryMail mail_;
 };
 
 }  // namespace
@@ -98,6 +137,8 @@ SeedReport tell_story(const Story& story, std::uint64_t seed, const RunOptions& 
   report.seed = seed;
   World world(seed, story_swarm(), options.text);
   world.violations().hear_clients_only();
+  Teller teller(world);
+  if (options.watch) options.watch(world);
   world.start();
   Record record;
   const bool formed = world.run_until([&world] { return world.converged(); }, kFormBound) &&
@@ -112,7 +153,7 @@ SeedReport tell_story(const Story& story, std::uint64_t seed, const RunOptions& 
   }
   if (formed) {
     world.run_for(kCalm);
-    report.swarm = Teller(world, story).tell();
+    report.swarm = teller.tell(story);
     world.heal();
   }
   const auto all_idle = [&clients] {
@@ -128,6 +169,7 @@ SeedReport tell_story(const Story& story, std::uint64_t seed, const RunOptions& 
   report.leaders = world.raft_oracle().leaders().size();
   report.entries = world.raft_oracle().committed().size();
   report.virtual_time = world.now().time_since_epoch();
+  report.coverage.signs = world.trace().signs();
   report.counts = record.counts;
   report.violation = world.violations().first();
   return report;

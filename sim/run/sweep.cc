@@ -52,7 +52,7 @@ void write_all(int fd, std::string_view bytes) {
 }
 
 SeedReport run_once_or_twice(std::uint64_t seed, const SimOptions& options) {
-  RunOptions run{.scale = options.scale, .text = nullptr, .record = nullptr};
+  RunOptions run{.scale = options.scale, .text = nullptr, .watch = options.watch};
   if (options.verbose) {
     run.text = [](std::string_view line) { fmt::print(stderr, "{}\n", line); };
   }

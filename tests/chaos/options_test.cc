@@ -66,6 +66,8 @@ TEST(Options, an_agent_takes_the_rest_for_its_node) {
 
 TEST(Options, what_is_wrong_is_named) {
   EXPECT_NE(trouble_of({}), "");
+  EXPECT_NE(trouble_of({"swarm", "--bug=dirty_raed"}), "");
+  EXPECT_NE(trouble_of({"swarm", "--backend=agents", "--nodes=n1"}), "");
   EXPECT_NE(trouble_of({"dance"}).find("dance"), std::string::npos);
   EXPECT_NE(trouble_of({"swarm", "--faults=rain"}).find("rain"), std::string::npos);
   EXPECT_NE(trouble_of({"swarm", "--seed=x"}).find("--seed=x"), std::string::npos);

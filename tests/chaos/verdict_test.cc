@@ -88,6 +88,11 @@ TEST(Verdict, a_value_that_was_never_written_is_a_bug_at_every_level) {
   EXPECT_EQ(judge(history, nullptr).cause, Cause::level_broken);
 }
 
+TEST(Verdict, no_write_is_called_lost_for_a_log_that_was_never_read) {
+  const check::History history{.operations = {write("1", 1, 2, Outcome::ok)}, .log = {}};
+  EXPECT_EQ(judge(history, nullptr).cause, Cause::inconclusive);
+}
+
 TEST(Verdict, an_acknowledged_write_that_is_not_in_the_log_is_lost) {
   check::History history{
       .operations = {write("1", 1, 2, Outcome::ok), write("2", 3, 4, Outcome::ok)},

@@ -2,8 +2,15 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <fstream>
+#include <sstream>
+
 #include "base/bugs.h"
+#include "sim/run/story_chronicle.h"
+#include "sim/run/story_search.h"
 #include "sim/run/story_world.h"
+#include "sim/world/world.h"
 
 namespace lockstep::sim {
 namespace {
@@ -68,6 +75,94 @@ TEST(Story, shows_a_bug_as_clients_see_it) {
   switch_bug_on(Bug::none);
   EXPECT_NE(rule, "");
   EXPECT_NE(rule, "committed entry changed") << "no client can know";
+}
+
+TEST(Story, keys_that_do_not_go_together_are_refused) {
+  for (const std::string step :
+       {R"("do": "hold", "who": "leader")", R"("do": "hold", "message": "append")",
+        R"("do": "hold", "one_in": 2)", R"("do": "drop", "one_in": 0)",
+        R"("do": "drop", "who": "leader", "message": "letter")",
+        R"("do": "kill", "who": "leader", "message": "vote")",
+        R"("do": "kill", "who": "leader", "at": "noon")",
+        R"("do": "mute", "who": "leader", "at": "log-synced")",
+        R"("do": "start", "who": "leader")"})
+    EXPECT_TRUE(trouble_of(R"({"story": 1, "steps": [{)" + step + "}]}").starts_with("step 1: "))
+        << step;
+  EXPECT_EQ(trouble_of(to_json(kLostLeader) + "{}"), "something follows the story");
+}
+
+// ci/chaos_test tells the same file to real nodes.
+TEST(Story, waits_for_messages_and_points) {
+  std::ostringstream text;
+  text << std::ifstream(LOCKSTEP_TEST_DATA "/stories/messages_and_points.json").rdbuf();
+  Story story = parse_story(text.str()).value();
+  story.breaks = "a \"promise\"";
+  story.untold = {"this", "that"};
+  EXPECT_EQ(parse_story(to_json(story)).value(), story);
+  const SeedReport report = tell_story(story, 1, {});
+  EXPECT_FALSE(report.violation) << report.violation->rule << ": " << report.violation->text;
+  EXPECT_EQ(report.swarm, "");
+
+  story.steps.resize(3);
+  const Signs signs = tell_story(story, 1, {}).coverage.signs;
+  for (const Sign sign : {Sign::clogged_frame, Sign::lost_frame, Sign::doubled_frame})
+    EXPECT_EQ(signs[static_cast<std::size_t>(sign)], 1u) << "that message and no other";
+}
+
+TEST(Story, a_moment_that_never_comes_is_named) {
+  EXPECT_EQ(
+      tell_story({{{.deed = Deed::pass, .who = Who::leader, .message = "vote"}}}, 1, {}).swarm,
+      "step 1 missed its moment: it sends no vote");
+  EXPECT_EQ(
+      tell_story({{{.who = Who::leader}, {.who = Who::former, .at = Point::vote_synced}}}, 1, {})
+          .swarm,
+      "step 2 missed its moment: it does not come to vote-synced");
+}
+
+RunOptions chronicled_in(Story& story) {
+  return {.text = nullptr, .watch = [&story](World& world) {
+            keep_chronicle(world, [&story](const Story& so_far) { story = so_far; });
+          }};
+}
+
+TEST(Story, the_chronicle_of_a_story_is_that_story) {
+  const Duration after = milliseconds(100);
+  const Story story{
+      {{.deed = Deed::isolate, .who = Who::leader},
+       {.awaits_leader = true, .after = after, .deed = Deed::kill, .who = Who::former},
+       {.after = after, .deed = Deed::mend},
+       {.after = after, .deed = Deed::start},
+       {.after = after, .deed = Deed::deaf, .who = Who::follower},
+       {.after = after, .deed = Deed::freeze, .who = Who::former},
+       {.after = after, .deed = Deed::thaw},
+       {.after = after, .deed = Deed::power, .who = Who::all},
+       {.after = after, .deed = Deed::start}}};
+  Story seen;
+  tell_story(story, 1, chronicled_in(seen));
+  seen.steps.resize(story.steps.size());
+  seen.steps.front().after = {};  // since the founding
+  EXPECT_EQ(to_json({seen.steps}), to_json(story));
+}
+
+TEST(Story, a_chronicle_leaves_its_run_as_it_is) {
+  for (const std::uint64_t seed : {2u, 3u}) {
+    Story seen;
+    EXPECT_EQ(run_seed(seed, chronicled_in(seen)).hash, run_seed(seed, {}).hash);
+    EXPECT_FALSE(seen.untold.empty());
+  }
+}
+
+TEST(Story, is_written_from_an_ordinary_seed_that_fails) {
+  const auto options = parse_sim_options({"--seeds=1..40", "--jobs=1", "--write-story=unused"});
+  switch_bug_on(Bug::vote_not_persisted);
+  const auto found = find_story(options.value());
+  switch_bug_on(Bug::none);
+  ASSERT_TRUE(found && *found);
+  const auto& [story, broken] = (*found)->tried;
+  EXPECT_GE(broken * 2, kStoryWorlds);
+  EXPECT_LE(story.steps.size(), 3u) << to_json(story);
+  EXPECT_NE(story.breaks, "");
+  EXPECT_FALSE(tell_story(story, 1, {}).violation) << "not without the bug";
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "chaos/message_pick.h"
+#include "sim/run/message_pick.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 
 #include "wire/frames.h"
 
-namespace lockstep::chaos {
+namespace lockstep::sim {
 namespace {
 
 // In the order of raft::Message::body.
@@ -39,7 +39,20 @@ LogIndex index_of(const raft::Message& message) {
   return {};
 }
 
+std::string_view type_of(const wire::FrameBody& body) {
+  if (const auto* message = std::get_if<raft::Message>(&body))
+    return kRaftTypes[message->body.index()];
+  for (const OtherType& each : kOtherTypes)
+    if (each.fits(body)) return each.name;
+  return "";
+}
+
 }  // namespace
+
+std::string_view message_type(std::string_view frame) {
+  const auto read = wire::decode_frame(frame);
+  return read ? type_of(read->body) : "";
+}
 
 Status MessagePick::check() const {
   if (nth == 0) return fail(Errc::invalid, "messages are counted from 1");
@@ -53,19 +66,16 @@ Status MessagePick::check() const {
 std::optional<std::string> MessagePick::take(std::string_view frame) {
   if (nth == 0) return std::nullopt;
   const auto read = wire::decode_frame(frame);
-  if (!read) return std::nullopt;
+  if (!read || type_of(read->body) != type) return std::nullopt;
   std::string told = type + " to " + read->to.value;
   if (const auto* message = std::get_if<raft::Message>(&read->body)) {
     const std::uint64_t at = index_of(*message).value;
     const bool in_term = term == 0 || term == message->term.value;
-    if (kRaftTypes[message->body.index()] != type || !in_term || at < index) return std::nullopt;
+    if (!in_term || at < index) return std::nullopt;
     told += fmt::format(", term {}, index {}", message->term.value, at);
-  } else {
-    const auto other = std::ranges::find(kOtherTypes, type, &OtherType::name);
-    if (other == kOtherTypes.end() || !other->fits(read->body)) return std::nullopt;
   }
   if (--nth > 0) return std::nullopt;
   return told;
 }
 
-}  // namespace lockstep::chaos
+}  // namespace lockstep::sim

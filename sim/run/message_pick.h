@@ -8,7 +8,7 @@
 
 #include "base/result.h"
 
-namespace lockstep::chaos {
+namespace lockstep::sim {
 
 struct MessagePick {
   // vote, vote-reply, append, append-reply, timeout-now, image-offer; or, without term and index:
@@ -25,4 +25,7 @@ struct MessagePick {
   std::optional<std::string> take(std::string_view frame);
 };
 
-}  // namespace lockstep::chaos
+// Of a frame, as MessagePick::type; "": none that can be picked.
+std::string_view message_type(std::string_view frame);
+
+}  // namespace lockstep::sim

@@ -1,10 +1,10 @@
-#include "chaos/message_pick.h"
+#include "sim/run/message_pick.h"
 
 #include <gtest/gtest.h>
 
 #include "wire/frames.h"
 
-namespace lockstep::chaos {
+namespace lockstep::sim {
 namespace {
 
 std::string frame_of(wire::FrameBody body) {
@@ -43,4 +43,4 @@ TEST(MessagePick, refuses_what_can_never_come) {
 }
 
 }  // namespace
-}  // namespace lockstep::chaos
+}  // namespace lockstep::sim
