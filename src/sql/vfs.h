@@ -26,6 +26,7 @@
 #include "sql/page_sums.h"
 #include "sql/temp_files.h"
 #include "sql/vfs_locks.h"
+#include "sql/wal_gather.h"
 #include "sql/wal_tail.h"
 
 namespace lockstep::sql {
@@ -57,6 +58,7 @@ class DatabaseFiles {
   // FrameSums for lanes and failures). This object outlives the file.
   Result<std::unique_ptr<env::File>> open(std::string_view name);
   [[nodiscard]] StateGuard& guard() { return guard_; }
+  [[nodiscard]] WalGather& wal_gather() { return wal_gather_; }
   [[nodiscard]] WalTail& wal_tail() { return wal_tail_; }
   [[nodiscard]] TempSpace& temp_space() { return temp_space_; }
   [[nodiscard]] const TempSpace& temp_space() const { return temp_space_; }
@@ -77,6 +79,7 @@ class DatabaseFiles {
   env::Disk& disk_;
   LockTable locks_;
   StateGuard guard_;
+  WalGather wal_gather_;
   WalTail wal_tail_;
   TempSpace temp_space_;
   PageSums page_sums_;

@@ -45,21 +45,6 @@ int close(sqlite3_file* base) {
   return SQLITE_OK;
 }
 
-int read(sqlite3_file* base, void* into, int bytes, sqlite3_int64 offset) {
-  OpenFile& file = self(base);
-  const std::span<char> buffer(static_cast<char*>(into), static_cast<std::size_t>(bytes));
-  const auto at = static_cast<std::uint64_t>(offset);
-  auto got = file.is_main ? file.file->read(at, buffer)
-                          : file.files.wal_tail().read(*file.file, at, buffer);
-  if (!got) {
-    const bool corrupt = got.error().code == Errc::corrupt;
-    return failed(file, std::move(got).error(), corrupt ? SQLITE_IOERR_DATA : SQLITE_IOERR_READ);
-  }
-  if (*got == buffer.size()) return SQLITE_OK;
-  std::memset(buffer.data() + *got, 0, buffer.size() - *got);
-  return SQLITE_IOERR_SHORT_READ;
-}
-
 // Takes a write that found no room into memory, if its batch cannot be undone any more.
 Status keep_in_tail(OpenFile& file, std::uint64_t offset, std::string_view bytes, Error full) {
   DatabaseFiles& files = file.files;
@@ -84,12 +69,40 @@ Status write_wal(OpenFile& file, std::uint64_t offset, std::string_view bytes) {
   return keep_in_tail(file, offset, bytes, std::move(done).error());
 }
 
+WalGather::Write to_wal(OpenFile& file) {
+  return [&file](std::uint64_t at, std::string_view bytes) { return write_wal(file, at, bytes); };
+}
+
+// Before the writer looks at the WAL, up to the offset `end`. SQLite's result code.
+int catch_up(OpenFile& file, std::uint64_t end = UINT64_MAX) {
+  if (file.is_main || file.access != FileAccess::write) return SQLITE_OK;
+  auto done = file.files.wal_gather().flush_up_to(end, to_wal(file));
+  return done ? SQLITE_OK : failed(file, std::move(done).error(), SQLITE_IOERR_WRITE);
+}
+
+int read(sqlite3_file* base, void* into, int bytes, sqlite3_int64 offset) {
+  OpenFile& file = self(base);
+  const std::span<char> buffer(static_cast<char*>(into), static_cast<std::size_t>(bytes));
+  const auto at = static_cast<std::uint64_t>(offset);
+  if (const int code = catch_up(file, at + buffer.size()); code != SQLITE_OK) return code;
+  auto got = file.is_main ? file.file->read(at, buffer)
+                          : file.files.wal_tail().read(*file.file, at, buffer);
+  if (!got) {
+    const bool corrupt = got.error().code == Errc::corrupt;
+    return failed(file, std::move(got).error(), corrupt ? SQLITE_IOERR_DATA : SQLITE_IOERR_READ);
+  }
+  if (*got == buffer.size()) return SQLITE_OK;
+  std::memset(buffer.data() + *got, 0, buffer.size() - *got);
+  return SQLITE_IOERR_SHORT_READ;
+}
+
 int write(sqlite3_file* base, const void* from, int bytes, sqlite3_int64 offset) {
   OpenFile& file = self(base);
   const auto at = static_cast<std::uint64_t>(offset);
   if (const char* why = guard(file, at)) return refused(file, why);
   const std::string_view buffer(static_cast<const char*>(from), static_cast<std::size_t>(bytes));
-  auto done = file.is_main ? file.file->write(at, buffer) : write_wal(file, at, buffer);
+  auto done = file.is_main ? file.file->write(at, buffer)
+                           : file.files.wal_gather().write(at, buffer, to_wal(file));
   if (!done) return failed(file, std::move(done).error(), SQLITE_IOERR_WRITE);
   if (!file.is_main) file.files.hash().written(at, buffer);
   return SQLITE_OK;
@@ -98,6 +111,7 @@ int write(sqlite3_file* base, const void* from, int bytes, sqlite3_int64 offset)
 int truncate(sqlite3_file* base, sqlite3_int64 size) {
   OpenFile& file = self(base);
   if (const char* why = guard(file, 0)) return refused(file, why);
+  if (const int code = catch_up(file); code != SQLITE_OK) return code;
   if (!file.is_main) file.files.wal_tail().clear();
   auto done = file.file->truncate(static_cast<std::uint64_t>(size));
   if (!done) return failed(file, std::move(done).error(), SQLITE_IOERR_TRUNCATE);
@@ -106,6 +120,7 @@ int truncate(sqlite3_file* base, sqlite3_int64 size) {
 
 int sync(sqlite3_file* base, int) {
   OpenFile& file = self(base);
+  if (const int code = catch_up(file); code != SQLITE_OK) return code;
   auto done = file.file->sync();
   if (!done) return failed(file, std::move(done).error(), SQLITE_IOERR_FSYNC);
   return SQLITE_OK;
@@ -113,6 +128,7 @@ int sync(sqlite3_file* base, int) {
 
 int file_size(sqlite3_file* base, sqlite3_int64* out) {
   OpenFile& file = self(base);
+  if (const int code = catch_up(file); code != SQLITE_OK) return code;
   auto size = file.is_main ? file.file->size() : file.files.wal_tail().size(*file.file);
   if (!size) return failed(file, std::move(size).error(), SQLITE_IOERR_FSTAT);
   *out = static_cast<sqlite3_int64>(*size);
@@ -163,6 +179,9 @@ int shm_lock(sqlite3_file* base, int first, int count, int flags) {
   OpenFile& file = self(base);
   LockTable& locks = file.files.locks();
   if ((flags & SQLITE_SHM_UNLOCK) != 0) {
+    constexpr int kWriter = 0;
+    if (first == kWriter && file.access == FileAccess::write)
+      file.files.wal_gather().end_transaction();
     locks.unlock_slots(file.locks, first, count);
     return SQLITE_OK;
   }
