@@ -175,8 +175,8 @@ function check_include(   name, parts, other, reasoned) {
         !(floor[room] == 6 && (other == "client" || other == "tls")))
       report("floors", room "/ includes what is not below it: " name)
   }
-  # The judge of what src/sql makes of a request must not go through src/sql.
-  if (name == "sqlite3.h" && room != "sql" && top != "tests" && file != "sim/judges/plain_sqlite.cc")
+  # The judge of what src/sql makes of a request must not go through src/sql. Fuzzers make files, as tests do.
+  if (name == "sqlite3.h" && room != "sql" && top != "tests" && top != "fuzz" && file != "sim/judges/plain_sqlite.cc")
     report("sqlite", "sqlite3.h belongs to src/sql alone")
   if (other == "boost" && top != "tests") {
     # Sockets of the strand: only the few files that own one include these.

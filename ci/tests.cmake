@@ -53,8 +53,8 @@ foreach(fuzzer ${fuzzers})
   get_filename_component(name ${fuzzer} NAME_WE)
   string(REPLACE "fuzz_" "" name ${name})
   set(seconds 30)
-  if(name STREQUAL "sql")
-    set(seconds 60)  # its inputs are long
+  if(name MATCHES "^(sql|json|target|users|load|rqlite|shell)$")
+    set(seconds 60)  # what users hand in
   endif()
   lockstep_ci_test(fuzz.${name} 3 ci/fuzz ${name} ${seconds})
   set_tests_properties(ci.fuzz.${name} PROPERTIES RUN_SERIAL FALSE)

@@ -31,6 +31,7 @@ class Replica {
   // What the other holds, by its image; what this one held is gone.
   void become(Replica& other);
   std::uint64_t content();
+  [[nodiscard]] std::uint64_t hash() const { return database_->status().hash; }
 
  private:
   void open();
