@@ -1,6 +1,8 @@
 #include "bench/load.h"
 
+#include <poll.h>
 #include <sys/epoll.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -50,6 +52,7 @@ class Runner {
   ~Runner() { ::close(epoll_); }
 
   Result<Measured> run() {
+    (void)::prctl(PR_SET_TIMERSLACK, 1);  // To wake up late counts as the server's latency.
     for (std::size_t i = 0; i < slots_.size(); ++i) {
       epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLET, .data = {.u64 = i}};
       ::epoll_ctl(epoll_, EPOLL_CTL_ADD, slots_[i].connection.descriptor(), &event);
@@ -91,15 +94,21 @@ class Runner {
     return {};
   }
 
+  // Or until something comes. epoll counts milliseconds, and to spin through the last one would
+  // take a processor from the server.
+  void sleep_until_due() const {
+    const Nanos left =
+        std::clamp<Nanos>(next_due_ - Clock::now(), Nanos{0}, std::chrono::milliseconds(100));
+    const timespec timeout{.tv_sec = 0, .tv_nsec = left.count()};
+    pollfd all{.fd = epoll_, .events = POLLIN, .revents = 0};
+    (void)::ppoll(&all, 1, &timeout, nullptr);
+  }
+
   Status wait() {
     epoll_event events[64];
-    int timeout_ms = 100;
-    if (options_.rate > 0 && !idle_.empty()) {
-      const auto until =
-          std::chrono::duration_cast<std::chrono::milliseconds>(next_due_ - Clock::now());
-      timeout_ms = static_cast<int>(std::clamp<std::int64_t>(until.count(), 0, 100));
-    }
-    const int count = ::epoll_wait(epoll_, events, 64, timeout_ms);
+    const bool is_paced = options_.rate > 0 && !idle_.empty();
+    if (is_paced) sleep_until_due();
+    const int count = ::epoll_wait(epoll_, events, 64, is_paced ? 0 : 100);
     for (int i = 0; i < count; ++i) TRY(serve(events[i].data.u64));
     return {};
   }
