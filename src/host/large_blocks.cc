@@ -2,12 +2,14 @@
 
 #include <malloc.h>
 #include <pthread.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 
 #include <array>
 #include <chrono>
 #include <condition_variable>
 #include <cstdlib>
+#include <memory>
 #include <mutex>
 #include <thread>
 
@@ -68,6 +70,14 @@ class Bin {
 constinit thread_local Bin* bin_of_thread = nullptr;
 
 }  // namespace
+
+void* with_huge_pages(void* block, std::size_t bytes) noexcept {
+  constexpr std::size_t kHugePage = 2u << 20;
+  void* first = block;
+  if (bytes >= 8 * kHugePage && std::align(kHugePage, kHugePage, first, bytes) != nullptr)
+    (void)::madvise(first, bytes / kHugePage * kHugePage, MADV_HUGEPAGE);
+  return block;
+}
 
 void leave_large_blocks_to_others() {
   static Bin* const bin = new Bin;  // As its thread, it ends with the process.

@@ -17,6 +17,8 @@ namespace {
 
 // So many turns may come before a job that waits for a quiet moment.
 constexpr int kTurnsBeforeJobMax = 256;
+// And none as long as this: where a long body comes or goes, they follow each other without a gap.
+constexpr Duration kTurnBeforeJobMax = microseconds(100);
 
 }  // namespace
 
@@ -72,12 +74,15 @@ WallTime Loop::wall() const {
 
 void Loop::begin_turn() {
   const TimePoint now = boot_time();
+  const bool was_long = in_turn_ && now - now_ > kTurnBeforeJobMax;
   end_turn(now);
   in_turn_ = true;
   now_ = now;
   ++turn_;
-  if (state_->jobs.empty() || ++state_->turns_before_job <= kTurnsBeforeJobMax) return;
-  pass_all_on();
+  if (state_->jobs.empty()) return;
+  // The first is the turn that made the offer.
+  const int turns = ++state_->turns_before_job;
+  if (turns > kTurnsBeforeJobMax || (turns > 1 && was_long)) pass_all_on();
 }
 
 void Loop::end_turn(TimePoint now) {

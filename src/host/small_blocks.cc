@@ -51,7 +51,8 @@ struct Keeper {
     thread_local const Keeper keeper;
   }
   for (;;) {
-    if (void* const block = std::malloc(bytes)) return block;
+    if (void* const block = std::malloc(bytes))
+      return lockstep::host::with_huge_pages(block, bytes);
     const std::new_handler handler = std::get_new_handler();
     if (handler == nullptr) throw std::bad_alloc();
     handler();

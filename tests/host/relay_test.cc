@@ -214,10 +214,26 @@ TEST_F(LanesAtHome, a_busy_strand_passes_its_job_on) {
         kApply, [] {},
         [&] {
           EXPECT_EQ(lanes_.counts(kApply).elsewhere, 1u);
-          EXPECT_GT(turns, 10);
+          EXPECT_GT(turns, 1);
           loop_.stop();
         });
   });
+}
+
+// As while a long body comes: a short read waited for 256 of them.
+TEST_F(LanesAtHome, a_job_waits_for_no_row_of_long_turns) {
+  int turns = 0;
+  std::function<void()> toil = [&] {
+    if (lanes_.counts(kApply).elsewhere > 0) return loop_.stop();
+    ++turns;
+    std::this_thread::sleep_for(milliseconds(1));
+    loop_.post(toil);
+  };
+  tell([&] {
+    loop_.post(toil);
+    lanes_.run(kApply, [] {}, [] {});
+  });
+  EXPECT_LE(turns, 2);
 }
 
 TEST_F(LanesAtHome, stopping_waits_for_a_job_that_another_strand_thread_began) {
