@@ -278,15 +278,22 @@ void Machine::receive(std::string frame) {
 
 namespace {
 
-// The way of a long answer to a client that takes all of it at once.
+// The way of a long answer to a client that takes all of it at once; or, if it has the header
+// "x-stalls" and jobs can pause, nothing until it leaves.
 class SimOutlet final : public api::Outlet {
  public:
+  SimOutlet(const api::Request& request, std::weak_ptr<Gate> gate) : gate_(std::move(gate)) {
+    for (const auto& [name, value] : request.headers)
+      if (name == "x-stalls") stalled_ = request.demand;
+  }
   void begin(api::Response head) override { begun_ = std::move(head); }
   bool put(std::string piece) override {
+    while (is_stalled() && Fiber::pause(milliseconds(10))) {
+    }
     begun_->body += piece;
-    return true;
+    return stalled_ == nullptr;
   }
-  void close() override {}
+  void close() override { closed_ = true; }
   // What the client has got in the end, with the rest.
   api::Response complete(api::Response rest) {
     rest.is_broken = rest.is_broken && begun_;
@@ -297,6 +304,13 @@ class SimOutlet final : public api::Outlet {
   }
 
  private:
+  [[nodiscard]] bool is_stalled() const {
+    return stalled_ && !stalled_->has_ended() && !closed_ && gate_.lock()->alive();
+  }
+
+  std::weak_ptr<Gate> gate_;
+  std::shared_ptr<sql::Demand> stalled_;
+  bool closed_ = false;
   std::optional<api::Response> begun_;
 };
 
@@ -304,7 +318,7 @@ class SimOutlet final : public api::Outlet {
 
 bool Machine::handle(api::Request request, api::Responder::Sink answer) {
   if (!running()) return false;
-  const auto outlet = std::make_shared<SimOutlet>();
+  const auto outlet = std::make_shared<SimOutlet>(request, process_->gate);
   auto sink = [gate = process_->gate, outlet,
                answer = std::move(answer)](api::Response response) mutable {
     if (gate->alive()) answer(outlet->complete(std::move(response)));

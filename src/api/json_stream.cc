@@ -19,6 +19,7 @@ JsonStream::JsonStream(const Context& context, const RenderOptions& options,
 
 void JsonStream::begin() {
   writer_.reset();
+  if (has_taken_) std::string().swap(out_);
   state_ = {};
   has_taken_ = false;
 }

@@ -8,7 +8,7 @@ namespace lockstep::host {
 namespace {
 
 // With this much waiting the lane waits, too.
-constexpr std::size_t kWaitingBytesMax = 512u << 10;
+constexpr std::size_t kWaitingBytesMax = 256u << 10;
 
 }  // namespace
 

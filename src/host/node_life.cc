@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/rng.h"
+#include "host/descriptors.h"
 #include "host/join_resolver.h"
 #include "host/loop.h"
 #include "host/thread_lanes.h"
@@ -28,11 +29,22 @@ unsigned reads_at_once() {
   return std::clamp(std::thread::hardware_concurrency(), kReadsAtOnceMin, kReadsAtOnceMax);
 }
 
+// For answers whose clients have stalled. Each may have three files open, and files have as many
+// descriptors as links do.
+unsigned spare_lanes() {
+  constexpr std::size_t kMax = 20;
+  constexpr std::size_t kDescriptorsEach = 16;
+  static const std::size_t lanes = std::min(kMax, share_descriptors().links / kDescriptorsEach);
+  return static_cast<unsigned>(lanes);
+}
+
 }  // namespace
 
 // What is new in each life. Either `node` or `repair` or `resolver` is there.
 struct NodeLife::Life {
-  explicit Life(Loop& loop) : turns(loop), lanes(loop, reads_at_once() + kReserveLanes) {}
+  explicit Life(Loop& loop)
+      : turns(loop),
+        lanes(loop, reads_at_once() + kReserveLanes + spare_lanes(), reads_at_once()) {}
   // First the lanes, whose running jobs use what the node owns; then tasks that hold node state;
   // the node last.
   ~Life() {
@@ -103,6 +115,7 @@ node::NodeOptions NodeLife::options_of_this_life() const {
   options.may_join = !options_.config.join.empty();
   options.was_member = was_member_;
   options.reads_at_once = reads_at_once();
+  options.spare_read_lanes = spare_lanes();
   options.expect.patience = time_to_form();
   return options;
 }

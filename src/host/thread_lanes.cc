@@ -17,7 +17,7 @@ constexpr Duration kWatchInterval = milliseconds(50);
 
 }  // namespace
 
-ThreadLanes::ThreadLanes(Loop& loop, unsigned read_lanes)
+ThreadLanes::ThreadLanes(Loop& loop, unsigned read_lanes, unsigned short_lanes)
     : loop_(loop), read_lanes_(read_lanes), completions_(std::make_shared<Completions>(loop)) {
   CHECK(read_lanes_ >= 1);
   const auto add = [this](const Lane::Traits& traits) {
@@ -28,7 +28,7 @@ ThreadLanes::ThreadLanes(Loop& loop, unsigned read_lanes)
   add({.name = "image", .offers = false, .gives_way = false});
   add({.name = "scrub", .offers = false, .gives_way = false, .is_humble = true});
   for (unsigned k = 0; k < read_lanes_; ++k)
-    add({.name = "read" + std::to_string(k), .offers = true, .gives_way = true});
+    add({.name = "read" + std::to_string(k), .offers = k < short_lanes, .gives_way = true});
 }
 
 ThreadLanes::~ThreadLanes() {

@@ -26,7 +26,8 @@ class Loop;
 class ThreadLanes final : public env::Lanes {
  public:
   // Starts the threads. `loop` outlives this object.
-  ThreadLanes(Loop& loop, unsigned read_lanes);
+  // The first `short_lanes` of the read lanes are those whose jobs are likely to be short.
+  ThreadLanes(Loop& loop, unsigned read_lanes, unsigned short_lanes = ~0u);
   ~ThreadLanes() override;  // stop()
   ThreadLanes(const ThreadLanes&) = delete;
   ThreadLanes& operator=(const ThreadLanes&) = delete;

@@ -81,7 +81,7 @@ Status open_database(env::Env env, const NodeOptions& options, Storage& storage)
   auto database = sql::Database::open(env.disk, options.database);
   if (!database) return std::unexpected(about("database", std::move(database).error()));
   storage.database = std::move(*database);
-  for (unsigned i = 0; i < env.lanes.read_lanes(); ++i) {
+  for (unsigned i = 0; i + options.spare_read_lanes < env.lanes.read_lanes(); ++i) {
     TRY_ASSIGN(auto reader, storage.database->new_reader());
     storage.readers.push_back(std::move(reader));
   }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <map>
 #include <utility>
 
 #include "base/check.h"
@@ -11,13 +10,10 @@ namespace lockstep::node {
 namespace {
 
 constexpr std::size_t kReadsPerJobMax = 32;
-// A job that has taken this long is a long read's. So often a read looks at its db_timeout, too.
-constexpr Duration kLongJob = milliseconds(10);
-
-// New reads are put on trial for so long after a long one was seen.
-constexpr Duration kTrialsLast = seconds(2);
+// Enough for a few hundred rows: a tenth of a millisecond or so.
+constexpr std::uint64_t kTrialSteps = 3'000;
 // Lengthy reads that got no lane for so long may take the last one.
-constexpr Duration kLengthyPatience = 5 * kLongJob;
+constexpr Duration kLengthyPatience = milliseconds(50);
 // A longer db_timeout is as good, and might not fit.
 constexpr Duration kTimeoutMax = std::chrono::hours(24 * 365);
 // For fewer reads a transaction that they share costs more than it saves.
@@ -46,7 +42,13 @@ ReadPool::ReadPool(env::Env env, std::vector<std::unique_ptr<sql::Reader>> reade
       watcher_(env, kLongJob, [this] { watch(); }) {
   CHECK(!readers.empty());
   CHECK(options_.at_once > 0);
-  for (auto& reader : readers) lanes_.push_back({.reader = std::move(reader), .batch = nullptr});
+  for (auto& reader : readers)
+    lanes_.push_back({.number = static_cast<unsigned>(lanes_.size()),
+                      .reader = std::move(reader),
+                      .batch = nullptr});
+  for (unsigned end = env.lanes.read_lanes(); end > lanes_.size(); --end)
+    spares_.push_back(end - 1);
+  CHECK(spares_.empty() || options_.open_spare);
 }
 
 void ReadPool::query(std::string command, ReadTerms&& terms, LogIndex raft_index, AnswerFn&& done) {
@@ -71,29 +73,6 @@ void ReadPool::run(std::move_only_function<void()> work, std::move_only_function
 
 bool ReadPool::is_full() const {
   return queue_.size() + lengthy_.size() + put_off_.size() >= options_.queue_max;
-}
-
-void ReadPool::interrupt(Duration age) {
-  for (Lane& lane : lanes_) {
-    if (!lane.batch || env_.clock.now() - lane.batch->since < age) continue;
-    lane.reader->interrupt();
-    end_stream(lane);
-  }
-}
-
-void ReadPool::retire() {
-  for (const Lane& lane : lanes_) {
-    lane.reader->retire();
-    end_stream(lane);
-  }
-}
-
-// The reader may be waiting for its client, and hears nothing else.
-void ReadPool::end_stream(const Lane& lane) {
-  const std::size_t begun = lane.batch ? lane.batch->row.begun() : 0;
-  if (begun == 0) return;
-  const auto* query = std::get_if<Query>(&lane.batch->jobs[begun - 1]->task);
-  if (query != nullptr && query->terms.stream) query->terms.stream->end();
 }
 
 bool ReadPool::is_long(const Lane& lane) const {
@@ -137,7 +116,10 @@ void ReadPool::pump_lengthy() {
     const bool is_overdue = env_.clock.now() - lengthy_moved_ >= kLengthyPatience;
     if (!leaves_a_lane && !has_no_other && !is_overdue) return;
     lengthy_moved_ = env_.clock.now();
-    start(Source::lengthy, lengthy_, lengthy_.begin(), 1);
+    // By turns from both ends: who comes behind a burst of long reads does not wait for all of them
+    // to be found out, and none of those waits for ever.
+    const bool newest = std::exchange(newest_next_, !newest_next_);
+    start(Source::lengthy, lengthy_, newest ? std::prev(lengthy_.end()) : lengthy_.begin(), 1);
   }
 }
 
@@ -187,7 +169,7 @@ void ReadPool::start(Source source, Jobs& from, Jobs::iterator first, std::size_
   lane->source = source;
   lane->batch->on_trial = source == Source::queue && lane->batch->since < trials_until_;
   watcher_.start();
-  const auto number = static_cast<unsigned>(lane - lanes_.data());
+  const unsigned number = lane->number;
   env_.lanes.run(
       {env::LaneKind::read, number},
       [reader = lane->reader.get(), batch = lane->batch, seats = seats_] {
@@ -203,12 +185,19 @@ void ReadPool::work(sql::Reader& reader, Batch& batch, sql::Seats& seats) {
   while (const auto i = batch.row.begin_next()) {
     Job& job = *batch.jobs[*i];
     if (auto* query = std::get_if<Query>(&job.task)) {
-      query->result.emplace(reader.query(
-          query->command, {.demand = query->terms.demand.get(),
-                           .stream = query->terms.stream.get(),
-                           .seats = job.seat == Job::Seat::held ? nullptr : &seats,
-                           .trial_steps = batch.on_trial && !query->terms.first ? 3000u : 0u}));
-      if (!*query->result && query->deadline == kNever) set_deadline(*query, batch.since);
+      query->result.emplace(
+          reader.query(query->command,
+                       {.demand = query->terms.demand.get(),
+                        .stream = query->terms.stream.get(),
+                        .seats = job.seat == Job::Seat::held ? nullptr : &seats,
+                        .trial_steps = batch.on_trial && !query->terms.first ? kTrialSteps : 0}));
+      if (*query->result) {
+        query->too_late = {};  // It may be long.
+        continue;
+      }
+      // Thousands may come to wait, and none of them with the beginning of its answer.
+      if (query->terms.stream) query->terms.stream->begin();
+      if (query->deadline == kNever) set_deadline(*query, batch.since);
     } else if (auto* classify = std::get_if<Classify>(&job.task)) {
       classify->read_only = reader.is_read_only(classify->command);
     } else {
@@ -227,16 +216,37 @@ void ReadPool::set_deadline(Query& query, TimePoint began) {
                                    sql::error_result(sql::kQueryTimeout, true));
 }
 
-void ReadPool::finish(unsigned lane) {
-  const auto batch = std::exchange(lanes_[lane].batch, nullptr);
-  ++idle_;
+// What the lane has done. Behind a parked one there is a spare one more.
+std::shared_ptr<ReadPool::Batch> ReadPool::release(unsigned number) {
+  if (const auto lane = std::ranges::find(lanes_, number, &Lane::number); lane != lanes_.end()) {
+    ++idle_;
+    return std::move(lane->batch);
+  }
+  const auto parked = std::ranges::find(parked_, number, &Lane::number);
+  CHECK(parked != parked_.end());
+  auto batch = std::move(parked->batch);
+  // The first lanes are those for short reads, which a world may know: the pool gets them back.
+  const auto last_idle =
+      std::find_if(lanes_.rbegin(), lanes_.rend(), [](const Lane& lane) { return !lane.batch; });
+  if (last_idle != lanes_.rend() && last_idle->number > number) std::swap(*last_idle, *parked);
+  std::ranges::sort(lanes_, {}, &Lane::number);
+  close(std::move(*parked));
+  parked_.erase(parked);
+  seats_->add(-1);
+  return batch;
+}
+
+void ReadPool::finish(unsigned number) {
+  const auto batch = release(number);
   // Null: it is in a queue again.
   for (std::unique_ptr<Job>& job : batch->jobs) {
     const auto* query = job ? std::get_if<Query>(&job->task) : nullptr;
     if (query == nullptr) continue;
     if (std::exchange(job->seat, Job::Seat::none) == Job::Seat::held) seats_->give_back();
     const Result<sql::CommandResult>& result = *query->result;
-    if (!result && !queue_again(job, result.error().code)) return failed_(result.error());
+    if (result) continue;
+    job->ran = std::max(job->ran, env_.clock.now() - batch->since);
+    if (!queue_again(job, result.error().code)) return failed_(result.error());
   }
   if (!batch->end) return failed_(batch->end.error());
   pump();
@@ -265,62 +275,6 @@ bool ReadPool::queue_again(std::unique_ptr<Job>& job, Errc why) {
   if (why == Errc::refused) job->seat = Job::Seat::wanted;
   put_off_.push_back(std::move(job));
   return true;
-}
-
-void ReadPool::watch() {
-  for (Lane& lane : lanes_) {
-    if (lane.batch) lane.reader->tell_time(env_.clock.now());
-    if (!is_long(lane)) continue;
-    if (lane.source != Source::asides) trials_until_ = env_.clock.now() + kTrialsLast;
-    take_back(lane);
-  }
-  if (idle_ == lanes_.size()) watcher_.stop();
-  if (long_ones() > long_max_) put_off_newest(long_ones() - long_max_);
-  pump();
-  drop_unwanted();
-}
-
-// They have done the least that will have been in vain. Nothing comes after them in their jobs by
-// now.
-void ReadPool::put_off_newest(std::size_t count) {
-  std::multimap<TimePoint, Lane*, std::greater<>> running;
-  for (Lane& lane : lanes_)
-    if (is_long(lane) && lane.source != Source::put_off && lane.batch->row.begun() > 0)
-      running.emplace(lane.batch->since, &lane);
-  for (const auto& [since, lane] : running) {
-    if (count == 0) return;
-    if (lane->reader->put_off()) --count;
-  }
-}
-
-// Those whose client has gone, or whose time is up, need not wait for a lane to end.
-void ReadPool::drop_unwanted() {
-  std::vector<std::unique_ptr<Job>> unwanted;
-  for (Jobs* jobs : {&lengthy_, &put_off_}) {
-    for (std::unique_ptr<Job>& job : *jobs) {
-      Query& query = std::get<Query>(job->task);
-      if (query.terms.demand && query.terms.demand->has_ended()) {
-        query.result = sql::CommandResult{.statements = {}, .error = "nobody wants the answer"};
-      } else if (query.deadline <= env_.clock.now()) {
-        query.result = std::move(query.too_late);
-      } else {
-        continue;
-      }
-      // What it has taken of the last run is void.
-      if (query.terms.stream) query.terms.stream->begin();
-      unwanted.push_back(std::move(job));
-    }
-    std::erase(*jobs, nullptr);
-  }
-  for (const std::unique_ptr<Job>& job : unwanted) answer(*job);
-}
-
-// A lane that has not begun at all waits for a processor, not for a read.
-void ReadPool::take_back(Lane& lane) {
-  if (lane.batch->row.begun() == 0) return;
-  const auto rest = lane.batch->row.cut();
-  for (std::size_t i = rest.end; i > rest.first; --i)
-    queue_.push_front(std::move(lane.batch->jobs[i - 1]));
 }
 
 }  // namespace lockstep::node

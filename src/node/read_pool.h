@@ -6,7 +6,10 @@
 // lane, kept in reserve maybe, takes its place. But long reads never take the last lanes: those
 // that are too many are put off, and begin anew when one of the others has ended. So they wait for
 // each other, and nobody else waits for them. Those whose answers go out while they are made wait
-// for their clients, too; they leave some of the lanes for long reads to others.
+// for their clients, too; they leave some of the lanes for long reads to others. One whose client
+// takes nothing while another wants its seat is parked: a spare lane takes its place in the pool.
+// And the newest long read gives way to one that has had far less time, so that a read of a tenth
+// of a second does not wait for those of minutes.
 //
 // To find out by the clock that a read is long takes a lane 10 ms, and behind fifty of them a short
 // one would wait for a quarter of a second. So while long reads are about, each new one is first
@@ -40,8 +43,10 @@ class ReadPool {
   struct Options {
     unsigned at_once = 1;         // lanes that work at once, long reads not counted; at least 1
     std::uint64_t queue_max = 0;  // reads that wait
+    // A reader for a spare lane, called on that lane.
+    std::function<Result<std::unique_ptr<sql::Reader>>()> open_spare = {};
   };
-  // One reader per read lane.
+  // A reader for each of the first read lanes; the others are spare.
   // `failed`: a read found the disk broken or the database damaged; final.
   ReadPool(env::Env env, std::vector<std::unique_ptr<sql::Reader>> readers, Options options,
            std::function<void(Error)> failed);
@@ -83,6 +88,7 @@ class ReadPool {
     std::variant<Query, Classify, Aside> task;
     // For an answer so long that the lane waits for its client.
     enum class Seat : unsigned char { none, wanted, held } seat = Seat::none;
+    Duration ran{};  // its longest run so far
   };
   using Jobs = std::deque<std::unique_ptr<Job>>;
   // What a lane was given. The turns may take back what it has not begun.
@@ -98,10 +104,14 @@ class ReadPool {
   // Where a lane's jobs come from. What was put off is a long read from the start.
   enum class Source : unsigned char { queue, lengthy, put_off, asides };
   struct Lane {
+    unsigned number = 0;
     std::unique_ptr<sql::Reader> reader;
     std::shared_ptr<Batch> batch;  // under way
     Source source = Source::queue;
   };
+
+  // A job that has taken this long is a long read's. So often a read looks at its db_timeout, too.
+  static constexpr Duration kLongJob = milliseconds(10);
 
   [[nodiscard]] bool is_full() const;
   void pump();
@@ -117,13 +127,21 @@ class ReadPool {
   void start(Source source, Jobs& from, Jobs::iterator first, std::size_t count);
   static void work(sql::Reader& reader, Batch& batch, sql::Seats& seats);
   static void set_deadline(Query& query, TimePoint began);
-  void finish(unsigned lane);
+  void finish(unsigned number);
+  std::shared_ptr<Batch> release(unsigned number);
   static void answer(Job& job);
   bool queue_again(std::unique_ptr<Job>& job, Errc why);
   Jobs::iterator next_put_off();
+
+  // read_pool_watch.cc
   void watch();
   void take_back(Lane& lane);
   void put_off_newest(std::size_t count);
+  void rotate();
+  Lane* stalled_lane();
+  void open_spare();
+  void park(Lane spare);
+  void close(Lane lane);
   static void end_stream(const Lane& lane);
   void drop_unwanted();
 
@@ -134,12 +152,17 @@ class ReadPool {
   const std::size_t long_max_;         // lanes that long reads may have
   std::shared_ptr<sql::Seats> seats_;  // of those, for reads whose clients take their time
   std::function<void(Error)> failed_;
+  std::vector<Lane> parked_;      // each with a job
+  std::vector<unsigned> spares_;  // numbers of lanes without a reader
+  bool opening_ = false;          // one of those
+  bool retired_ = false;
   Jobs queue_;
   Jobs lengthy_;
   Jobs asides_;
   Jobs put_off_;  // while long_max_ others run
   TimePoint trials_until_ = TimePoint::min();
   TimePoint lengthy_moved_{};  // one was begun, or none was waiting
+  bool newest_next_ = false;   // of the lengthy ones
   Ticker watcher_;             // while a lane works
   Lifeline life_;
 };

@@ -15,6 +15,8 @@ namespace {
 // What would hold more bytes than this is an error instead. (What has a stream never does.)
 constexpr std::size_t kReadBytesMax = 256u << 20;
 
+// Of a part and of what SQLite holds for the query.
+constexpr std::uint64_t kLightBytesMax = 4u << 20;
 // Bytes of a long answer.
 constexpr std::uint64_t kCacheKeptFor = 1u << 20;
 
@@ -151,6 +153,7 @@ Status ConnectionReader::give(Rows* rows, Found& found) {
   // Many may come to wait for their clients, each with a cache of pages that were read once.
   if ((found.given + found.bytes) / kCacheKeptFor != found.given / kCacheKeptFor)
     sqlite3_db_release_memory(connection_->handle());
+  is_heavy_ = found.bytes + connection_->meter().held() > kLightBytesMax;
   found.given += std::exchange(found.bytes, 0);
   if (!found.seated && found.given >= whole_bytes_) {
     Seats* const seats = found.asker.seats;

@@ -24,7 +24,8 @@ class ConnectionReader final : public Reader {
   bool put_off() override { return interruption_.put_off(); }
   void retire() override { interruption_.ask_for_good(); }
   void tell_time(TimePoint now) override { interruption_.tell_time(now); }
-  Duration stalled_for() override { return interruption_.waited(); }
+  // Zero for one that holds much: there are to be no more of those than there are seats.
+  Duration stalled_for() override { return is_heavy_ ? Duration::zero() : interruption_.waited(); }
 
   // For tests that hold a snapshot open across the writer's work.
   [[nodiscard]] Connection& connection() { return *connection_; }
@@ -65,6 +66,7 @@ class ConnectionReader final : public Reader {
   StatementCache cache_;
   const std::uint64_t part_bytes_;
   const std::uint64_t whole_bytes_;
+  SharedWord<bool> is_heavy_ = false;  // the query, when it last gave a part
   bool in_row_ = false;
   std::string schema_version_;  // after the last trial that failed
 };

@@ -1,121 +1,8 @@
 // Who waits for a long read: its own client, and nobody else.
-#include "node/read_pool.h"
+#include "tests/node/read_pool_rig.h"
 
-#include <gtest/gtest.h>
-
-#include <functional>
-#include <map>
-#include <optional>
-#include <string>
-#include <vector>
-
-#include "sim/machine/disk.h"
-#include "tests/manual_turns.h"
-
-namespace lockstep::node {
+namespace lockstep::node::pool_rig {
 namespace {
-
-// A lane's job runs when the test says so.
-class ManualLanes final : public env::Lanes {
- public:
-  static constexpr unsigned kLanes = 4;
-  void run(env::LaneId lane, env::Task work, env::Task done) override {
-    EXPECT_FALSE(jobs_[lane.number]);
-    jobs_[lane.number] = Job{std::move(work), std::move(done)};
-  }
-  [[nodiscard]] unsigned read_lanes() const override { return kLanes; }
-  [[nodiscard]] bool has_job(unsigned lane) { return jobs_[lane].has_value(); }
-  void finish(unsigned lane) {
-    ASSERT_TRUE(jobs_[lane]);
-    jobs_[lane]->work();
-    Job job = std::move(*std::exchange(jobs_[lane], std::nullopt));
-    job.done();
-  }
-
- private:
-  struct Job {
-    env::Task work;
-    env::Task done;
-  };
-  std::map<unsigned, std::optional<Job>> jobs_;
-};
-
-class NoPeers final : public env::Peers {
-  void send(const std::string&, std::string) override {}
-};
-class NoLog final : public LogSink {
-  void write(LogLevel, std::string_view, std::string_view) override {}
-};
-
-// Answers a command with its own text. In the middle of a long one, `meanwhile` happens.
-class SlowReader final : public sql::Reader {
- public:
-  SlowReader(const std::function<void()>& meanwhile, std::optional<TimePoint>& told)
-      : meanwhile_(meanwhile), told_(told) {}
-  Result<sql::CommandResult> query(std::string_view command, const sql::Asker& asker) override {
-    put_off_ = false;
-    if (asker.trial_steps > 0 && command.contains("lengthy")) return fail(Errc::timeout, "");
-    // Its client takes its time.
-    const bool sends = command.starts_with("sent");
-    if (sends && asker.seats != nullptr && !asker.seats->take()) return fail(Errc::refused, "");
-    if (sends || command.starts_with("long")) meanwhile_();
-    if (sends && asker.seats != nullptr) asker.seats->give_back();
-    if (put_off_) return fail(Errc::busy, "put off");
-    return sql::CommandResult{.statements = {}, .error = std::string(command)};
-  }
-  void begin_row() override {}
-  Status end_row() override { return {}; }
-  bool is_read_only(std::string_view) override { return true; }
-  void interrupt() override {}
-  bool put_off() override { return put_off_ = true; }
-  void retire() override {}
-  void tell_time(TimePoint now) override { told_ = now; }
-  Duration stalled_for() override { return {}; }
-
- private:
-  const std::function<void()>& meanwhile_;
-  std::optional<TimePoint>& told_;
-  bool put_off_ = false;
-};
-
-class LongReads : public testing::Test {
- protected:
-  void begin(unsigned at_once) {
-    std::vector<std::unique_ptr<sql::Reader>> readers;
-    for (unsigned i = 0; i < ManualLanes::kLanes; ++i)
-      readers.push_back(std::make_unique<SlowReader>(meanwhile_, told_[i]));
-    pool_.emplace(env::Env{clock_, turns_, lanes_, disk_, peers_, log_}, std::move(readers),
-                  ReadPool::Options{.at_once = at_once, .queue_max = 100},
-                  [](const Error& error) { FAIL() << error.text; });
-  }
-  void ask(const std::string& command, ReadTerms terms = {}) {
-    pool_->query(command, std::move(terms), {}, [this](const Result<Answer>& answer) {
-      answered_.push_back(answer.value().result.error);
-    });
-  }
-  // Runs turns until there is a job for this lane, and does it.
-  void finish_when_there(unsigned lane) {
-    while (!lanes_.has_job(lane)) ASSERT_TRUE(turns_.run_next());
-    lanes_.finish(lane);
-  }
-  std::vector<unsigned> busy() {
-    std::vector<unsigned> found;
-    for (unsigned i = 0; i < ManualLanes::kLanes; ++i)
-      if (lanes_.has_job(i)) found.push_back(i);
-    return found;
-  }
-
-  ManualClock clock_;
-  ManualTurns turns_{clock_};
-  ManualLanes lanes_;
-  sim::SimDisk disk_{Rng(1)};
-  NoPeers peers_;
-  NoLog log_;
-  std::function<void()> meanwhile_ = [] {};
-  std::optional<TimePoint> told_[ManualLanes::kLanes];
-  std::vector<std::string> answered_;
-  std::optional<ReadPool> pool_;
-};
 
 using Lanes = std::vector<unsigned>;
 using Answers = std::vector<std::string>;
@@ -356,5 +243,59 @@ TEST_F(Trials, the_time_of_a_read_runs_while_it_waits_for_a_lane) {
   EXPECT_EQ(error, sql::kQueryTimeout);
 }
 
+TEST_F(Trials, a_lengthy_read_behind_a_burst_does_not_wait_for_all_of_it) {
+  begin_warily(1);
+  for (int i = 0; i < 30; ++i) ask("lengthy");
+  ask("lengthy, last");
+  finish_all();
+  ASSERT_EQ(answered_.size(), 31u);
+  EXPECT_EQ(answered_[1], "lengthy, last");
+}
+
+TEST_F(LongReads, the_newest_gives_way_to_one_that_has_had_far_less_time) {
+  begin(1);
+  unsigned under_way = 0;
+  meanwhile_ = [&] {
+    const unsigned number = ++under_way;
+    if (number < 4) {
+      ask("long " + std::to_string(number + 1));
+      finish_when_there(number);
+    }
+    // The fourth is put off as one too many, and then the third for it.
+    const int looks = number == 4 ? 2 : number == 3 ? 12 : 0;
+    for (int i = 0; i < looks; ++i) ASSERT_TRUE(turns_.run_next());
+    if (number == 2) lanes_.finish(3);
+  };
+  ask("long 1");
+  lanes_.finish(0);
+  lanes_.finish(3);
+  EXPECT_EQ(answered_, (Answers{"long 4", "long 2", "long 1", "long 3"}));
+}
+
+// One that began anew was never put off again, and so all lanes could be taken.
+TEST_F(LongReads, one_that_began_anew_makes_room_for_those_that_cannot_be_put_off) {
+  begin(1);
+  const auto look = [this] { ASSERT_TRUE(turns_.run_next() && turns_.run_next()); };
+  const auto beside = [this](const char* command, unsigned lane) {
+    ask(command);
+    finish_when_there(lane);
+  };
+  const std::vector<std::function<void()>> steps = {
+      [&] { beside("long 2", 1); },
+      [&] {
+        beside("long 3", 2);
+        lanes_.finish(3);
+      },
+      [&] { beside("long 4", 3); },
+      look,                        // the fourth is one too many
+      [&] { beside("sent", 2); },  // it has begun anew
+      look};
+  std::size_t next = 0;
+  meanwhile_ = [&] { steps.at(next++)(); };
+  ask("long 1");
+  lanes_.finish(0);
+  EXPECT_EQ(answered_, (Answers{"long 3", "sent", "long 2", "long 1"}));
+}
+
 }  // namespace
-}  // namespace lockstep::node
+}  // namespace lockstep::node::pool_rig
