@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "sim/machine/turn_watch.h"
+
 namespace lockstep::sim {
 
 void Gate::pass(Wake wake, env::Task task) {
@@ -12,7 +14,10 @@ void Gate::pass(Wake wake, env::Task task) {
   }
   // The task may end the process, and with it the last outside share of this gate.
   const auto self = shared_from_this();
-  task();
+  {
+    const TurnWatch watch(wake != Wake::job);
+    task();
+  }
   if (alive_ && wake != Wake::job) after_each_();
 }
 

@@ -104,6 +104,7 @@ void SimLanes::end_jobs() {
 }
 
 void SimLanes::worked(Lane& lane) {
+  lane.jobs.front().work = nullptr;  // What it owned is released on the lane, in no turn.
   const Duration computing = draw_up_to(lane.rng, options_.work_max);
   const Duration took = computing + options_.take_disk_time();
   gate_->at(queue_.now() + took, Wake::lane, [this, &lane] { finish(lane); });
@@ -112,7 +113,6 @@ void SimLanes::worked(Lane& lane) {
 void SimLanes::finish(Lane& lane) {
   Job job = std::move(lane.jobs.front());
   lane.jobs.pop_front();
-  job.work = nullptr;  // What the work owned is released on the lane, before `done` is a turn.
   start_next(lane);
   job.done();
 }

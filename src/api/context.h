@@ -58,6 +58,7 @@ struct Exchange {
   bool sent_again = false;  // only with the bug forward_retried
   std::optional<ReadAt> read_at = {};
   std::shared_ptr<JsonStream> stream = {};  // of the read under way
+  std::shared_ptr<void> memory = {};        // see HandlerOptions::take_memory
 
   // Nobody wants the answer any more.
   [[nodiscard]] bool client_left() const {

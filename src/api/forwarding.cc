@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/aside.h"
 #include "api/long_answers.h"
 #include "api/replies.h"
 #include "api/routes.h"
@@ -78,16 +79,28 @@ void on_reply(Context& context, ExchangePtr exchange, Result<wire::ForwardReply>
   }
 }
 
-wire::Forward forward_of(const Request& request) {
+wire::Forward forward_of(const Request& request, std::string body) {
   wire::Forward forward;
   forward.method = request.method;
   forward.target = request.target;
   // This node has judged the client; its password goes no further.
   for (const auto& header : request.headers)
     if (header.first != "authorization") forward.headers.push_back(header);
-  forward.body =
-      request.body;  // a copy: a refusal by the other side leaves it to be sent elsewhere
+  forward.body = std::move(body);
   return forward;
+}
+
+void send(Context& context, ExchangePtr exchange, std::string body) {
+  const Duration left = deadline_of(*exchange) - context.clock.now();
+  context.options.counters->passed_on(exchange->route);
+  auto forward = forward_of(exchange->request, std::move(body));
+  auto demand = exchange->request.demand;
+  context.node.forward(std::move(forward), left,
+                       context.life.guard([&context, exchange = std::move(exchange)](
+                                              Result<wire::ForwardReply> reply) mutable {
+                         on_reply(context, std::move(exchange), std::move(reply));
+                       }),
+                       std::move(demand));
 }
 
 }  // namespace
@@ -103,16 +116,12 @@ void pass_on(Context& context, ExchangePtr exchange) {
     if (first) return exchange->responder.answer(text_response(503, kLeaderNotFound));
     return try_again(context, std::move(exchange), kLeaderNotFound);
   }
-  const Duration left = deadline_of(*exchange) - context.clock.now();
-  context.options.counters->passed_on(exchange->route);
-  auto forward = forward_of(exchange->request);
-  auto demand = exchange->request.demand;
-  context.node.forward(std::move(forward), left,
-                       context.life.guard([&context, exchange = std::move(exchange)](
-                                              Result<wire::ForwardReply> reply) mutable {
-                         on_reply(context, std::move(exchange), std::move(reply));
-                       }),
-                       std::move(demand));
+  // A copy: a refusal by the other side leaves it to be sent elsewhere.
+  with_body(
+      context, std::move(exchange), [](const std::string& body) { return body; },
+      [&context](ExchangePtr asked, std::string body) {
+        send(context, std::move(asked), std::move(body));
+      });
 }
 
 void serve_later(Context& context, ExchangePtr exchange, std::string why) {

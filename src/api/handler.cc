@@ -1,13 +1,19 @@
 // From a request to its endpoint: headers for every response, parameters, route, method.
 #include "api/handler.h"
 
+#include <algorithm>
+
 #include "api/access.h"
+#include "api/aside.h"
 #include "api/audit.h"
 #include "api/context.h"
+#include "api/json_weight.h"
+#include "api/load.h"
 #include "api/queued_writes.h"
 #include "api/replies.h"
 #include "api/request_note.h"
 #include "api/routes.h"
+#include "api/statements.h"
 #include "api/write_queue.h"
 #include "base/check.h"
 #include "wire/joined_command.h"
@@ -35,11 +41,21 @@ Responder for_client(const Context& context, const Route* route, const Request& 
       std::move(outlet));
 }
 
+// Only statements to carry out and files are read on lanes; other bodies in a turn, if at all.
+bool takes_long_body(const Route& route) {
+  constexpr Serve kThose[] = {serve_execute, serve_query, serve_request,
+                              serve_queue,   serve_load,  serve_boot};
+  return std::ranges::find(kThose, route.serve) != std::end(kThose);
+}
+
 // The client may do what it asks for.
 void enter(Context& context, const Route& route, ExchangePtr exchange) {
   if (!allows(route, exchange->request.method))
     return exchange->responder.answer(bare_response(405, route.json));
   if (route.serve == nullptr) return exchange->responder.answer(not_implemented(route.missing));
+  if (exchange->request.body.size() > kLongBody && !takes_long_body(route))
+    return exchange->responder.answer(text_response(
+        413, "request too large: the limit here is " + std::to_string(kLongBody >> 10) + " KiB"));
   route.serve(context, std::move(exchange));
 }
 
@@ -57,6 +73,26 @@ void judge(Context& context, const Route& route, ExchangePtr exchange) {
             if (let_in) return enter(context, route, std::move(exchange));
             exchange->responder.answer(refusal(verdict, route.json));
           }));
+}
+
+// What other nodes pass on counts as a request of this node's own clients does: its body, the
+// command made of it, and what that takes once it is decoded. Short ones are served in any case; so
+// are the batches of a queue or a file, which their senders keep few, and whose order matters.
+void admit(Context& context, const Route& route, ExchangePtr exchange) {
+  constexpr std::size_t kCountedFrom = 4u << 10;
+  if (!context.options.take_memory || exchange->request.body.size() < kCountedFrom ||
+      route.serve == &serve_queue)
+    return enter(context, route, std::move(exchange));
+  with_body(
+      context, std::move(exchange),
+      [](const std::string& body) { return 2 * body.size() + JsonWeight().of(body); },
+      [&context, &route](ExchangePtr asked, std::uint64_t bytes) {
+        asked->memory = context.options.take_memory(bytes);
+        if (asked->memory) return enter(context, route, std::move(asked));
+        asked->responder.answer(text_response(
+            503, "server busy: the leader has no " + std::to_string((bytes >> 20) + 1) +
+                     " MiB left of the memory that is meant for requests (-max-memory)"));
+      });
 }
 
 void serve(Context& context, Request&& request, Responder&& given, bool forwarded) {
@@ -77,11 +113,10 @@ void serve(Context& context, Request&& request, Responder&& given, bool forwarde
                                     .serve = route->serve,
                                     .route = number_of(route),
                                     .forwarded = forwarded});
-  if (!forwarded && context.options.access == nullptr)
-    note_client(context.options.audit, *route, exchange->request, true);
-  if (forwarded || context.options.access == nullptr)
-    return enter(context, *route, std::move(exchange));
-  judge(context, *route, std::move(exchange));
+  if (forwarded) return admit(context, *route, std::move(exchange));
+  if (context.options.access != nullptr) return judge(context, *route, std::move(exchange));
+  note_client(context.options.audit, *route, exchange->request, true);
+  enter(context, *route, std::move(exchange));
 }
 
 wire::ForwardReply reply_of(std::uint64_t id, Response response) {

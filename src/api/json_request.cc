@@ -285,6 +285,12 @@ std::string number_around(std::string_view body, std::size_t at) {
   return std::string(body.substr(first, end - first));
 }
 
+// The text may quote the body.
+std::unexpected<Error> invalid(std::string_view text) {
+  constexpr std::size_t kTextMax = 1'000;
+  return fail(Errc::invalid, std::string(text.substr(0, kTextMax)));
+}
+
 }  // namespace
 
 Result<std::string> parse_statements(std::string_view body, const ParseOptions& options) {
@@ -298,11 +304,11 @@ Result<std::string> parse_statements(std::string_view body, const ParseOptions& 
   const std::size_t used = parser.write_some(false, body.data(), body.size(), ec);
   const auto& handler = parser.handler();
   if (ec == json::error::exponent_overflow) {
-    return fail(Errc::invalid, "invalid number " + number_around(body, used));
+    return invalid("invalid number " + number_around(body, used));
   }
   if (ec) {
     const bool syntax = handler.error.empty();
-    return fail(Errc::invalid, syntax ? std::string(kInvalidBody) : handler.error);
+    return invalid(syntax ? std::string(kInvalidBody) : handler.error);
   }
   if (handler.elements == 0) return fail(Errc::invalid, std::string(kNoStatements));
   return parser.handler().writer.take();

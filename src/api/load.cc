@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "api/aside.h"
 #include "api/forwarding.h"
 #include "api/json_request.h"
 #include "api/replies.h"
@@ -49,25 +50,16 @@ void answer_load(Context& context, ExchangePtr exchange, Result<node::Answer> an
 
 using Answered = void (*)(Context&, ExchangePtr, Result<node::Answer>);
 
-// The command is made where nobody waits for it: a file may be long.
 void load_file(Context& context, ExchangePtr exchange, Answered answered) {
-  struct Aside {
-    std::string body;
-    std::string command;
-  };
   exchange->is_write = true;
-  const auto aside = std::make_shared<Aside>(std::move(exchange->request.body));
-  context.node.aside(
-      [aside] { aside->command = command_of(aside->body); },
-      context.life.guard([&context, aside, answered, exchange = std::move(exchange)]() mutable {
-        // It may have to be passed on yet.
-        exchange->request.body = std::move(aside->body);
-        auto done = [&context, answered,
-                     exchange = std::move(exchange)](Result<node::Answer> answer) mutable {
-          answered(context, std::move(exchange), std::move(answer));
-        };
-        context.node.write(std::move(aside->command), context.life.guard(std::move(done)));
-      }));
+  with_body(context, std::move(exchange), &command_of,
+            [&context, answered](ExchangePtr asked, std::string command) {
+              auto done = [&context, answered,
+                           waits = std::move(asked)](Result<node::Answer> answer) mutable {
+                answered(context, std::move(waits), std::move(answer));
+              };
+              context.node.write(std::move(command), context.life.guard(std::move(done)));
+            });
 }
 
 // Unlike others it cannot be served again from the start.

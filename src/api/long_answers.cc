@@ -2,37 +2,14 @@
 
 #include "api/go_format.h"
 #include "api/replies.h"
+#include "sql/long_result.h"
 
 namespace lockstep::api {
 namespace {
 
 constexpr std::string_view kAppliedHeader = "x-lockstep-applied";
 constexpr std::string_view kEntryHeader = "x-lockstep-entry";
-// Longer results are not rendered between two turns.
-constexpr std::size_t kShortBytes = 64u << 10;
-
-std::size_t bytes_of(const sql::Cell& cell) {
-  if (const auto* text = std::get_if<std::string>(&cell)) return text->size();
-  if (const auto* blob = std::get_if<sql::Bytes>(&cell)) return blob->value.size();
-  return 0;
-}
-
-bool is_long(const sql::CommandResult& result) {
-  std::size_t bytes = 0;
-  for (const auto& statement : result.statements) {
-    bytes += sizeof statement;
-    if (bytes >= kShortBytes) return true;
-    const auto* rows = std::get_if<sql::Rows>(&statement.outcome);
-    if (rows == nullptr || rows->columns.empty()) continue;
-    std::size_t names = 0;
-    for (const sql::Column& column : rows->columns) names += column.name.size();
-    bytes += names * (rows->cells.size() / rows->columns.size() + 1);
-    for (std::size_t i = 0; i < rows->cells.size() && bytes < kShortBytes; ++i)
-      bytes += sizeof(sql::Cell) + bytes_of(rows->cells[i]);
-    if (bytes >= kShortBytes) return true;
-  }
-  return false;
-}
+constexpr std::uint64_t kCountedFrom = 256u << 10;
 
 // An answer on its way through a lane.
 struct Aside {
@@ -42,7 +19,10 @@ struct Aside {
   std::shared_ptr<JsonStream> stream = nullptr;  // of a read; else it is held whole
   Result<std::string> body{};
 
-  void render_body() { body = stream ? stream->finish(envelope) : render(envelope, options); }
+  void render_body() {
+    body = stream ? stream->finish(envelope) : render(envelope, options);
+    answer = {};  // Millions of values take their time to go, too.
+  }
 };
 
 Response response_of(const Context& context, const Exchange& exchange, Result<std::string> body) {
@@ -66,10 +46,18 @@ void render_aside(Context& context, ExchangePtr exchange, node::Answer answer,
       .error = {},
       .time = context.clock.now() - exchange->started,
       .raft_index = exchange->read_at ? exchange->read_at->entry : aside->answer.raft_index};
-  context.node.aside([aside] { aside->render_body(); },
-                     context.life.guard([aside, exchange = std::move(exchange), next]() mutable {
-                       next(std::move(exchange), std::move(aside->body));
-                     }));
+  context.node.aside(
+      [aside] { aside->render_body(); },
+      context.life.guard([aside, exchange = std::move(exchange), next = std::move(next)]() mutable {
+        next(std::move(exchange), std::move(aside->body));
+      }));
+}
+
+void answer_without_rows(Context& context, Exchange& exchange, node::Answer answer) {
+  context.node.aside([gone = std::move(answer)]() mutable { gone = {}; }, [] {});
+  exchange.responder.answer(results_response(
+      context, exchange, nullptr,
+      "the request took effect, but there is no memory for what it returns (-max-memory)"));
 }
 
 }  // namespace
@@ -89,16 +77,25 @@ void answer_long_read(Context& context, ExchangePtr exchange, node::Answer answe
 }
 
 void answer_results(Context& context, ExchangePtr exchange, node::Answer&& answer) {
-  if (!answer.result.error.empty() || !is_long(answer.result))
+  if (!answer.result.error.empty() || !sql::is_long(answer.result))
     return exchange->responder.answer(results_response(context, *exchange, &answer, {}));
-  render_aside(context, std::move(exchange), std::move(answer), nullptr,
-               [&context](ExchangePtr asked, Result<std::string> body) {
-                 if (!body && body.error().code == Errc::refused)
-                   return asked->responder.answer(results_response(
-                       context, *asked, nullptr,
-                       "the request took effect, but what it returns is too long to be sent"));
-                 asked->responder.answer(response_of(context, *asked, std::move(body)));
-               });
+  // Rows that wait to be rendered count among what clients hold, with what they become.
+  std::shared_ptr<void> memory;
+  const std::uint64_t bytes = sql::bytes_of_rows(answer.result);
+  if (bytes >= kCountedFrom && context.options.take_memory) {
+    memory = context.options.take_memory(2 * bytes);
+    if (!memory) return answer_without_rows(context, *exchange, std::move(answer));
+  }
+  render_aside(
+      context, std::move(exchange), std::move(answer), nullptr,
+      [&context, memory = std::move(memory)](ExchangePtr asked, Result<std::string> body) mutable {
+        memory = nullptr;  // From here on the connection counts it.
+        if (!body && body.error().code == Errc::refused)
+          return asked->responder.answer(results_response(
+              context, *asked, nullptr,
+              "the request took effect, but what it returns is too long to be sent"));
+        asked->responder.answer(response_of(context, *asked, std::move(body)));
+      });
 }
 
 std::optional<ReadAt> read_at(const Headers& headers) {

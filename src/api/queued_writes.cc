@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/aside.h"
 #include "api/cluster.h"
 #include "api/go_format.h"
 #include "api/json_object.h"
@@ -15,6 +16,7 @@
 #include "base/codec.h"
 #include "base/duration.h"
 #include "sql/answer_codec.h"
+#include "sql/long_result.h"
 #include "wire/joined_command.h"
 #include "wire/staged_file.h"
 
@@ -27,6 +29,8 @@ constexpr Duration kFullPause = milliseconds(10);
 // is asked for again.
 constexpr Duration kLeaderWait = seconds(5);
 constexpr std::size_t kSlowestBytesPerMs = 1'000;
+// Of a leader's word on a batch, where a statement takes a few bytes.
+constexpr std::size_t kLongReply = 16u << 10;
 
 Response queued_response(const Context& context, const Exchange& exchange, std::uint64_t sequence,
                          const WriteQueue::Outcome* outcome) {
@@ -128,30 +132,30 @@ bool is_batch(std::string_view body) {
 
 void write_batch(Context& context, ExchangePtr exchange, std::string command) {
   context.node.write(
-      std::move(command),
-      context.life.guard([exchange = std::move(exchange)](const Result<node::Answer>& answer) {
+      std::move(command), context.life.guard([&context, exchange = std::move(exchange)](
+                                                 Result<node::Answer> answer) mutable {
         if (!answer) return exchange->responder.answer(text_response(503, answer.error().text));
-        Response response = empty_response(200);
-        response.body = encode_reply(*answer);
-        exchange->responder.answer(std::move(response));
+        const bool is_long = sql::is_long(answer->result);
+        work_then(
+            context, is_long, [whole = std::move(*answer)] { return encode_reply(whole); },
+            [asked = std::move(exchange)](std::string body) {
+              Response response = empty_response(200);
+              response.body = std::move(body);
+              asked->responder.answer(std::move(response));
+            });
       }));
 }
 
 void serve_batch(Context& context, ExchangePtr exchange) {
   if (!context.leads()) return exchange->responder.answer(empty_response(kMisdirected));
-  struct Aside {
-    std::string command;
-    bool is_batch = false;
-  };
-  const auto aside = std::make_shared<Aside>();
-  aside->command = std::move(exchange->request.body);
-  // A long one takes a while, in which others need not wait.
-  context.node.aside(
-      [aside] { aside->is_batch = is_batch(aside->command); },
-      context.life.guard([&context, aside, exchange = std::move(exchange)]() mutable {
-        if (!aside->is_batch) return exchange->responder.answer(text_response(400, "no batch"));
-        write_batch(context, std::move(exchange), std::move(aside->command));
-      }));
+  const auto command = std::make_shared<std::string>(std::move(exchange->request.body));
+  // Short ones, too: the last piece of a file is not to overtake the others.
+  work_then(
+      context, true, [command] { return is_batch(*command); },
+      [&context, command, asked = std::move(exchange)](bool is_one) mutable {
+        if (!is_one) return asked->responder.answer(text_response(400, "no batch"));
+        write_batch(context, std::move(asked), std::move(*command));
+      });
 }
 
 std::string failures_json(const WriteQueue& queue) {
@@ -199,17 +203,26 @@ void carry_out(Context& context, std::string command, node::AnswerFn done) {
   request.method = "POST";
   request.target = "/db/queue";
   request.body = std::move(command);
-  context.node.forward(std::move(request), wait,
-                       [done = std::move(done)](const Result<wire::ForwardReply>& reply) mutable {
-                         done(answer_of(reply));
-                       });
+  context.node.forward(
+      std::move(request), wait,
+      context.life.guard(
+          [&context, done = std::move(done)](Result<wire::ForwardReply> reply) mutable {
+            const bool is_long = reply && reply->body.size() >= kLongReply;
+            work_then(
+                context, is_long, [whole = std::move(reply)] { return answer_of(whole); },
+                std::move(done));
+          }));
 }
 
 void take_batches(Context& context, WriteQueue& queue) {
-  queue.attach(context.clock, *context.options.turns,
-               [&context](std::string command, node::AnswerFn done) {
-                 carry_out(context, std::move(command), std::move(done));
-               });
+  queue.attach(
+      context.clock, *context.options.turns,
+      [&context](std::string command, node::AnswerFn done) {
+        carry_out(context, std::move(command), std::move(done));
+      },
+      [&context](env::Task work, env::Task done) {
+        context.node.aside(std::move(work), std::move(done));
+      });
 }
 
 std::string queue_json(const WriteQueue& queue, bool failures) {

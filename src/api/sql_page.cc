@@ -14,6 +14,9 @@ namespace lockstep::api {
 namespace {
 
 constexpr Duration kCompileWait = seconds(1);
+// The page is made in a turn.
+constexpr std::size_t kStatementsMax = 1'000;
+constexpr std::size_t kBytesMax = 64u << 10;
 // Of a text with several statements the last one is run, and those before are only compiled. So
 // these stand around each text: whatever it ends in, an open comment included, it is not the last;
 // and a PRAGMA is not the first, which could have the whole request refused.
@@ -66,6 +69,9 @@ void serve_sql(Context& context, ExchangePtr exchange) {
   if (!bytes) return exchange->responder.answer(text_response(400, bytes.error().text));
   const auto command = wire::decode_command(*bytes);
   CHECK(command);
+  if (command->statements.size() > kStatementsMax || bytes->size() > kBytesMax)
+    return exchange->responder.answer(
+        text_response(413, "request too large: the limit here is 1000 statements and 64 KiB"));
   std::vector<std::string> texts;
   for (const wire::Statement& each : command->statements)
     if (!each.sql.empty()) texts.emplace_back(each.sql);

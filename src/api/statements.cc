@@ -2,6 +2,7 @@
 // or read; what needs the leader elsewhere is passed on (forwarding.h).
 #include "api/statements.h"
 
+#include "api/aside.h"
 #include "api/forwarding.h"
 #include "api/json_request.h"
 #include "api/long_answers.h"
@@ -32,32 +33,14 @@ Result<std::string> command_of(const std::string& body, bool plain_text,
   return parse_statements(body, options);
 }
 
-// Where the command is read from the body: a long one where nobody waits for it.
-constexpr std::size_t kLongBody = 256u << 10;
-
 // Calls next(exchange, command). `plain_text`: the body is one SQL text, not JSON.
 template <class Next>
 void read_command(Context& context, ExchangePtr exchange, wire::CommandKind kind, bool plain_text,
                   Next next) {
-  if (exchange->request.body.size() < kLongBody) {
-    auto command = command_of(exchange->request.body, plain_text, parse_options(*exchange, kind));
-    return next(std::move(exchange), std::move(command));
-  }
-  // The exchange stays here, as its client may go; the body is lent.
-  struct Aside {
-    std::string body;
-    ParseOptions options;
-    Result<std::string> command;
+  auto parse = [plain_text, options = parse_options(*exchange, kind)](const std::string& body) {
+    return command_of(body, plain_text, options);
   };
-  const auto aside = std::make_shared<Aside>();
-  aside->options = parse_options(*exchange, kind);
-  aside->body = std::move(exchange->request.body);
-  context.node.aside(
-      [aside, plain_text] { aside->command = command_of(aside->body, plain_text, aside->options); },
-      context.life.guard([aside, exchange = std::move(exchange), next = std::move(next)]() mutable {
-        exchange->request.body = std::move(aside->body);
-        next(std::move(exchange), std::move(aside->command));
-      }));
+  with_body(context, std::move(exchange), std::move(parse), std::move(next));
 }
 
 // Whether only the leader can read at this level. A linearizable read runs on any node, which asks

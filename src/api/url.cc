@@ -54,7 +54,9 @@ Result<Target> parse_target(std::string_view target) {
 
 Result<QueryValues> parse_query(std::string_view query) {
   QueryValues::Pairs values;
-  while (!query.empty()) {
+  constexpr std::size_t kPairsMax = 1'000;
+  for (std::size_t pairs = 0; !query.empty(); ++pairs) {
+    if (pairs == kPairsMax) return fail(Errc::invalid, "more than 1000 query parameters");
     const auto separator = query.find('&');
     const auto pair = query.substr(0, separator);
     query.remove_prefix(separator == std::string_view::npos ? query.size() : separator + 1);

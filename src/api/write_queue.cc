@@ -8,6 +8,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "sql/long_result.h"
 #include "wire/joined_command.h"
 
 namespace lockstep::api {
@@ -22,14 +23,10 @@ Duration pause_after(unsigned tries) {
   return std::min<Duration>(kRetryPause * (1u << std::min(tries, 10u)) / 2, kRetryPauseMax);
 }
 
-bool has_failed(const sql::CommandResult& result) {
-  return !result.error.empty() || std::ranges::any_of(result.statements, &sql::failed);
-}
-
-std::string first_error(const sql::CommandResult& result) {
-  if (!result.error.empty()) return result.error;
+std::string_view first_error(const sql::CommandResult& result) {
   const auto first = std::ranges::find_if(result.statements, &sql::failed);
-  return first == result.statements.end() ? "" : std::get<sql::SqlError>(first->outcome).text;
+  if (!result.error.empty() || first == result.statements.end()) return result.error;
+  return std::get<sql::SqlError>(first->outcome).text;
 }
 
 std::uint64_t errors_in(const sql::CommandResult& result) {
@@ -57,12 +54,13 @@ WriteQueue::WriteQueue(Options options) : options_(std::move(options)) {
   CHECK(options_.capacity > 0 && options_.batch_size > 0);
 }
 
-void WriteQueue::attach(const env::Clock& clock, env::Turns& turns, SendFn send) {
+void WriteQueue::attach(const env::Clock& clock, env::Turns& turns, SendFn send, AsideFn aside) {
   CHECK(!attached_);
   attached_.emplace();
   clock_ = &clock;
   turns_ = &turns;
   send_ = std::move(send);
+  aside_ = std::move(aside);
   // As in rqlite: nanoseconds since 1970, and one more for each request.
   constexpr std::int64_t kNanoseconds = 1'000'000;
   if (last_sequence_ == 0)
@@ -75,6 +73,7 @@ void WriteQueue::attach(const env::Clock& clock, env::Turns& turns, SendFn send)
 void WriteQueue::detach() {
   attached_.reset();
   send_ = nullptr;
+  aside_ = nullptr;
   sent_ = false;
   looks_at_ = kNever;
   std::vector<DoneFn> nobody;
@@ -103,7 +102,7 @@ std::uint64_t WriteQueue::put(std::string command, DoneFn done) {
   waiting_bytes_ += command.size();
   const bool alone = may_reach_others(command);
   waiting_.push_back({.sequence = ++last_sequence_,
-                      .command = std::move(command),
+                      .command = Blob(std::move(command)),
                       .came = clock_->now(),
                       .done = std::move(done),
                       .alone = alone});
@@ -173,54 +172,87 @@ void WriteQueue::begin_batch() {
 void WriteQueue::send() {
   const Items& batch = batches_.front();
   const bool asks = std::ranges::any_of(
-      batch, [](const Item& item) { return wire::statements_in(item.command) > 0; });
+      batch, [](const Item& item) { return wire::statements_in(item.command.view()) > 0; });
   sent_ = true;
   if (!asks) return answered(node::Answer{});
   if (tries_ == 0 || LOCKSTEP_BUG(batch_renumbered)) ++number_;
   if (tries_++ > 0) ++status_.retries;
-  send_(command_of(batch),
-        attached_->guard([this](Result<node::Answer> answer) { answered(std::move(answer)); }));
+  send_joined(batch);
+}
+
+void WriteQueue::run(bool is_long, env::Task work, env::Task done) {
+  if (is_long) return aside_(std::move(work), attached_->guard(std::move(done)));
+  work();
+  done();
 }
 
 // Rows that a statement returns are nobody's.
-std::string WriteQueue::command_of(const Items& batch) const {
+void WriteQueue::send_joined(const Items& batch) {
+  const Blob& first = batch.front().command;
   const bool transaction =
-      batch.size() > 1 || options_.transaction || wire::is_transaction(batch.front().command);
-  std::vector<std::string_view> commands;
+      batch.size() > 1 || options_.transaction || wire::is_transaction(first.view());
+  std::vector<Blob> commands;
   for (const Item& item : batch) commands.push_back(item.command);
-  return wire::join_commands(commands, wire::numbered_key(options_.name, number_), transaction);
+  const auto joined = std::make_shared<std::string>();
+  auto join = [joined, transaction, commands = std::move(commands),
+               key = wire::numbered_key(options_.name, number_)] {
+    std::vector<std::string_view> views;
+    for (const Blob& command : commands) views.push_back(command.view());
+    *joined = wire::join_commands(views, key, transaction);
+  };
+  run(first.size() > options_.batch_bytes_max, std::move(join), [this, joined] {
+    send_(std::move(*joined),
+          attached_->guard([this](Result<node::Answer> answer) { answered(std::move(answer)); }));
+  });
 }
 
 void WriteQueue::answered(Result<node::Answer> answer) {
   CHECK(sent_);
-  sent_ = false;
   if (!answer) {
+    sent_ = false;
     status_.waits_for = answer.error().text;
     next_try_ = clock_->now() + pause_after(tries_);
     return look_at(next_try_);
   }
+  const bool is_long = sql::is_long(answer->result);
+  const auto summary = std::make_shared<Summary>();
+  run(
+      is_long, [summary, whole = std::move(*answer)] { *summary = summary_of(whole); },
+      [this, summary] { conclude(*summary); });
+}
+
+WriteQueue::Summary WriteQueue::summary_of(const node::Answer& answer) {
+  return {.raft_index = answer.raft_index,
+          .statements = answer.result.statements.size(),
+          .failed_whole = !answer.result.error.empty(),
+          .errors = errors_in(answer.result),
+          .first_error = std::string(first_error(answer.result).substr(0, kErrorBytesMax))};
+}
+
+void WriteQueue::conclude(const Summary& summary) {
+  sent_ = false;
   status_.waits_for.clear();
   next_try_ = {};
   tries_ = 0;
   Items batch = std::move(batches_.front());
   batches_.pop_front();
   look_at(clock_->now());
-  if (batch.size() > 1 && has_failed(answer->result))
-    split(std::move(batch), answer->result);
+  if (batch.size() > 1 && summary.errors > 0)
+    split(std::move(batch), summary);
   else
-    settle(std::move(batch), *answer);
+    settle(std::move(batch), summary);
 }
 
 // Nothing of the batch has happened.
-void WriteQueue::split(Items batch, const sql::CommandResult& result) {
+void WriteQueue::split(Items batch, const Summary& summary) {
   // Where the failure is that of the whole, it is looked for.
   std::size_t first = batch.size() / 2;
   std::size_t end = first;
-  if (result.error.empty()) {
+  if (!summary.failed_whole) {
     std::uint64_t before = 0;  // statements
     for (first = 0; first + 1 < batch.size(); ++first) {
-      before += wire::statements_in(batch[first].command);
-      if (before >= result.statements.size()) break;
+      before += wire::statements_in(batch[first].command.view());
+      if (before >= summary.statements) break;
     }
     end = first + 1;
   }
@@ -235,18 +267,15 @@ void WriteQueue::split(Items batch, const sql::CommandResult& result) {
   if (first < end) parts.push_back(part(first, end));
   // Where one fails soon, others do: what is behind goes in pieces about as long as the way to the
   // failure was, so that the log does not get all of it again for each.
-  const std::size_t piece = result.error.empty() ? 2 * end : batch.size();
+  const std::size_t piece = summary.failed_whole ? batch.size() : 2 * end;
   for (std::size_t at = end; at < batch.size(); at += piece)
     parts.push_back(part(at, std::min(at + piece, batch.size())));
   for (auto each = parts.rbegin(); each != parts.rend(); ++each)
     if (!each->empty()) batches_.push_front(std::move(*each));
 }
 
-void WriteQueue::settle(Items batch, const node::Answer& answer) {
-  if (answer.raft_index != LogIndex{}) ++status_.batches;
-  const std::uint64_t errors = errors_in(answer.result);
-  std::string error = first_error(answer.result);
-  if (error.size() > kErrorBytesMax) error.resize(kErrorBytesMax);
+void WriteQueue::settle(Items batch, const Summary& summary) {
+  if (summary.raft_index != LogIndex{}) ++status_.batches;
   for (const Item& item : batch) {
     --status_.requests;
     status_.bytes -= item.command.size();
@@ -255,11 +284,11 @@ void WriteQueue::settle(Items batch, const node::Answer& answer) {
   }
   const auto outcome_of = [&](const Item& item) {
     return Outcome{.sequence = item.sequence,
-                   .raft_index = answer.raft_index,
-                   .errors = errors,
-                   .first_error = error};
+                   .raft_index = summary.raft_index,
+                   .errors = summary.errors,
+                   .first_error = summary.first_error};
   };
-  if (errors > 0) {
+  if (summary.errors > 0) {
     CHECK(batch.size() == 1);
     ++status_.failed;
     failures_.push_back(outcome_of(batch.front()));

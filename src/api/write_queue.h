@@ -20,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "base/blob.h"
 #include "base/result.h"
 #include "env/clock.h"
 #include "env/turns.h"
@@ -62,11 +63,13 @@ class WriteQueue {
   using DoneFn = std::move_only_function<void(const Outcome&)>;
   // Has a command carried out by whoever leads; not_leader, unknown, ...: may be tried again.
   using SendFn = std::function<void(std::string command, node::AnswerFn done)>;
+  // As node::Node::aside(): for what is long.
+  using AsideFn = std::function<void(env::Task work, env::Task done)>;
 
   explicit WriteQueue(Options options);
 
   // A node is there that takes batches, until detach(). What was under way is sent again.
-  void attach(const env::Clock& clock, env::Turns& turns, SendFn send);
+  void attach(const env::Clock& clock, env::Turns& turns, SendFn send, AsideFn aside);
   // Nobody is told any more what comes of the requests that are here: their `done` is destroyed.
   void detach();
 
@@ -93,22 +96,33 @@ class WriteQueue {
  private:
   struct Item {
     std::uint64_t sequence = 0;
-    std::string command;
+    Blob command;
     TimePoint came{};
     DoneFn done;
     bool alone = false;  // it could take back, or put off, what others do in its transaction
   };
   using Items = std::vector<Item>;
+  // What matters of the answer to a batch.
+  struct Summary {
+    LogIndex raft_index;
+    std::uint64_t statements = 0;  // that have a result
+    bool failed_whole = false;
+    std::uint64_t errors = 0;
+    std::string first_error;
+  };
 
   void look();
   void look_at(TimePoint when);
   [[nodiscard]] bool is_due() const;
   void begin_batch();
   void send();
-  [[nodiscard]] std::string command_of(const Items& batch) const;
+  void send_joined(const Items& batch);
   void answered(Result<node::Answer> answer);
-  void split(Items batch, const sql::CommandResult& result);
-  void settle(Items batch, const node::Answer& answer);
+  static Summary summary_of(const node::Answer& answer);
+  void conclude(const Summary& summary);
+  void split(Items batch, const Summary& summary);
+  void settle(Items batch, const Summary& summary);
+  void run(bool is_long, env::Task work, env::Task done);
 
   const Options options_;
   Status status_;
@@ -129,6 +143,7 @@ class WriteQueue {
   const env::Clock* clock_ = nullptr;  // of the node that is attached, as the rest
   env::Turns* turns_ = nullptr;
   SendFn send_;
+  AsideFn aside_;
   TimePoint looks_at_ = kNever;
   std::optional<node::Lifeline> attached_;
 };

@@ -57,12 +57,26 @@ void HttpClients::make_room() {
   while (held_ > options.held_bytes_max) {
     if (HttpSession* const asking = longest(Doing::sending)) {
       asking->turn_away();
-    } else if (HttpSession* const taking = longest(Doing::taking)) {
+    } else if (HttpSession* const taking = longest(Doing::taking);
+               taking != nullptr && taking->held() > 0) {
+      // Not one that was just turned away, and is yet to be told.
       taking->close();
     } else {
       return;
     }
   }
+}
+
+std::shared_ptr<void> HttpClients::take_memory(std::uint64_t bytes) {
+  while (held_ + bytes > options.held_bytes_max) {
+    HttpSession* const asking = longest(Doing::sending);
+    if (asking == nullptr || asking->held() <= bytes) return nullptr;
+    asking->turn_away();
+  }
+  hold(0, bytes);
+  return {static_cast<void*>(this), [weak = weak_from_this(), bytes](void*) {
+            if (const auto self = weak.lock()) self->hold(bytes, 0);
+          }};
 }
 
 HttpSession* HttpClients::longest(Doing doing) {

@@ -66,6 +66,8 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   // A session holds `now` bytes instead of `before`.
   void hold(std::uint64_t before, std::uint64_t now) { held_ += now - before; }
   [[nodiscard]] std::uint64_t held() const { return held_; }
+  // See api::HandlerOptions::take_memory. Longer requests that are still being sent give way.
+  [[nodiscard]] std::shared_ptr<void> take_memory(std::uint64_t bytes);
   // Reads on, soon. Who sends much stands in line: of all of them one is read at a time, and
   // between two whatever else is ready.
   void read_in_turn(std::shared_ptr<HttpSession> session);

@@ -1,10 +1,14 @@
 #include "host/http_parser.h"
 
+#include <sys/resource.h>
+
 #include <algorithm>
+#include <array>
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/core/string.hpp>
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/error.hpp>
+#include <fstream>
 #include <optional>
 
 #include "base/check.h"
@@ -102,18 +106,32 @@ class RequestParser final : public http::basic_parser<true> {
     announced = length.value_or(0);
     request.body.reserve(std::min(announced, kReserveMax));
   }
-  std::size_t on_body_impl(View bytes, error_code&) override {
-    // Who has sent this much means the rest. A body that grew by being copied would hold up
-    // everybody.
-    if (request.body.size() >= kBelievedFrom && announced <= held_max &&
-        !api::comes_in_parts(request))
-      request.body.reserve(announced);
+  std::size_t on_body_impl(View bytes, error_code&) override { return take(bytes, announced); }
+  std::size_t on_chunk_body_impl(std::uint64_t, View bytes, error_code&) override {
+    return take(bytes, held_max);
+  }
+  // Who has sent this much means the rest, up to `most`. A body that grew by being copied would
+  // hold up everybody, and pages that are not written take addresses only.
+  std::size_t take(View bytes, std::uint64_t most) {
+    const std::size_t size = request.body.size();
+    const bool is_believed = size >= kBelievedFrom && (most <= 4 * size || addresses_are_free());
+    if (is_believed && most <= held_max && !api::comes_in_parts(request))
+      request.body.reserve(most);
     request.body.append(bytes.data(), bytes.size());
     return bytes.size();
   }
-  std::size_t on_chunk_body_impl(std::uint64_t, View bytes, error_code&) override {
-    request.body.append(bytes.data(), bytes.size());
-    return bytes.size();
+  static bool addresses_are_free() {
+    static const bool are_free = [] {
+      constexpr int kNeverOvercommit = 2;
+      int policy = 0;
+      std::ifstream("/proc/sys/vm/overcommit_memory") >> policy;
+      return policy != kNeverOvercommit &&
+             std::ranges::all_of(std::array{RLIMIT_AS, RLIMIT_DATA}, [](auto which) {
+               rlimit limit{};
+               return ::getrlimit(which, &limit) == 0 && limit.rlim_cur == RLIM_INFINITY;
+             });
+    }();
+    return are_free;
   }
   void on_header_impl(error_code& error) override {
     if (hosts_ > 1) return refuse(400, "more than one Host header", error);

@@ -243,6 +243,10 @@ void HttpServer::close_all() {
   state_->clients->close_all();
 }
 
+std::shared_ptr<void> HttpServer::take_memory(std::uint64_t bytes) {
+  return state_->clients->take_memory(bytes);
+}
+
 std::size_t HttpServer::connections() const {
   return state_->clients->connected();
 }

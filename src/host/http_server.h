@@ -46,6 +46,9 @@ class HttpServer {
   // Closes everything at once; later answers go nowhere.
   void close_all();
 
+  // See api::HandlerOptions::take_memory.
+  [[nodiscard]] std::shared_ptr<void> take_memory(std::uint64_t bytes);
+
   [[nodiscard]] std::size_t connections() const;
   [[nodiscard]] std::uint64_t requests() const;    // handed to the handler so far
   [[nodiscard]] std::uint64_t held_bytes() const;  // of requests and answers

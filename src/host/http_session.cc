@@ -175,16 +175,20 @@ void HttpSession::parse() {
     return refuse(parser.refusal_status(), parser.refusal_text());
   const std::uint64_t weight =
       body_bytes < kReadBytesMin ? 0 : connection_->weight.of(parser.request().body);
-  hold(buffer.capacity() + header_bytes_ + body_bytes + weight);
-  if (const std::uint64_t most = clients_->options.held_bytes_max; weight > 0 && held_ > most)
+  // What a long one says is held beside its body, until there is an answer.
+  const std::size_t said =
+      state == HttpParser::State::done && body_bytes >= kLongBytes ? body_bytes : 0;
+  hold(buffer.capacity() + header_bytes_ + body_bytes + said + weight);
+  if (const std::uint64_t most = clients_->options.held_bytes_max;
+      said + weight > 0 && held_ > most)
     return refuse(413, "request too large: its statements and values would take more than " +
                            std::to_string(most >> 20) + " MiB of memory (-max-memory)");
   if (state == HttpParser::State::body && body_bytes >= kFirstPartBytes &&
       api::comes_in_parts(parser.request()))
     body_rest_ = std::make_shared<HttpRest>(parser, buffer, [this] { read(); });
-  // A request that came whole is served, unless most of what it takes is still to come.
+  // A short request that came whole is served, unless most of what it takes is still to come.
   const bool is_whole = state == HttpParser::State::done || body_rest_;
-  if (!is_whole || weight > body_bytes) clients_->make_room();
+  if (!is_whole || said > 0 || weight > body_bytes) clients_->make_room();
   if (turned_away_) return refuse_for_room();
   if (is_whole) return dispatch();
   set_deadline(clients_->options.send_timeout);
@@ -235,9 +239,6 @@ void HttpSession::dispatch() {
   parser.request().demand = demand_;
   if (clients_->options.audit != nullptr) parser.request().client = connection_->client_name();
   parser.request().rest = body_rest_;
-  // The body is handed on, and what it says is held beside it. Both stay counted until there is an
-  // answer.
-  hold(held_ + parser.request().body.size());
   clients_->handle(std::move(parser.request()), std::move(responder));
 }
 
@@ -262,7 +263,7 @@ void HttpSession::send_pieces() {
   } else {
     keep_alive_ = keep_alive_ && !http_1_0_ && !clients_->stopping;
     if (http_1_0_) reset_at_close(true);
-    hold(kStreamBytes);
+    hold(held_ + kStreamBytes);
     connection_->out.set_first_piece(
         *load.head, {.keep_alive = keep_alive_, .body_end = end, .date = clients_->date.now()},
         std::move(load.bytes));

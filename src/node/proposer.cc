@@ -6,6 +6,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "sql/long_result.h"
 
 namespace lockstep::node {
 namespace {
@@ -175,13 +176,13 @@ void Proposer::leadership_lost() {
 void Proposer::applied(raft::Position at, sql::CommandResult result) {
   while (true) {
     const auto found = std::ranges::lower_bound(pending_, at.index, {}, &Pending::index);
-    if (found == pending_.end() || found->index != at.index) return;
+    if (found == pending_.end() || found->index != at.index) break;
     Pending pending = std::move(*found);
     pending_.erase(found);
     if (pending.term == at.term || LOCKSTEP_BUG(answer_of_another_entry)) {
       const bool is_known = result.first_done != LogIndex{};
       const LogIndex index = is_known ? result.first_done : at.index;
-      answer(std::move(pending), Answer{std::move(result), index});
+      answer(std::move(pending), Answer{std::exchange(result, {}), index});
     } else {
       // Another entry is committed at its index, so this one never will be.
       answer(std::move(pending),
@@ -189,6 +190,10 @@ void Proposer::applied(raft::Position at, sql::CommandResult result) {
                   "leadership lost before the write was committed; it was not applied"));
     }
   }
+  // Nobody wants it, as on every follower.
+  if (sql::is_long(result))
+    env_.lanes.run(
+        {env::LaneKind::apply, 0}, [gone = std::move(result)]() mutable { gone = {}; }, [] {});
 }
 
 void Proposer::answer(Pending pending, Result<Answer> answer) {

@@ -161,5 +161,24 @@ TEST_F(HandlerTest, bug_forward_retried_sends_an_undecided_write_twice) {
   EXPECT_EQ(script_.calls.size(), 3u);
 }
 
+TEST_F(HandlerTest, what_is_passed_on_counts_in_the_memory_of_the_leader) {
+  std::weak_ptr<void> taken;
+  take_memory_ = [&taken](std::uint64_t bytes) {
+    std::shared_ptr<void> memory = bytes < 100'000 ? std::make_shared<int>() : nullptr;
+    taken = memory;
+    return memory;
+  };
+  start(Standing::leader);
+  std::string values = R"([["x")";
+  for (int i = 0; i < 5'000; ++i) values += ",1";
+  const wire::ForwardReply refused = forwarded("POST", "/db/execute", values + "]]");
+  EXPECT_EQ(refused.status, 503u);
+  EXPECT_TRUE(refused.body.contains("-max-memory")) << refused.body;
+  EXPECT_EQ(script_.calls, Strings{});
+  EXPECT_EQ(forwarded("POST", "/db/execute", "[\"" + std::string(10'000, 'x') + "\"]").status,
+            200u);
+  EXPECT_TRUE(taken.expired());
+}
+
 }  // namespace
 }  // namespace lockstep::api

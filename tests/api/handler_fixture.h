@@ -41,6 +41,7 @@ class HandlerTest : public testing::Test {
     options.staged_from = 2'000;
     options.staged_piece_bytes = staged_piece_bytes_;
     options.queue = queue_;
+    options.take_memory = take_memory_;
     options.log = log_;
     options.slow_query = slow_query_;
     handler_ = std::make_unique<Handler>(*node_, clock_, options);
@@ -80,6 +81,7 @@ class HandlerTest : public testing::Test {
   ManualTurns turns_{clock_};
   Script script_;
   std::shared_ptr<WriteQueue> queue_;  // null: the handler has none
+  decltype(HandlerOptions::take_memory) take_memory_;
   LogSink* log_ = nullptr;
   Duration slow_query_{};
   std::size_t staged_piece_bytes_ = 1'000;

@@ -74,6 +74,17 @@ TEST_F(LongAnswers, that_fail_in_the_middle_say_so) {
   EXPECT_TRUE(ask("/db/query?q=A").is_broken);
 }
 
+TEST_F(LongAnswers, of_a_write_count_in_the_memory_for_clients) {
+  for (const bool fits : {true, false}) {
+    take_memory_ = [fits](std::uint64_t) { return fits ? std::make_shared<int>() : nullptr; };
+    start(Standing::leader);
+    script_.answers.push_back(node::Answer{rows(10'000), {7}});
+    const std::string body = post("/db/execute", R"(["A"])").body;
+    EXPECT_EQ(body.contains("values"), fits);
+    EXPECT_EQ(body.contains("took effect, but there is no memory"), !fits);
+  }
+}
+
 TEST_F(LongAnswers, do_not_travel_between_nodes) {
   start(Standing::leader, 4096);
   script_long_read();

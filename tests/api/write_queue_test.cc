@@ -26,10 +26,16 @@ class WriteQueueTest : public testing::Test {
     attach();
   }
   void attach() {
-    queue_->attach(clock_, turns_, [this](std::string command, node::AnswerFn done) {
-      sent_.push_back(std::move(command));
-      answers_.push_back(std::move(done));
-    });
+    queue_->attach(
+        clock_, turns_,
+        [this](std::string command, node::AnswerFn done) {
+          sent_.push_back(std::move(command));
+          answers_.push_back(std::move(done));
+        },
+        [](env::Task work, env::Task done) {
+          work();
+          done();
+        });
   }
   // A request of one statement for each text.
   std::uint64_t put(const Strings& texts, bool transaction = false) {

@@ -165,6 +165,21 @@ TEST_F(HttpServerTest, the_longest_unfinished_request_goes_when_there_is_no_room
   EXPECT_TRUE(until([&] { return longest.closed(); }));
 }
 
+TEST_F(HttpServerTest, a_request_in_work_never_holds_more_than_there_is) {
+  options_.held_bytes_max = 1'000'000;
+  hold_ = true;
+  serve();
+  const std::string request =
+      "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 260000\r\n\r\n" + std::string(260'000, 'x');
+  TcpClient first(port_);
+  first.send(loop_, request);
+  ASSERT_TRUE(until([&] { return held_.size() == 1; }));
+  TcpClient second(port_);
+  second.send(loop_, request);
+  EXPECT_TRUE(until([&] { return second.received().starts_with("HTTP/1.1 503 "); }));
+  EXPECT_LE(server_->held_bytes(), options_.held_bytes_max);
+}
+
 TEST_F(HttpServerTest, unfinished_headers_count_too) {
   options_.held_bytes_max = 100'000;
   options_.header_bytes_max = 50'000;

@@ -1,0 +1,49 @@
+#include "sql/long_result.h"
+
+namespace lockstep::sql {
+namespace {
+
+constexpr std::size_t kShortBytes = 64u << 10;
+
+std::size_t bytes_of(const Cell& cell) {
+  if (const auto* text = std::get_if<std::string>(&cell)) return text->size();
+  if (const auto* blob = std::get_if<Bytes>(&cell)) return blob->value.size();
+  return 0;
+}
+
+}  // namespace
+
+bool is_long(const CommandResult& result) {
+  std::size_t bytes = 0;
+  for (const auto& statement : result.statements) {
+    bytes += sizeof statement;
+    if (const auto* error = std::get_if<SqlError>(&statement.outcome)) bytes += error->text.size();
+    if (bytes >= kShortBytes) return true;
+    const auto* rows = std::get_if<Rows>(&statement.outcome);
+    if (rows == nullptr || rows->columns.empty()) continue;
+    std::size_t names = 0;
+    for (const Column& column : rows->columns) names += column.name.size();
+    bytes += names * (rows->cells.size() / rows->columns.size() + 1);
+    for (std::size_t i = 0; i < rows->cells.size() && bytes < kShortBytes; ++i)
+      bytes += sizeof(Cell) + bytes_of(rows->cells[i]);
+    if (bytes >= kShortBytes) return true;
+  }
+  return false;
+}
+
+std::uint64_t bytes_of_rows(const CommandResult& result) {
+  constexpr std::size_t kLookedAt = 20'000;
+  std::uint64_t cells = 0;
+  std::uint64_t seen = 0;
+  std::uint64_t bytes = 0;  // of those
+  for (std::size_t i = 0; i < result.statements.size() && i < kLookedAt; ++i) {
+    const auto* rows = std::get_if<Rows>(&result.statements[i].outcome);
+    if (rows == nullptr) continue;
+    cells += rows->cells.size();
+    for (std::size_t k = 0; k < rows->cells.size() && seen < kLookedAt; ++k, ++seen)
+      bytes += sizeof(Cell) + bytes_of(rows->cells[k]);
+  }
+  return seen == 0 ? 0 : bytes / seen * cells;
+}
+
+}  // namespace lockstep::sql
