@@ -46,8 +46,9 @@ std::size_t FileImage::read(std::uint64_t offset, std::span<char> into) const {
     const std::size_t inside = at % kBlock;
     const std::size_t part = std::min<std::size_t>(kBlock - inside, total - done);
     const Block& block = slots_[at / kBlock].bytes;
+    // Not memcpy(): knowing a bound, g++ puts a slower loop of its own in its place.
     if (block)
-      std::memcpy(into.data() + done, block->data() + inside, part);
+      std::memmove(into.data() + done, block->data() + inside, part);
     else
       std::memset(into.data() + done, 0, part);
     done += part;
@@ -88,7 +89,7 @@ void FileImage::put_bytes(std::uint64_t offset, std::string_view bytes) {
       slot.bytes = std::make_unique_for_overwrite<Block::element_type>();
       if (part != kBlock) slot.bytes->fill(0);
     }
-    std::memcpy(slot.bytes->data() + inside, bytes.data() + done, part);
+    std::memmove(slot.bytes->data() + inside, bytes.data() + done, part);
     done += part;
   }
 }
@@ -154,7 +155,8 @@ void FileImage::truncate(std::uint64_t size) {
 
 void FileImage::sync() {
   for (const Saved& saved : saved_) slots_[saved.number].copy = Copy::same;
-  if (!saved_.empty()) before_sync_ = std::exchange(saved_, {});
+  if (!saved_.empty()) before_sync_.swap(saved_);
+  saved_.clear();
   pending_.clear();
   pending_bytes_ = 0;
   durable_size_ = size_;

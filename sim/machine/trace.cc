@@ -4,24 +4,30 @@
 
 namespace lockstep::sim {
 
+// Far cheaper than a call of the hash. Each step is one to one, so no difference is lost in it.
+void Trace::mix(std::uint64_t number) {
+  numbers_ = (numbers_ ^ number) * 0x9e3779b97f4a7c15;
+  numbers_ ^= numbers_ >> 29;
+}
+
 void Trace::set_time(TimePoint now) {
   // Two runs that should be one are told apart at the first event that differs.
-  if (sink_) say(fmt::format("hash {:016x}", hash_.value()));
+  if (sink_) say(fmt::format("hash {:016x}", hash()));
   now_ = now;
-  hash_.add(static_cast<std::uint64_t>(now.time_since_epoch().count()));
+  mix(static_cast<std::uint64_t>(now.time_since_epoch().count()));
 }
 
 void Trace::add(std::string_view what, std::uint64_t a, std::uint64_t b) {
   hash_.add(what);
-  hash_.add(a);
-  hash_.add(b);
+  mix(a);
+  mix(b);
   ++records_;
 }
 
 void Trace::add_bytes(std::string_view what, std::uint64_t number, std::string_view bytes) {
   hash_.add(what);
-  hash_.add(number);
-  hash_.add(bytes);
+  mix(number);
+  mix(hash64(bytes));
   ++records_;
 }
 

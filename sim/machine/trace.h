@@ -35,11 +35,14 @@ class Trace {
   void count(Sign sign) { ++signs_[static_cast<std::size_t>(sign)]; }
   [[nodiscard]] const Signs& signs() const { return signs_; }
 
-  [[nodiscard]] std::uint64_t hash() const { return hash_.value(); }
+  [[nodiscard]] std::uint64_t hash() const { return hash_.value() ^ numbers_; }
   [[nodiscard]] std::uint64_t records() const { return records_; }
 
  private:
+  void mix(std::uint64_t number);
+
   RunningHash hash_;
+  std::uint64_t numbers_ = 0;  // all so far, mixed
   std::uint64_t records_ = 0;
   Signs signs_{};
   TimePoint now_{};

@@ -28,16 +28,13 @@ env::TimerId SimTurns::at(TimePoint when, env::Task task) {
   CHECK(when != kNever);
   const std::uint64_t id = ++next_timer_;
   timers_.emplace(std::pair(when, id), std::move(task));
-  when_of_.emplace(id, when);
   arm();
   return {id};
 }
 
 void SimTurns::cancel(env::TimerId timer) {
-  const auto found = when_of_.find(timer.value);
-  if (found == when_of_.end()) return;
-  timers_.erase({found->second, timer.value});
-  when_of_.erase(found);
+  // A process has few, and cancels far fewer than it sets.
+  std::erase_if(timers_, [timer](const auto& each) { return each.first.second == timer.value; });
   // The wake event stays: it will find nothing due and arm again.
 }
 
@@ -65,7 +62,6 @@ void SimTurns::fire() {
     return;
   }
   env::Task task = std::move(first->second);
-  when_of_.erase(first->first.second);
   timers_.erase(first);
   arm();
   task();

@@ -44,7 +44,6 @@ class SimTurns final : public env::Turns {
   std::deque<env::Task> posted_;
   std::uint64_t next_timer_ = 0;
   std::map<std::pair<TimePoint, std::uint64_t>, env::Task> timers_;
-  std::map<std::uint64_t, TimePoint> when_of_;
   EventQueue::Id wake_;
   TimePoint wake_for_ = kNever;  // the timer that wake_ was computed for
 };
