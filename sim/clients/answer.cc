@@ -59,6 +59,8 @@ void read_body(std::string_view body, Answer& answer) {
   }
   if (const auto* error = object.if_contains("first_error"); error != nullptr && error->is_string())
     answer.first_error = std::string(error->get_string());
+  if (const auto* number = object.if_contains("sequence_number"); number && number->is_int64())
+    answer.sequence_number = number->get_int64();
   const auto* results = object.if_contains("results");
   if (results == nullptr || !results->is_array()) {
     answer.error = "body without results";
@@ -130,6 +132,16 @@ Answer read_answer(const Exchange& exchange) {
       response.status == 503 && response.body.find("may or may not") == std::string::npos;
   if (refused || certain) answer.outcome = check::Outcome::fail;
   return answer;
+}
+
+std::vector<std::string> results_in(const std::string& body) {
+  const json::value parsed = json::parse(body);
+  std::vector<std::string> results;
+  for (const json::value& each : parsed.at("results").as_array()) {
+    const json::value* error = each.is_object() ? each.get_object().if_contains("error") : nullptr;
+    results.push_back(cell_text(error != nullptr ? *error : each).value_or(""));
+  }
+  return results;
 }
 
 void take_lack_of_room_for_failure(Answer& answer) {

@@ -25,6 +25,7 @@ struct Answer {
   std::vector<StatementAnswer> results;
   std::string first_error;  // of a queued write that was waited for
   std::optional<std::uint64_t> raft_index;
+  std::int64_t sequence_number = 0;  // of a queued write
 };
 
 // The integer a cell holds; nothing for anything else.
@@ -33,6 +34,10 @@ std::optional<std::int64_t> to_integer(const check::Value& cell);
 // Never fails: what cannot be read is an answer with outcome info and an error. A 200 whose
 // statements failed has outcome ok; look at the statements.
 Answer read_answer(const Exchange& exchange);
+
+// For each statement its error, or else its result as compact JSON. Precondition: the body is that
+// of an answer with outcome ok.
+std::vector<std::string> results_in(const std::string& body);
 
 // In a world where disks fill up: what had no room for one of its statements had no effect at all.
 // (One statement, or a transaction.)

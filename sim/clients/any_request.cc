@@ -134,6 +134,8 @@ AnyRequest any_request(Act act, std::uint64_t seed, Duration timeout) {
                  .target = std::move(target),
                  .headers = {{"content-type", "application/json"}},
                  .body = act == Act::any ? body_of(rng) : orders_body(rng)};
+  if (act == Act::order && endpoint >= 3 && rng.chance(endpoint == 4 ? 3 : 1, 4))
+    any.request.body = orders_questions(rng);
   if (act == Act::order && rng.chance(1, 3))
     any.request.headers.emplace_back("idempotency-key", fmt::format("order {}", seed));
   return any;

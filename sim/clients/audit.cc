@@ -73,6 +73,22 @@ class Audit {
     }
   }
 
+  void order_of_queues(const std::string& body) {
+    std::map<std::int64_t, std::size_t> places;
+    for (const auto& row : rows_of(body))
+      places.emplace(to_integer(row.at(1)).value_or(0), places.size());
+    for (const auto& [process, tags] : record_.queues) {
+      std::size_t before = 0;
+      for (const auto& [number, tag] : tags) {
+        const auto place = places.find(tag);
+        if (place == places.end()) continue;
+        violations_.judged("queued writes out of order");
+        if (std::exchange(before, place->second) > place->second)
+          violations_.report(now_, "queued writes out of order", fmt::format("tag {}", tag));
+      }
+    }
+  }
+
  private:
   const Record& record_;
   const TimePoint now_;
@@ -99,6 +115,7 @@ void audit(const Record& record, const Tables& tables, TimePoint now, Violations
   audit.bank(tables.bank);
   audit.tags(tables.noise);
   audit.queued(tables.queued);
+  audit.order_of_queues(tables.queued);
 }
 
 }  // namespace lockstep::sim

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/machine/excluded.h"
+
 namespace lockstep::sim {
 namespace {
 
@@ -22,6 +24,11 @@ bool is_read(Act act) {
 bool can_have_key(Act act) {
   return act == Act::write || act == Act::cas || act == Act::increment || act == Act::transfer ||
          act == Act::insert_random;
+}
+
+bool gathers(const api::WriteQueue::Options& queue) {
+  return std::min({queue.capacity, queue.batch_size, queue.bytes_max, queue.batch_bytes_max}) > 1 &&
+         queue.timeout > milliseconds(1);
 }
 
 template <std::size_t n>
@@ -136,6 +143,11 @@ void Client::send(Call call) {
                                         .freshness = call.task.freshness,
                                         .strict = call.task.strict});
   call.began = {world_.now(), LogIndex{world_.raft_oracle().committed().size()}};
+  call.starts = world_.starts();
+  call.applied = call.began.committed;
+  for (std::size_t i = 0; i < world_.size(); ++i)
+    if (world_.machine(i).running())
+      call.applied = std::min(call.applied, world_.machine(i).node().applied());
   api::Request request = call.request;
   world_.clients().send(machine, std::move(request), world_.swarm().client_timeout,
                         [this, call = std::move(call)](const Exchange& exchange) mutable {
@@ -158,11 +170,34 @@ void Client::answered(Call call, const Exchange& exchange) {
     return;
   }
   take_down(call, exchange, answer);
+  keep_read(call, exchange, answer);
   judge_round(call, exchange, answer);
   judge_standing(call, exchange, answer);
   const bool is_kept = call.task.has_key && answer.outcome == check::Outcome::ok;
   if (is_kept && call.task.value % 4 == 0) abuse_key(call.task);
+  // A row of queued writes at one node: else a batch would hardly ever have three.
+  const bool goes_on = call.task.act == Act::queue && answer.outcome == check::Outcome::ok &&
+                       gathers(world_.swarm().write_queue) && world_.now() < until_;
+  if (goes_on && rng_.chance(3, 4)) {
+    // Odd ones are not waited for.
+    call.task.value = record_.last_value =
+        (record_.last_value + static_cast<std::int64_t>(rng_.between(1, 14))) | 1;
+    call.request =
+        make_request(call.task, world_.swarm().keys, world_.swarm().client_timeout, false);
+    return send(std::move(call));
+  }
   think();
+}
+
+void Client::keep_read(const Call& call, const Exchange& exchange, const Answer& answer) {
+  const Task& task = call.task;
+  const bool of_grammar = task.act == Act::any || task.act == Act::order;
+  if (!of_grammar || answer.outcome != check::Outcome::ok) return;
+  if (answer.raft_index && !call.request.target.starts_with("/db/query")) return;
+  // A node that starts goes back to its last durable point.
+  record_.reads.push_back({.answer = {task.act, task.seed, exchange.response.body},
+                           .first = call.starts == world_.starts() ? call.applied : LogIndex{},
+                           .last = LogIndex{world_.raft_oracle().committed().size()}});
 }
 
 void Client::judge_round(const Call& call, const Exchange& exchange, const Answer& answer) {
@@ -185,7 +220,13 @@ void Client::judge_standing(const Call& call, const Exchange& exchange, const An
                          !answer.raft_index && !answering_node(exchange, machine.name()).empty();
   // Who is told that the leader's answer would be long reads it himself.
   const bool may_be_long = world_.swarm().node.database.whole_bytes < kLongAnswer;
-  if (!own_state || (call.asked.weak && may_be_long)) return;
+  if (!own_state) return;
+  const bool lives = machine.running() && machine.starts() == exchange.start;
+  if (lives && machine.node().applied().value < call.task.min_index)
+    world_.violations().report(
+        world_.now(), "answered by a stale node",
+        fmt::format("{} is not at min_index {}", machine.name(), call.task.min_index));
+  if (call.asked.weak && may_be_long && excluded("who answers a long read at weak")) return;
   world_.violations().judged("answered by a stale node");
   if (const auto why = world_.standing().objection(machine, call.asked))
     world_.violations().report(world_.now(), "answered by a stale node",

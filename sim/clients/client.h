@@ -32,6 +32,8 @@ class Client {
     bool may_have_happened = false;
     StandingOracle::Asked asked{};
     ReadOracle::Began began = {};
+    LogIndex applied = {};     // by all nodes, when it was sent
+    std::uint64_t starts = 0;  // of all machines, until then
   };
   void act();
   void send(Call call);
@@ -41,6 +43,7 @@ class Client {
   void take_down(const Call& call, const Exchange& exchange, const Answer& answer);
   void judge_round(const Call& call, const Exchange& exchange, const Answer& answer);
   void judge_standing(const Call& call, const Exchange& exchange, const Answer& answer);
+  void keep_read(const Call& call, const Exchange& exchange, const Answer& answer);
   void abuse_key(const Task& task);
 
   World& world_;

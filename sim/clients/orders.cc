@@ -68,6 +68,19 @@ constexpr std::array kBound = {
 };
 constexpr std::array kPlain = {R"("%")", R"("%")", R"("%|%")"};
 
+// The tables of the other clients change most often: a transaction that does not hold shows there.
+// What counts to some hundred takes more steps than a read has on trial (node/read_pool.h).
+constexpr std::array kQuestions = {
+    R"j("SELECT * FROM buyer ORDER BY id")j",
+    R"j("SELECT rowid, * FROM note ORDER BY 1 DESC LIMIT #")j",
+    R"j(["SELECT n, ? FROM orders WHERE buyer <= ? ORDER BY rowid", ~, #])j",
+    R"j(["SELECT :a, typeof(@b)", {"b": ~, "a": ~}])j",
+    R"j(["SELECT ?, ?", ~])j",
+    R"j("SELECT * FROM nowhere")j",
+    R"j("SELECT * FROM kv", "SELECT count(*) FROM note, noise", "SELECT * FROM kv")j",
+    R"j("WITH w(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM w LIMIT #00) SELECT sum(i) FROM w")j",
+};
+
 using Patterns = std::span<const char* const>;
 
 void expand(Rng& rng, Patterns patterns, std::string& out) {
@@ -98,6 +111,15 @@ std::string orders_body(Rng& rng) {
     body += body.empty() ? '[' : ',';
     expand(rng, kKinds[rng.below(kKinds.size())], body);
   } while (rng.chance(1, 3));
+  return body + "]";
+}
+
+std::string orders_questions(Rng& rng) {
+  std::string body;
+  do {
+    body += body.empty() ? '[' : ',';
+    expand(rng, kQuestions, body);
+  } while (rng.chance(1, 2));
   return body + "]";
 }
 

@@ -15,5 +15,7 @@ namespace lockstep::sim {
 std::vector<std::string> orders_schema();
 // The JSON body of a request.
 std::string orders_body(Rng& rng);
+// Of one that only reads.
+std::string orders_questions(Rng& rng);
 
 }  // namespace lockstep::sim

@@ -51,6 +51,7 @@ std::optional<std::string> add_queued(const Observed& seen, Record& record) {
   if (was_told && is_wrong(task) != !answer.first_error.empty())
     return is_wrong(task) ? "a wrong write passed for a right one" : answer.first_error;
   if (is_wrong(task)) return std::nullopt;
+  if (ok) record.queues[{task.machine, seen.exchange.start}][answer.sequence_number] = task.value;
   // In the queue is not in the database: the node may die before.
   const bool is_open = ok && !waits(task);
   record.queued.push_back({.value = task.value,

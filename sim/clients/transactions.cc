@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "sim/machine/excluded.h"
+
 namespace lockstep::sim {
 namespace {
 
@@ -130,7 +132,7 @@ std::optional<std::string> add_transaction(const Observed& seen, Record& record)
     const bool early = plan.only_reads() && seen.task.level <= check::Level::weak &&
                        !answer.results.empty() &&
                        answer.results.front().error.starts_with("no such table");
-    if (early) return std::nullopt;
+    if (early && excluded("reads before the tables are there")) return std::nullopt;
     if (auto wrong = read_results(plan, answer, record.lists, t)) return wrong;
     for (check::ListStep& step : t.steps) step.known = true;
     if (plan.fails) t.outcome = check::Outcome::fail;

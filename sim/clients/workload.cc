@@ -158,7 +158,7 @@ std::optional<std::string> add_any(const Observed& seen, Record& record) {
   }
   const bool is_infinite =
       status == 500 && seen.exchange.response.body.find("unsupported value") != std::string::npos;
-  if (is_infinite && asked.status == 0) {
+  if (is_infinite && asked.status == 0 && excluded("answers that JSON cannot hold")) {
     ++count.failed;
     return std::nullopt;
   }

@@ -37,11 +37,18 @@ struct Increments {
   std::uint64_t unknown = 0;
 };
 
-// An answer to a write of any_request.h.
+// An answer to a request of any_request.h.
 struct GivenAnswer {
   Act act = Act::any;
   std::uint64_t request = 0;  // its seed
   std::string body;
+};
+
+// To one that only read: of the state behind one of these entries.
+struct GivenRead {
+  GivenAnswer answer;
+  LogIndex first;
+  LogIndex last;
 };
 
 // Everything clients did and saw.
@@ -51,13 +58,16 @@ struct Record {
   std::vector<Tag> tags;                       // rows inserted into noise
   std::vector<Tag> queued;                     // rows inserted into queued
   std::map<std::uint64_t, GivenAnswer> given;  // by the index of the entry
-  Increments increments;                       // of the first counter
-  Increments keyed_increments;                 // of the second one, for requests with a key
-  std::int64_t last_value = 0;                 // unique values are numbered from 1
+  std::vector<GivenRead> reads;
+  Increments increments;        // of the first counter
+  Increments keyed_increments;  // of the second one, for requests with a key
+  std::int64_t last_value = 0;  // unique values are numbered from 1
   struct Count {
     std::uint64_t ok = 0, failed = 0, unknown = 0;
   };
   std::array<Count, kActs> counts{};
+  // Of each machine and start: the rows that its queue took, by their sequence numbers.
+  std::map<std::pair<std::size_t, std::uint64_t>, std::map<std::int64_t, std::int64_t>> queues;
   [[nodiscard]] std::uint64_t operations() const;
 };
 

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <variant>
 
+#include "sim/judges/differential.h"
 #include "sim/machine/disk.h"
 #include "wire/command.h"
 
@@ -49,12 +50,10 @@ bool lacks_room(const sql::StatementResult& result) {
   return error != nullptr && error->text == kFull;
 }
 
-// No database of this world comes near 100 MB.
 bool has_room(const raft::Entry& entry) {
-  const auto is_plenty = [](std::uint32_t pages) { return pages == 0 || pages > 25'000; };
   if (entry.kind != raft::EntryKind::command) return true;
   const auto command = wire::decode_command(entry.payload.view());
-  return command && is_plenty(command->room.pages_max) && is_plenty(command->room.writes_max);
+  return command && is_plenty(command->room);
 }
 
 // Those that came to nothing. (Clients of this world send one statement, or a transaction.)

@@ -4,7 +4,20 @@
 
 #include <algorithm>
 
+#include "storage/log_format.h"
+
 namespace lockstep::sim {
+namespace {
+
+raft::Position position_at(const raft::Core& core, LogIndex index) {
+  return {index, core.term_at(index).value_or(Term{})};
+}
+
+bool holds_or_has_compacted(const raft::Core& core, raft::Position entry) {
+  return core.term_at(entry.index) == entry.term || entry.index.next() < core.first_index();
+}
+
+}  // namespace
 
 void ConductOracle::demand(bool holds, TimePoint now, Rule rule, const Machine& machine,
                            const char* otherwise) {
@@ -16,15 +29,44 @@ void ConductOracle::demand(bool holds, TimePoint now, Rule rule, const Machine& 
                                  core.term().value, core.last_index().value, otherwise));
 }
 
-void ConductOracle::recovered(const Machine& machine) {
-  Seen& seen = seen_[machine.number()] = {};
+void ConductOracle::recovered(TimePoint now, const Machine& machine) {
+  Seen& seen = seen_[machine.number()];
+  const Seen before = std::exchange(seen, {});
   const raft::Core& core = machine.node().core();
+  // An image takes the place of a log that does not lead to it.
+  const bool has_image = core.first_index().prev() > before.applied;
+  if (before.durable.index > LogIndex{} && !has_image)
+    demand(holds_or_has_compacted(core, before.durable), now, "durable entry forgotten", machine,
+           "it starts without the last entry that it took for durable");
   for (LogIndex at = core.first_index().prev(); at <= core.last_index(); at = at.next())
     seen.written[at] = core.term_at(at).value_or(Term{});
 }
 
 void ConductOracle::stored(std::size_t number, const std::vector<raft::Position>& entries) {
   for (const raft::Position& entry : entries) seen_[number].written[entry.index] = entry.term;
+}
+
+void ConductOracle::writes(TimePoint now, const Machine& machine, std::string_view bytes) {
+  if (bytes.starts_with(storage::kBatchMagic)) return;
+  const auto header = storage::decode_segment_header(bytes);
+  // Legal: the entry has left the log since this job was given.
+  if (header && machine.node().core().term_at(header->previous.index) == header->previous.term)
+    check_members(now, machine, header->previous.index, header->membership);
+}
+
+void ConductOracle::offers(TimePoint now, const Machine& machine, const wire::ImageHead& head) {
+  const raft::Core& core = machine.node().core();
+  demand(head.at.index <= core.commit() && holds_or_has_compacted(core, head.at), now,
+         "believed without a ground", machine, "its image is of no committed entry");
+  if (core.term_at(head.at.index)) check_members(now, machine, head.at.index, head.membership);
+}
+
+void ConductOracle::check_members(TimePoint now, const Machine& machine, LogIndex at,
+                                  std::string_view named) {
+  const raft::Membership& members = machine.node().core().membership_at(at);
+  demand(named.empty() ? members.members.empty() : raft::decode_membership(named) == members, now,
+         "another membership than was committed", machine,
+         "a segment or an image names other members than its log has there");
 }
 
 void ConductOracle::sent(TimePoint now, const Machine& machine, const raft::Message& message) {
@@ -94,12 +136,45 @@ void ConductOracle::after_step(TimePoint now, const Machine& machine) {
   Seen& seen = seen_[machine.number()];
   if (core.term() != seen.term) seen.term_before = std::exchange(seen.term, core.term());
   seen.heard = core.leader_contact();
+  check_order(now, machine);
   if (core.role() == raft::Role::leader) check_leader(now, machine);
   check_durable(now, machine);
   if (seen.leader_of == seen.term || !core.leader()) return;
   seen.leader_of = seen.term;
   demand(core.leader() == reigns_[seen.term].leader, now, "believed without a ground", machine,
          "it follows one who was not elected in this term");
+}
+
+// What the core checks of itself (raft/invariants.cc), said a second time.
+void ConductOracle::check_order(TimePoint now, const Machine& machine) {
+  const raft::Core& core = machine.node().core();
+  Seen& seen = seen_[machine.number()];
+  const auto must = [&](bool holds, const char* otherwise) {
+    demand(holds, now, "impossible state", machine, otherwise);
+  };
+  const Term leads = core.role() == raft::Role::leader ? seen.term : Term{};
+  const bool as_before = std::exchange(seen.leads, leads) == leads;
+  if (leads != Term{} && !as_before) {
+    must(reigns_[leads].leader.value.empty(), "it leads this term a second time");
+    must(core.hard_state().vote == NodeId{machine.name()}, "it leads without its own vote");
+  }
+  seen.applied = machine.node().applied();
+  const raft::Position last = position_at(core, core.last_index());
+  const LogIndex durable = core.durable_index();
+  must(
+      core.first_index().prev() <= seen.applied && seen.applied <= durable && durable <= last.index,
+      "base, applied, durable and last entry are not in this order");
+  if (last == seen.last && core.commit() == seen.commit.index) return;
+  must(core.commit() <= last.index && core.membership_index() <= last.index,
+       "its commit or its members lie beyond its log");
+  must(holds_or_has_compacted(core, seen.commit), "it has cut a committed entry off");
+  if (leads != Term{} && as_before)
+    must(holds_or_has_compacted(core, seen.last), "it has cut its log while it leads");
+  if (last.index >= core.first_index())
+    must(core.term_at(last.index.prev()) <= last.term && last.term <= seen.term,
+         "the terms of its log fall, or are ahead of its own");
+  seen.commit = position_at(core, core.commit());
+  seen.last = last;
 }
 
 void ConductOracle::check_leader(TimePoint now, const Machine& machine) {
@@ -147,7 +222,7 @@ void ConductOracle::check_durable(TimePoint now, const Machine& machine) {
   const raft::Core& core = machine.node().core();
   Seen& seen = seen_[machine.number()];
   const LogIndex index = core.durable_index();
-  const raft::Position durable{index, core.term_at(index).value_or(Term{})};
+  const raft::Position durable = position_at(core, index);
   if (std::exchange(seen.durable, durable) == durable) return;
   demand(seen.written[index] == durable.term, now, "believed without a ground", machine,
          "it takes an entry for durable that it has not written");

@@ -11,6 +11,7 @@
 #include "raft/core.h"
 #include "sim/judges/violation.h"
 #include "sim/machine/machine.h"
+#include "wire/bulk.h"
 
 namespace lockstep::sim {
 
@@ -21,17 +22,27 @@ class ConductOracle {
       : violations_(violations), election_timeout_(election_timeout), seen_(machines) {}
 
   // Precondition of all that take a machine: a node runs on it.
-  void recovered(const Machine& machine);
+  void recovered(TimePoint now, const Machine& machine);
+  // Its disk is lost, or an older one.
+  void forget(std::size_t number) { seen_[number] = {}; }
   void sent(TimePoint now, const Machine& machine, const raft::Message& message);
   // It tells a node that it is let in.
   void admits(TimePoint now, const Machine& machine, const NodeId& whom);
   // These entries are written to the machine's log.
   void stored(std::size_t number, const std::vector<raft::Position>& entries);
+  // It writes these bytes to a file of its log, or sends the head of an image. Either may name
+  // members, which nobody looks at before a log begins there.
+  void writes(TimePoint now, const Machine& machine, std::string_view bytes);
+  void offers(TimePoint now, const Machine& machine, const wire::ImageHead& head);
   void after_step(TimePoint now, const Machine& machine);
 
  private:
   struct Seen {
     raft::Position durable;
+    LogIndex applied;
+    raft::Position commit;
+    raft::Position last;
+    Term leads;                        // 0: it does not
     std::map<LogIndex, Term> written;  // or found at the start
     Term term;
     Term term_before;
@@ -54,6 +65,8 @@ class ConductOracle {
   void on_ack(TimePoint now, const Machine& machine, Term term, LogIndex match);
   void check_leader(TimePoint now, const Machine& machine);
   void check_promotions(TimePoint now, const Machine& machine, Reign& reign);
+  void check_order(TimePoint now, const Machine& machine);
+  void check_members(TimePoint now, const Machine& machine, LogIndex at, std::string_view named);
   void check_durable(TimePoint now, const Machine& machine);
   void demand(bool holds, TimePoint now, Rule rule, const Machine& machine, const char* otherwise);
 

@@ -54,12 +54,17 @@ bool met_a_bound(const std::string& answer) {
          answer.contains("database or disk is full") || answer.contains("rolled back (");
 }
 
+}  // namespace
+
 bool is_all_or_nothing(const wire::Command& command) {
   return command.transaction ||
          (command.statements.size() == 1 && !command.statements.front().sql.contains(';'));
 }
 
-}  // namespace
+bool is_plenty(const wire::Room& room) {
+  const auto are_many = [](std::uint32_t pages) { return pages == 0 || pages > 25'000; };
+  return are_many(room.pages_max) && are_many(room.writes_max);
+}
 
 std::string difference(const std::string& said, const std::string& right) {
   const auto at = static_cast<std::size_t>(std::ranges::mismatch(said, right).in1 - said.begin());
@@ -69,7 +74,9 @@ std::string difference(const std::string& said, const std::string& right) {
 
 Differential::Differential(Violations& violations, TimePoint now,
                            const sql::DatabaseOptions& options)
-    : violations_(violations), now_(now) {
+    : violations_(violations),
+      now_(now),
+      has_few_steps_(options.limits.steps_max < sql::RequestLimits{}.steps_max) {
   auto opened = sql::Database::open(disk_, options);
   CHECK(opened.has_value());  // The disk is empty, and nothing of it fails.
   database_ = std::move(*opened);
@@ -89,8 +96,11 @@ Status Differential::follow(const wire::Command& command, const sql::Applied& ap
   if (command.kind != wire::CommandKind::execute && command.kind != wire::CommandKind::request)
     return {};
   const std::string said = text_of(applied.result);
-  if (said.contains("no room to remember") || !is_first_time(command.key)) return {};
-  if (met_a_bound(said) && excluded("where a request meets its bounds"))
+  // That it has met a bound is not taken on the node's word alone.
+  const bool has_room = is_plenty(command.room);
+  const bool is_bounded = has_few_steps_ || command.db_timeout > Duration::zero() || !has_room;
+  if ((!has_room && said.contains("no room to remember")) || !is_first_time(command.key)) return {};
+  if (is_bounded && met_a_bound(said) && excluded("where a request meets its bounds"))
     return is_all_or_nothing(command) ? take_counters() : take_all();
   const std::string right = text_of(plain_->run(command));
   if (plain_->met_held_back_text() && excluded("when full text is written out")) return take_all();

@@ -17,6 +17,11 @@ namespace lockstep::sim {
 // Both texts, from a little before the first byte that differs.
 std::string difference(const std::string& said, const std::string& right);
 
+// Nobody sees a part of what it does.
+bool is_all_or_nothing(const wire::Command& command);
+// No database of this world comes near it.
+bool is_plenty(const wire::Room& room);
+
 class Differential {
  public:
   // Differences are reported to `violations`, which outlives it, as found at `now`.
@@ -28,6 +33,8 @@ class Differential {
   // Failure: as above.
   Status compare_rows();
   [[nodiscard]] sql::DatabaseStatus status() const { return database_->status(); }
+  // Until the next entry.
+  [[nodiscard]] PlainSqlite& plain() { return *plain_; }
 
  private:
   Status follow(const wire::Command& command, const sql::Applied& applied);
@@ -39,6 +46,7 @@ class Differential {
 
   Violations& violations_;
   TimePoint now_;
+  bool has_few_steps_;
   SimDisk disk_{Rng(1)};
   std::unique_ptr<sql::Database> database_;
   std::optional<PlainSqlite> plain_;

@@ -131,6 +131,7 @@ struct PlainSqlite::State {
   static int watch(void* self, int action, const char* what, const char* value, const char*,
                    const char*);
   sql::StatementResult run_text(const wire::Command& command, const wire::Statement& text);
+  sql::StatementResult read(const wire::Statement& select, int steps_max);
   sql::StatementResult step(const wire::Command& command, sqlite3_stmt* statement) const;
   std::string end_transaction(const wire::Command& command, const sql::CommandResult& result) const;
 };
@@ -208,6 +209,23 @@ sql::StatementResult PlainSqlite::State::run_text(const wire::Command& command,
   return result;
 }
 
+sql::StatementResult PlainSqlite::State::read(const wire::Statement& select, int steps_max) {
+  const sqlite3_int64 row = sqlite3_last_insert_rowid(db);
+  const sqlite3_int64 changes = sqlite3_changes64(db);
+  sqlite3_set_last_insert_rowid(db, 0);
+  lockstep_sqlite3_set_changes(db, 0);
+  // Counted here: statements that full text tables keep bring the steps of their past along.
+  constexpr int kAtOnce = 100;
+  const auto is_over = [](void* left) { return (*static_cast<int*>(left) -= kAtOnce) < 0 ? 1 : 0; };
+  sqlite3_progress_handler(db, kAtOnce, is_over, &steps_max);
+  sql::StatementResult result =
+      run_text({.kind = wire::CommandKind::request, .stamp = {}, .statements = {}}, select);
+  sqlite3_progress_handler(db, 0, nullptr, nullptr);
+  sqlite3_set_last_insert_rowid(db, row);
+  lockstep_sqlite3_set_changes(db, changes);
+  return result;
+}
+
 // Returns the error of the whole request; empty: there is none.
 std::string PlainSqlite::State::end_transaction(const wire::Command& command,
                                                 const sql::CommandResult& result) const {
@@ -280,6 +298,19 @@ sql::CommandResult PlainSqlite::run(const wire::Command& command) {
   set_counters(counters);
   if (!result.error.empty()) result.statements.clear();
   return result;
+}
+
+sql::StatementResult PlainSqlite::read(const wire::Statement& select) {
+  return state_->read(select, 10'000'000);
+}
+
+bool PlainSqlite::is_long(const wire::Statement& select) {
+  const int length_max = sqlite3_limit(state_->db, SQLITE_LIMIT_LENGTH, 20'000);
+  const sql::StatementResult result = state_->read(select, 50'000);
+  sqlite3_limit(state_->db, SQLITE_LIMIT_LENGTH, length_max);
+  const auto* const failure = std::get_if<sql::SqlError>(&result.outcome);
+  return failure != nullptr &&
+         (failure->text == "interrupted" || failure->text.contains("too big"));
 }
 
 bool PlainSqlite::met_held_back_text() const {

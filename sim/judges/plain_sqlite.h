@@ -23,6 +23,10 @@ class PlainSqlite {
 
   // Carries out a command of kind `execute` or `request`, however long that takes.
   sql::CommandResult run(const wire::Command& command);
+  // One SELECT, as by a connection that has never written. An endless one is an error.
+  sql::StatementResult read(const wire::Statement& select);
+  // It takes many steps, or handles long values: a node may have ended it for its cost.
+  bool is_long(const wire::Statement& select);
   // A statement of the last command began while a full text table held back what an earlier one
   // had written. When that is written out shows in changes(), and nothing says when it is to be.
   [[nodiscard]] bool met_held_back_text() const;

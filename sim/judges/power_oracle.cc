@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sql/vfs.h"
+#include "storage/at_rest.h"
 #include "storage/vote_file.h"
 
 namespace lockstep::sim {
@@ -46,6 +47,11 @@ PowerOracle::PowerOracle(Violations& violations, EventQueue& queue, Rng rng, Opt
       thorough_(thorough) {}
 
 void PowerOracle::before_sync(Machine& machine, std::string_view file) {
+  // What was given up halfway is taken up again. At the second sync one copy of it is durable.
+  const auto refused = machine.disk().refusals()[static_cast<std::size_t>(Refusal::full_overwrite)];
+  if (refused > 0 && file == storage::kManifestName &&
+      ++manifests_[{machine.number(), refused}] == 2)
+    try_later(machine, {.moment = "at the first manifest after a full disk"}, Loss::all);
   if (!thorough_) return;
   std::string situation = fmt::format("before a sync of ./{}, with", kind_of(file));
   // The write-ahead file nearly always is among them, and would only double their number.

@@ -21,7 +21,8 @@ class PowerOracle {
  public:
   // What a node of that machine is started with.
   using OptionsOf = std::function<node::NodeOptions(std::size_t machine)>;
-  // `violations` and `queue` outlive it. Not `thorough`: before_sync() does nothing.
+  // `violations` and `queue` outlive it. Not `thorough`: before_sync() tries only the first
+  // manifest after a disk had no room to overwrite.
   PowerOracle(Violations& violations, EventQueue& queue, Rng rng, OptionsOf options_of,
               bool thorough);
 
@@ -50,6 +51,8 @@ class PowerOracle {
   OptionsOf options_of_;
   bool thorough_;
   std::set<std::string> situations_;
+  // Syncs of the manifest, by machine and by how often its disk had refused until then.
+  std::map<std::pair<std::size_t, std::uint64_t>, unsigned> manifests_;
   std::map<std::size_t, raft::HardState> promised_;  // the last that was looked for on each disk
 };
 

@@ -19,6 +19,19 @@ void StandingOracle::after_step(TimePoint now, const Machine& machine) {
   seen.members = core.membership_index();
 }
 
+// One look proves nothing: after a pause, or a jump of its clock, other steps come before its
+// timer.
+void StandingOracle::check_leader(TimePoint now, const Machine& machine) {
+  constexpr Duration kBetweenLooks = milliseconds(100);
+  constexpr unsigned kLooks = 5;
+  Seen& seen = seen_[machine.number()];
+  if (now - seen.looked < kBetweenLooks) return;
+  seen.looked = now;
+  seen.alone = is_alone(machine) ? seen.alone + 1 : 0;
+  if (seen.leads_since) violations_.judged("leads without a majority");
+  if (seen.alone == kLooks) violations_.report(now, "leads without a majority", machine.name());
+}
+
 // It leads, and has not heard a majority for longer than it may.
 bool StandingOracle::is_alone(const Machine& machine) const {
   const Seen& seen = seen_[machine.number()];

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/judges/violation.h"
 #include "sim/machine/machine.h"
 
 namespace lockstep::sim {
@@ -16,11 +17,15 @@ namespace lockstep::sim {
 class StandingOracle {
  public:
   // `patience`: by then a leader that nobody follows has found that out.
-  StandingOracle(std::size_t machines, Duration patience) : patience_(patience), seen_(machines) {}
+  // `violations` outlives it.
+  StandingOracle(Violations& violations, std::size_t machines, Duration patience)
+      : violations_(violations), patience_(patience), seen_(machines) {}
 
   // A process of the machine begins: it has led nobody, and heard nobody.
   void recovered(std::size_t machine) { seen_[machine] = {}; }
   void after_step(TimePoint now, const Machine& machine);
+  // After that. A leader that nobody follows has to step down, whether it is asked anything or not.
+  void check_leader(TimePoint now, const Machine& machine);
 
   // What a client asks one machine for; the rest is filled in by ask().
   struct Asked {
@@ -45,9 +50,12 @@ class StandingOracle {
     std::optional<TimePoint> heard;        // its leader, by its own clock
     std::optional<TimePoint> leads_since;  // these members, by its own clock
     LogIndex members{};
+    TimePoint looked{};
+    unsigned alone = 0;  // at so many looks in a row
   };
   [[nodiscard]] bool is_alone(const Machine& machine) const;
 
+  Violations& violations_;
   const Duration patience_;
   std::vector<Seen> seen_;
 };

@@ -45,6 +45,10 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "believed without a ground",
     "a member too early",
     "a working leader disturbed",
+    "impossible state",
+    "durable entry forgotten",
+    // sim/judges/standing_oracle.h
+    "leads without a majority",
     // sim/judges/read_oracle.h
     "read without a round",
     "read behind the commit",
@@ -84,6 +88,7 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "row inserted twice",
     "queued write lost",
     "queued write done twice",
+    "queued writes out of order",
     "money made or lost",
     "table differs from the log",
     "log makes another database",
@@ -91,6 +96,8 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     // sim/judges/differential.h
     "plain SQLite answers otherwise",
     "plain SQLite has other rows",
+    // sim/run/replayed_reads.h
+    "plain SQLite reads otherwise",
     // sim/clients/loader.h, sim/run/last_load.h
     "half a file was loaded",
     "a load was not what was told",

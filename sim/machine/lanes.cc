@@ -32,6 +32,7 @@ SimLanes::Lane& SimLanes::lane_of(env::LaneId id) {
   if (found != lanes_.end()) return found->second;
   const auto number = (static_cast<std::uint64_t>(id.kind) << 32) + id.number;
   Lane& lane = lanes_.try_emplace(key, rng_.derive("lane", number)).first->second;
+  lane.kind = id.kind;
   lane.pauses_per_1k = options_.pauses_per_1k;
   if (id.kind == env::LaneKind::read) lane.pauses_per_1k += options_.read_pauses_per_1k;
   if (options_.pauses_per_1k > 0) lane.fiber = std::make_unique<Fiber>();
@@ -54,7 +55,11 @@ void SimLanes::start_next(Lane& lane) {
   lane.busy = !lane.jobs.empty();
   if (!lane.busy) return;
   const Duration delay = draw_up_to(lane.rng, options_.start_delay_max);
-  gate_->at(queue_.now() + delay, Wake::job, [this, &lane] { work(lane); });
+  const auto stall = stalled_.find(lane.kind);
+  const bool waits = stall != stalled_.end() && stall->second > queue_.now();
+  if (waits) trace_.count(Sign::stalled_job);
+  gate_->at((waits ? stall->second : queue_.now()) + delay, Wake::job,
+            [this, &lane] { work(lane); });
 }
 
 void SimLanes::work(Lane& lane) {

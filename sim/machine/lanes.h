@@ -40,6 +40,8 @@ class SimLanes final : public env::Lanes {
 
   void run(env::LaneId lane, env::Task work, env::Task done) override;
   [[nodiscard]] unsigned read_lanes() const override { return options_.read_lanes; }
+  // Lanes of this kind take no further job before `until`, as threads that get no processor.
+  void stall(env::LaneKind kind, TimePoint until) { stalled_[kind] = until; }
   // Inside a job, before an operation of its disk.
   void may_pause();
   // The process is dead, and its disk does nothing any more: jobs that pause run to their end,
@@ -56,6 +58,7 @@ class SimLanes final : public env::Lanes {
   struct Lane {
     explicit Lane(Rng draws) : rng(draws) {}
     Rng rng;
+    env::LaneKind kind{};
     std::deque<Job> jobs;
     bool busy = false;
     unsigned pauses_per_1k = 0;
@@ -75,6 +78,7 @@ class SimLanes final : public env::Lanes {
   Rng rng_;
   Options options_;
   std::map<Key, Lane> lanes_;
+  std::map<env::LaneKind, TimePoint> stalled_;
   Lane* running_ = nullptr;  // a job of it is under way in this moment
   bool ending_ = false;
 };

@@ -268,6 +268,10 @@ void Machine::resume() {
   if (alive() && process_->gate->resume(rng_)) trace_.count(Sign::held_step);
 }
 
+void Machine::stall(env::LaneKind lane, Duration span) {
+  if (alive()) process_->lanes->stall(lane, queue_.now() + span);
+}
+
 void Machine::receive(std::string frame) {
   if (!alive()) return;
   process_->gate->pass(Wake::message, [this, frame = std::move(frame)] {

@@ -98,6 +98,7 @@ class Machine {
   void crash_in_job(std::uint64_t operations, Crash crash);
   void pause();
   void resume();
+  void stall(env::LaneKind lane, Duration span);
 
   // A node runs here.
   [[nodiscard]] bool running() const { return alive() && process_->node != nullptr; }

@@ -20,6 +20,7 @@ enum class Sign : std::uint8_t {
   late_frame,      // came again long after it was sent
   slow_sync,       // 20 ms and longer
   paused_job,      // other lanes went on in the middle of it
+  stalled_job,     // waited for its lane, while all else went on
   bent_clock,      // of a living process
   failed_sync,     // of a file or of the folder
   failed_write,    //
@@ -66,6 +67,7 @@ inline constexpr std::array<const char*, kSigns> kSignNames = {
     "frame again, late",
     "sync of 20 ms",
     "job paused for others",
+    "job on a stalled lane",
     "clock bent",
     "sync failed",
     "write failed",

@@ -56,6 +56,8 @@ Sign sign_of(Fault fault) {
       return Sign::moved;
     case Fault::trade_address:
       return Sign::crossed_frame;
+    case Fault::stalled_lane:
+      return Sign::stalled_job;
     case Fault::slow_opening:
       return Sign::opened_slowly;
     case Fault::roll_back:

@@ -140,23 +140,17 @@ std::vector<LogIndex> all_applied(World& world) {
   return applied;
 }
 
-std::uint64_t starts_of_all(World& world) {
-  std::uint64_t starts = 0;
-  for (std::size_t i = 0; i < world.size(); ++i) starts += world.machine(i).starts();
-  return starts;
-}
-
 std::optional<Tables> compare_tables(World& world) {
   // A request whose client has given up may still be on its way and be executed between two dumps;
   // only dumps of one and the same index can be compared.
   for (int tries = 0; tries < kDumpTries; ++tries) {
     if (!converge(world, kConvergeBound)) return std::nullopt;
     const auto before = all_applied(world);
-    const std::uint64_t starts = starts_of_all(world);
+    const std::uint64_t starts = world.starts();
     Dumps dumps = dump_all(world);
     if (world.violations().any()) return std::nullopt;
     // Legal: it has just found its database rotten, and is repairing it, or has done so.
-    const bool restarted = !world.converged() || starts_of_all(world) != starts;
+    const bool restarted = !world.converged() || world.starts() != starts;
     if (dumps.silent && restarted) continue;
     if (dumps.silent) {
       world.violations().report(world.now(), "no progress",

@@ -150,6 +150,8 @@ void Nemesis::strike(Fault fault) {
       const std::size_t to = draw_machine();
       return world_.network().clog(from, to, world_.now() + draw_length());
     }
+    case Fault::stalled_lane:
+      return stall(draw_machine());
     case Fault::slow_disk:
       return slow_disk(draw_machine());
     case Fault::clock_jump:
@@ -239,7 +241,10 @@ void Nemesis::isolate(std::size_t machine) {
 // the others wait.
 void Nemesis::isolate_leader() {
   const std::size_t number = leader_or_any();
-  isolate(number);
+  // The last machine is the learner, or one of too few: whoever still answers must not count.
+  const bool has_company = world_.size() > 3 && rng_.chance(1, 2);
+  world_.network().split(1u << number | (has_company ? 1u << (world_.size() - 1) : 0));
+  cut_for_a_while();
   // What it may not do by itself any more is asked of it: two changes of members, one after
   // another.
   if (wants(Fault::change_member) && reactions_.chance(1, 2)) {
@@ -275,6 +280,15 @@ void Nemesis::slow_disk(std::size_t number) {
                                          .operation_max = microseconds(100)});
   world_.queue().after(draw_length(),
                        [this, number, usual] { world_.machine(number).set_disk_speed(usual); });
+}
+
+void Nemesis::stall(std::size_t machine) {
+  using enum env::LaneKind;
+  constexpr std::array kLanes = {log, log, log, apply, apply, apply, image, read};
+  const env::LaneKind lane = kLanes[rng_.below(kLanes.size())];
+  // A read of a second may be ended for the write-ahead file's sake.
+  const bool briefly = lane == read && excluded("reads that stall for long");
+  world_.machine(machine).stall(lane, briefly ? draw_up_to(milliseconds(300)) : draw_length());
 }
 
 void Nemesis::change_member(std::size_t machine) {

@@ -48,6 +48,8 @@ class Nemesis {
   void isolate_leader();
   void bend_clock(Fault fault, std::size_t machine);
   void slow_disk(std::size_t machine);
+  void stall(std::size_t machine);
+  void stall_sometimes(std::size_t machine, unsigned one_in);
   void change_member(std::size_t machine);
   void rot(std::size_t machine);
   void fill_disk(std::size_t machine);

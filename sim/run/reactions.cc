@@ -18,9 +18,11 @@ void Nemesis::begin_founding() {
 
 void Nemesis::react_to_promises() {
   const bool wanted = wants(Fault::crash_after_vote) || wants(Fault::crash_after_ack) ||
-                      wants(Fault::pause_in_round) || wants(Fault::snapshot_in_fetch);
+                      wants(Fault::pause_in_round) || wants(Fault::snapshot_in_fetch) ||
+                      wants(Fault::stalled_lane);
   if (!wanted) return;
   world_.on_promise = [this](std::size_t machine, Promise promise) {
+    if (promise == Promise::vote || promise == Promise::image_ask) stall_sometimes(machine, 30);
     if (promise == Promise::read_round) return pause_in_round(machine);
     if (promise == Promise::image_ask) return snapshot_in_fetch(machine);
     const bool vote = promise == Promise::vote;
@@ -32,6 +34,13 @@ void Nemesis::react_to_promises() {
     const Duration within(reactions_.below(400'000));
     crash_soon(fault, machine, {.power = power, .loss = loss}, within);
   };
+}
+
+// Terms, cuts of the log and images then meet jobs that were given before them.
+void Nemesis::stall_sometimes(std::size_t machine, unsigned one_in) {
+  if (!wants(Fault::stalled_lane) || !reactions_.chance(1, one_in)) return;
+  count(Fault::stalled_lane);
+  stall(machine);
 }
 
 // Long enough for the others to elect another one, so that what it hears first when it wakes up are
@@ -69,8 +78,8 @@ void Nemesis::react_to_admissions() {
 }
 
 void Nemesis::react_to_leaders() {
-  if (!wants(Fault::crash_new_leader) && !wants(Fault::change_member)) return;
   world_.on_new_leader = [this](std::size_t machine) {
+    stall_sometimes(reactions_.below(world_.size()), 5);
     // A change asked of a leader that has committed nothing yet is the dangerous one.
     if (wants(Fault::change_member) && reactions_.chance(1, 4)) {
       const std::size_t target = reactions_.below(world_.size());
@@ -101,6 +110,13 @@ void Nemesis::react_to_log_writes() {
 // vote, a checkpoint or an installation.
 void Nemesis::react_to_syncs() {
   world_.on_sync = [this](std::size_t machine, std::string_view file) {
+    const bool ends_checkpoint = file == "db.sqlite" && world_.swarm().full_in_place;
+    // For a moment only: it is tried again before anything else has changed.
+    if (ends_checkpoint && wants(Fault::full_disk) && reactions_.chance(1, 40)) {
+      count(Fault::full_disk);
+      world_.set_full(machine, true);
+      world_.queue().after(Duration::zero(), [this, machine] { world_.set_full(machine, false); });
+    }
     const bool is_rare = file == "vote" || file.starts_with("tmp.image");
     if (file.contains("log-") || !reactions_.chance(1, is_rare ? 100 : 1'000)) return;
     constexpr std::array kOfDisks = {Fault::failed_sync, Fault::failed_write, Fault::full_disk};

@@ -7,6 +7,7 @@
 #include "api/json_response.h"
 #include "sim/clients/any_request.h"
 #include "sim/judges/differential.h"
+#include "sim/run/replayed_reads.h"
 
 namespace lockstep::sim {
 namespace {
@@ -17,11 +18,11 @@ void judge_answer(World& world, const GivenAnswer& given, const sql::Applied& ap
       api::render({.result = &applied.result, .error = {}, .time = {}, .raft_index = applied.index},
                   asked.render);
   world.violations().judged("answer differs from the log");
-  if (!right || *right == given.body) return;
+  if (right == given.body) return;
   world.violations().report(
       world.now(), "answer differs from the log",
       fmt::format("index {}: {}: {}", applied.index.value, asked.request.body.substr(0, 1'000),
-                  difference(given.body, *right)));
+                  difference(given.body, right.value_or("what JSON cannot hold"))));
 }
 
 }  // namespace
@@ -34,12 +35,14 @@ void judge_replay(World& world, const Record& record) {
     world.violations().report(world.now(), "history not judged", "replay: " + error.text);
   };
   Differential database(world.violations(), world.now(), options);
+  ReplayedReads reads(world.violations(), world.now(), record.reads);
   const auto& committed = world.raft_oracle().committed();
   for (std::size_t i = 0; i < committed.size(); ++i) {
     const raft::Entry* entry = world.wire_oracle().entry(LogIndex{i + 1}, committed[i].term);
     if (entry == nullptr) return fails({Errc::not_found, "index " + std::to_string(i + 1)});
     const auto applied = database.apply(*entry);
     if (!applied) return fails(applied.error());
+    reads.judge_after(*entry, database.plain());
     const auto given = record.given.find(i + 1);
     if (given == record.given.end()) continue;
     const auto command = wire::decode_command(entry->payload.view());

@@ -52,6 +52,7 @@ constexpr std::array<const char*, kFaults> kFaultNames = {
     "disk that goes back",
     "slow opening",
     "address of another cluster",
+    "stalled lane",
 };
 constexpr std::array<const char*, kActs> kActNames = {
     "write",       "cas",          "read",          "read many", "increment",
@@ -60,8 +61,8 @@ constexpr std::array<const char*, kActs> kActNames = {
 };
 // How often a fault is taken when it is switched on; rare ones stop the whole cluster.
 constexpr std::array<unsigned, kFaults> kFaultWeights = {
-    8, 8, 3,  8, 4, 5, 8, 12, 5, 6, 6, 6, 4, 4, 3, 2, 4, 10, 10, 10,
-    6, 5, 10, 6, 4, 2, 4, 1,  3, 4, 3, 1, 1, 1, 1, 1, 2, 4,  4,  2,
+    8, 8,  3, 8, 4, 5, 8, 12, 5, 6, 6, 6, 4, 4, 3, 2, 4, 10, 10, 10, 6,
+    5, 10, 6, 4, 2, 4, 1, 3,  4, 3, 1, 1, 1, 1, 1, 2, 4, 4,  2,  12,
 };
 
 template <class T>

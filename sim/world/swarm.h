@@ -58,6 +58,7 @@ enum class Fault : std::uint8_t {
   roll_back,          // a disk becomes what it was some time ago
   slow_opening,       // a process needs long to open what is on its disk
   trade_address,      // a machine and one of a second cluster come back at each other's address
+  stalled_lane,       // log, applier, images or reads stand still, and the rest of the node goes on
   count_
 };
 inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::count_);

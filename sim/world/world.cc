@@ -27,7 +27,7 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink text)
       late_frames_(rng_.derive("late frames")),
       network_(queue_, trace_, rng_.derive("network"), swarm_.network),
       wire_oracle_(violations_, swarm_.machines()),
-      standing_(swarm_.machines(), 3 * swarm_.node.raft.election_timeout),
+      standing_(violations_, swarm_.machines(), 3 * swarm_.node.raft.election_timeout),
       conduct_(violations_, swarm_.machines(), swarm_.node.raft.election_timeout),
       power_oracle_(
           violations_, queue_, rng_.derive("power oracle"),
@@ -88,6 +88,9 @@ void World::ask_for_ground(Machine& machine, const wire::Frame& frame, Promise p
   const auto* join = std::get_if<wire::JoinReply>(&frame.body);
   if (join != nullptr && join->answer == wire::JoinReply::Answer::admitted)
     conduct_.admits(now(), machine, frame.to);
+  const auto* image = std::get_if<wire::ImageReply>(&frame.body);
+  if (image != nullptr && image->kind == wire::ImageReply::Kind::head)
+    conduct_.offers(now(), machine, image->head);
   const auto* message = std::get_if<raft::Message>(&frame.body);
   if (message == nullptr) return;
   conduct_.sent(now(), machine, *message);
@@ -192,7 +195,7 @@ void World::start_machine(std::size_t number) {
     pause(number, opens_for);
   }
   if (started) standing_.recovered(number);
-  if (started) conduct_.recovered(machine);
+  if (started) conduct_.recovered(now(), machine);
   if (started && !is_of_this_cluster(machine)) return;
   if (started) {
     raft_oracle_->recovered(queue_.now(), number, machine.node());
@@ -250,12 +253,15 @@ void World::after_step(Machine& machine) {
   raft_oracle_->after_step(queue_.now(), number, machine.node());
   wire_oracle_.after_step(queue_.now(), number, machine.node().core());
   if (swarm_.asks_for_grounds) conduct_.after_step(now(), machine);
+  if (swarm_.asks_for_grounds) standing_.check_leader(now(), machine);
   hash_oracle_->after_step(queue_.now(), number, machine.node());
   if (!lives_[number].rotten || !excluded("copies of damaged files"))
     reopen_oracle_->after_step(queue_.now(), machine, swarm_.node);
   if (raft_oracle_->leaders().size() == leaders_seen_) return;
   leaders_seen_ = raft_oracle_->leaders().size();
   wire_oracle_.elected(queue_.now(), number, NodeId{machine.name()}, machine.node().core());
+  // One who is alone has sent nothing that promised its term.
+  if (may_copy_disk(number)) power_oracle_.promised(machine);
   trace_.add("leader", number, machine.node().core().term().value);
   if (trace_.has_text()) {
     trace_.say(fmt::format("{} leads term {}", machine.name(), machine.node().core().term().value));
@@ -326,6 +332,7 @@ void World::sync_failed(Machine& machine) {
 void World::log_written(Machine& machine, std::string_view bytes) {
   if (!machine.running() || is_of_this_cluster(machine))
     conduct_.stored(machine.number(), wire_oracle_.stored(queue_.now(), bytes));
+  if (swarm_.asks_for_grounds && machine.running()) conduct_.writes(now(), machine, bytes);
   if (on_log_write) on_log_write(machine.number());
 }
 

@@ -23,6 +23,7 @@
 #include "sim/judges/violation.h"
 #include "sim/judges/wire_oracle.h"
 #include "sim/machine/event_queue.h"
+#include "sim/machine/excluded.h"
 #include "sim/machine/machine.h"
 #include "sim/machine/network.h"
 #include "sim/machine/trace.h"
@@ -95,7 +96,7 @@ class World final : public MachineHost {
   [[nodiscard]] Membership usual_membership(std::size_t machine) const;
   // From its next start on the machine goes on with these members, whatever its log says.
   void recover_with(std::size_t machine, std::optional<raft::Membership> members) {
-    raft_oracle_->allow_recovery();
+    if (excluded("changes of members after a recovery")) raft_oracle_->allow_recovery();
     recovery_allowed_ = true;
     if (!members && machines_[machine]->running())
       machines_[machine]->as_step([](node::Node& node) { node.recovery_finished(); });
@@ -146,6 +147,8 @@ class World final : public MachineHost {
   [[nodiscard]] const StandingOracle& standing() const { return standing_; }
   [[nodiscard]] ReadOracle& read_oracle() { return *read_oracle_; }
 
+  // How many processes were started, on all machines.
+  [[nodiscard]] std::uint64_t starts() const;
   // How often a machine began to repair itself, and took an image over.
   [[nodiscard]] std::uint64_t repairs() const { return seen(Sign::repair); }
   [[nodiscard]] std::uint64_t reopenings() const { return seen(Sign::image); }

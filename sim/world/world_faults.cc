@@ -74,6 +74,7 @@ void World::lose_disk(std::size_t number, Duration restart_after, bool replace) 
   lives_[number].is_member = lives_[number].holds_members = false;
   note_damage(number);
   raft_oracle_->forget(number);
+  conduct_.forget(number);
   wire_oracle_.forget(number);
   if (trace_.has_text()) trace_.say("fault: " + machines_[number]->name() + " loses its disk");
   if (!replace) return;
@@ -137,6 +138,7 @@ void World::roll_back_disk(std::size_t number, Duration restart_after) {
   lives_[number].rolled_back = true;
   lives_[number].was_noticed = false;
   raft_oracle_->forget(number);
+  conduct_.forget(number);
   if (is_harmless)
     wire_oracle_.release(number, NodeId{machines_[number]->name()});
   else
@@ -303,6 +305,12 @@ std::optional<std::size_t> World::deposed_leader() const {
     if (!oldest || core.term() < machines_[*oldest]->node().core().term()) oldest = i;
   }
   return oldest == leader() ? std::nullopt : oldest;
+}
+
+std::uint64_t World::starts() const {
+  std::uint64_t sum = 0;
+  for (const auto& each : machines_) sum += each->starts();
+  return sum;
 }
 
 bool World::converged() const {

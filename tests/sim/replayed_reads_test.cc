@@ -1,0 +1,68 @@
+#include "sim/run/replayed_reads.h"
+
+#include <gtest/gtest.h>
+
+#include "api/json_request.h"
+#include "sim/clients/any_request.h"
+#include "sim/judges/differential.h"
+
+namespace lockstep::sim {
+namespace {
+
+// Of a request for just these statements, without a time limit and in the usual form.
+std::uint64_t seed_of(std::string_view body, bool transaction) {
+  for (std::uint64_t seed = 1;; ++seed) {
+    const api::Request request = any_request(Act::order, seed, seconds(1)).request;
+    const bool is_plain =
+        !request.target.contains("db_timeout") && !request.target.contains("associative");
+    if (is_plain && request.body == body && request.target.contains("transaction") == transaction)
+      return seed;
+  }
+}
+
+// Of a read that asks twice for the only buyer, whose id is the index of the newest entry.
+bool passes(const std::string& one, const std::string& two, bool transaction = false) {
+  const std::uint64_t seed = seed_of(
+      R"(["SELECT * FROM buyer ORDER BY id","SELECT * FROM buyer ORDER BY id"])", transaction);
+  const std::string body = R"({"results":[)" + one + "," + two + "]}";
+  Violations violations;
+  Differential both(violations, {}, {});
+  ReplayedReads reads(violations, {}, {{{Act::order, seed, body}, LogIndex{2}, LogIndex{3}}});
+  for (std::uint64_t index = 1; index <= 4; ++index) {
+    const char* const text = index == 1 ? "CREATE TABLE buyer(id INT); INSERT INTO buyer VALUES(1)"
+                                        : "UPDATE buyer SET id = id + 1";
+    const raft::Entry entry{Term{1}, LogIndex{index}, raft::EntryKind::command,
+                            Blob(api::single_statement(text, {}))};
+    EXPECT_TRUE(both.apply(entry));
+    reads.judge_after(entry, both.plain());
+  }
+  return !violations.any();
+}
+
+std::string at(int index, const std::string& column = "id") {
+  return R"({"columns":[")" + column + R"("],"types":["int"],"values":[[)" + std::to_string(index) +
+         "]]}";
+}
+
+TEST(ReplayedReads, a_read_is_of_its_stretch_of_the_log) {
+  EXPECT_TRUE(passes(at(2), at(3)));
+  EXPECT_FALSE(passes(at(1), at(2)));
+  EXPECT_FALSE(passes(at(3), at(4)));
+  EXPECT_FALSE(passes(at(3), at(2)));
+}
+
+TEST(ReplayedReads, a_transaction_is_of_one_index) {
+  EXPECT_TRUE(passes(at(3), at(3), true));
+  EXPECT_FALSE(passes(at(2), at(3), true));
+}
+
+TEST(ReplayedReads, a_wrong_column_is_seen) {
+  EXPECT_FALSE(passes(at(2), at(2, "name")));
+}
+
+TEST(ReplayedReads, a_short_read_does_not_time_out) {
+  EXPECT_FALSE(passes(at(2), R"({"error":"query timeout"})"));
+}
+
+}  // namespace
+}  // namespace lockstep::sim
