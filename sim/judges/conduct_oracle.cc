@@ -161,9 +161,10 @@ void ConductOracle::check_order(TimePoint now, const Machine& machine) {
   seen.applied = machine.node().applied();
   const raft::Position last = position_at(core, core.last_index());
   const LogIndex durable = core.durable_index();
-  must(
-      core.first_index().prev() <= seen.applied && seen.applied <= durable && durable <= last.index,
-      "base, applied, durable and last entry are not in this order");
+  // Legal: a base beyond what the node knows to be applied, by a job that it has not heard of yet.
+  must(std::max(core.first_index().prev(), seen.applied) <= std::min(core.commit(), durable),
+       "it has applied or compacted what is not committed and durable");
+  must(durable <= last.index, "more is durable than its log has");
   if (last == seen.last && core.commit() == seen.commit.index) return;
   must(core.commit() <= last.index && core.membership_index() <= last.index,
        "its commit or its members lie beyond its log");
