@@ -247,7 +247,7 @@ TEST(SumsCrash, leaves_checksums_that_fit_a_small_database) {
 
 TEST(SumsCrash, leaves_checksums_that_fit_a_database_of_several_chunks) {
   Story story = large_story();
-  expect_clean("large", story, 4);
+  expect_clean("large", story, 3);
   EXPECT_EQ(story.files.at(kSumsNames[0]).size(), kSumsChunkBytes);
 }
 
