@@ -234,7 +234,8 @@ std::optional<Tables> read_tables(World& world, std::size_t machine) {
       {"SELECT id, tag FROM queued ORDER BY id", &tables.queued},
   }};
   for (const auto& [sql, body] : wanted) {
-    auto response = world.ask(machine, dump_request(sql, check::Level::none));
+    // A job may pause for a tenth of a second at each page, and long rows have hundreds.
+    auto response = world.ask(machine, dump_request(sql, check::Level::none), kConvergeBound);
     if (!response || response->status != 200) return std::nullopt;
     *body = std::move(response->body);
   }
