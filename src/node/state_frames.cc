@@ -1,4 +1,5 @@
 // What comes from other nodes: is it for this one, and for which of its parts.
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -10,6 +11,19 @@ namespace {
 
 constexpr std::uint64_t kServedLogBytesMax = 8u << 20;
 constexpr unsigned kLogJobsMax = 2;  // what exceeds it is dropped, and asked for again
+
+// A member whose damaged entries were never committed needs an image that stands behind them, and
+// an idle cluster would never come so far. So its leader goes there by entries that do nothing,
+// some at a time: the member asks again.
+void lengthen_log(const raft::Core& core, Proposer& proposer, LogIndex wanted) {
+  constexpr std::uint64_t kAtOnce = 256;
+  const LogIndex last = core.last_index();
+  if (core.role() != raft::Role::leader || core.commit() < last || wanted <= last) return;
+  const std::string nothing =
+      wire::CommandWriter(wire::CommandKind::strong_read, false, false, {}).take();
+  for (std::uint64_t i = 0; i < std::min(wanted - last, kAtOnce); ++i)
+    proposer.write(nothing, [](const Result<Answer>&) {});
+}
 
 }  // namespace
 
@@ -41,7 +55,10 @@ struct Node::State::FrameVisitor {
   void operator()(wire::ReadReply& reply) { node.reads.on_reply(from, reply); }
   void operator()(wire::ImageAsk& ask) {
     // What may be wrong is given to nobody.
-    if (!node.out_of_service()) node.images.on_ask(from, ask);
+    if (node.out_of_service()) return;
+    if (ask.session == 0 && node.consensus.core().membership().find(from) != nullptr)
+      lengthen_log(node.consensus.core(), node.proposer, ask.least);
+    node.images.on_ask(from, ask);
   }
   void operator()(wire::ImageReply& reply) { node.fetcher.on_reply(from, std::move(reply)); }
   void operator()(wire::LogAsk& ask) { node.serve_log(from, ask); }

@@ -10,7 +10,7 @@ class RepairDrama : public StorageDrama {
  protected:
   // A follower has entries that nobody else will ever have, and one of their batches is damaged:
   // the others give it other entries, and then an image.
-  void tell_with_delay(Duration delay, std::uint64_t seed) {
+  void tell_with_delay(Duration delay, std::uint64_t seed, int later_writes = 6) {
     Swarm swarm = calm_swarm();
     swarm.nodes = 3;
     swarm.network.delay_min = swarm.network.delay_max = delay;
@@ -26,7 +26,7 @@ class RepairDrama : public StorageDrama {
     world->crash(rotten, {}, std::nullopt);
     world->run_until([&] { return world->leader().has_value(); }, seconds(60));
     ASSERT_TRUE(world->leader());
-    for (int i = 0; i < 6; ++i)
+    for (int i = 0; i < later_writes; ++i)
       world->run_until([&] { return write(*world->leader(), 1, i); }, seconds(9));
     const auto log = batches(rotten);
     ASSERT_GT(log.size(), 2u);
@@ -58,6 +58,12 @@ TEST_F(RepairDrama, goes_on_after_entries_that_are_refused_while_its_timer_runs)
 
 TEST_F(RepairDrama, takes_answers_that_are_longer_on_their_way_than_it_waits_to_ask_again) {
   tell_with_delay(milliseconds(400), 1);
+  EXPECT_TRUE(whole_);
+}
+
+// Seed 130002770: the image that it needs stands beyond the end of everybody's log.
+TEST_F(RepairDrama, does_not_wait_for_somebody_to_write) {
+  tell_with_delay(milliseconds(1), 1, 0);
   EXPECT_TRUE(whole_);
 }
 
