@@ -158,6 +158,8 @@ std::optional<Tables> compare_tables(World& world) {
       return std::nullopt;
     }
     if (all_applied(world) != before) continue;
+    // Or it was committed just now, and is applied nowhere yet.
+    if (before.front().value < world.raft_oracle().committed().size()) continue;
     const auto& [first_name, first] = dumps.by_name.front();
     for (const auto& [name, tables] : dumps.by_name) {
       world.violations().judged("replicas differ");
