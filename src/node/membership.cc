@@ -54,7 +54,11 @@ void MembershipDesk::submit(Change change) {
           fail(Errc::refused, "node " + change.id.value + " is not what it was any more"));
   }
   // Or somebody was let in under that id, who would be nobody in an older place.
-  if (change.member && consensus_.core().membership().has_replaced(change.id, change.member->since))
+  const auto given = given_.find(change.id);
+  if (change.member &&
+      (consensus_.core().membership().has_replaced(change.id, change.member->since) ||
+       (given != given_.end() &&
+        !raft::at_least_as_up_to_date(change.member->since, given->second))))
     return change.done(
         fail(Errc::refused, "node " + change.id.value + " was let in otherwise meanwhile"));
   // And others may have gone.
@@ -75,6 +79,7 @@ void MembershipDesk::submit(Change change) {
 
 void MembershipDesk::accepted(const raft::Accepted& accepted) {
   auto node = asked_.extract(accepted.id);
+  if (const auto& member = node.mapped().member) given_[member->id] = member->since;
   proposer_.follow(
       accepted.at,
       life_.guard([done = std::move(node.mapped().done)](Result<node::Answer> answer) mutable {
@@ -116,6 +121,7 @@ void MembershipDesk::status_changed() {
   if (was_leader_ && !leads()) {
     ++epoch_;
     echoes_.clear();
+    given_.clear();
   }
   const bool begins = !was_leader_ && leads();
   was_leader_ = leads();

@@ -133,6 +133,8 @@ class MembershipDesk {
     raft::Position since;
   };
   std::map<NodeId, Place> places_;  // of members, and of who joins last
+  // The newest place that each id has had by this leader, be it a member still or not.
+  std::map<NodeId, raft::Position> given_;
   // What is to come back from whom, before he gets what he asks for: one for each id, since only
   // the last life counts. Bounded.
   struct Echo {

@@ -315,5 +315,28 @@ TEST_F(RemovalDrama, read_that_waited_for_a_removed_voter_is_answered) {
   EXPECT_TRUE(converge(*world, seconds(20))) << status(1).waits_for;
 }
 
+// Seed 130010921: while a place waits for its turn, a newer one is given and taken away again.
+TEST_F(RemovalDrama, a_place_that_has_waited_does_not_follow_a_newer_one_that_is_gone) {
+  begin(3);
+  std::vector<bool> done;
+  const auto change = [&](const std::string& id, bool adds) {
+    std::optional<raft::Member> member;
+    if (adds) member = raft::Member{.id = {id}, .address = id + ":4002"};
+    world->machine(*world->leader()).as_step([&](node::Node& node) {
+      node.change_membership({id}, member,
+                             [&](Status status) { done.push_back(status.has_value()); });
+    });
+  };
+  change("first", true);
+  change("x", true);
+  ASSERT_TRUE(write(*world->leader(), 1, 1));
+  change("x", true);
+  ASSERT_TRUE(until([&] { return done.size() == 2; }));
+  change("x", false);
+  until([&] { return done.size() == 4; });
+  EXPECT_EQ(done, (std::vector{true, true, true, false}));
+  EXPECT_EQ(violation(), "");
+}
+
 }  // namespace
 }  // namespace lockstep::sim
