@@ -53,8 +53,17 @@ void LogWriter::add(raft::Write write) {
 void LogWriter::pump() {
   if (busy_ || queue_.empty()) return;
   busy_ = true;
+  // A founding entry that found no room goes alone. The hard state of a later write would overtake
+  // it, and a founder that died in between would have a vote, no log, and no right to found again.
+  const auto& first = queue_.front().entries;
+  const bool goes_alone = disk_full_ && !first.empty() && first.front().index == LogIndex{1};
+  std::vector<raft::Write> writes = std::exchange(queue_, {});
+  if (goes_alone) {
+    std::move(std::next(writes.begin()), writes.end(), std::back_inserter(queue_));
+    writes.erase(std::next(writes.begin()), writes.end());
+  }
   // Shared, to be had again if the disk is full.
-  auto write = std::make_shared<raft::Write>(merge_writes(std::exchange(queue_, {})));
+  auto write = std::make_shared<raft::Write>(merge_writes(std::move(writes)));
   const Ticket ticket = write->ticket;
   job_bytes_ = storage::encoded_batch_bytes(write->entries);
   env::run_on(

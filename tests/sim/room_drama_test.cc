@@ -102,5 +102,28 @@ TEST_F(RoomDrama, disk_of_a_minority_does_not_count) {
   EXPECT_EQ(read(small, 1, Level::linearizable), "5");
 }
 
+// Seed 400346: the first entry found no room, and the founder's vote for itself overtook it.
+TEST_F(RoomDrama, a_lone_founder_that_dies_behind_a_full_disk_founds_again) {
+  constexpr std::uint64_t kOperations = 10;  // of the disk: until it is full, and until the death
+  for (std::uint64_t both = 0; both < kOperations * kOperations; ++both) {
+    Swarm swarm = calm_swarm();
+    swarm.nodes = 1;
+    world.emplace(1, swarm);
+    world->start();
+    Machine& founder = world->machine(0);
+    ASSERT_TRUE(world->run_until(
+        [&] { return founder.running() && founder.node().core().last_index() > LogIndex{}; },
+        seconds(5)));
+    founder.disk().before_each([&founder, left = both / kOperations]() mutable {
+      if (left-- == 0) founder.disk().set_full(true, true);
+    });
+    world->run_for(seconds(2));
+    founder.disk().set_full(false);
+    world->crash_in_job(0, both % kOperations, {}, milliseconds(10));
+    world->run_for(seconds(1));
+    ASSERT_TRUE(converge(*world, seconds(30))) << both << ": " << violation();
+  }
+}
+
 }  // namespace
 }  // namespace lockstep::sim
