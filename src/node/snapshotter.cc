@@ -80,6 +80,9 @@ void Snapshotter::finish(Job job, Outcome outcome) {
     answer(std::unexpected(outcome.status.error()));
     overdue_.waits("still without room on the disk for a snapshot: " + outcome.status.error().text);
     retry_.start();
+    // It may have copied all frames nevertheless, and then no other one is due before a write.
+    wal_bytes_ = outcome.database.wal_bytes;
+    listener_.job_done();
   } else {
     const bool news = outcome.database.durable > durable_;
     durable_ = outcome.database.durable;

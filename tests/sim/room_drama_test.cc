@@ -125,5 +125,28 @@ TEST_F(RoomDrama, a_lone_founder_that_dies_behind_a_full_disk_founds_again) {
   }
 }
 
+// Seed 140009986: all frames were copied, so no further checkpoint was due; and only one that
+// succeeded opened the door again.
+TEST_F(RoomDrama, writes_are_taken_again_after_a_checkpoint_that_found_no_room_at_its_end) {
+  Swarm swarm = calm_swarm();
+  swarm.nodes = 1;
+  swarm.node.checkpoint_wal_bytes = 16u << 10;
+  swarm.node.wal_bytes_max = 64u << 10;
+  for (int operations = 0; operations < 24; ++operations) {
+    begin(swarm, 1);
+    SimDisk& disk = world->machine(0).disk();
+    world->machine(0).stall(env::LaneKind::image, seconds(3));
+    for (int value = 0; write(0, 1, value); ++value) ASSERT_LT(value, 100);
+    disk.before_each([&disk, left = operations]() mutable {
+      if (left-- == 0) disk.set_full(true, true);
+    });
+    world->run_for(seconds(4));
+    disk.before_each([] {});
+    disk.set_full(false);
+    world->run_for(seconds(2));
+    ASSERT_TRUE(write(0, 1, 7)) << operations << ": " << violation();
+  }
+}
+
 }  // namespace
 }  // namespace lockstep::sim
