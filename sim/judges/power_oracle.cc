@@ -7,6 +7,7 @@
 
 #include "sql/vfs.h"
 #include "storage/at_rest.h"
+#include "storage/log_format.h"
 #include "storage/vote_file.h"
 
 namespace lockstep::sim {
@@ -130,6 +131,10 @@ void PowerOracle::promised(Machine& machine) {
   SimDisk copy(rng_);
   copy.copy_from(machine.disk(), storage::VoteFile::kName);
   copy.lose_power(Loss::all);
+  // Either of its two copies may rot. (A full disk or a death may have spoilt the other one.)
+  const auto refused = machine.disk().refusals()[static_cast<std::size_t>(Refusal::full_overwrite)];
+  if (machine.starts() == 1 && refused == 0)
+    copy.flip_bit(storage::VoteFile::kName, machine.number() % 2 * storage::kBlockBytes + 20, 0);
   const auto file = storage::VoteFile::open(copy, NodeId{machine.name()});
   violations_.judged("would forget at a power loss");
   // Which fence is the newest the node may not know yet, but that it has one.

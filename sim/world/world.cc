@@ -309,7 +309,10 @@ void World::process_ended(Machine& machine, std::optional<node::End> end) {
   const bool explained = (life.may_stop || (life.rotten && differs) || no_room) &&
                          excluded("nodes that a fault has stopped");
   if (end) violations_.judged("node stopped without a fault");
-  if (end && !explained) {
+  const bool misled = end && neighbours_ && !life.holds_members &&
+                      end->error.text.contains("is in use by a node at") &&
+                      excluded("empty nodes that ask a namesake");
+  if (end && !explained && !misled) {
     violations_.report(queue_.now(), "node stopped without a fault",
                        machine.name() + ": " + end->error.text);
   }
