@@ -59,7 +59,8 @@ void ReadPool::watch() {
   for (Lane& lane : parked_) lane.reader->tell_time(env_.clock.now());
   if (idle_ == lanes_.size() && parked_.empty()) watcher_.stop();
   if (long_ones() > long_max_) put_off_newest(long_ones() - long_max_);
-  if (long_ones() == long_max_) rotate();
+  // Not while a burst is being sorted out, which begins enough reads anew.
+  if (long_ones() == long_max_ && lengthy_.empty()) rotate();
   open_spare();
   pump();
 }
