@@ -1,6 +1,7 @@
 #include "sql/executor.h"
 
 #include <sqlite3.h>
+#include <sqlite3_inside.h>
 #include <sqlite3_work.h>
 
 #include <algorithm>
@@ -63,11 +64,9 @@ bool Executor::batched() const {
   return connection_.authorizer().trust() == Trust::batched;
 }
 
-bool Executor::owes_foreign_keys() const {
-  int now = 0;
-  int highest = 0;
-  sqlite3_db_status(connection_.handle(), SQLITE_DBSTATUS_DEFERRED_FKS, &now, &highest, 0);
-  return now != 0;
+// Where the client would commit: nothing is carried over to whoever shares the transaction.
+bool Executor::settle_foreign_keys() {
+  return lockstep_sqlite3_settle_foreign_keys(connection_.handle()) != 0;
 }
 
 bool Executor::outgrew_batch() const {
@@ -183,7 +182,7 @@ Result<Run> Executor::run_batched(const wire::Command& command) {
   const bool failed_whole = command.transaction && !run.result.statements.empty() &&
                             failed(run.result.statements.back()) &&
                             !LOCKSTEP_BUG(failed_transaction_kept);
-  const bool owes = command.transaction && !failed_whole && owes_foreign_keys();
+  const bool owes = command.transaction && !failed_whole && !settle_foreign_keys();
   const bool takes_back = run.end == End::needs_alone || failed_whole || owes;
   // Modules would remember what was taken back, to the end of the transaction.
   if (takes_back && (modules_under_way() || (!saves && has_stepped_))) {
@@ -249,7 +248,7 @@ Result<CommandResult> Executor::end_alone(const wire::Command& command, Run run)
     TRY(connection_.run(HostSql::rollback));
     return std::move(result);
   }
-  if (owes_foreign_keys()) {
+  if (!settle_foreign_keys()) {
     TRY(connection_.run(HostSql::rollback));
     return whole_error(kForeignKeyError);
   }

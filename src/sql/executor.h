@@ -96,7 +96,7 @@ class Executor {
   Result<std::optional<Outcome>> settle(bool commits, bool take_back);
   Result<CommandResult> end_alone(const wire::Command& command, Run run);
   [[nodiscard]] bool batched() const;
-  [[nodiscard]] bool owes_foreign_keys() const;
+  [[nodiscard]] bool settle_foreign_keys();
   [[nodiscard]] std::string timeout_text(bool read) const;
 
   Connection& connection_;

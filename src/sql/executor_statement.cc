@@ -253,7 +253,7 @@ Result<Executor::Outcome> Executor::run_statement(const wire::Command& command,
 }
 
 Result<std::optional<Executor::Outcome>> Executor::settle(bool commits, bool take_back) {
-  const bool violated = commits && owes_foreign_keys();
+  const bool violated = commits && !settle_foreign_keys();
   const std::int64_t last_insert_id = sqlite3_last_insert_rowid(connection_.handle());
   if (violated || take_back) TRY(connection_.run(HostSql::rollback_statement));
   TRY_ASSIGN(std::optional<std::string> error, connection_.try_run(HostSql::release_statement));

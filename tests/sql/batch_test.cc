@@ -190,6 +190,32 @@ TEST(Batch, deferred_foreign_keys_are_each_requests_own) {
   EXPECT_EQ(rig.query({"SELECT count(*) FROM child"}), "count(*) [] 0");
 }
 
+// SQLite counts one violation and two repairs. What was left over paid for the next entry's orphan,
+// on those replicas that applied both in one batch.
+TEST(Batch, a_parent_for_an_old_orphan_gives_no_credit_to_the_next_entry) {
+  Rig rig({.foreign_keys = true});
+  rig.run({"PRAGMA foreign_keys=0", "CREATE TABLE parent(id INTEGER PRIMARY KEY)",
+           "CREATE TABLE child(p REFERENCES parent DEFERRABLE INITIALLY DEFERRED)",
+           "INSERT INTO child VALUES(7)"});
+  const auto shown =
+      rig.batch({command({"INSERT INTO child VALUES(7)", "INSERT INTO parent VALUES(7)"},
+                         {.transaction = true}),
+                 command({"INSERT INTO child VALUES(8)"})});
+  EXPECT_EQ(shown[1], "!FOREIGN KEY constraint failed");
+  EXPECT_EQ(rig.query({"SELECT count(*) FROM child WHERE p=7"}), "count(*) [] 2");
+}
+
+// Seed 160018305: SQLite has two counts, and only their sum means something.
+TEST(Batch, a_violation_may_be_repaired_after_foreign_keys_were_deferred) {
+  Rig rig({.foreign_keys = true});
+  rig.run({"CREATE TABLE parent(id INTEGER PRIMARY KEY)",
+           "CREATE TABLE child(p REFERENCES parent DEFERRABLE INITIALLY DEFERRED)"});
+  rig.run({"INSERT INTO child VALUES(7)", "PRAGMA defer_foreign_keys=1",
+           "INSERT INTO parent VALUES(7)"},
+          {.transaction = true});
+  EXPECT_EQ(rig.query({"SELECT count(*) FROM child"}), "count(*) [] 1");
+}
+
 TEST(Batch, a_destroyed_batch_keeps_everybody_elses_work_and_counters) {
   Rig rig;
   rig.run({"CREATE TABLE u(id INTEGER PRIMARY KEY, v UNIQUE)", "INSERT INTO u VALUES(1,1),(2,2)"});
