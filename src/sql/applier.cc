@@ -24,11 +24,16 @@ std::optional<Result<wire::Command>> command_of(const raft::Entry& entry) {
   return command;
 }
 
-bool brings_file(const raft::Entry& entry) {
+// The entry that has a file take the database's place.
+bool loads_file(const wire::Command& command) {
+  if (command.kind != wire::CommandKind::stage) return command.kind == wire::CommandKind::load;
+  const auto step = wire::staged_step(command);
+  return !step || std::holds_alternative<wire::StagedFile>(*step);
+}
+
+bool loads_file(const raft::Entry& entry) {
   const auto command = command_of(entry);
-  return command && *command &&
-         ((*command)->kind == wire::CommandKind::load ||
-          (*command)->kind == wire::CommandKind::stage);
+  return command && *command && loads_file(**command);
 }
 
 std::size_t bytes_of(const Cell& cell) {
@@ -90,7 +95,7 @@ Result<std::vector<Applied>> Applier::run(std::span<const raft::Entry> entries) 
     if (stop.alone) {
       // Where a long file finds the disk full it is to wait, and can only if nothing of this call
       // is committed.
-      if (next > 0 && brings_file(entries[next])) break;
+      if (next > 0 && loads_file(entries[next])) break;
       TRY(run_alone(entries[next], out[next].result));
       ++next;
     }
@@ -127,6 +132,12 @@ Result<Applier::Stop> Applier::try_batch(std::span<const raft::Entry> entries, s
     if (!*command) {
       out[i].result.error = "malformed command";
       continue;
+    }
+    // It is left to the next call, so nothing may be done for it yet: pieces that its stamp ends
+    // would be missing from the state of the entry before.
+    if (i > 0 && loads_file(**command)) {
+      if (open) TRY(connection_.run(HostSql::commit));
+      return Stop{.at = i, .alone = true};
     }
     // SQLite takes this up outside transactions only.
     const bool foreign_keys = foreign_keys_of(**command);
@@ -175,8 +186,8 @@ Result<Run> Applier::run_batched(const raft::Entry& entry, const wire::Command& 
 
 Result<Run> Applier::carry_out(const wire::Command& command) {
   if (command.kind != wire::CommandKind::stage) return executor_.run_batched(command);
+  if (loads_file(command)) return Run{.end = End::needs_alone};
   const auto step = wire::staged_step(command);
-  if (!step || std::holds_alternative<wire::StagedFile>(*step)) return Run{.end = End::needs_alone};
   Run run;
   if (const auto* const piece = std::get_if<wire::StagedPiece>(&*step)) {
     if (!staged_.has_table()) {

@@ -182,6 +182,18 @@ TEST_F(StagedPiecesTest, go_before_an_entry_does_anything_wherever_that_runs) {
   EXPECT_EQ(hash_with(150'000'000), hash_with(800'000));
 }
 
+// Seed 160025554: they went with the entry before, on replicas that got both in one batch.
+TEST_F(StagedPiecesTest, are_not_ended_by_an_entry_that_is_left_to_the_next_batch) {
+  apply(entries_of(file, "a")[0]);
+  const std::uint64_t applied = rig.database->status().applied.value;
+  const std::vector<raft::Entry> both{
+      entry(applied + 1, command({"INSERT INTO old VALUES(2)"}, {.stamp = kNow})),
+      entry(applied + 2, stamped(wire::StagedFile{.load = "a", .bytes = file.size()},
+                                 kNow + StagedPieces::kPatienceMs))};
+  ASSERT_EQ(rig.database->apply(both).value().size(), 1u);
+  EXPECT_EQ(pieces_here(), "c [] 1");
+}
+
 // Whatever came just before it, nothing of it is done before there is room for all.
 TEST_F(StagedPiecesTest, wait_for_room_on_a_disk_that_becomes_full) {
   const auto entries = entries_of(file, "a");
