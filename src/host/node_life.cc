@@ -17,6 +17,7 @@ namespace lockstep::host {
 
 namespace {
 
+constexpr Duration kFullDiskPause = seconds(2);
 // Lanes that read at once, by the machine's processors; and so many more to take the place of those
 // that are busy with long reads.
 constexpr unsigned kReadsAtOnceMin = 2;
@@ -201,7 +202,14 @@ void NodeLife::resolve_and_join() {
 
 void NodeLife::cannot_open(const Error& error) {
   if (error.code == Errc::corrupt) return repair(error);
-  events_.failed(error);
+  // Whoever starts a node is told at once. One that was running waits for room, as it would have
+  // without the image or the repair.
+  const bool waits = error.code == Errc::no_space && (lives_ > 1 || life_->resolver != nullptr);
+  if (!waits) return events_.failed(error);
+  log_.write(LogLevel::error, "node", "waits for room on the disk to open again: " + error.text);
+  loop_.at(loop_.now() + kFullDiskPause, alive_.guard([this] {
+    if (life_ != nullptr) open_again();
+  }));
 }
 
 // `damage`: what opening failed with, or what a running node met. That is what the operator is told

@@ -53,7 +53,6 @@ Consensus::Consensus(env::Env env, Options options, storage::RaftLog& log, stora
       named_at_(last_membership_of(cluster_, recovered)),
       recover_members_(std::move(options.recover_members)),
       log_(log),
-      vote_(vote),
       core_(options.raft, options.seed, std::move(recovered), env.clock.now()),
       cache_(options.cache_bytes_max),
       writer_(env, log, vote,
@@ -140,30 +139,23 @@ void Consensus::change_settings(raft::RequestId id, std::string settings) {
 
 void Consensus::admit(const storage::VoteFile::Admission& admission, ClusterId cluster,
                       std::move_only_function<void()> done) {
-  env::run_on(
-      env_.lanes, {env::LaneKind::log, 0},
-      [this, admission, cluster] { return vote_.store_admission(admission, cluster); },
-      life_.guard([this, admission, cluster, done = std::move(done)](Status status) mutable {
-        if (!status) return listener_.failed(std::move(status).error());
-        core_.set_fence(admission.fence);
-        cluster_ = cluster;
-        since_ = admission.since;
-        done();
-      }));
+  writer_.note([admission, cluster](
+                   storage::VoteFile& vote) { return vote.store_admission(admission, cluster); },
+               [this, admission, cluster, done = std::move(done)]() mutable {
+                 core_.set_fence(admission.fence);
+                 cluster_ = cluster;
+                 since_ = admission.since;
+                 done();
+               });
 }
 
 void Consensus::keep_claims(bool founded_alone, ClusterId claimed_by) {
-  env::run_on(
-      env_.lanes, {env::LaneKind::log, 0},
-      [this, founded_alone, claimed_by] {
-        auto kept = vote_.cluster();
-        kept.founded_alone = founded_alone;
-        kept.claimed_by = claimed_by;
-        return vote_.store_cluster(kept);
-      },
-      life_.guard([this](Status status) {
-        if (!status) listener_.failed(std::move(status).error());
-      }));
+  writer_.note([founded_alone, claimed_by](storage::VoteFile& vote) {
+    auto kept = vote.cluster();
+    kept.founded_alone = founded_alone;
+    kept.claimed_by = claimed_by;
+    return vote.store_cluster(kept);
+  });
 }
 
 bool Consensus::is_by_recovery(ClusterId name) const {
@@ -196,17 +188,12 @@ void Consensus::follow_name() {
 void Consensus::keep_name() {
   cluster_ = committed_membership().cluster;
   named_at_ = core_.membership_index_at(core_.commit());
-  env::run_on(
-      env_.lanes, {env::LaneKind::log, 0},
-      [this, cluster = cluster_] {
-        auto kept = vote_.cluster();
-        kept.id = cluster;
-        kept.recovering = false;
-        return vote_.store_cluster(kept);
-      },
-      life_.guard([this](Status status) {
-        if (!status) listener_.failed(std::move(status).error());
-      }));
+  writer_.note([cluster = cluster_](storage::VoteFile& vote) {
+    auto kept = vote.cluster();
+    kept.id = cluster;
+    kept.recovering = false;
+    return vote.store_cluster(kept);
+  });
 }
 
 // The name that the recovery has given the cluster, as far as this node's log goes, committed or

@@ -185,7 +185,6 @@ class Consensus {
   std::set<NodeId> by_recovery_;
   std::set<NodeId> mending_;
   storage::RaftLog& log_;
-  storage::VoteFile& vote_;
   raft::Core core_;
   EntryCache cache_;
   LogWriter writer_;

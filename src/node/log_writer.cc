@@ -10,16 +10,6 @@ namespace {
 
 constexpr Duration kFullDiskPause = milliseconds(100);
 
-// Log lane. The hard state goes first: a term or vote that is durable without the entries promises
-// nothing that was told.
-Status carry_out(storage::RaftLog& log, storage::VoteFile& vote, const raft::Write& write,
-                 const std::optional<storage::SpareAhead>& spare) {
-  if (spare) TRY(log.add_spare(*spare));
-  if (write.hard) TRY(vote.store(*write.hard));
-  if (write.truncate_after || !write.entries.empty()) TRY(log.append(write));
-  return {};
-}
-
 }  // namespace
 
 raft::Write merge_writes(std::vector<raft::Write> writes) {
@@ -50,6 +40,42 @@ void LogWriter::add(raft::Write write) {
   pump();
 }
 
+// Without a note it is another try for those that wait.
+void LogWriter::note(Note note, env::Task done) {
+  env::run_on(
+      env_.lanes, {env::LaneKind::log, 0},
+      [this, note = std::move(note)] {
+        if (note) notes_.push_back(note);
+        return store_notes();
+      },
+      life_.guard([this, done = std::move(done)](Status status) mutable {
+        if (status) return done ? done() : void();
+        if (status.error().code != Errc::no_space)
+          return listener_.failed(std::move(status).error());
+        env_.turns.at(env_.clock.now() + kFullDiskPause,
+                      life_.guard([this, done = std::move(done)]() mutable {
+                        this->note(nullptr, std::move(done));
+                      }));
+      }));
+}
+
+// Log lane.
+Status LogWriter::store_notes() {
+  for (; !notes_.empty(); notes_.erase(notes_.begin())) TRY(notes_.front()(vote_));
+  return {};
+}
+
+// Log lane. The hard state goes before the entries: a term or vote that is durable without them
+// promises nothing that was told.
+Status LogWriter::carry_out(const raft::Write& write,
+                            const std::optional<storage::SpareAhead>& spare) {
+  if (spare) TRY(log_.add_spare(*spare));
+  TRY(store_notes());
+  if (write.hard) TRY(vote_.store(*write.hard));
+  if (write.truncate_after || !write.entries.empty()) TRY(log_.append(write));
+  return {};
+}
+
 void LogWriter::pump() {
   if (busy_ || queue_.empty()) return;
   busy_ = true;
@@ -69,7 +95,7 @@ void LogWriter::pump() {
   env::run_on(
       env_.lanes, {env::LaneKind::log, 0},
       [this, write, spare = std::exchange(spare_, std::nullopt)] {
-        Status status = carry_out(log_, vote_, *write, spare);
+        Status status = carry_out(*write, spare);
         return Outcome{std::move(status), log_.spare_wanted()};
       },
       life_.guard([this, ticket, write](Outcome outcome) mutable {

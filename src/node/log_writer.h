@@ -33,6 +33,10 @@ class LogWriter {
 
   // Queues a write behind all earlier ones. Bounded by what the core has in flight.
   void add(raft::Write write);
+  // Has `note` store something in the vote file, on the log lane, again and again while there is no
+  // room, and before any note or write that comes later. `done`, if set, is a turn after it.
+  using Note = std::function<Status(storage::VoteFile&)>;
+  void note(Note note, env::Task done = nullptr);
   [[nodiscard]] bool idle() const { return !busy_ && queue_.empty(); }
   // Of the batch that is being written, if one is.
   [[nodiscard]] std::uint64_t bytes_under_way() const { return busy_ ? job_bytes_ : 0; }
@@ -45,6 +49,8 @@ class LogWriter {
     Status status;
     std::optional<storage::SpareAhead> wanted;
   };
+  Status store_notes();
+  Status carry_out(const raft::Write& write, const std::optional<storage::SpareAhead>& spare);
   void pump();
   void write_ahead(storage::SpareAhead spare);
   void finish(Ticket ticket, std::shared_ptr<raft::Write> write, Status status);
@@ -54,6 +60,7 @@ class LogWriter {
   storage::VoteFile& vote_;
   Listener listener_;
   std::vector<raft::Write> queue_;
+  std::vector<Note> notes_;  // the log lane's: those that have found no room
   std::uint64_t job_bytes_ = 0;
   std::uint64_t bytes_written_ = 0;
   bool busy_ = false;

@@ -211,6 +211,10 @@ void Repair::on_entries(const NodeId&, wire::LogReply reply) {
       },
       life_.guard([this](Status status) {
         working_ = false;
+        // They are asked for again.
+        if (!status && status.error().code == Errc::no_space)
+          return env_.log.write(LogLevel::error, "repair",
+                                "the log is not mended: " + status.error().text);
         // Refused: that peer's entries are others.
         if (!status && status.error().code != Errc::refused) return finish(std::move(status));
         if (!status) {

@@ -45,28 +45,19 @@ int close(sqlite3_file* base) {
   return SQLITE_OK;
 }
 
-// Takes a write that found no room into memory, if its batch cannot be undone any more.
-Status keep_in_tail(OpenFile& file, std::uint64_t offset, std::string_view bytes, Error full) {
-  DatabaseFiles& files = file.files;
-  if (files.wal_index().frames == files.batch_begins_at) return std::unexpected(std::move(full));
-  TRY_ASSIGN(const std::uint64_t size, file.file->size());
-  if (offset + bytes.size() <= size) return fail(Errc::io, "no space to write within the WAL");
-  // A part of it may stand there.
-  if (offset < size) TRY(file.file->truncate(offset));
-  files.wal_tail().begin(offset);
-  CHECK(files.wal_tail().write(offset, bytes) == 0);
-  return {};
-}
-
+// A write that finds no room is taken into memory, if its batch cannot be undone any more.
 Status write_wal(OpenFile& file, std::uint64_t offset, std::string_view bytes) {
-  if (offset == 0) file.files.wal_tail().clear();
-  bytes = bytes.substr(0, file.files.wal_tail().write(offset, bytes));
-  if (file.files.wal_tail().is_too_long())
-    return fail(Errc::io, "no space for the rest of a batch that is committed in part");
+  DatabaseFiles& files = file.files;
+  WalTail& tail = files.wal_tail();
+  if (offset == 0) tail.clear();
+  bytes = bytes.substr(0, tail.write(offset, bytes));
+  TRY(tail.check_length());
   if (bytes.empty()) return {};
   auto done = file.file->write(offset, bytes);
+  if (done) tail.written_to_file(offset + bytes.size());
   if (done || done.error().code != Errc::no_space) return done;
-  return keep_in_tail(file, offset, bytes, std::move(done).error());
+  if (files.wal_index().frames == files.batch_begins_at) return done;
+  return tail.begin_with(*file.file, offset, bytes);
 }
 
 WalGather::Write to_wal(OpenFile& file) {
@@ -180,8 +171,10 @@ int shm_lock(sqlite3_file* base, int first, int count, int flags) {
   LockTable& locks = file.files.locks();
   if ((flags & SQLITE_SHM_UNLOCK) != 0) {
     constexpr int kWriter = 0;
-    if (first == kWriter && file.access == FileAccess::write)
+    if (first == kWriter && file.access == FileAccess::write) {
       file.files.wal_gather().end_transaction();
+      file.files.wal_tail().end_transaction();
+    }
     locks.unlock_slots(file.locks, first, count);
     return SQLITE_OK;
   }

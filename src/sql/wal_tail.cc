@@ -1,11 +1,18 @@
 #include "sql/wal_tail.h"
 
 #include <algorithm>
-#include <cstring>
 
 #include "base/check.h"
 
 namespace lockstep::sql {
+namespace {
+
+Status fits(std::uint64_t bytes) {
+  if (bytes <= WalTail::kBytesMax) return {};
+  return fail(Errc::io, "no space for the rest of a batch that is committed in part");
+}
+
+}  // namespace
 
 std::size_t WalTail::write(std::uint64_t offset, std::string_view bytes) {
   const Held held(lock_);
@@ -18,11 +25,20 @@ std::size_t WalTail::write(std::uint64_t offset, std::string_view bytes) {
   return before;
 }
 
-void WalTail::begin(std::uint64_t offset) {
+// SQLite goes back to frames of the open transaction whose pages have changed again.
+Status WalTail::begin_with(env::File& wal, std::uint64_t offset, std::string_view bytes) {
+  const std::uint64_t behind = offset + bytes.size();
+  const std::uint64_t end = empty() ? std::max(file_end_, behind) : base_;
+  CHECK(end >= behind);
+  TRY(fits(end - offset + bytes_.size()));
+  std::string front(bytes);
+  front.resize(end - offset);
+  if (end > behind) TRY(env::read_exactly(wal, behind, std::span(front).subspan(bytes.size())));
   const Held held(lock_);
-  CHECK(!exists_);
+  bytes_.insert(0, front);
   exists_ = true;
   base_ = offset;
+  return {};
 }
 
 bool WalTail::empty() {
@@ -30,9 +46,9 @@ bool WalTail::empty() {
   return !exists_;
 }
 
-bool WalTail::is_too_long() {
+Status WalTail::check_length() {
   const Held held(lock_);
-  return bytes_.size() > kBytesMax;
+  return fits(bytes_.size());
 }
 
 Status WalTail::flush(env::File& wal) {
@@ -46,25 +62,24 @@ Status WalTail::flush(env::File& wal) {
 void WalTail::clear() {
   const Held held(lock_);
   exists_ = false;
-  bytes_ = {};
+  std::string().swap(bytes_);
+  file_end_ = 0;
 }
 
+// What another lane reads is committed, so no tail that begins meanwhile hides it.
 Result<std::size_t> WalTail::read(env::File& wal, std::uint64_t offset, std::span<char> into) {
-  TRY_ASSIGN(const std::size_t got, wal.read(offset, into));
-  if (got == into.size()) return got;
+  std::size_t of_tail = 0;
   {
     const Held held(lock_);
-    if (exists_) {
-      const std::uint64_t tail_end = base_ + bytes_.size();
-      const std::uint64_t end = std::min(offset + into.size(), tail_end);
-      if (end <= base_ || end <= offset) return got;
-      const std::uint64_t from = std::max(offset, base_);
-      std::memcpy(into.data() + (from - offset), bytes_.data() + (from - base_), end - from);
-      return end - offset;
+    if (exists_ && offset + into.size() > base_) {
+      const std::size_t before = offset < base_ ? base_ - offset : 0;
+      const std::size_t from = std::min<std::uint64_t>(offset + before - base_, bytes_.size());
+      of_tail = bytes_.copy(into.data() + before, into.size() - before, from);
+      into = into.first(before);
     }
   }
-  // Between the two looks it may have gone to the file.
-  return wal.read(offset, into);
+  TRY_ASSIGN(const std::size_t got, wal.read(offset, into));
+  return got < into.size() ? got : got + of_tail;
 }
 
 Result<std::uint64_t> WalTail::size(env::File& wal) {

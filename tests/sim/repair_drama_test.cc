@@ -80,6 +80,22 @@ TEST_F(RepairDrama, finds_the_others_where_they_have_moved_to) {
   EXPECT_TRUE(until([&] { return runs(bad); }, seconds(60))) << world->progress_text();
 }
 
+// Seed 62 of the marathons.
+TEST_F(RepairDrama, waits_for_room_on_a_disk_that_overwrites_nothing) {
+  begin(3);
+  const std::size_t bad = follower();
+  write_many(bad, 5);
+  world->crash(bad, {}, std::nullopt);
+  const auto log = batches(bad);
+  flip_bit(bad, log[log.size() - 2], storage::kBatchHeaderBytes + 15);
+  world->start_machine(bad);
+  world->machine(bad).disk().set_full(true, true);
+  world->run_for(seconds(5));
+  EXPECT_TRUE(world->machine(bad).repairing()) << violation();
+  world->machine(bad).disk().set_full(false);
+  EXPECT_TRUE(converge(*world, seconds(20))) << violation();
+}
+
 // Nobody else knows what this node has voted: there is nothing to ask for, and so it says what is
 // wrong instead of repairing nothing, again and again.
 TEST_F(RepairDrama, node_without_a_vote_file_that_can_be_read_does_not_try) {

@@ -125,6 +125,23 @@ TEST_F(RoomDrama, a_lone_founder_that_dies_behind_a_full_disk_founds_again) {
   }
 }
 
+// Seeds 150000264 and 150000300: what a node notes beside its vote (that it was let in, that it is
+// alone no more) ended it where there was no room to overwrite.
+TEST_F(RoomDrama, disks_that_overwrite_nothing_while_the_cluster_forms_end_nobody) {
+  for (int ms = 0; ms < 2'000; ms += 100) {
+    world.emplace(1, calm_swarm());
+    world->start();
+    world->run_for(milliseconds(ms));
+    for (const std::size_t machine : {1, 0}) {
+      world->machine(machine).disk().set_full(true, true);
+      world->run_for(seconds(1));
+      world->machine(machine).disk().set_full(false);
+    }
+    ASSERT_TRUE(converge(*world, seconds(30))) << ms << ": " << violation();
+    EXPECT_EQ(world->starts(), 3u);
+  }
+}
+
 // Seed 140009986: all frames were copied, so no further checkpoint was due; and only one that
 // succeeded opened the door again.
 TEST_F(RoomDrama, writes_are_taken_again_after_a_checkpoint_that_found_no_room_at_its_end) {

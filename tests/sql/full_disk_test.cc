@@ -73,14 +73,6 @@ class FullDisk {
       below_.set_full(false);
       results = database_->apply(entries);
     }
-    // A batch that is committed in part cannot wait: the process ends, and replays it.
-    const bool ends = !results && in_place_ && results.error().text.ends_with("within the WAL");
-    if (ends) {
-      below_.set_full(false);
-      database_.reset();
-      below_.kill_process();
-      return open(++starts_);
-    }
     if (!results) return tell("apply: " + results.error().text);
     for (std::uint64_t i = 0; i < count; ++i)
       if (hash_of((*results)[i].result) != scenario_.results[before + i])
@@ -174,6 +166,40 @@ TEST(Full, disk_in_the_middle_of_an_entry_that_runs_alone) {
   EXPECT_TRUE(rig.database->durable_point());
   rig.reopen();
   EXPECT_EQ(rig.query({"SELECT x FROM t"}), "x [] 1 / 2 / 3 / 4");
+}
+
+// With a small cache SQLite writes frames of an open transaction, and later writes them again.
+TEST(Full, disk_that_overwrites_nothing_at_any_write_of_an_entry_that_is_committed_in_part) {
+  const std::vector<raft::Entry> entries{
+      entry(2, command({"INSERT INTO t VALUES(0,0)", "VACUUM",
+                        "BEGIN; UPDATE t SET n=n+1; UPDATE t SET n=n+2 WHERE rowid>9; UPDATE t SET "
+                        "n=n+4; COMMIT"}))};
+  int completed = 0;
+  for (int writes = 0, left = -1; left < 0; ++writes) {
+    DatabaseOptions options;
+    options.cache_pages = 4;
+    Rig rig(options);
+    rig.run(
+        {"CREATE TABLE t AS WITH RECURSIVE i(k) AS (SELECT 1 UNION ALL SELECT k+1 FROM i "
+         "WHERE k<30) SELECT 0 AS n, zeroblob(3000) AS b FROM i"});
+    ASSERT_TRUE(rig.database->checkpoint(Checkpoint::restart_wal));
+    left = writes;
+    rig.disk.observe(
+        [&](std::string_view op, std::string_view file, std::uint64_t, std::string_view) {
+          if (op == "write" && file == kWalName && left-- == 0) rig.disk.set_full(true, true);
+        });
+    const auto applied = rig.database->apply(entries);
+    rig.disk.observe(nullptr);
+    if (!applied && is_no_space(applied.error())) continue;
+    ASSERT_TRUE(applied) << writes << ": " << applied.error().text;
+    ++completed;
+    EXPECT_EQ(rig.query({"SELECT sum(n) FROM t"}), "sum(n) [] 199") << writes;
+    rig.disk.set_full(false);
+    ASSERT_TRUE(rig.database->durable_point());
+    rig.reopen();
+    EXPECT_EQ(rig.query({"SELECT sum(n) FROM t"}), "sum(n) [] 199") << writes;
+  }
+  EXPECT_GT(completed, 30);
 }
 
 TEST(Full, table_of_row_ids_is_an_answer_and_no_full_disk) {
