@@ -37,6 +37,7 @@
 #include "host/posix_disk.h"
 #include "host/recovery_file.h"
 #include "host/stderr_log.h"
+#include "sql/read_share.h"
 
 namespace lockstep::host {
 
@@ -96,6 +97,7 @@ struct Server::State {
         log({.raft = config.raft_log_level}, config.log_json ? LogFormat::json : LogFormat::text),
         signals(loop.io()) {
     if (config.max_memory == 0) config.max_memory = memory_for_clients(machine_memory());
+    sql::limit_memory_of_reads(config.max_memory);
   }
 
   Status set_up();

@@ -244,9 +244,9 @@ void ReadPool::finish(unsigned number) {
     if (query == nullptr) continue;
     if (std::exchange(job->seat, Job::Seat::none) == Job::Seat::held) seats_->give_back();
     const Result<sql::CommandResult>& result = *query->result;
-    if (result) continue;
+    if (result || result.error().code == Errc::out_of_service) continue;
     job->ran = std::max(job->ran, env_.clock.now() - batch->since);
-    if (!queue_again(job, result.error().code)) return failed_(result.error());
+    if (!queue_again(job, result.error().code, batch->on_trial)) return failed_(result.error());
   }
   if (!batch->end) return failed_(batch->end.error());
   pump();
@@ -256,6 +256,7 @@ void ReadPool::finish(unsigned number) {
 
 void ReadPool::answer(Job& job) {
   if (auto* query = std::get_if<Query>(&job.task)) {
+    if (!*query->result) return query->done(std::unexpected(query->result->error()));
     query->done(Result<Answer>(std::in_place, std::move(**query->result), query->raft_index));
   } else if (auto* classify = std::get_if<Classify>(&job.task)) {
     classify->done(std::move(classify->command), classify->read_only);
@@ -265,7 +266,13 @@ void ReadPool::answer(Job& job) {
 }
 
 // False: that is a failure, and no reason to run it again (sql::Reader::query()).
-bool ReadPool::queue_again(std::unique_ptr<Job>& job, Errc why) {
+bool ReadPool::queue_again(std::unique_ptr<Job>& job, Errc why, bool on_trial) {
+  // It has not used its steps up: the time went to the reads before it in its job, or to other
+  // threads. Among those that were put off, a short read would wait for all long ones.
+  if (why == Errc::busy && on_trial && !std::exchange(job->tried_again, true)) {
+    queue_.push_back(std::move(job));
+    return true;
+  }
   if (why == Errc::timeout) {
     if (lengthy_.empty()) lengthy_moved_ = env_.clock.now();
     lengthy_.push_back(std::move(job));

@@ -88,6 +88,7 @@ class ReadPool {
     std::variant<Query, Classify, Aside> task;
     // For an answer so long that the lane waits for its client.
     enum class Seat : unsigned char { none, wanted, held } seat = Seat::none;
+    bool tried_again = false;
     Duration ran{};  // its longest run so far
   };
   using Jobs = std::deque<std::unique_ptr<Job>>;
@@ -130,7 +131,7 @@ class ReadPool {
   void finish(unsigned number);
   std::shared_ptr<Batch> release(unsigned number);
   static void answer(Job& job);
-  bool queue_again(std::unique_ptr<Job>& job, Errc why);
+  bool queue_again(std::unique_ptr<Job>& job, Errc why, bool on_trial);
   Jobs::iterator next_put_off();
 
   // read_pool_watch.cc

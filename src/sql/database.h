@@ -80,9 +80,9 @@ class Reader {
   // command.transaction, and reports one result per statement (rqlite contract 3.4, 3.5). Never
   // fails as a whole for a user's SQL. Once nobody wants the answer it ends, and that is worth
   // nothing. Errc::busy: it was put off. Errc::refused: there is no seat. Errc::timeout: it was on
-  // trial, and is not short. After these it may run again, from the beginning. Errc::corrupt: a
-  // page is not what was written there; Errc::io: the disk failed: both are final for the whole
-  // Database, and nothing may be answered. Its own read lane only.
+  // trial, and is not short. Errc::out_of_service: it gets no ReadShare. After these it may run
+  // again. Errc::corrupt: a page is not what was written there; Errc::io: the disk failed: both are
+  // final for the whole Database, and nothing may be answered. Its own read lane only.
   virtual Result<CommandResult> query(std::string_view command, const Asker& asker) = 0;
   Result<CommandResult> query(std::string_view command) { return query(command, {}); }
   // Queries between these two may share a read transaction, and so see no more than was committed

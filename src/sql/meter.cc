@@ -6,12 +6,14 @@
 
 #include "base/check.h"
 #include "sql/lane_locks.h"
+#include "sql/read_share.h"
 
 namespace lockstep::sql {
 namespace {
 
 // Between two looks at the interruption.
 constexpr unsigned kAllocationsPerLook = 1000;
+constexpr std::uint64_t kBytesWorthALook = 1u << 20;
 
 // Marks tell apart what was allocated for whom, and decide nothing else.
 std::uint32_t next_mark() {
@@ -38,15 +40,14 @@ Meter* Meter::in_force() {
 
 bool Meter::take(std::uint64_t bytes) {
   CHECK(armed_);
-  if (held_ > bytes_max_ || bytes > bytes_max_ - held_ || refuses_allocation()) return false;
+  if (refuses(bytes, held_)) return false;
   held_ += bytes;
   return true;
 }
 
 bool Meter::resize(std::uint64_t before, std::uint64_t after) {
   const std::uint64_t others = held_ - before;
-  if (armed_ && (others > bytes_max_ || after > bytes_max_ - others || refuses_allocation()))
-    return false;
+  if (armed_ && refuses(after, others)) return false;
   held_ = others + after;
   return true;
 }
@@ -68,13 +69,16 @@ void Meter::count_comparisons() {
   allocations_left_ -= std::min(allocations_left_, as_allocations);
 }
 
-bool Meter::refuses_allocation() {
+bool Meter::refuses(std::uint64_t bytes, std::uint64_t beside) {
+  if (beside > bytes_max_ || bytes > bytes_max_ - beside) return true;
+  if (share_ != nullptr && !share_->covers(beside + bytes)) return true;
   if (allocations_left_ != kAnyNumber) {
     count_comparisons();
     if (allocations_left_ == 0) return true;
     --allocations_left_;
   }
-  if (interruption_ == nullptr || ++allocations_to_look_ < kAllocationsPerLook) return false;
+  if (interruption_ == nullptr) return false;
+  if (++allocations_to_look_ < kAllocationsPerLook && bytes < kBytesWorthALook) return false;
   allocations_to_look_ = 0;
   return interruption_->must_end();
 }

@@ -14,6 +14,7 @@ struct sqlite3_pcache;
 namespace lockstep::sql {
 
 class Interruption;
+class ReadShare;
 
 class Meter {
  public:
@@ -35,6 +36,8 @@ class Meter {
   [[nodiscard]] std::uint64_t allocations_left();
   // Asked now and then, while armed, whether a query is to end: it then gets no memory.
   void watch(Interruption* interruption) { interruption_ = interruption; }
+  // Asked, while armed, whether so much may be held; null: nobody is.
+  void draw_on(ReadShare* share) { share_ = share; }
   // Its pages are not counted.
   void leave_out(const sqlite3_pcache* cache) { left_out_ = cache; }
   [[nodiscard]] bool leaves_out(const sqlite3_pcache* cache) const { return cache == left_out_; }
@@ -54,7 +57,7 @@ class Meter {
   void resized_back(std::uint64_t after, std::uint64_t before) { held_ = held_ - after + before; }
 
  private:
-  bool refuses_allocation();
+  bool refuses(std::uint64_t bytes, std::uint64_t beside);
   void count_comparisons();
 
   std::uint32_t mark_ = 0;
@@ -65,6 +68,7 @@ class Meter {
   unsigned allocations_to_look_ = 0;
   bool armed_ = false;
   Interruption* interruption_ = nullptr;
+  ReadShare* share_ = nullptr;
   const sqlite3_pcache* left_out_ = nullptr;
 };
 

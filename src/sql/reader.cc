@@ -3,6 +3,7 @@
 #include <sqlite3.h>
 
 #include <algorithm>
+#include <new>
 #include <utility>
 
 #include "sql/backup.h"
@@ -19,6 +20,29 @@ constexpr std::size_t kReadBytesMax = 256u << 20;
 constexpr std::uint64_t kLightBytesMax = 4u << 20;
 // Bytes of a long answer.
 constexpr std::uint64_t kCacheKeptFor = 1u << 20;
+
+constexpr char kNoShare[] =
+    "server busy: other reads hold the memory that this one needs; try again later";
+
+// Of its texts and blobs, which SQLite need not hold: zeros, and one value in many columns.
+std::uint64_t length_of_row(sqlite3_stmt* statement) {
+  std::uint64_t bytes = 0;
+  for (int i = sqlite3_column_count(statement); i-- > 0;) {
+    const int type = sqlite3_column_type(statement, i);
+    if (type == SQLITE_TEXT || type == SQLITE_BLOB)
+      bytes += static_cast<std::uint64_t>(sqlite3_column_bytes(statement, i));
+  }
+  return bytes;
+}
+
+// A read may answer that the machine has no memory; an entry, which all must answer alike, may not.
+std::optional<std::size_t> try_to_append_row(sqlite3_stmt* statement, Rows& rows) {
+  try {
+    return append_row(statement, rows);
+  } catch (const std::bad_alloc&) {
+    return std::nullopt;
+  }
+}
 
 StatementResult read_error(std::string text) {
   return {.outcome = SqlError{.text = std::move(text), .rows_wanted = true}, .time = {}};
@@ -103,7 +127,9 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
   }
   Found found{.asker = asker};
   if (asker.stream != nullptr) asker.stream->begin();
+  connection_->meter().draw_on(&found.share);
   const Status done = read_statements(*command, found);
+  connection_->meter().draw_on(nullptr);
   if (found.seated && asker.seats != nullptr) asker.seats->give_back();
   if (!shares) TRY(end_transaction());
   TRY(done);
@@ -130,7 +156,8 @@ Status ConnectionReader::read_statements(const wire::Command& command, Found& fo
     }
     const bool is_backup = command.kind == wire::CommandKind::backup;
     TRY_ASSIGN(StatementResult && one, is_backup ? back_up(text, found) : read_text(text, found));
-    if (found.asker.trial_steps > 0 && connection_->budget().spent()) return not_short();
+    const bool is_over = connection_->budget().spent() || found.share.was_short();
+    if (found.asker.trial_steps > 0 && is_over) return not_short();
     if (found.ended) return {};
     const std::size_t bytes = sizeof(StatementResult) + bytes_of_texts(one);
     found.result.statements.push_back(std::move(one));
@@ -177,16 +204,22 @@ Status ConnectionReader::give(Rows* rows, Found& found) {
 }
 
 // What the machine failed to do is no answer; what the statement got wrong is one.
-Result<StatementResult> ConnectionReader::failed_read(int code) {
+Result<StatementResult> ConnectionReader::failed_read(int code, const Found& found) {
   if (connection_->is_fatal(code)) return std::unexpected(connection_->failure());
   // Either may be why there was no memory to go on with.
   const bool ended = code == SQLITE_INTERRUPT || code == SQLITE_NOMEM;
   if (ended && interruption_.asked()) return read_error(kReadInterrupted);
   if (ended && interruption_.is_put_off()) return fail(Errc::busy, "the read was put off");
+  if (code == SQLITE_NOMEM && found.share.was_short()) {
+    if (found.asker.trial_steps > 0) return not_short();
+    if (!found.seated) return fail(Errc::out_of_service, kNoShare);
+    return read_error(kNoShare);
+  }
   const bool is_late = connection_->budget().spent() || interruption_.is_late();
   if (code == SQLITE_INTERRUPT || (code == SQLITE_NOMEM && is_late))
     return read_error(kQueryTimeout);
   if ((code & 0xff) == SQLITE_READONLY) return read_error(std::string(kChangeInRead));
+  if (code == SQLITE_NOMEM) return read_error(sqlite3_errstr(code));
   return read_error(error_text(*connection_, code));
 }
 
@@ -198,7 +231,7 @@ Result<StatementResult> ConnectionReader::read_text(const wire::Statement& text,
   // Only the last statement of a text is run (contract 3.5); those before must be well-formed.
   while (!preparer.at_end()) {
     const int code = preparer.next(statement);
-    if (code != SQLITE_OK) return failed_read(code);
+    if (code != SQLITE_OK) return failed_read(code, found);
     if (statement.get() == nullptr) continue;
     std::size_t used = 0;
     const std::size_t counted = text.parameters.size() - std::min(start, text.parameters.size());
@@ -224,8 +257,12 @@ Result<StatementResult> ConnectionReader::read_rows(Statement& statement, Found&
       // An answer may repeat the names in each row.
       for (const Column& column : rows->columns) row_overhead += column.name.size();
     }
-    const auto row_bytes = append_row(statement.get(), *rows);
-    if (!row_bytes) {
+    const std::uint64_t length = length_of_row(statement.get());
+    if (length > kReadBytesMax) break;
+    const auto row_bytes =
+        found.share.covers(length) ? try_to_append_row(statement.get(), *rows) : std::nullopt;
+    // Of a value that gets no memory SQLite makes a NULL, and says so only at the next step.
+    if (!row_bytes || *row_bytes < length) {
       code = SQLITE_NOMEM;
       break;
     }
@@ -237,7 +274,7 @@ Result<StatementResult> ConnectionReader::read_rows(Statement& statement, Found&
   connection_->budget().arm(false);
   if (found.ended) return StatementResult{};
   if (code == SQLITE_ROW) return read_error("result too large");
-  if (code != SQLITE_DONE) return failed_read(code);
+  if (code != SQLITE_DONE) return failed_read(code, found);
   if (!rows) rows = statement.no_rows();
   if (rows->columns.empty()) return StatementResult{};
   return StatementResult{.outcome = std::move(*rows), .time = {}};
@@ -257,7 +294,7 @@ Result<StatementResult> ConnectionReader::back_up(const wire::Statement& form, F
   if (found.ended) return StatementResult{};
   if (!end.error.empty()) return read_error(end.error);
   if (found.bytes > kReadBytesMax) return read_error("result too large");
-  if (end.code != SQLITE_OK) return failed_read(end.code);
+  if (end.code != SQLITE_OK) return failed_read(end.code, found);
   return StatementResult{.outcome = std::move(rows), .time = {}};
 }
 

@@ -6,6 +6,7 @@
 
 #include "sql/connection.h"
 #include "sql/lane_locks.h"
+#include "sql/read_share.h"
 #include "sql/statement.h"
 
 namespace lockstep::sql {
@@ -42,6 +43,7 @@ class ConnectionReader final : public Reader {
   // What the query under way has found, and not given to its stream yet.
   struct Found {
     const Asker& asker;
+    ReadShare share{asker.trial_steps > 0};
     CommandResult result{};
     std::uint64_t bytes = 0;  // in it
     std::uint64_t given = 0;  // before
@@ -58,7 +60,7 @@ class ConnectionReader final : public Reader {
   Result<StatementResult> back_up(const wire::Statement& form, Found& found);
   Status count(std::uint64_t bytes, Rows* rows, Found& found);
   Status give(Rows* rows, Found& found);
-  Result<StatementResult> failed_read(int code);
+  Result<StatementResult> failed_read(int code, const Found& found);
   bool text_is_read_only(std::string_view sql);
 
   Interruption interruption_;

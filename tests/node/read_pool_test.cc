@@ -75,8 +75,8 @@ TEST_F(LongReads, one_too_many_is_put_off_until_another_has_ended) {
   unsigned under_way = 0;
   meanwhile_ = [&] {
     const unsigned number = ++under_way;
-    if (number > 4) return;
-    if (number == 4) {
+    if (number > 5) return;
+    if (number >= 4) {
       // Nothing more happens here, but that it becomes a long one.
       for (int i = 0; i < 3; ++i) ASSERT_TRUE(turns_.run_next());
       return;
@@ -84,6 +84,7 @@ TEST_F(LongReads, one_too_many_is_put_off_until_another_has_ended) {
     ask("long " + std::to_string(number + 1));
     finish_when_there(number);
     if (number < 3) return;
+    finish_when_there(3);  // Its second trial.
     ask("short");
     finish_when_there(3);
     EXPECT_EQ(answered_, (Answers{"short"}));
@@ -96,19 +97,38 @@ TEST_F(LongReads, one_too_many_is_put_off_until_another_has_ended) {
   EXPECT_EQ(answered_.back(), "long 4");
 }
 
+TEST_F(LongReads, a_short_one_that_got_no_processor_does_not_wait_for_long_ones) {
+  begin(1);
+  unsigned under_way = 0;
+  meanwhile_ = [&] {
+    const unsigned number = ++under_way;
+    for (int i = 0; i < 3 && number == 4; ++i) ASSERT_TRUE(turns_.run_next());
+    if (number >= 4) return;
+    ask(number < 3 ? "long" : "long by the clock");
+    finish_when_there(number);
+    if (number < 3) return;
+    ASSERT_TRUE(lanes_.has_job(3));
+    lanes_.finish(3);
+    EXPECT_EQ(answered_, (Answers{"long by the clock"}));
+  };
+  ask("long");
+  lanes_.finish(0);
+}
+
 TEST_F(LongReads, one_that_nobody_wants_any_more_does_not_wait_for_a_lane) {
   begin(1);
   const auto demand = std::make_shared<sql::Demand>();
   unsigned under_way = 0;
   meanwhile_ = [&] {
     const unsigned number = ++under_way;
-    if (number == 4) {
+    if (number >= 4) {
       for (int i = 0; i < 3; ++i) ASSERT_TRUE(turns_.run_next());
       return;
     }
     ask("long", number == 3 ? ReadTerms{.demand = demand} : ReadTerms{});
     finish_when_there(number);
     if (number < 3) return;
+    finish_when_there(3);  // Its second trial.
     demand->end();
     ASSERT_TRUE(turns_.run_next());
     EXPECT_EQ(answered_, (Answers{"nobody wants the answer"}));
@@ -261,14 +281,16 @@ TEST_F(LongReads, the_newest_gives_way_to_one_that_has_had_far_less_time) {
       ask("long " + std::to_string(number + 1));
       finish_when_there(number);
     }
-    // The fourth is put off as one too many, and then the third for it.
-    const int looks = number == 4 ? 2 : number == 3 ? 12 : 0;
+    // The fourth is put off as one too many, after two trials, and then the third for it.
+    if (number == 3) finish_when_there(3);
+    const int looks = number == 4 || number == 5 ? 2 : number == 3 ? 12 : 0;
     for (int i = 0; i < looks; ++i) ASSERT_TRUE(turns_.run_next());
     if (number == 2) lanes_.finish(3);
   };
   ask("long 1");
   lanes_.finish(0);
-  lanes_.finish(3);
+  ASSERT_EQ(busy().size(), 1u);
+  lanes_.finish(busy().front());
   EXPECT_EQ(answered_, (Answers{"long 4", "long 2", "long 1", "long 3"}));
 }
 
@@ -286,7 +308,11 @@ TEST_F(LongReads, one_that_began_anew_makes_room_for_those_that_cannot_be_put_of
         beside("long 3", 2);
         lanes_.finish(3);
       },
-      [&] { beside("long 4", 3); },
+      [&] {
+        beside("long 4", 3);
+        finish_when_there(3);
+      },
+      look,
       look,                        // the fourth is one too many
       [&] { beside("sent", 2); },  // it has begun anew
       look};

@@ -1,0 +1,42 @@
+// ReadShare: what one read has of the memory that all reads of the process may hold together, in
+// SQLite and in the row that each is at. A row may be hundreds of megabytes long and take three
+// steps, so neither lanes nor steps bound that. A light read needs no share; a heavy one has it
+// before it allocates, and until it ends. The only heavy one gets what its own limits allow.
+#pragma once
+
+#include <cstdint>
+
+namespace lockstep::sql {
+
+// For the process, as SQLite's allocator is (sql/memory.h). Any thread; until then there is no
+// bound.
+void limit_memory_of_reads(std::uint64_t bytes);
+
+// Its reader's lane only.
+class ReadShare {
+ public:
+  // Enough to sort, too.
+  static constexpr std::uint64_t kLightBytes = 16u << 20;
+
+  // One that is on trial gets none, and is light only up to a megabyte.
+  explicit ReadShare(bool on_trial)
+      : on_trial_(on_trial), covered_(on_trial ? 1u << 20 : kLightBytes) {}
+  ~ReadShare();
+  ReadShare(const ReadShare&) = delete;
+  ReadShare& operator=(const ReadShare&) = delete;
+
+  // Whether the read may hold so many bytes in SQLite, and as many in a row.
+  bool covers(std::uint64_t bytes) { return bytes <= covered_ || grow(bytes); }
+  // It has said no.
+  [[nodiscard]] bool was_short() const { return was_short_; }
+
+ private:
+  bool grow(std::uint64_t bytes);
+
+  const bool on_trial_;
+  std::uint64_t covered_;
+  std::uint64_t taken_ = 0;
+  bool was_short_ = false;
+};
+
+}  // namespace lockstep::sql
