@@ -91,9 +91,7 @@ void Caretaker::make_durable() {
   loop_.at(loop_.now() + options_.snapshot_interval, life_.guard([this] { make_durable(); }));
   const auto status = node_.status();
   if (status.applied <= status.durable || status.disk_full) return;
-  node_.snapshot({}, life_.guard([this](const Result<bool>& made) {
-    if (!made) log_.write(LogLevel::debug, "snapshot", "not now: " + made.error().text);
-  }));
+  node_.snapshot({}, nullptr);
 }
 
 }  // namespace lockstep::host

@@ -282,7 +282,7 @@ class Node {
   void transfer_leadership(std::optional<NodeId> target,
                            std::move_only_function<void(Status)> done);
   // A snapshot now: durable point, checkpoint, and a log that keeps `keep` entries behind it (or as
-  // many as usual). False: there was nothing new. no_space, busy.
+  // many as usual). False: nothing was new. no_space, busy. Without `done` it is not counted.
   void snapshot(std::optional<std::uint64_t> keep,
                 std::move_only_function<void(Result<bool>)> done);
 

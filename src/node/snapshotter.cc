@@ -86,7 +86,10 @@ void Snapshotter::finish(Job job, Outcome outcome) {
   } else {
     const bool news = outcome.database.durable > durable_;
     durable_ = outcome.database.durable;
-    if (job == Job::durable_point || !running_.empty()) {
+    // What is done for its own sake is no snapshot to rqlite's users, nor does it put the next off.
+    const bool is_awaited =
+        std::ranges::any_of(running_, [](const Done& done) { return done != nullptr; });
+    if (job == Job::durable_point || is_awaited) {
       if (durable_ > snapshot_) ++made_;
       snapshot_ = durable_;
     }
@@ -106,7 +109,8 @@ void Snapshotter::finish(Job job, Outcome outcome) {
 }
 
 void Snapshotter::answer(const Result<bool>& result) {
-  for (auto& done : std::exchange(running_, {})) done(result);
+  for (auto& done : std::exchange(running_, {}))
+    if (done) done(result);
 }
 
 // No write may come any more that would make the WAL long enough for the next try.
@@ -124,7 +128,8 @@ void Snapshotter::try_now() {
 }
 
 void Snapshotter::snapshot(std::optional<std::uint64_t> keep, Done done) {
-  if (halted_) return done(fail(Errc::busy, "an image is being installed"));
+  if (halted_ && done) done(fail(Errc::busy, "an image is being installed"));
+  if (halted_) return;
   if (keep) keep_asked_ = keep;
   asked_.push_back(std::move(done));
   poke();
@@ -154,7 +159,7 @@ void Snapshotter::compact() {
 void Snapshotter::halt(std::move_only_function<void()> done) {
   halted_ = true;
   for (auto& waiting : std::exchange(asked_, {}))
-    waiting(fail(Errc::busy, "an image is being installed"));
+    if (waiting) waiting(fail(Errc::busy, "an image is being installed"));
   if (!busy_) return done();
   on_halted_ = std::move(done);
 }

@@ -308,5 +308,20 @@ TEST_F(StorageDrama, follower_reads_linearizably_by_itself) {
   EXPECT_EQ(read(reader, 1, Level::linearizable), "5");
 }
 
+TEST_F(StorageDrama, snapshots_for_their_own_sake_are_not_counted_and_put_none_off) {
+  Swarm swarm = calm_swarm();
+  swarm.nodes = 1;
+  swarm.node.durable_point_entries = 20;
+  begin(swarm, 1);
+  for (int i = 0; i < 9; ++i) {
+    write_many(0, 5);
+    world->machine(0).as_step([](node::Node& node) { node.snapshot({}, nullptr); });
+    world->run_for(milliseconds(200));
+  }
+  const node::NodeStatus status = world->machine(0).node().status();
+  EXPECT_EQ(status.durable, status.applied);
+  EXPECT_EQ(status.snapshots, 2u);
+}
+
 }  // namespace
 }  // namespace lockstep::sim
