@@ -28,6 +28,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ 12 sees uninitialised members through std::expected and std::variant where there are none; clang does not.
   add_compile_options(-Wno-maybe-uninitialized)
 endif()
+# A jump less for each memcpy() and its like.
+add_compile_options(-fno-plt)
 if(LOCKSTEP_SANITIZE)
   add_compile_options(-fsanitize=${LOCKSTEP_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${LOCKSTEP_SANITIZE})

@@ -38,5 +38,8 @@ foreach(source ${sources})
   if(name STREQUAL "fuzz_rqlite")
     target_link_libraries(${name} PRIVATE lockstep_migration_sim)
   endif()
+  if(TCMALLOC AND NOT LOCKSTEP_SANITIZE)  # as sim/CMakeLists.txt
+    target_link_libraries(${name} PRIVATE ${TCMALLOC})
+  endif()
   add_dependencies(fuzzers ${name})
 endforeach()

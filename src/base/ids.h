@@ -36,7 +36,17 @@ struct Ticket {
 // A node's name in the cluster: unique, chosen by the operator, never changed. Never empty.
 struct NodeId {
   std::string value;
-  friend auto operator<=>(const NodeId&, const NodeId&) = default;
+  // As std::string's, without a call: ids are short, and compared dozens of times for each frame.
+  friend std::strong_ordering operator<=>(const NodeId& a, const NodeId& b) {
+    for (std::size_t i = 0; i < a.value.size() && i < b.value.size(); ++i) {
+      if (a.value[i] != b.value[i])
+        return static_cast<unsigned char>(a.value[i]) <=> static_cast<unsigned char>(b.value[i]);
+    }
+    return a.value.size() <=> b.value.size();
+  }
+  friend bool operator==(const NodeId& a, const NodeId& b) {
+    return a.value.size() == b.value.size() && std::is_eq(a <=> b);
+  }
 };
 
 // Names a cluster, from its founding on: 128 bits drawn once. So nodes of two clusters that were

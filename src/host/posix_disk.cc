@@ -29,6 +29,16 @@ constexpr std::uint64_t kPortionBytes = 256 * 1024;
 // What a write that does not follow the one before it costs a disk, in bytes written in a row.
 constexpr std::uint64_t kSeekBytes = 28 * 1024;
 
+// Linux caches a file in pieces as long as the writes that made it, and goes through the whole
+// piece at each sync of one of its blocks. A long run of zeros is a file written ahead, which will
+// be overwritten and synced block by block: made in short steps, each of those takes a tenth less.
+std::size_t step_for(std::string_view bytes) {
+  constexpr std::size_t kZerosStep = 8 * 1024;
+  const bool is_ahead =
+      bytes.size() >= kPortionBytes && bytes.front() == '\0' && bytes.starts_with(bytes.substr(1));
+  return is_ahead ? kZerosStep : bytes.size();
+}
+
 // What a disk, or a file system that checks its blocks, says of bytes that it has lost.
 bool is_damage(int error) {
   return error == EIO || error == EUCLEAN || error == EBADMSG || error == EILSEQ ||
@@ -108,9 +118,12 @@ class PosixFile final : public env::File {
   Status write(std::uint64_t offset, std::string_view bytes) override {
     behind_ += bytes.size() + (offset == end_ ? 0 : kSeekBytes);
     end_ = offset + bytes.size();
+    const std::size_t step = step_for(bytes);
     while (!bytes.empty()) {
-      const ssize_t n = restarting(
-          [&] { return ::pwrite(fd_, bytes.data(), bytes.size(), static_cast<off_t>(offset)); });
+      const ssize_t n = restarting([&] {
+        return ::pwrite(fd_, bytes.data(), std::min(step, bytes.size()),
+                        static_cast<off_t>(offset));
+      });
       if (n < 0) return failed("write", path_, errno);
       if (n == 0) return fail(Errc::io, "write " + path_ + ": nothing was written");
       offset += static_cast<std::uint64_t>(n);
