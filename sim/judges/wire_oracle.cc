@@ -202,6 +202,9 @@ void WireOracle::elected(TimePoint now, std::size_t number, const NodeId& self,
 void WireOracle::after_step(TimePoint now, std::size_t number, const raft::Core& core) {
   const Promised& promised = promises_[number];
   if (promised.ack_term == Term{} || core.hard_state().term != promised.ack_term) return;
+  // An image of a later term has overtaken the hard state, which follows in the node's first step.
+  if (core.last_index() < promised.ack_match && core.term_at(core.last_index()) > promised.ack_term)
+    return;
   violations_.judged("acknowledged entries lost");
   if (core.last_index() >= promised.ack_match) return;
   violations_.report(

@@ -6,7 +6,7 @@ namespace lockstep::sim {
 namespace {
 
 constexpr std::int64_t kMillion = 1'000'000;
-// Keeps nanoseconds times parts per million within 64 bits.
+// A timer that is further away, or never comes, is looked at again by then.
 constexpr Duration kLongest = std::chrono::hours(1);
 
 }  // namespace
@@ -31,12 +31,14 @@ WallTime SimClock::wall() const {
 }
 
 TimePoint SimClock::virtual_time_of(TimePoint local) const {
-  if (local <= now()) return queue_.now();
-  const Duration ahead = local - anchor_local_;
-  if (ahead > kLongest) return queue_.now() + kLongest / 2;
+  const TimePoint here = now();
+  if (local <= here) return queue_.now();
+  if (local - here > kLongest) return queue_.now() + kLongest / 2;
+  const auto ahead = (local - anchor_local_).count();
   const std::int64_t rate = kMillion + drift_ppm_;
   // Rounded up, so that the clock has reached `local` then.
-  return anchor_virtual_ + Duration((ahead.count() * kMillion + rate - 1) / rate);
+  return anchor_virtual_ +
+         Duration(ahead / rate * kMillion + (ahead % rate * kMillion + rate - 1) / rate);
 }
 
 void SimClock::set_drift(std::int64_t drift_ppm) {

@@ -275,9 +275,6 @@ void SimDisk::set_full(bool full, bool in_place) {
   state_->full = full;
   state_->in_place = in_place;
 }
-bool SimDisk::is_full_in_place() const {
-  return state_->full && state_->in_place;
-}
 void SimDisk::fail_folder(std::optional<Refusal> call) {
   state_->failing_call = call;
 }

@@ -87,7 +87,6 @@ class SimDisk final : public env::Disk {
   // While true, operations that grow a file fail with Errc::no_space. `in_place`: all writes, new
   // files and renames do, as where no block is ever overwritten (btrfs, ZFS).
   void set_full(bool full, bool in_place = false);
-  [[nodiscard]] bool is_full_in_place() const;
   // The next such call (rename, sync_dir or list) fails with Errc::io and changes nothing; nullopt:
   // none does.
   void fail_folder(std::optional<Refusal> call);

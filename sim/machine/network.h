@@ -68,6 +68,8 @@ class SimNetwork {
   void clog(std::size_t from, std::size_t to, TimePoint until);
   // All links whole, nothing clogged; loss, doubling, stragglers and slowness end too if `calm`.
   void heal(bool calm);
+  // For frames to come; links keep their speed.
+  void set_options(const Options& options) { options_ = options; }
 
   [[nodiscard]] std::size_t machines() const { return addresses_.size(); }
   [[nodiscard]] std::uint64_t frames_sent() const { return frames_sent_; }

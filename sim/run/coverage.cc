@@ -15,6 +15,8 @@ constexpr std::array<const char*, kRefusals> kRefusalNames = {
 
 // A disk has to fill up between the making of a file and its renaming: once in some 500 seeds.
 constexpr auto kRareRefusal = static_cast<std::size_t>(Refusal::full_rename);
+// Two of five machines have to be damaged at once: seeds 160022001..160023000 have no such run.
+constexpr auto kRareSign = static_cast<std::size_t>(Sign::damaged_beside);
 constexpr std::uint64_t kSeedsForRare = 10'000;
 
 template <class Numbers>
@@ -77,7 +79,7 @@ std::vector<std::string> Coverage::missing(std::uint64_t seeds) const {
   for (std::size_t i = 0; i < kFaults; ++i)
     if (faults[i].felt == 0) names.push_back(fault_name(static_cast<Fault>(i)));
   for (std::size_t i = 0; i < kSigns; ++i)
-    if (signs[i] == 0) names.push_back(kSignNames[i]);
+    if (signs[i] == 0 && (i != kRareSign || seeds >= kSeedsForRare)) names.push_back(kSignNames[i]);
   for (std::size_t i = 0; i < kRefusals; ++i)
     if (refusals[i] == 0 && (i != kRareRefusal || seeds >= kSeedsForRare))
       names.push_back(kRefusalNames[i]);

@@ -58,6 +58,7 @@ std::size_t Nemesis::leader_or_any() {
 
 void Nemesis::start(TimePoint until) {
   until_ = until;
+  goes_back_ = false;
   if (!world_.swarm().any_fault()) return;
   react_to_promises();
   react_to_leaders();

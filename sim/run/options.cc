@@ -88,6 +88,7 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
   const auto small = static_cast<unsigned>(*number);
   if (name == "--jobs") options.jobs = small;
   if (name == "--scale") options.scale = small;
+  if (name == "--marathon") options.hours = small;
   if (name == "--limit") options.limit_s = small;
   return {};
 }
@@ -95,7 +96,8 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
 bool takes_value(std::string_view name) {
   return name == "--seed" || name == "--seeds" || name == "--jobs" || name == "--bug" ||
          name == "--scale" || name == "--limit" || name == "--shard" || name == "--histories" ||
-         name == "--story" || name == "--find-story" || name == "--write-story";
+         name == "--story" || name == "--find-story" || name == "--write-story" ||
+         name == "--marathon";
 }
 
 }  // namespace
@@ -139,6 +141,11 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
   if (options.verbose && !options.single) {
     return fail(Errc::invalid, "--verbose goes with --seed");
   }
+  const bool has_story = !options.story_file.empty() || !options.found_story_file.empty();
+  const bool has_history = options.foreign || !options.histories.empty();
+  if (options.hours > 0 && (has_story || has_history || options.scale != 1)) {
+    return fail(Errc::invalid, "a marathon has no story, no histories and no scale");
+  }
   if (options.shards > 1) TRY(take_share(options));
   return options;
 }
@@ -164,7 +171,9 @@ and judges what their clients saw. One seed is one world; the same seed is alway
                  with --seeds, of the first whose story breaks half of all worlds
   --find-story F each seed draws a story; the first that breaks a promise is shortened, and written to F
   --scale N      make every run N times longer
-  --limit S      give a seed S seconds of processor time (default 60)
+  --marathon H   each seed lives for H hours, with a storm in each; clients increment a counter under keys,
+                 and ask again for answers that are days old
+  --limit S      give a seed S seconds of processor time (default 60), a marathon as many for each day
   --histories D  write what clients saw into the folder D: N.jsonl, and N.edn with the transactions
   --knossos      ask Knossos and Elle about it, too
   --porcupine    ask Porcupine about it, too
@@ -181,6 +190,7 @@ std::string replay_command(const SimOptions& options, std::uint64_t seed) {
   if (options.bug != Bug::none) command += fmt::format(" --bug {}", bug_name(options.bug));
   if (!options.story_file.empty()) command += fmt::format(" --story {}", options.story_file);
   if (options.scale != 1) command += fmt::format(" --scale {}", options.scale);
+  if (options.hours > 0) command += fmt::format(" --marathon {}", options.hours);
   if (options.twice) command += " --twice";
   return command;
 }

@@ -108,7 +108,7 @@ void SweepReport::add(const SeedReport& report) {
 }
 
 std::vector<std::string> SweepReport::missing() const {
-  if (seeds < kCoverageSeeds) return {};
+  if (!tries_all || seeds < kCoverageSeeds) return {};
   auto names = coverage.missing(seeds);
   for (std::size_t i = 0; i < kActs; ++i)
     if (counts[i].ok == 0) names.emplace_back(act_name(static_cast<Act>(i)));
@@ -135,7 +135,7 @@ std::string describe(const SweepReport& report) {
   const auto never = report.missing();
   if (!never.empty()) text += fmt::format("never tried: {}\n", fmt::join(never, "; "));
   const bool toothless = report.staleness.stale[0] == 0 || report.staleness.stale[1] == 0;
-  if (report.seeds >= kTeethSeeds && toothless) {
+  if (report.tries_all && report.seeds >= kTeethSeeds && toothless) {
     text +=
         "warning: no stale read at level none or weak: these runs could not tell the levels "
         "apart\n";

@@ -18,6 +18,7 @@ Result<SeedReport> decode_report(std::string_view bytes);
 
 // Sums over seeds.
 struct SweepReport {
+  bool tries_all = true;  // marathons do not mean to
   std::uint64_t seeds = 0;
   std::map<std::uint64_t, std::string> violated;  // seeds, with the promise that each broke
   std::uint64_t events = 0;

@@ -92,6 +92,12 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
   if (!world.violations().any()) judge_histories(world, record, &report.staleness);
   if (world.swarm().loads && !world.violations().any()) run_last_load(world);
   if (options.record) options.record(record);
+  report.counts = record.counts;
+  complete_report(world, nemesis, report);
+  return report;
+}
+
+void complete_report(World& world, Nemesis& nemesis, SeedReport& report) {
   report.hash = world.trace().hash();
   report.events = world.queue().events_run();
   report.strikes = nemesis.strikes();
@@ -104,9 +110,7 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
     for (std::size_t what = 0; what < kRefusals; ++what)
       report.coverage.refusals[what] += world.machine(i).disk().refusals()[what];
   report.virtual_time = world.now().time_since_epoch();
-  report.counts = record.counts;
   report.violation = world.violations().first();
-  return report;
 }
 
 }  // namespace lockstep::sim

@@ -15,6 +15,7 @@
 
 namespace lockstep::sim {
 
+class Nemesis;
 class World;
 
 struct RunOptions {
@@ -42,5 +43,7 @@ struct SeedReport {
 // Deterministic: the same seed and scale give the same report, in any process that has switched on
 // the same bugs.
 SeedReport run_seed(std::uint64_t seed, const RunOptions& options);
+// Once, when the run is over: fills in what these two know.
+void complete_report(World& world, Nemesis& nemesis, SeedReport& report);
 
 }  // namespace lockstep::sim

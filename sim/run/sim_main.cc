@@ -34,6 +34,7 @@ int run(const sim::SimOptions& options) {
   if (options.bug != Bug::none) switch_bug_on(options.bug);
   const bool shows_progress = !options.single && sim::has_terminal();
   sim::SweepReport sum;
+  sum.tries_all = options.hours == 0;
   sim::run_sweep(options, [&](const sim::SeedReport& report) {
     sum.add(report);
     if (options.single) fmt::print("{}", sim::describe(report));

@@ -48,6 +48,7 @@ class ClientLink {
   void send(std::size_t machine, api::Request request, Duration timeout, Done done);
   // No request or answer is lost or late from here on.
   void calm() { options_.loss_per_10k = options_.late_per_10k = 0; }
+  void set_options(Options options) { options_ = options; }
 
   // A request that waits at a running, unpaused process for longer than `bound`: one line about it.
   [[nodiscard]] std::optional<std::string> overdue(Duration bound) const;

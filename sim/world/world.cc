@@ -11,7 +11,7 @@
 namespace lockstep::sim {
 namespace {
 
-// A run that needs more is a loop of its own making, and is reported as one.
+// A wait that needs more is a loop of its own making, and is reported as one.
 constexpr std::uint64_t kEventsMax = 20'000'000;
 constexpr Duration kStopAfterFailedSync = seconds(10);
 
@@ -50,10 +50,8 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink text)
   hash_oracle_ = std::make_unique<HashOracle>(violations_, names);
   reopen_oracle_ = std::make_unique<ReopenOracle>(violations_, wire_oracle_,
                                                   rng_.derive("reopen oracle"), swarm_.reopens);
-  clients_ = std::make_unique<ClientLink>(
-      queue_, trace_, violations_, machines_, rng_.derive("client link"),
-      ClientLink::Options{.loss_per_10k = swarm_.client_loss_per_10k,
-                          .late_per_10k = swarm_.client_loss_per_10k / 2});
+  clients_ = std::make_unique<ClientLink>(queue_, trace_, violations_, machines_,
+                                          rng_.derive("client link"), client_options());
   network_.on_deliver(
       [this](std::size_t from, std::size_t to, std::string frame, std::uint64_t number) {
         if ((from < size()) != (to < size())) trace_.count(Sign::crossed_frame);
@@ -66,6 +64,11 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink text)
   network_.watch([this](std::size_t from, std::string_view frame) {
     if (from < size()) watch_frame(from, frame);
   });
+}
+
+ClientLink::Options World::client_options() const {
+  return {.loss_per_10k = swarm_.client_loss_per_10k,
+          .late_per_10k = swarm_.client_loss_per_10k / 2};
 }
 
 void World::watch_frame(std::size_t from, std::string_view bytes) {
@@ -172,6 +175,7 @@ void World::start_machine(std::size_t number) {
   if (life.lost || machine.running() || machine.repairing()) return;
   queue_.cancel(life.restart);
   life.may_stop = false;
+  if (std::exchange(life.repairs, false) && !life.reopens) life.repair_was_cut = true;
   if (std::exchange(life.reopens, false) && on_reopen) on_reopen(number);
   const Status started = machine.start();
   violations_.judged("node does not open");
@@ -179,6 +183,7 @@ void World::start_machine(std::size_t number) {
     trace_.add("repair", number);
     if (trace_.has_text()) trace_.say(machine.name() + " repairs itself");
     trace_.count(Sign::repair);
+    life.repairs = true;
     violations_.judged("repairs itself without a fault");
     // Repairs mend mistakes of our own as well, and nobody would know.
     const bool explained = (life.rotten || life.sync_failed || machine.disk().tampered_with()) &&
@@ -200,7 +205,9 @@ void World::start_machine(std::size_t number) {
   if (started) {
     raft_oracle_->recovered(queue_.now(), number, machine.node());
     wire_oracle_.recovered(queue_.now(), number, machine.node().core());
-    if (swarm_.asks_for_grounds)
+    const bool is_excused =
+        life.repair_was_cut && excluded("repairs that were cut off before their sync");
+    if (swarm_.asks_for_grounds && !is_excused)
       power_oracle_.opened(machine,
                            {.damage = !may_copy_disk(number), .failed_sync = life.sync_failed});
     return;
@@ -304,10 +311,8 @@ void World::process_ended(Machine& machine, std::optional<node::End> end) {
   }
   const bool differs =
       end && (end->error.code == Errc::corrupt || end->kind == node::End::Kind::repair);
-  // Where nothing can be overwritten, not all that a node must write can wait.
-  const bool no_room = machine.disk().is_full_in_place();
-  const bool explained = (life.may_stop || (life.rotten && differs) || no_room) &&
-                         excluded("nodes that a fault has stopped");
+  const bool explained =
+      (life.may_stop || (life.rotten && differs)) && excluded("nodes that a fault has stopped");
   if (end) violations_.judged("node stopped without a fault");
   const bool misled = end && neighbours_ && !life.holds_members &&
                       end->error.text.contains("is in use by a node at") &&
@@ -361,6 +366,7 @@ void World::check_stopped_after_failed_sync(std::size_t number, std::uint64_t st
 bool World::run_until(const std::function<bool()>& enough, Duration bound) {
   violations_.judged("endless events");
   const TimePoint end = queue_.now() + bound;
+  const std::uint64_t events_before = queue_.events_run();
   while (!enough()) {
     if (violations_.any()) return false;
     if (queue_.next_time() > end) {
@@ -370,7 +376,7 @@ bool World::run_until(const std::function<bool()>& enough, Duration bound) {
     }
     trace_.set_time(queue_.next_time());
     queue_.step();
-    if (queue_.events_run() > kEventsMax) {
+    if (queue_.events_run() - events_before > kEventsMax) {
       violations_.report(queue_.now(), "endless events", std::to_string(kEventsMax));
     }
   }

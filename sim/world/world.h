@@ -114,6 +114,9 @@ class World final : public MachineHost {
   void recover_all(const std::vector<Duration>& restart_after);
   // Ends all faults: links, disks and clocks are sound, every machine runs.
   void heal();
+  // Takes back what lasts of heal(): frames and requests are lost and late again, and nobody starts
+  // who was removed.
+  void relapse();
 
   // Who leads, as far as running machines know: the leader of the highest term.
   [[nodiscard]] std::optional<std::size_t> leader() const;
@@ -192,13 +195,15 @@ class World final : public MachineHost {
     bool is_member = false;      // its log has once named members, since its disk was new
     bool holds_members = false;  // and these are durable
     bool lost = false;
-    bool reopens = false;       // the next start takes an image over, or follows a repair
-    bool rotten = false;        // a bit was flipped: refusing to start is right
-    bool told_to_join = false;  // it was removed, and must join like any other
-    bool rolled_back = false;   // its disk was an older copy once: it may have lost anything
-    bool was_noticed = false;   // a leader has found that out
-    bool unmended = false;      // it was damaged, and has not been repaired or let in again since
-    Duration opens_for{};       // what its next start takes
+    bool reopens = false;         // the next start takes an image over, or follows a repair
+    bool rotten = false;          // a bit was flipped: refusing to start is right
+    bool told_to_join = false;    // it was removed, and must join like any other
+    bool rolled_back = false;     // its disk was an older copy once: it may have lost anything
+    bool was_noticed = false;     // a leader has found that out
+    bool unmended = false;        // it was damaged, and has not been repaired or let in again since
+    bool repairs = false;         // since its last start
+    bool repair_was_cut = false;  // once
+    Duration opens_for{};         // what its next start takes
     std::map<std::string, std::string> kept_disk;  // files by name
     bool sync_failed = false;  // once: what should have been kept may be gone, and be missed later
     bool hangs = false;        // its disk does
@@ -211,6 +216,7 @@ class World final : public MachineHost {
     std::deque<std::string> vote_asks;  // the last frames that asked for its vote
     std::deque<std::string> acks;       // the last that it sent before it lost its disk
   };
+  [[nodiscard]] ClientLink::Options client_options() const;
   void add_machine(std::size_t number);
   node::NodeOptions node_options(std::size_t number, std::uint64_t start) const;
   void watch_frame(std::size_t from, std::string_view bytes);
@@ -251,7 +257,7 @@ class World final : public MachineHost {
   std::unique_ptr<Neighbours> neighbours_;  // if addresses are traded
   std::unique_ptr<ClientLink> clients_;
   std::size_t leaders_seen_ = 0;
-  bool restoring_members_ = false;
+  EventQueue::Id restoring_members_;
   bool moved_ = false;  // a machine has: whoever starts from then on is told where the others are
   ClusterId cluster_;
   TimePoint strangers_until_{};

@@ -221,7 +221,14 @@ void World::heal() {
     if (!machine.running() && !machine.repairing()) restart_later(i, milliseconds(1));
   }
   if (neighbours_) neighbours_->ask_for_count();
-  if (!std::exchange(restoring_members_, true)) restart_removed();
+  queue_.cancel(restoring_members_);
+  restart_removed();
+}
+
+void World::relapse() {
+  network_.set_options(swarm_.network);
+  clients_->set_options(client_options());
+  queue_.cancel(restoring_members_);
 }
 
 Membership World::usual_membership(std::size_t machine) const {
@@ -280,7 +287,7 @@ void World::restart_removed() {
     lives_[i].told_to_join = true;
     crash(i, {}, milliseconds(1));
   }
-  queue_.after(milliseconds(500), [this] { restart_removed(); });
+  restoring_members_ = queue_.after(milliseconds(500), [this] { restart_removed(); });
 }
 
 std::optional<std::size_t> World::leader() const {

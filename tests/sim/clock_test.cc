@@ -93,5 +93,13 @@ TEST(SimClock, jumps_move_monotonic_time_forward_and_wall_time_anywhere) {
   EXPECT_LT(clock.wall(), wall);
 }
 
+TEST(SimClock, timers_are_on_time_after_a_year) {
+  EventQueue queue;
+  SimClock clock(queue, {});
+  clock.set_drift(50'000);
+  queue.advance(queue.now() + std::chrono::hours(24 * 365));
+  EXPECT_EQ(clock.virtual_time_of(clock.now() + milliseconds(1'050)), queue.now() + seconds(1));
+}
+
 }  // namespace
 }  // namespace lockstep::sim

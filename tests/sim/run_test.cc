@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/bugs.h"
+#include "sim/run/marathon.h"
 
 namespace lockstep::sim {
 namespace {
@@ -48,6 +49,18 @@ TEST(RunSeed, an_acknowledgement_before_commit_is_found) {
   }
   switch_bug_on(Bug::none);
   EXPECT_TRUE(found);
+}
+
+TEST(Marathon, lasts_its_hours_and_finds_keys_that_are_forgotten) {
+  const SeedReport report = run_marathon(1, 2, {});
+  EXPECT_FALSE(report.violation);
+  EXPECT_GE(report.virtual_time, std::chrono::hours(2));
+  EXPECT_GT(report.coverage.judged[Rule("a key executed twice").number()], 0u);
+  switch_bug_on(Bug::keys_forgotten);
+  const SeedReport with_bug = run_marathon(1, 2, {});
+  switch_bug_on(Bug::none);
+  ASSERT_TRUE(with_bug.violation);
+  EXPECT_EQ(with_bug.violation->rule, "a key executed twice");
 }
 
 }  // namespace
