@@ -15,7 +15,7 @@ row_backup() {
   began=$(now_us)
   backup /dev/null
   took=$(calc "($(now_us) - $began) / 1e6" 2)
-  while :; do backup /dev/null; done &
+  { as_if_elsewhere && while :; do backup /dev/null; done; } &
   loop=$!
   pid_of[loop]=$loop
   beside=$(writes_p99)

@@ -19,7 +19,10 @@ beside() {
   term=$(status_of a store.raft.term)
   for kind in read write; do
     if (($# > 0)); then
-      while :; do "$@"; done &
+      {
+        [[ $1 == compute ]] || as_if_elsewhere
+        while :; do "$@"; done
+      } &
       disturber=$!
       sleep 0.5
     fi
@@ -46,6 +49,12 @@ abandoned() {
   done
   sleep 0.3
   close_idle
+}
+# The yardstick: what it costs that the processors are busy, with nothing of the nodes' in the way.
+compute() {
+  local i
+  for ((i = 0; i < $(nproc); i++)); do timeout 0.5 bash -c 'while :; do :; done' & done
+  wait
 }
 large_write() {
   curl -s -m 60 -o /dev/null "127.0.0.1:${http[a]}/db/execute" -H 'Content-Type: application/json' \
@@ -84,6 +93,8 @@ row_isolation() {
   beside nobody
   alone_read=$read_p99 alone_write=$write_p99
   figure isolation "three nodes, 200 requests/s to the leader: p99 of reads $read_p99 us, of writes $write_p99 us"
+  beside "programs that only compute" compute
+  figure isolation "beside $told, one for each processor: p99 of reads $read_p99 us, of writes $write_p99 us"
   beside "results of 240 MB" long_result && isolation_figure
   beside "50 long reads that are left" abandoned && isolation_figure
   open_idle 5000

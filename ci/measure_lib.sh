@@ -100,6 +100,10 @@ bench() {
   "$bin/lockstep-bench" --json --target "$target" "${trust[@]}" "$@" || die "lockstep-bench $*"
 }
 
+# as_if_elsewhere: this subshell, a client that disturbs, gets only processors that nobody else wants.
+# What it makes the node do is to be measured, not what it takes itself from a machine that they share.
+as_if_elsewhere() { chrt --idle --pid 0 "$BASHPID"; }
+
 # field NAME: of what lockstep-bench printed to $work/bench.json.
 field() { sed -n "s/.*\"$1\":\([0-9.]*\).*/\1/p" "$work/bench.json"; }
 
