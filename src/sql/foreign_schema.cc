@@ -45,6 +45,10 @@ constexpr const char* kOddRow =
     "instr(rest,'\"'||replace(name,'\"','\"\"')||'\"')=1 OR "
     "instr(rest,'`'||replace(name,'`','``')||'`')=1 OR "
     "instr(rest,''''||replace(name,'''','''''')||'''')=1)),0) LIMIT 1";
+// An index without a text is found by its name, and dropped with the table that its row names.
+constexpr const char* kStrayIndex =
+    "SELECT name FROM sqlite_schema WHERE sql IS NULL AND "
+    "rtrim(name,'0123456789')<>'sqlite_autoindex_'||tbl_name||'_' LIMIT 1";
 // Tables that stand before SQLite's own of that name, which are asked here: full text ones take
 // arguments as those do.
 constexpr const char* kHiding =
@@ -136,8 +140,9 @@ std::string schema_objection(sqlite3* db) {
            std::to_string(kSchemaBytesMax);
   if (const auto odd = ask(db, kOddText, problem))
     return "its schema has a text for " + *odd + " that SQLite does not write";
-  if (const auto odd = ask(db, kOddRow, problem))
-    return "its schema has a row for " + *odd + " that SQLite does not write";
+  for (const char* question : {kOddRow, kStrayIndex})
+    if (const auto odd = ask(db, question, problem))
+      return "its schema has a row for " + *odd + " that SQLite does not write";
   if (const auto hiding = ask(db, kHiding, problem))
     return "its table " + *hiding + " hides what SQLite has under that name";
   if (const auto shows = table_of_odd_module(db, problem))

@@ -275,5 +275,24 @@ TEST_F(StagedPiecesTest, that_were_undone_are_not_there) {
   EXPECT_NE(right, wrong);
 }
 
+// fuzz/corpus/load/index_of_another_table: DROP TABLE t left its row, and no schema could be read.
+TEST_F(StagedPiecesTest, of_a_file_whose_index_names_another_table_are_refused) {
+  const std::string sound =
+      "CREATE TABLE t(a UNIQUE); CREATE TABLE u(a UNIQUE); ALTER TABLE u RENAME TO T_1;";
+  const auto load = [this](const std::string& sql, const std::string& name) {
+    std::string answer;
+    for (const std::string& each : entries_of(made_by_sqlite(sql), name)) answer = apply(each);
+    return answer;
+  };
+  EXPECT_EQ(load(sound, "a"), "");
+  EXPECT_EQ(
+      load(
+          sound +
+              "PRAGMA writable_schema=1; UPDATE sqlite_schema SET tbl_name='T_1' WHERE sql IS NULL",
+          "b"),
+      "error: cannot load the file: its schema has a row for sqlite_autoindex_t_1 that SQLite does "
+      "not write");
+}
+
 }  // namespace
 }  // namespace lockstep::sql
