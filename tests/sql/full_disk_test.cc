@@ -3,6 +3,7 @@
 // answers and the same content. So it is if the process ends while the disk is full.
 #include <gtest/gtest.h>
 
+#include "sql/wal_tail.h"
 #include "tests/sql/scenario.h"
 
 namespace lockstep::sql {
@@ -200,6 +201,23 @@ TEST(Full, disk_that_overwrites_nothing_at_any_write_of_an_entry_that_is_committ
     EXPECT_EQ(rig.query({"SELECT sum(n) FROM t"}), "sum(n) [] 199") << writes;
   }
   EXPECT_GT(completed, 30);
+}
+
+TEST(Full, tail_takes_over_what_its_transaction_has_written_behind_it_and_nothing_older) {
+  sim::SimDisk disk{Rng(1)};
+  disk.put("wal", "aabbccddeeff");
+  const auto wal = disk.open("wal", env::OpenMode::existing).value();
+  WalTail tail;
+  tail.written_to_file(12);
+  tail.end_transaction();
+  tail.written_to_file(10);
+  ASSERT_TRUE(tail.begin_with(*wal, 6, "DD"));
+  ASSERT_TRUE(tail.begin_with(*wal, 2, "BB"));
+  std::string seen(12, '?');
+  seen.resize(tail.read(*wal, 0, seen).value());
+  EXPECT_EQ(seen, "aaBBccDDee");
+  ASSERT_TRUE(tail.flush(*wal));
+  EXPECT_EQ(disk.contents("wal").value(), "aaBBccDDeeff");
 }
 
 TEST(Full, table_of_row_ids_is_an_answer_and_no_full_disk) {
