@@ -9,6 +9,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 option(LOCKSTEP_TESTS "build tests and the simulator" ON)
 option(LOCKSTEP_FUZZ "build the fuzz targets (clang only)" OFF)
+option(LOCKSTEP_UNITY "compile the files of a library in batches" ON)
 set(LOCKSTEP_SANITIZE "" CACHE STRING "sanitizers, e.g. address,undefined")
 
 find_program(CCACHE ccache)
@@ -43,6 +44,20 @@ find_library(ZSTD zstd REQUIRED)
 find_library(ZLIB z REQUIRED)
 
 add_subdirectory(deps)
+
+# Most of a file's time goes into headers and their templates, so a batch takes a third of what its files take one by
+# one. The price: private names must differ within a folder. The preset `clang` compiles each file alone, and its
+# simulator must give the same traces (ci/compare_hashes).
+set(CMAKE_UNITY_BUILD ${LOCKSTEP_UNITY})
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # It takes the files of a batch for headers. And it is to inline what is short across them.
+  add_compile_options(-Wno-subobject-linkage --param=max-inline-insns-auto=30)
+endif()
+add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
+# Two that other programs have their own of, and one with `using enum`.
+set_source_files_properties(src/host/hardware.cc src/host/small_blocks.cc src/api/routes.cc
+                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # One library per folder and floor. Each exists twice: as it runs in production, and for simulation with the
 # switchable bugs and rare-path points compiled in (suffix _sim). See docs/design.md, "Floors".

@@ -18,6 +18,7 @@ set_target_properties(lockstepd-bent PROPERTIES OUTPUT_NAME lockstepd
 add_dependencies(lockstep-chaos lockstepd-bent)
 
 # The same with the switchable bugs, which must be found out (ci/chaos_teeth). It is built when it is asked for.
+set(CMAKE_UNITY_BUILD OFF)
 add_library(lockstep_host_sim STATIC EXCLUDE_FROM_ALL ${host_sources})
 target_link_libraries(lockstep_host_sim PUBLIC lockstep_api_sim lockstep_migration_sim lockstep_tls
                       Boost::program_options Threads::Threads ${CRYPT})

@@ -15,6 +15,7 @@
 #include <filesystem>
 #include <thread>
 
+#include "chaos/system_failure.h"
 #include "chaos/tool.h"
 
 namespace lockstep::chaos {
@@ -31,10 +32,6 @@ constexpr off_t kPageBytes = 4096;  // of the database
 constexpr int kUnmountTries = 200;
 constexpr int kFillRounds = 50;
 constexpr unsigned kLoopDevices = 32;
-
-std::unexpected<Error> system_failure(const std::string& what) {
-  return fail(Errc::io, what + ": " + std::strerror(errno));
-}
 
 // Closes itself; -1 if it could not be opened.
 class File {

@@ -12,14 +12,11 @@
 #include <cstring>
 #include <fstream>
 
+#include "chaos/system_failure.h"
 #include "chaos/tool.h"
 
 namespace lockstep::chaos {
 namespace {
-
-std::unexpected<Error> system_failure(const std::string& what) {
-  return fail(Errc::io, what + ": " + std::strerror(errno));
-}
 
 pid_t isolated = 0;  // for the signal handler: it ends everything
 
@@ -35,7 +32,7 @@ Status become_root_inside() {
   return {};
 }
 
-Status settle() {
+Status settle_in() {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   // Mounts from here on are seen by nobody outside, and /proc shows the new processes.
   if (::mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0)
@@ -55,7 +52,7 @@ Result<int> run_isolated(const std::function<int()>& work) {
   isolated = ::fork();
   if (isolated < 0) return system_failure("fork");
   if (isolated == 0) {
-    const Status settled = settle();
+    const Status settled = settle_in();
     if (!settled) std::fprintf(stderr, "isolation: %s\n", settled.error().text.c_str());
     const int code = settled ? work() : 75;
     std::fflush(nullptr);

@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::array<const char*, 4> kStages{"asked", "installed", "effective", "healed"};
 
-std::string quoted(const std::string& text) {
+std::string json_quoted(const std::string& text) {
   std::string out = "\"";
   for (const char c : text) {
     if (c == '"' || c == '\\') out += '\\';
@@ -26,7 +26,7 @@ void Journal::write(Entry entry) {
   file_ << fmt::format(R"({{"at_ms":{},"fault":"{}","where":"{}","state":"{}","{}":{}}})",
                        entry.at / milliseconds(1), entry.fault, entry.where,
                        kStages[static_cast<std::size_t>(entry.stage)],
-                       entry.reached ? "evidence" : "failed", quoted(entry.words))
+                       entry.reached ? "evidence" : "failed", json_quoted(entry.words))
         << std::endl;
   entries_.push_back(std::move(entry));
 }

@@ -18,10 +18,10 @@ namespace lockstep::chaos {
 namespace {
 
 constexpr std::uint32_t kMark = 0x10c5;  // of our own packets, which are not turned aside again
-constexpr int kLookMs = 50;
+constexpr int kProxyLookMs = 50;
 constexpr Duration kSlowPerByte = microseconds(10);
 constexpr Duration kSlowWaitMax = seconds(1);
-constexpr const char* kTable = "ip lockstep_proxy";
+constexpr const char* kProxyTable = "ip lockstep_proxy";
 
 }  // namespace
 
@@ -43,7 +43,7 @@ MessageProxy::~MessageProxy() {
   ends_ = true;
   if (thread_.joinable()) {
     thread_.join();
-    (void)run_tool({"nft", "-f", "-"}, fmt::format("table {0}\ndelete table {0}\n", kTable));
+    (void)run_tool({"nft", "-f", "-"}, fmt::format("table {0}\ndelete table {0}\n", kProxyTable));
   }
   if (listener_ >= 0) ::close(listener_);
 }
@@ -62,7 +62,7 @@ Status MessageProxy::start() {
                fmt::format("table {0}\ndelete table {0}\ntable {0} {{\nchain aside {{\n"
                            "type nat hook output priority -100;\n"
                            "meta mark != {1} tcp dport {2} redirect to :{3}\n}}\n}}\n",
-                           kTable, kMark, raft_port_, ntohs(address.sin_port))));
+                           kProxyTable, kMark, raft_port_, ntohs(address.sin_port))));
   thread_ = std::thread([this] { run(); });
   return {};
 }
@@ -111,7 +111,7 @@ void MessageProxy::run() {
   std::vector<pollfd> waits;
   while (!ends_) {
     waits.assign(1, {listener_, POLLIN, 0});
-    Deadline next = std::chrono::steady_clock::now() + milliseconds(kLookMs);
+    Deadline next = std::chrono::steady_clock::now() + milliseconds(kProxyLookMs);
     for (const auto& link : links_) {
       link->add_to(waits);
       next = std::min(next, link->next());

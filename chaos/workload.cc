@@ -22,7 +22,7 @@ constexpr std::array<std::pair<Act, unsigned>, 9> kActs{{{Act::write, 30},
                                                          {Act::read_bank, 4},
                                                          {Act::insert_random, 4},
                                                          {Act::transaction, 10}}};
-constexpr std::array<std::pair<Level, unsigned>, 4> kLevels{
+constexpr std::array<std::pair<Level, unsigned>, 4> kLevelWeights{
     {{Level::none, 3}, {Level::weak, 3}, {Level::linearizable, 4}, {Level::strong, 1}}};
 
 constexpr std::size_t kSendsMax = 4;  // of one request with a key
@@ -130,7 +130,7 @@ void Workload::live(std::size_t number) {
 sim::Task Workload::draw(Rng& rng) {
   sim::Task task;
   task.act = draw_weighted(rng, kActs);
-  task.level = draw_weighted(rng, kLevels);
+  task.level = draw_weighted(rng, kLevelWeights);
   task.key = static_cast<std::int64_t>(rng.between(1, options_.keys));
   const std::size_t preferred = preferred_;
   const bool follows = rng.chance(1, 2) && preferred < places_.size();

@@ -2,6 +2,7 @@
 find_package(GTest REQUIRED)
 find_library(RAPIDCHECK rapidcheck REQUIRED)
 include(GoogleTest)
+set(CMAKE_UNITY_BUILD OFF)
 
 function(lockstep_tests room)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/*.cc)
@@ -14,6 +15,16 @@ function(lockstep_tests room)
   endif()
   add_executable(test_${room} ${sources})
   target_link_libraries(test_${room} PRIVATE ${ARGN} GTest::gtest GTest::gtest_main ${RAPIDCHECK})
+  # In a batch, each file of tests has a namespace of its own; compiled alone, one without a name.
+  set_target_properties(test_${room} PROPERTIES UNITY_BUILD ${LOCKSTEP_UNITY} UNITY_BUILD_BATCH_SIZE 10
+                        UNITY_BUILD_UNIQUE_ID THIS_FILE)
+  if(NOT LOCKSTEP_UNITY)
+    target_compile_definitions(test_${room} PRIVATE THIS_FILE=)
+  endif()
+  list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
+  set_source_files_properties(${sources} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  # Their time goes into the libraries, not into their own code.
+  target_compile_options(test_${room} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Og>)
   target_include_directories(test_${room} PRIVATE ${CMAKE_SOURCE_DIR})
   target_compile_definitions(test_${room} PRIVATE LOCKSTEP_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/data")
   # Properties draw the same cases each time here, so that one commit has one verdict; run by itself, a
@@ -40,6 +51,7 @@ add_executable(lockstep-opinions check/opinions_main.cc check/random_history.cc 
 target_link_libraries(lockstep-opinions PRIVATE lockstep_check)
 lockstep_tests(chaos lockstep_chaos)
 # The node's side of chaos/bender.h.
+set_source_files_properties(${CMAKE_SOURCE_DIR}/chaos/bent/hardware.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_sources(test_chaos PRIVATE ${CMAKE_SOURCE_DIR}/chaos/bent/hardware.cc)
 if(TARGET lockstep_host)
   lockstep_tests(host lockstep_host lockstep_client lockstep_sqlite3)

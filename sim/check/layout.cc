@@ -12,16 +12,16 @@ namespace lockstep::check {
 
 namespace {
 
-struct Moment {
+struct Boundary {
   std::int64_t time = 0;
   bool is_return = false;  // calls first: equal moments are concurrent
   std::uint32_t step = 0;
 
-  friend auto operator<=>(const Moment&, const Moment&) = default;
+  friend auto operator<=>(const Boundary&, const Boundary&) = default;
 };
 
-std::vector<Moment> moments_of(const History& history, const std::vector<Step>& steps) {
-  std::vector<Moment> moments;
+std::vector<Boundary> moments_of(const History& history, const std::vector<Step>& steps) {
+  std::vector<Boundary> moments;
   moments.reserve(2 * steps.size());
   for (std::uint32_t i = 0; i < steps.size(); ++i) {
     const Operation& operation = history.operations[steps[i].operation];
@@ -102,7 +102,7 @@ void link_twins(const std::vector<Step>& steps, std::vector<Candidate>& candidat
 
 void number_positions(const History& history, std::vector<Step>& steps) {
   std::uint32_t returns = 0;
-  for (const Moment& moment : moments_of(history, steps)) {
+  for (const Boundary& moment : moments_of(history, steps)) {
     Step& step = steps[moment.step];
     if (moment.is_return) {
       step.last = ++returns;

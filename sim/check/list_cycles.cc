@@ -25,7 +25,7 @@ constexpr unsigned kData = kFlow | bit(Link::rw);
 
 // A kind of circle: it has a link `pivot`, and from its end a way back by `back`. It lies within
 // one component of `within`.
-struct Kind {
+struct CycleKind {
   Anomaly anomaly;
   Link pivot;
   Walk within;
@@ -33,8 +33,8 @@ struct Kind {
 };
 
 // The five kinds, worst first, with links of the order allowed or without.
-std::vector<Kind> kinds(Order order) {
-  std::vector<Kind> out;
+std::vector<CycleKind> kinds(Order order) {
+  std::vector<CycleKind> out;
   const auto add_five = [&out](Anomaly first, unsigned more) {
     const auto name = [first](int i) { return static_cast<Anomaly>(static_cast<int>(first) + i); };
     const Walk writes{.links = kWrites | more};
@@ -75,13 +75,13 @@ struct Circle {
   std::vector<Edge> edges;  // each to a transaction; the last one to `start`
 };
 
-class Search {
+class CycleSearch {
  public:
-  Search(const ListHistory& history, const Dependencies& graph, Order order)
+  CycleSearch(const ListHistory& history, const Dependencies& graph, Order order)
       : history_(history), graph_(graph), order_(order), ways_(graph) {}
 
   std::vector<Finding> run() {
-    const std::vector<Kind> all = kinds(order_);
+    const std::vector<CycleKind> all = kinds(order_);
     const std::vector<std::uint32_t> groups = find_components(graph_, all.back().within);
     std::vector<Finding> out;
     if (!has_circle(groups, all.back().within)) return out;
@@ -121,7 +121,8 @@ class Search {
   }
 
   // The links that lie on such a circle (of those with a single rw: that may), by group.
-  std::vector<Pivot> find_pivots(const Kind& kind, const std::vector<std::uint32_t>& components,
+  std::vector<Pivot> find_pivots(const CycleKind& kind,
+                                 const std::vector<std::uint32_t>& components,
                                  const std::vector<std::uint32_t>& groups) const {
     std::vector<Pivot> out;
     for (std::uint32_t i = 0; i < graph_.transactions(); ++i) {
@@ -139,7 +140,7 @@ class Search {
     return out;
   }
 
-  std::optional<Circle> find_circle(const Kind& kind, std::span<const Pivot> pivots,
+  std::optional<Circle> find_circle(const CycleKind& kind, std::span<const Pivot> pivots,
                                     const std::vector<std::uint32_t>& components) {
     std::optional<Circle> best;
     std::uint64_t more = kShortenStepsMax;
@@ -221,7 +222,7 @@ class Search {
 
 std::vector<Finding> find_cycles(const ListHistory& history, const Dependencies& graph,
                                  Order order) {
-  return Search(history, graph, order).run();
+  return CycleSearch(history, graph, order).run();
 }
 
 }  // namespace lockstep::check

@@ -16,10 +16,6 @@ constexpr Duration kBeat = milliseconds(100);    // of clients that ask in step
 constexpr std::uint64_t kJitterMax = 5'000'000;  // ns
 constexpr std::size_t kLongAnswer = 1u << 20;    // no answer here is as long
 
-bool is_read(Act act) {
-  return act == Act::read || act == Act::read_many || act == Act::read_bank;
-}
-
 // With others, answers of a second try would have to be told apart from those of the first.
 bool can_have_key(Act act) {
   return act == Act::write || act == Act::cas || act == Act::increment || act == Act::transfer ||

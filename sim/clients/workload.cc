@@ -25,10 +25,6 @@ api::Request post(std::string target, std::string body) {
           .body = std::move(body)};
 }
 
-bool is_read(Act act) {
-  return act == Act::read || act == Act::read_many || act == Act::read_bank;
-}
-
 // Some commands are longer than a sector or a block, so that a torn write can hit their middle.
 std::string padding(const Task& task) {
   const std::int64_t value = task.value;

@@ -14,7 +14,7 @@
 namespace lockstep::sim {
 namespace {
 
-constexpr Duration kConvergeBound = seconds(90);
+constexpr Duration kLastLoadBound = seconds(90);
 constexpr Duration kLoadBound = seconds(120);
 constexpr Rule kRule{"a load was not what was told"};
 
@@ -114,7 +114,7 @@ void run_last_load(World& world) {
       world.crash(*leader, {.power = true, .loss = Loss::all}, milliseconds(rng.below(500)));
   }
   world.run_until([&answer] { return answer.has_value(); }, kLoadBound + seconds(1));
-  if (world.violations().any() || !answer || !converge(world, kConvergeBound)) return;
+  if (world.violations().any() || !answer || !converge(world, kLastLoadBound)) return;
   judge(world, *answer);
   // Else the file may take the place of all between two looks.
   const bool is_loaded = told_by(*answer) == Told::loaded;

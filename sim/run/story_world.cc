@@ -16,7 +16,7 @@
 namespace lockstep::sim {
 namespace {
 
-constexpr Duration kFormBound = seconds(20);
+constexpr Duration kStoryFormBound = seconds(20);
 constexpr Duration kCalm = milliseconds(200);  // before the first step and after the last
 
 Swarm story_swarm() {
@@ -141,8 +141,8 @@ SeedReport tell_story(const Story& story, std::uint64_t seed, const RunOptions& 
   if (options.watch) options.watch(world);
   world.start();
   Record record;
-  const bool formed = world.run_until([&world] { return world.converged(); }, kFormBound) &&
-                      set_up(world, kFormBound);
+  const bool formed = world.run_until([&world] { return world.converged(); }, kStoryFormBound) &&
+                      set_up(world, kStoryFormBound);
   if (!formed) world.violations().report(world.now(), "no progress", world.progress_text());
   std::vector<std::unique_ptr<Client>> clients;
   Duration length = 2 * kCalm;

@@ -80,6 +80,9 @@ enum class Act : std::uint8_t {
   order,        // sim/clients/orders.h
   count_
 };
+inline bool is_read(Act act) {
+  return act == Act::read || act == Act::read_many || act == Act::read_bank;
+}
 inline constexpr std::size_t kActs = static_cast<std::size_t>(Act::count_);
 const char* act_name(Act act);
 

@@ -34,10 +34,6 @@ const Unit* find_unit(std::string_view name) {
   return nullptr;
 }
 
-bool is_digit(char c) {
-  return c >= '0' && c <= '9';
-}
-
 // Takes leading digits off `text`; empty if their value passes 2^63.
 std::optional<std::uint64_t> take_integer(std::string_view& text) {
   std::uint64_t value = 0;

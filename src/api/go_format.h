@@ -24,4 +24,8 @@ std::optional<Duration> parse_duration(std::string_view text);
 // As strconv.Atoi: an optional sign and decimal digits within 64 bits.
 std::optional<std::int64_t> parse_integer(std::string_view text);
 
+inline bool is_digit(char c) {
+  return c >= '0' && c <= '9';
+}
+
 }  // namespace lockstep::api

@@ -1,4 +1,5 @@
 #include "api/go_time.h"
+#include "api/go_format.h"
 
 #include <optional>
 
@@ -85,10 +86,6 @@ unsigned days_in(unsigned month, std::int64_t year) {
   constexpr unsigned kDays[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
   const bool leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
   return month == 2 && leap ? 29 : kDays[month - 1];
-}
-
-bool is_digit(char c) {
-  return c >= '0' && c <= '9';
 }
 
 // Reads one text from left to right; ok() turns false at the first thing that does not fit.

@@ -5,7 +5,7 @@
 namespace lockstep::api {
 
 namespace {
-constexpr std::pair<std::string_view, Permissions> kNames[] = {
+constexpr std::pair<std::string_view, Permissions> kPermissionNames[] = {
     {"all", Permissions::all()},
     {"execute", Permission::execute},
     {"query", Permission::query},
@@ -24,7 +24,7 @@ constexpr std::pair<std::string_view, Permissions> kNames[] = {
 }  // namespace
 
 std::optional<Permissions> permissions_named(std::string_view name) {
-  for (const auto& [known, permissions] : kNames) {
+  for (const auto& [known, permissions] : kPermissionNames) {
     if (known == name) return permissions;
   }
   return std::nullopt;
@@ -33,7 +33,7 @@ std::optional<Permissions> permissions_named(std::string_view name) {
 std::string names_of(Permissions permissions) {
   if (permissions == Permissions{}) return "nothing";
   std::string names;
-  for (const auto& [name, each] : kNames) {
+  for (const auto& [name, each] : kPermissionNames) {
     if (!permissions.contains(each)) continue;
     if (each == Permissions::all()) return std::string(name);
     names += (names.empty() ? "" : ", ") + std::string(name);

@@ -28,7 +28,7 @@ constexpr Duration kPatience = seconds(60);
 // client is.
 constexpr Duration kLongestSilence = seconds(20);
 // The whole file is looked at before it is loaded, on each node.
-constexpr std::uint64_t kSlowestBytesPerMs = 1'000;
+constexpr std::uint64_t kSlowestLoadBytesPerMs = 1'000;
 
 class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
  public:
@@ -207,7 +207,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   void judge() {
     const TimePoint now = context_.clock.now();
     if (finishing_) {
-      const Duration length = milliseconds(bytes_ / kSlowestBytesPerMs);
+      const Duration length = milliseconds(bytes_ / kSlowestLoadBytesPerMs);
       if (now < moved_ + kPatience + length) return;
       return end(fail(Errc::unknown, why_.text));
     }

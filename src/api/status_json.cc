@@ -13,7 +13,7 @@
 namespace lockstep::api {
 namespace {
 
-std::string quoted(std::string_view text) {
+std::string json_quoted(std::string_view text) {
   std::string out;
   append_json_string(out, text);
   return out;
@@ -45,8 +45,8 @@ std::string_view role_name(raft::Role role) {
 // As rqlite: a leader shows 0, a node that never heard of one "never".
 std::string last_contact(const node::NodeStatus& status) {
   if (status.role == raft::Role::leader) return "0";
-  if (!status.leader_contact_age) return quoted("never");
-  return quoted(format_duration(*status.leader_contact_age));
+  if (!status.leader_contact_age) return json_quoted("never");
+  return json_quoted(format_duration(*status.leader_contact_age));
 }
 
 std::uint64_t other_voters(const node::NodeStatus& status) {
@@ -94,7 +94,8 @@ std::string members_json(const node::NodeStatus& status) {
 // The database file itself is the one snapshot that a node keeps.
 std::string snapshots_json(const node::NodeStatus& status, const StatusExtras& extras) {
   std::vector<std::string> names;
-  if (status.durable != LogIndex{}) names.push_back(quoted(std::to_string(status.durable.value)));
+  if (status.durable != LogIndex{})
+    names.push_back(json_quoted(std::to_string(status.durable.value)));
   return JsonObject().text("dir", extras.folder).raw("snapshots", json_array(names)).print();
 }
 
@@ -112,7 +113,7 @@ std::string pragmas_json(const node::NodeStatus& status, const sql::Pragmas& pra
 std::string sqlite_json(const node::NodeStatus& status, const StatusExtras& extras) {
   const sql::SqliteBuild& build = extras.sqlite;
   std::vector<std::string> options;
-  for (const std::string& option : build.options) options.push_back(quoted(option));
+  for (const std::string& option : build.options) options.push_back(json_quoted(option));
   return JsonObject()
       .raw("compile_options", json_array(options))
       .text("fingerprint", sql::to_string(sql::fingerprint()))

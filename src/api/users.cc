@@ -24,7 +24,7 @@ std::unexpected<Error> bad(std::string text) {
 }
 
 // What a file says, so that it neither breaks the line nor fills the screen.
-std::string quoted(std::string_view text) {
+std::string excerpt(std::string_view text) {
   constexpr std::size_t kShownMax = 64;
   std::string out;
   append_json_string(out, text.substr(0, kShownMax));
@@ -84,7 +84,7 @@ Result<Permissions> parse_permissions(const boost::json::value& value) {
     const auto* name = each.if_string();
     if (name == nullptr) return bad(R"("perms" must be an array of names)");
     const auto permissions = permissions_named(*name);
-    if (!permissions) return bad("there is no permission " + quoted(*name));
+    if (!permissions) return bad("there is no permission " + excerpt(*name));
     all = all | *permissions;
   }
   return all;
@@ -103,7 +103,7 @@ Result<Entry> parse_entry(const boost::json::value& value) {
     } else if (key == "perms") {
       TRY_ASSIGN(entry.permissions, parse_permissions(member));
     } else {
-      return bad("unexpected " + quoted(key) +
+      return bad("unexpected " + excerpt(key) +
                  R"(: there are "username" and "password", both texts, and "perms")");
     }
   }
@@ -151,7 +151,7 @@ Result<Users> Users::parse(std::string_view json) {
     if (!entry) return bad(unnamed + entry.error().text);
     if (const auto named = check_name(entry->name); !named)
       return bad(unnamed + named.error().text);
-    const std::string named = "user " + quoted(*entry->name) + ": ";
+    const std::string named = "user " + excerpt(*entry->name) + ": ";
     if (*entry->name == kEverybody) {
       if (std::exchange(has_everybody, true)) return bad(named + "is there twice");
       users.everybody_ = entry->permissions;

@@ -76,7 +76,7 @@ class Decoder {
 
  private:
   template <class T>
-  T fixed() {
+  [[gnu::always_inline]] T fixed() {
     T v{};
     const auto b = bytes(sizeof v);
     if (ok_) std::memcpy(&v, b.data(), sizeof v);

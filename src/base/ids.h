@@ -2,6 +2,7 @@
 // side). All of them are values: copyable, totally ordered, printable with to_string().
 #pragma once
 
+#include <algorithm>
 #include <compare>
 #include <cstdint>
 #include <string>
@@ -45,7 +46,9 @@ struct NodeId {
     return a.value.size() <=> b.value.size();
   }
   friend bool operator==(const NodeId& a, const NodeId& b) {
-    return a.value.size() == b.value.size() && std::is_eq(a <=> b);
+    // From the end, where those of one cluster mostly differ.
+    return a.value.size() == b.value.size() &&
+           std::equal(a.value.rbegin(), a.value.rend(), b.value.rbegin());
   }
 };
 

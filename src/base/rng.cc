@@ -43,9 +43,8 @@ std::uint64_t Rng::next() {
 std::uint64_t Rng::below(std::uint64_t n) {
   CHECK(n > 0);
   // Rejection below 2^64 mod n keeps the draw exactly uniform.
-  const std::uint64_t reject = (0 - n) % n;
   std::uint64_t draw = next();
-  while (draw < reject) draw = next();
+  while (draw < n && draw < (0 - n) % n) draw = next();
   return draw % n;
 }
 

@@ -14,7 +14,7 @@
 namespace lockstep::host {
 
 namespace {
-constexpr Duration kPatience = seconds(2);
+constexpr Duration kProbePatience = seconds(2);
 
 int complain(const std::string& text, int code) {
   std::fprintf(stderr, "probe: %s\n", text.c_str());
@@ -59,7 +59,7 @@ ProbeResult ask(const HostPort& target, ProbeQuestion question, bool secure,
   HttpsClient https(loop, settings);
   if (secure) question.https = &https;
   ProbeResult result;
-  http_probe(loop, target, question, kPatience, [&](ProbeResult answer) {
+  http_probe(loop, target, question, kProbePatience, [&](ProbeResult answer) {
     result = std::move(answer);
     loop.stop();
   });

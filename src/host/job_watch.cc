@@ -13,7 +13,7 @@ namespace {
 
 // A tenth of the weight of others (sched(7)). With much less, a thread that is held up while it
 // holds a lock would hold up those that wait for it.
-constexpr int kGivesWay = 10;
+constexpr int kLongJobNice = 10;
 
 // A job lets nobody pass for so long after it began, and then for so long at least in between.
 constexpr Duration kUndisturbed = milliseconds(1);
@@ -60,7 +60,7 @@ void JobWatch::check(Clock::time_point now, Duration long_job) {
   const int nice = ::getpriority(PRIO_PROCESS, id);
   if (errno != 0) return;
   // Where even this is forbidden, the job goes on as it is.
-  gives_way_ = ::setpriority(PRIO_PROCESS, id, nice + kGivesWay) == 0;
+  gives_way_ = ::setpriority(PRIO_PROCESS, id, nice + kLongJobNice) == 0;
 }
 
 }  // namespace lockstep::host

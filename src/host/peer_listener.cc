@@ -30,7 +30,7 @@ namespace {
 constexpr std::size_t kReadBytes = 64u << 10;
 constexpr std::size_t kFirstReadBytes = 4u << 10;  // until a member has spoken
 // Out of descriptors or memory: accepting again at once would spin.
-constexpr Duration kAcceptPause = milliseconds(50);
+constexpr Duration kPeerAcceptPause = milliseconds(50);
 
 }  // namespace
 
@@ -273,7 +273,7 @@ void PeerListener::State::accept() {
     if (self->stopped) return;
     if (error == asio::error::no_descriptors || error == asio::error::no_memory ||
         error == asio::error::no_buffer_space) {
-      self->pause.expires_after(kAcceptPause);
+      self->pause.expires_after(kPeerAcceptPause);
       self->pause.async_wait([self](error_code stopped_waiting) {
         if (!stopped_waiting && !self->stopped) self->accept();
       });

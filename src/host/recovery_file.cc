@@ -18,7 +18,7 @@ namespace lockstep::host {
 
 namespace {
 
-constexpr std::size_t kFileBytesMax = 1u << 20;
+constexpr std::size_t kPeersFileBytesMax = 1u << 20;
 
 std::string folder_of(const std::string& data_folder) {
   return data_folder + "/raft";
@@ -27,7 +27,7 @@ std::string path_of(const std::string& data_folder) {
   return folder_of(data_folder) + "/peers.json";
 }
 
-std::unexpected<Error> trouble(const std::string& path, std::string_view what) {
+std::unexpected<Error> bad_peers_file(const std::string& path, std::string_view what) {
   return fail(Errc::io, path + " " + std::string(what) + ": " + std::strerror(errno));
 }
 
@@ -99,7 +99,7 @@ Result<std::optional<raft::Membership>> read_recovery_file(const std::string& da
                                                            const NodeId& self,
                                                            const std::string& raft_addr) {
   const std::string path = path_of(data_folder);
-  auto text = read_small_file(path, kFileBytesMax);
+  auto text = read_small_file(path, kPeersFileBytesMax);
   if (!text && text.error().code == Errc::not_found) return std::nullopt;
   if (!text) return std::unexpected(std::move(text).error());
   const auto named = [&](const Error& error) { return fail(error.code, path + ": " + error.text); };
@@ -116,13 +116,13 @@ bool is_recovered(const node::NodeStatus& status) {
 Status finish_recovery_file(const std::string& data_folder) {
   const std::string folder = folder_of(data_folder);
   if (::rename(path_of(data_folder).c_str(), (folder + "/peers.info").c_str()) != 0)
-    return trouble(path_of(data_folder), "cannot be renamed");
+    return bad_peers_file(path_of(data_folder), "cannot be renamed");
   const int fd = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return trouble(folder, "cannot be opened");
+  if (fd < 0) return bad_peers_file(folder, "cannot be opened");
   const int failed = ::fsync(fd) == 0 ? 0 : errno;
   ::close(fd);
   errno = failed;
-  if (failed != 0) return trouble(folder, "cannot be synced");
+  if (failed != 0) return bad_peers_file(folder, "cannot be synced");
   return {};
 }
 

@@ -31,7 +31,7 @@ namespace {
 // What one gathering write takes from the queue.
 constexpr std::size_t kGatherFrames = 64;
 constexpr std::size_t kGatherBytes = 1u << 20;
-constexpr std::size_t kLongBytes = 128u << 10;
+constexpr std::size_t kLongFrameBytes = 128u << 10;
 
 struct OutFrame {
   std::array<char, kLinkHeaderBytes> header;
@@ -67,7 +67,7 @@ struct TcpPeers::Shared {
   }
 
   [[nodiscard]] bool has_room_for(std::size_t bytes) const {
-    const bool is_long = bytes > kLongBytes;
+    const bool is_long = bytes > kLongFrameBytes;
     return queued_bytes + bytes <= options.queued_bytes_max / (is_long ? 2 : 1);
   }
 

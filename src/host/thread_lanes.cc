@@ -13,7 +13,7 @@ namespace {
 
 // A read that has computed for this long gives way to writes and other reads.
 constexpr Duration kLongRead = milliseconds(100);
-constexpr Duration kWatchInterval = milliseconds(50);
+constexpr Duration kJobWatchInterval = milliseconds(50);
 
 }  // namespace
 
@@ -64,7 +64,7 @@ void ThreadLanes::run(env::LaneId id, env::Task work, env::Task done) {
 
 // For as long as there are any.
 void ThreadLanes::watch_reads() {
-  watch_ = loop_.at(loop_.now() + kWatchInterval, [this] {
+  watch_ = loop_.at(loop_.now() + kJobWatchInterval, [this] {
     watch_ = {};
     bool busy = false;
     for (unsigned k = 0; k < read_lanes_; ++k) {

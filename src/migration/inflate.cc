@@ -10,7 +10,7 @@ namespace lockstep::migration {
 namespace {
 
 constexpr int kGzip = 15 + 16;  // the largest window, and gzip's header around it
-constexpr std::size_t kPieceBytes = 256u << 10;
+constexpr std::size_t kInflateBytes = 256u << 10;
 constexpr std::size_t kInputMax = 1u << 30;  // zlib counts in 32 bits
 
 std::unexpected<Error> damaged() {
@@ -21,7 +21,7 @@ std::unexpected<Error> damaged() {
 
 struct Inflater::State {
   z_stream stream{};
-  std::string piece = std::string(kPieceBytes, '\0');
+  std::string piece = std::string(kInflateBytes, '\0');
   bool ended = false;
 };
 

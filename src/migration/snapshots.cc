@@ -5,13 +5,13 @@
 #include <string_view>
 
 #include "migration/snapshot_id.h"
+#include "sql/file_header.h"
 
 namespace lockstep::migration {
 namespace {
 
 using Names = std::vector<std::string>;
 
-constexpr std::string_view kDatabaseMagic("SQLite format 3\0", 16);
 constexpr char kReapPlan[] = "REAP_PLAN";
 
 bool has(const Names& names, std::string_view name) {
@@ -41,9 +41,9 @@ Result<bool> is_database(Source& source, const std::string& path) {
   const auto file = source.open(path);
   if (!file && file.error().code == Errc::not_found) return false;
   if (!file) return std::unexpected(file.error());
-  std::string magic(kDatabaseMagic.size(), '\0');
+  std::string magic(sql::kMagic.size(), '\0');
   TRY_ASSIGN(const std::size_t got, (*file)->read(0, std::span<char>(magic)));
-  return got == magic.size() && magic == kDatabaseMagic;
+  return got == magic.size() && magic == sql::kMagic;
 }
 
 Status find_files_of_7(Source&, const Names&, std::vector<Snapshot>& snapshots) {

@@ -6,13 +6,12 @@
 
 #include "migration/inflate.h"
 #include "migration/rqlite_command.h"
+#include "sql/file_header.h"
 
 namespace lockstep::migration {
 namespace {
 
 using Kind = RqliteCommand::Kind;
-
-constexpr std::string_view kDatabaseMagic("SQLite format 3\0", 16);
 
 bool loads(const RqliteCommand& command) {
   return command.kind == Kind::load || command.kind == Kind::load_chunk;
@@ -37,7 +36,7 @@ class Loads {
     if (!chunk.last) return std::nullopt;
     const File complete = std::move(file);
     under_way_.erase(stream);
-    if (complete.beginning != kDatabaseMagic) return std::nullopt;
+    if (complete.beginning != sql::kMagic) return std::nullopt;
     return complete.load;
   }
 
@@ -49,11 +48,11 @@ class Loads {
   };
 
   static Status add_beginning(std::string_view data, std::string& beginning) {
-    if (data.empty() || beginning.size() == kDatabaseMagic.size()) return {};
+    if (data.empty() || beginning.size() == sql::kMagic.size()) return {};
     Inflater inflater;
     const Status read = inflater.add(data, [&](std::string_view piece) -> Status {
-      beginning += piece.substr(0, kDatabaseMagic.size() - beginning.size());
-      if (beginning.size() < kDatabaseMagic.size()) return {};
+      beginning += piece.substr(0, sql::kMagic.size() - beginning.size());
+      if (beginning.size() < sql::kMagic.size()) return {};
       return fail(Errc::exists, "that is enough");
     });
     return read || read.error().code == Errc::exists ? Status() : read;

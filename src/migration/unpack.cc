@@ -16,7 +16,7 @@
 namespace lockstep::migration {
 namespace {
 
-constexpr std::size_t kPieceBytes = 1u << 20;
+constexpr std::size_t kUnpackBytes = 1u << 20;
 constexpr std::size_t kMetaBytesMax = 1u << 20;
 constexpr std::uint64_t kIsCompressed = ~std::uint64_t{0};
 
@@ -27,7 +27,7 @@ std::unexpected<Error> damaged(const std::string& path, const std::string& what)
 // Gives `take` the file from `offset` on, piece by piece.
 template <class Take>
 Status read_through(env::File& file, std::uint64_t offset, const Take& take) {
-  std::string piece(kPieceBytes, '\0');
+  std::string piece(kUnpackBytes, '\0');
   for (;;) {
     TRY_ASSIGN(const std::size_t got, file.read(offset, std::span<char>(piece)));
     if (got == 0) return {};

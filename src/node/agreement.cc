@@ -8,7 +8,7 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kLookInterval = seconds(1);
+constexpr Duration kAgreementInterval = seconds(1);
 
 }  // namespace
 
@@ -19,7 +19,7 @@ Agreement::Agreement(env::Env env, const NodeOptions& options, Consensus& consen
       consensus_(consensus),
       directory_(directory),
       desk_(desk),
-      ticker_(env, kLookInterval, [this] { look(); }) {}
+      ticker_(env, kAgreementInterval, [this] { look(); }) {}
 
 void Agreement::start() {
   ticker_.start();

@@ -7,10 +7,7 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kLookInterval = seconds(1);
-// Members that look for each other try more often than that.
-constexpr Duration kListenFor = seconds(1);
-constexpr Duration kListenAgainFor = milliseconds(2500);
+constexpr Duration kClaimInterval = seconds(1);
 // So old may frames be that were on their way to the life before (host/tcp_peers.h).
 constexpr Duration kEarly = milliseconds(1500);
 
@@ -27,7 +24,7 @@ Claims::Claims(env::Env env, const NodeOptions& options, const storage::VoteFile
       claimed_(std::move(claimed)),
       began_(env.clock.now()),
       since_(began_),
-      ticker_(env, kLookInterval, [this] { look(); }) {
+      ticker_(env, kClaimInterval, [this] { look(); }) {
   if (!kept.claimed_by.is_nil()) by_ = kept.claimed_by;
   // Whoever wrote down the members knows where this node belongs.
   const bool told = options.recover_members.has_value();

@@ -24,6 +24,13 @@
 
 namespace lockstep::node {
 
+// A node that founds a cluster of its own listens so long for one that calls it: members try to
+// reach each other more often than that.
+inline constexpr Duration kListenFor = seconds(1);
+// One that was called in that time, perhaps by what was on its way to one before it, waits for a
+// second call so long.
+inline constexpr Duration kListenAgainFor = milliseconds(2500);
+
 class Claims {
  public:
   // `kept`: what the vote file says. `nonce` pairs questions of this life with their answers.

@@ -6,7 +6,7 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kLookInterval = milliseconds(250);
+constexpr Duration kDirectoryInterval = milliseconds(250);
 constexpr std::uint64_t kLooksPerRound = 4;
 constexpr Duration kReachableFor = seconds(3);
 // A probe waits this long for who was heard lately, and for others.
@@ -26,7 +26,7 @@ Directory::Directory(env::Env env, NodeId self, std::string api_addr, std::strin
       fingerprint_(fingerprint),
       room_(std::move(room)),
       consensus_(consensus),
-      ticker_(env, kLookInterval, [this] { look(); }),
+      ticker_(env, kDirectoryInterval, [this] { look(); }),
       probe_ticker_(env, kProbeLook, [this] { look_at_probe(); }) {}
 
 void Directory::start() {

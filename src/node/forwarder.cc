@@ -8,7 +8,7 @@ namespace lockstep::node {
 namespace {
 
 // So much later than here the leader hears that a client has gone.
-constexpr Duration kSweepInterval = milliseconds(25);
+constexpr Duration kForwardSweepInterval = milliseconds(25);
 constexpr std::size_t kPendingMax = 65'536;
 
 }  // namespace
@@ -21,7 +21,7 @@ Forwarder::Forwarder(env::Env env, NodeId self, std::uint32_t run, Term started_
       started_in_(started_in),
       consensus_(consensus),
       last_id_(std::uint64_t{run} << 32),
-      sweeper_(env, kSweepInterval, [this] { sweep(); }) {}
+      sweeper_(env, kForwardSweepInterval, [this] { sweep(); }) {}
 
 void Forwarder::forward(wire::Forward request, Duration timeout,
                         std::shared_ptr<sql::Demand> demand, ForwardFn done) {

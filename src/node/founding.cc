@@ -6,6 +6,7 @@
 #include "base/bugs.h"
 #include "base/hash.h"
 #include "node/adoption.h"
+#include "node/claims.h"
 #include "node/settings.h"
 
 namespace lockstep::node {
@@ -18,12 +19,6 @@ using Stage = wire::FoundReply::Stage;
 constexpr Duration kAskInterval = milliseconds(200);
 constexpr Duration kBelief = seconds(2);
 constexpr Duration kSayInterval = seconds(10);
-// A node that founds a cluster of its own listens so long for one that calls it: members try to
-// reach each other more often than that.
-constexpr Duration kListenFor = seconds(1);
-// One that was called in that time, perhaps by what was on its way to one before it, waits for a
-// second call so long.
-constexpr Duration kListenAgainFor = milliseconds(2500);
 // Leaves room for API addresses, name and settings.
 constexpr std::size_t kFoundersBytesMax = raft::kMembershipBytesMax / 2;
 

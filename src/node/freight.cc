@@ -7,7 +7,7 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kLookInterval = milliseconds(50);
+constexpr Duration kFreightInterval = milliseconds(50);
 // A few long requests of one node's clients; entries are fewer, by the core's own bound.
 constexpr std::uint64_t kWaitingBytesMax = 256u << 20;
 // A request's body is 256 MiB at most, and no frame around it adds as much as this.
@@ -26,7 +26,7 @@ Freight::Freight(env::Env env, Options options, Listener listener)
       options_(options),
       listener_(std::move(listener)),
       last_haul_(std::uint64_t{options.run} << 32),
-      ticker_(env, kLookInterval, [this] { look(); }) {}
+      ticker_(env, kFreightInterval, [this] { look(); }) {}
 
 bool Freight::takes(const NodeId& to, wire::Track track, std::size_t frame_bytes) const {
   if (frame_bytes > options_.piece_bytes) return true;

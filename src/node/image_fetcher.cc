@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::size_t kWindow = 8;  // pieces under way
 constexpr Duration kWatchInterval = milliseconds(250);
-constexpr Duration kAskAgainAfter = seconds(1);
+constexpr Duration kFetchAgainAfter = seconds(1);
 // So many looks, ten seconds' worth: whoever was stopped for longer finds the answers waiting.
 constexpr unsigned kSilentLooksMax = 40;
 constexpr unsigned kTriesMax = 5;  // of one piece
@@ -237,9 +237,9 @@ void ImageFetcher::watch() {
       !a.image || std::ranges::any_of(a.pieces, [](const auto& each) { return each.second.asked; });
   if (waits && ++a.silent_looks >= kSilentLooksMax)
     return give_up({Errc::timeout, "node " + a.from.value + " does not answer"});
-  if (!a.image && now - a.head_asked_at >= kAskAgainAfter) ask_for_head();
+  if (!a.image && now - a.head_asked_at >= kFetchAgainAfter) ask_for_head();
   for (const auto& [id, piece] : a.pieces)
-    if (piece.asked && now - piece.asked_at >= kAskAgainAfter) ask(id);
+    if (piece.asked && now - piece.asked_at >= kFetchAgainAfter) ask(id);
 }
 
 void ImageFetcher::give_up(Error error) {

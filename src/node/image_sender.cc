@@ -12,9 +12,9 @@ namespace lockstep::node {
 namespace {
 
 constexpr unsigned kJobsMax = 32;  // what exceeds it is dropped, and asked for again
-constexpr std::size_t kWaitingMax = 64;
+constexpr std::size_t kAsksWaitingMax = 64;
 constexpr Duration kIdleMax = seconds(5);
-constexpr Duration kWatchInterval = seconds(1);
+constexpr Duration kPinWatchInterval = seconds(1);
 
 struct Piece {
   bool same = false;
@@ -45,7 +45,7 @@ ImageSender::ImageSender(env::Env env, std::uint32_t run, std::uint64_t held_log
       failed_(std::move(failed)),
       session_(std::uint64_t{run} << 32),
       holds_(env, held_log_bytes_min, consensus),
-      watcher_(env, kWatchInterval, [this] { watch(); }) {}
+      watcher_(env, kPinWatchInterval, [this] { watch(); }) {}
 
 void ImageSender::on_ask(const NodeId& from, const wire::ImageAsk& ask) {
   if (halted_) return;
@@ -68,7 +68,7 @@ void ImageSender::begin(const NodeId& from, const wire::ImageAsk& ask) {
     return refuse(from, ask, "the write-ahead file is too long to hold an image");
   // Asked again before the pin stands: one answer is enough.
   std::erase_if(waiting_, [&](const Waiting& each) { return each.from == from; });
-  if (waiting_.size() < kWaitingMax) waiting_.push_back({from, ask});
+  if (waiting_.size() < kAsksWaitingMax) waiting_.push_back({from, ask});
   if (state_ == State::none) pin();
 }
 

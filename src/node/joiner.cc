@@ -10,7 +10,7 @@ namespace lockstep::node {
 namespace {
 
 // How often it looks whether it has to ask, and if so, does: one address each time.
-constexpr Duration kAskInterval = milliseconds(200);
+constexpr Duration kJoinAskInterval = milliseconds(200);
 // A member that hears no leader for so long asks whether it still is one.
 constexpr Duration kSilenceMax = seconds(1);
 // So long after the first answer from another cluster, one from its own would have come too.
@@ -32,7 +32,7 @@ Joiner::Joiner(env::Env env, const NodeOptions& options, bool fresh, std::uint64
       fresh_(fresh && told_to_join_),
       addresses_(options.join),
       member_once_(options.was_member),
-      ticker_(env, kAskInterval, [this] { tick(); }) {
+      ticker_(env, kJoinAskInterval, [this] { tick(); }) {
   const auto* now = in_force();
   voter_meant_ = now != nullptr && now->voter;
 }

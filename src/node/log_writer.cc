@@ -8,7 +8,7 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kFullDiskPause = milliseconds(100);
+constexpr Duration kFullLogPause = milliseconds(100);
 
 }  // namespace
 
@@ -52,7 +52,7 @@ void LogWriter::note(Note note, env::Task done) {
         if (status) return done ? done() : void();
         if (status.error().code != Errc::no_space)
           return listener_.failed(std::move(status).error());
-        env_.turns.at(env_.clock.now() + kFullDiskPause,
+        env_.turns.at(env_.clock.now() + kFullLogPause,
                       life_.guard([this, done = std::move(done)]() mutable {
                         this->note(nullptr, std::move(done));
                       }));
@@ -132,7 +132,7 @@ void LogWriter::finish(Ticket ticket, std::shared_ptr<raft::Write> write, Status
   if (status.error().code != Errc::no_space) return listener_.failed(std::move(status).error());
   queue_.insert(queue_.begin(), std::move(*write));
   if (!std::exchange(disk_full_, true)) listener_.space(false);
-  env_.turns.at(env_.clock.now() + kFullDiskPause, life_.guard([this] {
+  env_.turns.at(env_.clock.now() + kFullLogPause, life_.guard([this] {
     busy_ = false;
     pump();
   }));

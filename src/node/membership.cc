@@ -12,7 +12,7 @@ namespace {
 constexpr Duration kRetryInterval = milliseconds(50);
 // How long it keeps trying to make one whose disk has gone back a voter again.
 constexpr Duration kFallenPatience = std::chrono::minutes(10);
-constexpr Duration kLookInterval = milliseconds(500);
+constexpr Duration kMembersInterval = milliseconds(500);
 // An answer of long ago says nothing any more.
 constexpr Duration kDoubtedAtMost = seconds(5);
 constexpr std::size_t kRoundsMax = 256;
@@ -26,7 +26,7 @@ MembershipDesk::MembershipDesk(env::Env env, const NodeOptions& options, Consens
       consensus_(consensus),
       proposer_(proposer),
       echo_rng_(Rng(options.seed).derive("echoes")),
-      ticker_(env, kLookInterval, [this] { set_aside_fallen(); }) {
+      ticker_(env, kMembersInterval, [this] { set_aside_fallen(); }) {
   ticker_.start();
 }
 

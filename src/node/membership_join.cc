@@ -11,7 +11,7 @@ namespace {
 
 // How often the leader looks whether a new node has caught up, and for how long it keeps trying;
 // the new node goes on asking by itself.
-constexpr Duration kRetryInterval = milliseconds(50);
+constexpr Duration kAdmitRetryInterval = milliseconds(50);
 constexpr Duration kJoinPatience = seconds(10);
 constexpr std::size_t kJoinsMax = 64;
 constexpr std::size_t kEchoesMax = 256;
@@ -302,7 +302,7 @@ void MembershipDesk::finish_join(raft::Member member, Done done, TimePoint give_
                                                : " does not answer at " + member.address)));
   }
   env_.turns.at(
-      env_.clock.now() + kRetryInterval,
+      env_.clock.now() + kAdmitRetryInterval,
       life_.guard([this, member = std::move(member), done = std::move(done), give_up]() mutable {
         finish_join(std::move(member), std::move(done), give_up);
       }));

@@ -5,8 +5,8 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kPatience = seconds(10);
-constexpr Duration kSayAgainAfter = seconds(60);
+constexpr Duration kOverdueAfter = seconds(10);
+constexpr Duration kRemindAfter = seconds(60);
 
 }  // namespace
 
@@ -15,9 +15,9 @@ Overdue::Overdue(const env::Env& env, std::string module)
 
 void Overdue::waits(const std::string& what) {
   const TimePoint now = clock_.now();
-  if (!say_at_) say_at_ = now + kPatience;
+  if (!say_at_) say_at_ = now + kOverdueAfter;
   if (now < *say_at_) return;
-  say_at_ = now + kSayAgainAfter;
+  say_at_ = now + kRemindAfter;
   log_.write(LogLevel::warning, module_, what);
 }
 

@@ -11,7 +11,7 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kSweepInterval = milliseconds(50);
+constexpr Duration kProposalSweepInterval = milliseconds(50);
 // A batch waits for more at most this many turns.
 constexpr unsigned kGatherTurnsMax = 16;
 // What others may be slower by, and still be waited for.
@@ -54,7 +54,7 @@ Proposer::Proposer(env::Env env, Options options, Rng rng, Consensus& consensus,
       rng_(rng),
       consensus_(consensus),
       room_(std::move(room)),
-      sweeper_(env, kSweepInterval, [this] { sweep(); }) {}
+      sweeper_(env, kProposalSweepInterval, [this] { sweep(); }) {}
 
 void Proposer::write(std::string command, AnswerFn done) {
   if (closed_) return done(std::unexpected(*closed_));

@@ -5,8 +5,8 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kPatience = seconds(2);
-constexpr Duration kAskAgainAfter = milliseconds(100);
+constexpr Duration kReadyPatience = seconds(2);
+constexpr Duration kAskLeaderAgainAfter = milliseconds(100);
 
 }  // namespace
 
@@ -21,7 +21,7 @@ void Readiness::poke() {
     return;
   }
   asking_ = true;
-  reads_.ask_index(kPatience,
+  reads_.ask_index(kReadyPatience,
                    life_.guard([this](Result<LogIndex> index) { told(std::move(index)); }));
 }
 
@@ -37,7 +37,7 @@ void Readiness::told(Result<LogIndex> index) {
 }
 
 void Readiness::again() {
-  env_.turns.at(env_.clock.now() + kAskAgainAfter, life_.guard([this] {
+  env_.turns.at(env_.clock.now() + kAskLeaderAgainAfter, life_.guard([this] {
     asking_ = false;
     poke();
   }));

@@ -14,7 +14,7 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kRetryInterval = milliseconds(500);
+constexpr Duration kRepairRetryInterval = milliseconds(500);
 constexpr std::size_t kAsksMax = 64;  // an answer may take many intervals to come
 constexpr std::size_t kMeetingPlacesMax = 64;
 
@@ -44,7 +44,7 @@ Repair::Repair(env::Env env, const NodeOptions& options)
           [this](const NodeId& to, wire::FrameBody body) { post(to, std::move(body)); },
           [this](auto fetched) { image_fetched(std::move(fetched)); }),
       last_id_(std::uint64_t{run_} << 32),
-      ticker_(env, kRetryInterval, [this] { go_on(); }),
+      ticker_(env, kRepairRetryInterval, [this] { go_on(); }),
       overdue_(env, "repair") {
   meet(options.join);
 }

@@ -12,7 +12,7 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kLookInterval = seconds(1);
+constexpr Duration kRoomInterval = seconds(1);
 // For segments of the log and a write-ahead file that are still to come; on a small disk a share.
 constexpr std::uint64_t kKeptBackMax = 192u << 20;
 constexpr std::uint64_t kKeptBackShare = 3;
@@ -48,7 +48,7 @@ Room::Room(env::Env env, NodeId self, const Consensus& consensus, const sql::Dat
       consensus_(consensus),
       database_(database),
       directory_(directory),
-      ticker_(env, kLookInterval, [this] { look(); }) {}
+      ticker_(env, kRoomInterval, [this] { look(); }) {}
 
 void Room::start() {
   look();

@@ -5,7 +5,7 @@
 namespace lockstep::node {
 namespace {
 
-constexpr std::uint64_t kWindow = 4096;  // remembered ids per run
+constexpr std::uint64_t kIdsKept = 4096;  // remembered ids per run
 constexpr std::size_t kRunsMax = 64;
 
 }  // namespace
@@ -18,9 +18,9 @@ bool SeenRequests::first_time(const NodeId& from, std::uint64_t id) {
   Run& run = runs_[key];
   run.used = ++uses_;
   auto& counts = run.counts;
-  if (!counts.empty() && count + kWindow <= *counts.rbegin()) return false;
+  if (!counts.empty() && count + kIdsKept <= *counts.rbegin()) return false;
   if (!counts.insert(count).second) return false;
-  while (*counts.begin() + kWindow <= *counts.rbegin()) counts.erase(counts.begin());
+  while (*counts.begin() + kIdsKept <= *counts.rbegin()) counts.erase(counts.begin());
   return true;
 }
 

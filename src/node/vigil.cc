@@ -7,7 +7,7 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kLookInterval = milliseconds(500);
+constexpr Duration kVigilInterval = milliseconds(500);
 // A disk that completes nothing for so long hangs; the slowest that work take a tenth of it.
 constexpr Duration kDiskPatience = seconds(5);
 // A single statement may take this long, everywhere alike: another leader would help nobody.
@@ -25,7 +25,7 @@ Vigil::Vigil(env::Env env, Consensus& consensus, Applier& applier, Proposer& pro
       proposer_(proposer),
       waits_for_(std::move(waits_for)),
       overdue_(env, "node"),
-      ticker_(env, kLookInterval, [this] { look(); }) {}
+      ticker_(env, kVigilInterval, [this] { look(); }) {}
 
 void Vigil::start() {
   applied_at_ = env_.clock.now();

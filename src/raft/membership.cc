@@ -39,8 +39,9 @@ bool same_but_since(const Member& a, Member b) {
 }
 
 const Member* Membership::find(const NodeId& id) const {
-  const auto it = lower_bound_of(members, id);
-  return it != members.end() && it->id == id ? &*it : nullptr;
+  for (const Member& member : members)
+    if (member.id == id) return &member;
+  return nullptr;
 }
 
 bool Membership::is_voter(const NodeId& id) const {

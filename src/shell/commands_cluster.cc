@@ -82,9 +82,10 @@ Status reap(Shell& shell, const Arguments&) {
 }
 
 Status remove_node(Shell& shell, const Arguments& arguments) {
-  TRY(shell.session().ask(
-      {.method = "DELETE", .target = "/remove", .body = "{\"id\":" + quoted(arguments[0]) + '}'},
-      Repeat::never));
+  TRY(shell.session().ask({.method = "DELETE",
+                           .target = "/remove",
+                           .body = "{\"id\":" + json_quoted(arguments[0]) + '}'},
+                          Repeat::never));
   print(shell, "node " + arguments[0] + " removed\n");
   return {};
 }
@@ -104,7 +105,7 @@ Status step_down(Shell& shell, const Arguments& arguments) {
   Request request{.method = "POST", .target = "/leader?wait=true"};
   if (!arguments.empty()) {
     request.headers.emplace_back("Content-Type", "application/json");
-    request.body = "{\"id\":" + quoted(arguments[0]) + '}';
+    request.body = "{\"id\":" + json_quoted(arguments[0]) + '}';
   }
   TRY(shell.session().ask(request, Repeat::never));
   print(shell, "leadership transferred\n");
@@ -144,7 +145,7 @@ Status dump_system(Shell& shell, const Arguments& arguments) {
   return {};
 }
 
-constexpr Command kCommands[] = {
+constexpr Command kClusterCommands[] = {
     {".expvar", "[KEY]", "Show the counters of the connected node", 0, 1, expvar},
     {".extensions", "", "Show the names of loaded SQLite extensions", 0, 0, extensions},
     {".leader", "", "Show the leader", 0, 0, leader},
@@ -163,7 +164,7 @@ constexpr Command kCommands[] = {
 }  // namespace
 
 std::span<const Command> cluster_commands() {
-  return kCommands;
+  return kClusterCommands;
 }
 
 }  // namespace lockstep::shell

@@ -224,7 +224,7 @@ Status import(Shell& shell, const Arguments& arguments) {
   return import_csv(shell.session(), arguments[0], arguments[1]);
 }
 
-constexpr Command kCommands[] = {
+constexpr Command kFileCommands[] = {
     {".backup", "FILE", "Write the database to a SQLite file", 1, 1, backup},
     {".boot", "FILE", "Make a SQLite file the database of a cluster of one node", 1, 1, boot},
     {".dump", "[FILE [TABLE,...]]", "Write the database, or the tables, as SQL text", 0, 99,
@@ -239,7 +239,7 @@ constexpr Command kCommands[] = {
 }  // namespace
 
 std::span<const Command> file_commands() {
-  return kCommands;
+  return kFileCommands;
 }
 
 }  // namespace lockstep::shell

@@ -43,7 +43,7 @@ Status schema(Shell& shell, const Arguments& arguments) {
   return {};
 }
 
-constexpr Command kCommands[] = {
+constexpr Command kSchemaCommands[] = {
     {".indexes", "[TABLE]", "Show the indexes, or those of tables like the name", 0, 1, indexes},
     {".schema", "[TABLE]", "Show the CREATE statements, or those of tables like the name", 0, 1,
      schema},
@@ -54,7 +54,7 @@ constexpr Command kCommands[] = {
 }  // namespace
 
 std::span<const Command> schema_commands() {
-  return kCommands;
+  return kSchemaCommands;
 }
 
 }  // namespace lockstep::shell

@@ -29,14 +29,14 @@ struct Object {
   [[nodiscard]] bool is_internal() const { return name.starts_with("sqlite_"); }
 };
 
-struct Schema {
+struct DumpedSchema {
   std::vector<Json> objects_rows, columns_rows;  // as they came, to be compared
   std::vector<Object> objects;
   std::map<std::string, std::vector<std::string>> columns;
 };
 
-Result<Schema> read_schema(Session& session) {
-  Schema schema;
+Result<DumpedSchema> read_schema(Session& session) {
+  DumpedSchema schema;
   TRY_ASSIGN(schema.objects_rows, session.rows_of(kSchema));
   TRY_ASSIGN(schema.columns_rows, session.rows_of(kColumns));
   for (const Json& row : schema.objects_rows)
@@ -85,7 +85,7 @@ struct Part {
   std::string tail;    // behind them
 };
 
-Part part_of(const Object& table, const Schema& schema, bool exact) {
+Part part_of(const Object& table, const DumpedSchema& schema, bool exact) {
   Part part{&table, table.sql + ";\n", {}, {}, {}};
   const auto columns = schema.columns.find(table.name);
   if (columns == schema.columns.end()) return part;
@@ -108,7 +108,7 @@ Part part_of(const Object& table, const Schema& schema, bool exact) {
 // Writes the rows of the batch as they come, if the schema is still the one they were asked for.
 class Writer final : public Results {
  public:
-  Writer(const Schema& schema, const std::vector<Part>& parts, const DumpTarget& target)
+  Writer(const DumpedSchema& schema, const std::vector<Part>& parts, const DumpTarget& target)
       : schema_(schema), parts_(parts), target_(target) {}
 
   bool schema_changed = false;
@@ -167,7 +167,7 @@ class Writer final : public Results {
     if (status_) status_ = target_.write(part.head + part.tail);
   }
 
-  const Schema& schema_;
+  const DumpedSchema& schema_;
   const std::vector<Part>& parts_;
   const DumpTarget& target_;
   std::vector<Json> rows_;
@@ -187,7 +187,7 @@ class Dump {
   Status run() {
     bool exact = false;
     for (int attempt = 0;; ++attempt) {
-      TRY_ASSIGN(const Schema schema, read_schema(session_));
+      TRY_ASSIGN(const DumpedSchema schema, read_schema(session_));
       TRY(check_tables(schema));
       const std::vector<Part> parts = parts_of(schema, exact);
       Writer writer(schema, parts, target_);
@@ -204,7 +204,7 @@ class Dump {
     return tables_.empty() ||
            std::ranges::any_of(tables_, [&](auto& each) { return same_word(each, table); });
   }
-  [[nodiscard]] Status check_tables(const Schema& schema) const {
+  [[nodiscard]] Status check_tables(const DumpedSchema& schema) const {
     for (const std::string& table : tables_) {
       const bool known = std::ranges::any_of(schema.objects, [&](const Object& each) {
         return each.type == "table" && same_word(each.name, table);
@@ -215,7 +215,7 @@ class Dump {
   }
 
   // Tables by name; sqlite_sequence last, as the rows of others change it.
-  [[nodiscard]] std::vector<Part> parts_of(const Schema& schema, bool exact) const {
+  [[nodiscard]] std::vector<Part> parts_of(const DumpedSchema& schema, bool exact) const {
     std::vector<Part> parts;
     for (const Object& each : schema.objects) {
       const bool sequence = each.name == "sqlite_sequence" && tables_.empty();
@@ -229,12 +229,12 @@ class Dump {
     return parts;
   }
 
-  Status write(const Schema& schema, const std::vector<Part>& parts, Writer& writer) {
+  Status write(const DumpedSchema& schema, const std::vector<Part>& parts, Writer& writer) {
     Session::Batch batch{.path = "/db/query?transaction&level=" + session_.settings.level,
-                         .statements = {quoted(kSchema), quoted(kColumns)},
+                         .statements = {json_quoted(kSchema), json_quoted(kColumns)},
                          .repeat = client::Repeat::safely};
     for (const Part& part : parts)
-      if (!part.query.empty()) batch.statements.push_back(quoted(part.query));
+      if (!part.query.empty()) batch.statements.push_back(json_quoted(part.query));
     TRY(target_.write("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n"));
     TRY(session_.send(batch, writer));
     TRY(writer.finish());

@@ -17,7 +17,7 @@
 namespace lockstep::shell {
 namespace {
 
-constexpr std::size_t kRowsMax = 500;
+constexpr std::size_t kImportRowsMax = 500;
 constexpr std::size_t kBytesMax = 1u << 20;
 
 // Any error of a statement ends the request, which is a transaction.
@@ -54,18 +54,18 @@ class Import {
                                      std::to_string(width_));
     // As a parameter, the text x'41' would be a BLOB.
     const bool alone = std::ranges::any_of(record.fields, looks_like_blob);
-    std::string statement = '[' + (alone ? std::string() : quoted(insert_));
+    std::string statement = '[' + (alone ? std::string() : json_quoted(insert_));
     std::string values;
     for (const CsvField& field : record.fields) {
       const bool is_null = !field.quoted && field.text == session_.settings.look.null;
       values += (values.empty() ? "" : ",") + (is_null ? "NULL" : literal(field.text));
-      if (!alone) statement += ',' + (is_null ? "null" : quoted(field.text));
+      if (!alone) statement += ',' + (is_null ? "null" : json_quoted(field.text));
     }
-    if (alone) statement += quoted(insert_.substr(0, insert_.rfind('(') + 1) + values + ')');
+    if (alone) statement += json_quoted(insert_.substr(0, insert_.rfind('(') + 1) + values + ')');
     bytes_ += statement.size();
     statements_.push_back(statement + ']');
     lines_.push_back(record.line);
-    if (statements_.size() >= kRowsMax || bytes_ >= kBytesMax) return send();
+    if (statements_.size() >= kImportRowsMax || bytes_ >= kBytesMax) return send();
     return {};
   }
 
@@ -101,7 +101,7 @@ class Import {
     Strict strict;
     return session_.send(
         {.path = "/db/execute",
-         .statements = {quoted("CREATE TABLE IF NOT EXISTS " + name + '(' + columns + ')')}},
+         .statements = {json_quoted("CREATE TABLE IF NOT EXISTS " + name + '(' + columns + ')')}},
         strict);
   }
 

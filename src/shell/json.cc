@@ -19,7 +19,7 @@ std::string_view Json::text_of(std::string_view key) const {
   return member == nullptr ? std::string_view() : member->text;
 }
 
-std::string quoted(std::string_view text) {
+std::string json_quoted(std::string_view text) {
   constexpr char kHex[] = "0123456789abcdef";
   std::string out = "\"";
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -57,7 +57,7 @@ std::string to_text(const Json& value) {
     case Json::Kind::number:
       return value.text;
     case Json::Kind::string:
-      return quoted(value.text);
+      return json_quoted(value.text);
     case Json::Kind::array:
     case Json::Kind::object:
       break;
@@ -65,7 +65,7 @@ std::string to_text(const Json& value) {
   const bool object = value.kind == Json::Kind::object;
   for (std::size_t i = 0; i < value.items.size(); ++i) {
     if (i > 0) out += ',';
-    if (object) out += quoted(value.keys[i]) + ':';
+    if (object) out += json_quoted(value.keys[i]) + ':';
     out += to_text(value.items[i]);
   }
   return object ? '{' + out + '}' : '[' + out + ']';

@@ -27,7 +27,7 @@ struct Json {
 
 // "text" with quotes and escapes. Control characters are always escaped, DEL and U+0080..U+009F
 // too.
-std::string quoted(std::string_view text);
+std::string json_quoted(std::string_view text);
 // On one line, as it came.
 std::string to_text(const Json& value);
 

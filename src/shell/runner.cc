@@ -128,7 +128,7 @@ void Runner::run(const Statement& statement) {
 
 void Runner::read(const std::string& sql) {
   Session::Batch batch{.path = "/db/query?level=" + session_.settings.level,
-                       .statements = {quoted(sql)},
+                       .statements = {json_quoted(sql)},
                        .repeat = client::Repeat::safely};
   Shown shown(session_, 0, false);
   const Status sent = session_.send(batch, shown);
@@ -138,8 +138,8 @@ void Runner::read(const std::string& sql) {
 void Runner::run_alone(const std::string& sql, client::Repeat repeat) {
   Session::Batch batch{.path = path(false), .statements = {}, .repeat = repeat};
   const bool with_pragma = foreign_keys_ && repeat == client::Repeat::never;
-  if (with_pragma) batch.statements.push_back(quoted(foreign_keys_pragma(*foreign_keys_)));
-  batch.statements.push_back(quoted(sql));
+  if (with_pragma) batch.statements.push_back(json_quoted(foreign_keys_pragma(*foreign_keys_)));
+  batch.statements.push_back(json_quoted(sql));
   Shown shown(session_, with_pragma ? 1 : 0, false);
   const Status sent = session_.send(batch, shown);
   if (!sent) session_.report_failure(sent.error());
@@ -164,7 +164,8 @@ void Runner::commit() {
   if (transaction.statements.empty()) return;
   if (foreign_keys_) return commit_as_text(transaction.statements);
   Session::Batch batch{.path = path(true), .statements = {}};
-  for (const std::string& each : transaction.statements) batch.statements.push_back(quoted(each));
+  for (const std::string& each : transaction.statements)
+    batch.statements.push_back(json_quoted(each));
   Shown shown(session_, 0, true);
   const Status sent = session_.send(batch, shown);
   if (!sent) return session_.report_failure(sent.error());
@@ -186,9 +187,9 @@ void Runner::commit_as_text(const std::vector<std::string>& statements) {
     // of what the schema remembers.)
     if (each.find("--", each.rfind('\n') + 1) != std::string::npos) text += '\n';
   }
-  Session::Batch batch{
-      .path = path(false),
-      .statements = {quoted(foreign_keys_pragma(*foreign_keys_)), quoted(text + ";COMMIT")}};
+  Session::Batch batch{.path = path(false),
+                       .statements = {json_quoted(foreign_keys_pragma(*foreign_keys_)),
+                                      json_quoted(text + ";COMMIT")}};
   Shown shown(session_, 2, false);
   const Status sent = session_.send(batch, shown);
   if (!sent) return session_.report_failure(sent.error());

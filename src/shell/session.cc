@@ -102,7 +102,7 @@ Status Session::send(const Batch& batch, Results& results) {
 Result<std::vector<Json>> Session::rows_of(const std::string& sql) {
   Kept kept;
   TRY(send({.path = "/db/query?level=" + settings.level,
-            .statements = {quoted(sql)},
+            .statements = {json_quoted(sql)},
             .repeat = client::Repeat::safely},
            kept));
   return std::move(kept.rows);

@@ -36,19 +36,19 @@ bool loads_file(const raft::Entry& entry) {
   return command && *command && loads_file(**command);
 }
 
-std::size_t bytes_of(const Cell& cell) {
+std::size_t held_by(const Cell& cell) {
   if (const auto* text = std::get_if<std::string>(&cell)) return sizeof(Cell) + text->size();
   if (const auto* blob = std::get_if<Bytes>(&cell)) return sizeof(Cell) + blob->value.size();
   return sizeof(Cell);
 }
 
 // About what it takes in memory.
-std::size_t bytes_of(const CommandResult& result) {
+std::size_t held_by(const CommandResult& result) {
   std::size_t bytes = result.error.size();
   for (const StatementResult& statement : result.statements) {
     bytes += sizeof(StatementResult);
     if (const auto* rows = std::get_if<Rows>(&statement.outcome))
-      for (const Cell& cell : rows->cells) bytes += bytes_of(cell);
+      for (const Cell& cell : rows->cells) bytes += held_by(cell);
   }
   return bytes;
 }
@@ -99,7 +99,7 @@ Result<std::vector<Applied>> Applier::run(std::span<const raft::Entry> entries) 
       TRY(run_alone(entries[next], out[next].result));
       ++next;
     }
-    for (; counted < next; ++counted) result_bytes_ += bytes_of(out[counted].result);
+    for (; counted < next; ++counted) result_bytes_ += held_by(out[counted].result);
   }
   out.resize(next);
   return out;
@@ -159,7 +159,7 @@ Result<Applier::Stop> Applier::try_batch(std::span<const raft::Entry> entries, s
       return Stop{.at = i, .alone = true};
     }
     out[i].result = std::move(run.result);
-    result_bytes += bytes_of(out[i].result);
+    result_bytes += held_by(out[i].result);
     if (!run.closes && !holds_enough(result_bytes)) continue;
     TRY_ASSIGN(const bool committed, commit());
     if (!committed) return Stop{.at = i, .alone = true, .rolled_back = true};

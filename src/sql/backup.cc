@@ -8,13 +8,13 @@
 
 #include "base/check.h"
 #include "sql/dump.h"
+#include "sql/file_header.h"
 
 namespace lockstep::sql {
 namespace {
 
 constexpr std::size_t kPieceBytes = 64u << 10;
 // In the header of the file: which journal its writers and its readers need.
-constexpr std::size_t kJournalAt = 18;
 constexpr char kRollbackJournal = 1;
 
 BackupEnd write_file(Connection& connection, bool has_rollback_journal, const PutPiece& put) {

@@ -14,7 +14,7 @@
 namespace lockstep::sql {
 namespace {
 
-const lockstep_sqlite3_own& own() {
+const lockstep_sqlite3_own& sqlite_own() {
   return lockstep_sqlite3_own_functions;
 }
 
@@ -27,7 +27,7 @@ void two_polygons(sqlite3_context* context, int count, sqlite3_value** arguments
                      static_cast<std::uint64_t>(sqlite3_value_bytes(arguments[1]));
   const std::uint64_t corners = bytes / 6;
   if (corners > kCornersMax) return sqlite3_result_error(context, "polygon too complex", -1);
-  if (charge(context, corners * corners / 4)) (own().*kOwn)(context, count, arguments);
+  if (charge(context, corners * corners / 4)) (sqlite_own().*kOwn)(context, count, arguments);
 }
 
 // FTS3 and FTS4 look at each word of the search for each place where one was found.
@@ -50,11 +50,11 @@ void fts3_snippet(sqlite3_context* context, int count, sqlite3_value** arguments
   for (int i = 1; i < std::min(count, 4); ++i)
     bytes += static_cast<std::uint64_t>(sqlite3_value_bytes(arguments[i]));
   if (bytes > kMarkupBytesMax) return sqlite3_result_error_toobig(context);
-  if (charge_words(context, arguments[0])) own().fts3_snippet(context, count, arguments);
+  if (charge_words(context, arguments[0])) sqlite_own().fts3_snippet(context, count, arguments);
 }
 
 void fts3_offsets(sqlite3_context* context, int count, sqlite3_value** arguments) {
-  if (charge_words(context, arguments[0])) own().fts3_offsets(context, count, arguments);
+  if (charge_words(context, arguments[0])) sqlite_own().fts3_offsets(context, count, arguments);
 }
 
 // Each letter asked for goes through what was found once more; 's' as the others do.
@@ -66,7 +66,7 @@ void fts3_matchinfo(sqlite3_context* context, int count, sqlite3_value** argumen
   if (letters.size() > kLettersMax)
     return sqlite3_result_error(context, "matchinfo() of too many letters", -1);
   if (letters.find('s') == std::string_view::npos || charge_words(context, arguments[0]))
-    own().fts3_matchinfo(context, count, arguments);
+    sqlite_own().fts3_matchinfo(context, count, arguments);
 }
 
 struct Replacement {
@@ -76,11 +76,11 @@ struct Replacement {
 
 lockstep_sqlite3_function bounded(lockstep_sqlite3_function function) {
   const std::array<Replacement, 5> replacements{
-      {{own().geopoly_overlap, &two_polygons<&lockstep_sqlite3_own::geopoly_overlap>},
-       {own().geopoly_within, &two_polygons<&lockstep_sqlite3_own::geopoly_within>},
-       {own().fts3_snippet, &fts3_snippet},
-       {own().fts3_offsets, &fts3_offsets},
-       {own().fts3_matchinfo, &fts3_matchinfo}}};
+      {{sqlite_own().geopoly_overlap, &two_polygons<&lockstep_sqlite3_own::geopoly_overlap>},
+       {sqlite_own().geopoly_within, &two_polygons<&lockstep_sqlite3_own::geopoly_within>},
+       {sqlite_own().fts3_snippet, &fts3_snippet},
+       {sqlite_own().fts3_offsets, &fts3_offsets},
+       {sqlite_own().fts3_matchinfo, &fts3_matchinfo}}};
   for (const Replacement& row : replacements)
     if (row.own == function) return row.bounded;
   return function;
@@ -147,10 +147,10 @@ template <std::size_t kWhich>
 int create(sqlite3* db, void* aux, int count, const char* const* arguments, sqlite3_vtab** out,
            char** error);
 
-constexpr std::array kModules = {"fts3", "fts4", "fts5", "geopoly"};
+constexpr std::array kBoundedModules = {"fts3", "fts4", "fts5", "geopoly"};
 
-std::array<Bounded, kModules.size()>& modules() {
-  static std::array<Bounded, kModules.size()> of_process;
+std::array<Bounded, kBoundedModules.size()>& modules() {
+  static std::array<Bounded, kBoundedModules.size()> of_process;
   return of_process;
 }
 
@@ -163,7 +163,7 @@ int create(sqlite3* db, void* aux, int count, const char* const* arguments, sqli
 
 template <std::size_t kWhich>
 bool bound_module(sqlite3* db) {
-  const sqlite3_module** const where = lockstep_sqlite3_module(db, kModules[kWhich]);
+  const sqlite3_module** const where = lockstep_sqlite3_module(db, kBoundedModules[kWhich]);
   if (where == nullptr) return false;
   // The same for every connection: whoever is first makes it.
   static const bool made = [&] {
@@ -171,7 +171,7 @@ bool bound_module(sqlite3* db) {
     module.own = *where;
     module.module = **where;
     module.module.xCreate = &create<kWhich>;
-    if (std::string_view(kModules[kWhich]) != "geopoly") {
+    if (std::string_view(kBoundedModules[kWhich]) != "geopoly") {
       module.module.xFilter = &filter;
       module.module.xUpdate = &update;
     }
@@ -191,7 +191,8 @@ int bound_modules(sqlite3* db) {
   if (!all) return SQLITE_ERROR;
   constexpr int kFlags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
   const std::array<std::pair<const char*, lockstep_sqlite3_function>, 2> polygons{
-      {{"geopoly_overlap", own().geopoly_overlap}, {"geopoly_within", own().geopoly_within}}};
+      {{"geopoly_overlap", sqlite_own().geopoly_overlap},
+       {"geopoly_within", sqlite_own().geopoly_within}}};
   for (const auto& [name, function] : polygons) {
     const int code = sqlite3_create_function_v2(db, name, 2, kFlags, nullptr, bounded(function),
                                                 nullptr, nullptr, nullptr);

@@ -30,7 +30,7 @@ enum Which : std::size_t {
   kStrftime,
   kCount
 };
-std::array<SqlFunction, kCount> own;
+std::array<SqlFunction, kCount> originals;
 
 std::uint64_t length(sqlite3_value* value) {
   return static_cast<std::uint64_t>(sqlite3_value_bytes(value));
@@ -63,7 +63,8 @@ void instr(sqlite3_context* context, int count, sqlite3_value** arguments) {
   const std::uint64_t haystack_bytes = length(arguments[0]);
   const std::uint64_t needle_bytes = length(arguments[1]);
   if (!charge(context, haystack_bytes + needle_bytes)) return;
-  if (haystack_bytes * needle_bytes <= kSoonDoneMax) return own[kInstr](context, count, arguments);
+  if (haystack_bytes * needle_bytes <= kSoonDoneMax)
+    return originals[kInstr](context, count, arguments);
   if (needle_bytes == 0) return sqlite3_result_int(context, 1);
   const bool text = !is_blob(arguments[0]) || !is_blob(arguments[1]);
   const auto bytes = [&](sqlite3_value* v) { return text ? text_and_length(v) : blob_of(v); };
@@ -82,12 +83,12 @@ void replace(sqlite3_context* context, int count, sqlite3_value** arguments) {
   // It looks at each place once, and at as many bytes there as `from` has.
   constexpr std::uint64_t kShort = 16;
   if (bytes * from_bytes <= kSoonDoneMax || from_bytes <= kShort)
-    return own[kReplace](context, count, arguments);
+    return originals[kReplace](context, count, arguments);
   const std::string_view text = text_and_length(arguments[0]);
   const std::string_view from = text_and_length(arguments[1]);
   const std::string_view to = text_and_length(arguments[2]);
   if (text.data() == nullptr || from.data() == nullptr || from[0] == '\0' || to.data() == nullptr)
-    return own[kReplace](context, count, arguments);
+    return originals[kReplace](context, count, arguments);
   const int bytes_max = sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LENGTH, -1);
   // SQLite wants room for one more, whatever the result.
   if (bytes + 1 > static_cast<std::uint64_t>(bytes_max))
@@ -105,7 +106,7 @@ void match(Which which, sqlite3_context* context, int count, sqlite3_value** arg
       sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LIKE_PATTERN_LENGTH, -1);
   if (pattern_bytes * text_bytes <= kSoonDoneMax ||
       pattern_bytes > static_cast<std::uint64_t>(pattern_max))
-    return own[which](context, count, arguments);
+    return originals[which](context, count, arguments);
   const char* const pattern = text_of(arguments[0]);
   const char* const text = text_of(arguments[1]);
   const char* const escape = count == 3 ? text_of(arguments[2]) : nullptr;
@@ -114,7 +115,7 @@ void match(Which which, sqlite3_context* context, int count, sqlite3_value** arg
   // What is no pattern at all is soon seen.
   if (pattern == nullptr || text == nullptr || (count == 3 && escape == nullptr) ||
       !escape_character)
-    return own[which](context, count, arguments);
+    return originals[which](context, count, arguments);
   const auto* const info = static_cast<const unsigned char*>(sqlite3_user_data(context));
   Wildcards wildcards{
       .all = info[0], .one = info[1], .set = info[2], .fold = info[3], .escape = *escape_character};
@@ -143,7 +144,7 @@ void trim(sqlite3_context* context, int count, sqlite3_value** arguments) {
   const char* const set = text_of(arguments[1]);
   const std::string_view text = text_and_length(arguments[0]);
   if (bytes * set_bytes <= kSoonDoneMax || set == nullptr || text.data() == nullptr)
-    return own[kWhich](context, count, arguments);
+    return originals[kWhich](context, count, arguments);
   Work work(kCallStepsMax + 4 * (bytes + set_bytes));
   const auto left = trimmed(text, set, kSide, work);
   if (!charge(context, work.done() * 4)) return;
@@ -158,7 +159,7 @@ void unhex(sqlite3_context* context, int count, sqlite3_value** arguments) {
   const char* const hex = text_of(arguments[0]);
   const std::string_view passed = text_and_length(arguments[1]);
   if (bytes * passed_bytes <= kSoonDoneMax || hex == nullptr || passed.data() == nullptr)
-    return own[kUnhex](context, count, arguments);
+    return originals[kUnhex](context, count, arguments);
   const auto blob = unhexed(hex, passed);
   if (!blob) return;  // NULL
   sqlite3_result_blob64(context, blob->empty() ? "" : blob->data(), blob->size(), SQLITE_TRANSIENT);
@@ -178,7 +179,7 @@ void patch(sqlite3_context* context, int count, sqlite3_value** arguments) {
   const std::uint64_t work = (keys + 1) * (target_bytes + patch_bytes);
   if (work > kCallBytesMax)
     return sqlite3_result_error(context, "JSON patch too long for its target", -1);
-  if (charge(context, work)) own[kWhich](context, count, arguments);
+  if (charge(context, work)) originals[kWhich](context, count, arguments);
 }
 
 // A date is written for each two characters of the format, however short the result must be.
@@ -186,7 +187,7 @@ void strftime(sqlite3_context* context, int count, sqlite3_value** arguments) {
   constexpr std::uint64_t kFormatBytesMax = 1 << 20;
   const std::uint64_t bytes = count > 0 ? length(arguments[0]) : 0;
   if (bytes > kFormatBytesMax) return sqlite3_result_error_toobig(context);
-  if (charge(context, bytes * 16)) own[kStrftime](context, count, arguments);
+  if (charge(context, bytes * 16)) originals[kStrftime](context, count, arguments);
 }
 
 struct Row {
@@ -211,14 +212,15 @@ constexpr std::array<Row, kCount> kRows = {{{"instr", 2, &instr},
 
 void bound_text_functions() {
   for (std::size_t i = 0; i < kRows.size(); ++i) {
-    own[i] = lockstep_sqlite3_replace(kRows[i].name, kRows[i].arguments, kRows[i].bounded);
-    CHECK(own[i] != nullptr);
+    originals[i] = lockstep_sqlite3_replace(kRows[i].name, kRows[i].arguments, kRows[i].bounded);
+    CHECK(originals[i] != nullptr);
   }
 }
 
 SqlFunction own_text_function(const char* name, int arguments) {
   for (std::size_t i = 0; i < kRows.size(); ++i)
-    if (std::strcmp(kRows[i].name, name) == 0 && kRows[i].arguments == arguments) return own[i];
+    if (std::strcmp(kRows[i].name, name) == 0 && kRows[i].arguments == arguments)
+      return originals[i];
   return nullptr;
 }
 

@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "sql/counters.h"
 #include "sql/result.h"
+#include "sql/row_values.h"
 #include "sql/statement.h"
 
 namespace lockstep::sql {
@@ -32,11 +33,6 @@ Status each_row(Connection& connection, const std::string& sql, Use use) {
   sqlite3_finalize(statement);
   if (code != SQLITE_DONE) return std::unexpected(std::move(error));
   return {};
-}
-
-std::string text_at(sqlite3_stmt* statement, int column) {
-  const auto* text = reinterpret_cast<const char*>(sqlite3_column_text(statement, column));
-  return text == nullptr ? "" : text;
 }
 
 std::string quoted(const std::string& name) {

@@ -9,23 +9,19 @@
 #include "sql/dump_queries.h"
 #include "sql/literals.h"
 #include "sql/module_table.h"
+#include "sql/row_values.h"
 #include "sql/schema_text.h"
 #include "sql/sql_text.h"
 
 namespace lockstep::sql {
 namespace {
 
-constexpr std::size_t kPieceBytes = 64u << 10;
+constexpr std::size_t kDumpPieceBytes = 64u << 10;
 
 struct Object {
   std::string type, name, table, sql;
   ModuleTable made_with;  // if it is a virtual table
 };
-
-std::string text_at(sqlite3_stmt* row, int column) {
-  const auto* text = reinterpret_cast<const char*>(sqlite3_column_text(row, column));
-  return text == nullptr ? "" : std::string(text);
-}
 
 std::string literal(std::string_view text) {
   std::string out;
@@ -221,7 +217,7 @@ class Dump {
 
   void write(std::string_view text) {
     text_ += text;
-    if (text_.size() >= kPieceBytes) flush();
+    if (text_.size() >= kDumpPieceBytes) flush();
   }
   void flush() {
     if (queries_.go_on() && !put_(std::exchange(text_, {}))) queries_.stop();

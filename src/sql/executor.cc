@@ -36,12 +36,6 @@ bool is_single_change(const wire::Command& command) {
 
 constexpr char kTooLarge[] = "result too large";
 
-CommandResult whole_error(std::string text) {
-  CommandResult result;
-  result.error = std::move(text);
-  return result;
-}
-
 }  // namespace
 
 std::size_t bytes_of_texts(const StatementResult& result) {

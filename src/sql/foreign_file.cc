@@ -27,7 +27,7 @@ constexpr std::size_t kPagesValidForAt = 92;
 
 constexpr LogIndex kFirstIndex{1};
 
-constexpr std::string_view kRollbackJournal("\1\1", 2);
+constexpr std::string_view kRollbackMode("\1\1", 2);
 constexpr std::string_view kWalMode("\2\2", 2);
 
 std::unexpected<Error> refused(std::string why) {
@@ -125,7 +125,7 @@ Status adopt_file(env::Disk& disk, const DatabaseOptions& options) {
   {
     TRY_ASSIGN(const auto file, disk.open(kMainName, env::OpenMode::existing));
     TRY(read_header(*file));
-    TRY(file->write(kJournalAt, kRollbackJournal));
+    TRY(file->write(kJournalAt, kRollbackMode));
     TRY(disk.open(kWalName, env::OpenMode::create));
     DatabaseFiles files(disk);
     TRY_ASSIGN(const std::uint64_t before, file->size());

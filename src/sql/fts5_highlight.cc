@@ -117,7 +117,7 @@ class Marker {
   bool is_open_ = false;
 };
 
-std::uint64_t bytes_of(sqlite3_value* value) {
+std::uint64_t text_bytes_of(sqlite3_value* value) {
   return static_cast<std::uint64_t>(sqlite3_value_bytes(value));
 }
 
@@ -132,7 +132,7 @@ void highlight(const Api* api, Fts5Context* table, sqlite3_context* context, int
   if (api->xColumnText(table, column, &text, &bytes) != SQLITE_OK || text == nullptr ||
       api->xInstCount(table, &places) != SQLITE_OK)
     return stock(api, table, context, count, arguments);
-  const std::uint64_t marks = bytes_of(arguments[1]) + bytes_of(arguments[2]);
+  const std::uint64_t marks = text_bytes_of(arguments[1]) + text_bytes_of(arguments[2]);
   const std::uint64_t longest =
       static_cast<std::uint64_t>(bytes) + static_cast<std::uint64_t>(places) * marks;
   const std::uint64_t written = std::min<std::uint64_t>(longest, 1 << 30);
@@ -160,7 +160,7 @@ void snippet(const Api* api, Fts5Context* table, sqlite3_context* context, int c
     const auto found = static_cast<std::uint64_t>(std::min(places, 1 << 20));
     const std::uint64_t tokens =
         std::min(found, static_cast<std::uint64_t>(std::max(0, sqlite3_value_int(arguments[4]))));
-    std::uint64_t longest = tokens * (bytes_of(arguments[1]) + bytes_of(arguments[2]));
+    std::uint64_t longest = tokens * (text_bytes_of(arguments[1]) + text_bytes_of(arguments[2]));
     for (int i = 0; i < api->xColumnCount(table); ++i) {
       int bytes = 0;
       const char* text = nullptr;

@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "sql/answer_codec.h"
 #include "sql/own_tables.h"
+#include "sql/row_values.h"
 #include "wire/joined_command.h"
 
 namespace lockstep::sql {
@@ -36,20 +37,9 @@ std::int64_t as_integer(std::uint64_t word) {
   return static_cast<std::int64_t>(word);
 }
 
-std::string_view blob_at(sqlite3_stmt* statement, int column) {
-  const auto* bytes = static_cast<const char*>(sqlite3_column_blob(statement, column));
-  return {bytes, static_cast<std::size_t>(sqlite3_column_bytes(statement, column))};
-}
-
 void bind_blob(sqlite3_stmt* statement, int position, std::string_view bytes) {
   CHECK(sqlite3_bind_blob64(statement, position, bytes.data(), bytes.size(), SQLITE_STATIC) ==
         SQLITE_OK);
-}
-
-CommandResult whole_error(std::string text) {
-  CommandResult result;
-  result.error = std::move(text);
-  return result;
 }
 
 }  // namespace

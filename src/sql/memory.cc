@@ -95,14 +95,14 @@ int begin(void*) {
 
 void end(void*) {}
 
-constexpr sqlite3_mem_methods kMethods{.xMalloc = &allocate,
-                                       .xFree = &release,
-                                       .xRealloc = &reallocate,
-                                       .xSize = &size_of,
-                                       .xRoundup = &round_up,
-                                       .xInit = &begin,
-                                       .xShutdown = &end,
-                                       .pAppData = nullptr};
+constexpr sqlite3_mem_methods kMemoryMethods{.xMalloc = &allocate,
+                                             .xFree = &release,
+                                             .xRealloc = &reallocate,
+                                             .xSize = &size_of,
+                                             .xRoundup = &round_up,
+                                             .xInit = &begin,
+                                             .xShutdown = &end,
+                                             .pAppData = nullptr};
 
 sqlite3_pcache_page* fetch_page(sqlite3_pcache* cache, unsigned key, int create) {
   Meter* const meter = Meter::in_force();
@@ -115,7 +115,7 @@ sqlite3_pcache_page* fetch_page(sqlite3_pcache* cache, unsigned key, int create)
 }  // namespace
 
 void watch_allocations() {
-  CHECK(sqlite3_config(SQLITE_CONFIG_MALLOC, &kMethods) == SQLITE_OK);
+  CHECK(sqlite3_config(SQLITE_CONFIG_MALLOC, &kMemoryMethods) == SQLITE_OK);
   CHECK(sqlite3_config(SQLITE_CONFIG_GETPCACHE2, &watch().caches) == SQLITE_OK);
   sqlite3_pcache_methods2 watched = watch().caches;
   watched.xFetch = &fetch_page;

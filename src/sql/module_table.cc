@@ -17,28 +17,28 @@ constexpr std::array<std::string_view, 5> kFts5Shadows = {"content", "config", "
                                                           "idx"};
 constexpr std::array<std::string_view, 3> kTreeShadows = {"node", "parent", "rowid"};
 
-enum class Rows { none, without_ids, with_ids };
+enum class ModuleRows { none, without_ids, with_ids };
 
 }  // namespace
 
 struct ModuleTraits {
   std::string_view module;
-  Rows rows;
+  ModuleRows rows;
   std::span<const std::string_view> shadows;
 };
 
 namespace {
 
 // Those of Authorizer, which lets no others be made.
-constexpr ModuleTraits kModules[] = {{"fts3", Rows::with_ids, kFts4Shadows},
-                                     {"fts4", Rows::with_ids, kFts4Shadows},
-                                     {"fts5", Rows::with_ids, kFts5Shadows},
-                                     {"geopoly", Rows::with_ids, kTreeShadows},
-                                     {"rtree", Rows::without_ids, kTreeShadows},
-                                     {"rtree_i32", Rows::without_ids, kTreeShadows},
-                                     {"fts3tokenize", Rows::none, {}},
-                                     {"fts4aux", Rows::none, {}},
-                                     {"fts5vocab", Rows::none, {}}};
+constexpr ModuleTraits kModuleTraits[] = {{"fts3", ModuleRows::with_ids, kFts4Shadows},
+                                          {"fts4", ModuleRows::with_ids, kFts4Shadows},
+                                          {"fts5", ModuleRows::with_ids, kFts5Shadows},
+                                          {"geopoly", ModuleRows::with_ids, kTreeShadows},
+                                          {"rtree", ModuleRows::without_ids, kTreeShadows},
+                                          {"rtree_i32", ModuleRows::without_ids, kTreeShadows},
+                                          {"fts3tokenize", ModuleRows::none, {}},
+                                          {"fts4aux", ModuleRows::none, {}},
+                                          {"fts5vocab", ModuleRows::none, {}}};
 
 bool is_nothing(const std::string& value) {
   return value.empty() || value == "''" || value == "\"\"" || value == "``" || value == "[]";
@@ -49,8 +49,8 @@ bool is_nothing(const std::string& value) {
 ModuleTable::ModuleTable(std::string_view sql) {
   ModuleText text = module_text(sql);
   module_ = std::move(text.name);
-  const auto* const found = std::ranges::find(kModules, module_, &ModuleTraits::module);
-  if (found != std::end(kModules)) traits_ = found;
+  const auto* const found = std::ranges::find(kModuleTraits, module_, &ModuleTraits::module);
+  if (found != std::end(kModuleTraits)) traits_ = found;
   const bool is_fts5 = module_ == "fts5";
   if (!is_fts5 && module_ != "fts4") return;
   for (const ModuleText::Option& option : text.options) {
@@ -64,16 +64,16 @@ ModuleTable::ModuleTable(std::string_view sql) {
 }
 
 bool ModuleTable::is_full_text() const {
-  return traits_ != nullptr && traits_->rows != Rows::none && module_.starts_with("fts");
+  return traits_ != nullptr && traits_->rows != ModuleRows::none && module_.starts_with("fts");
 }
 
 bool ModuleTable::has_rows() const {
   if (!is_virtual()) return true;
-  return traits_ != nullptr && traits_->rows != Rows::none && !is_index_only();
+  return traits_ != nullptr && traits_->rows != ModuleRows::none && !is_index_only();
 }
 
 bool ModuleTable::has_row_ids() const {
-  return traits_ != nullptr && traits_->rows == Rows::with_ids;
+  return traits_ != nullptr && traits_->rows == ModuleRows::with_ids;
 }
 
 std::span<const std::string_view> ModuleTable::shadows() const {

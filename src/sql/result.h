@@ -88,6 +88,13 @@ struct CommandResult {
   bool key_taken = false;
 };
 
+// Of the request, not of one of its statements.
+inline CommandResult whole_error(std::string text) {
+  CommandResult result;
+  result.error = std::move(text);
+  return result;
+}
+
 // Adds all but `time` to a trace hash.
 void add_to(RunningHash& hash, const CommandResult& result);
 

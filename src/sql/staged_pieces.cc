@@ -13,6 +13,7 @@
 #include "sql/file_header.h"
 #include "sql/loader.h"
 #include "sql/own_tables.h"
+#include "sql/row_values.h"
 #include "wire/compression.h"
 
 namespace lockstep::sql {
@@ -24,12 +25,6 @@ using Prepared = std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)>;
 // may have to be split, and the table.
 constexpr std::size_t kPageHolds = 4092;
 constexpr std::size_t kPagesBeside = 32;
-
-CommandResult whole_error(std::string text) {
-  CommandResult result;
-  result.error = std::move(text);
-  return result;
-}
 
 Result<Prepared> prepare(Connection& connection, const char* sql) {
   const TrustScope trust(connection.authorizer(), Trust::host);
@@ -51,11 +46,6 @@ Result<bool> step(Connection& connection, sqlite3_stmt* statement) {
 
 std::uint64_t unsigned_at(sqlite3_stmt* statement, int column) {
   return static_cast<std::uint64_t>(sqlite3_column_int64(statement, column));
-}
-
-std::string_view blob_at(sqlite3_stmt* statement, int column) {
-  const auto* bytes = static_cast<const char*>(sqlite3_column_blob(statement, column));
-  return {bytes, static_cast<std::size_t>(sqlite3_column_bytes(statement, column))};
 }
 
 // Whether the database may still grow by so many pages.

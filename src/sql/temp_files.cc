@@ -25,7 +25,7 @@ struct SqliteTempFile {
 };
 static_assert(sizeof(SqliteTempFile) <= sizeof(SqliteFile));
 
-TempFile& self(sqlite3_file* base) {
+TempFile& temp_of(sqlite3_file* base) {
   return *reinterpret_cast<SqliteTempFile*>(base)->open;
 }
 
@@ -45,13 +45,13 @@ void resize(TempFile& file, std::uint64_t bytes) {
   file.bytes = bytes;
 }
 
-int close(sqlite3_file* base) {
-  TempFile& file = self(base);
+int temp_close(sqlite3_file* base) {
+  TempFile& file = temp_of(base);
   if (file.kept != nullptr)
     *file.kept = {.file = std::move(file.file), .bytes = file.bytes, .held = std::move(file.held)};
   else
     resize(file, 0);
-  delete &self(base);
+  delete &temp_of(base);
   return SQLITE_OK;
 }
 
@@ -67,8 +67,8 @@ int read_disk(TempFile& file, std::uint64_t offset, std::span<char> buffer) {
   return SQLITE_OK;
 }
 
-int read(sqlite3_file* base, void* into, int bytes, sqlite3_int64 offset) {
-  TempFile& file = self(base);
+int temp_read(sqlite3_file* base, void* into, int bytes, sqlite3_int64 offset) {
+  TempFile& file = temp_of(base);
   const std::span<char> buffer(static_cast<char*>(into), static_cast<std::size_t>(bytes));
   const auto at = static_cast<std::uint64_t>(offset);
   if (const int code = read_disk(file, at, buffer); code != SQLITE_OK) return code;
@@ -92,8 +92,8 @@ int write_disk(TempFile& file, std::uint64_t at, std::string_view buffer) {
   return code;
 }
 
-int write(sqlite3_file* base, const void* from, int bytes, sqlite3_int64 offset) {
-  TempFile& file = self(base);
+int temp_write(sqlite3_file* base, const void* from, int bytes, sqlite3_int64 offset) {
+  TempFile& file = temp_of(base);
   const auto at = static_cast<std::uint64_t>(offset);
   const std::string_view buffer(static_cast<const char*>(from), static_cast<std::size_t>(bytes));
   const std::uint64_t size = std::max(file.bytes, at + buffer.size());
@@ -104,8 +104,8 @@ int write(sqlite3_file* base, const void* from, int bytes, sqlite3_int64 offset)
   return code;
 }
 
-int truncate(sqlite3_file* base, sqlite3_int64 size) {
-  TempFile& file = self(base);
+int temp_truncate(sqlite3_file* base, sqlite3_int64 size) {
+  TempFile& file = temp_of(base);
   if (file.file != nullptr) {
     auto done = file.file->truncate(static_cast<std::uint64_t>(size));
     if (!done) return failed(file.files, std::move(done).error(), SQLITE_IOERR_TRUNCATE);
@@ -115,49 +115,49 @@ int truncate(sqlite3_file* base, sqlite3_int64 size) {
   return SQLITE_OK;
 }
 
-int sync(sqlite3_file*, int) {
+int temp_sync(sqlite3_file*, int) {
   return SQLITE_OK;
 }
 
-int file_size(sqlite3_file* base, sqlite3_int64* out) {
-  *out = static_cast<sqlite3_int64>(self(base).bytes);
+int temp_file_size(sqlite3_file* base, sqlite3_int64* out) {
+  *out = static_cast<sqlite3_int64>(temp_of(base).bytes);
   return SQLITE_OK;
 }
 
-int lock(sqlite3_file*, int) {
+int temp_lock(sqlite3_file*, int) {
   return SQLITE_OK;
 }
 
-int check_reserved_lock(sqlite3_file*, int* out) {
+int temp_check_reserved_lock(sqlite3_file*, int* out) {
   *out = 0;
   return SQLITE_OK;
 }
 
-int file_control(sqlite3_file*, int, void*) {
+int temp_file_control(sqlite3_file*, int, void*) {
   return SQLITE_NOTFOUND;
 }
 
-int sector_size(sqlite3_file*) {
+int temp_sector_size(sqlite3_file*) {
   return static_cast<int>(kPageBytes);
 }
 
-int device_characteristics(sqlite3_file*) {
+int temp_device_characteristics(sqlite3_file*) {
   return 0;
 }
 
 constexpr sqlite3_io_methods kMethods{.iVersion = 1,
-                                      .xClose = &close,
-                                      .xRead = &read,
-                                      .xWrite = &write,
-                                      .xTruncate = &truncate,
-                                      .xSync = &sync,
-                                      .xFileSize = &file_size,
-                                      .xLock = &lock,
-                                      .xUnlock = &lock,
-                                      .xCheckReservedLock = &check_reserved_lock,
-                                      .xFileControl = &file_control,
-                                      .xSectorSize = &sector_size,
-                                      .xDeviceCharacteristics = &device_characteristics,
+                                      .xClose = &temp_close,
+                                      .xRead = &temp_read,
+                                      .xWrite = &temp_write,
+                                      .xTruncate = &temp_truncate,
+                                      .xSync = &temp_sync,
+                                      .xFileSize = &temp_file_size,
+                                      .xLock = &temp_lock,
+                                      .xUnlock = &temp_lock,
+                                      .xCheckReservedLock = &temp_check_reserved_lock,
+                                      .xFileControl = &temp_file_control,
+                                      .xSectorSize = &temp_sector_size,
+                                      .xDeviceCharacteristics = &temp_device_characteristics,
                                       .xShmMap = nullptr,
                                       .xShmLock = nullptr,
                                       .xShmBarrier = nullptr,

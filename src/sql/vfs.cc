@@ -10,7 +10,7 @@
 namespace lockstep::sql {
 namespace {
 
-std::uint32_t big32(const std::uint32_t& word) {
+std::uint32_t from_big_endian(const std::uint32_t& word) {
   const auto* b = reinterpret_cast<const unsigned char*>(&word);
   return (std::uint32_t{b[0]} << 24) | (std::uint32_t{b[1]} << 16) | (std::uint32_t{b[2]} << 8) |
          b[3];
@@ -30,8 +30,8 @@ WalIndex DatabaseFiles::wal_index() {
   return {.frames = header[4],
           .backfilled = header[24],
           .pages = header[5],
-          .salt1 = big32(header[8]),
-          .salt2 = big32(header[9])};
+          .salt1 = from_big_endian(header[8]),
+          .salt2 = from_big_endian(header[9])};
 }
 
 Result<std::unique_ptr<env::File>> DatabaseFiles::open(std::string_view name) {

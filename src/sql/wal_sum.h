@@ -14,13 +14,10 @@ inline constexpr std::uint32_t kWalMagic = 0x377f0682;
 
 class WalSum {
  public:
-  explicit WalSum(bool big_endian) : word_(big_endian ? &big32 : &little32) {}
+  explicit WalSum(bool big_endian) : big_endian_(big_endian) {}
   // Precondition: `size` is a multiple of 8.
   void add(const char* bytes, std::size_t size) {
-    for (std::size_t i = 0; i < size; i += 8) {
-      first_ += word_(bytes + i) + second_;
-      second_ += word_(bytes + i + 4) + first_;
-    }
+    big_endian_ ? add_words<big32>(bytes, size) : add_words<little32>(bytes, size);
   }
   // Stored sums are big-endian always.
   [[nodiscard]] bool matches(const char* at) const {
@@ -34,7 +31,20 @@ class WalSum {
            b[0];
   }
 
-  std::uint32_t (*word_)(const char*);
+  template <auto word>
+  void add_words(const char* bytes, std::size_t size) {
+    // In registers: for all that the compiler knows, the members might be among the bytes.
+    std::uint32_t first = first_;
+    std::uint32_t second = second_;
+    for (std::size_t i = 0; i < size; i += 8) {
+      first += word(bytes + i) + second;
+      second += word(bytes + i + 4) + first;
+    }
+    first_ = first;
+    second_ = second;
+  }
+
+  bool big_endian_;
   std::uint32_t first_ = 0;
   std::uint32_t second_ = 0;
 };

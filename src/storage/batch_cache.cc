@@ -6,7 +6,7 @@ namespace lockstep::storage {
 namespace {
 
 constexpr std::size_t kBatchesMax = 4;  // for as many followers that catch up at the same time
-constexpr std::size_t kBatchBytesMax = 8u << 20;
+constexpr std::size_t kCachedBatchBytesMax = 8u << 20;
 
 }  // namespace
 
@@ -18,7 +18,7 @@ std::shared_ptr<const DecodedBatch> BatchCache::find(const BatchPlace& place) co
 }
 
 void BatchCache::keep(const BatchPlace& place, std::shared_ptr<const DecodedBatch> batch) {
-  if (batch->bytes.size() > kBatchBytesMax || find(place)) return;
+  if (batch->bytes.size() > kCachedBatchBytesMax || find(place)) return;
   if (kept_.size() == kBatchesMax) kept_.pop_front();
   kept_.push_back({place.header.number, place.header.checksum, std::move(batch)});
 }

@@ -16,7 +16,7 @@ namespace {
 // 1, u32 salt 2, u64 frames, i64 last insert id, i64 rows affected, string image membership, u8
 // flags, u64 page sum. Version 1 had u32 page bytes and, from the flags on, bool installing, u8
 // sums file.
-constexpr Slots::Kind kKind{.magic = "LockMani", .version = 2};
+constexpr Slots::Kind kManifestKind{.magic = "LockMani", .version = 2};
 constexpr std::uint8_t kInstalling = 1;
 constexpr std::uint8_t kSumsFile = 2;
 constexpr std::uint8_t kPageSumKnown = 4;
@@ -44,7 +44,7 @@ std::string encode(const DurableState& state) {
   return out.take();
 }
 
-Result<DurableState> decode(std::string_view bytes, std::uint32_t version) {
+Result<DurableState> decode_manifest(std::string_view bytes, std::uint32_t version) {
   Decoder in(bytes);
   DurableState state;
   state.index.value = in.u64();
@@ -78,7 +78,7 @@ Result<DurableState> decode(std::string_view bytes, std::uint32_t version) {
 
 Result<std::optional<DurableState>> state_in(const Slots& slots) {
   if (slots.payload().empty()) return std::nullopt;
-  return decode(slots.payload(), slots.version());
+  return decode_manifest(slots.payload(), slots.version());
 }
 
 }  // namespace
@@ -92,16 +92,16 @@ Manifest::Manifest(std::unique_ptr<State> state) : state_(std::move(state)) {}
 Manifest::~Manifest() = default;
 
 Result<std::unique_ptr<Manifest>> Manifest::open(env::Disk& disk) {
-  TRY_ASSIGN(Slots slots, Slots::open(disk, std::string(kManifestName), kKind, {}));
+  TRY_ASSIGN(Slots slots, Slots::open(disk, std::string(kManifestName), kManifestKind, {}));
   TRY_ASSIGN(const auto current, state_in(slots));
-  if (slots.version() < kKind.version) TRY(slots.store(current ? encode(*current) : ""));
+  if (slots.version() < kManifestKind.version) TRY(slots.store(current ? encode(*current) : ""));
   TRY(slots.settle(disk));
   return std::unique_ptr<Manifest>(
       new Manifest(std::make_unique<State>(State{std::move(slots), current})));
 }
 
 Result<std::optional<DurableState>> look_at_manifest(env::Disk& disk) {
-  TRY_ASSIGN(const Slots slots, Slots::look(disk, std::string(kManifestName), kKind));
+  TRY_ASSIGN(const Slots slots, Slots::look(disk, std::string(kManifestName), kManifestKind));
   return state_in(slots);
 }
 
@@ -110,7 +110,7 @@ bool is_ownerless(const DurableState& state) {
 }
 
 Status replace_manifest(env::Disk& disk, const DurableState& state) {
-  return Slots::replace(disk, std::string(kManifestName), kKind, encode(state));
+  return Slots::replace(disk, std::string(kManifestName), kManifestKind, encode(state));
 }
 
 const std::optional<DurableState>& Manifest::current() const {

@@ -5,7 +5,7 @@
 namespace lockstep::storage {
 namespace {
 
-constexpr std::string_view kPrefix = "tmp.spare-";
+constexpr std::string_view kSparePrefix = "tmp.spare-";
 
 constexpr std::string_view kAheadPrefix = "tmp.spare-ahead-";
 
@@ -17,7 +17,7 @@ Status write_spare(env::Disk& disk, const SpareAhead& spare) {
 }
 
 bool Spares::is_spare(std::string_view name) {
-  return name.starts_with(kPrefix);
+  return name.starts_with(kSparePrefix);
 }
 
 Result<std::vector<std::string>> Spares::adopt(const std::vector<std::string>& names) {
@@ -51,7 +51,7 @@ Status Spares::retire(const Segment& segment) {
   const std::string name = segment_name(segment.header.sequence);
   if (segment.file_bytes != file_bytes_ || names_.size() >= kSparesMax) return disk_.remove(name);
   // Sequences are never given twice while spares exist, nor are these names.
-  const std::string spare = std::string(kPrefix) + name;
+  const std::string spare = std::string(kSparePrefix) + name;
   const auto renamed = disk_.rename(name, spare);
   // Legal: a full disk may have no room for a new name, and this is one way to make some.
   if (!renamed && renamed.error().code == Errc::no_space) return disk_.remove(name);

@@ -17,7 +17,7 @@ namespace {
 // from, u64 and u64 of the one that claims this node, bool founded alone, u64 and u64 of the
 // recovery, bool recovering, u64 index and u64 term since when it is a member. Version 3 ends
 // before that, version 2 before founded alone, version 1 before the cluster.
-constexpr Slots::Kind kKind{.magic = "LockVote", .version = 4};
+constexpr Slots::Kind kVoteKind{.magic = "LockVote", .version = 4};
 
 struct Kept {
   NodeId self;
@@ -56,7 +56,7 @@ std::string encode(const Kept& kept) {
   return out.take();
 }
 
-Result<Kept> decode(std::string_view payload, std::uint32_t version) {
+Result<Kept> decode_vote(std::string_view payload, std::uint32_t version) {
   Decoder in(payload);
   Kept kept;
   kept.self.value = in.string();
@@ -97,20 +97,21 @@ VoteFile::~VoteFile() = default;
 
 Result<std::unique_ptr<VoteFile>> VoteFile::open(env::Disk& disk, const NodeId& self) {
   CHECK(!self.value.empty());
-  TRY_ASSIGN(Slots slots, Slots::open(disk, std::string(kName), kKind, encode(Kept{.self = self})));
-  TRY_ASSIGN(Kept kept, decode(slots.payload(), slots.version()));
+  TRY_ASSIGN(Slots slots,
+             Slots::open(disk, std::string(kName), kVoteKind, encode(Kept{.self = self})));
+  TRY_ASSIGN(Kept kept, decode_vote(slots.payload(), slots.version()));
   if (kept.self != self)
     return fail(Errc::refused, "this data folder belongs to node '" + kept.self.value +
                                    "', not to '" + self.value + "' (-node-id)");
-  if (slots.version() < kKind.version) TRY(slots.store(encode(kept)));
+  if (slots.version() < kVoteKind.version) TRY(slots.store(encode(kept)));
   TRY(slots.settle(disk));
   return std::unique_ptr<VoteFile>(
       new VoteFile(std::make_unique<State>(State{std::move(slots), std::move(kept)})));
 }
 
 Result<bool> is_vote_untouched(env::Disk& disk) {
-  TRY_ASSIGN(const Slots slots, Slots::look(disk, std::string(VoteFile::kName), kKind));
-  TRY_ASSIGN(const Kept kept, decode(slots.payload(), slots.version()));
+  TRY_ASSIGN(const Slots slots, Slots::look(disk, std::string(VoteFile::kName), kVoteKind));
+  TRY_ASSIGN(const Kept kept, decode_vote(slots.payload(), slots.version()));
   return encode(kept) == encode(Kept{.self = kept.self});
 }
 

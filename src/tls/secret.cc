@@ -21,7 +21,7 @@ namespace {
 constexpr std::size_t kSecretsMax = 2;
 // TLS_AES_128_GCM_SHA256, and with it the one hash that a key here may be used with.
 constexpr std::array<unsigned char, 2> kCipher{0x13, 0x01};
-using Key = std::array<unsigned char, 32>;
+using DerivedKey = std::array<unsigned char, 32>;
 using Name = std::array<unsigned char, 16>;
 
 // HKDF (RFC 5869) with SHA-256: `purpose` keeps what comes of one secret apart.
@@ -49,7 +49,7 @@ Name name_of(std::string_view secret) {
 }
 
 SSL_SESSION* session_of(SSL* ssl, std::string_view secret) {
-  Key key{};
+  DerivedKey key{};
   derive(secret, "lockstep secret, key", key);
   SSL_SESSION* const session = SSL_SESSION_new();
   CHECK(session != nullptr);

@@ -7,29 +7,13 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "wire/command_header.h"
 
 namespace lockstep::wire {
 namespace {
 
 constexpr std::uint8_t kVersion = 2;
 constexpr std::uint8_t kVersionWithKey = 3;
-constexpr std::uint8_t kTransactionFlag = 1;
-constexpr std::uint8_t kNoParseFlag = 2;
-constexpr std::uint8_t kSettledFlag = 4;
-constexpr std::uint8_t kForeignKeysFlag = 8;
-constexpr std::uint8_t kFlagsMask =
-    kTransactionFlag | kNoParseFlag | kSettledFlag | kForeignKeysFlag;
-
-constexpr std::size_t kVersionAt = 0;
-constexpr std::size_t kKindAt = 1;
-constexpr std::size_t kFlagsAt = 2;
-constexpr std::size_t kStampAt = 4;
-constexpr std::size_t kSeedAt = 12;
-constexpr std::size_t kTimeoutAt = 20;
-constexpr std::size_t kPagesAt = 28;
-constexpr std::size_t kWritesAt = 32;
-constexpr std::size_t kStatementsAt = 36;
-constexpr std::size_t kHeaderSize = 40;
 constexpr std::size_t kUsualSize = 200;  // most commands are no longer
 
 // Two empty length-prefixed fields; a name's length and a tag.

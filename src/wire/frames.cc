@@ -16,7 +16,7 @@
 namespace lockstep::wire {
 namespace {
 
-constexpr std::uint8_t kVersion = 7;
+constexpr std::uint8_t kFrameVersion = 7;
 
 enum class Type : std::uint8_t {
   raft = 1,
@@ -256,7 +256,7 @@ bool needs_receiver(Type type) {
 
 std::string encode_frame(const Frame& frame) {
   Encoder out;
-  out.u8(kVersion);
+  out.u8(kFrameVersion);
   out.u8(static_cast<std::uint8_t>(type_of(frame.body)));
   out.u64(frame.cluster.high);
   out.u64(frame.cluster.low);
@@ -322,7 +322,7 @@ Result<Frame> decode_frame(std::string_view bytes) {
   const std::string_view reply_to = in.string();
   frame.since = raft::decode_position(in);
   frame.to_since = raft::decode_position(in);
-  if (version != kVersion)
+  if (version != kFrameVersion)
     return fail(Errc::invalid, "frame: of format version " + std::to_string(version));
   if (!in.ok()) return fail(Errc::corrupt, "frame: bad header");
   // Looked at before anything is copied.

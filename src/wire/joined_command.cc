@@ -3,15 +3,10 @@
 #include <cstring>
 
 #include "base/check.h"
+#include "wire/command_header.h"
 
 namespace lockstep::wire {
 namespace {
-
-// Offsets in a command without a key, of version 2 (command.h).
-constexpr std::size_t kFlagsAt = 2;
-constexpr std::size_t kStatementsAt = 36;
-constexpr std::size_t kHeaderSize = 40;
-constexpr std::uint8_t kTransactionFlag = 1;
 
 constexpr std::size_t kNumberBytes = sizeof(std::uint64_t);
 

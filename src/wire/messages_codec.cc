@@ -20,7 +20,7 @@ enum class Kind : std::uint8_t {
 
 constexpr std::size_t kEntrySizeMin = 8 + 1 + 4;
 
-struct BodyEncoder {
+struct MessageEncoder {
   Encoder& out;
   Term term;
 
@@ -142,7 +142,7 @@ bool decode_entries(Decoder& in, LogIndex before, std::vector<raft::Entry>& entr
 }
 
 void encode_message(Encoder& out, const raft::Message& message) {
-  std::visit(BodyEncoder{out, message.term}, message.body);
+  std::visit(MessageEncoder{out, message.term}, message.body);
 }
 
 bool decode_message(Decoder& in, raft::Message& message) {

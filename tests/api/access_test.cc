@@ -8,7 +8,7 @@
 #include "handler_fixture.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 TEST(Login, is_read_from_the_header) {
   const auto login = login_of({{"host", "h"}, {"authorization", "Basic Ym9iOmE6Yg=="}});
@@ -127,5 +127,5 @@ TEST_F(AccessTest, the_node_that_is_asked_judges_and_keeps_the_password) {
   EXPECT_EQ(forwarded("POST", "/db/execute", "[\"A\"]").status, 200u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

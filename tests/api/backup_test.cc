@@ -2,7 +2,7 @@
 #include "handler_fixture.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 node::Answer pieces(const std::vector<std::string>& bytes) {
   sql::Rows rows{.columns = {{.name = "piece", .type = "blob"}}};
@@ -85,5 +85,5 @@ TEST_F(BackupPage, redirects_if_asked_to) {
   EXPECT_TRUE(script_.calls.empty());
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

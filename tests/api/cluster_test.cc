@@ -12,7 +12,7 @@
 #include "sql/fingerprint.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 class ClusterTest : public testing::Test {
  protected:
@@ -243,5 +243,5 @@ TEST(Freshness, strict_wants_all_that_is_known_applied) {
   EXPECT_TRUE(is_fresh(contact, Duration::zero(), true));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

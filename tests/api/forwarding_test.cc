@@ -8,7 +8,7 @@
 #include "handler_fixture.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 TEST_F(HandlerTest, a_follower_passes_on_what_needs_the_leader) {
   start(Standing::follower);
@@ -180,5 +180,5 @@ TEST_F(HandlerTest, what_is_passed_on_counts_in_the_memory_of_the_leader) {
   EXPECT_TRUE(taken.expired());
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

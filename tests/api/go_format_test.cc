@@ -9,7 +9,7 @@
 #include <cmath>
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 std::string number(double value) {
   std::string out;
@@ -162,5 +162,5 @@ TEST(GoFormat, integers_parse_as_in_go) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

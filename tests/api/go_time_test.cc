@@ -5,7 +5,7 @@
 #include <rapidcheck/gtest.h>
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 constexpr const char* kZero = "0001-01-01T00:00:00Z";
 constexpr const char* kNoYear = "!Time.MarshalText: year outside of range [0,9999]";
@@ -102,5 +102,5 @@ RC_GTEST_PROP(GoTime, no_text_breaks_the_scanner, (const std::string& text)) {
   RC_ASSERT(shown == kZero || shown == kNoHour || text_of(timestamp_from_text(shown)) == shown);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

@@ -7,7 +7,7 @@
 #include <string>
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 std::string inflated(std::string file) {
   z_stream stream{};
@@ -46,5 +46,5 @@ TEST(Gzip, nothing_is_a_file_too) {
   EXPECT_EQ(inflated(file), "");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

@@ -10,7 +10,7 @@
 #include "handler_fixture.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 TEST_F(HandlerTest, every_response_has_the_common_headers) {
   start(Standing::leader);
@@ -351,5 +351,5 @@ TEST_F(HandlerTest, bug_failed_but_proposed_lies_about_an_undecided_write) {
   EXPECT_EQ(response.body, "leader not found\n");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

@@ -2,7 +2,7 @@
 #include "handler_fixture.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 class Idempotency : public HandlerTest {
  protected:
@@ -58,5 +58,5 @@ TEST_F(Idempotency, a_follower_passes_it_on) {
   EXPECT_EQ(script_.calls, Strings{"forward POST /db/execute"});
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

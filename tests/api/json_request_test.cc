@@ -9,7 +9,7 @@
 #include "api/json_response.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 // A statement printed for comparison: SQL|name=value|...
 struct Printer {
@@ -186,5 +186,5 @@ RC_GTEST_PROP(JsonRequest, no_bytes_break_the_parser, ()) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

@@ -8,7 +8,7 @@
 #include <limits>
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 using sql::Bytes;
 using sql::Cell;
@@ -255,5 +255,5 @@ RC_GTEST_PROP(Render, every_result_is_json_and_indenting_keeps_it, ()) {
   RC_ASSERT(boost::json::parse(rendered(result, options)) == parsed);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

@@ -6,7 +6,7 @@
 #include "api/json_indent.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 using sql::Cell;
 using sql::Rows;
@@ -117,5 +117,5 @@ TEST(JsonIndenter, pieces_of_any_length_are_indented_as_the_whole) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

@@ -8,7 +8,7 @@
 #include "base/utf8.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 std::string json_quoted(std::string_view text) {
   std::string out;
@@ -70,5 +70,5 @@ TEST(JsonIndent, changes_nothing_but_space) {
   EXPECT_EQ(boost::json::parse(indent_json(compact)), boost::json::parse(compact));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

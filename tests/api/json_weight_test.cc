@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 TEST(JsonWeight, counts_statements_and_values_in_whatever_pieces_they_come) {
   constexpr std::string_view kBody =
@@ -19,5 +19,5 @@ TEST(JsonWeight, plain_sql_weighs_nothing) {
   EXPECT_EQ(JsonWeight().of("INSERT INTO [a,b] VALUES(:c, 1)"), 0u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

@@ -5,7 +5,7 @@
 #include "handler_fixture.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 const Headers kJson = {{"content-type", "application/json"}};
 
@@ -117,5 +117,5 @@ TEST_F(HandlerTest, there_is_nothing_to_reap) {
   EXPECT_EQ(header_of(response, "Content-Type"), "application/json; charset=utf-8");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

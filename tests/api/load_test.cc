@@ -7,7 +7,7 @@
 #include "wire/staged_file.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 const std::string kFile = std::string("SQLite format 3\0", 16) + std::string(100, 'x');
 
@@ -138,5 +138,5 @@ TEST_F(Load, boot_takes_files_only_and_is_passed_on_by_nobody) {
   EXPECT_EQ(post("/boot", kFile).body, "not leader\n");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

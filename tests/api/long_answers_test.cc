@@ -6,7 +6,7 @@
 #include "handler_fixture.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 // A client that takes everything.
 class Taker final : public Outlet {
@@ -105,5 +105,5 @@ TEST_F(LongAnswers, do_not_travel_between_nodes) {
   EXPECT_TRUE(rest.body.ends_with(R"("raft_index":7})")) << rest.body.substr(0, 200);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

@@ -7,7 +7,7 @@
 #include "handler_fixture.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 bool has_line(const std::string& text, const std::string& line) {
   return ("\n" + text).find("\n" + line + "\n") != std::string::npos;
@@ -104,5 +104,5 @@ TEST_F(MetricsTest, call_them_as_rqlite_does_in_debug_vars) {
   EXPECT_EQ(get("/debug/vars?key=sto").body, "{\n\n}\n");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

@@ -7,7 +7,7 @@
 #include "wire/joined_command.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 constexpr char kFirst[] = "1700000000000000001";
 
@@ -189,5 +189,5 @@ TEST_F(QueuedWrites, who_waits_is_answered_when_the_node_goes) {
   EXPECT_EQ(queue_->status().requests, 1u) << "it is written when a node is there again";
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

@@ -6,7 +6,7 @@
 #include "tests/manual_env.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 class RequestNoteTest : public HandlerTest {
  protected:
@@ -65,5 +65,5 @@ TEST_F(RequestNoteTest, shows_the_beginning_of_long_sql) {
   EXPECT_TRUE(lines_.all[0].ends_with("(2004 bytes in all)")) << lines_.all[0];
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

@@ -7,7 +7,7 @@
 #include "api/params.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 using Values = QueryValues::Pairs;
 
@@ -112,5 +112,5 @@ TEST(Params, bad_values_are_refused_in_rqlite_s_words) {
   EXPECT_EQ(params_error("q=%zz"), "invalid URL escape \"%zz\"");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

@@ -11,7 +11,7 @@
 #include "api/routes.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 using enum Users::Judgement;
 
@@ -243,5 +243,5 @@ TEST(Permissions, have_rqlite_s_names) {
   EXPECT_FALSE(permissions_named("ALL"));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

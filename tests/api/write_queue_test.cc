@@ -13,7 +13,7 @@
 #include "wire/joined_command.h"
 
 namespace lockstep::api {
-namespace {
+namespace THIS_FILE {
 
 using Strings = std::vector<std::string>;
 using Outcomes = std::vector<WriteQueue::Outcome>;
@@ -357,5 +357,5 @@ TEST_F(WriteQueueTest, it_remembers_the_newest_failures) {
   EXPECT_EQ(queue_->status().failed, WriteQueue::kFailuresMax + 5);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::api

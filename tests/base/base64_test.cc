@@ -5,7 +5,7 @@
 #include <utility>
 
 namespace lockstep {
-namespace {
+namespace THIS_FILE {
 
 std::string base64(std::string_view bytes) {
   std::string out;
@@ -41,5 +41,5 @@ TEST(Base64, other_texts_are_none) {
     EXPECT_FALSE(from_base64(text)) << text;
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep

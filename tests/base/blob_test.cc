@@ -7,7 +7,7 @@
 #include <string>
 
 namespace lockstep {
-namespace {
+namespace THIS_FILE {
 
 using std::string_literals::operator""s;
 
@@ -43,5 +43,5 @@ TEST(Blob, compares_contents) {
   EXPECT_FALSE(Blob("same") == Blob());
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep

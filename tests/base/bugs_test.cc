@@ -10,7 +10,7 @@
 #include <string_view>
 
 namespace lockstep {
-namespace {
+namespace THIS_FILE {
 
 TEST(Bugs, names_are_unique_and_come_back) {
   std::set<std::string_view> names;
@@ -62,5 +62,5 @@ TEST(Bugs, at_most_one_is_on) {
   for (const Bug bug : all_bugs()) EXPECT_FALSE(bug_is_on(bug)) << bug_name(bug);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace lockstep {
-namespace {
+namespace THIS_FILE {
 
 TEST(Check, a_true_fact_is_evaluated_once) {
   int evaluated = 0;
@@ -19,5 +19,5 @@ TEST(CheckDeathTest, a_false_fact_ends_the_process_and_says_where) {
                "CHECK failed: applied <= commit at .*check_test\\.cc:[0-9]+");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep

@@ -14,7 +14,7 @@
 #include <vector>
 
 namespace lockstep {
-namespace {
+namespace THIS_FILE {
 
 using std::string_literals::operator""s;
 
@@ -143,5 +143,5 @@ TEST(Codec, an_empty_input_is_complete_until_asked) {
   EXPECT_FALSE(in.complete());
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep

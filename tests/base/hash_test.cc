@@ -8,7 +8,7 @@
 #include <string>
 
 namespace lockstep {
-namespace {
+namespace THIS_FILE {
 
 TEST(Hash, is_xxh3_64) {
   // The empty string's is published with the algorithm; the others come from libxxhash 0.8.1.
@@ -59,5 +59,5 @@ TEST(Hash, is_shown_as_sixteen_digits) {
   EXPECT_EQ(hex_of(0x0123456789abcdef), "0123456789abcdef");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep

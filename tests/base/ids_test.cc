@@ -9,7 +9,7 @@
 #include "base/time.h"
 
 namespace lockstep {
-namespace {
+namespace THIS_FILE {
 
 static_assert(!std::is_convertible_v<Term, LogIndex> && !std::is_convertible_v<LogIndex, Term>);
 static_assert(!std::is_convertible_v<LogIndex, Ticket> && !std::is_convertible_v<Ticket, Term>);
@@ -62,5 +62,5 @@ TEST(WallTime, is_ordered_also_before_the_epoch) {
   EXPECT_LT(WallTime{-1}, WallTime{0});
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep

@@ -8,7 +8,7 @@
 #include <string>
 
 namespace lockstep {
-namespace {
+namespace THIS_FILE {
 
 Result<int> parse(bool good, int& calls) {
   ++calls;
@@ -89,5 +89,5 @@ TEST(Result, try_is_one_statement) {
   EXPECT_EQ(run(false).error().code, Errc::stale);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep

@@ -13,7 +13,7 @@
 #include <vector>
 
 namespace lockstep {
-namespace {
+namespace THIS_FILE {
 
 std::vector<std::uint64_t> draw(Rng rng, std::size_t count) {
   std::vector<std::uint64_t> draws;
@@ -110,5 +110,5 @@ TEST(Rng, derived_generators_differ_by_name_number_and_seed) {
   EXPECT_EQ(firsts.size(), asked);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep

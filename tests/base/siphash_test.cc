@@ -5,7 +5,7 @@
 #include <string>
 
 namespace lockstep {
-namespace {
+namespace THIS_FILE {
 
 // Key and texts of the authors' test vectors: the bytes 0, 1, 2, ...
 TEST(SipHash, gives_its_authors_test_vectors) {
@@ -18,5 +18,5 @@ TEST(SipHash, gives_its_authors_test_vectors) {
   EXPECT_EQ(siphash(key, text), 0xa129ca6149be45e5ULL);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep

@@ -14,7 +14,7 @@
 #include "host/hardware.h"
 
 namespace lockstep::chaos {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::int64_t kSecond = 1'000'000'000;
 
@@ -146,5 +146,5 @@ TEST(Agent, moves_a_node_to_another_port) {
             (Words{"/bin/x", "run", "-a", "-raft-addr=h:7"}));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::chaos

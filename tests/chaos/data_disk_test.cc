@@ -7,7 +7,7 @@
 #include <fstream>
 
 namespace lockstep::chaos {
-namespace {
+namespace THIS_FILE {
 
 namespace fs = std::filesystem;
 
@@ -35,5 +35,5 @@ TEST_F(PlainFolder, leaves_the_disk_alone_that_it_lies_on) {
   EXPECT_EQ(disk.fill().error().code, Errc::refused);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::chaos

@@ -6,7 +6,7 @@
 #include "chaos/nemesis.h"
 
 namespace lockstep::chaos {
-namespace {
+namespace THIS_FILE {
 
 TEST(Faults, each_has_a_name_of_its_own_and_a_story) {
   std::set<std::string_view> names;
@@ -17,5 +17,5 @@ TEST(Faults, each_has_a_name_of_its_own_and_a_story) {
   EXPECT_GE(names.size(), 24u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::chaos

@@ -6,7 +6,7 @@
 #include "chaos/tool.h"
 
 namespace lockstep::chaos {
-namespace {
+namespace THIS_FILE {
 
 std::string trouble_of(const std::vector<std::string_view>& arguments) {
   const auto options = parse_options(arguments, "/bin");
@@ -87,5 +87,5 @@ TEST(Tools, output_and_failure_are_told) {
   EXPECT_EQ(words_of(" a  b\n"), (std::vector<std::string>{"a", "b"}));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::chaos

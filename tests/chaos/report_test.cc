@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace lockstep::chaos {
-namespace {
+namespace THIS_FILE {
 
 TEST(Report, tells_what_was_broken_and_what_is_wrong) {
   check::Operation read;
@@ -44,5 +44,5 @@ TEST(Report, tells_what_was_broken_and_what_is_wrong) {
   EXPECT_FALSE(page.contains("http")) << "it needs nothing from elsewhere";
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::chaos

@@ -6,7 +6,7 @@
 #include <thread>
 
 namespace lockstep::chaos {
-namespace {
+namespace THIS_FILE {
 
 TEST(ServerProcess, is_stopped_goes_on_and_is_killed) {
   ServerProcess process({.arguments = {"/bin/sleep", "100"}, .uid = {}, .log = {}});
@@ -38,5 +38,5 @@ TEST(ServerProcess, a_program_that_is_not_there_ends_at_once) {
   EXPECT_EQ(*process.expect_end(seconds(5)), "exit code 127");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::chaos

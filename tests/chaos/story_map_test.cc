@@ -7,7 +7,7 @@
 #include "chaos/bent/bend.h"
 
 namespace lockstep::chaos {
-namespace {
+namespace THIS_FILE {
 
 sim::Story story() {
   return {{{.deed = sim::Deed::freeze}, {.deed = sim::Deed::power}}};
@@ -40,5 +40,5 @@ TEST(StoryMap, each_point_of_a_story_is_one_of_nodes_that_have_points) {
   EXPECT_FALSE(check_mappable(at_point, {"process"}));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::chaos

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 namespace lockstep::chaos {
-namespace {
+namespace THIS_FILE {
 
 using check::Kind;
 using check::Level;
@@ -100,5 +100,5 @@ TEST(Verdict, an_acknowledged_write_that_is_not_in_the_log_is_lost) {
   EXPECT_EQ(judge(history, nullptr).cause, Cause::write_lost_or_doubled);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::chaos

@@ -11,7 +11,7 @@
 #include "tests/check/cluster_history.h"
 
 namespace lockstep::check {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::uint64_t kSeeds = 150;
 
@@ -138,5 +138,5 @@ TEST(Controls, histories_the_log_explains_are_linearizable) {
   EXPECT_GT(explained, 20);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::check

@@ -11,7 +11,7 @@
 #include "tests/check/random_history.h"
 
 namespace lockstep::check {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::array kModels{Model::reg, Model::cas_register, Model::mutex, Model::kv,
                              Model::multi_register};
@@ -135,5 +135,5 @@ TEST(Differential, both_searches_agree_on_larger_histories) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::check

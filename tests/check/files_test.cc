@@ -9,7 +9,7 @@
 #include "tests/check/random_history.h"
 
 namespace lockstep::check {
-namespace {
+namespace THIS_FILE {
 
 std::string read(const std::string& name) {
   std::ifstream in(std::string(LOCKSTEP_TEST_DATA) + "/histories/" + name, std::ios::binary);
@@ -170,5 +170,5 @@ TEST(Files, our_own_format_reads_back_what_it_wrote) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::check

@@ -9,7 +9,7 @@
 #include "tests/check/random_lists.h"
 
 namespace lockstep::check {
-namespace {
+namespace THIS_FILE {
 
 class ForeignJudge : public testing::Test {
  protected:
@@ -58,5 +58,5 @@ TEST_F(ForeignJudge, that_is_not_there_is_told_how_to_get) {
   EXPECT_NE(opinion.words.find("lein deps"), std::string::npos);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::check

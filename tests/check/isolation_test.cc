@@ -11,7 +11,7 @@
 #include "tests/check/random_lists.h"
 
 namespace lockstep::check {
-namespace {
+namespace THIS_FILE {
 
 std::set<std::string> names_at(const IsolationResult& result, Isolation isolation) {
   std::set<std::string> out;
@@ -161,5 +161,5 @@ TEST(Isolation, agrees_with_the_definitions_on_small_histories) {
   EXPECT_GT(serializable.invalid, snapshot.invalid);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::check

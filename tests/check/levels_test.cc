@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace lockstep::check {
-namespace {
+namespace THIS_FILE {
 
 // x: 1, 2, 3 written one after another at [0, 9], [10, 19], [20, 29]; y: 1 at [30, 39].
 History base() {
@@ -172,5 +172,5 @@ TEST(Levels, the_words_say_where_the_value_was_at_home) {
             "    y = 1: index 8 to the end");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::check

@@ -6,7 +6,7 @@
 #include "tests/check/random_history.h"
 
 namespace lockstep::check {
-namespace {
+namespace THIS_FILE {
 
 Operation write(std::uint64_t client, const char* value, std::int64_t called,
                 std::int64_t returned) {
@@ -137,5 +137,5 @@ TEST(Linear, histories_that_cannot_be_are_refused) {
   EXPECT_TRUE(error(append));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::check

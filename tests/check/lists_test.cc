@@ -13,7 +13,7 @@
 #include "tests/check/random_lists.h"
 
 namespace lockstep::check {
-namespace {
+namespace THIS_FILE {
 
 std::string read(const std::string& name) {
   std::ifstream in(std::string(LOCKSTEP_TEST_DATA) + "/histories/list-append/" + name,
@@ -145,5 +145,5 @@ TEST(Lists, mangled_input_never_does_harm) {
   EXPECT_GT(accepted, 100);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::check

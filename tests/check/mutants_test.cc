@@ -14,7 +14,7 @@
 #include "tests/check/random_lists.h"
 
 namespace lockstep::check {
-namespace {
+namespace THIS_FILE {
 
 // In how many of the cases the judge is wrong.
 int mistakes(int cases, const std::function<bool(Rng&)>& is_wrong) {
@@ -57,5 +57,5 @@ TEST(Mutants, a_judge_of_transactions_that_skips_empty_lists_is_found_out) {
   });
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::check

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace lockstep::client {
-namespace {
+namespace THIS_FILE {
 
 const Receiver kNobody;
 
@@ -91,5 +91,5 @@ TEST(AnswerParser, a_receiver_gets_the_body_of_success_alone) {
   EXPECT_EQ(put.error().code, Errc::no_space);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::client

@@ -8,7 +8,7 @@
 #include "tests/small_server.h"
 
 namespace lockstep::client {
-namespace {
+namespace THIS_FILE {
 
 constexpr Patience kPatience{.silence = seconds(10), .stop = -1};
 
@@ -167,5 +167,5 @@ TEST(Nodes, waiting_ends_when_nobody_wants_the_answer_and_when_time_is_up) {
   ::close(stop);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::client

@@ -14,7 +14,7 @@
 #include "world.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 class AuditLogTest : public testing::Test {
  protected:
@@ -154,5 +154,5 @@ TEST_F(AuditLogTest, must_be_writable_at_the_start) {
   EXPECT_NE(audit.error().text.find("/no/such: No such file"), std::string::npos);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

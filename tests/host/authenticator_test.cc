@@ -16,7 +16,7 @@
 #include "world.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 using Verdict = api::Access::Verdict;
 
@@ -243,5 +243,5 @@ TEST_F(AuthenticatorTest, ending_in_the_middle_of_a_hash_answers_nobody) {
   EXPECT_FALSE(verdicts_[second]);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

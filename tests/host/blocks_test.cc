@@ -9,7 +9,7 @@
 #include "host/large_blocks.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 std::size_t in_use() {
   const struct mallinfo2 info = ::mallinfo2();
@@ -47,5 +47,5 @@ TEST(LargeBlocks, few_wait_however_fast_they_come) {
   }).join();
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -11,7 +11,7 @@
 #include "world.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 class ClosedNodeTest : public testing::Test {
  protected:
@@ -67,5 +67,5 @@ TEST_F(ClosedNodeTest, who_may_is_told) {
   EXPECT_EQ(ask("POST", "/db/execute").status, 401u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -5,7 +5,7 @@
 #include <map>
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 using Variables = std::map<std::string, std::string>;
 
@@ -80,5 +80,5 @@ TEST(Container, this_machine_has_names) {
   EXPECT_FALSE(full_host_name().empty());
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -15,7 +15,7 @@
 #include "world.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 // The watch has a thread of its own.
 class SharedLog final : public LogSink {
@@ -131,5 +131,5 @@ TEST(ExpiryWarning, begins_thirty_days_before) {
   EXPECT_FALSE(expiry_warning("x", std::nullopt, WallTime{}));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -11,7 +11,7 @@
 #include "world.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 // Nobody in this process can open anything more, for a while.
 class UsedUp {
@@ -63,5 +63,5 @@ TEST(Descriptors, files_can_be_opened_when_none_are_left) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -11,7 +11,7 @@
 #include "host/node_options.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 using Arguments = std::vector<std::string_view>;
 
@@ -349,5 +349,5 @@ TEST(Addresses, a_taken_port_is_a_clear_error) {
   EXPECT_EQ(listen_on({.host = "no-such-host.invalid", .port = 0}).error().code, Errc::invalid);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

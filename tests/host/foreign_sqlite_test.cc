@@ -13,7 +13,7 @@
 #include "wire/command.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 class ForeignConnection {
  public:
@@ -155,5 +155,5 @@ TEST_F(ForeignSqlite, finds_an_image_locked_that_became_the_database) {
   expect_locked();
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -6,7 +6,7 @@
 #include "world.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 // Without a node: between two lives, or before the first. What nodes do, node_life_test.cc shows.
 class GracefulStopTest : public testing::Test {
@@ -59,5 +59,5 @@ TEST_F(GracefulStopTest, nobody_is_waited_for_longer_than_the_limit) {
   run_for(loop_, milliseconds(20));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

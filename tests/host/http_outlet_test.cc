@@ -10,7 +10,7 @@
 #include "http_fixture.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 class HttpOutletTest : public HttpServerTest {};
 
@@ -105,5 +105,5 @@ TEST_F(HttpOutletTest, what_is_made_faster_than_it_is_taken_waits_until_the_clie
   outlet->close();  // whatever was expected above
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 constexpr HttpLimits kLimits{.header_bytes_max = 8192, .body_bytes_max = 1u << 20};
 
@@ -119,5 +119,5 @@ TEST(HttpParser, many_short_headers_take_no_more_memory_than_their_bytes) {
   EXPECT_EQ(refusal_of(post(heeded, "")), 431u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

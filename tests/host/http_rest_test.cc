@@ -4,7 +4,7 @@
 #include "http_fixture.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 std::string file_of(std::size_t bytes) {
   return std::string("SQLite format 3\0", 16) + std::string(bytes - 16, 'L');
@@ -47,5 +47,5 @@ TEST_F(HttpServerTest, a_file_may_be_refused_before_it_is_there_and_its_client_m
   EXPECT_TRUE(until([&] { return broken_ == std::vector<std::string>{"the client is gone"}; }));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

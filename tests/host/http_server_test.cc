@@ -10,7 +10,7 @@
 #include "http_fixture.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 TEST_F(HttpServerTest, a_request_reaches_the_handler_and_its_answer_the_client) {
   serve();
@@ -379,5 +379,5 @@ TEST(HttpMessage, dates_are_imf_fixdates) {
   EXPECT_EQ(http_date(784887151), "Tue, 15 Nov 1994 08:12:31 GMT");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -21,7 +21,7 @@
 #include "tests/certificates.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 constexpr client::Patience kPatience{.silence = seconds(10)};
 
@@ -338,5 +338,5 @@ TEST_F(HttpsTest, a_node_that_lacks_a_certificate_learns_of_it) {
   EXPECT_TRUE(refused.why.ends_with("certificate required")) << refused.why;
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

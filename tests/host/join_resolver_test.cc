@@ -12,7 +12,7 @@
 #include "world.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 using Found = std::optional<Result<std::vector<std::string>>>;
 
@@ -248,5 +248,5 @@ TEST(HttpProbe, answers_are_told_apart) {
     EXPECT_EQ(parse_http_answer(bad).kind, Kind::not_http) << bad;
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

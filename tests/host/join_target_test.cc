@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 TEST(JoinTarget, is_an_address_or_a_url) {
   const auto read = [](std::string_view text) {
@@ -22,5 +22,5 @@ TEST(JoinTarget, is_an_address_or_a_url) {
   EXPECT_EQ(read("http://"), "http:// is not an address of another node");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

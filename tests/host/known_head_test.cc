@@ -5,7 +5,7 @@
 #include "host/http_parser.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 std::string post(const std::string& target, const std::string& key, const std::string& body) {
   return "POST " + target +
@@ -64,5 +64,5 @@ TEST(KnownHead, what_came_before_never_changes_what_a_request_means) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -11,7 +11,7 @@
 #include "world.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 using env::LaneId;
 using env::LaneKind;
@@ -237,5 +237,5 @@ TEST(ThreadLanes, after_stop_no_done_runs_and_all_tasks_are_destroyed) {
   EXPECT_EQ(held.use_count(), 1);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -17,7 +17,7 @@
 #include "world.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 // What a Server wires, without its signals.
 struct Member {
@@ -328,5 +328,5 @@ TEST_F(NodeLifeTest, the_only_voter_cannot_leave) {
             "this node could not be removed from the cluster: the change would leave no voter");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

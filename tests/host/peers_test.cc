@@ -9,7 +9,7 @@
 #include "world.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 std::string preamble() {
   const auto bytes = link_preamble();
@@ -249,5 +249,5 @@ TEST_F(PeersTest, stopping_inside_the_callback_ends_it) {
   EXPECT_EQ(frames, 1);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

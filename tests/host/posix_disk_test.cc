@@ -11,7 +11,7 @@
 #include "world.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 using env::OpenMode;
 using std::filesystem::create_directory;
@@ -181,5 +181,5 @@ TEST_F(PosixDiskTest, a_full_device_is_no_space) {
   EXPECT_EQ((*file)->write(0, "x").error().code, Errc::no_space);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -5,7 +5,7 @@
 #include <string>
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 void put(ReadBuffer& buffer, const std::string& bytes) {
   std::memcpy(buffer.prepare(bytes.size()), bytes.data(), bytes.size());
@@ -37,5 +37,5 @@ TEST(ReadBufferTest, long_room_is_given_back) {
   EXPECT_EQ(buffer.view(), "and used again");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 using Id = std::optional<NodeId>;
 
@@ -71,5 +71,5 @@ TEST_F(ReaperTest, without_a_time_nobody_is_removed) {
   EXPECT_EQ(look_at(1'000'000), Id());
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

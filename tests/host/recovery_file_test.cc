@@ -8,7 +8,7 @@
 #include "world.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 std::string trouble_of(std::string_view text) {
   const auto members = parse_recovery_members(text);
@@ -117,5 +117,5 @@ TEST(Recovered, once_that_is_committed_and_somebody_leads) {
   EXPECT_FALSE(is_recovered(status));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -17,7 +17,7 @@
 #include "host/thread_lanes.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 using env::LaneId;
 using env::LaneKind;
@@ -340,5 +340,5 @@ TEST_F(LanesAtHome, stopping_after_a_long_read_waits_for_nobody) {
   EXPECT_EQ(lanes_.counts(kRead).here, 1u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -16,7 +16,7 @@
 #include "world.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::int64_t kDayMs = 24 * 3600 * 1000;
 
@@ -344,5 +344,5 @@ TEST(NodeKeys, are_refused_in_words_that_name_the_flags) {
   EXPECT_EQ(says(config), "");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

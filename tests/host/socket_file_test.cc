@@ -8,7 +8,7 @@
 #include "host/address.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 class SocketFileTest : public testing::Test {
  protected:
@@ -49,5 +49,5 @@ TEST_F(SocketFileTest, takes_nobody_elses_place) {
   EXPECT_EQ(SocketFile::listen_at(folder_ / "none" / "a").error().code, Errc::io);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -10,7 +10,7 @@
 #include <string>
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 // Standard error is a pipe as long as this lives.
 class ErrorPipe {
@@ -70,5 +70,5 @@ TEST(StderrLog, cuts_a_line_that_is_too_long_for_one_write) {
   EXPECT_TRUE(text.ends_with(" ...\"}\n")) << text;
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -13,7 +13,7 @@
 #include "world.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 std::string text_of(const auto& bytes) {
   return {bytes.data(), bytes.size()};
@@ -100,5 +100,5 @@ TEST(QuietLog, says_how_much_it_left_out) {
   EXPECT_TRUE(lines.contains("another one"));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

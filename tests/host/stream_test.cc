@@ -13,7 +13,7 @@
 #include "tests/certificates.h"
 
 namespace lockstep::host {
-namespace {
+namespace THIS_FILE {
 
 class StreamTest : public testing::Test {
  protected:
@@ -101,5 +101,5 @@ TEST_F(StreamTest, whoever_sent_half_a_message_of_tls_is_written_to_after_the_re
   io_.poll();
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -8,7 +8,7 @@
 #include "tests/migration/support.h"
 
 namespace lockstep::migration::test {
-namespace {
+namespace THIS_FILE {
 
 class Adopted : public testing::Test {
  protected:
@@ -90,5 +90,5 @@ TEST_F(Adopted, a_crash_on_the_way_changes_nothing) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::migration::test

@@ -8,7 +8,7 @@
 #include "tests/migration/support.h"
 
 namespace lockstep::migration::test {
-namespace {
+namespace THIS_FILE {
 
 // How many entries can be read, and whether that was all.
 std::pair<int, bool> entries_in(const std::string& bytes, std::uint64_t from = 1) {
@@ -113,5 +113,5 @@ TEST(Bolt, damage_anywhere_is_an_error_or_harmless) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::migration::test

@@ -6,7 +6,7 @@
 #include "tests/migration/support.h"
 
 namespace lockstep::migration::test {
-namespace {
+namespace THIS_FILE {
 
 constexpr char kNewest[] = "wsnapshots/2-83-1795798634684/";
 
@@ -169,5 +169,5 @@ TEST(Convert, a_plain_file_comes_with_its_write_ahead_file) {
   EXPECT_EQ(convert_file(source, "my.db", other, {}).error().code, Errc::refused);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::migration::test

@@ -7,7 +7,7 @@
 #include "tests/migration/support.h"
 
 namespace lockstep::migration::test {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::uint32_t kThen = 1'700'000'000;
 
@@ -98,5 +98,5 @@ TEST_F(Replayed, what_is_malformed_ends_it) {
   EXPECT_TRUE(doubts({std::string("\x08\x63", 2)}).starts_with("entry 1 is of a kind"));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::migration::test

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace lockstep::node {
-namespace {
+namespace THIS_FILE {
 
 const NodeId kNode{"n2"};
 
@@ -73,5 +73,5 @@ TEST_F(Addresses, who_is_no_member_may_speak_from_anywhere) {
   EXPECT_EQ(found(), "two");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::node

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace lockstep::node {
-namespace {
+namespace THIS_FILE {
 
 using Verdict = Comparison::Verdict;
 
@@ -59,5 +59,5 @@ TEST(Comparison, who_does_not_vote_is_judged_and_does_not_count) {
   EXPECT_EQ(Comparison::judge(votes({7, 8, 8}), members(2, 1), 8), Verdict::undecided);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::node

@@ -10,7 +10,7 @@
 #include "sim/world/world.h"
 
 namespace lockstep::node {
-namespace {
+namespace THIS_FILE {
 
 using Stage = wire::FoundReply::Stage;
 
@@ -228,5 +228,5 @@ TEST_F(FoundingTest, waits_on_after_a_restart) {
   EXPECT_TRUE(until([&] { return sent<raft::VoteAsk>() > 0; }));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::node

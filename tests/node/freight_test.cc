@@ -15,7 +15,7 @@
 #include "tests/manual_env.h"
 
 namespace lockstep::node {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::uint64_t kPiece = 100;
 
@@ -190,5 +190,5 @@ TEST_F(FreightTest, long_frames_of_many_senders_come_one_after_another) {
   EXPECT_EQ(whole, (std::vector<std::string>{std::string(900, 'a'), std::string(900, 'b')}));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::node

@@ -13,7 +13,7 @@
 #include "wire/compression.h"
 
 namespace lockstep::node {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::uint64_t kMainBytes = 3 * 4096;
 
@@ -88,5 +88,5 @@ TEST_F(ImageFetcherTest, files_that_are_no_database_are_refused) {
   EXPECT_EQ(world_.log.count("no database of ours"), 1);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::node

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace lockstep::node {
-namespace {
+namespace THIS_FILE {
 
 TEST(LogLengths, know_what_was_found_and_what_was_written_since) {
   LogLengths lengths({{{0}, 100}, {{10}, 200}, {{30}, 50}}, 10);
@@ -27,5 +27,5 @@ TEST(LogLengths, of_an_overridden_end_only_the_new_place_counts) {
   EXPECT_EQ(lengths.behind_which(101), LogIndex{0});
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::node

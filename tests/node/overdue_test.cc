@@ -7,7 +7,7 @@
 #include "tests/manual_env.h"
 
 namespace lockstep::node {
-namespace {
+namespace THIS_FILE {
 
 TEST(Overdue, is_said_after_ten_seconds_and_then_once_a_minute) {
   ManualEnv world;
@@ -30,5 +30,5 @@ TEST(Overdue, is_said_after_ten_seconds_and_then_once_a_minute) {
   EXPECT_EQ(lines.size(), 3u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::node

@@ -2,7 +2,7 @@
 #include "tests/node/read_pool_rig.h"
 
 namespace lockstep::node::pool_rig {
-namespace {
+namespace THIS_FILE {
 
 using Lanes = std::vector<unsigned>;
 using Answers = std::vector<std::string>;
@@ -323,5 +323,5 @@ TEST_F(LongReads, one_that_began_anew_makes_room_for_those_that_cannot_be_put_of
   EXPECT_EQ(answered_, (Answers{"long 3", "sent", "long 2", "long 1"}));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::node::pool_rig

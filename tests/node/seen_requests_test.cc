@@ -5,7 +5,7 @@
 #include <string>
 
 namespace lockstep::node {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::uint64_t kRun = std::uint64_t{7} << 32;
 const NodeId kSender{"a"};
@@ -50,5 +50,5 @@ TEST(SeenRequests, a_run_in_use_outlives_many_others) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::node

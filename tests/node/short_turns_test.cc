@@ -3,7 +3,7 @@
 #include "tests/sim/drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 constexpr Duration kTurnMax = milliseconds(5);
 // A single copy of it takes longer.
@@ -82,5 +82,5 @@ TEST_F(ShortTurns, a_long_body_where_none_belongs) {
     expect_short(target, with_long_value("SELECT 1"), "the limit here is 64 KiB");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

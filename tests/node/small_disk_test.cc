@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace lockstep::node {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::uint64_t kMiB = 1u << 20;
 
@@ -44,5 +44,5 @@ TEST(SmallDisk, what_was_set_smaller_stays) {
   EXPECT_GT(fitted(0).durable_point_entries, 0u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::node

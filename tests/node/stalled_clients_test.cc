@@ -2,7 +2,7 @@
 #include "tests/sim/drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 class StalledClients : public Drama {
  protected:
@@ -59,5 +59,5 @@ TEST_F(StalledClients, beyond_the_spare_lanes_keep_only_long_answers_waiting) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -8,7 +8,7 @@
 #include "tests/manual_env.h"
 
 namespace lockstep::node {
-namespace {
+namespace THIS_FILE {
 
 class TickerTest : public testing::Test {
  protected:
@@ -77,5 +77,5 @@ TEST_F(TickerTest, does_nothing_once_it_is_gone) {
   EXPECT_EQ(ticks_, Times{});
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::node

@@ -5,7 +5,7 @@
 #include "raft/core.h"
 
 namespace lockstep::raft {
-namespace {
+namespace THIS_FILE {
 
 constexpr TimePoint kStart{};
 
@@ -84,5 +84,5 @@ TEST(Contradiction, first_campaign_of_a_life_draws_a_term_ahead_and_later_ones_d
   EXPECT_NE(first[0], first[1]);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::raft

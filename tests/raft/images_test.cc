@@ -10,7 +10,7 @@
 #include "raft/core.h"
 
 namespace lockstep::raft::test {
-namespace {
+namespace THIS_FILE {
 
 constexpr TimePoint kNow{seconds(1)};
 const NodeId kSelf{"c"};
@@ -256,5 +256,5 @@ TEST(StartedWithImageDeathTest, entries_above_the_hard_term_are_a_broken_log) {
   EXPECT_DEATH(Core(options(), 1, recovered, kNow), "CHECK failed");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::raft::test

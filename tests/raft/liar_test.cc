@@ -5,7 +5,7 @@
 #include "raft/well_formed.h"
 
 namespace lockstep::raft {
-namespace {
+namespace THIS_FILE {
 
 constexpr TimePoint kStart{};
 constexpr Position kEnd{LogIndex{3}, Term{2}};
@@ -154,5 +154,5 @@ TEST_F(Liar, a_membership_that_fits_nowhere_is_not_taken) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::raft

@@ -4,7 +4,7 @@
 #include <rapidcheck/gtest.h>
 
 namespace lockstep::raft {
-namespace {
+namespace THIS_FILE {
 
 Membership three() {
   Membership membership;
@@ -114,5 +114,5 @@ RC_GTEST_PROP(Membership, a_flipped_byte_never_gives_the_same_value, ()) {
   RC_ASSERT(!decoded || *decoded != membership);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::raft

@@ -7,7 +7,7 @@
 #include "base/bugs.h"
 
 namespace lockstep::raft::test {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::uint64_t kSteps = 400;
 constexpr std::uint64_t kStepsToFallBehind = 1200;  // ... what others compact meanwhile
@@ -90,5 +90,5 @@ INSTANTIATE_TEST_SUITE_P(
                     Hunt{Bug::learner_counted, Focus::membership}),
     [](const auto& tested) { return std::string(bug_name(tested.param.bug)); });
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::raft::test

@@ -7,7 +7,7 @@
 #include <vector>
 
 namespace lockstep::raft {
-namespace {
+namespace THIS_FILE {
 
 TEST(TermLog, starts_at_its_base) {
   const TermLog log(Position{LogIndex{7}, Term{3}});
@@ -71,5 +71,5 @@ RC_GTEST_PROP(TermLog, is_the_vector_it_compresses, ()) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::raft

@@ -11,7 +11,7 @@
 #include "script.h"
 
 namespace lockstep::raft::test {
-namespace {
+namespace THIS_FILE {
 
 std::map<std::string, std::filesystem::path> transcripts() {
   std::map<std::string, std::filesystem::path> found;
@@ -45,5 +45,5 @@ TEST_P(Transcript, happens_as_written) {
 INSTANTIATE_TEST_SUITE_P(Core, Transcript, testing::ValuesIn(names()),
                          [](const auto& tested) { return tested.param; });
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::raft::test

@@ -4,7 +4,7 @@
 #include "tests/shell/shell_world.h"
 
 namespace lockstep::shell {
-namespace {
+namespace THIS_FILE {
 
 using Asked = SmallServer::Asked;
 
@@ -177,5 +177,5 @@ TEST(Csv, is_the_same_in_any_pieces) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::shell

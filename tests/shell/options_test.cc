@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace lockstep::shell {
-namespace {
+namespace THIS_FILE {
 
 using Words = std::vector<std::string>;
 
@@ -83,5 +83,5 @@ TEST(Options, the_name_decides_the_manner) {
   EXPECT_TRUE(version_line("lockstep").starts_with("lockstep "));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::shell

@@ -6,7 +6,7 @@
 #include "tests/shell/shell_world.h"
 
 namespace lockstep::shell {
-namespace {
+namespace THIS_FILE {
 
 // Columns and rows as JSON, in a mode, as they go to a file.
 std::string shown(Mode mode, const std::string& columns, const std::string& rows,
@@ -126,5 +126,5 @@ TEST(Json, keeps_digits_in_any_pieces) {
     EXPECT_FALSE(parse_json(bad)) << bad;
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::shell

@@ -3,7 +3,7 @@
 #include "tests/shell/shell_world.h"
 
 namespace lockstep::shell {
-namespace {
+namespace THIS_FILE {
 
 constexpr char kRows[] =
     R"({"results":[{"columns":["id","name"],"types":["integer","text"],"values":[[9223372036854775807,"fiona"],[1.50,null]],"time":0.000236}],"time":0.001})";
@@ -153,5 +153,5 @@ TEST(Runner, as_rqlite_a_line_is_a_statement_and_errors_are_among_the_results) {
   EXPECT_EQ(world.shell.exit_code(), 0);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::shell

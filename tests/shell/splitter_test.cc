@@ -7,7 +7,7 @@
 #include "shell/kind.h"
 
 namespace lockstep::shell {
-namespace {
+namespace THIS_FILE {
 
 using Texts = std::vector<std::string>;
 
@@ -105,5 +105,5 @@ TEST(Kind, tells_transactions_and_reads_apart) {
   for (const auto& [sql, kind] : cases) EXPECT_EQ(kind_of(sql), kind) << sql;
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::shell

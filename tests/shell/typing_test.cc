@@ -7,7 +7,7 @@
 #include "tests/shell/shell_world.h"
 
 namespace lockstep::shell {
-namespace {
+namespace THIS_FILE {
 
 using Words = std::vector<std::string>;
 
@@ -67,5 +67,5 @@ TEST(Progress, tells_how_far_it_is) {
   EXPECT_EQ(progress_line("backup", 50, 200, 0), "backup  25% of 200 B");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::shell

@@ -2,7 +2,7 @@
 #include "tests/sim/drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 class CatchUpDrama : public Drama {
  protected:
@@ -54,5 +54,5 @@ TEST_F(CatchUpDrama, is_as_fast_from_the_disk_as_from_memory) {
       << from_disk / milliseconds(1) << " ms, " << from_memory / milliseconds(1) << " ms";
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

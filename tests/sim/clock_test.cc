@@ -5,7 +5,7 @@
 #include "sim/machine/event_queue.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 TimePoint at(Duration d) {
   return TimePoint{} + d;
@@ -101,5 +101,5 @@ TEST(SimClock, timers_are_on_time_after_a_year) {
   EXPECT_EQ(clock.virtual_time_of(clock.now() + milliseconds(1'050)), queue.now() + seconds(1));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -6,7 +6,7 @@
 #include "wire/command.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::int64_t kRight = 500;
 
@@ -209,5 +209,5 @@ TEST_F(ComparisonDrama, two_that_differ_stop_for_good) {
   EXPECT_EQ(violation(), "");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -7,7 +7,7 @@
 #include "sim/run/report.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 std::uint64_t& of(Signs& signs, Sign sign) {
   return signs[static_cast<std::size_t>(sign)];
@@ -74,5 +74,5 @@ TEST(Coverage, report_survives_its_way_from_a_worker) {
   EXPECT_EQ(back->coverage.judged, report.coverage.judged);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

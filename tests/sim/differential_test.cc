@@ -7,7 +7,7 @@
 #include "sim/clients/any_request.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 // Both databases, without a cluster around them.
 class Both {
@@ -97,5 +97,5 @@ TEST(Differential, wrong_rows_behind_a_right_answer_are_seen) {
                   .starts_with("plain SQLite has other rows"));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

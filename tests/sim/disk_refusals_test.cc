@@ -5,7 +5,7 @@
 #include "sim/machine/disk.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using env::OpenMode;
 
@@ -59,5 +59,5 @@ TEST(SimDisk, failing_folder_fails_once_and_changes_nothing) {
   EXPECT_EQ(*disk.list(), std::vector<std::string>{"a"});
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -9,7 +9,7 @@
 #include "base/hash.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using env::OpenMode;
 
@@ -375,5 +375,5 @@ TEST(SimDisk, same_seed_same_trace) {
   EXPECT_GT(traces.size(), 2u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

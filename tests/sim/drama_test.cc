@@ -3,7 +3,7 @@
 #include "tests/sim/drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -215,5 +215,5 @@ TEST_F(Drama, first_machine_founds_though_its_removal_was_asked_before) {
   EXPECT_TRUE(converge(*world, seconds(30))) << violation();
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -8,7 +8,7 @@
 #include "tests/sim/drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -380,5 +380,5 @@ TEST_F(FoundingDrama, a_cluster_that_does_not_form_in_time_ends_the_nodes) {
       << violation();
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

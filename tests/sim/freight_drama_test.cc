@@ -2,7 +2,7 @@
 #include "tests/sim/member_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -71,5 +71,5 @@ TEST_F(FreightDrama, reads_do_not_wait_for_a_long_entry) {
   EXPECT_TRUE(until([&] { return written(); }, seconds(9)));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

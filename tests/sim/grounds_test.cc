@@ -7,7 +7,7 @@
 #include "sim/run/finale.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 // The rule that is broken; empty: none.
 std::string verdict_with(Bug bug) {
@@ -72,5 +72,5 @@ TEST(Grounds, a_new_leader_makes_no_voter_of_a_learner_that_has_told_it_nothing)
   EXPECT_FALSE(world.violations().any()) << world.violations().first()->text;
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -9,7 +9,7 @@
 #include "tests/sim/member_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::uint64_t kLast = std::numeric_limits<std::uint64_t>::max();
 
@@ -247,5 +247,5 @@ TEST_F(HostileDrama, who_was_told_of_the_last_term_before_gets_over_it) {
   EXPECT_TRUE(write(0, 1, 8));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

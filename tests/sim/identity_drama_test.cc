@@ -3,7 +3,7 @@
 #include "tests/sim/member_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -386,5 +386,5 @@ TEST_F(IdentityDrama, lone_founder_is_stopped_by_a_stranger_until_its_operator_s
   EXPECT_EQ(status(0).out_of_service, "");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -3,7 +3,7 @@
 #include "tests/sim/storage_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -256,5 +256,5 @@ TEST_F(ImageDrama, writes_go_on_while_an_image_travels) {
   EXPECT_EQ(read(lagging, 1, Level::none), std::to_string(value_));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -6,7 +6,7 @@
 #include <string>
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 struct Process {
   explicit Process(unsigned pauses = 0) : pauses_per_1k(pauses) {}
@@ -123,5 +123,5 @@ TEST(SimLanes, what_a_job_owns_is_destroyed_with_the_process) {
   EXPECT_TRUE(watch.expired());
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

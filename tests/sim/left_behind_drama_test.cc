@@ -4,7 +4,7 @@
 #include "tests/sim/recovery_story.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 class LeftBehind : public RecoveryStory {
  protected:
@@ -218,5 +218,5 @@ TEST_F(LeftBehind, members_that_go_while_machines_fail) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

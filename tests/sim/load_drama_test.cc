@@ -3,7 +3,7 @@
 #include "tests/sim/member_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -82,5 +82,5 @@ TEST_F(LoadDrama, what_has_a_key_is_done_once_beyond_a_load) {
   EXPECT_NE(count->body.find("[[0]]"), std::string::npos) << count->body;
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

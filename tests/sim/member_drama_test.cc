@@ -3,7 +3,7 @@
 #include "tests/sim/member_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -358,5 +358,5 @@ TEST_F(MembersDrama, id_of_a_member_that_answers_is_taken) {
             "another id");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

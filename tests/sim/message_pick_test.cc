@@ -5,7 +5,7 @@
 #include "wire/frames.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 std::string frame_of(wire::FrameBody body) {
   return wire::encode_frame(
@@ -42,5 +42,5 @@ TEST(MessagePick, refuses_what_can_never_come) {
   EXPECT_FALSE((MessagePick{.type = "vote", .nth = 0}.check()));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

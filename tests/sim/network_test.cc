@@ -6,7 +6,7 @@
 #include <vector>
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 struct Net {
   explicit Net(SimNetwork::Options options) : network(queue, trace, Rng(7), options) {
@@ -95,5 +95,5 @@ TEST(SimNetwork, drops_what_exceeds_the_bound_of_a_link) {
   EXPECT_EQ(net.arrived.size(), 3U);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -6,7 +6,7 @@
 #include "sim/run/report.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 TEST(SimOptions, reads_seeds_and_ranges) {
   const auto one = parse_sim_options({"--seed", "42"});
@@ -87,5 +87,5 @@ TEST(SweepReport, keeps_the_smallest_violated_seed_and_warns_without_teeth) {
   EXPECT_NE(describe(sum).find("warning: no stale read"), std::string::npos);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -6,7 +6,7 @@
 #include "storage/log_format.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Body = decltype(raft::Message::body);
 
@@ -126,5 +126,5 @@ TEST(Answer, reads_rows_counters_errors_and_the_index) {
   EXPECT_EQ(to_integer(std::string("7x")), std::nullopt);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -6,7 +6,7 @@
 #include "tests/sim/member_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -128,5 +128,5 @@ TEST_F(QueueDrama, without_its_key_a_batch_would_happen_twice) {
   EXPECT_TRUE(doubled);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

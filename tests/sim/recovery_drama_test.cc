@@ -3,7 +3,7 @@
 #include "tests/sim/recovery_story.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -355,5 +355,5 @@ TEST_F(RecoveryDrama, one_that_was_left_out_is_told_so) {
       << violation() << world->progress_text();
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -5,7 +5,7 @@
 #include "tests/sim/member_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -338,5 +338,5 @@ TEST_F(RemovalDrama, a_place_that_has_waited_does_not_follow_a_newer_one_that_is
   EXPECT_EQ(violation(), "");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -4,7 +4,7 @@
 #include "tests/sim/storage_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 class RepairDrama : public StorageDrama {
  protected:
@@ -109,5 +109,5 @@ TEST_F(RepairDrama, node_without_a_vote_file_that_can_be_read_does_not_try) {
   EXPECT_NE(started.error().text.find("vote"), std::string::npos) << started.error().text;
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -7,7 +7,7 @@
 #include "sim/judges/differential.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 // Of a request for just these statements, without a time limit and in the usual form.
 std::uint64_t seed_of(std::string_view body, bool transaction) {
@@ -64,5 +64,5 @@ TEST(ReplayedReads, a_short_read_does_not_time_out) {
   EXPECT_FALSE(passes(at(2), R"({"error":"query timeout"})"));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

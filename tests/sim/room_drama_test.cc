@@ -3,7 +3,7 @@
 #include "tests/sim/member_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -165,5 +165,5 @@ TEST_F(RoomDrama, writes_are_taken_again_after_a_checkpoint_that_found_no_room_a
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -6,7 +6,7 @@
 #include "sim/run/marathon.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 TEST(RunSeed, the_same_seed_gives_the_same_hash) {
   for (const std::uint64_t seed : {3, 4, 5}) {
@@ -63,5 +63,5 @@ TEST(Marathon, lasts_its_hours_and_finds_keys_that_are_forgotten) {
   EXPECT_EQ(with_bug.violation->rule, "a key executed twice");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

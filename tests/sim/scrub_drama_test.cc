@@ -4,7 +4,7 @@
 #include "tests/sim/storage_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 class ScrubDrama : public StorageDrama {
  protected:
@@ -132,5 +132,5 @@ TEST_F(ScrubDrama, a_damaged_batch_of_the_log_is_left_behind) {
   EXPECT_EQ(violation(), "");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -2,7 +2,7 @@
 #include "tests/sim/member_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 class SettingsDrama : public MemberDrama {
  protected:
@@ -89,5 +89,5 @@ TEST_F(SettingsDrama, founders_with_other_settings_do_not_agree) {
   EXPECT_TRUE(status(0).waits_for.contains("other settings (-fk)")) << status(0).waits_for;
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

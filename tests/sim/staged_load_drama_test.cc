@@ -6,7 +6,7 @@
 #include "tests/sim/member_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -141,5 +141,5 @@ TEST_F(StagedLoadDrama, without_its_key_a_load_would_be_denied) {
   EXPECT_TRUE(is_denied);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

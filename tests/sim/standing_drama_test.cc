@@ -3,7 +3,7 @@
 #include "tests/sim/drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 class StandingDrama : public Drama {
  protected:
@@ -43,5 +43,5 @@ TEST_F(StandingDrama, a_follower_that_is_cut_off_is_not_fresh) {
   EXPECT_EQ(objection(follower, {}), "");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

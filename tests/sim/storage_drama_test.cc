@@ -6,7 +6,7 @@
 #include "base/bugs.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -323,5 +323,5 @@ TEST_F(StorageDrama, snapshots_for_their_own_sake_are_not_counted_and_put_none_o
   EXPECT_EQ(status.snapshots, 2u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

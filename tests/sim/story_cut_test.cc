@@ -5,7 +5,7 @@
 #include <algorithm>
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 const StoryStep kOneForward{.deed = Deed::repeat, .who = Who::follower, .message = "forward"};
 const Story kChronicle{.steps = {{.deed = Deed::repeat, .one_in = 5},
@@ -59,5 +59,5 @@ TEST(StoryCut, what_breaks_nothing_is_told_as_it_was_and_says_so) {
   EXPECT_EQ(cut.story.steps.size(), 7u) << to_json(cut.story);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -13,7 +13,7 @@
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 const Story kLostLeader{{{.after = milliseconds(200), .deed = Deed::isolate, .who = Who::leader},
                          {.awaits_leader = true, .after = milliseconds(300), .deed = Deed::mend}}};
@@ -165,5 +165,5 @@ TEST(Story, is_written_from_an_ordinary_seed_that_fails) {
   EXPECT_FALSE(tell_story(story, 1, {}).violation) << "not without the bug";
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -5,7 +5,7 @@
 #include <string>
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 struct Process {
   EventQueue queue;
@@ -89,5 +89,5 @@ TEST(Gate, nothing_of_a_dead_process_runs) {
   EXPECT_EQ(p.order, "a");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

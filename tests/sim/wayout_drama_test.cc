@@ -4,7 +4,7 @@
 #include "tests/sim/storage_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -260,5 +260,5 @@ TEST_F(Readiness, bug_ready_behind_image_says_so_before) {
   EXPECT_TRUE(ready_behind_its_image());
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

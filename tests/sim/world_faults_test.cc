@@ -5,7 +5,7 @@
 #include "tests/sim/member_drama.h"
 
 namespace lockstep::sim {
-namespace {
+namespace THIS_FILE {
 
 using Level = check::Level;
 
@@ -124,5 +124,5 @@ TEST_F(WorldFaults, all_find_together_whatever_else_fails) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -5,7 +5,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 std::string words(int first, int count) {
   return "INSERT INTO f(w) SELECT group_concat('w'||((i*7919+" + std::to_string(first) +
@@ -63,5 +63,5 @@ TEST_P(Alone, rows_returned_between_change_nothing) {
 INSTANTIATE_TEST_SUITE_P(Modules, Alone, testing::Values("fts4", "fts5"),
                          [](const auto& tested) { return std::string(tested.param); });
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

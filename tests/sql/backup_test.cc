@@ -14,7 +14,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 using Sqlite = std::unique_ptr<sqlite3, int (*)(sqlite3*)>;
 
@@ -179,5 +179,5 @@ TEST_F(Backup, a_dump_of_some_tables_has_what_is_theirs) {
   EXPECT_EQ(show(*none), "?!no such table: nowhere");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

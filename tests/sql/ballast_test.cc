@@ -6,7 +6,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::uint64_t kMiB = 1u << 20;
 
@@ -65,5 +65,5 @@ TEST(Ballast, is_not_taken_where_there_is_plenty_or_too_little) {
   EXPECT_FALSE(has_ballast(little));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -5,7 +5,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 struct Trap {
   const char* name;
@@ -257,5 +257,5 @@ TEST(Refusals, what_leaves_the_file_or_stays_in_a_connection) {
   EXPECT_EQ(rig.query({"PRAGMA journal_mode"}), "journal_mode [] 'wal'");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -15,7 +15,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr const char* kFiles[] = {kMainName, kWalName, kSumsNames[0], kSumsNames[1], "manifest"};
 constexpr DatabaseOptions kOptions{.seed = 5, .cache_pages = 6};
@@ -303,5 +303,5 @@ TEST(BitFlip, every_one_in_the_main_file_is_found_by_a_scrub) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

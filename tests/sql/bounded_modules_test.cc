@@ -11,7 +11,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 std::string times(int count, const std::string& word) {
   std::string text;
@@ -122,5 +122,5 @@ TEST(BoundedModules, fts4_functions_end_soon) {
   EXPECT_EQ(rig.run({"INSERT INTO t SELECT offsets(f)" + found + "'two'"}), "(1,1)");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -16,7 +16,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 // A connection that has SQLite's own functions under the names own_instr and so on.
 class Stock {
@@ -357,5 +357,5 @@ TEST(Bounded, work_of_functions_counts) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

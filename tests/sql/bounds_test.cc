@@ -11,7 +11,7 @@
 #include "tests/sql/sync_module.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr char kNumbers[] =
     "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 60) ";
@@ -341,5 +341,5 @@ TEST(Bounds, a_module_that_fails_at_the_end_fails_its_request_alone) {
   EXPECT_EQ(apart.content(), together.content());
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

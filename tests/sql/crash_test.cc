@@ -9,7 +9,7 @@
 #include "tests/sql/scenario.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 enum class Verdict { completed, exact, wrong };
 
@@ -130,5 +130,5 @@ TEST(Crash, switchable_bugs_are_caught) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

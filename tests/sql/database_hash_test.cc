@@ -12,7 +12,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::size_t kPage = 4096;
 
@@ -198,5 +198,5 @@ TEST(DatabaseHash, leaves_out_what_differs) {
   EXPECT_GT(found.unused, 0u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -9,7 +9,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 // Applies `commands` in batches drawn from `rng`; restarts and checkpoints in between if asked.
 std::vector<std::string> apply_all(Rig& rig, const std::vector<std::string>& commands, Rng rng,
@@ -293,5 +293,5 @@ TEST(Determinism, tables_of_pragmas_are_the_same_or_refused) {
   EXPECT_EQ(rig.query({"SELECT count(*)>5 AS x FROM pragma_module_list"}), "x [] 1");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

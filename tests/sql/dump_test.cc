@@ -12,7 +12,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 std::string dump_command(const std::vector<std::string>& tables) {
   std::vector<Param> names;
@@ -192,5 +192,5 @@ TEST(Dump, costs_as_much_as_there_are_tables_and_nothing_once_nobody_wants_it) {
   EXPECT_LT(cost(rig, &demand), few / 10);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

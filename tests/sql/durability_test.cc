@@ -7,7 +7,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 TEST(DurablePoint, a_failed_sync_is_the_last_word) {
   Rig rig;
@@ -204,5 +204,5 @@ TEST(Checkpoint, keeps_the_wal_until_the_manifest_needs_it_no_more) {
   EXPECT_GT(database.status().wal_bytes, before);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

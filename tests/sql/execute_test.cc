@@ -5,7 +5,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr char kFoo[] = "CREATE TABLE foo (id INTEGER NOT NULL PRIMARY KEY, name TEXT)";
 
@@ -302,5 +302,5 @@ TEST(Execute, a_new_column_may_have_a_rule) {
   EXPECT_EQ(rig.query({"SELECT b, c FROM t"}), "b,c [,] 1,2");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

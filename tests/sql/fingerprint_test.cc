@@ -4,7 +4,7 @@
 #include <sqlite3.h>
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 TEST(Fingerprint, names_what_sqlite_was_built_from) {
   const SqliteBuild build = sqlite_build();
@@ -28,5 +28,5 @@ TEST(Fingerprint, is_equal_only_if_all_of_it_is) {
   EXPECT_NE(to_string(one), to_string(other));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -9,7 +9,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr char kRows[] =
     "CREATE TABLE t(v UNIQUE); INSERT INTO t WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x+1 "
@@ -83,5 +83,5 @@ TEST(ForeignFile, the_table_of_keys_stays_or_is_refused) {
   EXPECT_NE(forged.find("sqlite_lockstep_keys"), std::string::npos) << forged;
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

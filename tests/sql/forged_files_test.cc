@@ -10,7 +10,7 @@
 #include "wire/joined_command.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 class ForgedFiles : public testing::Test {
  protected:
@@ -167,5 +167,5 @@ TEST_F(ForgedFiles, remembered_keys_are_as_they_are_written_here) {
   EXPECT_EQ(rig.run({"INSERT INTO old VALUES(1)"}, {.key = "ours"}), "(1,1)");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -8,7 +8,7 @@
 #include "sql/wal_format.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::uint64_t kFrameBytes = kWalFrameHeaderBytes + kPageBytes;
 
@@ -138,5 +138,5 @@ TEST(FrameSums, the_switchable_bug_serves_it) {
   switch_bug_on(Bug::none);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

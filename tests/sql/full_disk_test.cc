@@ -7,7 +7,7 @@
 #include "tests/sql/scenario.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 bool is_no_space(const Error& error) {
   return error.code == Errc::no_space;
@@ -229,5 +229,5 @@ TEST(Full, table_of_row_ids_is_an_answer_and_no_full_disk) {
   EXPECT_EQ(shown, (std::vector<std::string>{"!database or disk is full", "(1,1)"}));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

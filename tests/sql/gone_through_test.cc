@@ -5,7 +5,7 @@
 #include "tests/sql/same_answer.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 struct Story {
   const char* name;
@@ -163,5 +163,5 @@ INSTANTIATE_TEST_SUITE_P(Stories, GoneThrough, testing::Range<std::size_t>(0, st
                            return std::string(stories()[tested.param].name);
                          });
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

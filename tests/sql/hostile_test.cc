@@ -5,7 +5,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 // What the data's own doing makes malformed: an index on an expression that has another value
 // since. It fails the statements that meet it, alike on every replica, and no node.
@@ -72,5 +72,5 @@ TEST(Hostile, nesting_is_bounded) {
   EXPECT_EQ(rig.query({"SELECT json_extract(json('[[[7]]]'),'$[0][0][0]') AS c"}), "c [] 7");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -9,7 +9,7 @@
 #include "tests/sql/image_source.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 using Files = std::map<std::string, std::string>;
 
@@ -190,5 +190,5 @@ TEST(ImageCrash, switchable_bug_is_caught) {
   EXPECT_GT(found, 0u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -7,7 +7,7 @@
 #include "tests/sql/image_source.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 raft::Entry insert(std::uint64_t index) {
   return entry(index, command({"INSERT INTO t VALUES(randomblob(3000))"}, {.seed = index}));
@@ -181,5 +181,5 @@ TEST(Image, replaces_a_database_that_is_damaged_or_absent) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -11,7 +11,7 @@
 #include "base/rng.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 struct Known {
   std::uint64_t hash = 0;
@@ -67,5 +67,5 @@ RC_GTEST_PROP(KeyIndexProperty, knows_what_a_map_knows, (const std::vector<std::
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

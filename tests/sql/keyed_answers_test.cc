@@ -11,7 +11,7 @@
 #include "wire/joined_command.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr char kAdd[] = "UPDATE n SET v = v + 1";
 
@@ -270,5 +270,5 @@ TEST(AnswerCodec, refuses_what_is_no_answer) {
   EXPECT_FALSE(decode_answer(bytes + '\0'));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -9,7 +9,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr char kRows[] =
     "CREATE TABLE t(v UNIQUE); INSERT INTO t WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x+1 "
@@ -254,5 +254,5 @@ TEST_F(Loader, replicas_are_equal_however_entries_are_batched) {
   EXPECT_EQ(live(true), live(false));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

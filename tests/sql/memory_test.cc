@@ -20,7 +20,7 @@
 #endif
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr char kTooMuch[] = "INSERT INTO t SELECT length(hex(zeroblob(20000000)))";
 // Rows stand in the table when it fails.
@@ -136,5 +136,5 @@ TEST(Memory, loads_that_lack_it_end_no_process) {
   EXPECT_GT(failed, 10u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -5,7 +5,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 TEST(Modules, fts5_writes_and_searches) {
   Rig rig;
@@ -169,5 +169,5 @@ TEST(Modules, a_statement_is_cut_at_the_same_step_whatever_they_remember) {
   EXPECT_LT(cut, 118u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -6,7 +6,7 @@
 #include "sql/connection.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 // Two hundred thousand arguments each, and the answers of all of them as one number, which is part
 // of the contract: tests/CMakeLists.txt has it checked also as if by a machine of 2008.
@@ -18,5 +18,5 @@ TEST(Numbers, are_those_of_every_machine) {
   EXPECT_EQ(sqlite3_close(db), SQLITE_OK);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

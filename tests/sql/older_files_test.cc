@@ -10,7 +10,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 std::string unpacked(const std::string& name) {
   std::ifstream file(LOCKSTEP_TEST_DATA "/sql/sqlite-3.40.1/" + name + ".zst", std::ios::binary);
@@ -73,5 +73,5 @@ TEST_F(OlderFiles, are_sound_and_take_writes) {
   EXPECT_EQ(rig.query({"PRAGMA integrity_check"}), "integrity_check [] 'ok'");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -11,7 +11,7 @@
 #include "sql/vfs.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 std::string page_of(std::uint64_t seed) {
   Rng rng(seed);
@@ -326,5 +326,5 @@ TEST(PageSums, are_made_for_a_file_that_came_whole) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

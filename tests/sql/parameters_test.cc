@@ -4,7 +4,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 using namespace std::string_literals;
 using namespace std::string_view_literals;
@@ -81,5 +81,5 @@ TEST(Parameters, a_cached_statement_forgets_its_bindings) {
   EXPECT_EQ(rig.query({"SELECT * FROM t WHERE a=9"}), "a,b [,] 9,null");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

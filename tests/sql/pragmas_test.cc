@@ -7,7 +7,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 // A PRAGMA that a new SQLite brings has to be judged.
 TEST(Pragmas, each_that_sqlite_knows_is_known) {
@@ -137,5 +137,5 @@ TEST_P(ForeignKeys, cannot_be_changed_inside_a_transaction) {
 
 INSTANTIATE_TEST_SUITE_P(Pragmas, ForeignKeys, testing::Bool());
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

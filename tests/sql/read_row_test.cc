@@ -4,7 +4,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr char kCount[] = "SELECT count(*) AS n FROM t";
 
@@ -104,5 +104,5 @@ TEST(Trial, a_short_read_passes_though_a_long_schema_has_changed) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -7,7 +7,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr char kHeavy[] = "SELECT length(zeroblob(20000000) || 'x') < 0 AS v";
 
@@ -57,5 +57,5 @@ TEST_F(HeavyReads, have_no_row_of_gigabytes) {
   EXPECT_EQ(show(ask(repeated(2000)).value()), "?!result too large");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

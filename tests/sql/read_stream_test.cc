@@ -5,7 +5,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr char kRows[] =
     "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x+1 FROM c WHERE x<1000) SELECT x, 'row' "
@@ -117,5 +117,5 @@ TEST(ReadStream, time_that_a_client_takes_does_not_count) {
   EXPECT_TRUE(interruption.is_late());
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

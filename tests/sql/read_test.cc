@@ -6,7 +6,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr char kFoo[] = "CREATE TABLE foo (id INTEGER NOT NULL PRIMARY KEY, name TEXT)";
 constexpr char kRefused[] = "?!attempt to change database via query operation";
@@ -227,5 +227,5 @@ TEST(Query, failure_of_the_disk_is_no_answer) {
   EXPECT_EQ(result.error().code, Errc::io);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -5,7 +5,7 @@
 #include "tests/sql/same_answer.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 std::string number(int i) {
   return std::to_string(i);
@@ -76,5 +76,5 @@ TEST(Remembered, views_behind_full_text_cost_as_where_they_were_not_used) {
                    "INSERT INTO t VALUES(2,2)", 800);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -6,7 +6,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::size_t kEntries = 40;
 
@@ -66,5 +66,5 @@ TEST_F(Results, of_entries_that_run_alone_are_bounded_too) {
   EXPECT_LE(bytes_of(*applied), 200'000U);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -5,7 +5,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 struct Story {
   const char* name;
@@ -97,5 +97,5 @@ TEST(RoomAfterRestart, begins_with_the_pages_that_are_there) {
 INSTANTIATE_TEST_SUITE_P(Stories, Room, testing::ValuesIn(stories()),
                          [](const auto& story) { return std::string(story.param.name); });
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -5,7 +5,7 @@
 #include "tests/sql/same_answer.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 std::string number(int i) {
   return std::to_string(i);
@@ -110,5 +110,5 @@ TEST(SchemaCost, text_of_the_schema_has_a_bound) {
   EXPECT_EQ(same_answer({}, {views}, {rename, "INSERT INTO t VALUES(1)"}), kTooLong + "; (1,1)");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -7,7 +7,7 @@
 #include "sql/module_table.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 std::string shown(std::string_view sql) {
   const ModuleText module = module_text(sql);
@@ -56,5 +56,5 @@ TEST(SchemaText, tells_where_the_text_of_an_index_is) {
   EXPECT_FALSE(ModuleTable("CREATE VIRTUAL TABLE t USING fts5(a, content=\"b\")").keeps_no_text());
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -4,7 +4,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 std::string insert(int value, std::optional<bool> foreign_keys) {
   return command({"INSERT INTO child VALUES(" + std::to_string(value) + ")"},
@@ -64,5 +64,5 @@ TEST(Settings, reads_show_what_is_in_force) {
   EXPECT_EQ(rig.query({"PRAGMA foreign_keys"}, {.foreign_keys = false}), "foreign_keys [] 0");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

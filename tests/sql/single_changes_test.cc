@@ -8,7 +8,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr RequestLimits kLimits{
     .steps_max = 99'000, .memory_bytes_max = 2u << 20, .result_bytes_max = 20'000};
@@ -136,5 +136,5 @@ TEST_P(SingleChanges, are_the_same_alone_together_and_with_a_savepoint) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, SingleChanges, testing::Range(1, 9));
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -5,7 +5,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 TEST(Sqlite, is_the_pinned_one) {
   EXPECT_STREQ(sqlite3_libversion(), "3.46.1");
@@ -63,5 +63,5 @@ TEST(Sqlite, knows_what_it_learned_since_2022) {
   EXPECT_EQ(rig.query({"SELECT group_concat(x) AS x FROM t"}), "x [] '5,2,a string'");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

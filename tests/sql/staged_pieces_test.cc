@@ -16,7 +16,7 @@
 #include "wire/compression.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::int64_t kNow = 1'700'000'000'000;
 constexpr char kRows[] =
@@ -294,5 +294,5 @@ TEST_F(StagedPiecesTest, of_a_file_whose_index_names_another_table_are_refused) 
       "not write");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

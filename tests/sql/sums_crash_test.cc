@@ -15,7 +15,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr DatabaseOptions kOptions{.seed = 5, .cache_pages = 8};
 
@@ -274,5 +274,5 @@ TEST(SumsCrash, finds_the_switchable_bug) {
   EXPECT_GT(tally.false_alarms, 0);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

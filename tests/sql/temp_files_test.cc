@@ -7,7 +7,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 // About 40 MB of different values.
 constexpr char kMuch[] =
@@ -74,5 +74,5 @@ TEST(TempFiles, of_a_late_read_are_given_up_and_the_next_question_is_answered) {
   EXPECT_TRUE(rig.is_read_only({many}));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

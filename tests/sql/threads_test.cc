@@ -10,7 +10,7 @@
 #include "tests/sql/thread_disk.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr char kWhole[] = "sum(v),count(*),min(length(b)) [,,] 0,3,3000; sum(v) [] 0";
 
@@ -234,5 +234,5 @@ TEST_F(Threads, retiring_ends_an_endless_query) {
   EXPECT_EQ(shown, std::string("?!") + kReadInterrupted);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -5,7 +5,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 constexpr std::uint64_t kRowBytes = 3000;
 constexpr std::uint64_t kRows = 6000;
@@ -60,5 +60,5 @@ TEST_F(Vacuum, does_without_the_file_where_the_disk_is_full) {
   expect_whole();
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

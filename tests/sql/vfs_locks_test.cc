@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 TEST(FileLocks, one_writer_and_no_new_readers_while_one_waits) {
   LockTable table;
@@ -59,5 +59,5 @@ TEST(Regions, keep_their_address_and_start_as_zeros) {
   EXPECT_EQ(table.map(a, 0, false), nullptr);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -8,7 +8,7 @@
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 struct Files {
   std::string main;
@@ -63,5 +63,5 @@ TEST(WalFold, what_does_not_match_its_checksum_ends_it) {
   EXPECT_EQ(*disk.contents("main"), files.main);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

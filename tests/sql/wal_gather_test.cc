@@ -7,7 +7,7 @@
 #include <vector>
 
 namespace lockstep::sql {
-namespace {
+namespace THIS_FILE {
 
 using Writes = std::vector<std::pair<std::uint64_t, std::size_t>>;  // offset and length
 constexpr std::uint64_t kFrame = 24 + 4096;
@@ -66,5 +66,5 @@ TEST_F(Gather, a_full_disk_loses_nothing_and_lets_what_is_committed_be_read) {
   EXPECT_EQ(writes_, (Writes{{at(5), kFrame}}));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::sql

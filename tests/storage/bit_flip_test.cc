@@ -11,7 +11,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using namespace test;
 using sim::SimDisk;
@@ -180,5 +180,5 @@ TEST(BitFlipSlots, in_a_manifest_gives_the_same_or_is_told) {
   EXPECT_GT(flips, 2000u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

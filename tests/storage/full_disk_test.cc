@@ -10,7 +10,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using namespace test;
 using sim::SimDisk;
@@ -212,5 +212,5 @@ TEST(FullDisk, a_first_start_is_tried_again) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

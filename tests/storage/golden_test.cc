@@ -14,7 +14,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using namespace test;
 using sim::SimDisk;
@@ -221,5 +221,5 @@ TEST(Golden, manifest_of_version_1) {
   EXPECT_EQ((*Manifest::open(old))->current(), manifest_state());
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

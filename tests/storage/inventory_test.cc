@@ -8,7 +8,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using Names = std::vector<std::string>;
 
@@ -96,5 +96,5 @@ TEST_F(Folder, an_empty_manifest_beside_a_log_is_not_its_own) {
   EXPECT_EQ(check_folder(disk_, false).error().code, Errc::refused);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

@@ -6,7 +6,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using namespace test;
 using sim::Loss;
@@ -141,5 +141,5 @@ TEST(LogCrash, a_failed_sync_is_final_and_nothing_acknowledged_is_lost) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

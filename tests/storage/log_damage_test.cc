@@ -10,7 +10,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using namespace test;
 using sim::SimDisk;
@@ -309,5 +309,5 @@ TEST_F(LogDamage, bug_middle_corruption_cut_drops_good_segments) {
   EXPECT_EQ(disk_->list()->size(), 1u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

@@ -8,7 +8,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using namespace test;
 
@@ -270,5 +270,5 @@ TEST(LogCutOnly, a_headless_segment_without_batches_is_made_up_for_by_the_next) 
   expect_corrupt(bench, 0);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

@@ -7,7 +7,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using namespace test;
 
@@ -121,5 +121,5 @@ TEST_F(LogImage, takes_effect_whole_or_not_at_all) {
   }
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

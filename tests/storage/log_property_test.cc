@@ -7,7 +7,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using namespace test;
 
@@ -56,5 +56,5 @@ RC_GTEST_PROP(LogProperty, equals_a_vector, ()) {
   RC_ASSERT(equals(open_log(disk), model));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

@@ -7,7 +7,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using namespace test;
 using sim::Loss;
@@ -296,5 +296,5 @@ TEST(LogRepairDrawn, ends_with_the_same_log_or_with_a_refusal) {
   EXPECT_LT(refused, 500u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

@@ -9,7 +9,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using namespace test;
 using sim::Loss;
@@ -173,5 +173,5 @@ TEST(LogReset, bug_reset_removes_log_first_loses_it_in_a_crash) {
   EXPECT_TRUE(lost);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

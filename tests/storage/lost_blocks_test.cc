@@ -10,7 +10,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using namespace test;
 using sim::SimDisk;
@@ -110,5 +110,5 @@ TEST_F(LostBlocks, no_segment_takes_the_place_of_another) {
   EXPECT_EQ(bench_.disk().contents(segment_name(4)), "promised");
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

@@ -10,7 +10,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using namespace test;
 using sim::SimDisk;
@@ -286,5 +286,5 @@ TEST(SegmentName, round_trips_and_rejects_others) {
   EXPECT_EQ(segment_sequence("tmp.log-0000000000000abc"), std::nullopt);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

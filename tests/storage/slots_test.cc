@@ -12,7 +12,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using sim::Loss;
 using sim::SimDisk;
@@ -307,5 +307,5 @@ TEST(Manifest, is_not_a_vote_file) {
   EXPECT_EQ(Manifest::open(disk).error().code, Errc::corrupt);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

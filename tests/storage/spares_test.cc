@@ -11,7 +11,7 @@
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {
-namespace {
+namespace THIS_FILE {
 
 using namespace test;
 using sim::Loss;
@@ -313,5 +313,5 @@ TEST(Spares, what_recovery_shows_is_durable_whatever_stands_behind_it) {
   EXPECT_GT(shown, 10u);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::storage

@@ -20,7 +20,7 @@
 #include "tls/secret.h"
 
 namespace lockstep::tls {
-namespace {
+namespace THIS_FILE {
 
 using State = Channel::State;
 
@@ -393,5 +393,5 @@ TEST_F(ChannelTest, the_end_of_a_certificate_is_known) {
   EXPECT_FALSE(context(client_)->expires());
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::tls

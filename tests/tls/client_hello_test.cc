@@ -10,7 +10,7 @@
 #include "tls/channel.h"
 
 namespace lockstep::tls {
-namespace {
+namespace THIS_FILE {
 
 using State = Channel::State;
 
@@ -49,5 +49,5 @@ TEST(ClientHello, a_client_that_knows_thousands_of_groups_is_not_listened_to) {
   EXPECT_EQ(state_with(2000), State::failed);
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::tls

@@ -9,7 +9,7 @@
 #include "generators.h"
 
 namespace lockstep::wire {
-namespace {
+namespace THIS_FILE {
 
 // A command that owns its strings, for round trips.
 struct OwnedParameter {
@@ -235,5 +235,5 @@ TEST(Commands, counts_beyond_the_bytes_reserve_nothing) {
   EXPECT_FALSE(decode_command(bytes));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::wire

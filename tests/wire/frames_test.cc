@@ -13,7 +13,7 @@
 #include "generators.h"
 
 namespace lockstep::wire {
-namespace {
+namespace THIS_FILE {
 
 RC_GTEST_PROP(Frames, decode_inverts_encode, ()) {
   const Frame frame = any_frame();
@@ -225,5 +225,5 @@ TEST(Frames, entry_indexes_do_not_wrap) {
   EXPECT_FALSE(decode_frame(bytes));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::wire

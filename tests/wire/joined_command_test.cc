@@ -6,7 +6,7 @@
 #include <vector>
 
 namespace lockstep::wire {
-namespace {
+namespace THIS_FILE {
 
 std::string with(const std::vector<std::string>& texts, bool transaction = false) {
   CommandWriter writer(CommandKind::execute, transaction, false, {});
@@ -49,5 +49,5 @@ TEST(JoinedCommand, keys_are_ordered_as_their_numbers_and_nobody_else_s) {
   EXPECT_FALSE(is_numbered(std::string(9, '\0')));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::wire

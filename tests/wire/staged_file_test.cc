@@ -6,7 +6,7 @@
 #include "wire/compression.h"
 
 namespace lockstep::wire {
-namespace {
+namespace THIS_FILE {
 
 TEST(StagedFile, golden_bytes_of_a_piece) {
   using namespace std::string_literals;
@@ -64,5 +64,5 @@ TEST(Compression, unpacks_to_its_size_only) {
   EXPECT_FALSE(decompress(packed, plain.size() + 1));
 }
 
-}  // namespace
+}  // namespace THIS_FILE
 }  // namespace lockstep::wire
