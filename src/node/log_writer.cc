@@ -104,14 +104,16 @@ void LogWriter::pump() {
       }));
 }
 
-// Once for each segment: where there is no room for it, the log can do without.
+// Once for each segment, and one at a time: where there is no room for it, the log can do without.
 void LogWriter::write_ahead(storage::SpareAhead spare) {
-  if (spare.name == ahead_) return;
+  if (spare.name == ahead_ || writing_ahead_ || spare_) return;
+  writing_ahead_ = true;
   ahead_ = spare.name;
   env::run_on(
       env_.lanes, {env::LaneKind::image, 0},
       [&disk = env_.disk, spare] { return storage::write_spare(disk, spare); },
       life_.guard([this, spare](const Status& written) {
+        writing_ahead_ = false;
         if (written)
           spare_ = spare;
         else if (written.error().code != Errc::no_space)

@@ -65,7 +65,8 @@ class LogWriter {
   std::uint64_t bytes_written_ = 0;
   bool busy_ = false;
   bool disk_full_ = false;
-  std::string ahead_;                         // the last spare that was asked for
+  std::string ahead_;  // the last spare that was asked for
+  bool writing_ahead_ = false;
   std::optional<storage::SpareAhead> spare_;  // is written; for the next job
   Lifeline life_;
 };

@@ -241,6 +241,19 @@ TEST_F(ImageDrama, log_is_kept_no_longer_than_an_image_would_be) {
   EXPECT_LT(kept(), 100u);
 }
 
+// Each segment asked for a spare, and all but the last that were written belonged to nobody.
+TEST_F(ImageDrama, spares_do_not_pile_up_behind_a_busy_image_lane) {
+  Swarm swarm = calm_swarm();
+  swarm.node.log.segment_bytes = 32u << 10;
+  begin(swarm, 1);
+  Machine& leader = world->machine(*world->leader());
+  leader.stall(env::LaneKind::image, seconds(5));
+  write_many(leader.number(), 60);
+  world->run_for(seconds(6));
+  const auto is_ahead = [](const std::string& name) { return name.starts_with("tmp.spare-ahead"); };
+  EXPECT_EQ(std::ranges::count_if(leader.disk().names(), is_ahead), 1);
+}
+
 TEST_F(ImageDrama, writes_go_on_while_an_image_travels) {
   begin(3);
   const std::size_t lagging = follower();
