@@ -13,7 +13,7 @@ namespace lockstep::sim {
 namespace {
 
 constexpr Duration kHour = std::chrono::hours(1);
-constexpr Duration kBound = std::chrono::minutes(10);
+constexpr Duration kMarathonBound = std::chrono::minutes(10);
 // Elections, heartbeats and faults take so many times as long as in other runs.
 constexpr int kSlower = 12;
 // More than 10,000 a day, or few.
@@ -46,9 +46,9 @@ Swarm draw_marathon(const Rng& rng, bool is_busy) {
 }
 
 void judge_count(World& world, KeyedCounter& counter, std::size_t machine) {
-  const TimePoint end = world.now() + kBound;
+  const TimePoint end = world.now() + kMarathonBound;
   // The read may meet damage, which is then repaired.
-  while (world.now() < end && converge(world, kBound) && !world.is_lost(machine)) {
+  while (world.now() < end && converge(world, kMarathonBound) && !world.is_lost(machine)) {
     auto response = world.ask(
         machine, dump_request("SELECT n FROM counter WHERE id = 1", check::Level::linearizable));
     const Answer answer =
@@ -71,7 +71,7 @@ void live_an_hour(World& world, Nemesis& nemesis, KeyedCounter& counter, std::si
   world.run_for(storm);
   if (world.violations().any()) return;
   world.heal();
-  if (!world.run_until([&counter] { return counter.is_idle(); }, kBound))
+  if (!world.run_until([&counter] { return counter.is_idle(); }, kMarathonBound))
     return world.violations().report(world.now(), "no progress",
                                      "keys get no answer; " + world.progress_text());
   // Some of what the nemesis has begun ends by its own timers.
@@ -90,7 +90,7 @@ SeedReport run_marathon(std::uint64_t seed, unsigned hours, const RunOptions& op
   Nemesis nemesis(world);
   KeyedCounter counter(world);
   world.start();
-  if (converge(world, kBound) && !set_up(world, kBound))
+  if (converge(world, kMarathonBound) && !set_up(world, kMarathonBound))
     world.violations().report(world.now(), "no progress", "the tables cannot be created");
   for (unsigned hour = 0; hour < hours && !world.violations().any(); ++hour)
     live_an_hour(world, nemesis, counter, is_busy ? kBusyHour : kQuietHour);

@@ -24,6 +24,9 @@
 #include "sim/run/marathon.h"
 #include "sim/run/story_world.h"
 
+// Writes the profile, in a build that takes one (ci/tune).
+extern "C" [[gnu::weak]] void __gcov_dump();
+
 namespace lockstep::sim {
 namespace {
 
@@ -118,6 +121,7 @@ void ask_for_huge_pages() {
     if (options.last_seed - seed < stride) break;
   }
   std::fflush(nullptr);
+  if (__gcov_dump != nullptr) __gcov_dump();
   _exit(0);
 }
 

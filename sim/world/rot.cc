@@ -16,14 +16,14 @@
 namespace lockstep::sim {
 namespace {
 
-struct Place {
+struct RotPlace {
   std::string file;
   std::uint64_t offset = 0;  // of 4 KiB
 };
 
 // Where batches of the log stand (storage/log_format.h), in the order of the log.
-std::vector<Place> batches_of(Machine& machine) {
-  std::vector<Place> batches;
+std::vector<RotPlace> batches_of(Machine& machine) {
+  std::vector<RotPlace> batches;
   for (const std::string& name : machine.disk().names()) {
     if (!name.starts_with("log-")) continue;
     const std::string bytes = machine.disk().contents(name).value_or("");
@@ -40,8 +40,8 @@ std::vector<Place> batches_of(Machine& machine) {
 }
 
 // Any page of the database, and of its checksums.
-std::vector<Place> pages_of(Machine& machine) {
-  std::vector<Place> pages;
+std::vector<RotPlace> pages_of(Machine& machine) {
+  std::vector<RotPlace> pages;
   for (const std::string& name : machine.disk().names()) {
     if (!name.starts_with("db.sqlite") && !name.starts_with("sums-")) continue;
     const std::uint64_t size = machine.disk().contents(name).value_or("").size();
@@ -51,8 +51,8 @@ std::vector<Place> pages_of(Machine& machine) {
 }
 
 // Each copy of a small state without which the other one still holds it.
-std::vector<Place> spare_slots_of(Machine& machine) {
-  std::vector<Place> slots;
+std::vector<RotPlace> spare_slots_of(Machine& machine) {
+  std::vector<RotPlace> slots;
   const auto vote = machine.disk().contents("vote");
   const auto manifest = machine.disk().contents("manifest");
   if (!vote || !manifest) return slots;
@@ -78,16 +78,16 @@ std::vector<Place> spare_slots_of(Machine& machine) {
 
 // A write that was lost at the very end of a log cannot be told from one that was never made, nor a
 // small state whose newest copy was from one that never had it.
-bool may_vanish(const Place& place) {
+bool may_vanish(const RotPlace& place) {
   return !place.file.starts_with("log-") ||
          !excluded("writes of log, vote or manifest that vanish");
 }
 
 // True: something else stands there now, every bit of which somebody has written.
-bool displace(SimDisk& disk, const Place& place, const std::vector<Place>& places, Trace& trace,
-              Rng& rng) {
+bool displace(SimDisk& disk, const RotPlace& place, const std::vector<RotPlace>& places,
+              Trace& trace, Rng& rng) {
   if (rng.chance(1, 3)) {
-    const Place& other = places[rng.below(places.size())];
+    const RotPlace& other = places[rng.below(places.size())];
     if (other.file != place.file || !disk.misplace(place.file, other.offset, place.offset))
       return false;
     trace.count(Sign::misplaced_write);
@@ -103,7 +103,7 @@ bool displace(SimDisk& disk, const Place& place, const std::vector<Place>& place
 bool World::rot(std::size_t number, Rng& rng) {
   Machine& machine = *machines_[number];
   const bool in_use = machine.running() || machine.repairing();
-  std::vector<Place> places;
+  std::vector<RotPlace> places;
   // Rows stand at the end of a page; what lies before them is often nothing.
   std::uint64_t within = rng.chance(2, 3) ? 4095 - rng.below(128) : rng.below(4096);
   const std::uint64_t kind = rng.below(8);
@@ -119,7 +119,7 @@ bool World::rot(std::size_t number, Rng& rng) {
   }
   if (places.empty()) places = pages_of(machine);
   if (places.empty()) return false;
-  const Place& place = places[rng.below(places.size())];
+  const RotPlace& place = places[rng.below(places.size())];
   const std::uint64_t offset = place.offset + within;
   const auto bit = static_cast<unsigned>(rng.below(8));
   const bool slot = place.file == "vote" || place.file == "manifest";
