@@ -11,7 +11,7 @@
 namespace lockstep::chaos {
 namespace {
 
-constexpr const char* kTable = "inet lockstep_chaos";
+constexpr const char* kChaosTable = "inet lockstep_chaos";
 
 Result<std::string> list() {
   return run_tool({"nft", "list", "table", "inet", "lockstep_chaos"});
@@ -63,7 +63,7 @@ Result<std::string> Firewall::cut(Cut cut, const std::vector<std::string>& other
       "table {0}\ndelete table {0}\ntable {0} {{\n"
       "chain heard {{\ntype filter hook input priority 0;\n{1}}}\n"
       "chain said {{\ntype filter hook output priority 0;\n{2}}}\n}}\n",
-      kTable, in, out);
+      kChaosTable, in, out);
   TRY(run_tool({"nft", "-f", "-"}, script));
   return list();
 }
@@ -78,7 +78,7 @@ Result<std::uint64_t> Firewall::hits() const {
 }
 
 Status Firewall::heal() const {
-  TRY(run_tool({"nft", "-f", "-"}, fmt::format("table {0}\ndelete table {0}\n", kTable)));
+  TRY(run_tool({"nft", "-f", "-"}, fmt::format("table {0}\ndelete table {0}\n", kChaosTable)));
   if (list()) return fail(Errc::io, "nft: the table is still there");
   return {};
 }

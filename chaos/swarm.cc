@@ -127,19 +127,19 @@ void print_totals(const Totals& totals) {
 }  // namespace
 
 int run_swarm(const SwarmOptions& options) {
-  using Clock = std::chrono::steady_clock;
+  using Steady = std::chrono::steady_clock;
   struct Going {
     std::uint64_t seed = 0;
     std::string folder;
-    Clock::time_point began;
+    Steady::time_point began;
   };
-  const auto began = Clock::now();
+  const auto began = Steady::now();
   std::map<pid_t, Going> going;
   Totals totals;
   std::uint64_t started = 0;
   // A bug is to be looked at, not to be buried under the next run.
   const auto goes_on = [&] {
-    const bool has_time = Clock::now() - began + options.run_length <= options.length;
+    const bool has_time = Steady::now() - began + options.run_length <= options.length;
     return (started == 0 || has_time) && !is_bug(totals.worst.cause);
   };
   while (goes_on() || !going.empty()) {
@@ -155,7 +155,7 @@ int run_swarm(const SwarmOptions& options) {
         std::fprintf(stderr, "%s\n", pid.error().text.c_str());
         return static_cast<int>(Cause::infrastructure);
       }
-      going[*pid] = {seed, folder, Clock::now()};
+      going[*pid] = {seed, folder, Steady::now()};
     }
     const auto ended = going.find(::waitpid(-1, nullptr, 0));
     if (ended == going.end()) continue;
@@ -165,7 +165,7 @@ int run_swarm(const SwarmOptions& options) {
     // Not within the run, whose namespaces have no network to fetch a judge from.
     if (options.foreign && summary.verdict.cause == Cause::none)
       summary.verdict = judge_folder(run.folder, options.foreign);
-    print_run(run.seed, summary, run.folder, Clock::now() - run.began);
+    print_run(run.seed, summary, run.folder, Steady::now() - run.began);
     count(totals, summary);
     // The last one stays, for who wants to see a report.
     std::error_code ignored;

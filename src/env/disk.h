@@ -41,6 +41,8 @@ class File {
   // Cuts or extends (with zeros) to `size`. Not durable before sync().
   virtual Status truncate(std::uint64_t size) = 0;
   virtual Result<std::uint64_t> size() = 0;
+  // Nobody will read these bytes again: the disk and its cache may have their room back.
+  virtual void discard(std::uint64_t /*offset*/, std::uint64_t /*bytes*/) {}
 };
 
 enum class OpenMode {

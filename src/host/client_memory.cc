@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <sys/resource.h>
 #include <algorithm>
 #include <fstream>
 
@@ -22,6 +23,10 @@ std::uint64_t machine_memory() {
     std::uint64_t limit = 0;
     // The word "max" is no number, and no limit.
     if (std::ifstream(name) >> limit) bytes = std::min(bytes, limit);
+  }
+  for (const auto resource : {RLIMIT_AS, RLIMIT_DATA}) {
+    rlimit limit{};
+    if (::getrlimit(resource, &limit) == 0) bytes = std::min<std::uint64_t>(bytes, limit.rlim_cur);
   }
   return bytes;
 }

@@ -5,7 +5,7 @@
 
 namespace lockstep::host {
 
-// What this process may have: the machine's memory, or what its control group is allowed.
+// What this process may have: the machine's memory, or what its control group or ulimit allows.
 std::uint64_t machine_memory();
 
 // A quarter of that, at least 256 MiB.

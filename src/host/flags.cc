@@ -225,9 +225,8 @@ const std::vector<Flag>& flags() {
       boolean("write-queue-tx", "of a queued write all statements take effect, or none",
               &Config::write_queue_tx),
       {"max-memory", "bytes",
-       "memory for requests and answers of all clients together, and as much again for reads that "
-       "hold over 16 MiB (default: a quarter of the "
-       "machine's, at least 256 MiB)",
+       "memory for the requests, reads and answers of all clients together (default: a quarter of "
+       "the machine's, at least 256 MiB)",
        set_max_memory, [](const Config&) { return std::string(); }},
       {"compress-snap-transport", "", "accepted; images of the database are always sent compressed",
        set_compression, [](const Config&) { return std::string("true"); }},

@@ -54,7 +54,7 @@ void HttpClients::next_in_line() {
 }
 
 void HttpClients::make_room() {
-  while (held_ > options.held_bytes_max) {
+  while (held_ > may_hold()) {
     if (HttpSession* const asking = longest(Doing::sending)) {
       asking->turn_away();
     } else if (HttpSession* const taking = longest(Doing::taking);
@@ -68,7 +68,7 @@ void HttpClients::make_room() {
 }
 
 std::shared_ptr<void> HttpClients::take_memory(std::uint64_t bytes) {
-  while (held_ + bytes > options.held_bytes_max) {
+  while (held_ + bytes > may_hold()) {
     HttpSession* const asking = longest(Doing::sending);
     if (asking == nullptr || asking->held() <= bytes) return nullptr;
     asking->turn_away();

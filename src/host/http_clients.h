@@ -16,6 +16,7 @@
 #include "api/handler.h"
 #include "base/time.h"
 #include "host/http_message.h"
+#include "sql/memory_budget.h"
 
 namespace lockstep::host {
 
@@ -29,6 +30,8 @@ struct HttpOptions {
   // What is held of all requests and answers at one time. Beyond it the longest request that is
   // still being sent gets 503; and if there is none, the longest answer that is not taken is cut.
   std::uint64_t held_bytes_max = 1u << 30;
+  // Of as many bytes, if they are shared with reads.
+  std::shared_ptr<sql::MemoryBudget> memory = {};
   // Beyond: idle clients go, else the new ones wait in the kernel's queue.
   std::size_t connections_max = 8192;
   // Who is told of refused handshakes; with one, api::Request::client says who asks. Outlives the
@@ -64,7 +67,10 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   [[nodiscard]] bool full() const { return connected_ >= options.connections_max; }
 
   // A session holds `now` bytes instead of `before`.
-  void hold(std::uint64_t before, std::uint64_t now) { held_ += now - before; }
+  void hold(std::uint64_t before, std::uint64_t now) {
+    held_ += now - before;
+    if (options.memory) options.memory->connections_hold(held_);
+  }
   [[nodiscard]] std::uint64_t held() const { return held_; }
   // See api::HandlerOptions::take_memory. Longer requests that are still being sent give way.
   [[nodiscard]] std::shared_ptr<void> take_memory(std::uint64_t bytes);
@@ -95,6 +101,9 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   std::function<void()> drained;
 
  private:
+  [[nodiscard]] std::uint64_t may_hold() const {
+    return options.memory ? options.memory->left_for_connections() : options.held_bytes_max;
+  }
   void next_in_line();
   void watch_waiting();
   void find_departed();

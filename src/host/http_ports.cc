@@ -23,9 +23,12 @@ Result<std::shared_ptr<Credentials>> open_credentials(LogSink& log, const Config
 }
 
 // The longest body is held twice when its request is in work, as what came and as what it says.
-HttpOptions http_options(const Config& config, std::size_t connections_max, api::Audit* audit) {
-  HttpOptions options{
-      .held_bytes_max = config.max_memory, .connections_max = connections_max, .audit = audit};
+HttpOptions http_options(const Config& config, std::shared_ptr<sql::MemoryBudget> memory,
+                         std::size_t connections_max, api::Audit* audit) {
+  HttpOptions options{.held_bytes_max = config.max_memory,
+                      .memory = std::move(memory),
+                      .connections_max = connections_max,
+                      .audit = audit};
   options.body_bytes_max = std::min(options.body_bytes_max, config.max_memory / 2);
   return options;
 }
@@ -60,13 +63,15 @@ Result<std::unique_ptr<HttpPorts>> HttpPorts::open(Loop& loop, LogSink& log, con
                                                    std::size_t connections_max, api::Audit* audit,
                                                    HttpServer::Handle handle) {
   std::unique_ptr<HttpPorts> ports(new HttpPorts);
+  ports->budget_ = std::make_shared<sql::MemoryBudget>(config.max_memory);
   TRY_ASSIGN(ports->credentials_, open_credentials(log, config));
   TRY_ASSIGN(const HostPort address, parse_host_port(config.http_addr));
   TRY_ASSIGN(const Listening socket, listen_on(address));
   ports->port_ = socket.port;
   ports->memory_ = config.max_memory;
   ports->api_ = std::make_unique<HttpServer>(
-      loop, log, socket, http_options(config, connections_max, audit), handle, ports->credentials_);
+      loop, log, socket, http_options(config, ports->budget_, connections_max, audit), handle,
+      ports->credentials_);
   if (!config.http_unix_socket.empty()) {
     TRY_ASSIGN(ports->socket_file_, SocketFile::listen_at(config.http_unix_socket));
     ports->api_->listen_in_clear(ports->socket_file_->socket());

@@ -33,6 +33,8 @@ class HttpPorts {
   [[nodiscard]] std::uint16_t port() const { return port_; }
   // Null: plain HTTP.
   [[nodiscard]] const std::shared_ptr<Credentials>& credentials() const { return credentials_; }
+  // What the API's connections draw on, for reads to share.
+  [[nodiscard]] const std::shared_ptr<sql::MemoryBudget>& budget() const { return budget_; }
   // Fills in what is about clients.
   void describe(api::ProcessFacts& facts) const;
 
@@ -40,6 +42,7 @@ class HttpPorts {
   HttpPorts() = default;
 
   std::shared_ptr<Credentials> credentials_;
+  std::shared_ptr<sql::MemoryBudget> budget_;
   std::unique_ptr<HttpServer> api_;
   std::unique_ptr<SocketFile> socket_file_;  // where it listens too; null: there is none
   std::unique_ptr<HttpServer> probes_;       // null: there is none

@@ -112,6 +112,7 @@ node::NodeOptions NodeLife::options_of_this_life() const {
   auto options = node_options(options_.config, options_.advertised,
                               Rng(options_.seed).derive("life", lives_).next());
   options.recover_members = options_.recover_members;
+  options.database.memory = options_.memory;
   options.new_cluster = options_.new_cluster;
   options.may_join = !options_.config.join.empty();
   options.was_member = was_member_;

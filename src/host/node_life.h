@@ -32,6 +32,7 @@ class NodeLife {
     Config config;
     Advertised advertised;
     std::uint64_t seed = 0;
+    std::shared_ptr<sql::MemoryBudget> memory = {};  // see sql::DatabaseOptions
     ClusterId new_cluster = {};                    // the name of a cluster that this node may found
     std::function<api::HandlerOptions()> handler;  // for each life; `turns` is filled in here
     // Who this node is for those it asks for the way to the cluster; may be empty.

@@ -149,6 +149,11 @@ class PosixFile final : public env::File {
     return static_cast<std::uint64_t>(info.st_size);
   }
 
+  void discard(std::uint64_t offset, std::uint64_t bytes) override {
+    (void)::fallocate(fd_, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, static_cast<off_t>(offset),
+                      static_cast<off_t>(bytes));
+  }
+
  private:
   // Begins to write what is in the cache, as soon as the portion before is on its way no more.
   // Makes nothing durable; but a failure that it reports is not reported to a later sync again.

@@ -37,7 +37,6 @@
 #include "host/posix_disk.h"
 #include "host/recovery_file.h"
 #include "host/stderr_log.h"
-#include "sql/read_share.h"
 
 namespace lockstep::host {
 
@@ -97,7 +96,6 @@ struct Server::State {
         log({.raft = config.raft_log_level}, config.log_json ? LogFormat::json : LogFormat::text),
         signals(loop.io()) {
     if (config.max_memory == 0) config.max_memory = memory_for_clients(machine_memory());
-    sql::limit_memory_of_reads(config.max_memory);
   }
 
   Status set_up();
@@ -196,6 +194,7 @@ void Server::State::make_life() {
       NodeLife::Options{.config = config,
                         .advertised = advertised,
                         .seed = seed,
+                        .memory = http->budget(),
                         .new_cluster = draw_cluster(),
                         .handler = [this] { return handler_options(); },
                         .login = [this] { return users ? users->own_login() : std::nullopt; },

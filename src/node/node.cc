@@ -48,14 +48,7 @@ Status forget_impossible_term(Storage& storage) {
 Status open_log(env::Disk& disk, const NodeOptions& options, const storage::DurableState& durable,
                 Storage& storage) {
   auto vote = storage::VoteFile::open(disk, options.self);
-  if (!vote) {
-    Error error = about("vote file", std::move(vote).error());
-    if (error.code == Errc::corrupt)
-      error.text += std::string(storage::kWayOut) +
-                    ". If no other node has the data, delete the file \"vote\" and go on with this "
-                    "one by raft/peers.json";
-    return std::unexpected(std::move(error));
-  }
+  if (!vote) return std::unexpected(about("vote file", std::move(vote).error()));
   storage::LogOptions log_options = options.log;
   log_options.durable = storage::covered_by(durable);
   auto log = storage::RaftLog::open(disk, log_options);

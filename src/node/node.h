@@ -96,8 +96,9 @@ struct NodeOptions {
   std::uint64_t durable_point_entries = 8192;
   std::uint64_t checkpoint_wal_bytes = 4u << 20;
   std::uint64_t log_keep_entries = 10'240;
-  // More log than the database is long, or than this many bytes, is kept for nobody: an image costs
-  // less. So long it is held for a node that takes an image, until that has caught up.
+  // More log than a quarter of the database, or than this many bytes, is kept for nobody: an image
+  // costs less. For a node that takes an image, as much as that is long is held until it has caught
+  // up.
   std::uint64_t held_log_bytes_min = 256u << 20;
   // A write-ahead file longer than this ends the long reads and the image transfers that hold it
   // back; at twice the length new writes are refused.

@@ -72,6 +72,8 @@ Result<std::unique_ptr<Repair>> Repair::plan(env::Env env, const NodeOptions& op
   const auto& kept = vote->cluster();
   if (kept.recovering) repair->cluster_ = kept.recovered_from;
   if (!kept.id.is_nil()) repair->cluster_ = kept.id;
+  // A start that met damage has written nothing, and the log is about to rely on the manifest.
+  if (storage::look_at_manifest(env.disk)) TRY(storage::Manifest::open(env.disk));
   auto found = look_at_log(env.disk);
   if (!found.damage) return std::unexpected(std::move(found.damage).error());
   repair->durable_ = found.durable;

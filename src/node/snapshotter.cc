@@ -15,6 +15,9 @@ constexpr Duration kRetryPause = milliseconds(200);
 constexpr std::uint64_t kRestartFactor = 4;
 // What the log may keep is not cut more finely than to this part.
 constexpr std::uint64_t kLogGrains = 16;
+// A follower writes a byte of an image once; one of the log to a segment that it has filled with
+// zeros, to the write-ahead file and to the database.
+constexpr std::uint64_t kEntryCost = 4;
 
 }  // namespace
 
@@ -148,7 +151,7 @@ void Snapshotter::compact() {
   LogIndex base{limit.value - keep};
   if (!asked) {
     const std::uint64_t image = std::uint64_t{database_.status().pages} * sql::kPageBytes;
-    const std::uint64_t bytes = std::max(image, options_.keep_bytes_min);
+    const std::uint64_t bytes = std::max(image / kEntryCost, options_.keep_bytes_min);
     base = std::max(base, std::min(limit, log_lengths_.behind_which(bytes)));
   }
   if (base == LogIndex{}) return;

@@ -106,4 +106,22 @@ std::string Candidate::try_out(const std::function<std::string(sqlite3*, Authori
   return budget_.spent() ? "to check it takes too long" : said;
 }
 
+int Candidate::move_into(sqlite3* target) {
+  constexpr int kSteps = 32;
+  sqlite3_file* file = nullptr;
+  CHECK(sqlite3_file_control(handle(), "main", SQLITE_FCNTL_FILE_POINTER, &file) == SQLITE_OK);
+  sqlite3_backup* const copy = sqlite3_backup_init(target, "main", handle(), "main");
+  if (copy == nullptr) return sqlite3_extended_errcode(target);
+  // The first tells how many there are.
+  int code = sqlite3_backup_step(copy, in_file_ ? 1 : -1);
+  while (code == SQLITE_OK) {
+    // The write-ahead file grows into the room, on the disk and in its cache, that this one leaves.
+    const int pages = sqlite3_backup_pagecount(copy);
+    discard_temp_pages(file, static_cast<std::uint64_t>(pages - sqlite3_backup_remaining(copy)));
+    code = sqlite3_backup_step(copy, pages / kSteps + 1);
+  }
+  sqlite3_backup_finish(copy);
+  return code;
+}
+
 }  // namespace lockstep::sql

@@ -43,6 +43,9 @@ class Candidate {
   void vacuum(std::string& problem);
   // What `look` says, which sets to work what the file brings along: within the bounds.
   std::string try_out(const std::function<std::string(sqlite3*, Authorizer&)>& look);
+  // Makes it the content of that database, in one transaction, and is used up by that. SQLITE_DONE,
+  // or why not.
+  int move_into(sqlite3* target);
 
  private:
   using Handle = std::unique_ptr<sqlite3, int (*)(sqlite3*)>;

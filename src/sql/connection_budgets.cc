@@ -27,13 +27,13 @@ std::uint64_t Connection::steps_for(Duration timeout) const {
 
 bool Connection::is_too_little_for_rough(Duration timeout, std::uint64_t modules_text) const {
   constexpr std::uint64_t kEnoughSteps = 100'000;
-  constexpr std::uint64_t kEnoughBytes = 1 << 20;
+  constexpr std::uint64_t kRoughBytesMin = 1 << 20;
   // To connect to a table takes some 100 steps and bytes for each that declares it.
   constexpr std::uint64_t kPerByte = 200;
   const std::uint64_t steps = steps_for(timeout);
   if (timeout > Duration::zero() && steps < kEnoughSteps) return true;
   return modules_text != 0 && (steps < kEnoughSteps + modules_text * kPerByte ||
-                               limits_.memory_bytes_max < kEnoughBytes + modules_text * kPerByte);
+                               limits_.memory_bytes_max < kRoughBytesMin + modules_text * kPerByte);
 }
 
 void Connection::limit(Duration timeout, const wire::Room& room) {
@@ -48,8 +48,8 @@ void Connection::limit(Duration timeout, const wire::Room& room) {
                             room.pages_max);
   const unsigned writes = room.writes_max;
   const bool few = rough && writes > 0;
-  constexpr unsigned kShare = static_cast<unsigned>(kRoughShare);
-  lockstep_sqlite3_let_write(few ? std::max(1U, writes / kShare) : writes, rough ? 1 : 0);
+  constexpr unsigned kWritesShare = static_cast<unsigned>(kRoughShare);
+  lockstep_sqlite3_let_write(few ? std::max(1U, writes / kWritesShare) : writes, rough ? 1 : 0);
 }
 
 void Connection::unlimit_writes() {

@@ -24,6 +24,8 @@
 
 namespace lockstep::sql {
 
+class MemoryBudget;
+
 // What one request may cost, with or without a db_timeout: an endless one would hold up every node
 // for good, and one that fills a node's memory or disk would do so on all. What a request does is
 // the same everywhere, and so are these: cluster settings, constants of the format.
@@ -50,6 +52,8 @@ struct DatabaseOptions {
   // Of a read's results so much is held at a time, and so much before any of it is sent.
   std::uint64_t part_bytes = 64u << 10;
   std::uint64_t whole_bytes = 1u << 20;
+  // What heavy reads draw on; null: they have only their own limits.
+  std::shared_ptr<MemoryBudget> memory = {};
   // How long Checkpoint::restart_wal holds the writer for reads to end that are in the way.
   Duration restart_patience = milliseconds(20);
   // Set once a statement asks for the time, or for a random number; null: nobody wants to know.

@@ -12,7 +12,6 @@
 namespace lockstep::sql {
 namespace {
 
-constexpr std::uint64_t kFrameBytes = kWalFrameHeaderBytes + kPageBytes;
 // SQLite uses the page with this byte of the file for locks, and never writes it.
 constexpr std::uint32_t kLockPage = 0x40000000 / kPageBytes + 1;
 // Of a trunk: the next one, the number of leaves, the leaves.

@@ -66,7 +66,6 @@ std::unique_ptr<env::File> FrameSums::guard(std::unique_ptr<env::File> wal) {
 FrameSums::Extent FrameSums::extent_at(std::uint64_t offset) {
   if (offset < kWalHeaderBytes)
     return {.sums = headers_, .frame = 0, .begin = 0, .end = kWalHeaderBytes};
-  constexpr std::uint64_t kFrameBytes = kWalFrameHeaderBytes + kPageBytes;
   const std::uint64_t number = (offset - kWalHeaderBytes) / kFrameBytes;
   const std::uint64_t begin = kWalHeaderBytes + number * kFrameBytes;
   const std::uint64_t page = begin + kWalFrameHeaderBytes;

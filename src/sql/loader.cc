@@ -48,18 +48,14 @@ std::string adapt(Candidate& candidate) {
 }
 
 // SQLITE_DONE, or why not.
-int replace_with(Connection& connection, const Candidate& candidate, const wire::Room& room) {
+int replace_with(Connection& connection, Candidate& candidate, const wire::Room& room) {
   const auto pages = connection.value_of("PRAGMA page_count");
   if (!pages) return sqlite3_extended_errcode(connection.handle());
   connection.limit({}, room);
   // What a statement may make it grow by bounds no file: that is as long as it is.
   constexpr unsigned kAnyGrowth = 1U << 31;
   lockstep_sqlite3_let_grow(connection.handle(), kAnyGrowth, room.pages_max);
-  sqlite3_backup* const copy =
-      sqlite3_backup_init(connection.handle(), "main", candidate.handle(), "main");
-  if (copy == nullptr) return sqlite3_extended_errcode(connection.handle());
-  const int code = sqlite3_backup_step(copy, -1);
-  sqlite3_backup_finish(copy);
+  const int code = candidate.move_into(connection.handle());
   Connection::unlimit_writes();
   return code;
 }

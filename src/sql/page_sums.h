@@ -46,11 +46,14 @@ class PageSums {
   // The same for a main file that came whole and verified from elsewhere, which is read once.
   // Success: the names are durable too. Before the first turn.
   static Status rebuild(env::Disk& disk, env::File& main);
-  // Opens both files and takes over the sums of the named one for a main file of `main_pages`
+  // Only reads: takes over the sums of the named file for a main file of `main_pages`
   // pages, except for pages that frames of the state hold. Errc::corrupt: the file is missing or
   // damaged, or the main file lacks pages. Before the first turn.
   Status load(env::Disk& disk, std::uint8_t named, std::uint32_t main_pages,
               const WalContents& wal);
+  // After load(), before store(): makes the other file if it is missing; its name is not durable
+  // yet.
+  Status open_files(env::Disk& disk);
   // At the end of a complete checkpoint, when the main file's `main_pages` pages are durable: makes
   // the sums of now durable in the file that is not `named`, and returns its number, for the
   // manifest to name. Errc::no_space: not done, may be tried again. Any other failure is final.
@@ -82,7 +85,6 @@ class PageSums {
   void set(std::uint32_t page, std::uint64_t sum);
   void extend(std::uint32_t pages);
   void cut(std::uint32_t pages);
-  Status open_files(env::Disk& disk);
   Status read_named(std::uint8_t named);
   Status match_length(std::uint8_t named, std::uint32_t main_pages, const WalContents& wal);
   Status write_dirty(SumsFile& target, std::uint64_t chunks);

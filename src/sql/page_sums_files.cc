@@ -50,8 +50,7 @@ Status PageSums::load(env::Disk& disk, std::uint8_t named, std::uint32_t main_pa
   auto found = disk.open(kSumsNames[named], env::OpenMode::existing);
   if (!found && found.error().code == Errc::not_found) return damaged(named, "missing");
   if (!found) return std::unexpected(std::move(found).error());
-  TRY(open_files(disk));
-  TRY(disk.sync_dir());  // the name of the other one, should it have been missing
+  files_[named].file = std::move(*found);
   TRY(read_named(named));
   TRY(match_length(named, main_pages, wal));
   // SQLite reads these pages from the WAL; here a checkpoint that a crash cut short may have left
@@ -73,7 +72,8 @@ Status PageSums::read_named(std::uint8_t named) {
   for (std::uint64_t number = 0; number < bytes / kSumsChunkBytes; ++number) {
     TRY(env::read_exactly(*source.file, number * kSumsChunkBytes, buffer));
     auto sums = decode_sums_chunk(number, buffer);
-    if (!sums) return std::unexpected(std::move(sums).error());
+    if (!sums)
+      return fail(sums.error().code, std::string(kSumsNames[named]) + ": " + sums.error().text);
     for (std::uint64_t i = 0; i < kSumsPerChunk; ++i)
       if ((*sums)[i] != SumTable::kUnknown)
         set(static_cast<std::uint32_t>(number * kSumsPerChunk + i + 1), (*sums)[i]);

@@ -1,16 +1,14 @@
-// ReadShare: what one read has of the memory that all reads of the process may hold together, in
+// ReadShare: what one read has of the memory for clients (sql/memory_budget.h), in
 // SQLite and in the row that each is at. A row may be hundreds of megabytes long and take three
 // steps, so neither lanes nor steps bound that. A light read needs no share; a heavy one has it
-// before it allocates, and until it ends. The only heavy one gets what its own limits allow.
+// before it allocates, and until it ends.
 #pragma once
 
 #include <cstdint>
 
 namespace lockstep::sql {
 
-// For the process, as SQLite's allocator is (sql/memory.h). Any thread; until then there is no
-// bound.
-void limit_memory_of_reads(std::uint64_t bytes);
+class MemoryBudget;
 
 // Its reader's lane only.
 class ReadShare {
@@ -18,9 +16,10 @@ class ReadShare {
   // Enough to sort, too.
   static constexpr std::uint64_t kLightBytes = 16u << 20;
 
-  // One that is on trial gets none, and is light only up to a megabyte.
-  explicit ReadShare(bool on_trial)
-      : on_trial_(on_trial), covered_(on_trial ? 1u << 20 : kLightBytes) {}
+  // One that is on trial gets none, and is light only up to a megabyte. `budget` outlives it; null:
+  // there is no bound.
+  ReadShare(MemoryBudget* budget, bool on_trial)
+      : budget_(budget), on_trial_(on_trial), covered_(on_trial ? 1u << 20 : kLightBytes) {}
   ~ReadShare();
   ReadShare(const ReadShare&) = delete;
   ReadShare& operator=(const ReadShare&) = delete;
@@ -33,6 +32,7 @@ class ReadShare {
  private:
   bool grow(std::uint64_t bytes);
 
+  MemoryBudget* const budget_;
   const bool on_trial_;
   std::uint64_t covered_;
   std::uint64_t taken_ = 0;

@@ -22,7 +22,7 @@ constexpr std::uint64_t kLightBytesMax = 4u << 20;
 constexpr std::uint64_t kCacheKeptFor = 1u << 20;
 
 constexpr char kNoShare[] =
-    "server busy: other reads hold the memory that this one needs; try again later";
+    "server busy: others hold the memory that this read needs; try again later";
 
 // Of its texts and blobs, which SQLite need not hold: zeros, and one value in many columns.
 std::uint64_t length_of_row(sqlite3_stmt* statement) {
@@ -125,7 +125,7 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
       return CommandResult{.statements = {}, .error = begun.error().text};
     }
   }
-  Found found{.asker = asker};
+  Found found{.asker = asker, .share = {memory_.get(), asker.trial_steps > 0}};
   if (asker.stream != nullptr) asker.stream->begin();
   connection_->meter().draw_on(&found.share);
   const Status done = read_statements(*command, found);

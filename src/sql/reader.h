@@ -34,6 +34,7 @@ class ConnectionReader final : public Reader {
  private:
   ConnectionReader(std::unique_ptr<Connection> connection, const DatabaseOptions& options)
       : connection_(std::move(connection)),
+        memory_(options.memory),
         part_bytes_(options.part_bytes),
         whole_bytes_(options.whole_bytes) {
     connection_->budget().watch(&interruption_);
@@ -43,7 +44,7 @@ class ConnectionReader final : public Reader {
   // What the query under way has found, and not given to its stream yet.
   struct Found {
     const Asker& asker;
-    ReadShare share{asker.trial_steps > 0};
+    ReadShare share;
     CommandResult result{};
     std::uint64_t bytes = 0;  // in it
     std::uint64_t given = 0;  // before
@@ -66,6 +67,7 @@ class ConnectionReader final : public Reader {
   Interruption interruption_;
   std::unique_ptr<Connection> connection_;
   StatementCache cache_;
+  const std::shared_ptr<MemoryBudget> memory_;
   const std::uint64_t part_bytes_;
   const std::uint64_t whole_bytes_;
   SharedWord<bool> is_heavy_ = false;  // the query, when it last gave a part

@@ -39,6 +39,7 @@ Result<std::unique_ptr<env::File>> open_empty(env::Disk& disk, const char* name)
 // Whatever stands there is what an earlier creation left unfinished.
 Status create(DatabaseFiles& files, const DatabaseOptions& options, storage::Manifest& manifest) {
   env::Disk& disk = files.disk();
+  TRY(manifest.settle(disk));
   TRY(disk.open(kMainName, OpenMode::create));
   TRY(claim(disk, kMainName));
   TRY_ASSIGN(auto main, open_empty(disk, kMainName));
@@ -76,16 +77,21 @@ Result<std::unique_ptr<env::File>> open_state_file(env::Disk& disk, const char* 
 }
 
 // Without frames in the state there is nothing to lose: a connection of SQLite outside of this
-// process, opened while no node ran, deletes an empty WAL when it is closed.
+// process, opened while no node ran, deletes an empty WAL when it is closed. Then: null.
 Result<std::unique_ptr<env::File>> open_wal(env::Disk& disk, const storage::DurableState& state) {
   auto wal = open_state_file(disk, kWalName);
   if (wal || wal.error().code != Errc::corrupt) return wal;
   if (state.wal_frames > 0)
     return fail(Errc::corrupt,
                 wal.error().text + ": did another program open db.sqlite while no node ran?");
-  TRY_ASSIGN(wal, disk.open(kWalName, OpenMode::create));
-  TRY(disk.sync_dir());
-  return wal;
+  return nullptr;
+}
+
+// Another database under the name of ours differs there.
+Status check_first_page(DatabaseFiles& files) {
+  TRY_ASSIGN(const auto main, files.open(kMainName));
+  std::string page(kPageBytes, '\0');
+  return env::read_exactly(*main, 0, page);
 }
 
 }  // namespace
@@ -96,18 +102,18 @@ Result<std::unique_ptr<storage::Manifest>> open_manifest(env::Disk& disk) {
     if (auto is_new = storage::check_new_folder(names); !is_new)
       return fail(is_new.error().code, "the data folder " + is_new.error().text);
   }
-  return storage::Manifest::open(disk);
+  return storage::Manifest::open_unsettled(disk);
 }
 
 Status recover_files(DatabaseFiles& files, const DatabaseOptions& options,
                      storage::Manifest& manifest) {
-  TRY(remove_temp_files(files.disk()));
   if (!manifest.current()) return create(files, options, manifest);
   if (manifest.current()->condemned) return fail(Errc::corrupt, kCondemnedText);
   TRY(claim(files.disk(), kMainName));
   if (manifest.current()->installing) {
     // Nobody is to find it under its new name before it is ours.
     TRY(claim(files.disk(), kStagedMain));
+    TRY(manifest.settle(files.disk()));
     TRY(finish_installation(files.disk(), manifest));
   }
   const storage::DurableState& state = *manifest.current();
@@ -117,7 +123,15 @@ Status recover_files(DatabaseFiles& files, const DatabaseOptions& options,
   TRY_ASSIGN(auto wal, open_wal(files.disk(), state));
   TRY_ASSIGN(const std::uint64_t main_bytes, main->size());
   if (main_bytes < kPageBytes) return fail(Errc::corrupt, "db.sqlite is too short");
-  TRY(recover_sums(files, state, *main, *wal));
+  TRY(recover_sums(files, state, *main, wal.get()));
+  TRY(check_first_page(files));
+  // They are the right files.
+  TRY(remove_temp_files(files.disk()));
+  TRY(files.page_sums().open_files(files.disk()));
+  if (wal == nullptr) {
+    TRY_ASSIGN(wal, files.disk().open(kWalName, OpenMode::create));
+  }
+  TRY(manifest.settle(files.disk()));  // and the names of these
   // Half a page, where a checkpoint found no room and then the process ended: the frames have it.
   if (state.wal_frames > 0 && main_bytes % kPageBytes != 0)
     TRY(main->truncate(main_bytes / kPageBytes * kPageBytes));

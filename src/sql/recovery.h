@@ -11,8 +11,8 @@
 
 namespace lockstep::sql {
 
-// The manifest, made if the folder is new. Errc::refused: it is missing where there is data;
-// nothing was changed.
+// The manifest, made if the folder is new, for recover_files() to settle. Errc::refused: it is
+// missing where there is data; nothing was changed.
 Result<std::unique_ptr<storage::Manifest>> open_manifest(env::Disk& disk);
 
 // Success: main file and WAL hold exactly manifest.current(), and the WAL nothing beyond. Creates

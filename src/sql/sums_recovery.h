@@ -12,7 +12,8 @@ namespace lockstep::sql {
 // through `files` is checked. `main` and `wal` are the plain files. Errc::corrupt: the WAL, the
 // file of page checksums or the main file's length is not what `state` names; nothing was changed.
 // Before the first turn.
+// Only reads. `wal` may be null where the state has no frames.
 Status recover_sums(DatabaseFiles& files, const storage::DurableState& state, env::File& main,
-                    env::File& wal);
+                    env::File* wal);
 
 }  // namespace lockstep::sql

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
+#include "sql/read_ahead.h"
 #include "sql/vfs.h"
 
 namespace lockstep::sql {
@@ -18,6 +20,8 @@ struct TempFile {
   std::uint64_t bytes = 0;          // its size
   HeldBlocks held{};                // a writer's, from when the disk was full
   KeptFile* kept = nullptr;
+  ReadAhead ahead{};
+  std::uint64_t discarded_to = kPageBytes;  // from the second page on
 };
 struct SqliteTempFile {
   sqlite3_file base;
@@ -59,7 +63,8 @@ int temp_close(sqlite3_file* base) {
 int read_disk(TempFile& file, std::uint64_t offset, std::span<char> buffer) {
   std::size_t there = 0;
   if (file.file != nullptr) {
-    auto got = file.file->read(offset, buffer);
+    CHECK(offset < kPageBytes || offset >= file.discarded_to);
+    auto got = file.ahead.read(*file.file, offset, buffer);
     if (!got) return failed(file.files, std::move(got).error(), SQLITE_IOERR_READ);
     there = *got;
   }
@@ -79,6 +84,7 @@ int temp_read(sqlite3_file* base, void* into, int bytes, sqlite3_int64 offset) {
 int write_disk(TempFile& file, std::uint64_t at, std::string_view buffer) {
   const bool held = file.file == nullptr || !file.held.empty();
   if (!held) {
+    file.ahead.forget();
     auto done = file.file->write(at, buffer);
     if (done) return SQLITE_OK;
     if (file.access != FileAccess::write || done.error().code != Errc::no_space)
@@ -107,6 +113,7 @@ int temp_write(sqlite3_file* base, const void* from, int bytes, sqlite3_int64 of
 int temp_truncate(sqlite3_file* base, sqlite3_int64 size) {
   TempFile& file = temp_of(base);
   if (file.file != nullptr) {
+    file.ahead.forget();
     auto done = file.file->truncate(static_cast<std::uint64_t>(size));
     if (!done) return failed(file.files, std::move(done).error(), SQLITE_IOERR_TRUNCATE);
   }
@@ -145,25 +152,25 @@ int temp_device_characteristics(sqlite3_file*) {
   return 0;
 }
 
-constexpr sqlite3_io_methods kMethods{.iVersion = 1,
-                                      .xClose = &temp_close,
-                                      .xRead = &temp_read,
-                                      .xWrite = &temp_write,
-                                      .xTruncate = &temp_truncate,
-                                      .xSync = &temp_sync,
-                                      .xFileSize = &temp_file_size,
-                                      .xLock = &temp_lock,
-                                      .xUnlock = &temp_lock,
-                                      .xCheckReservedLock = &temp_check_reserved_lock,
-                                      .xFileControl = &temp_file_control,
-                                      .xSectorSize = &temp_sector_size,
-                                      .xDeviceCharacteristics = &temp_device_characteristics,
-                                      .xShmMap = nullptr,
-                                      .xShmLock = nullptr,
-                                      .xShmBarrier = nullptr,
-                                      .xShmUnmap = nullptr,
-                                      .xFetch = nullptr,
-                                      .xUnfetch = nullptr};
+constexpr sqlite3_io_methods kTempMethods{.iVersion = 1,
+                                          .xClose = &temp_close,
+                                          .xRead = &temp_read,
+                                          .xWrite = &temp_write,
+                                          .xTruncate = &temp_truncate,
+                                          .xSync = &temp_sync,
+                                          .xFileSize = &temp_file_size,
+                                          .xLock = &temp_lock,
+                                          .xUnlock = &temp_lock,
+                                          .xCheckReservedLock = &temp_check_reserved_lock,
+                                          .xFileControl = &temp_file_control,
+                                          .xSectorSize = &temp_sector_size,
+                                          .xDeviceCharacteristics = &temp_device_characteristics,
+                                          .xShmMap = nullptr,
+                                          .xShmLock = nullptr,
+                                          .xShmBarrier = nullptr,
+                                          .xShmUnmap = nullptr,
+                                          .xFetch = nullptr,
+                                          .xUnfetch = nullptr};
 
 Result<std::unique_ptr<env::File>> open_nameless(env::Disk& disk, std::uint64_t number) {
   const std::string name = std::string(kTempPrefix) + std::to_string(number);
@@ -192,7 +199,7 @@ int open_temp_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sqli
                               .room = room,
                               .file = goes_on ? nullptr : std::move(*file),
                               .kept = kept};
-  target->base.pMethods = &kMethods;
+  target->base.pMethods = &kTempMethods;
   return SQLITE_OK;
 }
 
@@ -205,7 +212,16 @@ void open_kept_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sql
                               .file = std::move(kept.file),
                               .bytes = kept.bytes,
                               .held = std::move(kept.held)};
-  target->base.pMethods = &kMethods;
+  target->base.pMethods = &kTempMethods;
+}
+
+void discard_temp_pages(sqlite3_file* base, std::uint64_t last) {
+  CHECK(base->pMethods == &kTempMethods);
+  TempFile& file = temp_of(base);
+  const std::uint64_t end = last * kPageBytes;
+  if (file.file == nullptr || end <= file.discarded_to) return;
+  file.file->discard(file.discarded_to, end - file.discarded_to);
+  file.discarded_to = end;
 }
 
 std::uint64_t TempSpace::next_number() {

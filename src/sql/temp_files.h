@@ -69,4 +69,7 @@ int open_temp_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sqli
 void open_kept_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sqlite3_file* out,
                     KeptFile kept);
 
+// Of one that is open and holds a database: pages 2 to `last` will not be read again.
+void discard_temp_pages(sqlite3_file* file, std::uint64_t last);
+
 }  // namespace lockstep::sql

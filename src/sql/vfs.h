@@ -26,12 +26,14 @@
 #include "sql/page_sums.h"
 #include "sql/temp_files.h"
 #include "sql/vfs_locks.h"
+#include "sql/wal_format.h"
 #include "sql/wal_gather.h"
 #include "sql/wal_tail.h"
 
 namespace lockstep::sql {
 
 inline constexpr std::uint32_t kPageBytes = 4096;
+inline constexpr std::uint64_t kFrameBytes = kWalFrameHeaderBytes + kPageBytes;
 
 // The WAL-index header, as far as durability needs it (SQLite, "WAL-mode file format", 2.1).
 struct WalIndex {

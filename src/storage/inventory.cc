@@ -6,6 +6,7 @@
 
 #include "storage/at_rest.h"
 #include "storage/log_folder.h"
+#include "storage/log_replay.h"
 #include "storage/segment.h"
 #include "storage/vote_file.h"
 
@@ -50,13 +51,22 @@ Status unless_newer(const Result<T>& found) {
   return std::unexpected(found.error());
 }
 
-Status check_log_versions(env::Disk& disk) {
-  TRY_ASSIGN(const LogFolder folder, read_log_folder(disk));
+Status check_log_versions(const LogFolder& folder) {
   for (const SegmentFile& each : folder.segments) {
     if (each.header || each.header.error().code != Errc::invalid) continue;
     return fail(Errc::invalid, segment_name(each.sequence) + ": " + each.header.error().text);
   }
   return {};
+}
+
+// What does not even begin as a segment may still be one that nobody needs.
+Status check_segments(env::Disk& disk, const LogFolder& folder, const DurableState& state) {
+  if (std::ranges::all_of(folder.segments,
+                          [](const auto& each) { return each.header.has_value(); }))
+    return {};
+  TRY_ASSIGN(const Replayed replayed, replay_log(disk, covered_by(state)));
+  if (!replayed.damage) return {};
+  return fail(replayed.damage->code, "raft log: " + replayed.damage->text);
 }
 
 Status check_promises(const Names& names, const DurableState& state, bool untouched_vote,
@@ -110,7 +120,12 @@ Result<std::optional<DurableState>> check_folder(env::Disk& disk, bool recovers)
   const auto untouched_vote =
       has(names, VoteFile::kName) ? is_vote_untouched(disk) : Result<bool>(true);
   TRY(unless_newer(untouched_vote));
-  TRY(check_log_versions(disk));
+  TRY_ASSIGN(const LogFolder log, read_log_folder(disk));
+  TRY(check_log_versions(log));
+  if (!untouched_vote)
+    return fail(Errc::corrupt, "vote file: " + untouched_vote.error().text + std::string(kWayOut) +
+                                   ". If no other node has the data, delete the file \"vote\" and "
+                                   "go on with this one by raft/peers.json");
   if (!manifest) return std::nullopt;
   // A first start that was cut short; then nothing else can be there.
   if (!*manifest) {
@@ -121,9 +136,9 @@ Result<std::optional<DurableState>> check_folder(env::Disk& disk, bool recovers)
                                    std::string(kWayOut));
   }
   // Where no node was yet, none has promised anything.
-  if (!is_ownerless(**manifest))
-    TRY(check_promises(names, **manifest, untouched_vote.value_or(false), recovers));
+  if (!is_ownerless(**manifest)) TRY(check_promises(names, **manifest, *untouched_vote, recovers));
   TRY(check_database(names, **manifest));
+  TRY(check_segments(disk, log, **manifest));
   return *manifest;
 }
 

@@ -92,10 +92,21 @@ Manifest::Manifest(std::unique_ptr<State> state) : state_(std::move(state)) {}
 Manifest::~Manifest() = default;
 
 Result<std::unique_ptr<Manifest>> Manifest::open(env::Disk& disk) {
+  TRY_ASSIGN(auto manifest, open_unsettled(disk));
+  TRY(manifest->settle(disk));
+  return manifest;
+}
+
+Status Manifest::settle(env::Disk& disk) {
+  Slots& slots = state_->slots;
+  if (slots.version() < kManifestKind.version)
+    TRY(slots.store(current() ? encode(*current()) : ""));
+  return slots.settle(disk);
+}
+
+Result<std::unique_ptr<Manifest>> Manifest::open_unsettled(env::Disk& disk) {
   TRY_ASSIGN(Slots slots, Slots::open(disk, std::string(kManifestName), kManifestKind, {}));
   TRY_ASSIGN(const auto current, state_in(slots));
-  if (slots.version() < kManifestKind.version) TRY(slots.store(current ? encode(*current) : ""));
-  TRY(slots.settle(disk));
   return std::unique_ptr<Manifest>(
       new Manifest(std::make_unique<State>(State{std::move(slots), current})));
 }

@@ -53,6 +53,10 @@ class Manifest {
   // Creates an absent file (current() is then empty) or reads it. Errc::corrupt: both slots are
   // bad.
   static Result<std::unique_ptr<Manifest>> open(env::Disk& disk);
+  // The same in two steps, of which the first writes nothing to a file that is there. Before
+  // settle() nothing may be done that relies on current(): see Slots::settle().
+  static Result<std::unique_ptr<Manifest>> open_unsettled(env::Disk& disk);
+  Status settle(env::Disk& disk);
   ~Manifest();
   [[nodiscard]] const std::optional<DurableState>& current() const;
   // Success: durable. Errc::invalid: image_membership is too long, nothing was written. no_space

@@ -10,15 +10,30 @@ namespace {
 // The fastest level: links between nodes are quick, and a piece must not hold the lane for long.
 constexpr int kLevel = 1;
 
-}  // namespace
+// For pictures and what is encrypted: it looks for long repetitions alone, in a tenth of the time.
+constexpr int kCursoryLevel = -50;
+constexpr std::size_t kSampleBytes = 8u << 10;
 
-std::string compress(std::string_view plain) {
+std::string compress_at(int level, std::string_view plain) {
   std::string packed(ZSTD_compressBound(plain.size()), '\0');
   const std::size_t size =
-      ZSTD_compress(packed.data(), packed.size(), plain.data(), plain.size(), kLevel);
+      ZSTD_compress(packed.data(), packed.size(), plain.data(), plain.size(), level);
   CHECK(ZSTD_isError(size) == 0);
   packed.resize(size);
   return packed;
+}
+
+// By a sample from its middle, which does not lose a tenth.
+bool looks_packed(std::string_view plain) {
+  if (plain.size() < 16 * kSampleBytes) return false;
+  return compress_at(kLevel, plain.substr(plain.size() / 2, kSampleBytes)).size() >
+         kSampleBytes / 10 * 9;
+}
+
+}  // namespace
+
+std::string compress(std::string_view plain) {
+  return compress_at(looks_packed(plain) ? kCursoryLevel : kLevel, plain);
 }
 
 Result<std::string> decompress(std::string_view packed, std::size_t size) {

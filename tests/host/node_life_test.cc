@@ -14,6 +14,7 @@
 #include "host/peer_listener.h"
 #include "host/posix_disk.h"
 #include "host/tcp_peers.h"
+#include "tests/host/fillable_disk.h"
 #include "world.h"
 
 namespace lockstep::host {
@@ -48,7 +49,7 @@ struct Member {
   void start() {
     auto folder = open_data_folder(data);
     ASSERT_TRUE(folder) << folder.error().text;
-    disk = std::move(*folder);
+    disk = std::make_unique<FillableDisk>(std::move(*folder), "db.sqlite");
     peers = std::make_unique<TcpPeers>(loop, log, PeersOptions{.seed = ++starts});
     life = std::make_unique<NodeLife>(
         loop, log, *disk, *peers,
@@ -88,7 +89,7 @@ struct Member {
   Advertised advertised;
   std::unique_ptr<HttpServer> http;
   std::unique_ptr<PeerListener> port;
-  std::unique_ptr<PosixDisk> disk;
+  std::unique_ptr<FillableDisk> disk;
   std::unique_ptr<TcpPeers> peers;
   std::unique_ptr<NodeLife> life;
   std::uint64_t starts = 0;
@@ -184,7 +185,7 @@ class NodeLifeTest : public testing::Test {
   std::vector<std::unique_ptr<Member>> members_;
 };
 
-TEST_F(NodeLifeTest, a_node_that_is_sent_an_image_opens_again_by_itself) {
+TEST_F(NodeLifeTest, a_node_that_is_sent_an_image_opens_again_by_itself_once_there_is_room) {
   start_cluster(3);
   ASSERT_EQ(execute(member(0), "CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT)"),
             R"({"results":[{}]})");
@@ -197,6 +198,11 @@ TEST_F(NodeLifeTest, a_node_that_is_sent_an_image_opens_again_by_itself) {
 
   member(2).opened = member(2).closed = 0;
   member(2).start();
+  member(2).disk->full = true;
+  ASSERT_TRUE(run_until(loop_, [&] {
+    return member(2).log.contains("waits for room on the disk");
+  })) << member(2).failure;
+  member(2).disk->full = false;
   EXPECT_TRUE(run_until(loop_, [&] {
     return member(2).ready() && member(2).applied() >= member(0).applied();
   })) << member(2).failure;

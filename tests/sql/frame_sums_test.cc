@@ -10,8 +10,6 @@
 namespace lockstep::sql {
 namespace THIS_FILE {
 
-constexpr std::uint64_t kFrameBytes = kWalFrameHeaderBytes + kPageBytes;
-
 // A write-ahead file, written as SQLite does: header, then per frame its header and its page.
 struct Wal {
   Wal() : disk(Rng(1)) {

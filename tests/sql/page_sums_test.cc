@@ -47,7 +47,9 @@ struct Main {
 
 // What a start after a state with `wal` finds.
 Status load(Main& main, std::uint8_t named, std::uint32_t pages, const WalContents& wal = {}) {
-  return main.sums.load(main.disk, named, pages, wal);
+  TRY(main.sums.load(main.disk, named, pages, wal));
+  TRY(main.sums.open_files(main.disk));
+  return main.disk.sync_dir();
 }
 
 bool is_corrupt(const auto& result) {

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "sql/memory_budget.h"
 #include "tests/sql/support.h"
 
 namespace lockstep::sql {
@@ -13,9 +14,6 @@ constexpr char kHeavy[] = "SELECT length(zeroblob(20000000) || 'x') < 0 AS v";
 
 class HeavyReads : public testing::Test {
  protected:
-  HeavyReads() { limit_memory_of_reads(32u << 20); }
-  ~HeavyReads() override { limit_memory_of_reads(~std::uint64_t{0}); }
-
   // With a parameter of a megabyte, which SQLite never copies.
   Result<CommandResult> ask(const std::string& sql, const Asker& asker = {}) {
     wire::CommandWriter writer(wire::CommandKind::query, false, false, {});
@@ -33,12 +31,13 @@ class HeavyReads : public testing::Test {
     return sql;
   }
 
-  Rig rig_;
+  const std::shared_ptr<MemoryBudget> memory_ = std::make_shared<MemoryBudget>(32u << 20);
+  Rig rig_{{.memory = memory_}};
 };
 
 TEST_F(HeavyReads, are_refused_while_others_hold_all_and_light_ones_are_not) {
   {
-    ReadShare other(false);
+    ReadShare other(memory_.get(), false);
     ASSERT_TRUE(other.covers(20u << 20));
     EXPECT_EQ(refusal_of(kHeavy), Errc::out_of_service);
     EXPECT_EQ(refusal_of("SELECT zeroblob(20000000)"), Errc::out_of_service);
@@ -46,6 +45,24 @@ TEST_F(HeavyReads, are_refused_while_others_hold_all_and_light_ones_are_not) {
     EXPECT_EQ(rig_.query({"SELECT 1 AS v"}), "v [] 1");
   }
   for (int i = 0; i < 2; ++i) EXPECT_EQ(rig_.query({kHeavy}), "v [] 0");
+}
+
+TEST_F(HeavyReads, are_refused_while_connections_hold_much) {
+  memory_->connections_hold(9u << 20);
+  EXPECT_EQ(refusal_of(kHeavy), Errc::out_of_service);
+  memory_->connections_hold(8u << 20);
+  EXPECT_EQ(refusal_of(kHeavy), std::nullopt);
+}
+
+TEST(MemoryBudget, leaves_connections_what_reads_do_not_have_and_always_a_quarter) {
+  MemoryBudget budget(100);
+  ASSERT_TRUE(budget.grow_read(0, 40));
+  EXPECT_EQ(budget.left_for_connections(), 60u);
+  EXPECT_FALSE(budget.grow_read(0, 36));
+  ASSERT_TRUE(budget.grow_read(40, 500));
+  EXPECT_EQ(budget.left_for_connections(), 25u);
+  budget.end_read(500);
+  EXPECT_EQ(budget.left_for_connections(), 100u);
 }
 
 TEST_F(HeavyReads, fail_a_trial) {
