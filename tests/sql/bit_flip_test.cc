@@ -18,7 +18,7 @@ namespace lockstep::sql {
 namespace THIS_FILE {
 
 constexpr const char* kFiles[] = {kMainName, kWalName, kSumsNames[0], kSumsNames[1], "manifest"};
-constexpr DatabaseOptions kOptions{.seed = 5, .cache_pages = 6};
+const DatabaseOptions kOptions{.seed = 5, .cache_pages = 6};
 
 // Where the data is when the bit flips.
 enum class Place {

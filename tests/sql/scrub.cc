@@ -14,7 +14,7 @@ Result<WalContents> scrub_at_rest(sim::SimDisk& disk) {
   const storage::DurableState& state = *manifest->current();
   TRY_ASSIGN(const auto main, disk.open(kMainName, env::OpenMode::existing));
   TRY_ASSIGN(const auto wal, disk.open(kWalName, env::OpenMode::existing));
-  TRY(recover_sums(files, state, *main, *wal));
+  TRY(recover_sums(files, state, *main, wal.get()));
   TRY_ASSIGN(const auto checked, files.open(kMainName));
   TRY_ASSIGN(const std::uint64_t bytes, checked->size());
   TRY(PageSums::scrub(*checked, 1, static_cast<std::uint32_t>(bytes / kPageBytes)));

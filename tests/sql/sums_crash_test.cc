@@ -17,7 +17,7 @@
 namespace lockstep::sql {
 namespace THIS_FILE {
 
-constexpr DatabaseOptions kOptions{.seed = 5, .cache_pages = 8};
+const DatabaseOptions kOptions{.seed = 5, .cache_pages = 8};
 
 // What is done between the entries.
 enum class Step { apply, checkpoint, durable_point, hold_reader, release_reader };
