@@ -50,5 +50,18 @@ TEST(SeenRequests, a_run_in_use_outlives_many_others) {
   }
 }
 
+// Seed 180008022: followers restarted a hundred times under one leader, and a late copy of a write
+// was served again.
+TEST(SeenRequests, a_late_copy_is_known_after_many_restarts) {
+  SeenRequests seen;
+  EXPECT_TRUE(seen.first_time(kSender, kRun + 5));
+  for (std::uint64_t run = 100; run <= 500; ++run) {
+    EXPECT_TRUE(seen.first_time(kSender, run << 32));
+    if (run % 100 != 0) continue;
+    EXPECT_FALSE(seen.first_time(kSender, kRun + 5));
+  }
+  EXPECT_TRUE(seen.first_time(kSender, kRun + 6));
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::node
