@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "sql/file_header.h"
 #include "sql/image_files.h"
 #include "sql/page_sums.h"
 #include "sql/vfs.h"
@@ -37,7 +38,6 @@ Result<std::unique_ptr<env::File>> open_staged(env::Disk& disk, const char* name
 
 // Cheap, and tells a file that is no database of ours; the pages' content is the sender's word.
 Status verify_main(env::File& main) {
-  constexpr std::string_view kMagic("SQLite format 3\0", 16);
   constexpr std::string_view kPageBytesAndWalMode("\x10\x00\x02\x02", 4);
   std::string header(20, '\0');
   TRY(env::read_exactly(main, 0, header));
@@ -48,14 +48,7 @@ Status verify_main(env::File& main) {
 
 // Without frames the file is empty, whatever an earlier attempt left there.
 Result<std::unique_ptr<env::File>> staged_wal(env::Disk& disk, const ImageLabel& label) {
-  if (label.wal_bytes > 0) {
-    TRY_ASSIGN(auto wal, open_staged(disk, kStagedWal, label.wal_bytes));
-    TRY(verify_wal(*wal, {.page_bytes = label.state.page_bytes,
-                          .salt1 = label.state.wal_salt1,
-                          .salt2 = label.state.wal_salt2,
-                          .frames = label.state.wal_frames}));
-    return wal;
-  }
+  if (label.wal_bytes > 0) return open_staged(disk, kStagedWal, label.wal_bytes);
   TRY_ASSIGN(auto wal, disk.open(kStagedWal, OpenMode::create));
   TRY(wal->truncate(0));
   return wal;
@@ -70,8 +63,14 @@ Result<StagedImage> open_image(env::Disk& disk, const ImageLabel& label) {
   TRY(check_label(label));
   StagedImage staged;
   TRY_ASSIGN(staged.main, open_staged(disk, kStagedMain, label.main_bytes));
-  TRY(verify_main(*staged.main));
   TRY_ASSIGN(staged.wal, staged_wal(disk, label));
+  const WalExpectation expected{.page_bytes = label.state.page_bytes,
+                                .salt1 = label.state.wal_salt1,
+                                .salt2 = label.state.wal_salt2,
+                                .frames = label.state.wal_frames};
+  TRY_ASSIGN(const WalContents frames, verify_wal(*staged.wal, expected));
+  // Where the frames have a page, a checkpoint that lost power may have left anything in the file.
+  if (std::ranges::find(frames.pages, 1u) == frames.pages.end()) TRY(verify_main(*staged.main));
   return staged;
 }
 

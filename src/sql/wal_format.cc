@@ -64,9 +64,8 @@ std::uint64_t wal_bytes(std::uint64_t frames, std::uint32_t page_bytes) {
   return frames == 0 ? 0 : kWalHeaderBytes + frames * (kWalFrameHeaderBytes + page_bytes);
 }
 
-Status verify_wal(env::File& wal, const WalExpectation& expected) {
-  TRY(check_wal(wal, expected, nullptr));
-  return {};
+Result<WalContents> verify_wal(env::File& wal, const WalExpectation& expected) {
+  return check_wal(wal, expected, nullptr);
 }
 
 Result<WalContents> read_wal(env::File& wal, const WalExpectation& expected, FrameSums& sums) {

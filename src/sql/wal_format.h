@@ -35,8 +35,8 @@ std::uint64_t wal_bytes(std::uint64_t frames, std::uint32_t page_bytes);
 // Success: the header has these salts and the first `frames` frames are valid, the last one ending
 // a transaction; without frames nothing is needed. Errc::corrupt names the first thing that is not
 // so.
-Status verify_wal(env::File& wal, const WalExpectation& expected);
-// The same; says what the frames hold and makes their checksums known to `sums`.
+Result<WalContents> verify_wal(env::File& wal, const WalExpectation& expected);
+// The same, and makes the frames' checksums known to `sums`.
 Result<WalContents> read_wal(env::File& wal, const WalExpectation& expected, FrameSums& sums);
 
 }  // namespace lockstep::sql

@@ -55,6 +55,22 @@ TEST(Image, of_a_database_whose_checkpoint_found_no_room_can_be_taken) {
     }
 }
 
+// Seed 180009728.
+TEST(Image, of_a_database_whose_first_page_was_torn_by_a_checkpoint_can_be_taken) {
+  Rig rig;
+  rig.run({"CREATE TABLE t(x)"});
+  ASSERT_TRUE(rig.database->durable_point());
+  rig.disk.put(kMainName, rig.disk.contents(kMainName)->replace(0, 512, 512, '?'));
+  rig.reopen();
+  const Image image = fetch(*rig.database, rig.database->pin_image().value(), 4096, [] {});
+  Rig other({}, 2);
+  other.reader.reset();
+  ASSERT_TRUE(stage(other.disk, image));
+  ASSERT_TRUE(install_image(other.disk, image.label, membership_of("a")));
+  other.reopen();
+  EXPECT_EQ(other.content(), rig.content());
+}
+
 TEST(Image, as_long_as_a_file_that_was_cut_short_is_none) {
   switch_bug_on(Bug::image_label_of_file);
   int impossible = 0;
@@ -133,6 +149,8 @@ TEST(Image, is_refused_if_it_is_not_what_the_label_says) {
   EXPECT_EQ(install(bad), Errc::corrupt);
   bad = good;
   bad.main[3] = 'x';
+  bad.wal.clear();
+  bad.label.wal_bytes = bad.label.state.wal_frames = 0;
   EXPECT_EQ(install(bad), Errc::corrupt);
   bad = good;
   ++bad.label.state.wal_frames;
