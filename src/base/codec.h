@@ -17,6 +17,7 @@ static_assert(std::endian::native == std::endian::little,
 
 class Encoder {
  public:
+  void reserve(std::size_t bytes) { out_.reserve(bytes); }
   void u8(std::uint8_t v) { out_.push_back(static_cast<char>(v)); }
   void u32(std::uint32_t v) { raw(&v, sizeof v); }
   void u64(std::uint64_t v) { raw(&v, sizeof v); }

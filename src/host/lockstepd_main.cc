@@ -55,6 +55,10 @@ void prepare_process() {
   // an image, 256 KiB, would be pages mapped, faulted in and unmapped again, several times over.
   (void)::mallopt(M_MMAP_THRESHOLD, kMappedAloneBytes);
   (void)::mallopt(M_TOP_PAD, 256 << 10);
+  // Each arena reserves 64 MiB of addresses: more than a gigabyte together, which would be missed.
+  if (rlimit addresses{};
+      ::getrlimit(RLIMIT_AS, &addresses) == 0 && addresses.rlim_cur != RLIM_INFINITY)
+    (void)::mallopt(M_ARENA_MAX, 2);
   pthread_attr_t threads;
   (void)::pthread_attr_init(&threads);
   (void)::pthread_attr_setstacksize(&threads, kStackBytes);

@@ -209,6 +209,8 @@ Status Connection::configure(const DatabaseOptions& options) {
   // A writer whose temporary file finds no room could not take back what its batch has committed.
   if (role_ == Role::reader) TRY(exec("PRAGMA temp_store=1"));
   for (unsigned i = 0; i < static_cast<unsigned>(HostSql::count_); ++i) {
+    const auto which = static_cast<HostSql>(i);
+    if (!writes() && which != HostSql::begin_read && which != HostSql::rollback) continue;
     const int code = sqlite3_prepare_v3(db_, kHostSql[i], -1, SQLITE_PREPARE_PERSISTENT,
                                         &host_statements_[i], nullptr);
     if (code != SQLITE_OK) return std::unexpected(failure());
@@ -233,6 +235,7 @@ Status Connection::run(HostSql which) {
 
 Result<std::optional<std::string>> Connection::try_run(HostSql which) {
   sqlite3_stmt* const statement = host_statements_[static_cast<unsigned>(which)];
+  CHECK(statement != nullptr);
   const TrustScope trust(*authorizer_, Trust::host);
   const CounterState before = counters_of(db_);
   const int code = sqlite3_step(statement);

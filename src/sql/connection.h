@@ -28,7 +28,8 @@ enum class Role {
   copier
 };
 
-// Our own statements that run for every batch and entry, prepared once.
+// Our own statements that run for every batch and entry, prepared once. Who does not write has
+// only begin_read and rollback.
 enum class HostSql : unsigned char {
   begin_batch,
   begin_read,

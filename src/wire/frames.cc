@@ -255,7 +255,9 @@ bool needs_receiver(Type type) {
 }  // namespace
 
 std::string encode_frame(const Frame& frame) {
+  constexpr std::size_t kUsualBytes = 200;
   Encoder out;
+  out.reserve(kUsualBytes);
   out.u8(kFrameVersion);
   out.u8(static_cast<std::uint8_t>(type_of(frame.body)));
   out.u64(frame.cluster.high);
