@@ -14,7 +14,7 @@ set(LOCKSTEP_SANITIZE "" CACHE STRING "sanitizers, e.g. address,undefined")
 
 find_program(CCACHE ccache)
 if(CCACHE)
-  # Paths relative to the tree, so that what one checkout has compiled serves every other.
+  # Paths relative to the tree, so that what one checkout has compiled can serve another.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE})
   set(CMAKE_C_COMPILER_LAUNCHER ${CMAKE_CXX_COMPILER_LAUNCHER})
 endif()
