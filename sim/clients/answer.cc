@@ -1,5 +1,6 @@
 #include "sim/clients/answer.h"
 #include "sim/machine/excluded.h"
+#include "sql/database.h"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -151,6 +152,14 @@ void take_lack_of_room_for_failure(Answer& answer) {
                         return statement.error == kFull;
                       });
   if (lacked && answer.outcome == check::Outcome::ok && excluded("writes that had no room"))
+    answer.outcome = check::Outcome::fail;
+}
+
+void take_interruption_for_failure(Answer& answer) {
+  const bool ended = std::ranges::any_of(answer.results, [](const StatementAnswer& statement) {
+    return statement.error == sql::kReadInterrupted;
+  });
+  if (ended && excluded("reads that were ended for the write-ahead file"))
     answer.outcome = check::Outcome::fail;
 }
 

@@ -43,6 +43,10 @@ std::vector<std::string> results_in(const std::string& body);
 // (One statement, or a transaction.)
 void take_lack_of_room_for_failure(Answer& answer);
 
+// In a world where the write-ahead file has little room: a read that was ended for it has told
+// nothing.
+void take_interruption_for_failure(Answer& answer);
+
 // The node that was asked, if it answered from its own state; "" if the answer came from another
 // one (a SELECT that does not prepare here passes for a write and is forwarded).
 std::string answering_node(const Exchange& exchange, const std::string& asked);

@@ -9,7 +9,9 @@ void StandingOracle::after_step(TimePoint now, const Machine& machine) {
   Seen& seen = seen_[machine.number()];
   const node::Node& node = machine.node();
   const raft::Core& core = node.core();
-  if (node.applied() >= core.commit()) seen.caught_up = now;
+  while (!seen.owed.empty() && seen.owed.front().first <= node.applied()) seen.owed.pop_front();
+  if (core.commit() > (seen.owed.empty() ? node.applied() : seen.owed.back().first))
+    seen.owed.emplace_back(core.commit(), machine.clock().now());
   if (const auto heard = core.leader_contact()) seen.heard = heard;
   if (core.role() != raft::Role::leader) return seen.leads_since.reset();
   seen.led = now;
@@ -80,8 +82,8 @@ std::optional<std::string> StandingOracle::objection(const Machine& machine,
   if (asked.freshness == Duration::zero() || led) return std::nullopt;
   if (!seen.heard || asked.own - *seen.heard > asked.freshness)
     return "it has not heard its leader for longer than was asked";
-  if (asked.strict && (!seen.caught_up || *seen.caught_up < asked.at))
-    return "it has not applied what it knows to be committed";
+  if (asked.strict && !seen.owed.empty() && asked.own - seen.owed.front().second > asked.freshness)
+    return "it has not applied what it has known to be committed for longer than was asked";
   return std::nullopt;
 }
 

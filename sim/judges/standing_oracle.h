@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <vector>
@@ -45,8 +46,9 @@ class StandingOracle {
 
  private:
   struct Seen {
-    std::optional<TimePoint> led;          // after the last step in which it did
-    std::optional<TimePoint> caught_up;    // likewise: all that it knew to be committed was applied
+    std::optional<TimePoint> led;  // after the last step in which it did
+    // What it knew to be committed and has not applied, and since when by its own clock.
+    std::deque<std::pair<LogIndex, TimePoint>> owed;
     std::optional<TimePoint> heard;        // its leader, by its own clock
     std::optional<TimePoint> leads_since;  // these members, by its own clock
     LogIndex members{};

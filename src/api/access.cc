@@ -41,6 +41,18 @@ std::string authorization_of(const Login& login) {
   return value;
 }
 
+decltype(node::NodeOptions::judge_join) judge_of_joins(Access& access) {
+  return [&access](const Login& login, bool voter, node::NodeOptions::MayJoin done) {
+    Rule rule{.all = Permission::join};
+    if (!voter) rule.or_any = {Permission::join_read_only, Permission::join_read_replica};
+    access.ask(rule, login.user.empty() ? std::nullopt : std::optional(login),
+               [done = std::move(done)](Access::Verdict verdict) mutable {
+                 // Who is not answered asks again.
+                 if (verdict != Access::Verdict::busy) done(verdict == Access::Verdict::allowed);
+               });
+  };
+}
+
 Response refusal(Access::Verdict verdict, bool json) {
   CHECK(verdict != Access::Verdict::allowed);
   if (verdict == Access::Verdict::busy)

@@ -23,7 +23,16 @@ class Access {
   virtual ~Access() = default;
   // Turns only. `done` runs as a turn, or inside this call, once; never if this object ends before.
   virtual void ask(const Rule& rule, std::optional<Login> login, Done done) = 0;
+  // Of one who is known to be that user; "": of everybody. Turns only.
+  [[nodiscard]] virtual bool may(const Rule& rule, std::string_view user) const = 0;
 };
+
+// Between nodes only: the user whose password the node has checked that passes a request on. The
+// leader asks its own users what that one may do, and the password goes no further.
+inline constexpr char kUserHeader[] = "lockstep-user";
+
+// For node::NodeOptions::judge_join. `access` outlives what is returned.
+decltype(node::NodeOptions::judge_join) judge_of_joins(Access& access);
 
 // What the header Authorization says (RFC 7617). Nothing: there is none, or none of this form.
 std::optional<Login> login_of(const Headers& headers);

@@ -47,6 +47,7 @@ void serve_status(Context& context, ExchangePtr exchange) {
   extras.last_backup = context.last_backup;
   extras.sqlite = context.options.sqlite;
   extras.folder = context.options.folder;
+  extras.folder_facts = context.options.folder_facts.get();
   extras.store = context.options.store_status;
   if (context.options.host_status) extras.host = context.options.host_status();
   std::string json = status_json(context.node.status(), extras);

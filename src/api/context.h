@@ -56,6 +56,8 @@ struct Exchange {
   bool is_write = false;    // may change something
   unsigned attempts = 0;    // how often it was passed on, or looked for a leader in vain
   bool sent_again = false;  // only with the bug forward_retried
+  bool is_dump = false;     // SQL text that is loaded
+  std::string user = {};    // whose password this node has checked; "": nobody's
   std::optional<ReadAt> read_at = {};
   std::shared_ptr<JsonStream> stream = {};  // of the read under way
   std::shared_ptr<void> memory = {};        // see HandlerOptions::take_memory

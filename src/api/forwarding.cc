@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/access.h"
 #include "api/aside.h"
 #include "api/long_answers.h"
 #include "api/replies.h"
@@ -79,13 +80,17 @@ void on_reply(Context& context, ExchangePtr exchange, Result<wire::ForwardReply>
   }
 }
 
-wire::Forward forward_of(const Request& request, std::string body) {
+wire::Forward forward_of(const Exchange& exchange, std::string body) {
+  const Request& request = exchange.request;
   wire::Forward forward;
   forward.method = request.method;
   forward.target = request.target;
-  // This node has judged the client; its password goes no further.
+  // If this node has judged the client, its password goes no further.
+  const bool is_judged = exchange.context.options.access != nullptr;
   for (const auto& header : request.headers)
-    if (header.first != "authorization") forward.headers.push_back(header);
+    if (header.first != kUserHeader && (!is_judged || header.first != "authorization"))
+      forward.headers.push_back(header);
+  if (!exchange.user.empty()) forward.headers.emplace_back(kUserHeader, exchange.user);
   forward.body = std::move(body);
   return forward;
 }
@@ -93,7 +98,7 @@ wire::Forward forward_of(const Request& request, std::string body) {
 void send(Context& context, ExchangePtr exchange, std::string body) {
   const Duration left = deadline_of(*exchange) - context.clock.now();
   context.options.counters->passed_on(exchange->route);
-  auto forward = forward_of(exchange->request, std::move(body));
+  auto forward = forward_of(*exchange, std::move(body));
   auto demand = exchange->request.demand;
   context.node.forward(std::move(forward), left,
                        context.life.guard([&context, exchange = std::move(exchange)](

@@ -6,6 +6,8 @@
 #include "api/access.h"
 #include "api/aside.h"
 #include "api/audit.h"
+#include "api/backup.h"
+#include "api/cluster.h"
 #include "api/context.h"
 #include "api/json_weight.h"
 #include "api/load.h"
@@ -62,17 +64,20 @@ void enter(Context& context, const Route& route, ExchangePtr exchange) {
 void judge(Context& context, const Route& route, ExchangePtr exchange) {
   const Rule rule = rule_of(route, exchange->request.method, exchange->params);
   auto login = login_of(exchange->request.headers);
+  if (login) exchange->user = login->user;
   context.options.access->ask(
       rule, std::move(login),
-      context.life.guard(
-          [&context, &route, exchange = std::move(exchange)](Access::Verdict verdict) mutable {
-            const bool let_in = verdict == Access::Verdict::allowed;
-            context.options.counters->judged(let_in);
-            if (verdict != Access::Verdict::busy)
-              note_client(context.options.audit, route, exchange->request, let_in);
-            if (let_in) return enter(context, route, std::move(exchange));
-            exchange->responder.answer(refusal(verdict, route.json));
-          }));
+      context.life.guard([&context, &route, rule,
+                          exchange = std::move(exchange)](Access::Verdict verdict) mutable {
+        // Where everybody may, no password was looked at.
+        if (context.options.access->may(rule, {})) exchange->user.clear();
+        const bool let_in = verdict == Access::Verdict::allowed;
+        context.options.counters->judged(let_in);
+        if (verdict != Access::Verdict::busy)
+          note_client(context.options.audit, route, exchange->request, let_in);
+        if (let_in) return enter(context, route, std::move(exchange));
+        exchange->responder.answer(refusal(verdict, route.json));
+      }));
 }
 
 // What other nodes pass on counts as a request of this node's own clients does: its body, the
@@ -95,6 +100,39 @@ void admit(Context& context, const Route& route, ExchangePtr exchange) {
       });
 }
 
+// In rqlite's words.
+Response remote_refusal(const Route& route) {
+  constexpr std::pair<Serve, const char*> kNames[] = {
+      {serve_execute, "Execute"}, {serve_query, "query"},        {serve_backup, "backup"},
+      {serve_load, "load"},       {serve_remove, "remove node"}, {serve_leader, "stepdown"}};
+  const auto* named = std::ranges::find(kNames, route.serve, &std::pair<Serve, const char*>::first);
+  const std::string name = named == std::end(kNames) ? "Request" : named->second;
+  return text_response(401, "remote " + name + " not authorized");
+}
+
+// The users of this node may be others than those of the one that was asked, if that has any. The
+// batches of a queue or a file are the node's own, which has judged who they are from.
+void judge_forwarded(Context& context, const Route& route, ExchangePtr exchange) {
+  Access* const access = context.options.access;
+  if (access == nullptr || route.serve == &serve_queue)
+    return admit(context, route, std::move(exchange));
+  const Rule rule = rule_of(route, exchange->request.method, exchange->params);
+  const Headers& headers = exchange->request.headers;
+  const auto user = std::ranges::find(headers, kUserHeader, &Headers::value_type::first);
+  if (user != headers.end() && access->may(rule, user->second))
+    return admit(context, route, std::move(exchange));
+  auto login = login_of(headers);
+  access->ask(rule, std::move(login),
+              context.life.guard([&context, &route,
+                                  exchange = std::move(exchange)](Access::Verdict verdict) mutable {
+                if (verdict == Access::Verdict::allowed)
+                  return admit(context, route, std::move(exchange));
+                exchange->responder.answer(verdict == Access::Verdict::busy
+                                               ? refusal(verdict, route.json)
+                                               : remote_refusal(route));
+              }));
+}
+
 void serve(Context& context, Request&& request, Responder&& given, bool forwarded) {
   auto destination = context.destinations.of(request.target);
   const auto& [route, params] = *destination;
@@ -113,7 +151,7 @@ void serve(Context& context, Request&& request, Responder&& given, bool forwarde
                                     .serve = route->serve,
                                     .route = number_of(route),
                                     .forwarded = forwarded});
-  if (forwarded) return admit(context, *route, std::move(exchange));
+  if (forwarded) return judge_forwarded(context, *route, std::move(exchange));
   if (context.options.access != nullptr) return judge(context, *route, std::move(exchange));
   note_client(context.options.audit, *route, exchange->request, true);
   enter(context, *route, std::move(exchange));

@@ -142,6 +142,7 @@ struct HandlerOptions {
   sql::SqliteBuild sqlite = sql::sqlite_build();
   // Where the database is, for the same page.
   std::string folder = {};
+  std::shared_ptr<const FolderFacts> folder_facts = {};  // the host keeps them up to date; or null
   // Requests for SQL that took this long or longer are reported there, with the beginning of what
   // they said. 0 or null: none.
   Duration slow_query{};

@@ -96,7 +96,7 @@ bool comes_in_parts(const Request& request) {
 }
 
 void serve_load(Context& context, ExchangePtr exchange) {
-  if (!is_file(*exchange)) return execute_text(context, std::move(exchange));
+  if (!is_file(*exchange)) return execute_dump(context, std::move(exchange));
   if (is_staged(context, *exchange)) {
     if (context.leads() || !exchange->params.redirect)
       return load_staged(context, std::move(exchange), answer_load);

@@ -154,6 +154,22 @@ JsonObject queue_counters(const WriteQueue* queue) {
       .number("queued_executions_ok", queue->status().written - queue->status().failed);
 }
 
+std::string queue_vars(const WriteQueue* queue) {
+  if (queue == nullptr) return "{}";
+  return JsonObject()
+      .number("num_flush", queue->status().batches)
+      .number("objects_rx", queue->status().taken)
+      .number("objects_tx", queue->status().written)
+      .print();
+}
+
+// Requests of this node's clients.
+std::uint64_t succeeded(const Counters& counters, std::string_view path) {
+  for (const auto& [status, count] : counters.at(number_of(find_route(path))).by_status)
+    if (status == 200) return count;
+  return 0;
+}
+
 }  // namespace
 
 void serve_metrics(Context& context, ExchangePtr exchange) {
@@ -185,8 +201,19 @@ void serve_debug_vars(Context& context, ExchangePtr exchange) {
       {"http", counters_json(counters, &Route::counter, false,
                              queue_counters(context.options.queue.get()))},
       {"proxy", counters_json(counters, &Route::remote_counter, true)},
+      {"queue", queue_vars(context.options.queue.get())},
+      // There is one, which each replaces; and no folder is upgraded but by `lockstep import`.
+      {"snapshot", JsonObject()
+                       .number("snapshots_reaped", std::max<std::uint64_t>(status.snapshots, 1) - 1)
+                       .number("upgrade_fail", 0)
+                       .number("upgrade_ok", 0)
+                       .print()},
       {"store", JsonObject()
+                    .number("num_backups", succeeded(counters, "/db/backup"))
+                    .number("num_boots", succeeded(counters, "/boot"))
                     .number("num_ignored_joins", status.joins.known)
+                    .number("num_joins", status.joins.asked - status.joins.known)
+                    .number("num_loads", succeeded(counters, "/db/load"))
                     .number("num_removed_before_joins", status.joins.moved)
                     .number("num_restores", facts.images_taken)
                     // A node starts with its database as it is.

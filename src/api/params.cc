@@ -25,6 +25,8 @@ constexpr auto kNames = std::to_array<std::string_view>({"associative",
                                                          "noleader",
                                                          "nonvoters",
                                                          "noparse",
+                                                         "norwrandom",
+                                                         "norwtime",
                                                          "pretty",
                                                          "q",
                                                          "queue",
@@ -85,6 +87,7 @@ Status check_values(const Values& values) {
       return fail(Errc::invalid, std::string(kNames[name.at]) + " is not a valid duration");
     }
   }
+  if (values["min_index"].starts_with('-')) return fail(Errc::invalid, "min_index is negative");
   for (const Name name : std::initializer_list<Name>{"retries", "trailing_logs", "min_index"}) {
     if (values.contains(name) && !parse_integer(values[name])) {
       return fail(Errc::invalid, std::string(kNames[name.at]) + " is not a valid integer");
@@ -156,6 +159,8 @@ void set_flags(const Values& values, Params& params) {
            {"queue", params.queue},
            {"redirect", params.redirect},
            {"noparse", params.no_parse},
+           {"norwrandom", params.keeps_random},
+           {"norwtime", params.keeps_time},
            {"noleader", params.no_leader},
            {"nonvoters", params.non_voters},
            {"sync", params.sync},

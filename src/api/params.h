@@ -27,6 +27,8 @@ struct Params {
   bool queue = false;
   bool redirect = false;
   bool no_parse = false;
+  bool keeps_random = false;  // /db/sql
+  bool keeps_time = false;
   bool no_leader = false;
   bool non_voters = false;
   bool sync = false;

@@ -1,4 +1,4 @@
-// What only the host knows of its process, as numbers for GET /metrics and GET /debug/vars.
+// What only the host knows of its process, as numbers for /status, /metrics and /debug/vars.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,14 @@
 #include "env/clock.h"
 
 namespace lockstep::api {
+
+// Of the data folder, a moment ago.
+struct FolderFacts {
+  std::uint64_t bytes = 0;  // of all its files
+  std::uint64_t log_bytes = 0;
+  std::uint64_t main_bytes = 0;  // of db.sqlite
+  WallTime modified;             // that, or its write-ahead file
+};
 
 struct ProcessFacts {
   std::vector<std::string> command_line;

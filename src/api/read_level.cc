@@ -25,7 +25,7 @@ bool is_fresh(const Contact& contact, Duration freshness, bool strict) {
   if (freshness <= Duration::zero() || contact.leads || LOCKSTEP_BUG(freshness_ignored))
     return true;
   if (!contact.age || *contact.age > freshness) return false;
-  return !strict || contact.applied >= contact.commit;
+  return !strict || (contact.lag && *contact.lag <= freshness) || LOCKSTEP_BUG(lag_ignored);
 }
 
 }  // namespace lockstep::api

@@ -1,12 +1,12 @@
-// GET and POST /db/sql: rqlite shows there what it makes of statements before it logs them. Here
-// nothing is rewritten (random() and the time are settled as an entry is applied), so a statement
-// is shown as it came, or why it is none. Any node answers for itself; nothing is executed.
+// GET and POST /db/sql: what rqlite makes of statements before it logs them (api/rewriting.h), or
+// why a text is none. Any node answers for itself; nothing is executed.
 #include <algorithm>
 
 #include "api/cluster.h"
 #include "api/json_object.h"
 #include "api/json_request.h"
 #include "api/replies.h"
+#include "api/rewriting.h"
 #include "api/statements.h"
 #include "base/check.h"
 
@@ -38,15 +38,18 @@ std::string error_of(const std::string& sql, std::string error) {
   return error;
 }
 
-std::string entry(const std::string& sql, const node::Answer& answer, std::size_t at) {
+std::string entry(const Exchange& exchange, Rng& rng, const std::string& sql,
+                  const node::Answer& answer, std::size_t at) {
   JsonObject shown;
   shown.text("original", sql);
   const auto& statements = answer.result.statements;
   const auto* error =
       at < statements.size() ? std::get_if<sql::SqlError>(&statements[at].outcome) : nullptr;
-  const bool wrong = error != nullptr && is_about_text(error->text);
-  return shown.text(wrong ? "error" : "rewritten", wrong ? error_of(sql, error->text) : sql)
-      .print();
+  if (error != nullptr && is_about_text(error->text))
+    return shown.text("error", error_of(sql, error->text)).print();
+  const Params& params = exchange.params;
+  const auto now = params.keeps_time ? std::nullopt : std::optional(exchange.context.clock.wall());
+  return shown.text("rewritten", rewritten(sql, params.keeps_random ? nullptr : &rng, now)).print();
 }
 
 std::string compiling(const std::vector<std::string>& texts) {
@@ -76,17 +79,18 @@ void serve_sql(Context& context, ExchangePtr exchange) {
   for (const wire::Statement& each : command->statements)
     if (!each.sql.empty()) texts.emplace_back(each.sql);
   std::string command_bytes = compiling(texts);
-  context.node.read(node::ReadLevel::none, std::move(command_bytes), kCompileWait,
-                    context.life.guard([exchange = std::move(exchange), texts = std::move(texts)](
-                                           const Result<node::Answer>& answer) mutable {
-                      if (!answer)
-                        return exchange->responder.answer(text_response(503, answer.error().text));
-                      std::vector<std::string> entries;
-                      for (std::size_t i = 0; i < texts.size(); ++i)
-                        entries.push_back(entry(texts[i], *answer, i));
-                      exchange->responder.answer(json_page(
-                          *exchange, JsonObject().raw("results", json_array(entries)).print()));
-                    }));
+  context.node.read(
+      node::ReadLevel::none, std::move(command_bytes), kCompileWait,
+      context.life.guard([exchange = std::move(exchange),
+                          texts = std::move(texts)](const Result<node::Answer>& answer) mutable {
+        if (!answer) return exchange->responder.answer(text_response(503, answer.error().text));
+        std::vector<std::string> entries;
+        Rng rng(static_cast<std::uint64_t>(exchange->started.time_since_epoch().count()));
+        for (std::size_t i = 0; i < texts.size(); ++i)
+          entries.push_back(entry(*exchange, rng, texts[i], *answer, i));
+        exchange->responder.answer(
+            json_page(*exchange, JsonObject().raw("results", json_array(entries)).print()));
+      }));
 }
 
 }  // namespace lockstep::api

@@ -3,6 +3,7 @@
 #include "api/statements.h"
 
 #include "api/aside.h"
+#include "api/dump_text.h"
 #include "api/forwarding.h"
 #include "api/json_request.h"
 #include "api/long_answers.h"
@@ -59,10 +60,8 @@ node::ReadLevel level_of(const Context& context, const Exchange& exchange) {
 
 Contact contact_of(const Context& context) {
   const auto& core = context.node.core();
-  Contact contact{.leads = context.leads(),
-                  .age = {},
-                  .applied = context.node.applied(),
-                  .commit = core.commit()};
+  Contact contact{.leads = context.leads(), .age = {}, .lag = {}};
+  if (const auto current = context.node.current_at()) contact.lag = context.clock.now() - *current;
   if (const auto heard = core.leader_contact()) contact.age = context.clock.now() - *heard;
   return contact;
 }
@@ -98,6 +97,7 @@ std::optional<Response> refusal_of(const Result<std::string>& command) {
 void answer_write(Context& context, ExchangePtr exchange, Result<node::Answer> answer) {
   if (answer && answer->result.key_taken)
     return exchange->responder.answer(text_response(422, answer->result.error));
+  if (answer && exchange->is_dump) sql::blame_statement(answer->result);
   if (answer) return answer_results(context, std::move(exchange), std::move(*answer));
   const Errc code = answer.error().code;
   if (LOCKSTEP_BUG(failed_but_proposed) && (code == Errc::unknown || code == Errc::timeout)) {
@@ -158,7 +158,7 @@ void read(Context& context, ExchangePtr exchange, node::ReadLevel level, std::st
   exchange->is_write = false;
   if (exchange->read_at) return read_at_index(context, std::move(exchange), std::move(command));
   const Params& params = exchange->params;
-  if (level == node::ReadLevel::none &&
+  if (level == node::ReadLevel::none && params.freshness > Duration::zero() &&
       !is_fresh(contact_of(context), params.freshness, params.freshness_strict)) {
     return exchange->responder.answer(results_response(context, *exchange, nullptr, "stale read"));
   }
@@ -232,13 +232,13 @@ void classify(Context& context, ExchangePtr exchange, node::ReadLevel level, std
 void request(Context& context, ExchangePtr exchange, Result<std::string>&& command) {
   if (auto refusal = refusal_of(command)) return exchange->responder.answer(std::move(*refusal));
   const auto level = level_of(context, *exchange);
-  if (needs_leader(context, *exchange, level)) {
-    exchange->is_write = true;  // for all this node knows
-    return pass_on(context, std::move(exchange));
-  }
+  // Here first: if the leader waited in vain, this node could not tell that nothing was written.
   when_seen(context, std::move(exchange),
             [&context, level, text = std::move(*command)](ExchangePtr asked) mutable {
-              classify(context, std::move(asked), level, std::move(text));
+              if (!needs_leader(context, *asked, level))
+                return classify(context, std::move(asked), level, std::move(text));
+              asked->is_write = true;  // for all this node knows
+              pass_on(context, std::move(asked));
             });
 }
 
@@ -268,13 +268,19 @@ void serve_execute(Context& context, ExchangePtr exchange) {
                });
 }
 
-void execute_text(Context& context, ExchangePtr exchange) {
+void execute_dump(Context& context, ExchangePtr exchange) {
   if (const auto key = key_of(exchange->request); !key)
     return exchange->responder.answer(text_response(400, key.error().text));
-  read_command(context, std::move(exchange), wire::CommandKind::execute, true,
-               [&context](ExchangePtr asked, Result<std::string>&& command) {
-                 execute(context, std::move(asked), std::move(command));
-               });
+  exchange->is_dump = true;
+  auto parse = [options = parse_options(*exchange, wire::CommandKind::execute)](
+                   const std::string& body) -> Result<std::string> {
+    TRY_ASSIGN(const std::string text, loadable_text(body));
+    return single_statement(text, options);
+  };
+  with_body(context, std::move(exchange), std::move(parse),
+            [&context](ExchangePtr asked, Result<std::string>&& command) {
+              execute(context, std::move(asked), std::move(command));
+            });
 }
 
 void serve_query(Context& context, ExchangePtr exchange) {

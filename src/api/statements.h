@@ -15,8 +15,8 @@ void serve_query(Context& context, ExchangePtr exchange);
 void serve_request(Context& context, ExchangePtr exchange);
 void serve_sql(Context& context, ExchangePtr exchange);
 
-// As /db/execute does with a body of type text/plain: it is one SQL text, whatever its type.
-void execute_text(Context& context, ExchangePtr exchange);
+// Of /db/load: the body is one SQL text, whatever its type (api/dump_text.h).
+void execute_dump(Context& context, ExchangePtr exchange);
 // Of what no node will ever take; nothing if it is a command that may be tried.
 std::optional<Response> refusal_of(const Result<std::string>& command);
 // What came of a write.
@@ -29,10 +29,9 @@ node::ReadLevel resolve_level(Level level, bool voter);
 struct Contact {
   bool leads = false;
   std::optional<Duration> age;  // since the leader was last heard; nothing: never
-  LogIndex applied, commit;
+  std::optional<Duration> lag;  // since all that it called committed was applied; likewise
 };
-// freshness 0 asks for nothing; a leader is always fresh. `strict` also wants everything that is
-// known to be committed to be applied here.
+// freshness 0 asks for nothing; a leader is always fresh. `strict` bounds the lag, too.
 bool is_fresh(const Contact& contact, Duration freshness, bool strict);
 
 }  // namespace lockstep::api

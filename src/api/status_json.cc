@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "sql/fingerprint.h"
 #include "sql/pragmas.h"
+#include "sql/vfs.h"
 
 namespace lockstep::api {
 namespace {
@@ -61,17 +62,49 @@ std::uint64_t fsm_pending(const node::NodeStatus& status) {
   return status.commit > status.applied ? status.commit - status.applied : 0;
 }
 
-std::string raft_json(const node::NodeStatus& status) {
-  return JsonObject()
-      .number("applied_index", status.applied.value)
+// NAME and NAME_friendly, as "1.5 MB".
+void add_size(JsonObject& object, const std::string& name, std::uint64_t bytes) {
+  constexpr std::string_view kPrefixes = "kMGTPE";
+  std::string friendly = std::to_string(bytes) + " B";
+  std::uint64_t tenths = bytes * 10;
+  for (std::size_t i = 0; tenths >= 10'000; ++i) {
+    tenths = (tenths + 500) / 1000;
+    friendly = tenths < 100 ? fmt::format("{}.{} {}B", tenths / 10, tenths % 10, kPrefixes[i])
+                            : fmt::format("{} {}B", (tenths + 5) / 10, kPrefixes[i]);
+  }
+  object.number(name, bytes).text(name + "_friendly", friendly);
+}
+
+// As Go prints a list of servers.
+std::string configuration_text(const node::NodeStatus& status) {
+  std::string text;
+  for (const auto& peer : status.members)
+    text += fmt::format("{}{{Suffrage:{} ID:{} Address:{}}}", text.empty() ? "" : " ",
+                        peer.member.voter ? "Voter" : "Nonvoter", peer.member.id.value,
+                        peer.member.address);
+  return '[' + text + ']';
+}
+
+bool enforces_keys(const node::NodeStatus& status) {
+  return status.settings && status.settings->foreign_keys;
+}
+
+std::string raft_json(const node::NodeStatus& status, const StatusExtras& extras) {
+  JsonObject raft;
+  if (extras.folder_facts) add_size(raft, "log_size", extras.folder_facts->log_bytes);
+  return raft.number("applied_index", status.applied.value)
       .number("commit_index", status.commit.value)
       .number("durable_index", status.durable.value)
       .number("first_log_index", status.first_index.value)
       .number("fsm_pending", fsm_pending(status))
       .raw("last_contact", last_contact(status))
       .number("last_log_index", status.last_index.value)
+      .number("last_log_term", status.last_term.value)
       // A snapshot is a durable point of the database.
       .number("last_snapshot_index", status.durable.value)
+      .number("last_snapshot_term", status.durable_term.value)
+      .text("latest_configuration", configuration_text(status))
+      .number("latest_configuration_index", status.members_index.value)
       .number("num_peers", other_voters(status))
       .text("state", role_name(status.role))
       .number("term", status.term.value)
@@ -96,14 +129,16 @@ std::string snapshots_json(const node::NodeStatus& status, const StatusExtras& e
   std::vector<std::string> names;
   if (status.durable != LogIndex{})
     names.push_back(json_quoted(std::to_string(status.durable.value)));
-  return JsonObject().text("dir", extras.folder).raw("snapshots", json_array(names)).print();
+  JsonObject store;
+  store.text("dir", extras.folder);
+  if (extras.folder_facts) store.number("dir_size", extras.folder_facts->main_bytes);
+  return store.raw("snapshots", json_array(names)).print();
 }
 
 std::string pragmas_json(const node::NodeStatus& status, const sql::Pragmas& pragmas) {
-  const bool foreign_keys = status.settings && status.settings->foreign_keys;
   return JsonObject()
       .text("busy_timeout", std::to_string(pragmas.busy_timeout))
-      .text("foreign_keys", foreign_keys ? "1" : "0")
+      .text("foreign_keys", enforces_keys(status) ? "1" : "0")
       .text("journal_mode", "wal")
       .text("synchronous", "0")
       .text("wal_autocheckpoint", std::to_string(pragmas.wal_autocheckpoint))
@@ -114,8 +149,16 @@ std::string sqlite_json(const node::NodeStatus& status, const StatusExtras& extr
   const sql::SqliteBuild& build = extras.sqlite;
   std::vector<std::string> options;
   for (const std::string& option : build.options) options.push_back(json_quoted(option));
-  return JsonObject()
-      .raw("compile_options", json_array(options))
+  JsonObject sqlite;
+  add_size(sqlite, "db_size", std::uint64_t{status.pages} * sql::kPageBytes);
+  if (const FolderFacts* folder = extras.folder_facts)
+    sqlite.text("last_modified", wall_time(folder->modified)).number("size", folder->main_bytes);
+  return sqlite.raw("compile_options", json_array(options))
+      .raw("extensions", "[]")
+      .raw("mem_stats", JsonObject()
+                            .number("page_count", status.pages)
+                            .number("page_size", sql::kPageBytes)
+                            .print())
       .text("fingerprint", sql::to_string(sql::fingerprint()))
       .text("math_package", build.math_package)
       .text("package", build.package)
@@ -129,7 +172,7 @@ std::string sqlite_json(const node::NodeStatus& status, const StatusExtras& extr
       .number("temp_size_most", status.temp_bytes_most)
       .text("version", build.version)
       .number("wal_size", status.wal_bytes)
-      .print();
+      .print_sorted();
 }
 
 std::string store_json(const node::NodeStatus& status, const StatusExtras& extras) {
@@ -164,15 +207,17 @@ std::string store_json(const node::NodeStatus& status, const StatusExtras& extra
       .text("cluster_id", status.cluster.is_nil() ? "" : to_string(status.cluster))
       .raw("comparison", comparison)
       .number("db_applied_index", status.applied.value)
+      .raw("db_conf", JsonObject().boolean("fk_constraints", enforces_keys(status)).print())
       .boolean("disk_full", status.disk_full)
       .raw("frames_turned_away", turned_away)
       .number("fsm_index", status.applied.value)
+      .number("fsm_term", status.applied_term.value)
       .raw("leader", leader)
       .text("node_id", status.self.value)
       .raw("nodes", members_json(status))
       .boolean("open", true)
       .text("out_of_service", status.out_of_service)
-      .raw("raft", raft_json(status))
+      .raw("raft", raft_json(status, extras))
       .boolean("ready", status.ready)
       .boolean("removed", status.removed)
       .raw("scrub", scrub)
@@ -180,6 +225,10 @@ std::string store_json(const node::NodeStatus& status, const StatusExtras& extra
       .text("waits_for", status.waits_for)
       .raw("snapshot_store", snapshots_json(status, extras))
       .raw("sqlite3", sqlite_json(status, extras));
+  if (extras.folder_facts) add_size(store, "dir_size", extras.folder_facts->bytes);
+  if (status.applied_age)
+    store.text("fsm_update_time",
+               wall_time({extras.current_time.unix_ms - *status.applied_age / milliseconds(1)}));
   for (const auto& [name, json] : extras.store) store.raw(name, json);
   return store.print_sorted();
 }
@@ -203,6 +252,7 @@ std::string status_json(const node::NodeStatus& status, const StatusExtras& extr
                          .text("api_addr", status.api_addr)
                          .text("https", status.api_addr.starts_with("https://") ? "true" : "false")
                          .print_sorted());
+  all.raw("extensions", JsonObject().text("dir", "").raw("names", "[]").print());
   all.raw("http", JsonObject()
                       .text("auth", extras.auth ? "enabled" : "disabled")
                       .text("bind_addr", extras.http_adv_addr)

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/process_facts.h"
 #include "node/node.h"
 #include "sql/fingerprint.h"
 
@@ -21,6 +22,7 @@ struct StatusExtras {
   std::optional<WallTime> last_backup;
   sql::SqliteBuild sqlite;
   std::string folder;                                      // of the database; "": nobody's business
+  const FolderFacts* folder_facts = nullptr;               // null: not known
   std::vector<std::pair<std::string, std::string>> host;   // JSON by top-level name; wins
   std::vector<std::pair<std::string, std::string>> store;  // JSON by name within "store"; wins
 };

@@ -12,15 +12,12 @@
 #include <string_view>
 
 #include "api/permissions.h"
+#include "base/login.h"
 #include "base/result.h"
 
 namespace lockstep::api {
 
-// What a client says it is.
-struct Login {
-  std::string user;
-  std::string password;
-};
+using lockstep::Login;
 
 // Longer ones are none: it is as much as crypt(3) takes.
 inline constexpr std::size_t kPasswordBytesMax = 511;

@@ -183,6 +183,9 @@ constexpr std::array kRows{
     Row{Bug::leads_alone, "leads_alone", "    a leader that nobody follows any more leads on"},
     Row{Bug::freshness_ignored, "freshness_ignored",
         "    a read that is to be fresh is answered by whoever is asked"},
+    Row{Bug::lag_ignored, "lag_ignored",
+        "    a read that is to be strictly fresh is answered by who hears a leader, however it "
+        "lags"},
     Row{Bug::keys_left_by_load, "keys_left_by_load",
         "    a file that is loaded takes the place of the remembered answers, too"},
 };

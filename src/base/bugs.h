@@ -107,6 +107,7 @@ enum class Bug {
   batch_renumbered,         // a batch of queued writes that is sent again passes for another one
   leads_alone,              // a leader that nobody follows any more leads on
   freshness_ignored,        // a read that is to be fresh is answered by whoever is asked
+  lag_ignored,              // one that is to be strictly so, by who has not applied for long
   keys_left_by_load,        // a file that is loaded takes the place of the remembered answers, too
 };
 

@@ -77,6 +77,10 @@ void Authenticator::ask(const api::Rule& rule, std::optional<api::Login> login, 
   compare(rule, std::move(*login), std::move(done));
 }
 
+bool Authenticator::may(const api::Rule& rule, std::string_view user) const {
+  return rule.allows(users_.everybody()) || users_.may(rule, user);
+}
+
 // All strangers share one turn and one question, whose answer does not matter: it is made only to
 // take as long as that of a user would.
 void Authenticator::compare(const api::Rule& rule, api::Login login, Done done) {

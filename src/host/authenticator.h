@@ -27,6 +27,7 @@ class Authenticator final : public api::Access {
 
   // Strand thread, as all that follows. Answers at once unless a hash must be made.
   void ask(const api::Rule& rule, std::optional<api::Login> login, Done done) override;
+  [[nodiscard]] bool may(const api::Rule& rule, std::string_view user) const override;
   // Soon. If the file cannot be used, the users stay as they are, and the log says why.
   void reload();
   // Nothing: this node is nobody.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "host/folder_facts.h"
 #include "host/loop.h"
 
 namespace lockstep::host {
@@ -22,6 +23,7 @@ Caretaker::Caretaker(Loop& loop, LogSink& log, node::Node& node, Options options
       reaper_(options.reap),
       removed_(std::move(removed)) {
   look_at_members();
+  measure_folder();
   loop_.at(loop_.now() + options_.snapshot_interval, life_.guard([this] { make_durable(); }));
 }
 
@@ -83,6 +85,16 @@ void Caretaker::remove(const NodeId& id) {
       log_.write(LogLevel::warning, "reap",
                  "node " + id.value + " could not be removed: " + status.error().text);
   }));
+}
+
+// Not when somebody asks: /status has to answer while the disk hangs.
+void Caretaker::measure_folder() {
+  const auto found = std::make_shared<api::FolderFacts>();
+  node_.aside([found, path = options_.folder] { *found = look_at_folder(path); },
+              life_.guard([this, found] {
+                *options_.folder_facts = *found;
+                loop_.at(loop_.now() + kLookInterval, life_.guard([this] { measure_folder(); }));
+              }));
 }
 
 // What was applied since the last durable point is replayed at the next start: on a node without

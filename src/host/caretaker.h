@@ -1,12 +1,14 @@
 // Caretaker: what the host does for a running node from time to time. It makes a quiet node's state
 // durable, lets a leader remove members that are silent for too long, and notices who joined and
-// who left, this node itself among them. One for each life of the node.
+// who left, this node itself among them. It also keeps an eye on the size of the data folder. One
+// for each life of the node.
 #pragma once
 
 #include <functional>
 #include <map>
 
 #include "api/audit.h"
+#include "api/process_facts.h"
 #include "base/log.h"
 #include "host/reaper.h"
 #include "node/lifeline.h"
@@ -22,6 +24,8 @@ class Caretaker {
     Duration snapshot_interval = seconds(10);
     Reaper::Options reap;
     api::Audit* audit = nullptr;  // hears of changes of the membership; null: nobody does
+    std::string folder;
+    std::shared_ptr<api::FolderFacts> folder_facts;  // of that; written in turns
   };
 
   // Strand thread. The references outlive this object. `removed` (may be empty: nobody wants to
@@ -35,6 +39,7 @@ class Caretaker {
   void look_for_removal(const node::NodeStatus& status);
   void remove(const NodeId& id);
   void make_durable();
+  void measure_folder();
 
   Loop& loop_;
   LogSink& log_;

@@ -73,15 +73,37 @@ Flag boolean(Text name, Text meaning, bool Config::* member) {
           [member](const Config& config) { return config.*member ? "true" : "false"; }};
 }
 
-Flag patience(Text name, Text meaning, Duration Config::* member) {
-  Flag flag = duration(name, meaning, member);
+Flag positive(Flag flag, Duration Config::* member) {
   flag.set = [set = flag.set, member](Config& config, Text value) -> Trouble {
     if (auto trouble = set(config, value)) return trouble;
     if (config.*member <= Duration{}) return "must be greater than 0";
     return {};
   };
+  return flag;
+}
+
+Flag patience(Text name, Text meaning, Duration Config::* member) {
+  Flag flag = positive(duration(name, meaning, member), member);
   flag.show = [](const Config&) { return std::string("never"); };
   return flag;
+}
+
+Flag idle(Text name, Text argument, Text why) {
+  return {name, argument, "accepted for rqlite's sake, without effect",
+          [name, why](Config& config, Text) -> Trouble {
+            config.notes.push_back(fmt::format("-{} has no effect: {}", name, why));
+            return {};
+          },
+          [](const Config&) { return std::string(); }};
+}
+
+Flag switched_off(Text name) {
+  return {name, "0s", "accepted for rqlite's sake, if it is 0",
+          [](Config&, Text value) -> Trouble {
+            if (parse_duration(value) == Duration::zero()) return {};
+            return "only 0 is supported";
+          },
+          [](const Config&) { return std::string(); }};
 }
 
 Flag alias(Text name, const Flag& flag) {

@@ -28,6 +28,12 @@ Flag text(Text name, Text argument, Text meaning, std::string Config::* member);
 Flag number(Text name, Text meaning, std::uint64_t Config::* member);
 Flag duration(Text name, Text meaning, Duration Config::* member);
 Flag boolean(Text name, Text meaning, bool Config::* member);
+// That flag of that member, which refuses 0.
+Flag positive(Flag flag, Duration Config::* member);
+// One of rqlite's that tunes what is not there: accepted, and the log says `why` it has no effect.
+Flag idle(Text name, Text argument, Text why);
+// One of rqlite's whose duration would promise what is not there: only 0 is accepted.
+Flag switched_off(Text name);
 // As `duration`, but 0 can only be had by leaving the flag out.
 Flag patience(Text name, Text meaning, Duration Config::* member);
 // The flag's older name.

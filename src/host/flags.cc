@@ -230,6 +230,15 @@ const std::vector<Flag>& flags() {
        set_max_memory, [](const Config&) { return std::string(); }},
       {"compress-snap-transport", "", "accepted; images of the database are always sent compressed",
        set_compression, [](const Config&) { return std::string("true"); }},
+      positive(duration("cluster-connect-timeout",
+                        "how long one attempt to connect to another node may take",
+                        &Config::cluster_connect_timeout),
+               &Config::cluster_connect_timeout),
+      idle("raft-commit-timeout", "duration", "followers hear of a commit with the next heartbeat"),
+      idle("db-max-ro-conns", "number", "the number of readers follows that of the processors"),
+      switched_off("raft-leader-lease-timeout"),
+      switched_off("auto-vacuum-int"),
+      switched_off("auto-optimize-int"),
       boolean("raft-shutdown-stepdown", "a leader that is stopped hands leadership on first",
               &Config::raft_shutdown_stepdown),
       boolean("raft-remove-shutdown", "stop when this node is removed from the cluster",
@@ -252,9 +261,7 @@ constexpr Text kUnsupported =
     " extensions-path cdc-config otlp-endpoint otlp-interval otlp-insecure "
     "otlp-no-verify otlp-ca-cert otlp-cert otlp-key auto-backup auto-restore "
     "disco-mode disco-key disco-config "
-    "db-max-ro-conns "
-    "auto-vacuum-int auto-optimize-int raft-leader-lease-timeout raft-commit-timeout "
-    "cluster-connect-timeout cpu-profile mem-profile trace-profile "
+    "cpu-profile mem-profile trace-profile "
     "on-disk-path http-no-verify ";
 
 std::unexpected<Error> unknown(Text name) {

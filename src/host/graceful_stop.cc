@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/access.h"
 #include "api/json_response.h"
 #include "host/http_server.h"
 #include "host/loop.h"
@@ -25,10 +26,11 @@ bool can_hand_over(const node::NodeStatus& status) {
          });
 }
 
-wire::Forward remove_request(const NodeId& id) {
+wire::Forward remove_request(const NodeId& id, const std::string& user) {
   wire::Forward request;
   request.method = "DELETE";
   request.target = "/remove";
+  if (!user.empty()) request.headers.emplace_back(api::kUserHeader, user);
   request.body = "{\"id\":";
   api::append_json_string(request.body, id.value);
   request.body += '}';
@@ -135,7 +137,7 @@ void GracefulStop::try_to_leave() {
                                life_.guard([this, step](const Status& done) {
                                  if (!over(step)) left(done);
                                }));
-  node->forward(remove_request(status.self), kLeaveAnswerLimit,
+  node->forward(remove_request(status.self, options_.user), kLeaveAnswerLimit,
                 life_.guard([this, step](const Result<wire::ForwardReply>& reply) {
                   if (!over(step)) left(removal_of(reply));
                 }));

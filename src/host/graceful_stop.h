@@ -29,6 +29,7 @@ class GracefulStop {
   struct Options {
     bool step_down = true;
     bool leave_cluster = false;
+    std::string user = {};  // as whom it asks for that; "": as nobody
     Duration step_down_limit = seconds(2);
     Duration drain_limit = seconds(1);
     Duration snapshot_limit = seconds(5);

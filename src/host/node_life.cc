@@ -115,6 +115,9 @@ node::NodeOptions NodeLife::options_of_this_life() const {
   options.database.memory = options_.memory;
   options.new_cluster = options_.new_cluster;
   options.may_join = !options_.config.join.empty();
+  if (options_.login)
+    options.join_as = [login = options_.login] { return login().value_or(Login{}); };
+  if (options_.access != nullptr) options.judge_join = api::judge_of_joins(*options_.access);
   options.was_member = was_member_;
   options.reads_at_once = reads_at_once();
   options.spare_read_lanes = spare_lanes();

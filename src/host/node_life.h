@@ -12,6 +12,7 @@
 #include <optional>
 #include <string_view>
 
+#include "api/access.h"
 #include "api/handler.h"
 #include "api/users.h"
 #include "env/disk.h"
@@ -35,6 +36,7 @@ class NodeLife {
     std::shared_ptr<sql::MemoryBudget> memory = {};  // see sql::DatabaseOptions
     ClusterId new_cluster = {};                    // the name of a cluster that this node may found
     std::function<api::HandlerOptions()> handler;  // for each life; `turns` is filled in here
+    api::Access* access = nullptr;  // judges who joins; outlives this. Null: everybody may
     // Who this node is for those it asks for the way to the cluster; may be empty.
     std::function<std::optional<api::Login>()> login = {};
     HttpsClient* https = nullptr;  // for their HTTPS addresses; outlives this object

@@ -24,6 +24,7 @@ Result<std::unique_ptr<NodeLinks>> NodeLinks::open(Loop& loop, LogSink& log, con
       std::move(on_frame));
   PeersOptions peers;
   peers.seed = Rng(options.seed).derive("peers").next();
+  peers.connect_timeout = config.cluster_connect_timeout;
   peers.keys = links->keys_;
   links->peers_ = std::make_unique<TcpPeers>(loop, log, std::move(peers));
   return links;

@@ -4,6 +4,7 @@
 
 #include "base/rng.h"
 #include "base/version.h"
+#include "host/host_status.h"
 #include "host/job_watch.h"
 #include "sql/fingerprint.h"
 
@@ -21,6 +22,17 @@ constexpr std::uint64_t kFirstTermJumpMax = 1u << 16;
 // As rqlite's: a quarter more than what makes the next snapshot due.
 std::uint64_t log_keep_entries(const Config& config) {
   return config.raft_snap + config.raft_snap / 4;
+}
+
+api::HandlerOptions handler_options(const Config& config, const Advertised& advertised) {
+  api::HandlerOptions options;
+  options.version = kVersion;
+  options.http_adv_addr = advertised.http_addr;
+  options.http_allow_origin = config.http_allow_origin;
+  options.store_status = store_status(config);
+  options.folder = config.data_folder;
+  options.slow_query = config.slow_query;
+  return options;
 }
 
 node::NodeOptions node_options(const Config& config, const Advertised& advertised,

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "api/handler.h"
 #include "host/flags.h"
 #include "node/node.h"
 
@@ -21,5 +22,8 @@ std::uint64_t log_keep_entries(const Config& config);
 // `join` is left empty. `seed` differs per start.
 node::NodeOptions node_options(const Config& config, const Advertised& advertised,
                                std::uint64_t seed);
+
+// As far as flags decide them.
+api::HandlerOptions handler_options(const Config& config, const Advertised& advertised);
 
 }  // namespace lockstep::host

@@ -1,5 +1,6 @@
 // What the kernel says of this process, for GET /metrics and GET /debug/vars.
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <charconv>
@@ -33,6 +34,9 @@ std::uint64_t resident_bytes() {
 }
 
 std::uint64_t open_files() {
+  // Since Linux 6.2. To go through thousands would be a long turn.
+  if (struct stat info{}; ::stat("/proc/self/fd", &info) == 0 && info.st_size > 0)
+    return static_cast<std::uint64_t>(info.st_size);
   std::error_code problem;
   std::uint64_t count = 0;
   for (std::filesystem::directory_iterator it("/proc/self/fd", problem), end; !problem && it != end;

@@ -17,7 +17,6 @@
 #include "api/queued_writes.h"
 #include "api/write_queue.h"
 #include "base/rng.h"
-#include "base/version.h"
 #include "host/address.h"
 #include "host/audit_log.h"
 #include "host/authenticator.h"
@@ -124,7 +123,8 @@ struct Server::State {
   std::uint64_t seed = draw_seed();
   Advertised advertised;
   std::optional<raft::Membership> recovery;  // not done yet
-  std::unique_ptr<Authenticator> users;      // null: clients are not judged
+  std::shared_ptr<api::FolderFacts> folder_facts = std::make_shared<api::FolderFacts>();
+  std::unique_ptr<Authenticator> users;  // null: clients are not judged
   std::unique_ptr<PosixDisk> disk;
   std::unique_ptr<AuditLog> audit;  // null: nobody wants one
   std::unique_ptr<NodeLinks> links;
@@ -197,6 +197,7 @@ void Server::State::make_life() {
                         .memory = http->budget(),
                         .new_cluster = draw_cluster(),
                         .handler = [this] { return handler_options(); },
+                        .access = users.get(),
                         .login = [this] { return users ? users->own_login() : std::nullopt; },
                         .https = https.get(),
                         .recover_members = recovery},
@@ -206,12 +207,8 @@ void Server::State::make_life() {
 }
 
 api::HandlerOptions Server::State::handler_options() {
-  api::HandlerOptions options;
-  options.version = kVersion;
-  options.http_adv_addr = advertised.http_addr;
-  options.http_allow_origin = config.http_allow_origin;
-  options.store_status = store_status(config);
-  options.folder = config.data_folder;
+  api::HandlerOptions options = host::handler_options(config, advertised);
+  options.folder_facts = folder_facts;
   options.host_status = [this] {
     return host_status(
         {.http_bind_addr = config.http_addr,
@@ -235,7 +232,6 @@ api::HandlerOptions Server::State::handler_options() {
   options.audit = audit.get();
   options.take_memory = [this](std::uint64_t bytes) { return http->api().take_memory(bytes); };
   options.queue = write_queue;
-  options.slow_query = config.slow_query;
   options.log = &log;
   return options;
 }
@@ -261,7 +257,9 @@ void Server::State::opened() {
       Caretaker::Options{.snapshot_interval = config.raft_snap_interval,
                          .reap = {.voters = config.raft_reap_node_timeout,
                                   .read_replicas = config.raft_reap_read_only_node_timeout},
-                         .audit = audit.get()},
+                         .audit = audit.get(),
+                         .folder = config.data_folder,
+                         .folder_facts = folder_facts},
       std::move(removed));
   log.write(LogLevel::info, "node",
             "node " + life->node()->status().self.value + " started: " + where());
@@ -331,6 +329,7 @@ void Server::State::begin_stop(const std::string& why, bool leave_cluster) {
       loop, log, http->api(), [this] { return life->node(); },
       GracefulStop::Options{.step_down = config.raft_shutdown_stepdown,
                             .leave_cluster = leave_cluster,
+                            .user = config.join_as,
                             .write_queue = write_queue});
   stop->begin([this](const Status& status) {
     if (!status) return fatal(status.error());

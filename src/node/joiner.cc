@@ -179,6 +179,7 @@ bool Joiner::wants_in() const {
 
 void Joiner::post_ask(const std::string& address, const NodeId& to, bool as_member,
                       std::uint64_t echo) {
+  const bool says_who = echo != 0 && options_.join_as;
   consensus_.post_to(address, to,
                      wire::JoinAsk{.id = nonce_,
                                    .member = wanted(),
@@ -186,7 +187,8 @@ void Joiner::post_ask(const std::string& address, const NodeId& to, bool as_memb
                                    .as_member = as_member,
                                    .fingerprint = options_.fingerprint,
                                    .mixed = options_.mixed_sql,
-                                   .echo = echo});
+                                   .echo = echo,
+                                   .login = says_who ? options_.join_as() : Login{}});
 }
 
 // A node with data that was told to join: is that the cluster it belongs to? It asks for a while,

@@ -94,7 +94,9 @@ class MembershipDesk {
   void retry_later(Change change);
   void finish_join(raft::Member member, Done done, TimePoint give_up);
   void count(const wire::JoinAsk& ask);
-  void decide(const wire::JoinAsk& ask);
+  // `may_join`: the asker's user may be what is asked for.
+  void heed(ClusterId theirs, const wire::JoinAsk& ask, bool may_join);
+  void decide(const wire::JoinAsk& ask, bool may_join);
   void take_in(const wire::JoinAsk& ask, const raft::Member* known, bool anew,
                std::optional<TimePoint> majority_since);
   // The join is that of the life which asks.
@@ -102,6 +104,7 @@ class MembershipDesk {
   [[nodiscard]] bool is_vacant(const raft::Member& learner);
   [[nodiscard]] bool has_place(const wire::JoinAsk& ask) const;
   [[nodiscard]] std::optional<std::string> went_back(const wire::JoinAsk& ask) const;
+  [[nodiscard]] bool has_echo(const wire::JoinAsk& ask) const;
   // The asker wants it now; if that is not sure, he is asked.
   bool is_confirmed(const wire::JoinAsk& ask);
   [[nodiscard]] raft::Position last() const;

@@ -23,9 +23,23 @@ bool is_in(const raft::Membership& members, const wire::JoinAsk& ask) {
          (ask.fresh || !members.has_replaced(ask.member.id, ask.member.since));
 }
 
+std::string unauthorized(const wire::JoinAsk& ask) {
+  return std::string("unauthorized: -join-as has to name a user with the permission ") +
+         (ask.member.voter ? "join" : "join-read-only or join-read-replica") +
+         ", whose password in the file of -auth is the one that the leader knows";
+}
+
 }  // namespace
 
+// Only an ask with the right echo can change anything, so no other costs the check of a password.
+// While that lasts, the ask is one that is late.
 void MembershipDesk::on_join_ask(ClusterId theirs, const wire::JoinAsk& ask) {
+  if (!options_.judge_join || !has_echo(ask)) return heed(theirs, ask, !options_.judge_join);
+  options_.judge_join(ask.login, ask.member.voter,
+                      life_.guard([this, theirs, ask](bool may) { heed(theirs, ask, may); }));
+}
+
+void MembershipDesk::heed(ClusterId theirs, const wire::JoinAsk& ask, bool may_join) {
   const ClusterId mine = consensus_.cluster();
   if (!theirs.is_nil() && !consensus_.is_own(theirs)) {
     if (mine.is_nil()) return;  // It cannot tell yet.
@@ -55,7 +69,7 @@ void MembershipDesk::on_join_ask(ClusterId theirs, const wire::JoinAsk& ask) {
   count(ask);
   if (ask.as_member && !is_in(consensus_.core().membership(), ask) && !has_place(ask))
     return tell_standing(ask);
-  decide(ask);
+  decide(ask, may_join);
 }
 
 void MembershipDesk::count(const wire::JoinAsk& ask) {
@@ -147,7 +161,7 @@ std::optional<std::string> MembershipDesk::objection(const wire::JoinAsk& ask) c
          "by raft/peers.json if no majority is left)";
 }
 
-void MembershipDesk::decide(const wire::JoinAsk& ask) {
+void MembershipDesk::decide(const wire::JoinAsk& ask, bool may_join) {
   const auto& core = consensus_.core();
   const NodeId& id = ask.member.id;
   const auto* known = core.membership().find(id);
@@ -183,6 +197,9 @@ void MembershipDesk::decide(const wire::JoinAsk& ask) {
   if (joining != joining_.end() || joining_.size() >= kJoinsMax) return;
   if (!is_confirmed(ask)) return;
   const bool anew = ask.fresh || former || known == nullptr;
+  // A member that moves, or gets back the vote that it was let in for, had leave before.
+  const bool rises = !anew && ask.member.voter && !known->voter && !known->set_aside;
+  if ((anew || rises) && !may_join) return reply_to_join(ask, Answer::refused, unauthorized(ask));
   joining_[id] = {.life = anew ? ask.id : 0, .needed = {}};
   take_in(ask, known, anew, majority_since);
 }
@@ -209,15 +226,19 @@ bool MembershipDesk::has_place(const wire::JoinAsk& ask) const {
          place->second.since == known->since;
 }
 
+bool MembershipDesk::has_echo(const wire::JoinAsk& ask) const {
+  const auto known = echoes_.find(ask.member.id);
+  return known != echoes_.end() && known->second.life == ask.id && known->second.value == ask.echo;
+}
+
 bool MembershipDesk::is_confirmed(const wire::JoinAsk& ask) {
   if (LOCKSTEP_BUG(late_join_believed)) return true;
-  const auto known = echoes_.find(ask.member.id);
-  const bool same_life = known != echoes_.end() && known->second.life == ask.id;
-  if (same_life && known->second.value == ask.echo) {
-    echoes_.erase(known);
+  if (has_echo(ask)) {
+    echoes_.erase(ask.member.id);
     return true;
   }
-  if (!same_life) {
+  const auto known = echoes_.find(ask.member.id);
+  if (known == echoes_.end() || known->second.life != ask.id) {
     if (echoes_.size() >= kEchoesMax) echoes_.clear();  // Who waits for one asks again.
     echoes_[ask.member.id] = {.life = ask.id, .value = echo_rng_.next() | 1};
   }

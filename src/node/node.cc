@@ -262,6 +262,9 @@ void Node::end_reads() {
 NodeStatus Node::status() const {
   return state_->status();
 }
+std::optional<TimePoint> Node::current_at() const {
+  return state_->lag.current_at(applied());
+}
 const raft::Core& Node::core() const {
   return state_->consensus.core();
 }

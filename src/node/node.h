@@ -41,6 +41,12 @@ struct NodeOptions {
   // An earlier life of the same process knew that it was a member (NodeStatus::was_member): if this
   // one is none any more, it was removed while the process ran.
   bool was_member = false;
+  // As whom this node asks to be let in; empty: as nobody. Turns.
+  std::function<Login()> join_as = {};
+  // Whether that user may join as a voter, or else as a read replica; empty: everybody may. It is
+  // asked of the leader. Turns; `done` is called inside the call, in a later turn, or never.
+  using MayJoin = std::move_only_function<void(bool)>;
+  std::function<void(const Login&, bool voter, MayJoin done)> judge_join = {};
   unsigned join_attempts = 5;
   Duration join_interval = seconds(3);
   // How long one that founded a cluster alone may turn out to have its place in another.
@@ -184,7 +190,11 @@ struct NodeStatus {
   std::string leader_addr;      // Raft address, "" if unknown
   std::string leader_api_addr;  // "" if unknown
   LogIndex first_index, last_index, commit, applied, durable;
-  std::uint64_t snapshots = 0;  // made since it was opened
+  Term last_term, applied_term, durable_term;  // of those entries; 0: the log has them no more
+  LogIndex members_index;                      // of the entry that names `members`
+  std::optional<Duration> applied_age;         // of the last entry that was applied in this life
+  std::uint32_t pages = 0;                     // of the database
+  std::uint64_t snapshots = 0;                 // made since it was opened
   std::uint64_t wal_bytes = 0;
   std::uint64_t temp_bytes = 0;       // of SQLite's temporary files
   std::uint64_t temp_bytes_most = 0;  // at one time, since the start
@@ -302,6 +312,8 @@ class Node {
   void end_reads();
 
   [[nodiscard]] NodeStatus status() const;
+  // When the applied state was last all that a leader called committed (node/lag.h).
+  [[nodiscard]] std::optional<TimePoint> current_at() const;
   // For oracles: the core and, between lane jobs, the database.
   [[nodiscard]] const raft::Core& core() const;
   [[nodiscard]] LogIndex applied() const;

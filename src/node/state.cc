@@ -200,6 +200,7 @@ Applier::Listener Node::State::applier_listener() {
           .stands = [this](LogIndex at, std::uint64_t hash) { comparison.applied(at, hash); },
           .job_done =
               [this] {
+                applied_at = env.clock.now();
                 snapshotter.poke();
                 admit_writes();
               },

@@ -21,6 +21,7 @@
 #include "node/image_sender.h"
 #include "node/installer.h"
 #include "node/joiner.h"
+#include "node/lag.h"
 #include "node/membership.h"
 #include "node/node.h"
 #include "node/proposer.h"
@@ -120,7 +121,9 @@ struct Node::State {
   Doorkeeper doorkeeper;
   Vigil vigil;
   Scrubber scrubber;
+  Lag lag = {};
 
+  std::optional<TimePoint> applied_at;  // the last entry, if that was in this life
   ServeForwardFn serve;
   std::function<void(End)> ended;
   bool failed = false;         // end() was called

@@ -38,7 +38,14 @@ struct Node::State::FrameVisitor {
     const bool outside = node.joiner.waits_for_admission() || node.founding.is_looking();
     if (outside || node.is_cast_out()) return;
     node.founding.heard_consensus(from);
-    if (!node.consensus.receive(std::move(message))) node.doorkeeper.turn_away_lie(from, address);
+    const auto* append = std::get_if<raft::Append>(&message.body);
+    const auto commit = append ? std::optional(append->commit) : std::nullopt;
+    const Term term = message.term;
+    if (!node.consensus.receive(std::move(message)))
+      return node.doorkeeper.turn_away_lie(from, address);
+    const raft::Core& core = node.consensus.core();
+    if (commit && core.term() == term && core.leader() == from)
+      node.lag.told(node.env.clock.now(), std::max(*commit, core.commit()), node.applier.applied());
   }
   void operator()(wire::Forward& request) {
     if (!node.out_of_service()) node.forwarder.on_request(from, std::move(request), node.serve);

@@ -30,9 +30,15 @@ NodeStatus Node::State::status() const {
   status.commit = core.commit();
   status.applied = applier.applied();
   status.durable = snapshotter.durable();
+  status.last_term = core.term_at(status.last_index).value_or(Term{});
+  status.applied_term = core.term_at(status.applied).value_or(Term{});
+  status.durable_term = core.term_at(status.durable).value_or(Term{});
+  status.members_index = core.membership_index();
+  if (applied_at) status.applied_age = env.clock.now() - *applied_at;
   status.snapshots = snapshotter.made();
   status.wal_bytes = snapshotter.wal_bytes();
   const sql::DatabaseStatus of_database = database->status();
+  status.pages = of_database.pages;
   status.temp_bytes = of_database.temp_bytes;
   status.temp_bytes_most = of_database.temp_bytes_most;
   status.disk_full = log_full || database_full;

@@ -5,11 +5,19 @@
 
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <utility>
 
 namespace lockstep::shell {
 
-Result<NewFile> NewFile::create(const std::string& path, bool is_private) {
+Result<NewFile> NewFile::create(const std::string& name, bool is_private) {
+  // What is moved there must take the place of neither a link nor a device.
+  std::error_code problem;
+  const auto found = std::filesystem::status(name, problem);
+  if (exists(found) && !is_regular_file(found))
+    return fail(Errc::io, "cannot write " + name + ": it is no plain file");
+  const bool is_link = exists(found) && std::filesystem::is_symlink(name, problem);
+  const std::string path = is_link ? std::filesystem::canonical(name, problem).string() : name;
   std::FILE* file = std::fopen((path + ".part").c_str(), "we");
   if (file == nullptr)
     return fail(Errc::io, "cannot write " + path + ".part: " + std::strerror(errno));

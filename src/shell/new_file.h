@@ -13,7 +13,7 @@ namespace lockstep::shell {
 class NewFile {
  public:
   // `is_private`: nobody but its owner may read it. Errc::io: cannot be created.
-  static Result<NewFile> create(const std::string& path, bool is_private = false);
+  static Result<NewFile> create(const std::string& name, bool is_private = false);
   NewFile(NewFile&& other) noexcept;
   NewFile& operator=(NewFile&&) = delete;
   // Removes what is not complete.

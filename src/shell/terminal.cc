@@ -118,7 +118,8 @@ bool welcome(Session& session) {
   const std::string url =
       (session.nodes.options().https ? "https://" : "http://") + to_string(session.nodes.present());
   if (!answer) {
-    session.report_failure({Errc::refused, "Unable to connect to " + url + " - is it running? (" +
+    const std::string whom = session.settings.rqlite ? "rqlited at " + url : url;
+    session.report_failure({Errc::refused, "Unable to connect to " + whom + " - is it running? (" +
                                                answer.error().text + ')'});
     return false;
   }

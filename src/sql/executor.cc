@@ -228,15 +228,7 @@ Result<CommandResult> Executor::end_alone(const wire::Command& command, Run run)
   if (!connection_.in_transaction()) return std::move(result);
   if (!command.transaction) {
     TRY(connection_.run(HostSql::rollback));
-    std::string text = "transaction left open by the request: rolled back";
-    // Mostly it was left open because of an error, which nobody would be told otherwise.
-    for (const StatementResult& each : result.statements) {
-      const auto* error = std::get_if<SqlError>(&each.outcome);
-      if (error == nullptr) continue;
-      text += " (" + error->text + ')';
-      break;
-    }
-    return whole_error(std::move(text));
+    return left_open(result);
   }
   if (!result.statements.empty() && failed(result.statements.back())) {
     TRY(connection_.run(HostSql::rollback));

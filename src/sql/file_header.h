@@ -16,4 +16,6 @@ inline constexpr std::size_t kReservedAt = 20;
 inline constexpr std::size_t kEncodingAt = 56;
 inline constexpr std::uint32_t kUtf8 = 1;  // 0 is that of an empty database
 
+inline constexpr char kCutShort[] = "it is cut short: it does not end with a whole page";
+
 }  // namespace lockstep::sql

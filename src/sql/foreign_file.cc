@@ -48,6 +48,10 @@ Result<std::string> read_header(env::File& file) {
   if (big32(header.data() + kEncodingAt) > kUtf8)
     return refused(
         "its text is UTF-16; only UTF-8 is taken (sqlite3 OLD .dump | sqlite3 NEW makes it so)");
+  const std::uint32_t said = big16(header.data() + kPageBytesAt);
+  const std::uint32_t page_bytes = said == 1 ? 65'536 : said;
+  TRY_ASSIGN(const std::uint64_t bytes, file.size());
+  if (page_bytes != 0 && bytes % page_bytes != 0) return refused(kCutShort);
   return header;
 }
 

@@ -82,6 +82,8 @@ std::unexpected<Error> no_memory() {
 Result<CommandResult> take_over(Connection& connection, Candidate& candidate, std::uint64_t bytes,
                                 const wire::Command& command, LogIndex at,
                                 std::uint64_t refused_before) {
+  // SQLite would read zeros there, and find no fault with them in the middle of a value.
+  if (bytes % kPageBytes != 0) return refusal(kCutShort);
   std::string problem = check(candidate, bytes > kCheckedFully);
   if (problem.empty()) problem = adapt(candidate);
   if (problem.empty()) problem = carry_answers(connection.handle(), candidate.handle(), at);

@@ -49,4 +49,20 @@ void add_to(RunningHash& hash, const CommandResult& result) {
   }
 }
 
+constexpr std::string_view kLeftOpen = "transaction left open by the request: rolled back";
+
+CommandResult left_open(const CommandResult& result) {
+  for (const StatementResult& each : result.statements)
+    if (const auto* error = std::get_if<SqlError>(&each.outcome))
+      return whole_error(std::string(kLeftOpen) + " (" + error->text + ')');
+  return whole_error(std::string(kLeftOpen));
+}
+
+void blame_statement(CommandResult& result) {
+  const std::size_t begin = kLeftOpen.size() + 2;
+  if (!result.error.starts_with(kLeftOpen) || result.error.size() <= begin) return;
+  const std::string text = std::exchange(result.error, {});
+  result.statements.push_back(error_result(text.substr(begin, text.size() - begin - 1), false));
+}
+
 }  // namespace lockstep::sql

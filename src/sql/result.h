@@ -98,4 +98,10 @@ inline CommandResult whole_error(std::string text) {
 // Adds all but `time` to a trace hash.
 void add_to(RunningHash& hash, const CommandResult& result);
 
+// In place of what a request came to that has left its transaction open, and is rolled back. Mostly
+// that was for a statement's error, which nobody would be told otherwise: the text names it.
+CommandResult left_open(const CommandResult& result);
+// If it is one of those, and names an error: that becomes its only statement's.
+void blame_statement(CommandResult& result);
+
 }  // namespace lockstep::sql

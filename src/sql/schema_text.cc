@@ -4,72 +4,10 @@
 #include <utility>
 
 #include "sql/sql_text.h"
+#include "sql/tokens.h"
 
 namespace lockstep::sql {
 namespace {
-
-bool is_in_name(char c) {
-  return is_word(c) || c == '$';
-}
-
-// SQLite's tokens, as far as it matters where they begin and end: words, what is in quotes, and
-// single characters.
-class Tokens {
- public:
-  explicit Tokens(std::string_view sql) : sql_(sql) {}
-
-  // "" at the end.
-  std::string_view next() {
-    skip_blank();
-    begin_ = at_;
-    if (at_ == sql_.size()) return {};
-    const char first = sql_[at_++];
-    if (first == '\'' || first == '"' || first == '`' || first == '[')
-      skip_quoted(first == '[' ? ']' : first);
-    else if (is_in_name(first))
-      while (at_ < sql_.size() && is_in_name(sql_[at_])) ++at_;
-    return sql_.substr(begin_, at_ - begin_);
-  }
-  // Where the last token began and ended.
-  [[nodiscard]] std::size_t begin() const { return begin_; }
-  [[nodiscard]] std::size_t end() const { return at_; }
-  // What would end the comment in which the text ends; "": it ends in none.
-  [[nodiscard]] std::string_view missing() const { return missing_; }
-
- private:
-  void skip_quoted(char end) {
-    for (; at_ < sql_.size(); ++at_) {
-      if (sql_[at_] != end) continue;
-      const bool is_doubled = end != ']' && at_ + 1 < sql_.size() && sql_[at_ + 1] == end;
-      if (!is_doubled) break;
-      ++at_;
-    }
-    at_ = std::min(at_ + 1, sql_.size());
-  }
-  void skip_blank() {
-    while (at_ < sql_.size()) {
-      const std::string_view rest = sql_.substr(at_);
-      if (is_space(rest[0]))
-        ++at_;
-      else if (rest.starts_with("--"))
-        skip_comment("\n");
-      else if (rest.starts_with("/*") && rest.size() > 2)
-        skip_comment("*/");
-      else
-        return;
-    }
-  }
-  void skip_comment(std::string_view end) {
-    const std::size_t found = sql_.find(end, at_ + 2);
-    if (found == std::string_view::npos) missing_ = end;
-    at_ = found == std::string_view::npos ? sql_.size() : found + end.size();
-  }
-
-  std::string_view sql_;
-  std::size_t begin_ = 0;
-  std::size_t at_ = 0;
-  std::string_view missing_;
-};
 
 std::string_view trimmed(std::string_view text) {
   while (!text.empty() && is_space(text.front())) text.remove_prefix(1);

@@ -66,6 +66,9 @@ struct BodyEncoder {
     out.u64(m.fingerprint);
     out.boolean(m.mixed);
     out.u64(m.echo);
+    if (m.login.user.empty()) return;
+    out.string(m.login.user);
+    out.string(m.login.password);
   }
   void operator()(const JoinReply& m) {
     out.u64(m.id);
@@ -121,6 +124,13 @@ bool decode(Decoder& in, JoinAsk& m) {
   m.fingerprint = in.u64();
   m.mixed = in.boolean();
   m.echo = in.u64();
+  if (in.ok() && !in.complete()) {
+    const std::string_view user = in.string();
+    const std::string_view password = in.string();
+    // A zero byte would end the password for crypt(3), whatever follows.
+    if (user.empty() || !are_names(user, password) || password.contains('\0')) return false;
+    m.login = {std::string(user), std::string(password)};
+  }
   return in.ok() && !m.member.id.value.empty() &&
          are_names(m.member.id.value, m.member.address, m.member.api_addr);
 }

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/login.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "raft/membership.h"
@@ -47,6 +48,8 @@ struct JoinAsk {
   bool mixed = false;
   // What the receiver wanted to hear again (JoinReply::echo); 0: it has not said yet.
   std::uint64_t echo = 0;
+  // As whom it joins; said only with an echo, and not at all if the user is "".
+  Login login = {};
 };
 
 struct JoinReply {

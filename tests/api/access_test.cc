@@ -31,6 +31,9 @@ class ScriptedAccess final : public Access {
     const bool right = login && login->user == "bob" && login->password == "secret";
     done(rule.allows(granted) || right ? Verdict::allowed : refuses);
   }
+  bool may(const Rule& rule, std::string_view user) const override {
+    return rule.allows(granted) || user == "bob";
+  }
   Permissions granted;
   Verdict refuses = Verdict::denied;
   bool waits = false;
@@ -122,9 +125,54 @@ TEST_F(AccessTest, the_node_that_is_asked_judges_and_keeps_the_password) {
   reply_once(done_elsewhere());
   EXPECT_EQ(send("POST", "/db/execute", "[\"A\"]", bob_)->status, 200u);
   EXPECT_EQ(script_.calls, Strings{"forward POST /db/execute"});
-  EXPECT_EQ(script_.forwarded_headers, (Headers{{"x-other", "1"}}));
+  EXPECT_EQ(script_.forwarded_headers, (Headers{{"x-other", "1"}, {kUserHeader, "bob"}}));
+}
+
+TEST_F(AccessTest, no_name_is_passed_on_that_nobody_has_checked) {
+  const Headers forged{{"authorization", authorization_of({"bob", "wrong"})}, {kUserHeader, "bob"}};
+  guard(Standing::follower);
+  access_.granted = Permission::execute;
+  reply_once(done_elsewhere());
+  EXPECT_EQ(send("POST", "/db/execute", "[\"A\"]", forged)->status, 200u);
+  EXPECT_EQ(script_.forwarded_headers, Headers{});
+  start(Standing::follower);
+  reply_once(done_elsewhere());
+  EXPECT_EQ(send("POST", "/db/execute", "[\"A\"]", forged)->status, 200u);
+  EXPECT_EQ(script_.forwarded_headers, Headers{forged[0]});
+}
+
+TEST_F(AccessTest, the_leader_asks_its_own_users) {
   guard(Standing::leader);
-  EXPECT_EQ(forwarded("POST", "/db/execute", "[\"A\"]").status, 200u);
+  const auto answer_to = [&](Headers headers) {
+    wire::Forward request;
+    request.method = "POST";
+    request.target = "/db/execute";
+    request.headers = std::move(headers);
+    request.body = "[\"A\"]";
+    std::string body;
+    handler_->serve_forwarded(std::move(request), nullptr,
+                              [&](const wire::ForwardReply& reply) { body = reply.body; });
+    return body;
+  };
+  EXPECT_EQ(answer_to({}), "remote Execute not authorized\n");
+  EXPECT_EQ(answer_to({{kUserHeader, "eve"}}), "remote Execute not authorized\n");
+  EXPECT_TRUE(script_.calls.empty());
+  EXPECT_EQ(answer_to({{kUserHeader, "bob"}}), kOneRow);
+  EXPECT_EQ(answer_to(bob_), kOneRow);
+}
+
+TEST_F(AccessTest, a_voter_needs_more_to_join_than_a_read_replica) {
+  const auto may_join = [&](Permissions granted, bool voter) {
+    access_.granted = granted;
+    std::optional<bool> may;
+    judge_of_joins(access_)({}, voter, [&](bool verdict) { may = verdict; });
+    return may.value();
+  };
+  EXPECT_TRUE(may_join(Permission::join, true));
+  EXPECT_TRUE(may_join(Permission::join_read_only, false));
+  EXPECT_TRUE(may_join(Permission::join_read_replica, false));
+  EXPECT_FALSE(may_join(Permission::join_read_only, true));
+  EXPECT_FALSE(may_join(Permission::status, false));
 }
 
 }  // namespace THIS_FILE

@@ -55,6 +55,7 @@ TEST_F(ClusterTest, status_has_what_clients_look_for) {
   script_.status.temp_bytes = 8192;
   script_.status.temp_bytes_most = 12288;
   script_.status.voter = true;
+  script_.status.pages = 375;
   const std::string body = get("/status");
   const auto json = boost::json::parse(body);
   EXPECT_EQ(json.at("store").at("leader").at("node_id"), "n2");
@@ -67,6 +68,10 @@ TEST_F(ClusterTest, status_has_what_clients_look_for) {
   EXPECT_EQ(json.at("store").at("raft").at("durable_index"), 6);
   const auto& sqlite = json.at("store").at("sqlite3");
   EXPECT_EQ(sqlite.at("wal_size"), 4096);
+  EXPECT_EQ(sqlite.at("db_size"), 1'536'000);
+  EXPECT_EQ(sqlite.at("db_size_friendly"), "1.5 MB");
+  EXPECT_EQ(sqlite.at("pragmas").at("ro").at("wal_autocheckpoint"), "1000");
+  EXPECT_EQ(json.at("extensions").at("names"), boost::json::array());
   EXPECT_EQ(sqlite.at("temp_size"), 8192);
   EXPECT_EQ(sqlite.at("temp_size_most"), 12288);
   EXPECT_EQ(sqlite.at("version").as_string(), sql::sqlite_build().version.c_str());
@@ -236,8 +241,10 @@ TEST(SelectJson, follows_the_path) {
   EXPECT_EQ(select_json("{}", "a"), "{}");
 }
 
-TEST(Freshness, strict_wants_all_that_is_known_applied) {
-  const Contact contact{.leads = false, .age = seconds(1), .applied = {4}, .commit = {5}};
+TEST(Freshness, strict_bounds_the_lag) {
+  const Contact contact{.leads = false, .age = seconds(1), .lag = seconds(3)};
+  EXPECT_TRUE(is_fresh(contact, seconds(3), true));
+  EXPECT_FALSE(is_fresh({.leads = false, .age = seconds(1), .lag = {}}, seconds(3), true));
   EXPECT_TRUE(is_fresh(contact, seconds(2), false));
   EXPECT_FALSE(is_fresh(contact, seconds(2), true));
   EXPECT_TRUE(is_fresh(contact, Duration::zero(), true));

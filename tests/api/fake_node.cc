@@ -234,6 +234,9 @@ void Node::probe_members(std::move_only_function<void(const Answered&)> done) {
 NodeStatus Node::status() const {
   return state_->script.status;
 }
+std::optional<TimePoint> Node::current_at() const {
+  return std::nullopt;
+}
 const raft::Core& Node::core() const {
   return *state_->core;
 }

@@ -29,6 +29,15 @@ TEST_F(Load, text_is_one_statement_whatever_its_type) {
   EXPECT_EQ(script_.commands.back().statements.at(0).sql, "BEGIN; COMMIT;");
 }
 
+TEST_F(Load, text_that_fails_has_the_error_as_its_one_result) {
+  start(Standing::leader);
+  sql::CommandResult failed;
+  failed.statements.push_back(sql::error_result("no such table: t", false));
+  script_.answers.emplace_back(node::Answer{sql::left_open(failed), {}});
+  EXPECT_EQ(post("/db/load", "BEGIN; DROP TABLE t; COMMIT;").body,
+            R"({"results":[{"error":"no such table: t"}]})");
+}
+
 TEST_F(Load, says_why_it_failed) {
   start(Standing::leader);
   node::Answer refused;

@@ -96,10 +96,12 @@ TEST_F(MetricsTest, call_them_as_rqlite_does_in_debug_vars) {
   EXPECT_EQ(all.at("http").at("num_readyz"), 1);
   EXPECT_EQ(all.at("proxy").at("remote_executions"), 1);
   EXPECT_EQ(all.at("store").at("num_snapshots"), 2);
+  EXPECT_EQ(all.at("snapshot").at("snapshots_reaped"), 1);
   EXPECT_EQ(all.at("cluster").at("num_join_req"), 3);
   EXPECT_EQ(
       get("/debug/vars?key=store").body,
-      "{\n\"store\": {\"num_ignored_joins\":2,\"num_removed_before_joins\":1,\"num_restores\":0,"
+      "{\n\"store\": {\"num_backups\":0,\"num_boots\":0,\"num_ignored_joins\":2,\"num_joins\":1,"
+      "\"num_loads\":0,\"num_removed_before_joins\":1,\"num_restores\":0,"
       "\"num_restores_start\":0,\"num_restores_start_skipped\":0,\"num_snapshots\":2}\n}\n");
   EXPECT_EQ(get("/debug/vars?key=sto").body, "{\n\n}\n");
 }

@@ -179,8 +179,11 @@ TEST(Flags, names_of_old_and_settings_without_effect_are_noted) {
   EXPECT_EQ(trouble_of({"-compress-snap-transport=zstd", "d"}),
             "flag -compress-snap-transport: \"zstd\" is neither true nor false");
   // They would promise what is not there: leases serve no reads here.
-  EXPECT_EQ(trouble_of({"-raft-leader-lease-timeout", "1", "d"}),
-            "flag -raft-leader-lease-timeout is not supported yet");
+  EXPECT_EQ(trouble_of({"-raft-leader-lease-timeout", "1s", "d"}),
+            "flag -raft-leader-lease-timeout: only 0 is supported");
+  EXPECT_TRUE(config_of({"-auto-optimize-int=0h", "d"}).notes.empty());
+  EXPECT_EQ(config_of({"-raft-commit-timeout=50ms", "d"}).notes.size(), 1u);
+  EXPECT_EQ(config_of({"-cluster-connect-timeout=30s", "d"}).cluster_connect_timeout, seconds(30));
 }
 
 TEST(Flags, founders_name_each_other) {

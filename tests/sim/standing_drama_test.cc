@@ -43,5 +43,26 @@ TEST_F(StandingDrama, a_follower_that_is_cut_off_is_not_fresh) {
   EXPECT_EQ(objection(follower, {}), "");
 }
 
+TEST_F(StandingDrama, a_follower_that_lags_is_as_fresh_as_its_lag) {
+  begin(3);
+  const std::size_t leader = *world->leader();
+  const std::size_t follower = (leader + 1) % 3;
+  const auto is_stale = [&](const std::string& freshness) {
+    const std::string target = "/db/query?q=SELECT+1&level=none&freshness_strict&freshness=";
+    const auto response = world->ask(
+        follower, {.method = "GET", .target = target + freshness, .headers = {}, .body = {}});
+    return response.value().body.contains("stale read");
+  };
+  world->run_for(milliseconds(500));
+  world->machine(follower).stall(env::LaneKind::apply, seconds(3));
+  ASSERT_TRUE(write(leader, 1, 1));
+  world->run_for(seconds(1));
+  EXPECT_FALSE(is_stale("2s"));
+  EXPECT_TRUE(is_stale("500ms"));
+  EXPECT_NE(objection(follower, {.freshness = milliseconds(500), .strict = true}), "");
+  world->run_for(seconds(3));
+  EXPECT_FALSE(is_stale("500ms"));
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim

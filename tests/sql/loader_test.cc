@@ -55,10 +55,14 @@ TEST_F(Loader, bad_files_change_nothing) {
   torn.resize(good.size() / 2);
   std::string mixed = good;
   for (std::size_t page = 4096 * 3; page + 4096 < mixed.size(); page += 8192) mixed[page + 5] ^= 31;
+  // In the middle of a value, where zeros would be as good.
+  std::string cut =
+      made_by_sqlite("CREATE TABLE t(v); INSERT INTO t VALUES(printf('%.3000c','x'))");
+  cut.resize(cut.size() - 1'000);
   const std::string utf16 = made_by_sqlite("PRAGMA encoding='UTF-16'; CREATE TABLE t(v);");
   const std::string small = made_by_sqlite("PRAGMA page_size=512; CREATE TABLE t(v);");
   for (const std::string& bad : {std::string(), std::string("SQLite format 3"), torn, mixed, utf16,
-                                 small, good.substr(0, 100) + std::string(8092, '\x7f')}) {
+                                 small, cut, good.substr(0, 100) + std::string(8092, '\x7f')}) {
     EXPECT_TRUE(load(bad).starts_with("error: cannot load the file: ")) << bad.size();
     EXPECT_EQ(rig.query({"SELECT v FROM old"}), "v [] 1");
   }
