@@ -16,6 +16,28 @@ Status refuse_more(std::string&) {
   return fail(Errc::refused, "the answer is too long");
 }
 
+// Gives `take` the body of results piece by piece; Errc::refused if that says no.
+template <class Take>
+Status render_in_pieces(const Envelope& envelope, const RenderOptions& options, Take take) {
+  constexpr std::size_t kPieceBytes = 64u << 10;
+  JsonIndenter indenter;
+  std::string indented;
+  bool is_taken = true;
+  const auto drain = [&](std::string& written) -> Status {
+    if (options.pretty) indenter.append(indented, written);
+    is_taken = take(options.pretty ? indented : written);
+    indented.clear();
+    written.clear();
+    return is_taken ? Status() : fail(Errc::unknown, "no more");
+  };
+  std::string out(kResultsBegin);
+  Status done = ResultsWriter(out, options, kPieceBytes, drain)
+                    .append(*envelope.result, share_of(envelope), false);
+  if (done) end_envelope(out, envelope, {}, options);
+  if (done) done = drain(out);
+  return is_taken ? done : refuse_more(out);
+}
+
 }  // namespace
 
 void end_envelope(std::string& out, const Envelope& envelope, std::string_view error,
@@ -57,6 +79,25 @@ Result<std::string> render(const Envelope& envelope, const RenderOptions& option
     if (indented.size() > kRenderedBytesMax) TRY(refuse_more(indented));
   }
   return indented;
+}
+
+Result<std::size_t> rendered_length(const Envelope& envelope, const RenderOptions& options) {
+  std::size_t length = 0;
+  TRY(render_in_pieces(envelope, options, [&](const std::string& piece) {
+    return (length += piece.size()) <= kRenderedBytesMax;
+  }));
+  return length;
+}
+
+Result<std::string> render(const Envelope& envelope, const RenderOptions& options,
+                           std::size_t length) {
+  std::string body;
+  body.reserve(length);
+  TRY(render_in_pieces(envelope, options, [&](const std::string& piece) {
+    body += piece;
+    return true;
+  }));
+  return body;
 }
 
 }  // namespace lockstep::api

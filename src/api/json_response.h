@@ -41,6 +41,11 @@ Duration share_of(const Envelope& envelope);
 // here, but names and indentation can repeat themselves without end. Pure.
 inline constexpr std::size_t kRenderedBytesMax = 256u << 20;
 Result<std::string> render(const Envelope& envelope, const RenderOptions& options);
+// The same for what may be long, in two goes: how long it is, for which little is held; and then
+// the body, for which no more than that `length` is. Precondition: it has results, and no error.
+Result<std::size_t> rendered_length(const Envelope& envelope, const RenderOptions& options);
+Result<std::string> render(const Envelope& envelope, const RenderOptions& options,
+                           std::size_t length);
 
 // Appends `text` as a JSON string with Go's escaping (HTML characters, U+2028/9, invalid UTF-8 to
 // U+FFFD).

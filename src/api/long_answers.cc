@@ -1,5 +1,8 @@
 #include "api/long_answers.h"
 
+#include <new>
+
+#include "api/aside.h"
 #include "api/go_format.h"
 #include "api/replies.h"
 #include "sql/long_result.h"
@@ -10,19 +13,36 @@ namespace {
 constexpr std::string_view kAppliedHeader = "x-lockstep-applied";
 constexpr std::string_view kEntryHeader = "x-lockstep-entry";
 constexpr std::uint64_t kCountedFrom = 256u << 10;
+constexpr char kNoMemory[] =
+    "the request took effect, but there is no memory for what it returns (-max-memory)";
+constexpr char kTooLong[] = "the request took effect, but what it returns is too long to be sent";
 
-// An answer on its way through a lane.
+// An answer on its way through lanes.
 struct Aside {
-  node::Answer answer;
-  Envelope envelope{};  // around that
-  RenderOptions options{};
-  std::shared_ptr<JsonStream> stream = nullptr;  // of a read; else it is held whole
-  Result<std::string> body{};
+  Aside(const Exchange& exchange, node::Answer&& given)
+      : answer(std::move(given)),
+        envelope{.result = &answer.result,
+                 .error = {},
+                 .time = exchange.context.clock.now() - exchange.started,
+                 .raft_index = exchange.read_at ? exchange.read_at->entry : answer.raft_index},
+        options(exchange.params.render) {}
 
-  void render_body() {
-    body = stream ? stream->finish(envelope) : render(envelope, options);
-    answer = {};  // Millions of values take their time to go, too.
+  // What `render` makes of it. Millions of values take their time to go, too.
+  template <class Render>
+  Result<std::string> use_up(Render render) {
+    Result<std::string> body;
+    try {
+      body = render();
+    } catch (const std::bad_alloc&) {
+      body = fail(Errc::busy, kNoMemory);
+    }
+    answer = {};
+    return body;
   }
+
+  node::Answer answer;
+  const Envelope envelope;  // around that
+  const RenderOptions options;
 };
 
 Response response_of(const Context& context, const Exchange& exchange, Result<std::string> body) {
@@ -34,30 +54,44 @@ Response response_of(const Context& context, const Exchange& exchange, Result<st
   return results_response(context, exchange, std::move(*body));
 }
 
-// Calls next(exchange, body), rendered where nobody waits for it.
-template <class Next>
-void render_aside(Context& context, ExchangePtr exchange, node::Answer answer,
-                  std::shared_ptr<JsonStream> stream, Next next) {
-  const auto aside = std::make_shared<Aside>(
-      Aside{.answer = std::move(answer), .options = exchange->params.render});
-  aside->stream = std::move(stream);
-  aside->envelope = {
-      .result = &aside->answer.result,
-      .error = {},
-      .time = context.clock.now() - exchange->started,
-      .raft_index = exchange->read_at ? exchange->read_at->entry : aside->answer.raft_index};
-  context.node.aside(
-      [aside] { aside->render_body(); },
-      context.life.guard([aside, exchange = std::move(exchange), next = std::move(next)]() mutable {
-        next(std::move(exchange), std::move(aside->body));
-      }));
+// Of results that are held whole.
+void answer_with(Exchange& exchange, Result<std::string> body) {
+  const Errc code = body ? Errc::invalid : body.error().code;
+  if (code != Errc::refused && code != Errc::busy)
+    return exchange.responder.answer(response_of(exchange.context, exchange, std::move(body)));
+  exchange.responder.answer(results_response(exchange.context, exchange, nullptr,
+                                             code == Errc::busy ? kNoMemory : kTooLong));
 }
 
-void answer_without_rows(Context& context, Exchange& exchange, node::Answer answer) {
-  context.node.aside([gone = std::move(answer)]() mutable { gone = {}; }, [] {});
-  exchange.responder.answer(results_response(
-      context, exchange, nullptr,
-      "the request took effect, but there is no memory for what it returns (-max-memory)"));
+void answer_without_rows(Exchange& exchange, Aside& aside, Error why) {
+  exchange.context.node.discard(std::move(aside.answer.result));
+  answer_with(exchange, std::unexpected(std::move(why)));
+}
+
+// Nothing: there is no room. Few bytes are not counted, and neither is anything without a budget.
+std::optional<std::shared_ptr<void>> room_for(const Context& context, std::uint64_t bytes) {
+  if (bytes < kCountedFrom || !context.options.take_memory) return nullptr;
+  auto memory = context.options.take_memory(bytes);
+  return memory ? std::optional(std::move(memory)) : std::nullopt;
+}
+
+// `for_rows`: the room that they have.
+void render_results(ExchangePtr exchange, std::shared_ptr<Aside> aside, std::size_t length,
+                    std::shared_ptr<void> for_rows) {
+  Context& context = exchange->context;
+  auto for_body = room_for(context, length);
+  if (!for_body) return answer_without_rows(*exchange, *aside, {Errc::busy, kNoMemory});
+  work_then(
+      context, true,
+      [aside, length] {
+        return aside->use_up([&] { return render(aside->envelope, aside->options, length); });
+      },
+      [exchange = std::move(exchange),
+       memory =
+           std::pair(std::move(for_rows), std::move(*for_body))](Result<std::string> body) mutable {
+        memory = {};  // From here on the connection counts it.
+        answer_with(*exchange, std::move(body));
+      });
 }
 
 }  // namespace
@@ -70,31 +104,29 @@ void answer_long_read(Context& context, ExchangePtr exchange, node::Answer answe
     response.headers.emplace_back(kEntryHeader, to_string(answer.raft_index));
     return exchange->responder.answer(std::move(response));
   }
-  render_aside(context, std::move(exchange), std::move(answer), std::move(stream),
-               [&context](ExchangePtr asked, Result<std::string> body) {
-                 asked->responder.answer(response_of(context, *asked, std::move(body)));
-               });
+  const auto aside = std::make_shared<Aside>(*exchange, std::move(answer));
+  work_then(
+      context, true,
+      [aside, stream] { return aside->use_up([&] { return stream->finish(aside->envelope); }); },
+      [&context, stream, exchange = std::move(exchange)](Result<std::string> body) mutable {
+        exchange->responder.answer(response_of(context, *exchange, std::move(body)));
+      });
 }
 
+// Names that repeat, arrays for blobs and indentation make anything of the rows' length. So that of
+// the body is found out first, and both count among what clients hold.
 void answer_results(Context& context, ExchangePtr exchange, node::Answer&& answer) {
   if (!answer.result.error.empty() || !sql::is_long(answer.result))
     return exchange->responder.answer(results_response(context, *exchange, &answer, {}));
-  // Rows that wait to be rendered count among what clients hold, with what they become.
-  std::shared_ptr<void> memory;
-  const std::uint64_t bytes = sql::bytes_of_rows(answer.result);
-  if (bytes >= kCountedFrom && context.options.take_memory) {
-    memory = context.options.take_memory(2 * bytes);
-    if (!memory) return answer_without_rows(context, *exchange, std::move(answer));
-  }
-  render_aside(
-      context, std::move(exchange), std::move(answer), nullptr,
-      [&context, memory = std::move(memory)](ExchangePtr asked, Result<std::string> body) mutable {
-        memory = nullptr;  // From here on the connection counts it.
-        if (!body && body.error().code == Errc::refused)
-          return asked->responder.answer(results_response(
-              context, *asked, nullptr,
-              "the request took effect, but what it returns is too long to be sent"));
-        asked->responder.answer(response_of(context, *asked, std::move(body)));
+  auto for_rows = room_for(context, sql::bytes_of_rows(answer.result));
+  const auto aside = std::make_shared<Aside>(*exchange, std::move(answer));
+  if (!for_rows) return answer_without_rows(*exchange, *aside, {Errc::busy, kNoMemory});
+  work_then(
+      context, true, [aside] { return rendered_length(aside->envelope, aside->options); },
+      [aside, exchange = std::move(exchange),
+       for_rows = std::move(*for_rows)](Result<std::size_t> length) mutable {
+        if (!length) return answer_without_rows(*exchange, *aside, std::move(length).error());
+        render_results(std::move(exchange), aside, *length, std::move(for_rows));
       });
 }
 

@@ -14,6 +14,15 @@ constexpr std::uint64_t kClientsMin = 256u << 20;
 constexpr const char* kLimits[] = {"/sys/fs/cgroup/memory.max",
                                    "/sys/fs/cgroup/memory/memory.limit_in_bytes"};
 
+std::uint64_t address_limit() {
+  std::uint64_t bytes = UINT64_MAX;
+  for (const auto resource : {RLIMIT_AS, RLIMIT_DATA}) {
+    rlimit limit{};
+    if (::getrlimit(resource, &limit) == 0) bytes = std::min<std::uint64_t>(bytes, limit.rlim_cur);
+  }
+  return bytes;
+}
+
 }  // namespace
 
 std::uint64_t machine_memory() {
@@ -24,11 +33,11 @@ std::uint64_t machine_memory() {
     // The word "max" is no number, and no limit.
     if (std::ifstream(name) >> limit) bytes = std::min(bytes, limit);
   }
-  for (const auto resource : {RLIMIT_AS, RLIMIT_DATA}) {
-    rlimit limit{};
-    if (::getrlimit(resource, &limit) == 0) bytes = std::min<std::uint64_t>(bytes, limit.rlim_cur);
-  }
-  return bytes;
+  return std::min(bytes, address_limit());
+}
+
+std::uint64_t body_bytes_by_limits() {
+  return address_limit() / 16;
 }
 
 std::uint64_t memory_for_clients(std::uint64_t machine) {

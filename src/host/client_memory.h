@@ -8,6 +8,10 @@ namespace lockstep::host {
 // What this process may have: the machine's memory, or what its control group or ulimit allows.
 std::uint64_t machine_memory();
 
+// The longest body that leaves room, under a limit of addresses (ulimit -v), for the copies that a
+// write takes on its way into the database, and for the node itself. Beyond it an allocation fails.
+std::uint64_t body_bytes_by_limits();
+
 // A quarter of that, at least 256 MiB.
 std::uint64_t memory_for_clients(std::uint64_t machine);
 

@@ -11,6 +11,7 @@
 #include "host/posix_disk.h"
 #include "storage/at_rest.h"
 #include "storage/inventory.h"
+#include "storage/slots.h"
 
 namespace lockstep::host {
 
@@ -66,10 +67,17 @@ Result<std::vector<std::string>> all_names(const std::string& path) {
 Status check_whose(const std::string& path, int dir) {
   const std::string manifest(storage::kManifestName);
   struct stat info{};
-  if (::fstatat(dir, manifest.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0) return {};
-  if (errno != ENOENT) return trouble(path, "cannot be read", errno);
+  const bool is_there = ::fstatat(dir, manifest.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0;
+  if (!is_there && errno != ENOENT) return trouble(path, "cannot be read", errno);
   TRY_ASSIGN(const auto names, all_names(path));
+  // Ours gets its name with its length; one that has lost that stands beside other files of ours.
+  const bool has_length = static_cast<std::size_t>(info.st_size) == 2 * storage::kSlotBytes;
+  if (is_there && (has_length || !storage::found_of_ours(names).empty())) return {};
   auto is_new = storage::check_new_folder(names, path);
+  if (is_new && is_there)
+    return fail(Errc::refused, "data folder " + path +
+                                   " has a file \"manifest\" that no node of "
+                                   "this program made. Nothing was changed: choose another folder");
   if (is_new) return {};
   return fail(is_new.error().code, "data folder " + path + " " + is_new.error().text);
 }

@@ -13,6 +13,8 @@ namespace lockstep::host {
 namespace {
 
 constexpr Duration kWatchInterval = milliseconds(25);
+// Before that a request whose body is still coming gives way to no new connection.
+constexpr Duration kTimeForBody = seconds(1);
 
 }  // namespace
 
@@ -91,7 +93,13 @@ HttpSession* HttpClients::dispensable() {
   const List& sending = list(Doing::sending);
   const auto asking = std::ranges::find_if(
       sending, [](const HttpSession* session) { return !session->has_asked(); });
-  return asking == sending.end() ? nullptr : *asking;
+  if (asking != sending.end()) return *asking;
+  HttpSession* least = nullptr;
+  for (HttpSession* session : sending) {
+    if (loop.now() - session->asked_at() < kTimeForBody) break;
+    if (least == nullptr || session->held() < least->held()) least = session;
+  }
+  return least;
 }
 
 // Closing may destroy a session, which takes it out of its list.

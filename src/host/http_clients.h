@@ -81,7 +81,8 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   // what is held fits.
   void make_room();
   // The connection that may go for another: which has asked for nothing for the longest time, or
-  // has been sending the header of its request. Null: there is none.
+  // has been sending the header of its request, or else has sent the least of a body that takes
+  // long. Null: there is none.
   [[nodiscard]] HttpSession* dispensable();
 
   // Closes those that have been silent for too long; those with no request in work; all.

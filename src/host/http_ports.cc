@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "host/client_memory.h"
 #include "host/http_message.h"
 
 namespace lockstep::host {
@@ -29,7 +30,8 @@ HttpOptions http_options(const Config& config, std::shared_ptr<sql::MemoryBudget
                       .memory = std::move(memory),
                       .connections_max = connections_max,
                       .audit = audit};
-  options.body_bytes_max = std::min(options.body_bytes_max, config.max_memory / 2);
+  options.body_bytes_max =
+      std::min({options.body_bytes_max, config.max_memory / 2, body_bytes_by_limits()});
   return options;
 }
 

@@ -164,7 +164,10 @@ void HttpSession::parse() {
   // Some clients end a body with an extra line break; RFC 9112 2.2 asks to ignore it.
   if (doing_ == Doing::idle) buffer.skip("\r\n");
   if (buffer.empty()) return read();
-  if (doing_ == Doing::idle) change(Doing::sending);
+  if (doing_ == Doing::idle) {
+    change(Doing::sending);
+    asked_at_ = clients_->loop.now();
+  }
   const std::size_t body_before = parser.request().body.size();
   const std::size_t used = parser.put(buffer.view());
   buffer.consume(used);

@@ -39,8 +39,9 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   [[nodiscard]] TimePoint deadline() const { return deadline_; }
   // Its turn has come (HttpClients::read_in_turn()).
   void read_now();
-  // For who waits for an answer: since when; the socket; and that it has sent all it ever will,
-  // which is taken for its departure (a client that only says so is answered all the same).
+  // For who sends a request, or waits for an answer: since when; the socket; and that it has sent
+  // all it ever will, which is taken for its departure (a client that only says so is answered all
+  // the same).
   [[nodiscard]] TimePoint asked_at() const { return asked_at_; }
   [[nodiscard]] int socket() const;
   void client_left() { demand_->end(); }

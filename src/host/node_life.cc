@@ -12,6 +12,8 @@
 #include "host/thread_lanes.h"
 #include "host/turn_queue.h"
 #include "node/repair.h"
+#include "storage/inventory.h"
+#include "storage/known_members.h"
 
 namespace lockstep::host {
 
@@ -216,16 +218,27 @@ void NodeLife::cannot_open(const Error& error) {
   }));
 }
 
+namespace {
+
+// Where the log can be read no more, neither can whether there are others.
+std::string advice(env::Disk& disk, const Error& damage) {
+  const std::string alone =
+      "no other node has this data: restore a backup, or save what can still be read "
+      "(docs/operations.md, \"When a lone disk has lost something\")";
+  const auto known = storage::known_members(disk);
+  if (known && known->members.size() == 1) return "; " + alone;
+  if (damage.text.contains(storage::kWayOut)) return "";
+  return std::string(storage::kWayOut) + ". If " + alone;
+}
+
+}  // namespace
+
 // `damage`: what opening failed with, or what a running node met. That is what the operator is told
 // if nobody can help, not how the attempt failed.
 void NodeLife::repair(const Error& damage) {
   const env::Env env{loop_, life_->turns, life_->lanes, disk_, peers_, log_};
   auto planned = node::Repair::plan(env, options_of_this_life(), damage_.has_value(), damage);
-  if (!planned)
-    return events_.failed(
-        {damage.code, damage.text +
-                          "; no other node has this data: restore a backup, or save what can still "
-                          "be read (docs/operations.md, \"When a lone disk has lost something\")"});
+  if (!planned) return events_.failed({damage.code, damage.text + advice(disk_, damage)});
   log_.write(LogLevel::warning, "repair", "damaged storage: " + damage.text);
   life_->repair = std::move(*planned);
   repairs_ = damage.text;

@@ -17,7 +17,7 @@ raft::Membership cluster_of_one(const NodeOptions& options) {
 }
 
 Status adopt_database(env::Disk& disk, const NodeOptions& options,
-                      const std::optional<storage::DurableState>& found) {
+                      std::optional<storage::DurableState>& found) {
   if (!found || !storage::is_ownerless(*found)) return {};
   const raft::Membership alone = cluster_of_one(options);
   TRY_ASSIGN(const auto vote, storage::VoteFile::open(disk, options.self));
@@ -25,9 +25,8 @@ Status adopt_database(env::Disk& disk, const NodeOptions& options,
   TRY_ASSIGN(const auto opened, storage::RaftLog::open(disk, options.log));
   TRY(opened.log->reset({.index = found->index, .term = found->term}, alone));
   // Last: from here on the others count, and a folder without them is damaged.
-  storage::DurableState owned = *found;
-  owned.image_membership = encode(alone);
-  return storage::replace_manifest(disk, owned);
+  found->image_membership = encode(alone);
+  return storage::replace_manifest(disk, *found);
 }
 
 }  // namespace lockstep::node

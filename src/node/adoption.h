@@ -18,10 +18,10 @@ struct NodeOptions;
 // What a node founds by itself.
 raft::Membership cluster_of_one(const NodeOptions& options);
 
-// Does nothing but where `found`, the folder's manifest, names such a state. A crash leaves a
-// folder of which the same node can do it again. Before anything is opened. Failures: the vote
-// file's, the log's and the manifest's.
+// Does nothing but where `found`, the folder's manifest, names such a state; afterwards it says
+// what the manifest does then. A crash leaves a folder of which the same node can do it again.
+// Before anything is opened. Failures: the vote file's, the log's and the manifest's.
 Status adopt_database(env::Disk& disk, const NodeOptions& options,
-                      const std::optional<storage::DurableState>& found);
+                      std::optional<storage::DurableState>& found);
 
 }  // namespace lockstep::node

@@ -67,13 +67,15 @@ Status LogWriter::store_notes() {
 
 // Log lane. The hard state goes before the entries: a term or vote that is durable without them
 // promises nothing that was told.
-Status LogWriter::carry_out(const raft::Write& write,
-                            const std::optional<storage::SpareAhead>& spare) {
+Status LogWriter::carry_out(raft::Write& write, const std::optional<storage::SpareAhead>& spare) {
   if (spare) TRY(log_.add_spare(*spare));
   TRY(store_notes());
   if (write.hard) TRY(vote_.store(*write.hard));
   if (write.truncate_after || !write.entries.empty()) TRY(log_.append(write));
-  return {};
+  const Status named = vote_.store_newest(log_.newest());
+  // If that has found no room, it is all that is left for the next try.
+  if (!named) write = {.ticket = write.ticket, .hard = {}, .truncate_after = {}, .entries = {}};
+  return named;
 }
 
 void LogWriter::pump() {

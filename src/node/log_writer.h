@@ -50,7 +50,7 @@ class LogWriter {
     std::optional<storage::SpareAhead> wanted;
   };
   Status store_notes();
-  Status carry_out(const raft::Write& write, const std::optional<storage::SpareAhead>& spare);
+  Status carry_out(raft::Write& write, const std::optional<storage::SpareAhead>& spare);
   void pump();
   void write_ahead(storage::SpareAhead spare);
   void finish(Ticket ticket, std::shared_ptr<raft::Write> write, Status status);

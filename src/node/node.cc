@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "node/adoption.h"
+#include "node/belonging.h"
 #include "node/recovery.h"
 #include "node/small_disk.h"
 #include "node/state.h"
@@ -16,9 +17,6 @@ namespace {
 Error about(std::string_view what, Error error) {
   return {error.code, std::string(what) + ": " + error.text};
 }
-
-constexpr std::string_view kOrRecover =
-    ". If no other node has the data, go on with it by raft/peers.json";
 
 // A recovery may go on without the vote file that is lost. The new one does not say since when this
 // node is a member, and with that it would be taken for a former one: its log says so, too.
@@ -35,35 +33,26 @@ Status tell_vote_since(const NodeId& self, Storage& storage) {
 // A single frame could take a node of 0.1.0 to the last term of all, and no leader is elected
 // there.
 Status forget_impossible_term(Storage& storage) {
-  const auto& terms = storage.recovered.terms;
-  if (!terms.empty() && terms.back() > raft::kTermMax)
-    return fail(Errc::refused, "the log is of term " + to_string(terms.back()) +
-                                   ", which no election comes to: somebody has told this cluster "
-                                   "so, and it can elect no leader any more" +
-                                   std::string(storage::kWayOut));
   if (storage.vote->state().term <= raft::kTermMax) return {};
   return storage.vote->correct({.term = raft::kTermAfterLie, .vote = std::nullopt});
 }
 
 Status open_log(env::Disk& disk, const NodeOptions& options, const storage::DurableState& durable,
-                Storage& storage) {
+                storage::Replayed replayed, Storage& storage) {
   auto vote = storage::VoteFile::open(disk, options.self);
   if (!vote) return std::unexpected(about("vote file", std::move(vote).error()));
   storage::LogOptions log_options = options.log;
   log_options.durable = storage::covered_by(durable);
-  auto log = storage::RaftLog::open(disk, log_options);
+  auto log = storage::RaftLog::open(disk, log_options, std::move(replayed));
   if (!log) return std::unexpected(about("raft log", std::move(log).error()));
   storage.vote = std::move(*vote);
   storage.log = std::move(log->log);
   storage.recovered = std::move(log->recovered);
   TRY(forget_impossible_term(storage));
   const auto& terms = storage.recovered.terms;
-  if (!terms.empty() && terms.back() > storage.vote->state().term) {
-    if (!options.recover_members)
-      return fail(Errc::refused, "the log is of later terms than the file \"vote\"" +
-                                     std::string(storage::kWayOut) + std::string(kOrRecover));
+  // Legal: a recovery goes on without the vote file that is lost.
+  if (!terms.empty() && terms.back() > storage.vote->state().term)
     TRY(storage.vote->store({.term = terms.back(), .vote = std::nullopt}));
-  }
   if (options.recover_members) TRY(tell_vote_since(options.self, storage));
   storage.recovered.hard = storage.vote->state();
   storage.recovered.fence = storage.vote->fence();
@@ -151,17 +140,19 @@ ClusterSettings own_settings(const NodeOptions& options) {
 Result<std::unique_ptr<Node>> Node::open(env::Env env, NodeOptions options) {
   CHECK(!options.self.value.empty());
   CHECK(!options.new_cluster.is_nil());
-  TRY_ASSIGN(const auto found,
-             storage::check_folder(env.disk, options.recover_members.has_value()));
+  TRY_ASSIGN(auto found, storage::check_folder(env.disk, options.recover_members.has_value()));
   if (const auto space = env.disk.space()) options = fitted_to(*space, std::move(options));
   TRY(adopt_database(env.disk, options, found));
+  TRY_ASSIGN(auto replayed,
+             read_log_that_belongs(env.disk, options, found.value_or(storage::DurableState{})));
   Storage storage;
   TRY(open_database(env, options, storage));
-  TRY(open_log(env.disk, options, storage.database->durable(), storage));
+  TRY(open_log(env.disk, options, storage.database->durable(), std::move(replayed), storage));
   TRY(check_agreement(storage));
   TRY(options.recover_members ? recover(*options.recover_members, options.new_cluster, storage)
                               : end_recovery(storage));
   TRY(check_cluster(storage));
+  TRY(storage.vote->store_newest(storage.log->newest()));
   return std::unique_ptr<Node>(
       new Node(std::make_unique<State>(env, std::move(options), std::move(storage))));
 }
@@ -204,6 +195,10 @@ void Node::classify(std::string command, ClassifiedFn done) {
 
 void Node::aside(std::move_only_function<void()> work, std::move_only_function<void()> done) {
   state_->read_pool.run(std::move(work), std::move(done));
+}
+
+void Node::discard(sql::CommandResult result) {
+  state_->proposer.discard(std::move(result));
 }
 
 void Node::forward(wire::Forward request, Duration timeout, ForwardFn done,

@@ -262,6 +262,8 @@ class Node {
   void classify(std::string command, ClassifiedFn done);
   // Does what takes long, and owns all that it touches, where nobody waits for it; then `done`.
   void aside(std::move_only_function<void()> work, std::move_only_function<void()> done);
+  // Destroys what is long, before more is applied: so no results pile up that nobody will be told.
+  void discard(sql::CommandResult result);
   // Sends a client's request to the leader, once. no_leader: not sent. not_leader: the other side
   // certainly did nothing (as is never retried here). unknown: the answer did not come in
   // `timeout`, or leadership moved meanwhile. The leader is told when there is no `demand` for the

@@ -191,9 +191,12 @@ void Proposer::applied(raft::Position at, sql::CommandResult result) {
     }
   }
   // Nobody wants it, as on every follower.
-  if (sql::is_long(result))
-    env_.lanes.run(
-        {env::LaneKind::apply, 0}, [gone = std::move(result)]() mutable { gone = {}; }, [] {});
+  if (sql::is_long(result)) discard(std::move(result));
+}
+
+void Proposer::discard(sql::CommandResult result) {
+  env_.lanes.run(
+      {env::LaneKind::apply, 0}, [gone = std::move(result)]() mutable { gone = {}; }, [] {});
 }
 
 void Proposer::answer(Pending pending, Result<Answer> answer) {

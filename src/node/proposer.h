@@ -59,6 +59,8 @@ class Proposer {
   [[nodiscard]] std::uint64_t waiting() const { return queue_.size() + pending_.size(); }
   // Ids given by this proposer are below it; the node uses others for its own requests.
   static constexpr raft::RequestId kIdLimit = raft::RequestId{1} << 62;
+  // See Node::discard().
+  void discard(sql::CommandResult result);
 
  private:
   struct Queued {

@@ -12,8 +12,7 @@ bool MemoryBudget::grow_read(std::uint64_t before, std::uint64_t after) {
   const std::uint64_t connections = std::max<std::uint64_t>(connections_, bytes_ / 4);
   for (std::uint64_t all = reads_;;) {
     const std::uint64_t others = all - before;
-    const bool is_alone = others == 0 && connections == bytes_ / 4;
-    if (!is_alone && connections + others + after > bytes_) return false;
+    if (others > 0 && connections + others + after > bytes_) return false;
     if (reads_.compare_exchange_weak(all, others + after)) return true;
   }
 }

@@ -19,8 +19,7 @@ class MemoryBudget {
   // So many they may hold: what reads leave, and a quarter whatever those have. Any lane.
   [[nodiscard]] std::uint64_t left_for_connections() const;
   // A read that has `before` bytes wants `after` instead. False: they do not fit. The only heavy
-  // one gets them, too, while connections hold no more than their quarter: it could never run
-  // otherwise. Any lane.
+  // one gets them, too: it might never run otherwise, if only for its own request. Any lane.
   bool grow_read(std::uint64_t before, std::uint64_t after);
   void end_read(std::uint64_t bytes) { reads_ -= bytes; }
 

@@ -26,7 +26,10 @@ class ReadShare {
 
   // Whether the read may hold so many bytes in SQLite, and as many in a row.
   bool covers(std::uint64_t bytes) { return bytes <= covered_ || grow(bytes); }
-  // It has said no.
+  // Whether it may keep so many while it waits for its client, beside any number of others: they
+  // count from now on, however light it is.
+  bool may_keep(std::uint64_t bytes);
+  // covers() has said no.
   [[nodiscard]] bool was_short() const { return was_short_; }
 
  private:

@@ -180,7 +180,8 @@ Status ConnectionReader::give(Rows* rows, Found& found) {
   // Many may come to wait for their clients, each with a cache of pages that were read once.
   if ((found.given + found.bytes) / kCacheKeptFor != found.given / kCacheKeptFor)
     sqlite3_db_release_memory(connection_->handle());
-  is_heavy_ = found.bytes + connection_->meter().held() > kLightBytesMax;
+  const std::uint64_t held = found.bytes + connection_->meter().held();
+  is_heavy_ = held > kLightBytesMax && (memory_ == nullptr || !found.share.may_keep(held));
   found.given += std::exchange(found.bytes, 0);
   if (!found.seated && found.given >= whole_bytes_) {
     Seats* const seats = found.asker.seats;

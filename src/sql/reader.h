@@ -25,7 +25,8 @@ class ConnectionReader final : public Reader {
   bool put_off() override { return interruption_.put_off(); }
   void retire() override { interruption_.ask_for_good(); }
   void tell_time(TimePoint now) override { interruption_.tell_time(now); }
-  // Zero for one that holds much: there are to be no more of those than there are seats.
+  // Zero for one that holds much, and no share of the budget for it: there are to be no more of
+  // those than there are seats.
   Duration stalled_for() override { return is_heavy_ ? Duration::zero() : interruption_.waited(); }
 
   // For tests that hold a snapshot open across the writer's work.

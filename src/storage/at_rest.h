@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "env/disk.h"
 #include "storage/manifest.h"
+#include "storage/segment_mark.h"
 
 namespace lockstep::storage {
 
@@ -14,8 +15,15 @@ inline constexpr std::string_view kManifestName = "manifest";
 
 // These write nothing. Errors as for Manifest::open() and VoteFile::open(), and Errc::not_found.
 Result<std::optional<DurableState>> look_at_manifest(env::Disk& disk);
-// Whether nothing was ever stored in the vote file but whose it is.
-Result<bool> is_vote_untouched(env::Disk& disk);
+struct VoteAtRest {
+  NodeId owner;
+  Term term;
+  SegmentMark newest;
+  bool untouched = true;  // nothing that was stored there is a promise
+};
+Result<VoteAtRest> look_at_vote(env::Disk& disk);
+// Errc::refused unless they are one.
+Status check_owner(const NodeId& owner, const NodeId& self);
 
 // A database that no node has yet: it belongs to the one that opens it first (node/adoption.h).
 bool is_ownerless(const DurableState& state);

@@ -6,7 +6,6 @@
 
 #include "storage/at_rest.h"
 #include "storage/log_folder.h"
-#include "storage/log_replay.h"
 #include "storage/segment.h"
 #include "storage/vote_file.h"
 
@@ -17,15 +16,6 @@ using Names = std::vector<std::string>;
 
 bool has(const Names& names, std::string_view name) {
   return std::ranges::find(names, name) != names.end();
-}
-
-// What only this program makes.
-std::string found_of_ours(const Names& names) {
-  for (const std::string& name : names)
-    if (name == VoteFile::kName || segment_sequence(name)) return name;
-  for (const std::string& name : names)
-    if (name == "sums-0" || name == "sums-1") return name;
-  return {};
 }
 
 // Each major version keeps its snapshots in a folder of another name; the log has kept its own.
@@ -57,16 +47,6 @@ Status check_log_versions(const LogFolder& folder) {
     return fail(Errc::invalid, segment_name(each.sequence) + ": " + each.header.error().text);
   }
   return {};
-}
-
-// What does not even begin as a segment may still be one that nobody needs.
-Status check_segments(env::Disk& disk, const LogFolder& folder, const DurableState& state) {
-  if (std::ranges::all_of(folder.segments,
-                          [](const auto& each) { return each.header.has_value(); }))
-    return {};
-  TRY_ASSIGN(const Replayed replayed, replay_log(disk, covered_by(state)));
-  if (!replayed.damage) return {};
-  return fail(replayed.damage->code, "raft log: " + replayed.damage->text);
 }
 
 Status check_promises(const Names& names, const DurableState& state, bool untouched_vote,
@@ -106,7 +86,29 @@ Status check_database(const Names& names, const DurableState& state) {
   return {};
 }
 
+// Ours is in WAL mode from its first moment on, and no rot makes both bytes say otherwise
+// ("Database File Format", 1.3.3). Taken for damage, somebody's database would be replaced by an
+// image.
+Status check_journal_mode(env::Disk& disk) {
+  TRY_ASSIGN(const auto main, disk.open("db.sqlite", env::OpenMode::existing));
+  std::string header(20, '\0');
+  const bool is_read = env::read_exactly(*main, 0, header).has_value();
+  if (!is_read || !header.starts_with("SQLite format 3") || !header.ends_with("\1\1")) return {};
+  return fail(Errc::refused,
+              "the file db.sqlite is a database of another program, not the one that the manifest "
+              "names. Nothing was changed: put the right one back; or move this one away, and the "
+              "node takes its data from the others. (POST /db/load loads a file)");
+}
+
 }  // namespace
+
+std::string found_of_ours(const Names& names) {
+  for (const std::string& name : names)
+    if (name == VoteFile::kName || segment_sequence(name)) return name;
+  for (const std::string& name : names)
+    if (name == "sums-0" || name == "sums-1") return name;
+  return {};
+}
 
 Result<std::optional<DurableState>> check_folder(env::Disk& disk, bool recovers) {
   TRY_ASSIGN(const Names names, disk.list());
@@ -117,13 +119,12 @@ Result<std::optional<DurableState>> check_folder(env::Disk& disk, bool recovers)
   }
   const auto manifest = look_at_manifest(disk);
   TRY(unless_newer(manifest));
-  const auto untouched_vote =
-      has(names, VoteFile::kName) ? is_vote_untouched(disk) : Result<bool>(true);
-  TRY(unless_newer(untouched_vote));
+  const auto vote = has(names, VoteFile::kName) ? look_at_vote(disk) : VoteAtRest{};
+  TRY(unless_newer(vote));
   TRY_ASSIGN(const LogFolder log, read_log_folder(disk));
   TRY(check_log_versions(log));
-  if (!untouched_vote)
-    return fail(Errc::corrupt, "vote file: " + untouched_vote.error().text + std::string(kWayOut) +
+  if (!vote)
+    return fail(Errc::corrupt, "vote file: " + vote.error().text + std::string(kWayOut) +
                                    ". If no other node has the data, delete the file \"vote\" and "
                                    "go on with this one by raft/peers.json");
   if (!manifest) return std::nullopt;
@@ -136,9 +137,9 @@ Result<std::optional<DurableState>> check_folder(env::Disk& disk, bool recovers)
                                    std::string(kWayOut));
   }
   // Where no node was yet, none has promised anything.
-  if (!is_ownerless(**manifest)) TRY(check_promises(names, **manifest, *untouched_vote, recovers));
+  if (!is_ownerless(**manifest)) TRY(check_promises(names, **manifest, vote->untouched, recovers));
   TRY(check_database(names, **manifest));
-  TRY(check_segments(disk, log, **manifest));
+  if (!(*manifest)->installing) TRY(check_journal_mode(disk));
   return *manifest;
 }
 

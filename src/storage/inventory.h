@@ -21,6 +21,9 @@ namespace lockstep::storage {
 // Where `lockstep import` builds a data folder, inside of it (host/import_target.h).
 inline constexpr std::string_view kUnfinishedImport = "unfinished-import";
 
+// One of the names that only this program gives, but for `manifest`; "": there is none.
+std::string found_of_ours(const std::vector<std::string>& names);
+
 // `names`: of all files and folders there, without a manifest among them. Success: nothing there is
 // of a kind that a new node would touch, or that says that data is there already; what else the
 // folder holds is nobody's business. Errc::refused: one line that begins with a verb, to follow

@@ -46,9 +46,14 @@ RaftLog::RaftLog(std::unique_ptr<State> state) : state_(std::move(state)) {}
 RaftLog::~RaftLog() = default;
 
 Result<RaftLog::Opened> RaftLog::open(env::Disk& disk, const LogOptions& options) {
+  TRY_ASSIGN(Replayed replayed, replay_log(disk, options.durable));
+  return open(disk, options, std::move(replayed));
+}
+
+Result<RaftLog::Opened> RaftLog::open(env::Disk& disk, const LogOptions& options,
+                                      Replayed replayed) {
   CHECK(options.segment_bytes > 0);
   CHECK(options.segment_bytes % kBlockBytes == 0);
-  TRY_ASSIGN(Replayed replayed, replay_log(disk, options.durable));
   if (replayed.damage) return std::unexpected(std::move(*replayed.damage));
   auto state = std::make_unique<State>(disk, options);
   const bool created = replayed.segments.empty();
@@ -295,6 +300,11 @@ std::vector<LogStretch> RaftLog::stretches() const {
   for (const Segment& segment : state_->segments)
     all.push_back({segment.header.previous.index, segment.used_bytes});
   return all;
+}
+
+SegmentMark RaftLog::newest() const {
+  const SegmentHeader& header = state_->segments.back().header;
+  return {header.sequence, header.salt};
 }
 
 Status RaftLog::drop_through(raft::Position base) {

@@ -20,11 +20,13 @@
 #include "env/disk.h"
 #include "raft/core.h"
 #include "storage/covered.h"
+#include "storage/segment_mark.h"
 #include "storage/spares.h"
 
 namespace lockstep::storage {
 
 struct BatchPlace;
+struct Replayed;
 
 // A piece of the log: the entries above `previous`, up to the next piece's, take `bytes`.
 struct LogStretch {
@@ -56,6 +58,8 @@ class RaftLog {
   // Creates or recovers the log on `disk` (which outlives it). Errc::corrupt: see above;
   // Errc::invalid: a newer format.
   static Result<Opened> open(env::Disk& disk, const LogOptions& options);
+  // The same, where replay_log() has read it with options.durable, and nothing has changed since.
+  static Result<Opened> open(env::Disk& disk, const LogOptions& options, Replayed replayed);
   ~RaftLog();
 
   // Carries out `write.truncate_after` and `write.entries` (not the hard state: VoteFile) and syncs
@@ -74,6 +78,8 @@ class RaftLog {
   // The whole log, segment by segment, ascending; where a later one overrides the end of an earlier
   // one, its `previous` is lower.
   [[nodiscard]] std::vector<LogStretch> stretches() const;
+  // The segment that is appended to.
+  [[nodiscard]] SegmentMark newest() const;
   // Forgets whole segments that end at or below `base`, and keeps up to two of their files to be
   // written again instead of new ones. Needs no space. Any failure is final.
   Status drop_through(raft::Position base);

@@ -15,9 +15,10 @@ namespace {
 // Payload (version 4): string node id, u64 term, u64 index and u64 term of the fence, bool voted,
 // string candidate if voted, u64 and u64 of the cluster, u64 and u64 of the one it was recovered
 // from, u64 and u64 of the one that claims this node, bool founded alone, u64 and u64 of the
-// recovery, bool recovering, u64 index and u64 term since when it is a member. Version 3 ends
-// before that, version 2 before founded alone, version 1 before the cluster.
-constexpr Slots::Kind kVoteKind{.magic = "LockVote", .version = 4};
+// recovery, bool recovering, u64 index and u64 term since when it is a member, u64 sequence and u64
+// salt of the newest segment. Version 4 ends before that, version 3 before since, version 2 before
+// founded alone, version 1 before the cluster.
+constexpr Slots::Kind kVoteKind{.magic = "LockVote", .version = 5};
 
 struct Kept {
   NodeId self;
@@ -25,6 +26,7 @@ struct Kept {
   raft::Position fence = {};
   VoteFile::Cluster cluster = {};
   raft::Position since = {};
+  SegmentMark newest = {};
 };
 
 void encode(Encoder& out, ClusterId id) {
@@ -53,6 +55,8 @@ std::string encode(const Kept& kept) {
   encode(out, kept.cluster.recovery);
   out.boolean(kept.cluster.recovering);
   raft::encode(out, kept.since);
+  out.u64(kept.newest.sequence);
+  out.u64(kept.newest.salt);
   return out.take();
 }
 
@@ -74,6 +78,10 @@ Result<Kept> decode_vote(std::string_view payload, std::uint32_t version) {
     kept.cluster.recovering = in.boolean();
   }
   if (version > 3) kept.since = raft::decode_position(in);
+  if (version > 4) {
+    kept.newest.sequence = in.u64();
+    kept.newest.salt = in.u64();
+  }
   if (!in.complete()) return fail(Errc::corrupt, "vote: malformed state");
   return kept;
 }
@@ -100,19 +108,27 @@ Result<std::unique_ptr<VoteFile>> VoteFile::open(env::Disk& disk, const NodeId& 
   TRY_ASSIGN(Slots slots,
              Slots::open(disk, std::string(kName), kVoteKind, encode(Kept{.self = self})));
   TRY_ASSIGN(Kept kept, decode_vote(slots.payload(), slots.version()));
-  if (kept.self != self)
-    return fail(Errc::refused, "this data folder belongs to node '" + kept.self.value +
-                                   "', not to '" + self.value + "' (-node-id)");
+  TRY(check_owner(kept.self, self));
   if (slots.version() < kVoteKind.version) TRY(slots.store(encode(kept)));
   TRY(slots.settle(disk));
   return std::unique_ptr<VoteFile>(
       new VoteFile(std::make_unique<State>(State{std::move(slots), std::move(kept)})));
 }
 
-Result<bool> is_vote_untouched(env::Disk& disk) {
+Status check_owner(const NodeId& owner, const NodeId& self) {
+  if (owner == self) return {};
+  return fail(Errc::refused, "this data folder belongs to node '" + owner.value + "', not to '" +
+                                 self.value + "' (-node-id)");
+}
+
+Result<VoteAtRest> look_at_vote(env::Disk& disk) {
   TRY_ASSIGN(const Slots slots, Slots::look(disk, std::string(VoteFile::kName), kVoteKind));
   TRY_ASSIGN(const Kept kept, decode_vote(slots.payload(), slots.version()));
-  return encode(kept) == encode(Kept{.self = kept.self});
+  return VoteAtRest{
+      .owner = kept.self,
+      .term = kept.hard.term,
+      .newest = kept.newest,
+      .untouched = encode(kept) == encode(Kept{.self = kept.self, .newest = kept.newest})};
 }
 
 const raft::HardState& VoteFile::state() const {
@@ -142,6 +158,13 @@ Status VoteFile::store_admission(const Admission& admission, ClusterId cluster) 
 Status VoteFile::store_cluster(const Cluster& cluster) {
   Kept next = state_->kept;
   next.cluster = cluster;
+  return state_->keep(std::move(next));
+}
+
+Status VoteFile::store_newest(SegmentMark segment) {
+  if (segment == state_->kept.newest) return {};
+  Kept next = state_->kept;
+  next.newest = segment;
   return state_->keep(std::move(next));
 }
 

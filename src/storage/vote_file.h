@@ -2,8 +2,8 @@
 // of its own: a crash can spoil only the slot being written, and the other still holds the state
 // before, which nobody was told about. A finished store stands in both, so that damage to one of
 // them cannot bring back an older vote. Also holds who this node is: its id, so that a data folder
-// of another node is refused, and the cluster that let it in. Format: docs/formats.md. Log lane
-// only.
+// of another node is refused, the cluster that let it in, and the newest segment of its log.
+// Format: docs/formats.md. Log lane only.
 #pragma once
 
 #include <memory>
@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "env/disk.h"
 #include "raft/core.h"
+#include "storage/segment_mark.h"
 
 namespace lockstep::storage {
 
@@ -58,6 +59,9 @@ class VoteFile {
   };
   Status store_admission(const Admission& admission, ClusterId cluster);
   Status store_cluster(const Cluster& cluster);
+  // Once that segment is durable, and before anything in it is acknowledged. Writes nothing if it
+  // is known.
+  Status store_newest(SegmentMark segment);
 
  private:
   struct State;

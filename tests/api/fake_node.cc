@@ -178,6 +178,8 @@ void Node::aside(std::move_only_function<void()> work, std::move_only_function<v
   done();
 }
 
+void Node::discard(sql::CommandResult) {}
+
 void Node::forward(wire::Forward request, Duration, ForwardFn done, std::shared_ptr<sql::Demand>) {
   auto& script = state_->script;
   script.calls.push_back("forward " + request.method + " " + request.target);

@@ -255,5 +255,19 @@ RC_GTEST_PROP(Render, every_result_is_json_and_indenting_keeps_it, ()) {
   RC_ASSERT(boost::json::parse(rendered(result, options)) == parsed);
 }
 
+TEST(RenderedLength, is_that_of_the_body_which_is_the_same_in_pieces) {
+  sql::Rows rows{.columns = {{.name = "b", .type = "blob"}}};
+  for (int i = 0; i < 3; ++i) rows.cells.emplace_back(sql::Bytes{std::string(100'000, '\xfe')});
+  sql::CommandResult result;
+  result.statements.push_back({.outcome = std::move(rows), .time = {}});
+  const Envelope envelope{.result = &result, .error = {}, .time = {}, .raft_index = {}};
+  for (const RenderOptions options :
+       {RenderOptions{}, RenderOptions{.pretty = true, .associative = true, .blob_array = true}}) {
+    const std::string body = render(envelope, options).value();
+    EXPECT_EQ(rendered_length(envelope, options), body.size());
+    EXPECT_TRUE(render(envelope, options, body.size()) == body);
+  }
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::api

@@ -314,6 +314,23 @@ TEST_F(HttpServerTest, idle_clients_make_room_for_new_ones) {
   EXPECT_FALSE(first.closed());
 }
 
+TEST_F(HttpServerTest, bodies_that_never_end_make_room_the_shortest_first) {
+  options_.connections_max = 2;
+  serve();
+  const std::string head = "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 9999\r\n\r\n";
+  TcpClient diligent(port_);
+  TcpClient lazy(port_);
+  diligent.send(loop_, head + std::string(2'000, 'x'));
+  lazy.send(loop_, head + "x");
+  ASSERT_TRUE(until([&] { return server_->held_bytes() > 2 * 4096 + 2'000 + 2 * head.size(); }));
+  run_for(loop_, milliseconds(1'100));  // Both have had their time.
+  TcpClient third(port_);
+  third.send(loop_, "GET /third HTTP/1.1\r\nHost: a\r\n\r\n");
+  EXPECT_TRUE(until([&] { return count(third.received(), "GET /third") == 1; }));
+  EXPECT_TRUE(until([&] { return lazy.closed(); }));
+  EXPECT_FALSE(diligent.closed());
+}
+
 TEST_F(HttpServerTest, new_clients_wait_for_those_whose_requests_are_in_work) {
   options_.connections_max = 1;
   hold_ = true;

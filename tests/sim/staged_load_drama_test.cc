@@ -4,6 +4,7 @@
 
 #include "sim/clients/loader.h"
 #include "tests/sim/member_drama.h"
+#include "wire/staged_file.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {
@@ -118,27 +119,23 @@ TEST_F(StagedLoadDrama, an_image_in_the_middle_has_the_pieces) {
 TEST_F(StagedLoadDrama, without_its_key_a_load_would_be_denied) {
   const BugOn bug(Bug::keys_forgotten);
   begin_with_copy();
-  // The first ones make tables.
-  Duration whole{};
-  for (int i = 0; i < 4; ++i) {
-    const TimePoint began = world->now();
-    load(a_follower());
-    ASSERT_EQ(told(), kLoaded);
-    whole = world->now() - began;
-    ASSERT_TRUE(write(*world->leader(), 1, 8));
-  }
-  bool is_denied = false;
-  for (int i = 1; i <= 300 && !is_denied; ++i) {
-    const std::size_t leader = *world->leader();
-    load(a_follower());
-    world->run_for(whole - microseconds(100) * i);
-    world->crash(leader, {.power = true, .loss = Loss::all}, milliseconds(100));
-    const std::string answer = told();
-    const std::string value = everywhere();
-    is_denied = answer.starts_with("500 cannot load the file: ") && value == "7";
-    ASSERT_TRUE(write(*world->leader(), 1, 8));
-  }
-  EXPECT_TRUE(is_denied);
+  const std::size_t leader = *world->leader();
+  bool has_come = false;
+  world->on_frame = [&has_come](std::string_view bytes) {
+    const auto frame = wire::decode_frame(bytes);
+    const auto* forward = std::get_if<wire::Forward>(&frame->body);
+    if (forward == nullptr) return;
+    const auto step = wire::staged_step(wire::decode_command(forward->body).value());
+    has_come = std::holds_alternative<wire::StagedFile>(step.value());
+  };
+  load(a_follower());
+  ASSERT_TRUE(until([&] { return has_come; }));
+  world->on_frame = nullptr;
+  const LogIndex last_piece = core(leader).last_index();
+  ASSERT_TRUE(until([&] { return core(leader).commit() > last_piece; }));
+  world->crash(leader, {.power = true, .loss = Loss::all}, milliseconds(100));
+  EXPECT_TRUE(told().starts_with("500 cannot load the file: ")) << told();
+  EXPECT_EQ(everywhere(), "7");
 }
 
 }  // namespace THIS_FILE

@@ -47,11 +47,19 @@ TEST_F(HeavyReads, are_refused_while_others_hold_all_and_light_ones_are_not) {
   for (int i = 0; i < 2; ++i) EXPECT_EQ(rig_.query({kHeavy}), "v [] 0");
 }
 
-TEST_F(HeavyReads, are_refused_while_connections_hold_much) {
-  memory_->connections_hold(9u << 20);
-  EXPECT_EQ(refusal_of(kHeavy), Errc::out_of_service);
-  memory_->connections_hold(8u << 20);
+// What connections hold may be its own request, and then it would be refused for ever.
+TEST_F(HeavyReads, the_only_one_runs_whatever_connections_hold) {
+  memory_->connections_hold(30u << 20);
   EXPECT_EQ(refusal_of(kHeavy), std::nullopt);
+}
+
+TEST(ReadShare, what_light_reads_keep_while_they_wait_is_bounded) {
+  MemoryBudget budget(32u << 20);
+  ReadShare one(&budget, false), other(&budget, false), third(&budget, false);
+  EXPECT_TRUE(one.may_keep(10u << 20));
+  EXPECT_TRUE(other.may_keep(10u << 20));
+  EXPECT_FALSE(third.may_keep(10u << 20));
+  EXPECT_FALSE(third.was_short());
 }
 
 TEST(MemoryBudget, leaves_connections_what_reads_do_not_have_and_always_a_quarter) {

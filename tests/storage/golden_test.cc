@@ -8,6 +8,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "storage/at_rest.h"
 #include "storage/manifest.h"
 #include "storage/segment.h"
 #include "storage/vote_file.h"
@@ -133,14 +134,27 @@ TEST(Golden, vote_file) {
   ASSERT_TRUE((*VoteFile::open(disk, NodeId{"n1"}))->store_admission(admission, cluster));
   ASSERT_TRUE((*VoteFile::open(disk, NodeId{"n1"}))->store_cluster(alone));
   ASSERT_TRUE((*VoteFile::open(disk, NodeId{"n1"}))->store(state));
+  const SegmentMark newest{.sequence = 3, .salt = 0x1112131415161718};
+  ASSERT_TRUE((*VoteFile::open(disk, NodeId{"n1"}))->store_newest(newest));
   SimDisk old(Rng(1));
-  old.put("vote", compare("vote-4.hex", *disk.contents("vote")));
+  old.put("vote", compare("vote-5.hex", *disk.contents("vote")));
+  EXPECT_EQ(look_at_vote(old).value().newest, newest);
   const auto read = VoteFile::open(old, NodeId{"n1"});
   ASSERT_TRUE(read) << read.error().text;
   EXPECT_EQ((*read)->state(), state);
   EXPECT_EQ((*read)->fence(), fence);
   EXPECT_EQ((*read)->cluster(), alone);
   EXPECT_EQ((*read)->since(), admission.since);
+}
+
+// Version 4 named no segment.
+TEST(Golden, vote_file_of_version_4) {
+  SimDisk old(Rng(1));
+  old.put("vote", golden("vote-4.hex"));
+  EXPECT_EQ(look_at_vote(old).value().newest, SegmentMark{});
+  const auto read = VoteFile::open(old, NodeId{"n1"});
+  ASSERT_TRUE(read) << read.error().text;
+  EXPECT_EQ((*read)->since(), (raft::Position{LogIndex{8}, Term{5}}));
 }
 
 // Version 3 did not say since when a node is a member: it counts as one of the first.

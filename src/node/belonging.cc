@@ -1,0 +1,80 @@
+#include "node/belonging.h"
+
+#include <string>
+
+#include "node/recovery.h"
+#include "raft/well_formed.h"
+#include "storage/at_rest.h"
+#include "storage/inventory.h"
+
+namespace lockstep::node {
+namespace {
+
+std::unexpected<Error> cannot_go_on(std::string why) {
+  return fail(Errc::refused,
+              std::move(why) + std::string(storage::kWayOut) +
+                  ". If no other node has the data, go on with it by raft/peers.json");
+}
+
+Status check_newest(const storage::Replayed& log, storage::SegmentMark newest) {
+  const std::string name = storage::segment_name(newest.sequence);
+  if (log.segments.back().header.sequence < newest.sequence)
+    return cannot_go_on("the data folder has no file \"" + name +
+                        "\": put it back if it is somewhere. The last that this node acknowledged "
+                        "stood there");
+  for (const storage::Segment& segment : log.segments)
+    if (segment.header.sequence == newest.sequence && segment.header.salt != newest.salt)
+      return cannot_go_on("the files \"" + name +
+                          "\" and \"vote\" are of two data folders: put "
+                          "the right one back if it is somewhere");
+  return {};
+}
+
+Status check_terms(const raft::Recovered& log, Term voted, bool recovers) {
+  if (log.terms.empty()) return {};
+  // A single frame could take a node of 0.1.0 to the last term of all.
+  if (log.terms.back() > raft::kTermMax)
+    return fail(Errc::refused, "the log is of term " + to_string(log.terms.back()) +
+                                   ", which no election comes to: somebody has told this cluster "
+                                   "so, and it can elect no leader any more" +
+                                   std::string(storage::kWayOut));
+  if (log.terms.back() <= voted || recovers) return {};
+  return cannot_go_on("the log is of later terms than the file \"vote\"");
+}
+
+// What was applied is committed, and stays in the log as it is. Two clusters do not come to the
+// same terms (raft::Options::first_term_jump_max).
+Status check_database(const raft::Recovered& log, const storage::DurableState& durable) {
+  const bool grew_here = durable.index > LogIndex{} && durable.image_membership.empty();
+  const bool is_in_log =
+      durable.index >= log.base.index && durable.index <= log.base.index + log.terms.size();
+  if (!grew_here || !is_in_log || log_holds(log, {durable.index, durable.term})) return {};
+  return fail(Errc::refused,
+              "the database (db.sqlite, manifest) is not the one that this log has made: it is of "
+              "another cluster, as its entry " +
+                  to_string(durable.index) + " is of term " + to_string(durable.term) +
+                  ". Put the right files back if they are somewhere" +
+                  std::string(storage::kWayOut));
+}
+
+}  // namespace
+
+Result<storage::Replayed> read_log_that_belongs(env::Disk& disk, const NodeOptions& options,
+                                                const storage::DurableState& durable) {
+  auto vote = storage::look_at_vote(disk);
+  if (!vote && vote.error().code != Errc::not_found) return std::unexpected(vote.error());
+  if (!vote) vote = storage::VoteAtRest{.owner = options.self, .term = {}, .newest = {}};
+  if (const Status own = storage::check_owner(vote->owner, options.self); !own)
+    return fail(own.error().code, "vote file: " + own.error().text);
+  auto log = storage::replay_log(disk, storage::covered_by(durable));
+  if (log && log->damage) log = std::unexpected(Error(*log->damage));
+  if (!log) return fail(log.error().code, "raft log: " + log.error().text);
+  if (log->segments.empty()) return log;
+  const bool recovers = options.recover_members.has_value();
+  if (!recovers && !vote->untouched) TRY(check_newest(*log, vote->newest));
+  TRY(check_terms(log->recovered, vote->term, recovers));
+  TRY(check_database(log->recovered, durable));
+  return log;
+}
+
+}  // namespace lockstep::node

@@ -1,0 +1,19 @@
+// Whether the files of a data folder belong together, and to this node: each may be sound, and yet
+// of another node, another cluster or another time. Asked before anything is written.
+#pragma once
+
+#include "base/result.h"
+#include "env/disk.h"
+#include "node/node.h"
+#include "storage/log_replay.h"
+#include "storage/manifest.h"
+
+namespace lockstep::node {
+
+// Only reads, before the first turn. `durable`: what the manifest names. Success: the log, for
+// storage::RaftLog::open(). Errc::refused: they do not, and the text says what to do.
+// Errc::corrupt: the log is damaged (node/repair.h). Errc::invalid: it is of a newer version.
+Result<storage::Replayed> read_log_that_belongs(env::Disk& disk, const NodeOptions& options,
+                                                const storage::DurableState& durable);
+
+}  // namespace lockstep::node

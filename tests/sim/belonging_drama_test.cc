@@ -1,0 +1,78 @@
+// Files that are sound, and not this folder's or not all of it: the start is refused, and writes
+// nothing.
+#include <map>
+
+#include "tests/sim/storage_drama.h"
+
+namespace lockstep::sim {
+namespace THIS_FILE {
+
+class BelongingDrama : public StorageDrama {
+ protected:
+  using Files = std::map<std::string, std::string>;
+
+  // A cluster of its own name and terms has written much, and its machine 0 is off.
+  void live(std::uint64_t seed, std::int64_t writes) {
+    Swarm swarm = calm_swarm();
+    swarm.nodes = 3;
+    swarm.node.raft.first_term_jump_max = 65'536;
+    swarm.node.log.segment_bytes = 64u << 10;
+    swarm.node.log_keep_entries = 1'000;
+    begin(swarm, seed);
+    write_many(*world->leader(), writes);
+    world->run_for(milliseconds(200));
+    world->machine(0).as_step([](node::Node& node) { node.snapshot({}, [](Result<bool>) {}); });
+    world->run_for(milliseconds(200));
+    write_many(*world->leader(), 40);
+    world->crash(0, {}, std::nullopt);
+  }
+  SimDisk& disk() { return world->machine(0).disk(); }
+  Files files() {
+    Files all;
+    const auto names = disk().list();
+    for (const std::string& name : *names) all[name] = *disk().contents(name);
+    return all;
+  }
+  void expect_refusal(const std::string& words) {
+    const Files before = files();
+    world->start_machine(0);
+    EXPECT_FALSE(runs(0));
+    EXPECT_TRUE(violation().contains(words)) << violation();
+    EXPECT_TRUE(files() == before);
+  }
+};
+
+TEST_F(BelongingDrama, the_newest_segment_is_missed) {
+  live(1, 5);
+  const std::string newest = batches(0).back().file;
+  ASSERT_NE(newest, batches(0).front().file);
+  ASSERT_TRUE(disk().remove(newest));
+  expect_refusal("has no file \"" + newest);
+}
+
+TEST_F(BelongingDrama, the_log_of_another_cluster_is_known) {
+  live(2, 5);
+  const Files theirs = files();
+  live(1, 5);
+  for (const auto& [name, bytes] : theirs)
+    if (name.starts_with("log-")) disk().put(name, bytes);
+  expect_refusal("are of two data folders");
+}
+
+TEST_F(BelongingDrama, so_is_its_database) {
+  live(2, 10);
+  const Files theirs = files();
+  live(1, 5);
+  for (const char* name : {"manifest", "db.sqlite", "db.sqlite-wal", "sums-0", "sums-1"})
+    disk().put(name, theirs.at(name));
+  expect_refusal("is not the one that this log has made");
+}
+
+TEST_F(BelongingDrama, somebodys_database_is_not_taken_for_damage) {
+  live(1, 5);
+  disk().put("db.sqlite", disk().contents("db.sqlite")->replace(18, 2, "\1\1"));
+  expect_refusal("is a database of another program");
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::sim
