@@ -134,10 +134,12 @@ void Client::act() {
 void Client::send(Call call) {
   const std::size_t machine = call.task.machine;
   if (is_read(call.task.act))
-    call.asked = world_.standing().ask(world_.now(), world_.machine(machine),
-                                       {.weak = call.task.level == check::Level::weak,
-                                        .freshness = call.task.freshness,
-                                        .strict = call.task.strict});
+    call.asked = world_.standing().ask(
+        world_.now(), world_.machine(machine),
+        {.weak = call.task.level == check::Level::weak,
+         .freshness = call.task.freshness,
+         .strict = call.task.strict,
+         .may_be_long = world_.swarm().node.database.whole_bytes < kLongAnswer});
   call.began = {world_.now(), LogIndex{world_.raft_oracle().committed().size()}};
   call.starts = world_.starts();
   call.applied = call.began.committed;
@@ -216,15 +218,12 @@ void Client::judge_standing(const Call& call, const Exchange& exchange, const An
   const bool own_state = is_read(call.task.act) && call.task.level <= check::Level::weak &&
                          !call.task.by_backup && answer.outcome == check::Outcome::ok &&
                          !answer.raft_index && !answering_node(exchange, machine.name()).empty();
-  // Who is told that the leader's answer would be long reads it himself.
-  const bool may_be_long = world_.swarm().node.database.whole_bytes < kLongAnswer;
   if (!own_state) return;
   const bool lives = machine.running() && machine.starts() == exchange.start;
   if (lives && machine.node().applied().value < call.task.min_index)
     world_.violations().report(
         world_.now(), "answered by a stale node",
         fmt::format("{} is not at min_index {}", machine.name(), call.task.min_index));
-  if (call.asked.weak && may_be_long && excluded("who answers a long read at weak")) return;
   world_.violations().judged("answered by a stale node");
   if (const auto why = world_.standing().objection(machine, call.asked))
     world_.violations().report(world_.now(), "answered by a stale node",

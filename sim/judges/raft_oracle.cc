@@ -80,6 +80,16 @@ void RaftOracle::note_memberships(TimePoint now, std::size_t number, const raft:
   }
 }
 
+void RaftOracle::removed(TimePoint now, const NodeId& id, LogIndex asked) {
+  if (recovery_allowed_) return;
+  violations_.judged("removed, and a member all along");
+  for (const auto& [index, members] : std::views::reverse(memberships_)) {
+    if (members.find(id) == nullptr) return;
+    if (index <= asked) break;
+  }
+  violations_.report(now, "removed, and a member all along", id.value);
+}
+
 // Whoever knows of the newer place heeds nobody who is in the older one.
 void RaftOracle::check_places(TimePoint now, std::size_t number, LogIndex index,
                               const raft::Membership& members) {

@@ -23,6 +23,8 @@ class RaftOracle {
   // A process of machine `number` recovered; nothing of it ran yet.
   void recovered(TimePoint now, std::size_t number, const node::Node& node);
   void after_step(TimePoint now, std::size_t number, const node::Node& node);
+  // Somebody was told that the node is removed, who had asked when all up to `asked` was committed.
+  void removed(TimePoint now, const NodeId& id, LogIndex asked);
   // The machine lost its disk. What it had acknowledged may still be counted by leaders.
   void forget(std::size_t number) { seen_[number].lost = seen_[number].durable; }
 

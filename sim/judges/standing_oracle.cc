@@ -9,6 +9,7 @@ void StandingOracle::after_step(TimePoint now, const Machine& machine) {
   Seen& seen = seen_[machine.number()];
   const node::Node& node = machine.node();
   const raft::Core& core = node.core();
+  seen.applied = node.applied();
   while (!seen.owed.empty() && seen.owed.front().first <= node.applied()) seen.owed.pop_front();
   if (core.commit() > (seen.owed.empty() ? node.applied() : seen.owed.back().first))
     seen.owed.emplace_back(core.commit(), machine.clock().now());
@@ -58,10 +59,21 @@ StandingOracle::Asked StandingOracle::ask(TimePoint now, const Machine& machine,
   asked.at = now;
   asked.own = machine.clock().now();
   asked.start = machine.starts();
+  if (asked.weak && asked.may_be_long)
+    for (const Seen& seen : seen_) asked.applied.push_back(seen.applied);
   if (!machine.running()) return asked;
   asked.alone = is_alone(machine);
   asked.members = machine.node().core().membership_index();
   return asked;
+}
+
+// One that has started since may have led with anything, before or afterwards.
+bool StandingOracle::is_as_new_as_a_leader(const Machine& machine, const Asked& asked) const {
+  for (std::size_t i = 0; i < seen_.size(); ++i) {
+    if (seen_[i].began >= asked.at) return true;
+    if (seen_[i].led >= asked.at && machine.node().applied() >= asked.applied[i]) return true;
+  }
+  return false;
 }
 
 std::optional<std::string> StandingOracle::objection(const Machine& machine,
@@ -75,7 +87,9 @@ std::optional<std::string> StandingOracle::objection(const Machine& machine,
     // Others than voters take `auto` for `none`.
     const bool votes = core.membership().is_voter(NodeId{machine.name()}) &&
                        core.membership_index() == asked.members;
-    if (votes && !led) return "it does not lead";
+    if (votes && !led && !asked.may_be_long) return "it does not lead";
+    if (votes && !led && !is_as_new_as_a_leader(machine, asked))
+      return "it has applied less than anybody who led had when it was asked";
     if (asked.alone && is_alone(machine)) return "it leads on, though no majority follows it";
     return std::nullopt;
   }

@@ -23,7 +23,10 @@ class StandingOracle {
       : violations_(violations), patience_(patience), seen_(machines) {}
 
   // A process of the machine begins: it has led nobody, and heard nobody.
-  void recovered(std::size_t machine) { seen_[machine] = {}; }
+  void recovered(TimePoint now, std::size_t machine) {
+    seen_[machine] = {};
+    seen_[machine].began = now;
+  }
   void after_step(TimePoint now, const Machine& machine);
   // After that. A leader that nobody follows has to step down, whether it is asked anything or not.
   void check_leader(TimePoint now, const Machine& machine);
@@ -33,11 +36,13 @@ class StandingOracle {
     bool weak = false;     // or `auto`; else `none`
     Duration freshness{};  // of a read at `none`; zero: any age
     bool strict = false;
+    bool may_be_long = false;  // then a follower reads for its leader
     TimePoint at{};
     TimePoint own{};  // the same by the machine's clock
     bool alone = false;
     std::uint64_t start = 0;
     LogIndex members{};
+    std::vector<LogIndex> applied = {};  // by each machine, if it may be long
   };
   [[nodiscard]] Asked ask(TimePoint now, const Machine& machine, Asked asked) const;
   // Why the machine should not have answered that from its own state; nothing: it might.
@@ -46,6 +51,8 @@ class StandingOracle {
 
  private:
   struct Seen {
+    TimePoint began{};  // its process
+    LogIndex applied{};
     std::optional<TimePoint> led;  // after the last step in which it did
     // What it knew to be committed and has not applied, and since when by its own clock.
     std::deque<std::pair<LogIndex, TimePoint>> owed;
@@ -55,6 +62,7 @@ class StandingOracle {
     TimePoint looked{};
     unsigned alone = 0;  // at so many looks in a row
   };
+  [[nodiscard]] bool is_as_new_as_a_leader(const Machine& machine, const Asked& asked) const;
   [[nodiscard]] bool is_alone(const Machine& machine) const;
 
   Violations& violations_;

@@ -29,6 +29,7 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "another membership than was committed",
     "a member's place went back",
     "leads on after its removal",
+    "removed, and a member all along",
     // sim/judges/wire_oracle.h
     "malformed frame sent",
     "two votes in one term",
@@ -65,6 +66,7 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "node stopped without a fault",
     "went on after a failed sync",
     "repairs itself without a fault",
+    "mended with another batch",
     "lost what it had acknowledged",
     "neighbours count wrong",
     "answered twice",

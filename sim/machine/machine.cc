@@ -119,7 +119,8 @@ Status Machine::start() {
         start_repair(started ? Error{Errc::corrupt, "the database is damaged"} : started.error());
     if (repairs) return {};
     // The disk did not let it look: another try may.
-    if (repairs.error().code == Errc::io) started = std::move(repairs);
+    const Errc why = repairs.error().code;
+    if (why == Errc::io || why == Errc::no_space) started = std::move(repairs);
   }
   if (!started || disk_.dead() || repair_next_) {
     const bool died = disk_.dead();

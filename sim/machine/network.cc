@@ -51,8 +51,14 @@ void SimNetwork::send(std::size_t from, const std::string& address, std::string 
   const auto found = addresses_.find(address);
   if (found == addresses_.end()) return;  // Legal: an address that nobody listens at.
   const std::size_t to = found->second;
-  if (link(from, to).cut) return trace_.count(Sign::cut_frame);
-  if (rng_.chance(options_.loss_per_10k, 10'000)) return trace_.count(Sign::lost_frame);
+  const bool is_cut = link(from, to).cut;
+  if (is_cut || rng_.chance(options_.loss_per_10k, 10'000)) {
+    trace_.count(is_cut ? Sign::cut_frame : Sign::lost_frame);
+    // Or it was only held up, and what comes late is no copy of anything.
+    if (late_.chance(4 * options_.late_per_10k, 10'000))
+      repeat_late(from, to, std::make_shared<const std::string>(std::move(frame)));
+    return;
+  }
   const bool twice = rng_.chance(options_.double_per_10k, 10'000);
   if (twice) trace_.count(Sign::doubled_frame);
   const auto shared = std::make_shared<const std::string>(std::move(frame));

@@ -253,7 +253,7 @@ void Nemesis::isolate_leader() {
       const std::size_t target = reactions_.below(world_.size());
       const Duration within(reactions_.below(200'000'000));
       world_.queue().after(within, [this, number, target] {
-        if (active()) world_.change_member(target, Membership::none, number);
+        if (active()) remove(target, number);
       });
     }
   }
@@ -294,10 +294,19 @@ void Nemesis::stall(std::size_t machine) {
 
 void Nemesis::change_member(std::size_t machine) {
   const bool removes = rng_.chance(1, 2);
-  world_.change_member(machine, removes ? Membership::none : Membership::learner);
+  removes ? remove(machine, std::nullopt) : world_.change_member(machine, Membership::learner);
   world_.queue().after(draw_length(), [this, machine] {
     world_.change_member(machine, world_.usual_membership(machine));
   });
+}
+
+// By force; or as is meant to be, and then twice at times, the second while the first is under way.
+void Nemesis::remove(std::size_t machine, std::optional<std::size_t> asked) {
+  if (reactions_.chance(1, 2)) return world_.change_member(machine, Membership::none, asked);
+  world_.remove_member(machine, asked);
+  if (reactions_.chance(1, 2)) return;
+  world_.queue().after(Duration(reactions_.below(5'000'000)),
+                       [this, machine, asked] { world_.remove_member(machine, asked); });
 }
 
 // Whom damage hits that was meant for this machine.
@@ -319,6 +328,10 @@ void Nemesis::rot(std::size_t meant) {
   if (rng_.chance(2, 3)) world_.crash(machine, {}, draw_restart());
   const std::uint64_t places = rng_.between(1, 3);
   for (std::uint64_t i = 0; i < places; ++i) world_.rot(machine, rng_);
+  // Then only an image makes up for what its log has lost.
+  if (!reactions_.chance(1, 3)) return;
+  for (std::size_t i = 0; i < world_.size(); ++i)
+    if (i != machine) snapshot(i);
 }
 
 void Nemesis::lose_disk(std::size_t machine) {

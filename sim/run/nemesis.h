@@ -51,6 +51,7 @@ class Nemesis {
   void stall(std::size_t machine);
   void stall_sometimes(std::size_t machine, unsigned one_in);
   void change_member(std::size_t machine);
+  void remove(std::size_t machine, std::optional<std::size_t> asked);
   void rot(std::size_t machine);
   void fill_disk(std::size_t machine);
   void lose_disk(std::size_t machine);

@@ -2,12 +2,14 @@
 // or nowhere, on the disk of a World's machine.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "sim/machine/excluded.h"
 #include "sim/world/world.h"
+#include "storage/known_members.h"
 #include "storage/log_format.h"
 #include "storage/manifest.h"
 #include "storage/slots.h"
@@ -19,6 +21,7 @@ namespace {
 struct RotPlace {
   std::string file;
   std::uint64_t offset = 0;  // of 4 KiB
+  bool names_members = false;
 };
 
 // Where batches of the log stand (storage/log_format.h), in the order of the log.
@@ -33,10 +36,24 @@ std::vector<RotPlace> batches_of(Machine& machine) {
          at += storage::kBlockBytes) {
       // A file that is used again holds batches of its earlier life.
       const auto batch = storage::decode_batch_header(std::string_view(bytes).substr(at));
-      if (batch && batch->salt == segment->salt) batches.push_back({name, at});
+      if (!batch || batch->salt != segment->salt) continue;
+      const auto entries = storage::decode_body(*batch, std::string_view(bytes).substr(at));
+      const bool names_members = entries && std::ranges::any_of(*entries, [](const auto& entry) {
+                                   return entry.kind == raft::EntryKind::config;
+                                 });
+      batches.push_back({name, at, names_members});
     }
   }
   return batches;
+}
+
+// Most batches are alike. Those with members are harder to do without, and the newest may be
+// nobody else's.
+void aim(std::vector<RotPlace>& batches, Rng& rng) {
+  const std::uint64_t at = rng.below(3);
+  if (at == 0 && std::ranges::any_of(batches, &RotPlace::names_members))
+    std::erase_if(batches, [](const RotPlace& each) { return !each.names_members; });
+  if (at == 1 && batches.size() > 2) batches.erase(batches.begin(), batches.end() - 2);
 }
 
 // Any page of the database, and of its checksums.
@@ -111,6 +128,7 @@ bool World::rot(std::size_t number, Rng& rng) {
     places = batches_of(machine);
     const std::size_t last = excluded("rot in the last batches of a log") ? 2 : 0;
     places.resize(places.size() - std::min(places.size(), last));
+    aim(places, rng);
     within %= storage::kBatchHeaderBytes + 13;
   } else if (kind == 4 && (!in_use || swarm_.steady_power ||
                            !excluded("rot in vote and manifest while power may fail"))) {
@@ -136,6 +154,31 @@ bool World::rot(std::size_t number, Rng& rng) {
   if (trace_.has_text())
     trace_.say(fmt::format("fault: {} {} rots at {}", machine.name(), place.file, offset));
   return true;
+}
+
+// Of one that has rotted, and does not open. Dramas do worse things to disks than rot() does.
+bool World::is_beyond_help(Machine& machine) const {
+  if (!swarm_.asks_for_grounds) return true;
+  const auto known = storage::known_members(machine.disk());
+  const auto is_peer = [&](const raft::Member& each) { return each.id.value != machine.name(); };
+  return known && std::ranges::none_of(known->members, is_peer) &&
+         excluded("machines whose log names no peer any more");
+}
+
+// Whatever else goes wrong on a machine that has rotted is put down to that.
+void World::check_mending(const Machine& machine, std::string_view written) {
+  auto& batches = lives_[machine.number()].batches;
+  for (std::size_t at = 0; at < written.size(); at += storage::kBlockBytes) {
+    const auto batch = storage::decode_batch_header(written.substr(at));
+    if (!batch) continue;
+    const std::uint64_t before =
+        std::exchange(batches[{batch->salt, batch->number}], batch->checksum);
+    if (!machine.repairing() || before == 0) continue;
+    violations_.judged("mended with another batch");
+    if (before != batch->checksum)
+      violations_.report(now(), "mended with another batch",
+                         fmt::format("{}: batch {}", machine.name(), batch->number));
+  }
 }
 
 }  // namespace lockstep::sim

@@ -160,6 +160,9 @@ node::NodeOptions World::node_options(std::size_t number, std::uint64_t start) c
   options.database.seed = seeds.next();
   options.new_cluster.high = seeds.next();
   options.new_cluster.low = seeds.next();
+  // Once the cluster has settled on that, the flag is to decide nothing.
+  if (swarm_.asks_for_grounds && !cluster_.is_nil() && seeds.chance(1, 2))
+    options.database.foreign_keys = !options.database.foreign_keys;
   if (on_start) on_start(number, options);
   return options;
 }
@@ -199,7 +202,7 @@ void World::start_machine(std::size_t number) {
     trace_.count(Sign::opened_slowly);
     pause(number, opens_for);
   }
-  if (started) standing_.recovered(number);
+  if (started) standing_.recovered(now(), number);
   if (started) conduct_.recovered(now(), machine);
   if (started && !is_of_this_cluster(machine)) return;
   if (started) {
@@ -210,11 +213,11 @@ void World::start_machine(std::size_t number) {
     if (swarm_.asks_for_grounds && !is_excused)
       power_oracle_.opened(machine,
                            {.damage = !may_copy_disk(number), .failed_sync = life.sync_failed});
+    life.sync_failed = false;
     return;
   }
   if (trace_.has_text()) trace_.say(machine.name() + " does not open: " + started.error().text);
-  if (started.error().code == Errc::corrupt && life.rotten &&
-      excluded("damage that no other machine can mend")) {
+  if (started.error().code == Errc::corrupt && life.rotten && is_beyond_help(machine)) {
     life.lost = true;
     return;
   }
@@ -341,6 +344,7 @@ void World::log_written(Machine& machine, std::string_view bytes) {
   if (!machine.running() || is_of_this_cluster(machine))
     conduct_.stored(machine.number(), wire_oracle_.stored(queue_.now(), bytes));
   if (swarm_.asks_for_grounds && machine.running()) conduct_.writes(now(), machine, bytes);
+  if (swarm_.draws(Fault::bit_rot)) check_mending(machine, bytes);
   if (on_log_write) on_log_write(machine.number());
 }
 

@@ -92,6 +92,8 @@ class World final : public MachineHost {
   // Asks whoever leads, or the machine `asked`, for a change of the membership; nothing if that one
   // does not take itself for the leader.
   void change_member(std::size_t machine, Membership wanted, std::optional<std::size_t> asked = {});
+  // Likewise for a removal, with the caution and the promise of DELETE /remove.
+  void remove_member(std::size_t machine, std::optional<std::size_t> asked = {});
   // What the machine was meant to be from the start.
   [[nodiscard]] Membership usual_membership(std::size_t machine) const;
   // From its next start on the machine goes on with these members, whatever its log says.
@@ -205,11 +207,14 @@ class World final : public MachineHost {
     bool repair_was_cut = false;  // once
     Duration opens_for{};         // what its next start takes
     std::map<std::string, std::string> kept_disk;  // files by name
-    bool sync_failed = false;  // once: what should have been kept may be gone, and be missed later
-    bool hangs = false;        // its disk does
-    bool moved = false;        // and nothing has reached it at its new address
-    bool replaced = false;     // its disk is a new one, and no leader has admitted it yet
-    bool may_stop = false;     // a fault explains why this process stops itself
+    // Checksums of the batches that it wrote, by their segments' salts and their numbers.
+    std::map<std::pair<std::uint64_t, std::uint64_t>, std::uint64_t> batches;
+    bool sync_failed =
+        false;              // and no node has opened since: what should have been kept may be gone
+    bool hangs = false;     // its disk does
+    bool moved = false;     // and nothing has reached it at its new address
+    bool replaced = false;  // its disk is a new one, and no leader has admitted it yet
+    bool may_stop = false;  // a fault explains why this process stops itself
     Duration restart_after{};  // for a process that ends by itself
     EventQueue::Id restart;
     std::uint64_t pauses = 0;
@@ -223,6 +228,8 @@ class World final : public MachineHost {
   void ask_for_ground(Machine& machine, const wire::Frame& frame, Promise promise);
   [[nodiscard]] bool may_copy_disk(std::size_t machine) const;
   void check_fallen(const raft::Core& core);
+  bool is_beyond_help(Machine& machine) const;
+  void check_mending(const Machine& machine, std::string_view written);
   void note_damage(std::size_t machine);
   bool is_of_this_cluster(const Machine& machine);
   void restart_removed();

@@ -238,6 +238,9 @@ std::string advice(env::Disk& disk, const Error& damage) {
 void NodeLife::repair(const Error& damage) {
   const env::Env env{loop_, life_->turns, life_->lanes, disk_, peers_, log_};
   auto planned = node::Repair::plan(env, options_of_this_life(), damage_.has_value(), damage);
+  // The disk has not let it look.
+  if (!planned && (planned.error().code == Errc::no_space || planned.error().code == Errc::io))
+    return cannot_open(planned.error());
   if (!planned) return events_.failed({damage.code, damage.text + advice(disk_, damage)});
   log_.write(LogLevel::warning, "repair", "damaged storage: " + damage.text);
   life_->repair = std::move(*planned);

@@ -1,0 +1,108 @@
+// What operators do about the members of a World's cluster: change, remove and replace them.
+#include <fmt/format.h>
+
+#include "sim/machine/excluded.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+
+Membership World::usual_membership(std::size_t machine) const {
+  return machine < swarm_.nodes ? Membership::voter : Membership::learner;
+}
+
+void World::change_member(std::size_t number, Membership wanted, std::optional<std::size_t> asked) {
+  const auto led_by = asked ? asked : leader();
+  if (!led_by || !machines_[*led_by]->running()) return;
+  const Machine& target = *machines_[number];
+  if (lives_[number].recover_members && excluded("changes of who has not finished a recovery"))
+    return;
+  const raft::Core& core = machines_[*led_by]->node().core();
+  const raft::Member* now = core.membership().find(NodeId{target.name()});
+  // Only who holds a log may vote, and only a learner who holds all that it may have been told to
+  // wait for (its fence) is made a voter, as by the members' desk. Others become voters by asking.
+  const bool holds_a_log = target.running() && !target.node().core().membership().members.empty();
+  if (wanted == Membership::voter && !holds_a_log) return;
+  const bool promotes = wanted == Membership::voter && (now == nullptr || !now->voter);
+  const bool holds_all = now != nullptr && core.term_at(core.commit()) == core.term() &&
+                         core.match_index(now->id).value_or(LogIndex{}) >= core.commit();
+  if (promotes && !holds_all) {
+    if (now != nullptr) return;
+    wanted = Membership::learner;
+  }
+  // One that founded the cluster alone was told to join nobody, and would stay what it is made.
+  if (wanted != usual_membership(number)) lives_[number].told_to_join = true;
+  std::optional<raft::Member> member;
+  if (wanted != Membership::none) {
+    member = raft::Member{.id = NodeId{target.name()},
+                          .address = target.raft_address(),
+                          .voter = wanted == Membership::voter};
+  }
+  trace_.add("change member", number, static_cast<std::uint64_t>(wanted));
+  if (trace_.has_text())
+    trace_.say(fmt::format("{} is asked that {} be {}", machines_[*led_by]->name(), target.name(),
+                           wanted == Membership::none      ? "removed"
+                           : wanted == Membership::learner ? "a learner"
+                                                           : "a voter"));
+  machines_[*led_by]->as_step([this, name = target.name(), member](node::Node& node) {
+    node.change_membership(NodeId{name}, member, [this, name](Status status) {
+      trace_.add("member changed", status.has_value());
+      if (status) trace_.count(Sign::member_changed);
+      if (trace_.has_text()) {
+        trace_.say("member " + name + ": " + (status ? "changed" : status.error().text));
+      }
+    });
+  });
+}
+
+// As DELETE /remove does, which may refuse, and whose word counts.
+void World::remove_member(std::size_t number, std::optional<std::size_t> asked) {
+  const auto led_by = asked ? asked : leader();
+  if (!led_by || !machines_[*led_by]->running() || !is_of_this_cluster(*machines_[*led_by])) return;
+  if (lives_[number].recover_members && excluded("changes of who has not finished a recovery"))
+    return;
+  lives_[number].told_to_join = true;
+  const NodeId id{machines_[number]->name()};
+  trace_.add("remove member", number);
+  if (trace_.has_text())
+    trace_.say(fmt::format("{} is asked to remove {}", machines_[*led_by]->name(), id.value));
+  const LogIndex began{raft_oracle_->committed().size()};
+  machines_[*led_by]->as_step([this, id, began](node::Node& node) {
+    node.remove_member(id, false, [this, id, began](const Status& status) {
+      trace_.add("member changed", status.has_value());
+      if (!status) return;
+      trace_.count(Sign::member_changed);
+      // The oracle sees what was committed in this step when it is over.
+      queue_.after(Duration::zero(),
+                   [this, id, began] { raft_oracle_->removed(now(), id, began); });
+    });
+  });
+}
+
+// As their logs say. To become what they were is their own business, and the cluster's.
+void World::restart_removed() {
+  for (std::size_t i = 0; i < machines_.size(); ++i) {
+    const bool removed = machines_[i]->running() && machines_[i]->node().status().removed;
+    if (!removed || !excluded("removed nodes that nobody starts again")) continue;
+    lives_[i].told_to_join = true;
+    crash(i, {}, milliseconds(1));
+  }
+  restoring_members_ = queue_.after(milliseconds(500), [this] { restart_removed(); });
+}
+
+// As long as it is a member that no leader may let in.
+void World::replace_member(std::size_t number) {
+  const Machine& machine = *machines_[number];
+  const bool admitted = machine.running() && !machine.node().core().membership().members.empty();
+  lives_[number].replaced = !admitted;
+  if (admitted) lives_[number].unmended = false;
+  if (admitted) return trace_.count(Sign::let_in_again);
+  if (const auto led_by = leader()) {
+    const raft::Core& core = machines_[*led_by]->node().core();
+    const NodeId name{machine.name()};
+    const bool holds = core.match_index(name).value_or(LogIndex{}) > LogIndex{};
+    if (core.membership().is_voter(name) || holds) change_member(number, Membership::none);
+  }
+  queue_.after(milliseconds(300), [this, number] { replace_member(number); });
+}
+
+}  // namespace lockstep::sim
