@@ -94,6 +94,7 @@ HttpSession* HttpClients::dispensable() {
   const auto asking = std::ranges::find_if(
       sending, [](const HttpSession* session) { return !session->has_asked(); });
   if (asking != sending.end()) return *asking;
+  loop.begin_turn();
   HttpSession* least = nullptr;
   for (HttpSession* session : sending) {
     if (loop.now() - session->asked_at() < kTimeForBody) break;

@@ -164,10 +164,8 @@ void HttpSession::parse() {
   // Some clients end a body with an extra line break; RFC 9112 2.2 asks to ignore it.
   if (doing_ == Doing::idle) buffer.skip("\r\n");
   if (buffer.empty()) return read();
-  if (doing_ == Doing::idle) {
-    change(Doing::sending);
-    asked_at_ = clients_->loop.now();
-  }
+  const bool begins = doing_ == Doing::idle;
+  if (begins) change(Doing::sending);
   const std::size_t body_before = parser.request().body.size();
   const std::size_t used = parser.put(buffer.view());
   buffer.consume(used);
@@ -195,6 +193,7 @@ void HttpSession::parse() {
   if (turned_away_) return refuse_for_room();
   if (is_whole) return dispatch();
   set_deadline(clients_->options.send_timeout);
+  if (begins) asked_at_ = clients_->loop.now();
   if (state == HttpParser::State::body && parser.expects_continue() && body_bytes == 0 &&
       !std::exchange(continued_, true)) {
     error_code error;
