@@ -62,7 +62,9 @@ Result<std::string> loadable_text(std::string_view dump) {
     text += clause.text;
   }
   if (pragma_at) text.resize(*pragma_at);
-  if (has_statistics && commit_at) text.insert(*commit_at, "\nANALYZE;");
+  // A last statement may lack its semicolon.
+  if (has_statistics)
+    text.insert(commit_at.value_or(text.size()), commit_at ? "\nANALYZE;" : "\n;ANALYZE;");
   return text;
 }
 

@@ -85,12 +85,12 @@ wire::Forward forward_of(const Exchange& exchange, std::string body) {
   wire::Forward forward;
   forward.method = request.method;
   forward.target = request.target;
-  // If this node has judged the client, its password goes no further.
-  const bool is_judged = exchange.context.options.access != nullptr;
+  // If this node has checked the password, that goes no further.
+  const bool is_judged = !exchange.user.empty();
   for (const auto& header : request.headers)
     if (header.first != kUserHeader && (!is_judged || header.first != "authorization"))
       forward.headers.push_back(header);
-  if (!exchange.user.empty()) forward.headers.emplace_back(kUserHeader, exchange.user);
+  if (is_judged) forward.headers.emplace_back(kUserHeader, exchange.user);
   forward.body = std::move(body);
   return forward;
 }

@@ -111,7 +111,8 @@ Response remote_refusal(const Route& route) {
 }
 
 // The users of this node may be others than those of the one that was asked, if that has any. The
-// batches of a queue or a file are the node's own, which has judged who they are from.
+// batches of a queue or a file are of many clients, or come long after theirs: serve_queue() sees
+// to them.
 void judge_forwarded(Context& context, const Route& route, ExchangePtr exchange) {
   Access* const access = context.options.access;
   if (access == nullptr || route.serve == &serve_queue)

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/access.h"
 #include "api/aside.h"
 #include "api/cluster.h"
 #include "api/go_format.h"
@@ -29,6 +30,8 @@ constexpr Duration kFullPause = milliseconds(10);
 // is asked for again.
 constexpr Duration kLeaderWait = seconds(5);
 constexpr std::size_t kSlowestBytesPerMs = 1'000;
+// On a batch, which is of many clients: its sender has users, and has judged each.
+constexpr char kJudgedHeader[] = "lockstep-judged";
 // Of a leader's word on a batch, where a statement takes a few bytes.
 constexpr std::size_t kLongReply = 16u << 10;
 
@@ -120,14 +123,24 @@ Result<node::Answer> answer_of(const Result<wire::ForwardReply>& reply) {
                                           : std::move(text));
 }
 
-// It is stamped in place, and may come twice.
-bool is_batch(std::string_view body) {
+// What its clients needed. Nothing: it is no batch, which is stamped in place and may come twice.
+std::optional<Permission> permission_for(std::string_view body) {
   const auto command = wire::decode_command(body);
-  if (command && command->kind == wire::CommandKind::stage)
-    return wire::staged_step(*command).has_value();
-  return command && command->kind == wire::CommandKind::execute &&
-         wire::is_numbered(command->key) &&
-         body.size() <= kCommandBytesMax + wire::kKeyBytesMax + sizeof(std::uint32_t);
+  if (!command) return std::nullopt;
+  if (command->kind == wire::CommandKind::stage && wire::staged_step(*command))
+    return Permission::load;
+  if (command->kind == wire::CommandKind::execute && wire::is_numbered(command->key) &&
+      body.size() <= kCommandBytesMax + wire::kKeyBytesMax + sizeof(std::uint32_t))
+    return Permission::execute;
+  return std::nullopt;
+}
+
+// A node without users has let in everybody.
+bool is_authorized(const Context& context, const Request& batch, Permission needed) {
+  const Access* const access = context.options.access;
+  return access == nullptr || access->may({.all = needed}, {}) ||
+         std::ranges::find(batch.headers, kJudgedHeader, &Headers::value_type::first) !=
+             batch.headers.end();
 }
 
 void write_batch(Context& context, ExchangePtr exchange, std::string command) {
@@ -151,9 +164,12 @@ void serve_batch(Context& context, ExchangePtr exchange) {
   const auto command = std::make_shared<std::string>(std::move(exchange->request.body));
   // Short ones, too: the last piece of a file is not to overtake the others.
   work_then(
-      context, true, [command] { return is_batch(*command); },
-      [&context, command, asked = std::move(exchange)](bool is_one) mutable {
-        if (!is_one) return asked->responder.answer(text_response(400, "no batch"));
+      context, true, [command] { return permission_for(*command); },
+      [&context, command, asked = std::move(exchange)](std::optional<Permission> needed) mutable {
+        if (!needed) return asked->responder.answer(text_response(400, "no batch"));
+        if (!is_authorized(context, asked->request, *needed))
+          return asked->responder.answer(
+              text_response(401, "not authorized: the leader has users, and this node no -auth"));
         write_batch(context, std::move(asked), std::move(*command));
       });
 }
@@ -202,6 +218,7 @@ void carry_out(Context& context, std::string command, node::AnswerFn done) {
   wire::Forward request;
   request.method = "POST";
   request.target = "/db/queue";
+  if (context.options.access != nullptr) request.headers.emplace_back(kJudgedHeader, "1");
   request.body = std::move(command);
   context.node.forward(
       std::move(request), wait,

@@ -7,6 +7,21 @@
 #include "storage/vote_file.h"
 
 namespace lockstep::node {
+namespace {
+
+// Beside an ownerless database there is no vote file, or what an adoption left that was cut off.
+Status check_vacant(env::Disk& disk, Term term) {
+  const auto vote = storage::look_at_vote(disk);
+  if (!vote && vote.error().code != Errc::not_found) return std::unexpected(vote.error());
+  if (!vote || (vote->term <= term && vote->newest.sequence == 0 && vote->cluster.id.is_nil()))
+    return {};
+  return fail(Errc::refused,
+              "the database (db.sqlite, manifest) is one that `lockstep import` has made, and the "
+              "other files are of a node that had another: put the right files back, or start "
+              "with the imported folder alone. Into a cluster a file comes by POST /db/load");
+}
+
+}  // namespace
 
 raft::Membership cluster_of_one(const NodeOptions& options) {
   raft::Membership alone;
@@ -19,6 +34,7 @@ raft::Membership cluster_of_one(const NodeOptions& options) {
 Status adopt_database(env::Disk& disk, const NodeOptions& options,
                       std::optional<storage::DurableState>& found) {
   if (!found || !storage::is_ownerless(*found)) return {};
+  TRY(check_vacant(disk, found->term));
   const raft::Membership alone = cluster_of_one(options);
   TRY_ASSIGN(const auto vote, storage::VoteFile::open(disk, options.self));
   TRY(vote->store({.term = found->term, .vote = std::nullopt}));

@@ -20,7 +20,8 @@ raft::Membership cluster_of_one(const NodeOptions& options);
 
 // Does nothing but where `found`, the folder's manifest, names such a state; afterwards it says
 // what the manifest does then. A crash leaves a folder of which the same node can do it again.
-// Before anything is opened. Failures: the vote file's, the log's and the manifest's.
+// Before anything is opened. Errc::refused, and nothing is written: the other files are of a
+// node that had another database. Else the failures of the vote file, the log and the manifest.
 Status adopt_database(env::Disk& disk, const NodeOptions& options,
                       std::optional<storage::DurableState>& found);
 

@@ -1,6 +1,8 @@
 #include "node/belonging.h"
 
+#include <algorithm>
 #include <string>
+#include <vector>
 
 #include "node/recovery.h"
 #include "raft/well_formed.h"
@@ -13,7 +15,8 @@ namespace {
 std::unexpected<Error> cannot_go_on(std::string why) {
   return fail(Errc::refused,
               std::move(why) + std::string(storage::kWayOut) +
-                  ". If no other node has the data, go on with it by raft/peers.json");
+                  ". If no other node has the data, go on with it by raft/peers.json, or make a "
+                  "new folder of db.sqlite by `lockstep import`");
 }
 
 Status check_newest(const storage::Replayed& log, storage::SegmentMark newest) {
@@ -42,6 +45,14 @@ Status check_terms(const raft::Recovered& log, Term voted, bool recovers) {
   return cannot_go_on("the log is of later terms than the file \"vote\"");
 }
 
+std::unexpected<Error> foreign_database(const std::string& because) {
+  return fail(Errc::refused,
+              "the database (db.sqlite, manifest) is not the one that this log has made: it is of "
+              "another cluster, " +
+                  because + ". Put the right files back if they are somewhere" +
+                  std::string(storage::kWayOut));
+}
+
 // What was applied is committed, and stays in the log as it is. Two clusters do not come to the
 // same terms (raft::Options::first_term_jump_max).
 Status check_database(const raft::Recovered& log, const storage::DurableState& durable) {
@@ -49,12 +60,25 @@ Status check_database(const raft::Recovered& log, const storage::DurableState& d
   const bool is_in_log =
       durable.index >= log.base.index && durable.index <= log.base.index + log.terms.size();
   if (!grew_here || !is_in_log || log_holds(log, {durable.index, durable.term})) return {};
-  return fail(Errc::refused,
-              "the database (db.sqlite, manifest) is not the one that this log has made: it is of "
-              "another cluster, as its entry " +
-                  to_string(durable.index) + " is of term " + to_string(durable.term) +
-                  ". Put the right files back if they are somewhere" +
-                  std::string(storage::kWayOut));
+  return foreign_database("as its entry " + to_string(durable.index) + " is of term " +
+                          to_string(durable.term));
+}
+
+// An image takes the place of the log that does not lead to it, so it must be of a cluster that
+// this folder knows. One from before the node was let in may have any name that the cluster had.
+Status check_image(const raft::Recovered& log, const storage::VoteAtRest& vote,
+                   const storage::DurableState& durable) {
+  if (durable.image_membership.empty() || durable.index < vote.fence.index) return {};
+  const auto members = raft::decode_membership(durable.image_membership);
+  if (!members || members->cluster.is_nil()) return {};
+  std::vector<ClusterId> known{vote.cluster.id, vote.cluster.recovered_from,
+                               log.base_membership.cluster};
+  for (const auto& [index, logged] : log.memberships) known.push_back(logged.cluster);
+  if (std::ranges::all_of(known, &ClusterId::is_nil) ||
+      std::ranges::find(known, members->cluster) != known.end() ||
+      is_name_by_recovery(vote.cluster.recovery, members->cluster))
+    return {};
+  return foreign_database(to_string(members->cluster));
 }
 
 }  // namespace
@@ -74,6 +98,7 @@ Result<storage::Replayed> read_log_that_belongs(env::Disk& disk, const NodeOptio
   if (!recovers && !vote->untouched) TRY(check_newest(*log, vote->newest));
   TRY(check_terms(log->recovered, vote->term, recovers));
   TRY(check_database(log->recovered, durable));
+  TRY(check_image(log->recovered, *vote, durable));
   return log;
 }
 

@@ -8,6 +8,7 @@
 #include "env/disk.h"
 #include "storage/manifest.h"
 #include "storage/segment_mark.h"
+#include "storage/vote_file.h"
 
 namespace lockstep::storage {
 
@@ -19,6 +20,8 @@ struct VoteAtRest {
   NodeId owner;
   Term term;
   SegmentMark newest;
+  raft::Position fence = {};
+  VoteFile::Cluster cluster = {};
   bool untouched = true;  // nothing that was stored there is a promise
 };
 Result<VoteAtRest> look_at_vote(env::Disk& disk);

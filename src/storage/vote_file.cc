@@ -128,6 +128,8 @@ Result<VoteAtRest> look_at_vote(env::Disk& disk) {
       .owner = kept.self,
       .term = kept.hard.term,
       .newest = kept.newest,
+      .fence = kept.fence,
+      .cluster = kept.cluster,
       .untouched = encode(kept) == encode(Kept{.self = kept.self, .newest = kept.newest})};
 }
 

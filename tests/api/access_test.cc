@@ -6,6 +6,7 @@
 #include <deque>
 
 #include "handler_fixture.h"
+#include "wire/joined_command.h"
 
 namespace lockstep::api {
 namespace THIS_FILE {
@@ -134,7 +135,7 @@ TEST_F(AccessTest, no_name_is_passed_on_that_nobody_has_checked) {
   access_.granted = Permission::execute;
   reply_once(done_elsewhere());
   EXPECT_EQ(send("POST", "/db/execute", "[\"A\"]", forged)->status, 200u);
-  EXPECT_EQ(script_.forwarded_headers, Headers{});
+  EXPECT_EQ(script_.forwarded_headers, Headers{forged[0]});
   start(Standing::follower);
   reply_once(done_elsewhere());
   EXPECT_EQ(send("POST", "/db/execute", "[\"A\"]", forged)->status, 200u);
@@ -159,6 +160,18 @@ TEST_F(AccessTest, the_leader_asks_its_own_users) {
   EXPECT_TRUE(script_.calls.empty());
   EXPECT_EQ(answer_to({{kUserHeader, "bob"}}), kOneRow);
   EXPECT_EQ(answer_to(bob_), kOneRow);
+}
+
+TEST_F(AccessTest, a_node_without_users_queues_only_what_everybody_may) {
+  guard(Standing::leader);
+  wire::CommandWriter writer(wire::CommandKind::execute, true, true, {});
+  writer.key(wire::numbered_key("other", 1));
+  writer.statement("A");
+  const std::string batch = writer.take();
+  EXPECT_EQ(forwarded("POST", "/db/queue", batch).status, 401u);
+  EXPECT_TRUE(script_.calls.empty());
+  access_.granted = Permission::execute;
+  EXPECT_EQ(forwarded("POST", "/db/queue", batch).status, 200u);
 }
 
 TEST_F(AccessTest, a_voter_needs_more_to_join_than_a_read_replica) {

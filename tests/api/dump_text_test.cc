@@ -11,6 +11,7 @@ TEST(DumpText, statistics_are_found_anew) {
                     "INSERT INTO \"sqlite_stat1\" VALUES('t;','i','1 1');\n"
                     "INSERT INTO sqlite_stat4 VALUES(1);\nCREATE INDEX i ON t(a);\nCOMMIT;\n"),
       "BEGIN;\nANALYZE \"sqlite_master\";;\nCREATE INDEX i ON t(a);\nANALYZE;\nCOMMIT;\n");
+  EXPECT_EQ(loadable_text("INSERT INTO sqlite_stat1 VALUES(1);SELECT 1"), "SELECT 1\n;ANALYZE;");
 }
 
 TEST(DumpText, a_pragma_that_nothing_follows_is_left_out) {

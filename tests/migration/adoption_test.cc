@@ -80,6 +80,7 @@ TEST_F(Adopted, a_crash_on_the_way_changes_nothing) {
   for (std::uint64_t budget = 1; budget < 2'000; budget += budget < 100 ? 1 : 37) {
     for (const std::string& name : env_.disk.names()) ASSERT_TRUE(env_.disk.remove(name));
     for (const auto& [name, bytes] : before) env_.disk.put(name, bytes);
+    ASSERT_TRUE(env_.disk.sync_dir());
     env_.disk.crash_after(budget);
     const bool opened = open("first").has_value();
     env_.disk.lose_power(sim::Loss::prefix);

@@ -2,6 +2,7 @@
 // nothing.
 #include <map>
 
+#include "storage/at_rest.h"
 #include "tests/sim/storage_drama.h"
 
 namespace lockstep::sim {
@@ -66,6 +67,26 @@ TEST_F(BelongingDrama, so_is_its_database) {
   for (const char* name : {"manifest", "db.sqlite", "db.sqlite-wal", "sums-0", "sums-1"})
     disk().put(name, theirs.at(name));
   expect_refusal("is not the one that this log has made");
+}
+
+TEST_F(BelongingDrama, and_one_that_came_as_an_image) {
+  live(1, 5);
+  storage::DurableState state = *storage::look_at_manifest(disk()).value();
+  raft::Membership theirs;
+  theirs.put({NodeId{"other"}, "other:1", true, "other:2"});
+  theirs.cluster = {1, 2};
+  state.image_membership = raft::encode(theirs);
+  state.index = state.index + 1'000;
+  ASSERT_TRUE(storage::replace_manifest(disk(), state));
+  expect_refusal("it is of another cluster, " + to_string(theirs.cluster));
+}
+
+TEST_F(BelongingDrama, an_imported_database_is_not_adopted_beside_a_log) {
+  live(1, 5);
+  storage::DurableState state = *storage::look_at_manifest(disk()).value();
+  state.image_membership = raft::encode(raft::Membership{});
+  ASSERT_TRUE(storage::replace_manifest(disk(), state));
+  expect_refusal("`lockstep import` has made");
 }
 
 TEST_F(BelongingDrama, somebodys_database_is_not_taken_for_damage) {
