@@ -67,6 +67,16 @@ std::vector<RotPlace> pages_of(Machine& machine) {
   return pages;
 }
 
+// SimDisk::contents() does not show a block that cannot be read (seed 210005928).
+bool is_readable(const SimDisk& disk, const std::string& name, std::size_t size) {
+  SimDisk copy(Rng(1));
+  copy.copy_from(disk, name);
+  const auto file = copy.open(name, env::OpenMode::existing);
+  CHECK(file);
+  std::string bytes(size, '\0');
+  return (*file)->read(0, bytes).has_value();
+}
+
 // Each copy of a small state without which the other one still holds it.
 std::vector<RotPlace> spare_slots_of(Machine& machine) {
   std::vector<RotPlace> slots;
@@ -81,6 +91,7 @@ std::vector<RotPlace> spare_slots_of(Machine& machine) {
                    : storage::Manifest::open(copy).has_value();
   };
   for (const auto& [name, bytes] : {std::pair("vote", *vote), std::pair("manifest", *manifest)}) {
+    if (!is_readable(machine.disk(), name, bytes.size())) continue;
     for (std::uint64_t at = 0; at < 2 * storage::kSlotBytes; at += storage::kSlotBytes) {
       // What is left without the other one: this must hold, and so must that.
       std::string alone = bytes;

@@ -12,8 +12,6 @@
 namespace lockstep::migration {
 namespace {
 
-using Kind = RqliteCommand::Kind;
-
 // A write-ahead file that grew so long goes into the database.
 constexpr std::uint64_t kWalBytesMax = 64u << 20;
 
@@ -64,13 +62,13 @@ Status Replay::apply(const Record& record) {
   if (record.kind != Record::Kind::command) return {};
   TRY_ASSIGN(const RqliteCommand command, decode_command(record.data));
   switch (command.kind) {
-    case Kind::query:
-    case Kind::noop:
-    case Kind::load:  // What is left of these has no effect: see Tail.
-    case Kind::load_chunk:
+    case RqliteCommand::Kind::query:
+    case RqliteCommand::Kind::noop:
+    case RqliteCommand::Kind::load:  // What is left of these has no effect: see Tail.
+    case RqliteCommand::Kind::load_chunk:
       return {};
-    case Kind::execute:
-    case Kind::execute_query:
+    case RqliteCommand::Kind::execute:
+    case RqliteCommand::Kind::execute_query:
       break;
     default:
       doubts_.add("entry " + to_string(record.at.index) + " is of a kind that is not known here (" +
@@ -108,7 +106,7 @@ void Replay::judge(const Record& record, const RqliteCommand& command, const Tra
                 "alone");
   // There a transaction of /db/request goes on behind a statement that cannot be prepared.
   const bool failed = std::ranges::any_of(result.statements, &sql::failed);
-  if (command.kind == Kind::execute_query && translated.transaction && failed)
+  if (command.kind == RqliteCommand::Kind::execute_query && translated.transaction && failed)
     doubts_.add(entry + " is a transaction that fails here, and may have been carried out in part");
 }
 
