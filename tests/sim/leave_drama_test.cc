@@ -8,7 +8,7 @@ class LeaveDrama : public MemberDrama {
  protected:
   // Machine 2 is out, and comes again as that user; judging takes a while, as a hash does.
   void come_again_as(const std::string& user, bool voter) {
-    world->on_start = [this, user, voter](std::size_t machine, node::NodeOptions& options) {
+    world->on_start = [user, voter](std::size_t machine, node::NodeOptions& options) {
       if (machine == 2) options.voter = voter;
       if (machine == 2) options.join_as = [user] { return Login{user, "secret"}; };
     };
