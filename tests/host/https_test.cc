@@ -55,6 +55,10 @@ class HttpsTest : public HttpServerTest {
     return *tls::Context::open(settings);
   }
   [[nodiscard]] HostPort address() const { return {"127.0.0.1", port_}; }
+  // A handshake fails on a thread of its own: its client may know before the loop does.
+  bool comes_to_log(const std::string& text) {
+    return until([&] { return log_.contains(text); });
+  }
   // What another node is told.
   ProbeResult probe(tls::Settings settings) {
     HttpsClient https(loop_, std::move(settings));
@@ -153,7 +157,7 @@ TEST_F(HttpsTest, who_stops_in_the_middle_of_a_handshake_costs_nobody_else_anyth
   }
   for (int i = 0; i < 3; ++i) EXPECT_EQ(ask_once(context), "hello");
   EXPECT_TRUE(silent.front()->closed());
-  EXPECT_TRUE(log_.contains("too many other TLS handshakes are under way"));
+  EXPECT_TRUE(comes_to_log("too many other TLS handshakes are under way"));
   EXPECT_EQ(server_->connections(), 0u);
 }
 
@@ -233,7 +237,7 @@ TEST_F(HttpsTest, a_plain_request_is_told_so) {
   EXPECT_EQ(ask("GET /status HTTP/1.1\r\nHost: a\r\n\r\n"),
             "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n");
   EXPECT_EQ(server_->failed_handshakes(), 1u);
-  EXPECT_TRUE(log_.contains("no TLS with 127.0.0.1 port "));
+  EXPECT_TRUE(comes_to_log("no TLS with 127.0.0.1 port "));
   EXPECT_TRUE(requests_.empty());
 }
 
@@ -245,8 +249,8 @@ TEST_F(HttpsTest, only_clients_with_the_right_certificate_are_let_in) {
   EXPECT_NE(ask_once(client(certificates_.ca(), "node")), "hello");
   EXPECT_NE(ask_once(client(certificates_.ca())), "hello");
   EXPECT_EQ(requests_.size(), 1u);
-  EXPECT_TRUE(log_.contains("its certificate: its Common Name is not client"));
-  EXPECT_TRUE(log_.contains("peer did not return a certificate"));
+  EXPECT_TRUE(comes_to_log("its certificate: its Common Name is not client"));
+  EXPECT_TRUE(comes_to_log("peer did not return a certificate"));
 }
 
 // New connections all the time, while the certificate becomes another one, and another one.
