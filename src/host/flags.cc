@@ -154,7 +154,7 @@ const std::vector<Flag>& flags() {
        "addresses http://host:port (default: form a cluster of one)",
        set_join, [](const Config&) { return std::string(); }},
       text("join-as", "user",
-           "who of the -auth file this node is when it asks the HTTP addresses of -join",
+           "who of the -auth file this node is when it joins or leaves the cluster",
            &Config::join_as),
       number("join-attempts", "rounds over the -join list before giving up",
              &Config::join_attempts),
