@@ -44,26 +44,31 @@ loaded() {
   done
 }
 row_load() {
-  local began restored took more
+  local round began restored took more most=0 restores=() loads=()
   command -v sqlite3 >/dev/null || die "sqlite3 is missing"
   database a "$megabytes"
   serve a && await_ready a
   backup "$work/file"
   stop a TERM
   rm -rf "${work:?}/a"
-  sync -f "$work"
-  began=$(now_us)
-  sqlite3 "$work/restored" ".restore $work/file" && sync "$work/restored"
-  restored=$(calc "($(now_us) - $began) / 1e6" 2)
-  rm "$work/restored"
-  unset 'http[a]' 'raft[a]'
-  serve a && await_ready a
-  loaded a
-  figure load "$megabytes MB into one node: $took s; sqlite3's .restore and a sync take $restored s" "2 x" \
-    "$(verdict "$took <= 2 * $restored")"
-  figure load "memory: at most $(mib "$more") MiB more" "64 MiB" "$(verdict "$more <= 65536")"
-  stop a TERM
-  rm -rf "${work:?}/a"
+  for ((round = 0; round < (rounds + 1) / 2; round++)); do
+    sync -f "$work"
+    began=$(now_us)
+    sqlite3 "$work/restored" ".restore $work/file" && sync "$work/restored"
+    restores+=("$(calc "($(now_us) - $began) / 1e6" 2)")
+    rm "$work/restored"
+    unset 'http[a]' 'raft[a]'
+    serve a && await_ready a
+    loaded a
+    loads+=("$took")
+    ((more <= most)) || most=$more
+    stop a TERM
+    rm -rf "${work:?}/a"
+  done
+  took=$(median_of loads) restored=$(median_of restores)
+  figure load "$megabytes MB into one node: $took s (${loads[*]}); sqlite3's .restore and a sync take $restored s \
+(${restores[*]})" "2 x" "$(verdict "$took <= 2 * $restored")"
+  figure load "memory: at most $(mib "$most") MiB more" "64 MiB" "$(verdict "$most <= 65536")"
   serve_three
   loaded a b c
   figure load "the same into three nodes on this disk: $took s, at most $(mib "$more") MiB more in each"

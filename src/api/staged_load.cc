@@ -16,7 +16,7 @@ namespace lockstep::api {
 namespace {
 
 // Pieces under way: while one is written to the disks, another one travels and a third is applied.
-constexpr std::size_t kPiecesMax = 8;
+constexpr std::size_t kPiecesMax = 16;
 // Another file may be coming, and then each piece is refused by an entry of its length: so the
 // first is short, and goes alone.
 constexpr std::size_t kFirstPieceBytes = 4u << 10;
@@ -122,12 +122,12 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
     context_.node.aside(
         [aside, name = name_, offset] {
           aside->hash = hash64(aside->plain, aside->hash);
-          const std::string packed = wire::compress(aside->plain);
+          const auto packed = wire::compress_if_it_pays(aside->plain);
           aside->command = wire::encode_staged(
               wire::StagedPiece{.load = name,
                                 .offset = offset,
                                 .bytes = static_cast<std::uint32_t>(aside->plain.size()),
-                                .packed = packed});
+                                .packed = packed ? *packed : aside->plain});
         },
         guard([aside, offset](StagedLoad& self) {
           self.packing_ = false;

@@ -188,6 +188,8 @@ constexpr std::array kRows{
         "lags"},
     Row{Bug::keys_left_by_load, "keys_left_by_load",
         "    a file that is loaded takes the place of the remembered answers, too"},
+    Row{Bug::loose_pieces_durable, "loose_pieces_durable",
+        "    a durable point passes pieces of a file to load that are in no database"},
 };
 
 }  // namespace

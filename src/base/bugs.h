@@ -109,6 +109,7 @@ enum class Bug {
   freshness_ignored,        // a read that is to be fresh is answered by whoever is asked
   lag_ignored,              // one that is to be strictly so, by who has not applied for long
   keys_left_by_load,        // a file that is loaded takes the place of the remembered answers, too
+  loose_pieces_durable,     // a durable point passes pieces of a file that are in no database
 };
 
 // The bug's name as --bug takes it, e.g. "commit_older_term"; and back.

@@ -7,10 +7,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
 #include <expected>
+#include <utility>
 
 #include "base/check.h"
 #include "host/hardware.h"
@@ -26,6 +28,11 @@ constexpr std::size_t kSpares = 16;
 // file waits for what the disk was given before it: the log's waits for no more than two portions
 // instead of all that a checkpoint has written. Measured in docs/figures.md.
 constexpr std::uint64_t kPortionBytes = 256 * 1024;
+// Once so much was written and nobody in this process has synced anything, nobody is to be spared,
+// and the disk is twice as fast with longer portions.
+constexpr std::uint64_t kAloneBytes = 32u << 20;
+constexpr std::uint64_t kLonePortionBytes = 8u << 20;
+constinit std::atomic<std::uint64_t> syncs_begun = 0;
 // What a write that does not follow the one before it costs a disk, in bytes written in a row.
 constexpr std::uint64_t kSeekBytes = 28 * 1024;
 
@@ -110,8 +117,7 @@ class PosixFile final : public env::File {
 
   // What was written and is not on the disk yet stays in memory, and is read there.
   Result<std::size_t> read_afresh(std::uint64_t offset, std::span<char> into) override {
-    (void)::posix_fadvise(fd_, static_cast<off_t>(offset), static_cast<off_t>(into.size()),
-                          POSIX_FADV_DONTNEED);
+    leave_to_disk(offset, into.size());
     return read(offset, into);
   }
 
@@ -129,11 +135,13 @@ class PosixFile final : public env::File {
       offset += static_cast<std::uint64_t>(n);
       bytes.remove_prefix(static_cast<std::size_t>(n));
     }
-    return behind_ < kPortionBytes ? Status() : write_behind();
+    return behind_ < portion_ || stays_ ? Status() : write_behind();
   }
 
   Status sync() override {
     behind_ = 0;
+    portion_ = kPortionBytes;
+    syncs_begun.fetch_add(1, std::memory_order_relaxed);
     if (restarting([&] { return sync_data(fd_); }) == 0) return {};
     return fail(Errc::io, "sync " + path_ + ": " + std::strerror(errno));
   }
@@ -154,11 +162,22 @@ class PosixFile final : public env::File {
                       static_cast<off_t>(bytes));
   }
 
+  void leave_to_disk(std::uint64_t offset, std::uint64_t bytes) override {
+    (void)::posix_fadvise(fd_, static_cast<off_t>(offset), static_cast<off_t>(bytes),
+                          POSIX_FADV_DONTNEED);
+  }
+
+  void stay_in_memory() override { stays_ = true; }
+
  private:
   // Begins to write what is in the cache, as soon as the portion before is on its way no more.
   // Makes nothing durable; but a failure that it reports is not reported to a later sync again.
   Status write_behind() {
     behind_ = 0;
+    const std::uint64_t syncs = syncs_begun.load(std::memory_order_relaxed);
+    const bool is_alone = std::exchange(syncs_seen_, syncs) == syncs;
+    alone_bytes_ = is_alone ? alone_bytes_ + portion_ : 0;
+    portion_ = alone_bytes_ < kAloneBytes ? kPortionBytes : kLonePortionBytes;
     const auto begin = [this] {
       return ::sync_file_range(fd_, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
     };
@@ -170,6 +189,10 @@ class PosixFile final : public env::File {
   int fd_;
   std::uint64_t end_ = 0;     // of the last write
   std::uint64_t behind_ = 0;  // since the last portion or sync
+  std::uint64_t portion_ = kPortionBytes;
+  std::uint64_t syncs_seen_ = 0;   // at the last portion
+  std::uint64_t alone_bytes_ = 0;  // written since anybody began a sync
+  bool stays_ = false;
 };
 
 }  // namespace

@@ -35,12 +35,14 @@ Snapshotter::Snapshotter(env::Env env, Options options, const std::vector<storag
   const auto status = database.status();
   durable_ = snapshot_ = status.durable;
   applied_ = status.applied;
+  settled_ = status.settled;
   wal_bytes_ = status.wal_bytes;
 }
 
 void Snapshotter::poke() {
   const auto status = database_.status();
   applied_ = status.applied;
+  settled_ = status.settled;
   wal_bytes_ = status.wal_bytes;
   log_lengths_.note(applied_, consensus_.log_bytes_written());
   if (busy_ || halted_ || retry_.running()) return;
@@ -53,7 +55,7 @@ std::optional<Snapshotter::Job> Snapshotter::due() const {
                            wal_bytes_ >= options_.wal_bytes_max;
     return very_long ? Job::restart_wal : Job::checkpoint;
   }
-  if (applied_ - snapshot_ >= options_.durable_point_entries) return Job::durable_point;
+  if (settled_ - snapshot_ >= options_.durable_point_entries) return Job::durable_point;
   return std::nullopt;
 }
 

@@ -83,6 +83,7 @@ class Snapshotter {
   LogLengths log_lengths_;
   LogIndex durable_;
   LogIndex applied_;
+  LogIndex settled_;
   LogIndex snapshot_;  // the last one; at most durable_
   std::uint64_t made_ = 0;
   std::uint64_t wal_bytes_ = 0;

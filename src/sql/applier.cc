@@ -31,9 +31,21 @@ bool loads_file(const wire::Command& command) {
   return !step || std::holds_alternative<wire::StagedFile>(*step);
 }
 
-bool loads_file(const raft::Entry& entry) {
+// Where a file finds the disk full it is to wait, and can only if nothing of the call is committed;
+// and a durable point has to be able to stand just before a loose piece.
+bool begins_a_call(const wire::Command& command) {
+  return command.kind == wire::CommandKind::load || command.kind == wire::CommandKind::stage;
+}
+
+bool begins_a_call(const raft::Entry& entry) {
   const auto command = command_of(entry);
-  return command && *command && loads_file(**command);
+  return command && *command && begins_a_call(**command);
+}
+
+std::vector<Applied> without_results(std::span<const raft::Entry> entries) {
+  std::vector<Applied> out(entries.size());
+  for (std::size_t i = 0; i < entries.size(); ++i) out[i].index = entries[i].index;
+  return out;
 }
 
 std::size_t held_by(const Cell& cell) {
@@ -85,17 +97,52 @@ Status Applier::take_back(const CounterState& before) {
 }
 
 Result<std::vector<Applied>> Applier::run(std::span<const raft::Entry> entries) {
-  std::vector<Applied> out(entries.size());
-  for (std::size_t i = 0; i < entries.size(); ++i) out[i].index = entries[i].index;
+  TRY_ASSIGN(const std::size_t loose, take_loose(entries));
+  if (loose > 0) return without_results(entries.first(loose));
+  if (!holds_loose_pieces()) return run_in_database(entries);
+  // They are kept until the entry that ends them has found room.
+  TRY(settle_loose(entries.front()));
+  TRY_ASSIGN(auto results, run_in_database(entries.first(1)));
+  staged_.loose().clear();
+  return results;
+}
+
+// How many of the first entries are pieces that were put aside.
+Result<std::size_t> Applier::take_loose(std::span<const raft::Entry> entries) {
+  std::size_t count = 0;
+  for (; count < entries.size(); ++count) {
+    if (!wire::is_of_kind(entries[count].payload.view(), wire::CommandKind::stage)) break;
+    const auto command = command_of(entries[count]);
+    if (!command || !*command) break;
+    if (count == 0) staged_.forget();
+    auto taken = staged_.take_loose(**command);
+    const bool may_wait = !taken && taken.error().code == Errc::no_space && count > 0;
+    if (!taken && !may_wait) return std::unexpected(std::move(taken).error());
+    if (!taken.value_or(false)) break;
+  }
+  return count;
+}
+
+Status Applier::settle_loose(const raft::Entry& next) {
+  staged_.forget();
+  if (const auto command = command_of(next); command && *command) {
+    TRY_ASSIGN(const bool are_needed, staged_.outlive(**command));
+    if (!are_needed) return {};
+  }
+  TRY(begin());
+  TRY(staged_.make_rows());
+  return connection_.run(HostSql::commit);
+}
+
+Result<std::vector<Applied>> Applier::run_in_database(std::span<const raft::Entry> entries) {
+  std::vector<Applied> out = without_results(entries);
   std::size_t next = 0;
   while (next < entries.size() && !holds_enough(result_bytes_)) {
     std::size_t counted = next;
     TRY_ASSIGN(const Stop stop, run_batch(entries, next, entries.size(), out));
     next = stop.at;
     if (stop.alone) {
-      // Where a long file finds the disk full it is to wait, and can only if nothing of this call
-      // is committed.
-      if (next > 0 && loads_file(entries[next])) break;
+      if (next > 0 && begins_a_call(entries[next])) break;
       TRY(run_alone(entries[next], out[next].result));
       ++next;
     }
@@ -126,6 +173,7 @@ Result<Applier::Stop> Applier::try_batch(std::span<const raft::Entry> entries, s
   bool open = false;
   std::size_t result_bytes = result_bytes_;
   for (std::size_t i = first; i < end; ++i) {
+    if (i + 1 < end) answers_.expect(wire::key_of(entries[i + 1].payload.view()));
     auto command = command_of(entries[i]);
     if (!command) continue;
     out[i].result = {};
@@ -135,7 +183,7 @@ Result<Applier::Stop> Applier::try_batch(std::span<const raft::Entry> entries, s
     }
     // It is left to the next call, so nothing may be done for it yet: pieces that its stamp ends
     // would be missing from the state of the entry before.
-    if (i > 0 && loads_file(**command)) {
+    if (i > 0 && begins_a_call(**command)) {
       if (open) TRY(connection_.run(HostSql::commit));
       return Stop{.at = i, .alone = true};
     }
@@ -258,7 +306,7 @@ Status Applier::run_alone(const raft::Entry& entry, CommandResult& out) {
     set_counters(loner->handle(), counters_of(connection_.handle()));
     if ((*command)->kind == wire::CommandKind::load ||
         (*command)->kind == wire::CommandKind::stage) {
-      TRY_ASSIGN(out, load_database(*loner, **command, entry.index));
+      TRY_ASSIGN(out, load_database(*loner, staged_.loose(), **command, entry.index));
       answers_.forget();
     } else {
       Executor executor(*loner, options_.limits);

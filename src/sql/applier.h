@@ -26,10 +26,13 @@ class Applier {
                                                const DatabaseOptions& options);
 
   // Results in order, of all or of the first entries: once they take more than one request may
-  // return, the others are left; and so is, behind others, one that brings a whole file. What has a
-  // result is committed. Errc::no_space: nothing is, and all is as before; the same may be tried
-  // again. Any other failure is final.
+  // return, the others are left; and so is, behind others, one that brings a file or a piece of
+  // one. What has a result is committed. Errc::no_space: nothing is, and all is as before; the same
+  // may be tried again. Any other failure is final.
   Result<std::vector<Applied>> apply(std::span<const raft::Entry> entries);
+  // The last entries have left something that is not in the database (sql/loose_pieces.h). Those
+  // did nothing else.
+  [[nodiscard]] bool holds_loose_pieces() { return !staged_.loose().empty(); }
 
  private:
   struct Stop {
@@ -43,9 +46,12 @@ class Applier {
         options_(options),
         executor_(connection, options.limits),
         answers_(connection),
-        staged_(connection),
+        staged_(files, connection),
         salts_(Rng(options.seed).derive("wal salts")) {}
   Result<std::vector<Applied>> run(std::span<const raft::Entry> entries);
+  Result<std::size_t> take_loose(std::span<const raft::Entry> entries);
+  Status settle_loose(const raft::Entry& next);
+  Result<std::vector<Applied>> run_in_database(std::span<const raft::Entry> entries);
   [[nodiscard]] bool holds_enough(std::size_t result_bytes) const {
     return result_bytes > options_.limits.result_bytes_max;
   }

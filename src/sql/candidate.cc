@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "base/check.h"
 #include "sql/file_header.h"
@@ -23,6 +24,30 @@ constexpr int kGranularity = 1'000;
 constexpr std::uint64_t kMemoryBytesMax = 192u << 20;
 
 }  // namespace
+
+CandidateFile::CandidateFile(Vfs& vfs) {
+  is_open_ = vfs.make_candidate(file_) == SQLITE_OK;
+}
+
+CandidateFile::~CandidateFile() {
+  if (is_open_) file_.base.pMethods->xClose(&file_.base);
+}
+
+void CandidateFile::lay_over(env::File& under, std::uint64_t bytes) {
+  if (is_open_) sql::lay_over(&file_.base, under, bytes);
+}
+
+bool CandidateFile::write(std::uint64_t offset, std::string_view bytes) {
+  return is_open_ &&
+         file_.base.pMethods->xWrite(&file_.base, bytes.data(), static_cast<int>(bytes.size()),
+                                     static_cast<sqlite3_int64>(offset)) == SQLITE_OK;
+}
+
+bool CandidateFile::append(std::string_view bytes) {
+  const std::uint64_t offset = std::exchange(end_, end_ + bytes.size());
+  // It has no write-ahead file.
+  return write(offset, bytes) && (offset > 0 || write(kJournalAt, "\1\1"));
+}
 
 bool Candidate::open(const char* name, int flags, Connection& like) {
   sqlite3* opened = nullptr;

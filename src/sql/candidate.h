@@ -23,6 +23,28 @@ namespace lockstep::sql {
 // what is looked for is what a node would suffer from; an index that lacks rows is not.
 inline constexpr std::uint64_t kCheckedFully = 128u << 20;
 
+// Writes the file that a VFS has as kCandidateName, once this is gone.
+class CandidateFile {
+ public:
+  explicit CandidateFile(Vfs& vfs);
+  ~CandidateFile();
+  CandidateFile(const CandidateFile&) = delete;
+  CandidateFile& operator=(const CandidateFile&) = delete;
+
+  // Before anything is appended: it has `bytes`, and those that are not appended are the ones of
+  // `under` (sql/overlay_file.h).
+  void lay_over(env::File& under, std::uint64_t bytes);
+  // The first has the whole header. False: the disk has failed, as the VFS's connection says.
+  bool append(std::string_view bytes);
+
+ private:
+  bool write(std::uint64_t offset, std::string_view bytes);
+
+  SqliteFile file_{};
+  bool is_open_ = false;
+  std::uint64_t end_ = 0;
+};
+
 class Candidate {
  public:
   // `like` is the connection of the entry, entered; it outlives this. It is not open if memory is

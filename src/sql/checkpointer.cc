@@ -47,7 +47,7 @@ Status Checkpointer::usable() const {
 Status Checkpointer::run_durable_point() {
   TRY(usable());
   GateHold gate(shared_.gate);
-  if (durable().index == shared_.applied.index) return {};
+  if (durable().index == shared_.settled.index) return {};
   TRY_ASSIGN(const Fixed fixed, fix());
   gate.release();
   return make_durable(fixed.state);
@@ -58,9 +58,9 @@ Result<Checkpointer::Fixed> Checkpointer::fix() {
   TRY(files_.wal_tail().flush(*wal_));
   const WalIndex wal = files_.wal_index();
   storage::DurableState state = durable();
-  if (state.index != shared_.applied.index) state.image_membership.clear();
-  state.index = shared_.applied.index;
-  state.term = shared_.applied.term;
+  if (state.index != shared_.settled.index) state.image_membership.clear();
+  state.index = shared_.settled.index;
+  state.term = shared_.settled.term;
   state.last_insert_id = shared_.counters.last_insert_id;
   state.rows_affected = shared_.counters.rows_affected;
   state.page_sum = files_.hash().sum();

@@ -168,11 +168,14 @@ Result<std::vector<Applied>> SqliteDatabase::apply_held(std::span<const raft::En
 // Holder of the gate.
 void SqliteDatabase::stand_at(const raft::Position& applied) {
   shared_.applied = applied;
+  if (!applier_->holds_loose_pieces() || LOCKSTEP_BUG(loose_pieces_durable))
+    shared_.settled = applied;
   shared_.counters = counters_of(writer_->handle());
   const WalIndex wal = files_.wal_index();
   shared_.set_frames(wal.frames, wal.backfilled);
   // SQLite's own index names no size while the write-ahead file is empty.
-  shared_.set_applied(applied.index, hash(files_.hash().sum()), files_.hash().pages());
+  shared_.set_applied(applied.index, shared_.settled.index, hash(files_.hash().sum()),
+                      files_.hash().pages());
 }
 
 Result<std::unique_ptr<Reader>> SqliteDatabase::new_reader() {

@@ -143,7 +143,9 @@ struct DatabaseStatus {
   // Of the database at `applied`: equal on every replica that has applied the same entries, and of
   // pages and counters alone (sql/database_hash.h).
   std::uint64_t hash = 0;
-  std::uint32_t pages = 0;            // of the database at `applied`, equal on every replica
+  std::uint32_t pages = 0;  // of the database at `applied`, equal on every replica
+  // What a durable point would name: `applied`, but for loose pieces (sql/loose_pieces.h).
+  LogIndex settled;
   LogIndex durable;                   // of the manifest: a restart begins here
   std::uint64_t wal_bytes = 0;        // of WAL in use since it last restarted
   std::uint64_t temp_bytes = 0;       // in temporary files now
@@ -167,10 +169,10 @@ class Database {
   [[nodiscard]] virtual storage::DurableState durable() const = 0;
 
   // Applies entries following status().applied, or the first of them (where their results are long,
-  // or one brings a whole file), in one transaction if the statements allow it. Results in order; a
-  // user's SQL error is one.
-  // Errc::no_space: none of the entries has an effect; the same may be tried again once there is
-  // space. Any other failure is final (Errc::io, corrupt). Apply lane only.
+  // or one brings a file or a piece), in one transaction if the statements allow it. Results in
+  // order; a user's SQL error is one. Errc::no_space: none of the entries has an effect; the same
+  // may be tried again once there is space. Any other failure is final (Errc::io, corrupt). Apply
+  // lane only.
   virtual Result<std::vector<Applied>> apply(std::span<const raft::Entry> entries) = 0;
   // A hash of every table's rows and the schema (not of page bytes); equal on replicas at equal
   // applied index. Slow; for tests and the simulator's oracles. Apply lane only.
@@ -179,9 +181,10 @@ class Database {
   // Slow; for tests and the simulator's oracles. Apply lane only.
   virtual Result<std::uint64_t> counted_hash() = 0;
 
-  // Makes what is applied durable without a checkpoint: one WAL sync and one manifest write. Replay
-  // will start there, the log may be compacted to there. Does nothing if it is durable already.
-  // Errc::no_space: not done, may be tried again. Any other failure is final. Image lane only.
+  // Makes status().settled durable without a checkpoint: one WAL sync and one manifest write.
+  // Replay will start there, the log may be compacted to there. Does nothing if it is durable
+  // already. Errc::no_space: not done, may be tried again. Any other failure is final. Image lane
+  // only.
   virtual Status durable_point() = 0;
   // A durable point; then moves the WAL's frames into the main file and, when complete, lets the
   // WAL start again (steps 4-5 of docs/design.md, "Durable points"). A long reader makes it

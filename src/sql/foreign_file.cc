@@ -45,11 +45,8 @@ Result<std::string> read_header(env::File& file) {
   std::string header(kHeaderBytes, '\0');
   TRY_ASSIGN(const std::size_t got, file.read(0, std::span<char>(header)));
   if (got < kHeaderBytes || !header.starts_with(kMagic)) return refused("it is no SQLite database");
-  if (big32(header.data() + kEncodingAt) > kUtf8)
-    return refused(
-        "its text is UTF-16; only UTF-8 is taken (sqlite3 OLD .dump | sqlite3 NEW makes it so)");
-  const std::uint32_t said = big16(header.data() + kPageBytesAt);
-  const std::uint32_t page_bytes = said == 1 ? 65'536 : said;
+  if (big32(header.data() + kEncodingAt) > kUtf8) return refused(kOnlyUtf8);
+  const std::uint32_t page_bytes = page_bytes_of(header);
   TRY_ASSIGN(const std::uint64_t bytes, file.size());
   if (page_bytes != 0 && bytes % page_bytes != 0) return refused(kCutShort);
   return header;

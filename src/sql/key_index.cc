@@ -5,7 +5,7 @@
 namespace lockstep::sql {
 
 void KeyIndex::add(std::int64_t id, std::uint64_t hash, std::int64_t stamp) {
-  CHECK(id > newest());
+  CHECK(id > newest() && id < (std::int64_t{1} << 47));
   if (slots_.empty()) first_ = id;
   while (newest() < id) slots_.emplace_back();
   slots_.back() = {.hash = hash, .stamp = stamp, .older = 0, .state = State::there};
@@ -17,13 +17,15 @@ void KeyIndex::add(std::int64_t id, std::uint64_t hash, std::int64_t stamp) {
 
 // Those of a bucket are linked from the newest to the oldest.
 void KeyIndex::link(std::int64_t id) {
-  std::int64_t& newest_of_bucket = bucket_of(slot(id).hash);
-  slot(id).older = newest_of_bucket;
-  newest_of_bucket = id;
+  Bucket& bucket = buckets_[place_of(slot(id).hash)];
+  slot(id).older = bucket.newest;
+  if (bucket.newest < first_) bucket.marks = 0;
+  bucket.marks |= mark_of(slot(id).hash);
+  bucket.newest = id;
 }
 
 void KeyIndex::grow() {
-  buckets_.assign(2 * buckets_.size(), 0);
+  buckets_.assign(2 * buckets_.size(), Bucket{});
   for (std::int64_t id = first_; id <= newest(); ++id)
     if (slot(id).state != State::never) link(id);
 }
@@ -60,7 +62,7 @@ void KeyIndex::roll_back() {
     slot(restamped_.back().id).stamp = restamped_.back().stamp;
   for (; newest() > committed_ && !slots_.empty(); slots_.pop_back()) {
     const Slot& last = slots_.back();
-    if (last.state != State::never) bucket_of(last.hash) = last.older;
+    if (last.state != State::never) buckets_[place_of(last.hash)].newest = last.older;
   }
   for (const std::int64_t id : dropped_)
     if (id <= newest()) slot(id).state = State::there;
@@ -74,7 +76,9 @@ std::optional<KeyIndex::Row> KeyIndex::oldest() const {
 }
 
 std::int64_t KeyIndex::find(std::uint64_t hash, std::int64_t below) const {
-  for (std::int64_t id = buckets_[hash % buckets_.size()]; id >= first_; id = slot(id).older) {
+  const Bucket bucket = buckets_[place_of(hash)];
+  if ((bucket.marks & mark_of(hash)) == 0) return 0;
+  for (std::int64_t id = bucket.newest; id >= first_; id = slot(id).older) {
     const Slot& each = slot(id);
     if (id < below && each.hash == hash && each.state == State::there) return id;
   }

@@ -20,7 +20,7 @@ class KeyIndex {
     std::int64_t stamp = 0;
   };
 
-  // A new row, which is the newest. Precondition: `id` is above newest().
+  // A new row, which is the newest. Precondition: `id` is above newest(), and below 2^47.
   void add(std::int64_t id, std::uint64_t hash, std::int64_t stamp);
   // Preconditions: the row is there.
   void drop(std::int64_t id);
@@ -36,6 +36,8 @@ class KeyIndex {
   [[nodiscard]] std::optional<Row> oldest() const;
   // The newest row of this hash that is older than `below`; 0: there is none.
   [[nodiscard]] std::int64_t find(std::uint64_t hash, std::int64_t below) const;
+  // That will be asked soon.
+  void expect(std::uint64_t hash) const { __builtin_prefetch(&buckets_[place_of(hash)]); }
 
  private:
   enum class State : std::uint8_t { never, there, dropped };
@@ -46,7 +48,18 @@ class KeyIndex {
     std::int64_t older = 0;  // the next id of the same bucket; one before first_ is none
     State state = State::never;
   };
-  std::int64_t& bucket_of(std::uint64_t hash) { return buckets_[hash % buckets_.size()]; }
+  // Nearly all keys that are asked for are new, and each slot that is looked at is a wait for
+  // memory.
+  struct Bucket {
+    std::int64_t newest : 48 = 0;  // id
+    std::uint64_t marks : 16 = 0;  // has the mark of each of its hashes, and maybe more
+  };
+  static std::uint16_t mark_of(std::uint64_t hash) {
+    return static_cast<std::uint16_t>(1U << (hash >> 60));
+  }
+  [[nodiscard]] std::size_t place_of(std::uint64_t hash) const {
+    return hash & (buckets_.size() - 1);
+  }
   [[nodiscard]] bool has(std::int64_t id) const;
   void link(std::int64_t id);
   void grow();
@@ -57,7 +70,7 @@ class KeyIndex {
 
   std::int64_t first_ = 1;
   std::deque<Slot> slots_;
-  std::vector<std::int64_t> buckets_ = std::vector<std::int64_t>(64);  // the newest id of each
+  std::vector<Bucket> buckets_ = std::vector<Bucket>(64);  // a power of two
   // Since the last commit().
   std::int64_t committed_ = 0;         // newest() at that time
   std::vector<std::int64_t> dropped_;  // ids

@@ -72,6 +72,10 @@ void KeyedAnswers::forget() {
   index_.reset();
 }
 
+void KeyedAnswers::expect(std::string_view key) const {
+  if (index_ && !key.empty()) index_->expect(hash_of_key(key));
+}
+
 Result<KeyIndex*> KeyedAnswers::index() {
   if (index_) return &*index_;
   KeyIndex made;

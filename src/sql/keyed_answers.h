@@ -52,6 +52,8 @@ class KeyedAnswers {
   // Another database has taken the place of this one.
   void forget();
 
+  // A command with this key comes soon; it may be empty. Changes nothing but how long find() takes.
+  void expect(std::string_view key) const;
   // The answer to a command that is not to be carried out: it was before, its key is another
   // one's, or there is no room to remember it. `digest`: wire::digest_of() it.
   Result<std::optional<CommandResult>> find(const wire::Command& command, std::uint64_t digest);

@@ -3,6 +3,8 @@
 #include <sqlite3.h>
 #include <sqlite3_work.h>
 
+#include <bit>
+
 #include "base/check.h"
 #include "sql/big_endian.h"
 #include "sql/candidate.h"
@@ -39,10 +41,12 @@ std::string check(Candidate& candidate, bool quick) {
 }
 
 // Makes it what a database of ours is, if it is not.
-std::string adapt(Candidate& candidate) {
+std::string adapt(Candidate& candidate, std::uint32_t page_bytes) {
   std::string problem;
-  if (candidate.ask("PRAGMA auto_vacuum", problem) == "0") return problem;
+  if (candidate.ask("PRAGMA auto_vacuum", problem) == "0" && page_bytes == kPageBytes)
+    return problem;
   candidate.ask("PRAGMA auto_vacuum=0", problem);
+  candidate.ask("PRAGMA page_size=4096", problem);
   candidate.vacuum(problem);
   return problem;
 }
@@ -64,10 +68,10 @@ int replace_with(Connection& connection, Candidate& candidate, const wire::Room&
 
 std::optional<std::string> refused_file(std::string_view bytes) {
   if (bytes.size() < kHeaderBytes || !bytes.starts_with(kMagic)) return "it is no SQLite database";
-  if (big16(bytes.data() + kPageBytesAt) != kPageBytes)
-    return "its pages do not have 4096 bytes; PRAGMA page_size=4096 and VACUUM make them so";
+  if (page_bytes_of(bytes) < kPageBytesMin || !std::has_single_bit(page_bytes_of(bytes)))
+    return "its header names no size that pages can have";
   if (bytes[kReservedAt] != 0) return "its pages have reserved bytes";
-  if (big32(bytes.data() + kEncodingAt) > kUtf8) return "its text is UTF-16; only UTF-8 is taken";
+  if (big32(bytes.data() + kEncodingAt) > kUtf8) return kOnlyUtf8;
   return std::nullopt;
 }
 
@@ -79,13 +83,13 @@ std::unexpected<Error> no_memory() {
 }
 
 // The connection was entered when this many allocations had been refused.
-Result<CommandResult> take_over(Connection& connection, Candidate& candidate, std::uint64_t bytes,
+Result<CommandResult> take_over(Connection& connection, Candidate& candidate, FileSize size,
                                 const wire::Command& command, LogIndex at,
                                 std::uint64_t refused_before) {
   // SQLite would read zeros there, and find no fault with them in the middle of a value.
-  if (bytes % kPageBytes != 0) return refusal(kCutShort);
-  std::string problem = check(candidate, bytes > kCheckedFully);
-  if (problem.empty()) problem = adapt(candidate);
+  if (size.bytes % size.page_bytes != 0) return refusal(kCutShort);
+  std::string problem = check(candidate, size.bytes > kCheckedFully);
+  if (problem.empty()) problem = adapt(candidate, size.page_bytes);
   if (problem.empty()) problem = carry_answers(connection.handle(), candidate.handle(), at);
   // Our own answers could not be read: damage, which is mended, and no answer either.
   if (connection.is_fatal(SQLITE_OK)) return std::unexpected(connection.failure());
@@ -99,9 +103,20 @@ Result<CommandResult> take_over(Connection& connection, Candidate& candidate, st
   return refusal(sqlite3_errstr(code));
 }
 
+// Of the one that the connection's VFS has as kCandidateName.
+Result<CommandResult> take_over_file(Connection& connection, FileSize size,
+                                     const wire::Command& command, LogIndex at,
+                                     std::uint64_t refused_before) {
+  Candidate candidate(size.bytes, connection, command.seed);
+  if (!candidate.is_open())
+    return refused_allocations() == refused_before ? std::unexpected(connection.failure())
+                                                   : no_memory();
+  return take_over(connection, candidate, size, command, at, refused_before);
+}
+
 // Of several entries.
-Result<CommandResult> load_staged(Connection& connection, const wire::Command& command,
-                                  LogIndex at) {
+Result<CommandResult> load_staged(Connection& connection, LoosePieces& loose,
+                                  const wire::Command& command, LogIndex at) {
   const auto step = wire::staged_step(command);
   const auto* const file = step ? std::get_if<wire::StagedFile>(&*step) : nullptr;
   if (file == nullptr) return refusal("malformed command");
@@ -109,22 +124,18 @@ Result<CommandResult> load_staged(Connection& connection, const wire::Command& c
   TRY(connection.exec("PRAGMA cache_size=200"));
   connection.enter(command.stamp, command.seed);
   const std::uint64_t refused_before = refused_allocations();
-  TRY_ASSIGN(const PutTogether made, put_together(connection, *file, command.room));
+  TRY_ASSIGN(const PutTogether made, put_together(connection, loose, *file, command.room));
   if (!made.problem.empty()) return refusal(made.problem);
-  Candidate candidate(made.bytes, connection, command.seed);
-  if (!candidate.is_open())
-    return refused_allocations() == refused_before ? std::unexpected(connection.failure())
-                                                   : no_memory();
-  return take_over(connection, candidate, made.bytes, command, at, refused_before);
+  return take_over_file(connection, made.size, command, at, refused_before);
 }
 
 }  // namespace
 
-Result<CommandResult> load_database(Connection& connection, const wire::Command& command,
-                                    LogIndex at) {
+Result<CommandResult> load_database(Connection& connection, LoosePieces& loose,
+                                    const wire::Command& command, LogIndex at) {
   CHECK(connection.role() == Role::loner && !connection.in_transaction());
   const TrustScope trust(connection.authorizer(), Trust::host);
-  if (command.kind == wire::CommandKind::stage) return load_staged(connection, command, at);
+  if (command.kind == wire::CommandKind::stage) return load_staged(connection, loose, command, at);
   const wire::BlobBytes* file = nullptr;
   if (command.statements.size() == 1 && command.statements[0].parameters.size() == 1)
     file = std::get_if<wire::BlobBytes>(&command.statements[0].parameters[0].value);
@@ -132,9 +143,16 @@ Result<CommandResult> load_database(Connection& connection, const wire::Command&
   if (auto refused = refused_file(file->bytes)) return refusal(std::move(*refused));
   connection.enter(command.stamp, command.seed);
   const std::uint64_t refused_before = refused_allocations();
+  const FileSize size{.bytes = file->bytes.size(), .page_bytes = page_bytes_of(file->bytes)};
+  // In memory SQLite does not change the size of pages.
+  if (size.page_bytes != kPageBytes) {
+    if (!CandidateFile(connection.vfs()).append(file->bytes))
+      return std::unexpected(connection.failure());
+    return take_over_file(connection, size, command, at, refused_before);
+  }
   Candidate candidate(file->bytes, connection, command.seed);
   if (!candidate.is_open()) return no_memory();
-  return take_over(connection, candidate, file->bytes.size(), command, at, refused_before);
+  return take_over(connection, candidate, size, command, at, refused_before);
 }
 
 }  // namespace lockstep::sql

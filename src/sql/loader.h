@@ -3,8 +3,9 @@
 // the pieces are here already (sql/staged_pieces.h).
 //
 // What is taken is checked first, for a file that SQLite finds malformed might end every node
-// later; and it loses its pointer map, if it has one, as this project's own databases have none.
-// What was answered to requests with a key is kept, here and in the file (sql/keyed_answers.h).
+// later; and it becomes what this project's own databases are: of pages of 4,096 bytes, without a
+// pointer map. What was answered to requests with a key is kept, here and in the file
+// (sql/keyed_answers.h).
 #pragma once
 
 #include <optional>
@@ -12,6 +13,7 @@
 #include <string_view>
 
 #include "sql/connection.h"
+#include "sql/loose_pieces.h"
 #include "wire/command.h"
 
 namespace lockstep::sql {
@@ -21,8 +23,8 @@ std::optional<std::string> refused_file(std::string_view bytes);
 
 // Of kind `load`, or `stage` with a wire::StagedFile.
 // Precondition: the connection is a loner in no transaction. The result: no statement, or an error.
-// `at`: of the entry.
-Result<CommandResult> load_database(Connection& connection, const wire::Command& command,
-                                    LogIndex at);
+// `at`: of the entry. `loose` is only read.
+Result<CommandResult> load_database(Connection& connection, LoosePieces& loose,
+                                    const wire::Command& command, LogIndex at);
 
 }  // namespace lockstep::sql

@@ -1,5 +1,5 @@
-// ReadAhead: a file that is read page after page takes one call of the disk for many. Its owner's
-// lane only.
+// ReadAhead: a file that is read page after page, or backwards as SQLite checks a tree, takes one
+// call of the disk for many. Its owner's lane only.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@ namespace lockstep::sql {
 
 class ReadAhead {
  public:
-  // As env::File::read(), of one and the same file; it may fail for what lies behind those bytes.
+  // As env::File::read(), of one and the same file; it may fail for what lies beside those bytes.
   Result<std::size_t> read(env::File& file, std::uint64_t offset, std::span<char> into);
   // The file changes.
   void forget();
@@ -20,7 +20,8 @@ class ReadAhead {
  private:
   std::uint64_t begin_ = 0;  // of what is held
   std::string bytes_;
-  std::uint64_t next_ = 0;    // behind the last read
+  std::uint64_t last_begin_ = 0;  // of the last read
+  std::uint64_t last_end_ = 0;
   std::uint64_t in_row_ = 0;  // bytes that were read one after another, up to there
 };
 

@@ -11,13 +11,16 @@ DatabaseStatus Shared::status() const {
   return {.applied = applied_,
           .hash = hash_,
           .pages = pages_,
+          .settled = settled_,
           .durable = durable_,
           .wal_bytes = needless ? 0 : wal_bytes(frames_, kPageBytes)};
 }
 
-void Shared::set_applied(LogIndex index, std::uint64_t hash, std::uint32_t pages) {
+void Shared::set_applied(LogIndex index, LogIndex settled_at, std::uint64_t hash,
+                         std::uint32_t pages) {
   const Held held(lock_);
   applied_ = index;
+  settled_ = settled_at;
   hash_ = hash;
   pages_ = pages;
 }

@@ -16,13 +16,15 @@ namespace lockstep::sql {
 class Shared {
  public:
   WriterGate gate;
-  // Holder of the gate: what the committed frames of the WAL say.
+  // Holder of the gate: what the committed frames of the WAL say, and up to which entry that is all
+  // (sql/loose_pieces.h).
   raft::Position applied;
+  raft::Position settled;
   CounterState counters;
 
   // The rest: any lane, any turn.
   [[nodiscard]] DatabaseStatus status() const;
-  void set_applied(LogIndex index, std::uint64_t hash, std::uint32_t pages);
+  void set_applied(LogIndex index, LogIndex settled_at, std::uint64_t hash, std::uint32_t pages);
   void set_durable(LogIndex index);
   // Committed frames, and how many of them the main file has.
   void set_frames(std::uint64_t frames, std::uint64_t backfilled);
@@ -35,6 +37,7 @@ class Shared {
  private:
   mutable Lock lock_;
   LogIndex applied_;
+  LogIndex settled_;
   std::uint64_t hash_ = 0;
   std::uint32_t pages_ = 0;
   LogIndex durable_;

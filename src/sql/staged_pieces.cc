@@ -10,11 +10,10 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
-#include "sql/file_header.h"
+#include "sql/candidate.h"
 #include "sql/loader.h"
 #include "sql/own_tables.h"
 #include "sql/row_values.h"
-#include "wire/compression.h"
 
 namespace lockstep::sql {
 namespace {
@@ -25,6 +24,10 @@ using Prepared = std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)>;
 // may have to be split, and the table.
 constexpr std::size_t kPageHolds = 4092;
 constexpr std::size_t kPagesBeside = 32;
+
+std::uint64_t pages_for(std::uint64_t bytes) {
+  return bytes / kPageHolds + kPagesBeside;
+}
 
 Result<Prepared> prepare(Connection& connection, const char* sql) {
   const TrustScope trust(connection.authorizer(), Trust::host);
@@ -56,6 +59,7 @@ Result<bool> may_grow(Connection& connection, std::uint64_t pages, const wire::R
 }
 
 constexpr char kNoRoom[] = "database or disk is full: no room for the file";
+constexpr char kGivenUp[] = "it was given up before it was complete";
 
 }  // namespace
 
@@ -102,16 +106,24 @@ Result<StagedPieces::Newest> StagedPieces::newest() {
                .stamp = sqlite3_column_int64(last_, 2)};
     sqlite3_reset(last_);
   }
+  if (!loose_.empty() && loose_.all().front().plain.offset == found.end) {
+    const LoosePieces::Piece& last = loose_.all().back();
+    found.end = last.plain.offset + last.plain.bytes;
+    found.stamp = last.stamp;
+  }
   newest_ = found;
   return found;
 }
 
+// One from far ahead is of a leader whose clock was wrong, and would keep others away as long.
+bool StagedPieces::Newest::is_over_at(WallTime now) const {
+  const std::int64_t since = now.unix_ms - stamp;
+  return end > 0 && (since >= kPatienceMs || since <= -kPatienceMs);
+}
+
 Status StagedPieces::expire(WallTime now) {
   TRY_ASSIGN(const Newest last, newest());
-  // One from far ahead is of a leader whose clock was wrong, and would keep others away as long.
-  const std::int64_t since = now.unix_ms - last.stamp;
-  if (last.end == 0 || (since < kPatienceMs && since > -kPatienceMs)) return {};
-  return drop_all();
+  return last.is_over_at(now) ? drop_all() : Status();
 }
 
 // No page that becomes unused is overwritten: that would take as much of the write-ahead file as
@@ -134,26 +146,71 @@ Result<CommandResult> StagedPieces::take(const wire::StagedPiece& piece,
   if (last.end > 0 && !goes_on) return whole_error("another file is being loaded; try again later");
   if (piece.offset + piece.bytes <= last.end) return CommandResult{};
   if (piece.offset != last.end) return whole_error(kPieceMissing);
-  const std::size_t pages = piece.packed.size() / kPageHolds + kPagesBeside;
-  TRY_ASSIGN(const bool has_room, may_grow(connection_, pages, command.room));
+  TRY_ASSIGN(const bool has_room,
+             may_grow(connection_, pages_for(piece.packed.size()), command.room));
   if (!has_room) return whole_error(kNoRoom);
+  TRY(insert(piece, command.stamp.unix_ms));
+  return CommandResult{};
+}
+
+Status StagedPieces::insert(const wire::StagedPiece& piece, std::int64_t stamp) {
   const CountersKept counters(connection_.handle());
-  lockstep_sqlite3_let_grow(connection_.handle(), static_cast<unsigned>(pages), 0);
+  lockstep_sqlite3_let_grow(connection_.handle(),
+                            static_cast<unsigned>(pages_for(piece.packed.size())), 0);
   TRY(prepare_once(insert_,
                    "INSERT INTO sqlite_lockstep_load(at,load,bytes,stamp,packed) "
                    "VALUES(?,?,?,?,?)"));
   sqlite3_bind_int64(insert_, 1, static_cast<std::int64_t>(piece.offset));
   sqlite3_bind_text64(insert_, 2, piece.load.data(), piece.load.size(), SQLITE_STATIC, SQLITE_UTF8);
   sqlite3_bind_int64(insert_, 3, piece.bytes);
-  sqlite3_bind_int64(insert_, 4, command.stamp.unix_ms);
+  sqlite3_bind_int64(insert_, 4, stamp);
   sqlite3_bind_blob64(insert_, 5, piece.packed.data(), piece.packed.size(), SQLITE_STATIC);
   TRY(step(connection_, insert_));
   sqlite3_reset(insert_);
   sqlite3_clear_bindings(insert_);
-  newest_ = {.load = std::string(piece.load),
-             .end = piece.offset + piece.bytes,
-             .stamp = command.stamp.unix_ms};
-  return CommandResult{};
+  newest_ = {.load = std::string(piece.load), .end = piece.offset + piece.bytes, .stamp = stamp};
+  return {};
+}
+
+Result<bool> StagedPieces::take_loose(const wire::Command& command) {
+  const auto step = wire::staged_step(command);
+  const auto* const piece = step ? std::get_if<wire::StagedPiece>(&*step) : nullptr;
+  if (piece == nullptr || !command.key.empty()) return false;
+  TRY_ASSIGN(const Newest last, newest());
+  if (last.load != piece->load || last.end != piece->offset || last.is_over_at(command.stamp))
+    return false;
+  // The log keeps them meanwhile. They become rows while there is still room for all three.
+  const std::uint64_t end = piece->offset + piece->bytes;
+  TRY_ASSIGN(const bool has_room, may_grow(connection_, 2 * pages_for(end), command.room));
+  std::string room;
+  const auto plain = wire::unpack(*piece, room);
+  if (!has_room || !plain) return false;
+  TRY(loose_.add(*piece, *plain, command.stamp.unix_ms));
+  newest_ = {.load = last.load, .end = end, .stamp = command.stamp.unix_ms};
+  return true;
+}
+
+Result<bool> StagedPieces::outlive(const wire::Command& command) {
+  TRY_ASSIGN(const Newest last, newest());
+  if (last.is_over_at(command.stamp)) return false;
+  const auto step = wire::staged_step(command);
+  return !step || std::holds_alternative<wire::StagedPiece>(*step) ||
+         std::visit([&last](const auto& each) { return each.load != last.load; }, *step);
+}
+
+Status StagedPieces::make_rows() {
+  CHECK(connection_.in_transaction());
+  TRY_ASSIGN(const Newest last, newest());
+  std::string packed;
+  for (const LoosePieces::Piece& each : loose_.all()) {
+    TRY(loose_.read_as_sent(each, packed));
+    TRY(insert({.load = last.load,
+                .offset = each.plain.offset,
+                .bytes = static_cast<std::uint32_t>(each.plain.bytes),
+                .packed = packed},
+               each.stamp));
+  }
+  return {};
 }
 
 Result<CommandResult> StagedPieces::drop(const wire::StagedDrop& drop) {
@@ -163,67 +220,50 @@ Result<CommandResult> StagedPieces::drop(const wire::StagedDrop& drop) {
   return CommandResult{};
 }
 
-namespace {
-
-// Appends to a file that SQLite's VFS has opened.
-class Appender {
- public:
-  explicit Appender(Vfs& vfs) { opened_ = vfs.make_candidate(file_) == SQLITE_OK; }
-  ~Appender() {
-    if (opened_) file_.base.pMethods->xClose(&file_.base);
-  }
-  Appender(const Appender&) = delete;
-  Appender& operator=(const Appender&) = delete;
-  bool append(std::string_view bytes) {
-    if (!opened_) return false;
-    const int code =
-        file_.base.pMethods->xWrite(&file_.base, bytes.data(), static_cast<int>(bytes.size()), at_);
-    at_ += static_cast<std::int64_t>(bytes.size());
-    return code == SQLITE_OK;
-  }
-
- private:
-  SqliteFile file_{};
-  bool opened_ = false;
-  std::int64_t at_ = 0;
-};
-
-}  // namespace
-
-Result<PutTogether> put_together(Connection& connection, const wire::StagedFile& file,
-                                 const wire::Room& room) {
-  PutTogether made{.bytes = file.bytes, .problem = {}};
+Result<PutTogether> put_together(Connection& connection, LoosePieces& loose,
+                                 const wire::StagedFile& file, const wire::Room& room) {
+  PutTogether made{.size = {.bytes = file.bytes}, .problem = {}};
   const auto refused = [&made](std::string why) {
     made.problem = std::move(why);
     return made;
   };
-  if (!has_table(connection.handle(), kPiecesTable))
-    return refused("it was given up before it was complete");
+  if (!has_table(connection.handle(), kPiecesTable)) return refused(kGivenUp);
   // It stands twice on the disk, here and in the write-ahead file, before the pieces go.
   TRY_ASSIGN(const bool has_room, may_grow(connection, file.bytes / kPageBytes + 1, room));
   if (!has_room) return refused(kNoRoom);
   TRY_ASSIGN(
       const Prepared rows,
       prepare(connection, "SELECT at,load,bytes,packed FROM sqlite_lockstep_load ORDER BY at"));
-  Appender out(connection.vfs());
+  CandidateFile out(connection.vfs());
+  if (!loose.empty()) out.lay_over(*loose.file(), file.bytes);
   std::uint64_t end = 0;
   std::uint64_t hash = 0;
+  std::string bytes;
   for (;;) {
     TRY_ASSIGN(const bool is_there, step(connection, rows.get()));
     if (!is_there) break;
     if (unsigned_at(rows.get(), 0) != end || blob_at(rows.get(), 1) != file.load)
-      return refused("it was given up before it was complete");
-    auto piece = wire::decompress(blob_at(rows.get(), 3), unsigned_at(rows.get(), 2));
+      return refused(kGivenUp);
+    auto piece = wire::unpack({.load = file.load,
+                               .bytes = static_cast<std::uint32_t>(unsigned_at(rows.get(), 2)),
+                               .packed = blob_at(rows.get(), 3)},
+                              bytes);
     if (!piece) return refused(std::move(piece).error().text);
-    hash = hash64(*piece, hash);
     if (end == 0) {
       if (auto why = refused_file(*piece)) return refused(std::move(*why));
-      // It has no write-ahead file.
-      (*piece)[kJournalAt] = (*piece)[kJournalAt + 1] = 1;
+      made.size.page_bytes = page_bytes_of(*piece);
     }
+    hash = hash64(*piece, hash);
     end += piece->size();
     if (!out.append(*piece)) return std::unexpected(connection.failure());
   }
+  for (const LoosePieces::Piece& each : loose.all()) {
+    if (each.plain.offset != end) return refused(kGivenUp);
+    TRY(loose.read_plain(each, bytes));
+    hash = hash64(bytes, hash);
+    end += bytes.size();
+  }
+  if (end == 0) return refused(kGivenUp);
   if (end != file.bytes || hash != file.hash) return refused("it is not what was sent");
   return made;
 }

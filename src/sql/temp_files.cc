@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sql/overlay_file.h"
 #include "sql/read_ahead.h"
 #include "sql/vfs.h"
 
@@ -172,14 +173,15 @@ constexpr sqlite3_io_methods kTempMethods{.iVersion = 1,
                                           .xFetch = nullptr,
                                           .xUnfetch = nullptr};
 
-Result<std::unique_ptr<env::File>> open_nameless(env::Disk& disk, std::uint64_t number) {
-  const std::string name = std::string(kTempPrefix) + std::to_string(number);
-  TRY_ASSIGN(auto file, disk.open(name, env::OpenMode::create));
-  TRY(disk.remove(name));
+}  // namespace
+
+Result<std::unique_ptr<env::File>> open_nameless(DatabaseFiles& files) {
+  const std::string name =
+      std::string(kTempPrefix) + std::to_string(files.temp_space().next_number());
+  TRY_ASSIGN(auto file, files.disk().open(name, env::OpenMode::create));
+  TRY(files.disk().remove(name));
   return file;
 }
-
-}  // namespace
 
 Status remove_temp_files(env::Disk& disk) {
   TRY_ASSIGN(const auto names, disk.list());
@@ -190,7 +192,7 @@ Status remove_temp_files(env::Disk& disk) {
 
 int open_temp_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sqlite3_file* out,
                    KeptFile* kept) {
-  auto file = open_nameless(files.disk(), files.temp_space().next_number());
+  auto file = open_nameless(files);
   const bool goes_on = !file && access == FileAccess::write && file.error().code == Errc::no_space;
   if (!file && !goes_on) return failed(files, std::move(file).error(), SQLITE_CANTOPEN);
   auto* const target = reinterpret_cast<SqliteTempFile*>(out);
@@ -213,6 +215,14 @@ void open_kept_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sql
                               .bytes = kept.bytes,
                               .held = std::move(kept.held)};
   target->base.pMethods = &kTempMethods;
+}
+
+void lay_over(sqlite3_file* base, env::File& under, std::uint64_t bytes) {
+  CHECK(base->pMethods == &kTempMethods);
+  TempFile& file = temp_of(base);
+  CHECK(file.bytes == 0);
+  file.file = overlay(under, std::move(file.file));
+  resize(file, bytes);
 }
 
 void discard_temp_pages(sqlite3_file* base, std::uint64_t last) {

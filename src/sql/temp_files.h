@@ -61,6 +61,8 @@ struct KeptFile {
 
 class DatabaseFiles;
 enum class FileAccess : std::uint8_t;
+// A new one, which nobody counts yet. Failures are the disk's.
+Result<std::unique_ptr<env::File>> open_nameless(DatabaseFiles& files);
 // Opens one as SQLite wants it. `files` and `room` outlive it, and so does `kept`, where it is to
 // be when it is closed; null: nowhere.
 int open_temp_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sqlite3_file* out,
@@ -69,6 +71,9 @@ int open_temp_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sqli
 void open_kept_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sqlite3_file* out,
                     KeptFile kept);
 
+// One that is open and empty holds from now on the first `bytes` of `under`, which outlives it and
+// is not written to (sql/overlay_file.h).
+void lay_over(sqlite3_file* file, env::File& under, std::uint64_t bytes);
 // Of one that is open and holds a database: pages 2 to `last` will not be read again.
 void discard_temp_pages(sqlite3_file* file, std::uint64_t last);
 

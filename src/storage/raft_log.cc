@@ -157,7 +157,10 @@ Status RaftLog::append(const raft::Write& write) {
   TRY(s.check_room(previous.index + write.entries.size()));
   const std::uint64_t bytes = encoded_batch_bytes(write.entries);
   const Segment& active = s.segments.back();
-  if (!truncates && active.used_bytes + bytes <= active.file_bytes) return s.append_in_place(write);
+  const bool leaves_hollow = active.is_hollow && bytes < s.long_batch_bytes &&
+                             !s.spares.find(segment_header_bytes(active.header) + bytes).empty();
+  if (!truncates && !leaves_hollow && active.used_bytes + bytes <= active.file_bytes)
+    return s.append_in_place(write);
   return s.append_in_new_segment(write, previous);
 }
 
@@ -177,6 +180,8 @@ Status RaftLog::State::append_in_place(const raft::Write& write) {
   const auto synced = LOCKSTEP_BUG(log_not_synced) ? Status() : active.file->sync();
   if (!synced && !LOCKSTEP_BUG(sync_error_ignored)) return final_failure(synced.error());
   half_written = false;
+  if (active.is_hollow && bytes.size() >= long_batch_bytes)
+    active.file->leave_to_disk(0, offset + bytes.size());
   active.used_bytes += bytes.size();
   note_batch(write, offset, bytes);
   return {};
@@ -209,9 +214,13 @@ Status RaftLog::State::append_in_new_segment(const raft::Write& write, raft::Pos
 Status RaftLog::State::start_segment(const SegmentHeader& header, std::string_view batch) {
   const std::string spare = spares.find(segment_header_bytes(header) + batch.size());
   bool renaming = false;
-  auto segment = create_segment(
-      disk, {.header = header, .batch = batch, .file_bytes = segment_bytes, .spare = spare},
-      renaming);
+  auto segment = create_segment(disk,
+                                {.header = header,
+                                 .batch = batch,
+                                 .file_bytes = segment_bytes,
+                                 .spare = spare,
+                                 .hollow = last_was_long || batch.size() >= long_batch_bytes},
+                                renaming);
   if (!segment) {
     // Before the rename nothing of it is part of the log.
     if (segment.error().code == Errc::no_space && !renaming)
@@ -227,6 +236,7 @@ void RaftLog::State::note_batch(const raft::Write& write, std::uint64_t offset,
                                 std::string_view bytes) {
   const auto header = decode_batch_header(bytes);
   CHECK(header.has_value());
+  last_was_long = bytes.size() >= long_batch_bytes;
   map.add_batch({header->first, segments.back().header.sequence, offset, *header},
                 write.entries.back().term);
   for (const auto& entry : write.entries) {
@@ -328,7 +338,8 @@ Status RaftLog::drop_through(raft::Position base) {
 
 std::optional<SpareAhead> RaftLog::spare_wanted() const {
   const Segment& active = state_->segments.back();
-  if (active.used_bytes <= active.file_bytes / 2) return std::nullopt;
+  const bool is_due = active.is_hollow || active.used_bytes > active.file_bytes / 2;
+  if (!is_due || state_->last_was_long) return std::nullopt;
   return state_->spares.wanted(active.header.sequence + 1);
 }
 

@@ -41,6 +41,8 @@ struct LogOptions {
   // Behind damage to these entries open() lets the log begin, where term and membership are beyond
   // doubt.
   Covered durable{};
+  // While batches are this long, new segments are hollow (storage/segment.h).
+  std::uint64_t long_batch_bytes = 128u << 10;
 };
 
 // Where a log is damaged beyond what open() may settle by itself: a batch that was durable holds
@@ -85,7 +87,7 @@ class RaftLog {
   Status drop_through(raft::Position base);
   // The file to write with write_spare(), beside the log, and to give to add_spare() then, so that
   // the next segment does not have to be written while everybody waits: wanted once the active one
-  // is half full and none is left over from a dropped one.
+  // is half full, or hollow, and none is left over from a dropped one; but not for long batches.
   [[nodiscard]] std::optional<SpareAhead> spare_wanted() const;
   // Any failure is final.
   Status add_spare(const SpareAhead& spare);

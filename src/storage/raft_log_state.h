@@ -19,6 +19,7 @@ struct RaftLog::State {
   State(env::Disk& d, const LogOptions& o)
       : disk(d),
         segment_bytes(o.segment_bytes),
+        long_batch_bytes(o.long_batch_bytes),
         salts(Rng(o.seed).derive("segment salts")),
         spares(d, o.segment_bytes) {}
 
@@ -38,6 +39,8 @@ struct RaftLog::State {
 
   env::Disk& disk;
   std::uint64_t segment_bytes;
+  std::uint64_t long_batch_bytes;
+  bool last_was_long = false;  // of the batches appended
   Rng salts;
   LogMap map;
   BatchCache cache;

@@ -45,10 +45,14 @@ Status synced(env::File& file) {
 }
 
 // Everything up to, but without, the rename.
-Status fill(env::File& file, std::string_view start, std::uint64_t file_bytes) {
+Status fill(env::File& file, std::string_view start, std::uint64_t file_bytes, bool hollow) {
   // Legal: an attempt that met a full disk left bytes here; none of them may show through.
   TRY(file.truncate(0));
   TRY(file.write(0, start));
+  if (hollow) {
+    TRY(file.truncate(file_bytes));
+    return synced(file);
+  }
   const std::string zeros(std::min(kZeroChunk, file_bytes), '\0');
   for (std::uint64_t at = start.size(); at < file_bytes;) {
     const std::uint64_t part = std::min<std::uint64_t>(zeros.size(), file_bytes - at);
@@ -70,10 +74,10 @@ Status fill_spare(env::Disk& disk, Segment& segment, const std::string& name,
 }  // namespace
 
 Result<std::unique_ptr<env::File>> create_written(env::Disk& disk, const std::string& name,
-                                                  std::string_view start,
-                                                  std::uint64_t file_bytes) {
+                                                  std::string_view start, std::uint64_t file_bytes,
+                                                  bool hollow) {
   TRY_ASSIGN(auto file, disk.open(name, env::OpenMode::create));
-  const Status filled = fill(*file, start, file_bytes);
+  const Status filled = fill(*file, start, file_bytes, hollow);
   if (filled) return file;
   file.reset();
   // Give the space back. A failure here is not the caller's: RaftLog::open removes such files too.
@@ -96,7 +100,9 @@ Result<Segment> create_segment(env::Disk& disk, SegmentRequest request, bool& re
   if (unfinished.empty()) {
     unfinished = "tmp." + name;
     CHECK(is_unfinished_segment(unfinished));
-    TRY_ASSIGN(segment.file, create_written(disk, unfinished, start, segment.file_bytes));
+    segment.is_hollow = request.hollow;
+    TRY_ASSIGN(segment.file,
+               create_written(disk, unfinished, start, segment.file_bytes, request.hollow));
   } else {
     TRY(fill_spare(disk, segment, unfinished, start));
   }

@@ -4,6 +4,9 @@
 // blocks: a batch added later is one write and one sync that changes no metadata. A spare
 // (spares.h) has such blocks already and saves the zeros: what it held before stays behind the
 // first batch, and no reader takes it for a batch, since every segment has a salt of its own.
+//
+// To long batches metadata costs little, and zeros as much as they cost themselves: a *hollow*
+// segment has its size, and no blocks behind its first batch.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +26,7 @@ struct Segment {
   std::uint64_t file_bytes = 0;
   std::uint64_t used_bytes = 0;  // where the next batch goes
   LogIndex membership;           // newest membership entry in this segment, 0: none
+  bool is_hollow = false;        // as far as is known: not after a restart
 };
 
 // "log-" and 16 hexadecimal digits.
@@ -33,9 +37,10 @@ std::optional<std::uint64_t> segment_sequence(std::string_view name);
 bool is_unfinished_segment(std::string_view name);
 
 // A file of that name (new, or an attempt that failed) with `start`, then zeros up to `file_bytes`,
-// synced. Its name is not durable. On failure it is gone again.
+// written unless `hollow`, synced. Its name is not durable. On failure it is gone again.
 Result<std::unique_ptr<env::File>> create_written(env::Disk& disk, const std::string& name,
-                                                  std::string_view start, std::uint64_t file_bytes);
+                                                  std::string_view start, std::uint64_t file_bytes,
+                                                  bool hollow = false);
 
 // Makes the segment durable with `batch` (may be empty) as its first; header.sealed is set here.
 // On failure no segment of that name appears, unless the failure came from the rename or after it;
@@ -45,6 +50,7 @@ struct SegmentRequest {
   std::string_view batch;
   std::uint64_t file_bytes = 0;  // of a new file; grown if header and batch need more
   std::string spare{};           // a file of written blocks that hold header and batch; or empty
+  bool hollow = false;           // if it is a new file
 };
 Result<Segment> create_segment(env::Disk& disk, SegmentRequest request, bool& renaming);
 

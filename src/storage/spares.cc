@@ -49,7 +49,8 @@ Status Spares::add(const SpareAhead& spare) {
 
 Status Spares::retire(const Segment& segment) {
   const std::string name = segment_name(segment.header.sequence);
-  if (segment.file_bytes != file_bytes_ || names_.size() >= kSparesMax) return disk_.remove(name);
+  if (segment.is_hollow || segment.file_bytes != file_bytes_ || names_.size() >= kSparesMax)
+    return disk_.remove(name);
   // Sequences are never given twice while spares exist, nor are these names.
   const std::string spare = std::string(kSparePrefix) + name;
   const auto renamed = disk_.rename(name, spare);

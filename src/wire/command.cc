@@ -205,6 +205,15 @@ Result<Command> decode_command(std::string_view bytes) {
   return command;
 }
 
+bool is_of_kind(std::string_view bytes, CommandKind kind) {
+  return bytes.size() > kKindAt && bytes[kKindAt] == static_cast<char>(kind);
+}
+
+std::string_view key_of(std::string_view bytes) {
+  if (bytes.size() < kHeaderSize || !has_key(bytes)) return {};
+  return Decoder(bytes.substr(kHeaderSize)).string();
+}
+
 bool has_key(std::string_view command) {
   CHECK(command.size() >= kHeaderSize);
   return command[kVersionAt] == static_cast<char>(kVersionWithKey);

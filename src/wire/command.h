@@ -130,6 +130,9 @@ void stamp_command(std::string& command, const Stamp& stamp);
 void set_command_kind(std::string& command, CommandKind kind);
 // Errc::corrupt unless the bytes are exactly one well-formed command.
 Result<Command> decode_command(std::string_view bytes);
+// What decode_command() would find, if it takes the bytes at all; without the work.
+bool is_of_kind(std::string_view bytes, CommandKind kind);
+std::string_view key_of(std::string_view bytes);
 // Precondition, here and below: decode_command() takes it.
 bool has_key(std::string_view command);
 // Programs before this version take it for malformed.

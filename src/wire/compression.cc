@@ -36,6 +36,13 @@ std::string compress(std::string_view plain) {
   return compress_at(looks_packed(plain) ? kCursoryLevel : kLevel, plain);
 }
 
+std::optional<std::string> compress_if_it_pays(std::string_view plain) {
+  if (looks_packed(plain)) return std::nullopt;
+  std::string packed = compress_at(kLevel, plain);
+  if (packed.size() >= plain.size() / 10 * 9) return std::nullopt;
+  return packed;
+}
+
 Result<std::string> decompress(std::string_view packed, std::size_t size) {
   std::string plain(size, '\0');
   const std::size_t got = ZSTD_decompress(plain.data(), size, packed.data(), packed.size());

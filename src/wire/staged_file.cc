@@ -1,5 +1,6 @@
 #include "wire/staged_file.h"
 
+#include "wire/compression.h"
 #include "wire/joined_command.h"
 
 namespace lockstep::wire {
@@ -55,6 +56,12 @@ class Reader {
 };
 
 }  // namespace
+
+Result<std::string_view> unpack(const StagedPiece& piece, std::string& room) {
+  if (piece.packed.size() == piece.bytes) return piece.packed;
+  TRY_ASSIGN(room, decompress(piece.packed, piece.bytes));
+  return std::string_view(room);
+}
 
 std::string encode_staged(const StagedStep& step) {
   Writer writer;

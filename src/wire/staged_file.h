@@ -1,7 +1,8 @@
 // A database file that is too long for one log entry, as many: its pieces, in order, which every
-// replica puts aside, and then one that has the file loaded (sql/staging.h). Each is a command of
-// kind `stage` with one statement:
-//   "piece"  text load, integer offset, integer bytes, blob of those bytes, compressed
+// replica puts aside, and then one that has the file loaded (sql/staged_pieces.h). Each is a
+// command of kind `stage` with one statement:
+//   "piece"  text load, integer offset, integer bytes, blob of those bytes: as they are if it
+//            is that long, else compressed
 //   "load"   text load, integer bytes, integer hash of the whole file
 //   "drop"   text load
 // `load` names one attempt to load one file: nobody gives that name a second time. A piece that
@@ -25,7 +26,7 @@ struct StagedPiece {
   std::string_view load;
   std::uint64_t offset = 0;
   std::uint32_t bytes = 0;
-  std::string_view packed = {};  // wire::compress()
+  std::string_view packed = {};
 };
 struct StagedFile {
   std::string_view load;
@@ -36,6 +37,9 @@ struct StagedDrop {
   std::string_view load;
 };
 using StagedStep = std::variant<StagedPiece, StagedFile, StagedDrop>;
+
+// The plain bytes: those of the piece itself, or in `room`. Errc::corrupt: it does not unpack.
+Result<std::string_view> unpack(const StagedPiece& piece, std::string& room);
 
 // Commands.
 std::string encode_staged(const StagedStep& step);

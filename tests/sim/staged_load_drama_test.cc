@@ -13,10 +13,10 @@ using Level = check::Level;
 
 class StagedLoadDrama : public MemberDrama {
  protected:
-  // The database with 7 for the key 1, in some forty pieces; then it is 8.
+  // The database with 7 for the key 1, in some 150 pieces; then it is 8.
   void begin_with_copy() {
     Swarm swarm = calm_swarm();
-    swarm.staged_piece_bytes = 500;
+    swarm.staged_piece_bytes = 150;
     swarm.node.log_keep_entries = 0;
     begin(swarm, 1);
     ASSERT_TRUE(write(*world->leader(), 1, 7));
@@ -30,6 +30,10 @@ class StagedLoadDrama : public MemberDrama {
     answer_.reset();
     world->clients().send(machine, load_request(copy_), seconds(100),
                           [this](Exchange exchange) { answer_ = std::move(exchange); });
+  }
+  void until_ten_pieces() {
+    const LogIndex wanted = core(*world->leader()).commit() + 10;
+    ASSERT_TRUE(until([&] { return core(*world->leader()).commit() >= wanted; }));
   }
   std::string told() {
     until([this] { return answer_.has_value(); }, seconds(100));
@@ -100,7 +104,8 @@ TEST_F(StagedLoadDrama, an_image_in_the_middle_has_the_pieces) {
   world->network().split(std::uint64_t{1} << behind);
   const std::uint64_t starts = world->machine(behind).starts();
   load(*world->leader());
-  world->run_for(milliseconds(20));
+  until_ten_pieces();
+  ASSERT_TRUE(write(*world->leader(), 1, 9)) << "which makes rows of those so far";
   ASSERT_FALSE(answer_) << "it is over: this tests nothing";
   bool is_compacted = false;
   world->machine(*world->leader()).as_step([&is_compacted](node::Node& node) {
@@ -113,6 +118,55 @@ TEST_F(StagedLoadDrama, an_image_in_the_middle_has_the_pieces) {
   EXPECT_EQ(everywhere(), "7");
   EXPECT_GT(world->machine(behind).starts(), starts) << "no image was needed";
   EXPECT_EQ(violation(), "");
+}
+
+// No durable point names them: all that is left of them is the log.
+TEST_F(StagedLoadDrama, all_nodes_but_the_one_that_takes_it_lose_loose_pieces) {
+  begin_with_copy();
+  const std::size_t taker = *world->leader();
+  load(taker);
+  until_ten_pieces();
+  for (std::size_t i = 0; i < 3; ++i)
+    world->machine(i).as_step([](node::Node& node) { node.snapshot(0, [](Result<bool>) {}); });
+  world->run_for(milliseconds(10));
+  ASSERT_FALSE(answer_) << "it is over: this tests nothing";
+  for (std::size_t i = 0; i < 3; ++i)
+    if (i != taker) world->crash(i, {.power = true, .loss = Loss::all}, milliseconds(100));
+  EXPECT_EQ(told(), kLoaded);
+  EXPECT_EQ(everywhere(), "7");
+  EXPECT_EQ(violation(), "");
+}
+
+// As a member asks whose log is damaged there. Nobody else writes anything any more.
+TEST_F(StagedLoadDrama, an_image_is_to_be_had_of_a_log_that_ends_in_loose_pieces) {
+  begin_with_copy();
+  const std::size_t leader = *world->leader();
+  const std::size_t other = a_follower();
+  std::optional<wire::Frame> seen;
+  std::optional<LogIndex> offered;
+  world->on_frame = [&](std::string_view bytes) {
+    auto frame = wire::decode_frame(bytes).value();
+    const auto* reply = std::get_if<wire::ImageReply>(&frame.body);
+    if (reply != nullptr && reply->kind == wire::ImageReply::Kind::head)
+      offered = reply->head.at.index;
+    if (frame.from.value == world->machine(other).name()) seen = std::move(frame);
+  };
+  world->machine(leader).as_step([](node::Node& node) {
+    for (std::uint64_t at = 0; at < 3; ++at)
+      node.write(wire::encode_staged(wire::StagedPiece{"a", at, 1, "x"}), [](auto&&) {});
+  });
+  world->run_for(seconds(1));
+  const LogIndex last = core(leader).last_index();
+  const wire::Frame usual = seen.value();
+  for (int i = 0; i < 20 && !offered; ++i) {
+    wire::Frame ask = usual;
+    ask.body = wire::ImageAsk{.id = 1, .least = last};
+    world->machine(leader).as_step(
+        [&ask](node::Node& node) { node.receive(wire::encode_frame(ask)); });
+    world->run_for(seconds(1));
+  }
+  world->on_frame = nullptr;
+  EXPECT_EQ(offered, last.next());
 }
 
 // The last entry is committed, and nobody hears it: sent again without its key, it finds no pieces.
@@ -129,7 +183,7 @@ TEST_F(StagedLoadDrama, without_its_key_a_load_would_be_denied) {
     has_come = std::holds_alternative<wire::StagedFile>(step.value());
   };
   load(a_follower());
-  ASSERT_TRUE(until([&] { return has_come; }));
+  ASSERT_TRUE(until([&] { return has_come; }, seconds(60)));
   world->on_frame = nullptr;
   const LogIndex last_piece = core(leader).last_index();
   ASSERT_TRUE(until([&] { return core(leader).commit() > last_piece; }));

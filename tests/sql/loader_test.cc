@@ -60,15 +60,31 @@ TEST_F(Loader, bad_files_change_nothing) {
       made_by_sqlite("CREATE TABLE t(v); INSERT INTO t VALUES(printf('%.3000c','x'))");
   cut.resize(cut.size() - 1'000);
   const std::string utf16 = made_by_sqlite("PRAGMA encoding='UTF-16'; CREATE TABLE t(v);");
-  const std::string small = made_by_sqlite("PRAGMA page_size=512; CREATE TABLE t(v);");
+  std::string odd = good;
+  odd[16] = 3;  // pages of 768 bytes
   for (const std::string& bad : {std::string(), std::string("SQLite format 3"), torn, mixed, utf16,
-                                 small, cut, good.substr(0, 100) + std::string(8092, '\x7f')}) {
+                                 odd, cut, good.substr(0, 100) + std::string(8092, '\x7f')}) {
     EXPECT_TRUE(load(bad).starts_with("error: cannot load the file: ")) << bad.size();
     EXPECT_EQ(rig.query({"SELECT v FROM old"}), "v [] 1");
   }
   EXPECT_EQ(load(good, {.room = {.pages_max = 10}}).substr(0, 6), "error:");
   EXPECT_EQ(rig.query({"SELECT v FROM old"}), "v [] 1");
   EXPECT_EQ(rig.run({"INSERT INTO old VALUES(2)"}), "(2,1)");
+}
+
+TEST_F(Loader, pages_of_any_size_become_ours) {
+  for (const int bytes : {512, 1024, 8192, 65536}) {
+    const std::string number = std::to_string(bytes);
+    const std::string file = made_by_sqlite("PRAGMA page_size=" + number + ";" + kRows +
+                                            "; CREATE TABLE size AS SELECT " + number + " AS n");
+    EXPECT_EQ(load(file.substr(0, file.size() - 256)).substr(0, 6), "error:");
+    ASSERT_EQ(load(file), "");
+    EXPECT_EQ(rig.query({"SELECT n FROM size"}), "n [] " + number);
+    EXPECT_EQ(rig.database->counted_hash().value(), rig.database->status().hash);
+    ASSERT_TRUE(rig.database->checkpoint(Checkpoint::restart_wal));
+    rig.reopen();
+    EXPECT_EQ(rig.query({"PRAGMA integrity_check"}), "integrity_check [] 'ok'");
+  }
 }
 
 // UPDATEs of the schema table make what no statement would.

@@ -11,43 +11,13 @@
 #include <vector>
 
 #include "base/bugs.h"
-#include "base/hash.h"
+#include "tests/sql/staged_entries.h"
 #include "tests/sql/support.h"
-#include "wire/compression.h"
 
 namespace lockstep::sql {
 namespace THIS_FILE {
 
-constexpr std::int64_t kNow = 1'700'000'000'000;
-constexpr char kRows[] =
-    "CREATE TABLE t(v UNIQUE); INSERT INTO t WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x+1 "
-    "FROM c WHERE x<20000) SELECT x||'-'||x FROM c;";
-
-std::string stamped(const wire::StagedStep& step, std::int64_t at = kNow, wire::Room room = {}) {
-  std::string bytes = wire::encode_staged(step);
-  wire::stamp_command(bytes, {WallTime{at}, 7, std::nullopt, room});
-  return bytes;
-}
-
-// The entries that load a file, the last of which has it loaded.
-std::vector<std::string> entries_of(const std::string& file, const std::string& load,
-                                    std::size_t piece_bytes = 100'000, wire::Room room = {}) {
-  std::vector<std::string> entries;
-  std::uint64_t hash = 0;
-  for (std::size_t at = 0; at < file.size(); at += piece_bytes) {
-    const std::string plain = file.substr(at, piece_bytes);
-    const std::string packed = wire::compress(plain);
-    hash = hash64(plain, hash);
-    entries.push_back(stamped(wire::StagedPiece{.load = load,
-                                                .offset = at,
-                                                .bytes = static_cast<std::uint32_t>(plain.size()),
-                                                .packed = packed},
-                              kNow, room));
-  }
-  entries.push_back(
-      stamped(wire::StagedFile{.load = load, .bytes = file.size(), .hash = hash}, kNow, room));
-  return entries;
-}
+using namespace staged;
 
 class StagedPiecesTest : public testing::Test {
  protected:

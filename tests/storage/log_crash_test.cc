@@ -13,6 +13,7 @@ using sim::Loss;
 using sim::SimDisk;
 
 constexpr std::uint64_t kSegment = 16384;
+constexpr std::uint64_t kLongBatch = 8192;  // so that some segments are hollow
 
 struct Progress {
   std::size_t acknowledged = 0;  // steps that returned success
@@ -21,7 +22,8 @@ struct Progress {
 
 Progress run(SimDisk& disk, const History& history) {
   Progress progress;
-  auto opened = RaftLog::open(disk, {.segment_bytes = kSegment, .seed = 1});
+  auto opened =
+      RaftLog::open(disk, {.segment_bytes = kSegment, .seed = 1, .long_batch_bytes = kLongBatch});
   if (!opened) return progress;
   for (const Step& step : history.steps) {
     ++progress.attempted;

@@ -83,6 +83,36 @@ TEST(Spares, one_is_written_ahead_when_the_segment_is_half_full) {
   EXPECT_TRUE(equals(*bench.open(), bench.model));
 }
 
+TEST(Spares, no_zeros_are_written_for_long_batches_and_short_ones_soon_get_a_spare) {
+  sim::SimDisk disk{Rng(1)};
+  const LogOptions options{.segment_bytes = 16 * kBlockBytes, .long_batch_bytes = 2 * kBlockBytes};
+  auto log = std::move(RaftLog::open(disk, options).value().log);
+  Model model;
+  const auto append = [&](std::size_t bytes) {
+    const auto write = appending({command(model.last_index() + 1, 1, std::string(bytes, 'x'))});
+    ASSERT_TRUE(log->append(write));
+    model.apply(write);
+  };
+  std::size_t written = 0;
+  disk.observe([&](std::string_view op, std::string_view, std::uint64_t, std::string_view bytes) {
+    if (op == "write") written += bytes.size();
+  });
+  for (int i = 0; i < 15; ++i) {
+    append(kBlockBytes);
+    EXPECT_FALSE(log->spare_wanted());
+  }
+  EXPECT_EQ(written, (15 * 2 + 2) * kBlockBytes) << "the batches, and two headers";
+  append(10);
+  const SpareAhead spare = log->spare_wanted().value();
+  ASSERT_TRUE(write_spare(disk, spare));
+  ASSERT_TRUE(log->add_spare(spare));
+  append(10);
+  EXPECT_EQ(spares_on(disk), 0u) << "it stays in the hollow segment";
+  log.reset();
+  disk.lose_power(sim::Loss::all);
+  EXPECT_TRUE(equals(*RaftLog::open(disk, options), model));
+}
+
 TEST(Spares, one_too_many_is_removed_and_a_half_written_one_is_written_again) {
   Bench bench;
   while (!bench.log().spare_wanted()) bench.batch(1, 1);
