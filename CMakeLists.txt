@@ -122,6 +122,8 @@ endif()
 if(host_sources)
   find_package(Boost 1.81 REQUIRED COMPONENTS json program_options)
   add_library(lockstep_host STATIC ${host_sources})
+  # Asio is to take its memory by `new`, which waits for it (src/base/no_memory.h).
+  target_compile_definitions(lockstep_host PUBLIC BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC BOOST_ASIO_DISABLE_BOOST_ALIGN)
   # Hashes of passwords.
   find_library(CRYPT crypt REQUIRED)
   target_link_libraries(lockstep_host PUBLIC lockstep_api lockstep_migration lockstep_tls Boost::program_options Threads::Threads ${CRYPT})

@@ -90,9 +90,13 @@ row_isolation() {
   { printf '[["INSERT INTO large VALUES(?)","' && head -c 60000000 /dev/zero | tr '\0' x && printf '"]]'; } >"$work/large"
   bench a --connections 16 --seconds 1 >/dev/null
   bench a --work read --connections 16 --seconds 1 >/dev/null
+  # The better of two: a new cluster is busy with its first files.
   beside nobody
   alone_read=$read_p99 alone_write=$write_p99
-  figure isolation "three nodes, 200 requests/s to the leader: p99 of reads $read_p99 us, of writes $write_p99 us"
+  beside nobody
+  alone_read=$(calc "$read_p99 < $alone_read ? $read_p99 : $alone_read")
+  alone_write=$(calc "$write_p99 < $alone_write ? $write_p99 : $alone_write")
+  figure isolation "three nodes, 200 requests/s to the leader: p99 of reads $alone_read us, of writes $alone_write us"
   beside "programs that only compute" compute
   figure isolation "beside $told, one for each processor: p99 of reads $read_p99 us, of writes $write_p99 us"
   beside "results of 240 MB" long_result && isolation_figure
@@ -102,6 +106,9 @@ row_isolation() {
   close_idle
   # Last: the nodes are busy with these for seconds after their client has gone.
   beside "writes of 60 MB" large_write && isolation_figure
+
+  figure isolation "the leader's longest turn: $(status_of a runtime.longest_turn); the most that one computed: \
+$(status_of a runtime.longest_turn_cpu)"
 
   before=$(resident a)
   reset_peak a

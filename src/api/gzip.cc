@@ -6,6 +6,7 @@
 #include <array>
 
 #include "base/check.h"
+#include "base/no_memory.h"
 
 namespace lockstep::api {
 
@@ -32,8 +33,13 @@ GzipWriter::GzipWriter() : state_(std::make_unique<State>()) {
   constexpr int kWindowBits = 15;
   constexpr int kGzip = 16;
   constexpr int kMemoryLevel = 8;
-  CHECK(deflateInit2(&state_->stream, Z_BEST_SPEED, Z_DEFLATED, kWindowBits + kGzip, kMemoryLevel,
-                     Z_DEFAULT_STRATEGY) == Z_OK);
+  int code = Z_OK;
+  do {
+    code = deflateInit2(&state_->stream, Z_BEST_SPEED, Z_DEFLATED, kWindowBits + kGzip,
+                        kMemoryLevel, Z_DEFAULT_STRATEGY);
+  } while (code == Z_MEM_ERROR && wait_for_memory());
+  if (code == Z_MEM_ERROR) throw std::bad_alloc();
+  CHECK(code == Z_OK);
 }
 
 GzipWriter::~GzipWriter() {

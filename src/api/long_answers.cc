@@ -1,10 +1,9 @@
 #include "api/long_answers.h"
 
-#include <new>
-
 #include "api/aside.h"
 #include "api/go_format.h"
 #include "api/replies.h"
+#include "base/no_memory.h"
 #include "sql/long_result.h"
 
 namespace lockstep::api {
@@ -31,11 +30,7 @@ struct Aside {
   template <class Render>
   Result<std::string> use_up(Render render) {
     Result<std::string> body;
-    try {
-      body = render();
-    } catch (const std::bad_alloc&) {
-      body = fail(Errc::busy, kNoMemory);
-    }
+    if (!if_there_is_memory([&] { body = render(); })) body = fail(Errc::busy, kNoMemory);
     answer = {};
     return body;
   }

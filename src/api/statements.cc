@@ -1,6 +1,7 @@
 // The three endpoints that take SQL. Each turns its request into a command and lets the node write
 // or read; what needs the leader elsewhere is passed on (forwarding.h).
 #include "api/statements.h"
+#include "base/no_memory.h"
 
 #include "api/aside.h"
 #include "api/dump_text.h"
@@ -30,8 +31,13 @@ ParseOptions parse_options(const Exchange& exchange, wire::CommandKind kind) {
 
 Result<std::string> command_of(const std::string& body, bool plain_text,
                                const ParseOptions& options) {
-  if (plain_text) return single_statement(body, options);
-  return parse_statements(body, options);
+  Result<std::string> command;
+  const auto parse = [&] {
+    command = plain_text ? single_statement(body, options) : parse_statements(body, options);
+  };
+  if (!if_there_is_memory(parse))
+    return fail(Errc::busy, "server busy: the machine has no memory for this request now");
+  return command;
 }
 
 // Calls next(exchange, command). `plain_text`: the body is one SQL text, not JSON.
@@ -86,7 +92,8 @@ void answer_error(Context& context, ExchangePtr exchange, Errc code, Verdict ver
 }  // namespace
 
 std::optional<Response> refusal_of(const Result<std::string>& command) {
-  if (!command) return text_response(400, command.error().text);
+  if (!command)
+    return text_response(command.error().code == Errc::busy ? 503 : 400, command.error().text);
   if (command->size() <= kCommandBytesMax) return std::nullopt;
   constexpr std::uint64_t kMiB = 1u << 20;
   return text_response(413, "request too large: its statements and values take " +

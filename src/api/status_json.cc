@@ -282,8 +282,8 @@ std::string node_json(const node::NodeStatus& status, const node::PeerStatus& pe
   object.boolean("voter", peer.member.voter);
   object.boolean("reachable", reachable);
   object.boolean("leader", reachable && status.leader == peer.member.id);
-  if (answered != nullptr && reachable && !is_self) {
-    const Duration took = answered->at(peer.member.id);
+  if (answered != nullptr && reachable) {
+    const Duration took = is_self ? Duration::zero() : answered->at(peer.member.id);
     std::string in_seconds;
     append_json_number(in_seconds, static_cast<double>(took.count()) / 1e9);
     object.raw("time", in_seconds).text("time_s", format_duration(took));

@@ -17,7 +17,7 @@ class ByteRoom {
 
   [[nodiscard]] char* data() const { return data_; }
   [[nodiscard]] std::size_t size() const { return size_; }
-  // At least so many bytes, of which the first `kept` stay; std::bad_alloc if there is no memory.
+  // At least so many bytes, of which the first `kept` stay; without memory as `new` does.
   void grow(std::size_t size, std::size_t kept);
   void release();
 

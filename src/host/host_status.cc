@@ -56,6 +56,7 @@ std::string runtime_json(const HostFacts& facts) {
       .text("GOOS", "linux")
       .boolean("kubernetes_hint", std::getenv("KUBERNETES_SERVICE_HOST") != nullptr)
       .text("longest_turn", to_string(facts.longest_turn))
+      .text("longest_turn_cpu", to_string(facts.longest_turn_cpu))
       .number("num_cpu", std::max(1u, std::thread::hardware_concurrency()))
       .text("version", "lockstep " + std::string(kVersion))
       .print();

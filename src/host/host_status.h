@@ -25,6 +25,7 @@ struct HostFacts {
   std::string http_tls;                   // as JSON
   std::string write_queue;                // what it says of itself, as JSON
   Duration longest_turn{};
+  Duration longest_turn_cpu{};
   std::string mux;  // of the links between nodes, as JSON
   std::uint64_t peer_links = 0;
   std::uint64_t frames_dropped = 0;

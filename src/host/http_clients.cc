@@ -3,6 +3,7 @@
 #include <poll.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "host/http_session.h"
@@ -15,6 +16,9 @@ namespace {
 constexpr Duration kWatchInterval = milliseconds(25);
 // Before that a request whose body is still coming gives way to no new connection.
 constexpr Duration kTimeForBody = seconds(1);
+// So many are looked at for one that may go: that is done for each new connection.
+constexpr std::ptrdiff_t kLookedAtMax = 256;
+constexpr std::uint64_t kWorthWhileBytes = 4u << 20;
 
 }  // namespace
 
@@ -55,8 +59,16 @@ void HttpClients::next_in_line() {
   });
 }
 
-void HttpClients::make_room() {
-  while (held_ > may_hold()) {
+void HttpClients::give_memory_back() {
+  const std::uint64_t before = held_;
+  shed_to(before / 2);
+  if (before - held_ >= kWorthWhileBytes) return;
+  for (const auto& session : all({Doing::waiting}))
+    if (loop.now() - session->asked_at() >= kTimeForBody) session->close();
+}
+
+void HttpClients::shed_to(std::uint64_t bytes) {
+  while (held_ > bytes) {
     if (HttpSession* const asking = longest(Doing::sending)) {
       asking->turn_away();
     } else if (HttpSession* const taking = longest(Doing::taking);
@@ -90,7 +102,7 @@ HttpSession* HttpClients::longest(Doing doing) {
 
 HttpSession* HttpClients::dispensable() {
   if (!list(Doing::idle).empty()) return list(Doing::idle).front();
-  const List& sending = list(Doing::sending);
+  auto sending = std::views::take(list(Doing::sending), kLookedAtMax);
   const auto asking = std::ranges::find_if(
       sending, [](const HttpSession* session) { return !session->has_asked(); });
   if (asking != sending.end()) return *asking;

@@ -79,10 +79,13 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   void read_in_turn(std::shared_ptr<HttpSession> session);
   // Ends requests that are being sent, the longest first, then answers that are being taken, until
   // what is held fits.
-  void make_room();
+  void make_room() { shed_to(may_hold()); }
+  // The machine has no more memory: likewise, until half as much is held; and where that is nothing
+  // to speak of, those go that have waited for their answer for a second or longer.
+  void give_memory_back();
   // The connection that may go for another: which has asked for nothing for the longest time, or
   // has been sending the header of its request, or else has sent the least of a body that takes
-  // long. Null: there is none.
+  // long; of the last two, among those that began first. Null: there is none.
   [[nodiscard]] HttpSession* dispensable();
 
   // Closes those that have been silent for too long; those with no request in work; all.
@@ -105,6 +108,7 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   [[nodiscard]] std::uint64_t may_hold() const {
     return options.memory ? options.memory->left_for_connections() : options.held_bytes_max;
   }
+  void shed_to(std::uint64_t bytes);
   void next_in_line();
   void watch_waiting();
   void find_departed();

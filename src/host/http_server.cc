@@ -16,6 +16,7 @@
 #include "host/handshakes.h"
 #include "host/http_session.h"
 #include "host/loop.h"
+#include "host/memory_reserve.h"
 #include "host/quiet_log.h"
 
 namespace lockstep::host {
@@ -195,6 +196,11 @@ void HttpServer::State::sweep() {
     if (cancelled) return;
     self->clients->loop.begin_turn();
     self->clients->close_silent();
+    if (self->clients->options.memory && memory_was_short()) {
+      self->log.write(LogLevel::warning, "http",
+                      "the machine refuses memory: clients that hold the most are sent away");
+      self->clients->give_memory_back();
+    }
     self->sweep();
   });
 }

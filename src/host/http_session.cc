@@ -7,6 +7,7 @@
 #include <boost/asio/post.hpp>
 #include <utility>
 
+#include "base/no_memory.h"
 #include "host/http_connection.h"
 #include "host/loop.h"
 
@@ -167,7 +168,11 @@ void HttpSession::parse() {
   const bool begins = doing_ == Doing::idle;
   if (begins) change(Doing::sending);
   const std::size_t body_before = parser.request().body.size();
-  const std::size_t used = parser.put(buffer.view());
+  std::size_t used = 0;
+  if (!if_there_is_memory([&] { used = parser.put(buffer.view()); })) {
+    turn_away();
+    return refuse_for_room();
+  }
   buffer.consume(used);
   const std::size_t body_bytes = parser.request().body.size();
   header_bytes_ += used - std::min(used, body_bytes - body_before);

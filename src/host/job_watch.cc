@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "host/relay.h"
+
 namespace lockstep::host {
 
 namespace {
@@ -16,7 +18,7 @@ namespace {
 constexpr int kLongJobNice = 10;
 
 // A job lets nobody pass for so long after it began, and then for so long at least in between.
-constexpr Duration kUndisturbed = milliseconds(1);
+constexpr Duration kUndisturbed = microseconds(150);
 constexpr Duration kBetweenPasses = microseconds(50);
 thread_local JobWatch::Clock::time_point next_pass = JobWatch::Clock::time_point::max();
 
@@ -46,6 +48,7 @@ bool JobWatch::end() {
 void JobWatch::let_others_pass() {
   const auto before = Clock::now();
   if (before < next_pass) return;
+  Relay::loan_will_last();
   (void)::sched_yield();
   const auto now = Clock::now();
   next_pass = now + std::max<Duration>(kBetweenPasses, (now - before) / 4);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "host/memory_reserve.h"
 
 namespace lockstep::host {
 
@@ -71,7 +72,7 @@ Lane::Lane(Completions& completions, Traits traits)
 }
 
 void Lane::start_thread() {
-  thread_ = std::thread([this] { serve(); });
+  thread_ = start_thread_when_possible([this] { serve(); });
   (void)::pthread_setname_np(thread_.native_handle(), traits_.name.c_str());
 }
 

@@ -74,7 +74,9 @@ constinit thread_local Bin* bin_of_thread = nullptr;
 void* with_huge_pages(void* block, std::size_t bytes) noexcept {
   constexpr std::size_t kHugePage = 2u << 20;
   void* first = block;
-  if (bytes >= 8 * kHugePage && std::align(kHugePage, kHugePage, first, bytes) != nullptr)
+  // Not for the strand: in a virtual machine one of them may take milliseconds.
+  if (bin_of_thread == nullptr && bytes >= 8 * kHugePage &&
+      std::align(kHugePage, kHugePage, first, bytes) != nullptr)
     (void)::madvise(first, bytes / kHugePage * kHugePage, MADV_HUGEPAGE);
   return block;
 }

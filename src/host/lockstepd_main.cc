@@ -1,11 +1,14 @@
 // lockstepd: one node. Prepares the process, reads the flags, runs the server. `lockstepd run` is
 // the same in a container, `lockstepd probe` asks a node whether it is well, `lockstepd import`
 // makes a data folder of another program's.
+#include <fcntl.h>
 #include <malloc.h>
 #include <pthread.h>
 #include <sys/resource.h>
 #include <time.h>
+#include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
@@ -23,6 +26,7 @@
 #include "host/hangups.h"
 #include "host/health_probe.h"
 #include "host/import_command.h"
+#include "host/memory_reserve.h"
 #include "host/server.h"
 #include "sql/fingerprint.h"
 
@@ -37,6 +41,8 @@ constexpr int kMappedAloneBytes = 4 << 20;
 // How deep statements may nest is the same everywhere, and so is what that takes; without this the
 // user's limits decide, and where there are none, 2 MiB.
 constexpr std::size_t kStackBytes = 8 << 20;
+
+constexpr rlim_t kDescriptorsAhead = 65'536;
 
 int fatal(const char* text) {
   std::fprintf(stderr, "fatal: %s\n", text);
@@ -69,6 +75,10 @@ void prepare_process() {
     files.rlim_cur = files.rlim_max;
     (void)::setrlimit(RLIMIT_NOFILE, &files);
   }
+  // Once there are threads, each doubling of the kernel's table of descriptors keeps accept()
+  // waiting for some 10 ms.
+  const auto highest = static_cast<int>(std::min(files.rlim_cur, kDescriptorsAhead)) - 1;
+  if (const int copy = ::fcntl(STDERR_FILENO, F_DUPFD, highest); copy >= 0) ::close(copy);
 }
 
 // The first line as rqlite's.
@@ -101,6 +111,7 @@ int run(const std::vector<std::string_view>& arguments, const lockstep::host::Fa
     case Want::run:
       break;
   }
+  keep_memory_reserve();
   // Otherwise whoever reads them does it.
   if (!reads_again(line->config)) release_hangups();
   return Server(std::move(line->config)).run();

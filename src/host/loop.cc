@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
+#include <ctime>
 #include <deque>
 #include <optional>
 #include <utility>
@@ -19,6 +20,20 @@ namespace {
 constexpr int kTurnsBeforeJobMax = 256;
 // And none as long as this: where a long body comes or goes, they follow each other without a gap.
 constexpr Duration kTurnBeforeJobMax = microseconds(100);
+
+// To ask for a thread's time takes a system call: it is not done more often than this.
+constexpr Duration kCpuLookInterval = milliseconds(1);
+struct CpuLook {
+  TimePoint at;
+  Duration used;
+};
+constinit thread_local CpuLook last_cpu_look{};
+
+Duration cpu_of_thread() {
+  timespec used{};
+  (void)::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
+}
 
 }  // namespace
 
@@ -76,6 +91,7 @@ void Loop::begin_turn() {
   const TimePoint now = boot_time();
   const bool was_long = in_turn_ && now - now_ > kTurnBeforeJobMax;
   end_turn(now);
+  if (now - last_cpu_look.at >= kCpuLookInterval) last_cpu_look = {now, cpu_of_thread()};
   in_turn_ = true;
   now_ = now;
   ++turn_;
@@ -86,7 +102,12 @@ void Loop::begin_turn() {
 }
 
 void Loop::end_turn(TimePoint now) {
-  if (std::exchange(in_turn_, false)) longest_turn_ = std::max<Duration>(longest_turn_, now - now_);
+  if (!std::exchange(in_turn_, false)) return;
+  const Duration length = now - now_;
+  longest_turn_ = std::max(longest_turn_, length);
+  if (length <= std::max(longest_turn_cpu_, kCpuLookInterval)) return;
+  const Duration cpu = std::min(length, cpu_of_thread() - last_cpu_look.used);
+  longest_turn_cpu_ = std::max(longest_turn_cpu_, cpu);
 }
 
 bool Loop::offer(IdleJob& job) {

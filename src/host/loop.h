@@ -59,8 +59,11 @@ class Loop final : public env::Clock, public env::Turns {
   [[nodiscard]] std::uint64_t turn() const { return turn_; }
   // The longest time so far that one kept the others waiting.
   [[nodiscard]] Duration longest_turn() const { return longest_turn_; }
+  // The most time of a processor that one took, of those that lasted over a millisecond; it may be
+  // too much by that. Unlike the above it leaves out what others did on a busy machine meanwhile.
+  [[nodiscard]] Duration longest_turn_cpu() const { return longest_turn_cpu_; }
   // Those before this one are nothing.
-  void forget_turns() { longest_turn_ = {}; }
+  void forget_turns() { longest_turn_ = longest_turn_cpu_ = {}; }
 
   // Strand thread. `job` waits until nothing else is ready, then runs here; or is passed on once
   // that takes too many turns. False, and nothing happens: jobs cannot run here for now.
@@ -89,6 +92,7 @@ class Loop final : public env::Clock, public env::Turns {
   std::uint64_t turn_ = 0;
   bool in_turn_ = false;
   Duration longest_turn_{};
+  Duration longest_turn_cpu_{};
   std::unique_ptr<State> state_;
 };
 

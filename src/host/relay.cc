@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "host/large_blocks.h"
+#include "host/memory_reserve.h"
 
 namespace lockstep::host {
 
@@ -14,6 +15,8 @@ namespace {
 
 // Ticks without a loan after which the standby stops looking.
 constexpr int kQuietTicksMax = 16;
+
+constinit thread_local Relay* lending = nullptr;  // whose strand this thread has lent
 
 }  // namespace
 
@@ -37,7 +40,7 @@ void Relay::run(const std::function<Next()>& step) {
 void Relay::start_thread(const std::function<Next()>& step, bool holds) {
   const std::lock_guard lock(mutex_);
   missing_.store(false, std::memory_order_relaxed);
-  started_.emplace_back([this, &step, holds] { serve(step, holds); });
+  started_.push_back(start_thread_when_possible([this, &step, holds] { serve(step, holds); }));
   (void)::pthread_setname_np(started_.back().native_handle(), "loop");
 }
 
@@ -53,6 +56,7 @@ void Relay::retire() {
 
 void Relay::serve(const std::function<Next()>& step, bool holds) {
   leave_large_blocks_to_others();
+  let_use_memory_reserve();
   while (holds || stand_by()) {
     if (missing_.load(std::memory_order_relaxed)) start_thread(step, false);
     const Next next = step();
@@ -77,9 +81,19 @@ bool Relay::lend(const std::function<void()>& work) {
     watching_.store(true);
     wake_up_.notify_all();
   }
+  lending = this;
   work();
+  lending = nullptr;
   State expected = State::lent;
   return state_.compare_exchange_strong(expected, State::held, std::memory_order_acq_rel);
+}
+
+void Relay::loan_will_last() {
+  Relay* const relay = std::exchange(lending, nullptr);
+  if (relay == nullptr) return;
+  const std::lock_guard lock(relay->mutex_);
+  relay->will_last_ = true;
+  relay->wake_up_.notify_all();
 }
 
 // True: the caller is the strand thread now. False: the strand has ended.
@@ -94,14 +108,16 @@ bool Relay::stand_by() {
       seen = loans_.load();
       quiet_ticks = 0;
     }
-    if (wake_up_.wait_for(lock, tick_, [this] { return ended_; })) break;
+    wake_up_.wait_for(lock, tick_, [this] { return ended_ || will_last_; });
+    if (ended_) break;
     const std::uint64_t loans = loans_.load();
-    if (loans != seen) {
+    if (!std::exchange(will_last_, false) && loans != seen) {
       seen = loans;
       quiet_ticks = 0;
       continue;
     }
-    // The loan of the last look, if there is one, has lasted a tick.
+    // The loan of the last look, if there is one, has lasted a tick; or it is known to last. To
+    // take over another one does no harm.
     State expected = State::lent;
     if (state_.compare_exchange_strong(expected, State::held, std::memory_order_acq_rel)) {
       standby_.store(false, std::memory_order_release);

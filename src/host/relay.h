@@ -42,6 +42,8 @@ class Relay {
   // strand thread still. False: another one has been since, and the step must return `standby`
   // without touching what belongs to the strand.
   [[nodiscard]] bool lend(const std::function<void()>& work);
+  // Any thread. If it is in lend(), the standby is not to wait for its tick.
+  static void loan_will_last();
 
  private:
   enum class State : unsigned char { held, lent };
@@ -60,6 +62,7 @@ class Relay {
   std::mutex mutex_;
   std::condition_variable wake_up_;
   bool ended_ = false;                // guarded by mutex_
+  bool will_last_ = false;            // guarded by mutex_
   std::vector<std::thread> started_;  // guarded by mutex_; without those that have retired
 };
 

@@ -222,6 +222,7 @@ api::HandlerOptions Server::State::handler_options() {
          .http_tls = tls_status(config, http->credentials().get(), http->api().failed_handshakes()),
          .write_queue = api::queue_json(*write_queue, false),
          .longest_turn = loop.longest_turn(),
+         .longest_turn_cpu = loop.longest_turn_cpu(),
          .mux = links->status(advertised.raft_addr),
          .peer_links = links->counts().incoming,
          .frames_dropped = links->counts().frames_dropped});

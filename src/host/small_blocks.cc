@@ -8,6 +8,7 @@
 #include <new>
 #include <utility>
 
+#include "base/no_memory.h"
 #include "host/large_blocks.h"
 
 namespace {
@@ -53,9 +54,7 @@ struct Keeper {
   for (;;) {
     if (void* const block = std::malloc(bytes))
       return lockstep::host::with_huge_pages(block, bytes);
-    const std::new_handler handler = std::get_new_handler();
-    if (handler == nullptr) throw std::bad_alloc();
-    handler();
+    if (!lockstep::wait_for_memory()) throw std::bad_alloc();
   }
 }
 

@@ -56,6 +56,7 @@ void ReadPool::query(std::string command, ReadTerms&& terms, LogIndex raft_index
   if (!first && is_full()) return done(fail(Errc::busy, "too many reads are waiting"));
   auto job = std::make_unique<Job>(
       Query{std::move(command), std::move(terms), raft_index, std::move(done)});
+  job->number = ++asked_;
   first ? queue_.push_front(std::move(job)) : queue_.push_back(std::move(job));
   pump();
 }
@@ -127,6 +128,12 @@ void ReadPool::pump_queue() {
   const std::size_t at_once = std::min<std::size_t>(options_.at_once, lanes_.size());
   for (std::size_t busy = working(Source::queue); busy < at_once && idle_ > 0 && !queue_.empty();
        ++busy) {
+    if (in_burst_) {
+      // One by one, and from both ends: who comes behind them does not wait for all their trials.
+      const bool newest = std::exchange(newest_trial_next_, !newest_trial_next_);
+      start(Source::queue, queue_, newest ? std::prev(queue_.end()) : queue_.begin(), 1);
+      continue;
+    }
     // A fair share for each lane, so that one does not take all while another idles.
     const std::size_t share = (queue_.size() + at_once - 1) / at_once;
     start(Source::queue, queue_, queue_.begin(), std::min(share, kReadsPerJobMax));
@@ -238,6 +245,7 @@ std::shared_ptr<ReadPool::Batch> ReadPool::release(unsigned number) {
 
 void ReadPool::finish(unsigned number) {
   const auto batch = release(number);
+  const std::size_t lengthy_before = lengthy_.size();
   // Null: it is in a queue again.
   for (std::unique_ptr<Job>& job : batch->jobs) {
     const auto* query = job ? std::get_if<Query>(&job->task) : nullptr;
@@ -248,6 +256,8 @@ void ReadPool::finish(unsigned number) {
     job->ran = std::max(job->ran, env_.clock.now() - batch->since);
     if (!queue_again(job, result.error().code, batch->on_trial)) return failed_(result.error());
   }
+  if (batch->on_trial) in_burst_ = 2 * (lengthy_.size() - lengthy_before) > batch->jobs.size();
+  in_burst_ = in_burst_ && env_.clock.now() < trials_until_;
   if (!batch->end) return failed_(batch->end.error());
   pump();
   for (std::unique_ptr<Job>& job : batch->jobs)
@@ -275,7 +285,8 @@ bool ReadPool::queue_again(std::unique_ptr<Job>& job, Errc why, bool on_trial) {
   }
   if (why == Errc::timeout) {
     if (lengthy_.empty()) lengthy_moved_ = env_.clock.now();
-    lengthy_.push_back(std::move(job));
+    const auto place = std::ranges::upper_bound(lengthy_, job->number, {}, &Job::number);
+    lengthy_.insert(place, std::move(job));
     return true;
   }
   if (why != Errc::refused && why != Errc::busy) return false;

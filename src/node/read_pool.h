@@ -89,7 +89,8 @@ class ReadPool {
     // For an answer so long that the lane waits for its client.
     enum class Seat : unsigned char { none, wanted, held } seat = Seat::none;
     bool tried_again = false;
-    Duration ran{};  // its longest run so far
+    std::uint64_t number = 0;  // of a query, in the order of their coming
+    Duration ran{};            // its longest run so far
   };
   using Jobs = std::deque<std::unique_ptr<Job>>;
   // What a lane was given. The turns may take back what it has not begun.
@@ -158,13 +159,16 @@ class ReadPool {
   bool opening_ = false;          // one of those
   bool retired_ = false;
   Jobs queue_;
-  Jobs lengthy_;
+  std::uint64_t asked_ = 0;
+  Jobs lengthy_;  // by number
   Jobs asides_;
   Jobs put_off_;  // while long_max_ others run
   TimePoint trials_until_ = TimePoint::min();
   TimePoint lengthy_moved_{};  // one was begun, or none was waiting
   bool newest_next_ = false;   // of the lengthy ones
-  Ticker watcher_;             // while a lane works
+  bool in_burst_ = false;      // most reads of the last job on trial were not short
+  bool newest_trial_next_ = false;
+  Ticker watcher_;  // while a lane works
   Lifeline life_;
 };
 

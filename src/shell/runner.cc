@@ -88,9 +88,11 @@ std::string foreign_keys_pragma(bool on) {
 
 }  // namespace
 
-std::string Runner::path(bool transaction) const {
+std::string Runner::path(bool transaction, bool only_reads) const {
   const Settings& now = session_.settings;
   std::string path = now.force_writes ? "/db/execute" : "/db/request";
+  // There a strong read would be carried out as writes are, and nothing would end it.
+  if (only_reads && now.level == "strong") path = "/db/query";
   path += "?level=" + now.level;
   if (transaction) path += "&transaction";
   if (now.timer) path += "&timings";
@@ -136,7 +138,8 @@ void Runner::read(const std::string& sql) {
 }
 
 void Runner::run_alone(const std::string& sql, client::Repeat repeat) {
-  Session::Batch batch{.path = path(false), .statements = {}, .repeat = repeat};
+  Session::Batch batch{
+      .path = path(false, repeat == client::Repeat::safely), .statements = {}, .repeat = repeat};
   const bool with_pragma = foreign_keys_ && repeat == client::Repeat::never;
   if (with_pragma) batch.statements.push_back(json_quoted(foreign_keys_pragma(*foreign_keys_)));
   batch.statements.push_back(json_quoted(sql));

@@ -37,7 +37,7 @@ class Runner {
   void keep(const std::string& sql);
   void commit();
   void commit_as_text(const std::vector<std::string>& statements);
-  [[nodiscard]] std::string path(bool transaction) const;
+  [[nodiscard]] std::string path(bool transaction, bool only_reads = false) const;
 
   Session& session_;
   std::optional<Transaction> transaction_;

@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "base/check.h"
+#include "base/no_memory.h"
 #include "sql/meter.h"
 #include "sql/vfs_locks.h"
 
@@ -38,6 +39,17 @@ void* memory_of(Header* header) {
   return nullptr;
 }
 
+// A query is told that there is none, and tells its client; an entry has nobody to tell.
+Header* ask_machine(Header* old, std::uint32_t bytes) {
+  for (;;) {
+    const std::size_t size = sizeof(Header) + bytes;
+    void* const got = old == nullptr ? std::malloc(size) : std::realloc(old, size);
+    if (got != nullptr) return static_cast<Header*>(got);
+    const Meter* const meter = Meter::in_force();
+    if ((meter != nullptr && meter->is_of_read()) || !wait_for_memory()) return nullptr;
+  }
+}
+
 // The meter that counts this piece now; nullptr: none does.
 Meter* meter_of(const Header& header) {
   Meter* const meter = Meter::in_force();
@@ -50,7 +62,7 @@ void* allocate(int bytes) {
   Meter* const meter = Meter::in_force();
   const bool counts = meter != nullptr && meter->is_armed();
   if (counts && !meter->take(size)) return nullptr;
-  auto* const header = static_cast<Header*>(std::malloc(sizeof(Header) + size));
+  auto* const header = ask_machine(nullptr, size);
   if (header != nullptr)
     *header = {.bytes = size, .mark = counts ? meter->mark() : 0};
   else if (counts)
@@ -73,7 +85,7 @@ void* reallocate(void* memory, int bytes) {
   const std::uint32_t before = header->bytes;
   Meter* const meter = meter_of(*header);
   if (meter != nullptr && !meter->resize(before, size)) return nullptr;
-  auto* const moved = static_cast<Header*>(std::realloc(header, sizeof(Header) + size));
+  auto* const moved = ask_machine(header, size);
   if (moved != nullptr)
     moved->bytes = size;
   else if (meter != nullptr)

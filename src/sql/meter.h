@@ -38,6 +38,7 @@ class Meter {
   void watch(Interruption* interruption) { interruption_ = interruption; }
   // Asked, while armed, whether so much may be held; null: nobody is.
   void draw_on(ReadShare* share) { share_ = share; }
+  [[nodiscard]] bool is_of_read() const { return share_ != nullptr; }
   // Its pages are not counted.
   void leave_out(const sqlite3_pcache* cache) { left_out_ = cache; }
   [[nodiscard]] bool leaves_out(const sqlite3_pcache* cache) const { return cache == left_out_; }

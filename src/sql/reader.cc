@@ -3,11 +3,12 @@
 #include <sqlite3.h>
 
 #include <algorithm>
-#include <new>
 #include <utility>
 
+#include "base/no_memory.h"
 #include "sql/backup.h"
 #include "sql/executor.h"
+#include "sql/memory.h"
 #include "sql/sql_text.h"
 
 namespace lockstep::sql {
@@ -37,11 +38,9 @@ std::uint64_t length_of_row(sqlite3_stmt* statement) {
 
 // A read may answer that the machine has no memory; an entry, which all must answer alike, may not.
 std::optional<std::size_t> try_to_append_row(sqlite3_stmt* statement, Rows& rows) {
-  try {
-    return append_row(statement, rows);
-  } catch (const std::bad_alloc&) {
-    return std::nullopt;
-  }
+  std::optional<std::size_t> bytes;
+  if (!if_there_is_memory([&] { bytes = append_row(statement, rows); })) return std::nullopt;
+  return bytes;
 }
 
 StatementResult read_error(std::string text) {

@@ -1,8 +1,10 @@
 #include "wire/compression.h"
 
 #include <zstd.h>
+#include <zstd_errors.h>
 
 #include "base/check.h"
+#include "base/no_memory.h"
 
 namespace lockstep::wire {
 namespace {
@@ -14,10 +16,21 @@ constexpr int kLevel = 1;
 constexpr int kCursoryLevel = -50;
 constexpr std::size_t kSampleBytes = 8u << 10;
 
+// The library takes memory of its own for each call: to be refused it says nothing of the bytes.
+template <class Call>
+std::size_t with_memory(Call call) {
+  for (;;) {
+    const std::size_t result = call();
+    if (ZSTD_getErrorCode(result) != ZSTD_error_memory_allocation) return result;
+    if (!wait_for_memory()) throw std::bad_alloc();
+  }
+}
+
 std::string compress_at(int level, std::string_view plain) {
   std::string packed(ZSTD_compressBound(plain.size()), '\0');
-  const std::size_t size =
-      ZSTD_compress(packed.data(), packed.size(), plain.data(), plain.size(), level);
+  const std::size_t size = with_memory([&] {
+    return ZSTD_compress(packed.data(), packed.size(), plain.data(), plain.size(), level);
+  });
   CHECK(ZSTD_isError(size) == 0);
   packed.resize(size);
   return packed;
@@ -45,7 +58,8 @@ std::optional<std::string> compress_if_it_pays(std::string_view plain) {
 
 Result<std::string> decompress(std::string_view packed, std::size_t size) {
   std::string plain(size, '\0');
-  const std::size_t got = ZSTD_decompress(plain.data(), size, packed.data(), packed.size());
+  const std::size_t got = with_memory(
+      [&] { return ZSTD_decompress(plain.data(), size, packed.data(), packed.size()); });
   if (ZSTD_isError(got) != 0 || got != size)
     return fail(Errc::corrupt, "a compressed piece does not unpack to its size");
   return plain;

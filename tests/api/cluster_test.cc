@@ -120,7 +120,7 @@ TEST_F(ClusterTest, nodes_in_both_shapes) {
   script_.status.members.push_back({{NodeId{"n4"}, "h4:4002", false}, "", true});
   const std::string one =
       R"({"id":"n1","api_addr":"http://h1:4001","addr":"h1:4002","version":"9","voter":true,)"
-      R"("reachable":true,"leader":false})";
+      R"("reachable":true,"leader":false,"time":0,"time_s":"0s"})";
   const std::string two =
       R"({"id":"n2","api_addr":"http://h2:4001","addr":"h2:4002","version":"8","voter":true,)"
       R"("reachable":true,"leader":true)";

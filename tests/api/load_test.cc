@@ -3,7 +3,6 @@
 #include "base/rng.h"
 #include "handler_fixture.h"
 #include "sql/staged_pieces.h"
-#include "wire/compression.h"
 #include "wire/staged_file.h"
 
 namespace lockstep::api {
@@ -61,7 +60,8 @@ std::string long_file() {
 
 std::string piece_of(const wire::Command& command) {
   const auto piece = std::get<wire::StagedPiece>(wire::staged_step(command).value());
-  return wire::decompress(piece.packed, piece.bytes).value();
+  std::string room;
+  return std::string(wire::unpack(piece, room).value());
 }
 
 TEST_F(Load, a_long_file_is_many_commands) {

@@ -31,6 +31,27 @@ void wait_for(const std::atomic<bool>& flag) {
   while (!flag) std::this_thread::yield();
 }
 
+TEST(Relay, a_loan_that_will_last_is_taken_over_before_the_tick) {
+  Relay relay(std::chrono::hours(1));
+  std::atomic<bool> lent = false;
+  std::atomic<bool> taken = false;
+  std::atomic<bool> kept = true;
+  relay.run([&] {
+    if (lent) {
+      taken = true;
+      return Relay::Next::end;
+    }
+    if (!relay.can_lend()) return Relay::Next::step;
+    lent = true;
+    kept = relay.lend([&] {
+      Relay::loan_will_last();
+      wait_for(taken);
+    });
+    return Relay::Next::standby;
+  });
+  EXPECT_FALSE(kept);
+}
+
 TEST(Relay, a_long_loan_is_taken_over_and_its_thread_stands_by) {
   Relay relay;
   std::thread::id first;

@@ -211,6 +211,18 @@ TEST_F(Trials, a_short_read_overtakes_all_that_are_not) {
   EXPECT_EQ(answered_.front(), "short");
 }
 
+TEST_F(Trials, a_short_read_does_not_wait_for_the_trials_of_a_burst) {
+  begin_warily(1);
+  for (int i = 0; i < 50; ++i) ask("lengthy");
+  ask("short");
+  int jobs = 0;
+  for (; answered_.empty(); ++jobs) lanes_.finish(0);
+  EXPECT_EQ(answered_, (Answers{"short"}));
+  EXPECT_LE(jobs, 3) << "of one read each";
+  finish_all();
+  EXPECT_EQ(answered_.size(), 51u);
+}
+
 TEST_F(Trials, lengthy_reads_leave_the_last_lane_to_short_ones) {
   begin_warily(ManualLanes::kLanes);
   for (int i = 0; i < 10; ++i) {
@@ -232,6 +244,7 @@ TEST_F(Trials, a_lengthy_read_that_nobody_wants_gets_no_lane) {
   ask("lengthy 1");
   ask("lengthy 2");
   ask("lengthy 3", {.demand = demand});
+  lanes_.finish(0);
   lanes_.finish(0);
   lanes_.finish(0);
   demand->end();
@@ -256,6 +269,7 @@ TEST_F(Trials, the_time_of_a_read_runs_while_it_waits_for_a_lane) {
   pool_->query(writer.take(), {}, {}, [&](const Result<Answer>& answer) {
     error = std::get<sql::SqlError>(answer.value().result.statements.at(0).outcome).text;
   });
+  lanes_.finish(0);
   lanes_.finish(0);
   lanes_.finish(0);
   EXPECT_EQ(error, "");

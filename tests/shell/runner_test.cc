@@ -68,6 +68,14 @@ TEST(Runner, a_script_may_begin_with_a_mark_and_must_be_utf8) {
   EXPECT_TRUE(world.server.asked().empty());
 }
 
+TEST(Runner, a_strong_read_goes_where_it_ends_with_its_connection) {
+  ShellWorld world(says(kRows));
+  world.run(".consistency strong\nSELECT 1;\nDELETE FROM t;");
+  ASSERT_EQ(world.server.asked().size(), 2U);
+  EXPECT_EQ(world.server.asked().at(0).line(), "POST /db/query?level=strong HTTP/1.1");
+  EXPECT_EQ(world.server.asked().at(1).line(), "POST /db/request?level=strong HTTP/1.1");
+}
+
 TEST(Runner, bail_stops_at_the_first_error) {
   Settings settings;
   settings.bail = true;
