@@ -7,6 +7,7 @@
 #include "api/destination.h"
 #include "api/handler.h"
 #include "api/params.h"
+#include "api/piece_order.h"
 #include "api/url.h"
 #include "node/lifeline.h"
 
@@ -27,6 +28,7 @@ struct Context {
   node::Lifeline life;
   Destinations destinations = {};
   std::uint64_t loads = 0;  // that began to come in pieces
+  PieceOrder piece_order = {};
 
   [[nodiscard]] bool leads() const { return node.core().role() == raft::Role::leader; }
 };

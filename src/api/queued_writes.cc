@@ -159,6 +159,21 @@ void write_batch(Context& context, ExchangePtr exchange, std::string command) {
       }));
 }
 
+void write_in_order(Context& context, ExchangePtr exchange, std::string command) {
+  constexpr Duration kOvertakenWait = milliseconds(200);
+  const auto piece = wire::piece_in(command);
+  if (!piece) return write_batch(context, std::move(exchange), std::move(command));
+  const PieceOrder::Place place{std::string(piece->load), piece->offset,
+                                piece->offset + piece->bytes};
+  auto propose = [&context, asked = std::move(exchange), bytes = std::move(command)]() mutable {
+    write_batch(context, std::move(asked), std::move(bytes));
+  };
+  if (context.piece_order.pass(place, std::move(propose))) return;
+  context.options.turns->at(
+      context.clock.now() + kOvertakenWait,
+      context.life.guard([&context, place] { context.piece_order.give_up(place); }));
+}
+
 void serve_batch(Context& context, ExchangePtr exchange) {
   if (!context.leads()) return exchange->responder.answer(empty_response(kMisdirected));
   const auto command = std::make_shared<std::string>(std::move(exchange->request.body));
@@ -170,6 +185,8 @@ void serve_batch(Context& context, ExchangePtr exchange) {
         if (!is_authorized(context, asked->request, *needed))
           return asked->responder.answer(
               text_response(401, "not authorized: the leader has users, and this node no -auth"));
+        if (*needed == Permission::load)
+          return write_in_order(context, std::move(asked), std::move(*command));
         write_batch(context, std::move(asked), std::move(*command));
       });
 }

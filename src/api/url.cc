@@ -19,21 +19,22 @@ std::unexpected<Error> bad_escape(std::string_view text) {
 Result<std::string> unescape(std::string_view text, bool plus_is_space) {
   const auto stands_for_itself = [=](char c) { return c != '%' && (c != '+' || !plus_is_space); };
   if (std::ranges::all_of(text, stands_for_itself)) return std::string(text);
-  std::string out;
-  out.reserve(text.size());
+  std::string out(text.size(), '\0');
+  char* next = out.data();
   for (std::size_t at = 0; at < text.size(); ++at) {
     if (text[at] == '+' && plus_is_space) {
-      out += ' ';
+      *next++ = ' ';
     } else if (text[at] == '%') {
       const int high = at + 1 < text.size() ? hex_digit(text[at + 1]) : -1;
       const int low = at + 2 < text.size() ? hex_digit(text[at + 2]) : -1;
       if (high < 0 || low < 0) return bad_escape(text.substr(at));
-      out += static_cast<char>(high * 16 + low);
+      *next++ = static_cast<char>(high * 16 + low);
       at += 2;
     } else {
-      out += text[at];
+      *next++ = text[at];
     }
   }
+  out.resize(static_cast<std::size_t>(next - out.data()));
   return out;
 }
 

@@ -40,6 +40,14 @@ std::uint64_t body_bytes_by_limits() {
   return address_limit() / 16;
 }
 
+std::string doubt_about_limits() {
+  // Stacks and heaps that are hardly used, what one entry may hold, and entries on their way.
+  constexpr std::uint64_t kNeededBytes = 1u << 30;
+  if (address_limit() >= kNeededBytes) return "";
+  return "ulimit allows " + std::to_string(address_limit() >> 20) +
+         " MiB of addresses: with less than 1024 a heavy write may end this node, at each start";
+}
+
 std::uint64_t memory_for_clients(std::uint64_t machine) {
   return std::max(machine / 4, kClientsMin);
 }

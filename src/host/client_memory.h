@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 namespace lockstep::host {
 
@@ -11,6 +12,9 @@ std::uint64_t machine_memory();
 // The longest body that leaves room, under a limit of addresses (ulimit -v), for the copies that a
 // write takes on its way into the database, and for the node itself. Beyond it an allocation fails.
 std::uint64_t body_bytes_by_limits();
+
+// What to tell the operator if `ulimit` leaves less than a node needs at its worst; else "".
+std::string doubt_about_limits();
 
 // A quarter of that, at least 256 MiB.
 std::uint64_t memory_for_clients(std::uint64_t machine);

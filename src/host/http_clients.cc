@@ -8,6 +8,7 @@
 
 #include "host/http_session.h"
 #include "host/loop.h"
+#include "host/memory_reserve.h"
 
 namespace lockstep::host {
 
@@ -18,7 +19,8 @@ constexpr Duration kWatchInterval = milliseconds(25);
 constexpr Duration kTimeForBody = seconds(1);
 // So many are looked at for one that may go: that is done for each new connection.
 constexpr std::ptrdiff_t kLookedAtMax = 256;
-constexpr std::uint64_t kWorthWhileBytes = 4u << 20;
+constexpr Duration kTimeForMemory = seconds(5);
+constexpr std::uint64_t kWorthWhileBytes = 64u << 10;
 
 }  // namespace
 
@@ -52,6 +54,8 @@ void HttpClients::next_in_line() {
   loop.post([weak = weak_from_this()] {
     const auto self = weak.lock();
     if (!self || self->line_.empty()) return;
+    self->line_stands_ = self->lacks_memory();
+    if (self->line_stands_) return;
     std::exchange(self->line_.front(), nullptr)->read_now();
     // Legal: that closed them all.
     if (!self->line_.empty()) self->line_.pop_front();
@@ -59,20 +63,39 @@ void HttpClients::next_in_line() {
   });
 }
 
-void HttpClients::give_memory_back() {
-  const std::uint64_t before = held_;
-  shed_to(before / 2);
-  if (before - held_ >= kWorthWhileBytes) return;
-  for (const auto& session : all({Doing::waiting}))
-    if (loop.now() - session->asked_at() >= kTimeForBody) session->close();
+bool HttpClients::lacks_memory() {
+  if (short_since_) return true;
+  if (!options.memory || !memory_is_short()) return false;
+  short_since_ = loop.now();
+  watch_memory();
+  return true;
 }
 
-void HttpClients::shed_to(std::uint64_t bytes) {
+void HttpClients::watch_memory() {
+  loop.at(loop.now() + kWatchInterval, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self) return;
+    if (!look_at_memory()) {
+      self->short_since_.reset();
+      if (std::exchange(self->line_stands_, false)) self->next_in_line();
+      return;
+    }
+    self->shed_to(self->held_ / 2, kWorthWhileBytes);
+    const TimePoint long_ago = self->loop.now() - kTimeForMemory;
+    if (*self->short_since_ <= long_ago)
+      for (const auto& session : self->all({Doing::waiting}))
+        if (session->asked_at() <= long_ago) session->close();
+    self->watch_memory();
+  });
+}
+
+void HttpClients::shed_to(std::uint64_t bytes, std::uint64_t least) {
   while (held_ > bytes) {
-    if (HttpSession* const asking = longest(Doing::sending)) {
+    if (HttpSession* const asking = longest(Doing::sending);
+        asking != nullptr && asking->held() >= least) {
       asking->turn_away();
     } else if (HttpSession* const taking = longest(Doing::taking);
-               taking != nullptr && taking->held() > 0) {
+               taking != nullptr && taking->held() > least) {
       // Not one that was just turned away, and is yet to be told.
       taking->close();
     } else {

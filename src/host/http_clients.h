@@ -10,6 +10,7 @@
 #include <initializer_list>
 #include <list>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "api/audit.h"
@@ -79,10 +80,11 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   void read_in_turn(std::shared_ptr<HttpSession> session);
   // Ends requests that are being sent, the longest first, then answers that are being taken, until
   // what is held fits.
-  void make_room() { shed_to(may_hold()); }
-  // The machine has no more memory: likewise, until half as much is held; and where that is nothing
-  // to speak of, those go that have waited for their answer for a second or longer.
-  void give_memory_back();
+  void make_room() { shed_to(may_hold(), 0); }
+  // The machine is short of memory (host/memory_reserve.h): nobody is to be accepted, and whoever
+  // is to be read stands in line. Meanwhile half of what is held is ended likewise, again and
+  // again; and if that does not help, so is what has waited long for its answer.
+  [[nodiscard]] bool lacks_memory();
   // The connection that may go for another: which has asked for nothing for the longest time, or
   // has been sending the header of its request, or else has sent the least of a body that takes
   // long; of the last two, among those that began first. Null: there is none.
@@ -108,7 +110,9 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   [[nodiscard]] std::uint64_t may_hold() const {
     return options.memory ? options.memory->left_for_connections() : options.held_bytes_max;
   }
-  void shed_to(std::uint64_t bytes);
+  // Nobody who holds less than `least`.
+  void shed_to(std::uint64_t bytes, std::uint64_t least);
+  void watch_memory();
   void next_in_line();
   void watch_waiting();
   void find_departed();
@@ -120,6 +124,8 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   std::size_t connected_ = 0;
   std::uint64_t held_ = 0;
   bool watching_ = false;
+  std::optional<TimePoint> short_since_;  // of memory
+  bool line_stands_ = false;              // for that
   std::deque<std::shared_ptr<HttpSession>>
       line_;  // to be read; the first may be null, and is being
 };

@@ -65,6 +65,8 @@ Result<std::unique_ptr<HttpPorts>> HttpPorts::open(Loop& loop, LogSink& log, con
                                                    std::size_t connections_max, api::Audit* audit,
                                                    HttpServer::Handle handle) {
   std::unique_ptr<HttpPorts> ports(new HttpPorts);
+  if (const std::string doubt = doubt_about_limits(); !doubt.empty())
+    log.write(LogLevel::warning, "node", doubt);
   ports->budget_ = std::make_shared<sql::MemoryBudget>(config.max_memory);
   TRY_ASSIGN(ports->credentials_, open_credentials(log, config));
   TRY_ASSIGN(const HostPort address, parse_host_port(config.http_addr));

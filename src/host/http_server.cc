@@ -125,6 +125,7 @@ void HttpServer::State::listen(Door& door) {
 
 void HttpServer::State::accept(Door& door) {
   for (int i = 0; i < kAcceptsPerTurn; ++i) {
+    if (clients->lacks_memory()) return pause(door);
     HttpSession* const other = clients->full() ? clients->dispensable() : nullptr;
     if (clients->full() && other == nullptr) return pause(door);
     if (door.secure && secure->handshakes.under_way() >= 2 * pending_max)
@@ -196,11 +197,12 @@ void HttpServer::State::sweep() {
     if (cancelled) return;
     self->clients->loop.begin_turn();
     self->clients->close_silent();
-    if (self->clients->options.memory && memory_was_short()) {
-      self->log.write(LogLevel::warning, "http",
-                      "the machine refuses memory: clients that hold the most are sent away");
-      self->clients->give_memory_back();
-    }
+    if (self->clients->lacks_memory())
+      self->log.write(
+          LogLevel::warning, "http",
+          "the machine refuses memory: clients wait, and those that hold the most are sent away");
+    else if (self->clients->options.memory)
+      (void)look_at_memory();
     self->sweep();
   });
 }

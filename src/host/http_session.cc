@@ -128,7 +128,8 @@ std::size_t HttpSession::bytes_so_far() const {
 
 void HttpSession::read() {
   reading_ = true;
-  if (body_rest_ || bytes_so_far() >= kLongBytes) return clients_->read_in_turn(shared_from_this());
+  if (body_rest_ || bytes_so_far() >= kLongBytes || clients_->lacks_memory())
+    return clients_->read_in_turn(shared_from_this());
   read_now();
 }
 
@@ -139,8 +140,11 @@ void HttpSession::read_now() {
   if (turned_away_ || ends) return came(0, /*fails=*/false);
   const std::size_t usual = std::clamp(bytes_so_far() / 4, kReadBytesMin, kReadBytesMax);
   const std::size_t want = body_rest_ ? kReadBytesMax : usual;
+  char* room = nullptr;
+  if (!if_there_is_memory([&] { room = connection_->buffer.prepare(want); }))
+    return came(0, /*fails=*/true);
   connection_->stream.async_read_some(
-      asio::buffer(connection_->buffer.prepare(want), want),
+      asio::buffer(room, want),
       connection_->in_place([self = shared_from_this()](const error_code& error, std::size_t size) {
         self->came(size, error.failed());
       }));

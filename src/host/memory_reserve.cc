@@ -4,6 +4,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstdio>
@@ -15,30 +17,42 @@
 namespace lockstep::host {
 namespace {
 
-// Never touched: it takes addresses, and no memory.
-constexpr std::size_t kReserveBytes = 32u << 20;
+// Never touched: it takes addresses, and no memory. In parts, as others may take what is given up.
+constexpr std::size_t kReservePartBytes = 4u << 20;
+constexpr std::size_t kReserveParts = 10;
 constexpr std::chrono::milliseconds kMemoryPause{10};
 constexpr std::chrono::seconds kMemoryPatience{30};
+constexpr std::chrono::seconds kReservePatience{3};
 
-constinit std::atomic<void*> reserve = nullptr;
-constinit std::atomic<bool> was_short = false;
+constinit std::array<std::atomic<void*>, kReserveParts> reserve{};
+constinit std::atomic<bool> is_short = false;
+constinit std::atomic<bool> was_refused = false;  // since the last look
 constinit thread_local bool may_use_reserve = false;
 constinit thread_local int scopes_that_may_fail = 0;
 
-void take_reserve() {
-  if (reserve.load() != nullptr) return;
-  void* const pages =
-      ::mmap(nullptr, kReserveBytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  if (pages != MAP_FAILED) reserve.store(pages);
+// False: not all of it is there.
+bool take_reserve() {
+  return std::ranges::all_of(reserve, [](std::atomic<void*>& part) {
+    if (part.load() != nullptr) return true;
+    void* const pages = ::mmap(nullptr, kReservePartBytes, PROT_READ | PROT_WRITE,
+                               MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (pages != MAP_FAILED) part.store(pages);
+    return pages != MAP_FAILED;
+  });
+}
+
+bool give_up_a_part() {
+  return std::ranges::any_of(reserve, [](std::atomic<void*>& part) {
+    void* const pages = part.exchange(nullptr);
+    return pages != nullptr && ::munmap(pages, kReservePartBytes) == 0;
+  });
 }
 
 void on_no_memory() {
   using Clock = std::chrono::steady_clock;
-  was_short.store(true);
-  if (void* const pages = may_use_reserve ? reserve.exchange(nullptr) : nullptr) {
-    (void)::munmap(pages, kReserveBytes);
-    return;
-  }
+  was_refused.store(true);
+  is_short.store(true);
+  if (may_use_reserve && give_up_a_part()) return;
   // Who is back at once has been refused the same again.
   thread_local Clock::time_point since;
   thread_local Clock::time_point woke;
@@ -65,7 +79,7 @@ class ReserveKeeper final : public MemoryKeeper {
 }  // namespace
 
 void keep_memory_reserve() {
-  take_reserve();
+  (void)take_reserve();
   static ReserveKeeper keeper;
   set_memory_keeper(keeper);
   (void)CRYPTO_set_mem_functions(
@@ -80,10 +94,19 @@ void let_use_memory_reserve() {
   may_use_reserve = true;
 }
 
-bool memory_was_short() {
-  if (was_short.exchange(false)) return true;
-  take_reserve();
-  return false;
+bool memory_is_short() {
+  return is_short.load(std::memory_order_relaxed);
+}
+
+bool look_at_memory() {
+  static std::chrono::steady_clock::time_point refused_at;
+  const auto now = std::chrono::steady_clock::now();
+  const bool is_refused = was_refused.exchange(false);
+  if (is_refused) refused_at = now;
+  // It may never be whole again: what is free in the middle of a heap keeps its addresses.
+  const bool lacks = (!take_reserve() && now < refused_at + kReservePatience) || is_refused;
+  is_short.store(lacks);
+  return lacks;
 }
 
 std::thread start_thread_when_possible(const std::function<void()>& body) {

@@ -15,9 +15,11 @@ namespace lockstep::host {
 void keep_memory_reserve();
 // The calling thread may use it up.
 void let_use_memory_reserve();
-// Whether somebody has lacked memory since the last call. If not, the reserve is taken again.
-// Strand.
-[[nodiscard]] bool memory_was_short();
+// Somebody has had to wait, and look_at_memory() has not found that over yet. Any thread.
+[[nodiscard]] bool memory_is_short();
+// Takes again what is missing of the reserve. Whether memory is still short: somebody was refused
+// since the last look, or lately and the reserve is not whole. Strand.
+bool look_at_memory();
 // A new thread; waits likewise for the memory of its stack.
 std::thread start_thread_when_possible(const std::function<void()>& body);
 

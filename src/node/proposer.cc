@@ -48,7 +48,7 @@ Answer made_up_answer(const raft::Proposal& proposal, LogIndex index) {
 }  // namespace
 
 Proposer::Proposer(env::Env env, Options options, Rng rng, Consensus& consensus,
-                   std::function<wire::Room()> room)
+                   std::function<wire::Room(std::string_view)> room)
     : env_(env),
       options_(options),
       rng_(rng),
@@ -66,7 +66,8 @@ void Proposer::write(std::string command, AnswerFn done) {
   // Stamps never go back while this node leads, whatever the wall clock does.
   last_stamp_ =
       LOCKSTEP_BUG(stamps_go_back) ? env_.clock.wall() : std::max(last_stamp_, env_.clock.wall());
-  wire::stamp_command(command, {last_stamp_, rng_.next(), consensus_.foreign_keys(), room_()});
+  wire::stamp_command(command,
+                      {last_stamp_, rng_.next(), consensus_.foreign_keys(), room_(command)});
   bytes_ += command.size();
   queue_.push_back({{++last_id_, Blob(std::move(command))}, std::move(done)});
   CHECK(last_id_ < kIdLimit);

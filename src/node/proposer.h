@@ -34,9 +34,9 @@ class Proposer {
     Duration settle_timeout{};
   };
 
-  // `room`: what an entry proposed now may take of the disk.
+  // `room`: what this command, proposed now, may take of the disk.
   Proposer(env::Env env, Options options, Rng rng, Consensus& consensus,
-           std::function<wire::Room()> room);
+           std::function<wire::Room(std::string_view)> room);
 
   // `command` is a writer's command; it is stamped here. See Node::write.
   void write(std::string command, AnswerFn done);
@@ -88,7 +88,7 @@ class Proposer {
   const Options options_;
   Rng rng_;
   Consensus& consensus_;
-  const std::function<wire::Room()> room_;
+  const std::function<wire::Room(std::string_view)> room_;
   std::optional<Error> closed_;
   std::deque<Queued> queue_;
   std::vector<Queued> proposed_;  // with ids in a row; each until its accepted() or refused()

@@ -102,4 +102,15 @@ wire::Room Room::for_entry(std::uint64_t others) const {
           .writes_max = changed == 0 ? 0 : clamp(share)};
 }
 
+wire::Room Room::for_piece() const {
+  std::vector<wire::Room> all{own_};
+  for (const auto& member : consensus_.core().membership().members) {
+    if (member.id == self_) continue;
+    const auto* entry = directory_.reachable(member.id) ? directory_.find(member.id) : nullptr;
+    all.push_back(entry != nullptr ? entry->room : wire::Room{.writes_max = 1});
+  }
+  return {.pages_max = for_entry(0).pages_max,
+          .writes_max = of_quorum(all, &wire::Room::writes_max, all.size())};
+}
+
 }  // namespace lockstep::node

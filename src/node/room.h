@@ -39,6 +39,9 @@ class Room {
   // them: an entry that only the rest of the cluster could not carry out is worth carrying out.
   // `others` are on their way to the same room.
   [[nodiscard]] wire::Room for_entry(std::uint64_t others) const;
+  // For a piece of a file, whose `writes_max` says whether it may be loose (sql/staged_pieces.h):
+  // that is what *every* member has room for, and nothing while one of them does not answer.
+  [[nodiscard]] wire::Room for_piece() const;
 
  private:
   void look();

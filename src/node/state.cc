@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "wire/staged_file.h"
 
 namespace lockstep::node {
 namespace {
@@ -84,7 +85,10 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
                  .recover_members = options.recover_members.value_or(raft::Membership{})},
                 *log, *vote, storage.recovered, consensus_listener()),
       proposer(env, proposer_options(options), rng.derive("stamps"), consensus,
-               [this] { return room.for_entry(proposer.waiting()); }),
+               [this](std::string_view command) {
+                 return wire::piece_in(command) ? room.for_piece()
+                                                : room.for_entry(proposer.waiting());
+               }),
       comparison(env, options.self, run_number(rng), options.hash_mark, consensus,
                  {.damaged = [this](std::string why) { condemn(std::move(why)); },
                   .doubt_changed =

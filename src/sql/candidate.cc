@@ -82,10 +82,10 @@ Candidate::Candidate(std::string_view file, Connection& like, std::uint64_t seed
   meter_.start(kMemoryBytesMax);
 }
 
-Candidate::Candidate(std::uint64_t bytes, Connection& like, std::uint64_t seed)
+Candidate::Candidate(FileSize size, Connection& like, std::uint64_t seed)
     : in_file_(true), chance_{.rng = Rng(seed)}, db_(nullptr, sqlite3_close) {
   if (!open(kCandidateName, SQLITE_OPEN_PRIVATECACHE, like)) return;
-  budget_.start(steps_for(bytes), kGranularity);
+  budget_.start(steps_for(size.bytes), kGranularity);
   sqlite3_progress_handler(handle(), kGranularity, &StepBudget::on_step, &budget_);
   // Whoever finds a mistake gives all of it up: nothing has to be undone.
   CHECK(sqlite3_db_config(handle(), SQLITE_DBCONFIG_DEFENSIVE, 0, nullptr) == SQLITE_OK);
@@ -93,7 +93,9 @@ Candidate::Candidate(std::uint64_t bytes, Connection& like, std::uint64_t seed)
   ask("PRAGMA journal_mode=OFF", ignored);
   CHECK(sqlite3_db_config(handle(), SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr) == SQLITE_OK);
   // Looked at by the way, its pages are read in their order; fully, each index in that of its rows.
-  ask(bytes > kCheckedFully ? "PRAGMA cache_size=200" : "PRAGMA cache_size=2000", ignored);
+  const std::uint32_t pages = (size.bytes > kCheckedFully ? 200 : 2000) * kPageBytes /
+                              std::max(kPageBytes, size.page_bytes);
+  ask(("PRAGMA cache_size=" + std::to_string(pages)).c_str(), ignored);
   meter_.leave_out(lockstep_sqlite3_main_cache(handle()));
   meter_.start(kMemoryBytesMax);
 }

@@ -13,6 +13,7 @@
 
 #include "sql/authorizer.h"
 #include "sql/connection.h"
+#include "sql/file_header.h"
 #include "sql/functions.h"
 #include "sql/meter.h"
 #include "sql/step_budget.h"
@@ -50,8 +51,8 @@ class Candidate {
   // `like` is the connection of the entry, entered; it outlives this. It is not open if memory is
   // not enough.
   Candidate(std::string_view file, Connection& like, std::uint64_t seed);
-  // The same of a file of so many bytes that the VFS of `like` has as kCandidateName.
-  Candidate(std::uint64_t bytes, Connection& like, std::uint64_t seed);
+  // The same of a file of this size that the VFS of `like` has as kCandidateName.
+  Candidate(FileSize size, Connection& like, std::uint64_t seed);
   Candidate(const Candidate&) = delete;
   Candidate& operator=(const Candidate&) = delete;
 

@@ -3,6 +3,7 @@
 #include <sqlite3.h>
 #include <sqlite3_work.h>
 
+#include <algorithm>
 #include <bit>
 
 #include "base/check.h"
@@ -40,14 +41,19 @@ std::string check(Candidate& candidate, bool quick) {
   return problem;
 }
 
-// Makes it what a database of ours is, if it is not.
-std::string adapt(Candidate& candidate, std::uint32_t page_bytes) {
+// Makes it what a database of ours is, if it is not. With other pages it may become many times as
+// long, and stands twice in temporary files, which a writer keeps in memory where the disk is full:
+// so it has no more than `pages_left`; nullopt: any number.
+std::string adapt(Candidate& candidate, Vfs& vfs, std::uint32_t page_bytes,
+                  std::optional<std::uint64_t> pages_left) {
   std::string problem;
   if (candidate.ask("PRAGMA auto_vacuum", problem) == "0" && page_bytes == kPageBytes)
     return problem;
   candidate.ask("PRAGMA auto_vacuum=0", problem);
   candidate.ask("PRAGMA page_size=4096", problem);
+  if (pages_left) vfs.limit_temp_files(2 * *pages_left * kPageBytes);
   candidate.vacuum(problem);
+  vfs.limit_temp_files(~std::uint64_t{0});
   return problem;
 }
 
@@ -75,6 +81,12 @@ std::optional<std::string> refused_file(std::string_view bytes) {
   return std::nullopt;
 }
 
+Result<std::optional<std::uint64_t>> pages_left_by(Connection& connection, const wire::Room& room) {
+  if (room.pages_max == 0) return std::nullopt;
+  TRY_ASSIGN(const std::string now, connection.value_of("PRAGMA page_count"));
+  return room.pages_max - std::min<std::uint64_t>(room.pages_max, std::stoull(now));
+}
+
 namespace {
 
 // The machine's failure, and no answer.
@@ -88,8 +100,9 @@ Result<CommandResult> take_over(Connection& connection, Candidate& candidate, Fi
                                 std::uint64_t refused_before) {
   // SQLite would read zeros there, and find no fault with them in the middle of a value.
   if (size.bytes % size.page_bytes != 0) return refusal(kCutShort);
+  TRY_ASSIGN(const auto pages_left, pages_left_by(connection, command.room));
   std::string problem = check(candidate, size.bytes > kCheckedFully);
-  if (problem.empty()) problem = adapt(candidate, size.page_bytes);
+  if (problem.empty()) problem = adapt(candidate, connection.vfs(), size.page_bytes, pages_left);
   if (problem.empty()) problem = carry_answers(connection.handle(), candidate.handle(), at);
   // Our own answers could not be read: damage, which is mended, and no answer either.
   if (connection.is_fatal(SQLITE_OK)) return std::unexpected(connection.failure());
@@ -107,7 +120,7 @@ Result<CommandResult> take_over(Connection& connection, Candidate& candidate, Fi
 Result<CommandResult> take_over_file(Connection& connection, FileSize size,
                                      const wire::Command& command, LogIndex at,
                                      std::uint64_t refused_before) {
-  Candidate candidate(size.bytes, connection, command.seed);
+  Candidate candidate(size, connection, command.seed);
   if (!candidate.is_open())
     return refused_allocations() == refused_before ? std::unexpected(connection.failure())
                                                    : no_memory();

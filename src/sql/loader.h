@@ -21,6 +21,9 @@ namespace lockstep::sql {
 // Why the bytes cannot be a database file, as far as its beginning and its length tell.
 std::optional<std::string> refused_file(std::string_view bytes);
 
+// By how many pages the connection's database may still grow; nullopt: by any number.
+Result<std::optional<std::uint64_t>> pages_left_by(Connection& connection, const wire::Room& room);
+
 // Of kind `load`, or `stage` with a wire::StagedFile.
 // Precondition: the connection is a loner in no transaction. The result: no statement, or an error.
 // `at`: of the entry. `loose` is only read.

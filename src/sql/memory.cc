@@ -34,9 +34,7 @@ Header* header_of(void* memory) {
 }
 
 void* memory_of(Header* header) {
-  if (header != nullptr) return header + 1;
-  ++watch().refused;
-  return nullptr;
+  return header == nullptr ? nullptr : header + 1;
 }
 
 // A query is told that there is none, and tells its client; an entry has nobody to tell.
@@ -46,7 +44,10 @@ Header* ask_machine(Header* old, std::uint32_t bytes) {
     void* const got = old == nullptr ? std::malloc(size) : std::realloc(old, size);
     if (got != nullptr) return static_cast<Header*>(got);
     const Meter* const meter = Meter::in_force();
-    if ((meter != nullptr && meter->is_of_read()) || !wait_for_memory()) return nullptr;
+    if (meter != nullptr && meter->is_of_read()) return nullptr;
+    if (wait_for_memory()) continue;
+    ++watch().refused;
+    return nullptr;
   }
 }
 

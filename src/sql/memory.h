@@ -14,7 +14,8 @@ inline constexpr int kAllocationBytesMax = 1 << 30;
 
 // Once per process, before SQLite is initialised.
 void watch_allocations();
-// How often so far the machine refused SQLite memory, on any lane.
+// How often so far the machine refused SQLite memory, on any lane, but for reads, which say so
+// themselves.
 std::uint64_t refused_allocations();
 
 }  // namespace lockstep::sql

@@ -53,9 +53,8 @@ std::uint64_t unsigned_at(sqlite3_stmt* statement, int column) {
 
 // Whether the database may still grow by so many pages.
 Result<bool> may_grow(Connection& connection, std::uint64_t pages, const wire::Room& room) {
-  if (room.pages_max == 0) return true;
-  TRY_ASSIGN(const std::string now, connection.value_of("PRAGMA page_count"));
-  return std::stoull(now) + pages <= room.pages_max;
+  TRY_ASSIGN(const auto left, pages_left_by(connection, room));
+  return !left || pages <= *left;
 }
 
 constexpr char kNoRoom[] = "database or disk is full: no room for the file";
@@ -179,8 +178,11 @@ Result<bool> StagedPieces::take_loose(const wire::Command& command) {
   TRY_ASSIGN(const Newest last, newest());
   if (last.load != piece->load || last.end != piece->offset || last.is_over_at(command.stamp))
     return false;
-  // The log keeps them meanwhile. They become rows while there is still room for all three.
+  // Until the file is loaded a loose piece stands on each disk up to four times, for the log keeps
+  // it: who has no room for that could neither go on nor make any. (The room that entries name is
+  // half of a disk's.)
   const std::uint64_t end = piece->offset + piece->bytes;
+  if (command.room.writes_max != 0 && command.room.writes_max < 3 * pages_for(end)) return false;
   TRY_ASSIGN(const bool has_room, may_grow(connection_, 2 * pages_for(end), command.room));
   std::string room;
   const auto plain = wire::unpack(*piece, room);

@@ -111,6 +111,8 @@ class Vfs {
 
   [[nodiscard]] const char* name() const { return name_.c_str(); }
   void set_time(WallTime now) { now_ = now; }
+  // From now on, instead of what it was made with.
+  void limit_temp_files(std::uint64_t bytes) { temp_room_.bytes_max = bytes; }
   // See DatabaseOptions::asked_chance.
   void watch_time(bool* asked) { asked_ = asked; }
   // What a reader's `VACUUM INTO 'copy'` has written, until the next one or drop_copy().

@@ -98,4 +98,12 @@ std::optional<StagedStep> staged_step(const Command& command) {
   return in.complete() ? std::optional(step) : std::nullopt;
 }
 
+std::optional<StagedPiece> piece_in(std::string_view bytes) {
+  if (!is_of_kind(bytes, CommandKind::stage)) return std::nullopt;
+  const auto command = decode_command(bytes);
+  const auto step = command ? staged_step(*command) : std::nullopt;
+  if (!step || !std::holds_alternative<StagedPiece>(*step)) return std::nullopt;
+  return std::get<StagedPiece>(*step);
+}
+
 }  // namespace lockstep::wire

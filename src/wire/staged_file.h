@@ -45,5 +45,7 @@ Result<std::string_view> unpack(const StagedPiece& piece, std::string& room);
 std::string encode_staged(const StagedStep& step);
 // Nullopt: it is none of these.
 std::optional<StagedStep> staged_step(const Command& command);
+// Nullopt: these are not the bytes of a command that is a piece. Its views point into them.
+std::optional<StagedPiece> piece_in(std::string_view bytes);
 
 }  // namespace lockstep::wire

@@ -25,6 +25,7 @@ class StagedLoadDrama : public MemberDrama {
     copy_ = copied->body;
     ASSERT_GT(copy_.size(), 20'000u);
     ASSERT_TRUE(write(*world->leader(), 1, 8));
+    world->run_for(seconds(2));  // All have told of their disks.
   }
   void load(std::size_t machine) {
     answer_.reset();
@@ -64,6 +65,31 @@ TEST_F(StagedLoadDrama, through_any_node) {
     ASSERT_TRUE(write(i, 1, 8));
   }
   EXPECT_EQ(violation(), "");
+}
+
+// Frames overtake each other here; a piece that came too early would be an entry in vain.
+TEST_F(StagedLoadDrama, through_a_follower_each_piece_is_one_entry) {
+  begin_with_copy();
+  const LogIndex before = core(*world->leader()).last_index();
+  load(a_follower());
+  EXPECT_EQ(told(), kLoaded);
+  EXPECT_EQ(core(*world->leader()).last_index() - before, (copy_.size() + 149) / 150 + 1);
+}
+
+// Loose pieces keep its log from being compacted, and stand beside it.
+TEST_F(StagedLoadDrama, no_piece_is_loose_while_nobody_knows_a_members_disk) {
+  begin_with_copy();
+  const std::size_t leader = *world->leader();
+  world->crash(a_follower(), {.power = true, .loss = Loss::all}, seconds(100));
+  world->run_for(seconds(10));
+  load(leader);
+  until_ten_pieces();
+  const LogIndex pieces = core(leader).commit();
+  world->run_for(milliseconds(5));
+  world->machine(leader).as_step([](node::Node& node) { node.snapshot(0, [](Result<bool>) {}); });
+  ASSERT_TRUE(
+      until([&] { return answer_ || world->machine(leader).node().status().durable >= pieces; }));
+  EXPECT_FALSE(answer_) << "no durable point has passed a piece";
 }
 
 // Its pieces are sent again to the next one, and those that it had committed are there.

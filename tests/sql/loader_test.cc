@@ -87,6 +87,21 @@ TEST_F(Loader, pages_of_any_size_become_ours) {
   }
 }
 
+// Each key of this length takes a page of its own beside its tree.
+TEST_F(Loader, a_file_grows_by_other_pages_no_further_than_there_is_room) {
+  const std::string file = made_by_sqlite(
+      "PRAGMA page_size=65536; CREATE TABLE t(k PRIMARY KEY) WITHOUT ROWID; INSERT INTO t WITH "
+      "RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x+1 FROM c WHERE x<4000) SELECT "
+      "printf('%01005d',x) FROM c");
+  const auto pages = static_cast<std::uint32_t>(file.size() / 4096);
+  EXPECT_EQ(load(file, {.room = {.pages_max = pages + 20}}),
+            "error: cannot load the file: database or disk is full");
+  EXPECT_LT(rig.database->status().temp_bytes_most, 2 * (pages + 20) * 4096);
+  EXPECT_EQ(rig.query({"SELECT v FROM old"}), "v [] 1");
+  EXPECT_EQ(load(file, {.room = {.pages_max = 5 * pages}}), "");
+  EXPECT_GT(rig.database->status().pages, 3 * pages);
+}
+
 // UPDATEs of the schema table make what no statement would.
 std::string forged(const std::string& sql) {
   return made_by_sqlite(

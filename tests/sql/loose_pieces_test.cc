@@ -126,6 +126,15 @@ TEST_F(LoosePiecesTest, are_rows_from_the_start_where_room_is_short) {
   EXPECT_EQ(rig.batch({entries.back()}).front(), "");
 }
 
+TEST_F(LoosePiecesTest, are_rows_where_one_member_is_short_of_room) {
+  const auto pages = static_cast<std::uint32_t>(file.size() / 4096);
+  const auto entries = entries_of(file, "a", 30'000, {.writes_max = 2 * pages});
+  rig.batch({entries.begin(), entries.begin() + 2});
+  EXPECT_LT(status().settled, status().applied);
+  rig.batch({entries.begin() + 2, entries.end() - 1});
+  EXPECT_EQ(status().settled, status().applied);
+}
+
 // At each write of the disk in turn, of pieces that are put aside, that become rows, and of the
 // file that is adapted and loaded.
 TEST_F(LoosePiecesTest, are_as_they_were_when_the_disk_has_room_again) {
