@@ -120,10 +120,11 @@ $(status_of a runtime.longest_turn_cpu)"
 
 # --- instructions
 
-# counted OPTION...: load on a node that runs within callgrind; `each`: instructions a request,
-# `mallocs`: calls of malloc a request. Counts are the same on every machine, times are not.
-counted() {
-  local pid=${pid_of[a]} requests=3000
+# count REQUESTS OPTION...: load on a node that runs within callgrind; `total`: instructions, `calls`: of
+# malloc. Counts are the same on every machine, times are not.
+count() {
+  local pid=${pid_of[a]} requests=$1
+  shift
   rm -f "$work"/counts.*
   callgrind_control -z "$pid" &>/dev/null
   callgrind_control -i on "$pid" &>/dev/null
@@ -132,7 +133,7 @@ counted() {
   callgrind_control -d "$pid" &>/dev/null
   wait_for 20 grep -qs '^totals:' "$work"/counts.* || die "callgrind wrote no counts"
   # A function's name stands where its number is first used; a call is a line after its name.
-  read -r each mallocs < <(awk -v n="$requests" '
+  read -r total calls < <(awk '
     match($0, /^c?fn=\([0-9]+\)/) {
       id = substr($0, 1, RLENGTH); sub(/^c?fn=/, "", id)
       if (substr($0, RLENGTH + 1) == " malloc") malloc = id
@@ -140,7 +141,16 @@ counted() {
     }
     /^calls=/ && called == malloc { split($0, part, /[= ]/); calls += part[2] }
     /^totals:/ { total = $2 }
-    END { printf "%.0f %.1f\n", total / n, calls / n }' "$work"/counts.*)
+    END { printf "%.0f %.0f\n", total, calls }' "$work"/counts.*)
+}
+# counted OPTION...: `each`, `mallocs`: of one request. By the difference of two runs, for each of them
+# also connects and fills a table.
+counted() {
+  local total calls first first_calls
+  count 1000 "$@"
+  first=$total first_calls=$calls
+  count 5000 "$@"
+  each=$(calc "($total - $first) / 4000" 0) mallocs=$(calc "($calls - $first_calls) / 4000")
 }
 row_instructions() {
   command -v callgrind_control >/dev/null || die "valgrind is missing"

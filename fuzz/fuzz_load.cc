@@ -42,7 +42,7 @@ SoundFile made_by(const std::string& sql) {
   SoundFile file{.bytes = std::string(bytes, bytes + size), .places = {}};
   sqlite3_free(bytes);
   sqlite3_close(db);
-  file.places.resize(file.bytes.size() / kPageBytes);
+  file.places.resize((file.bytes.size() + kPageBytes - 1) / kPageBytes);
   for (std::size_t at = 0; at < file.bytes.size(); ++at) {
     const bool in_head = at < 112 || at % kPageBytes < 12;
     if (in_head || file.bytes.substr(at - 1, 4).find_first_not_of('\0') != std::string::npos)
@@ -72,7 +72,9 @@ std::vector<SoundFile> sound_files() {
               "; INSERT INTO sqlite_lockstep_keys(hash,key,request,stamp,entry,answer) "
               "VALUES(5,x'6b',6,7,8,x'01')"
               "; INSERT INTO sqlite_lockstep_load(at,load,bytes,stamp,packed) "
-              "VALUES(0,'l',9,2,x'03')")};
+              "VALUES(0,'l',9,2,x'03')"),
+      made_by("PRAGMA page_size=512; " + rows + unused),
+      made_by("PRAGMA page_size=8192; PRAGMA auto_vacuum=1; " + rows + unused)};
 }
 
 std::string load_of(std::string_view file) {

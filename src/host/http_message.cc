@@ -103,8 +103,9 @@ std::string_view reason_phrase(unsigned status) {
 
 void append_response_head(std::string& out, const api::Response& response,
                           const HeadOptions& options) {
+  using namespace std::string_view_literals;
   if (response.status == 200) {
-    out.append("HTTP/1.1 200 OK\r\n");
+    out.append("HTTP/1.1 200 OK\r\n"sv);
   } else {
     out += fmt::format("HTTP/1.1 {} {}\r\n", response.status, reason_phrase(response.status));
   }
@@ -113,16 +114,16 @@ void append_response_head(std::string& out, const api::Response& response,
   else
     out.append(options.common);
   append_headers(out, response.headers);
-  out.append("Date: ").append(options.date).append("\r\n");
+  out.append("Date: "sv).append(options.date).append("\r\n"sv);
   if (options.body_end == BodyEnd::content_length) {
-    out.append("Content-Length: ");
+    out.append("Content-Length: "sv);
     append_number(out, response.body.size());
-    out.append("\r\n");
+    out.append("\r\n"sv);
   }
-  if (options.body_end == BodyEnd::last_chunk) out.append("Transfer-Encoding: chunked\r\n");
-  if (!options.keep_alive) out.append("Connection: close\r\n");
-  if (options.keep_alive && options.http_1_0) out.append("Connection: keep-alive\r\n");
-  out.append("\r\n");
+  if (options.body_end == BodyEnd::last_chunk) out.append("Transfer-Encoding: chunked\r\n"sv);
+  if (!options.keep_alive) out.append("Connection: close\r\n"sv);
+  if (options.keep_alive && options.http_1_0) out.append("Connection: keep-alive\r\n"sv);
+  out.append("\r\n"sv);
 }
 
 // An assignment of an empty string would keep the room for the next one.
