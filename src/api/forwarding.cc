@@ -48,6 +48,10 @@ void undecided(Context& context, ExchangePtr exchange, const Error& error) {
     exchange->sent_again = true;
     return pass_on(context, std::move(exchange));
   }
+  // The leader waits for that as long as this node waits for the leader.
+  if (!exchange->is_write && error.code == Errc::timeout &&
+      context.node.applied().value < exchange->params.min_index)
+    return exchange->responder.answer(text_response(503, kMinIndexTimeout));
   // Where no statements are answered, the status alone says how it went.
   const bool has_results = exchange->destination->route->path.starts_with("/db/");
   auto verdict =

@@ -20,6 +20,7 @@ Response not_implemented(std::string_view what);
 inline constexpr unsigned kMisdirected = 421;
 
 inline constexpr std::string_view kLeaderNotFound = "leader not found";
+inline constexpr std::string_view kMinIndexTimeout = "timeout waiting for min_index";
 
 // What a client is told when the node could not do what it asked for.
 struct Verdict {

@@ -1,7 +1,6 @@
 // The three endpoints that take SQL. Each turns its request into a command and lets the node write
 // or read; what needs the leader elsewhere is passed on (forwarding.h).
 #include "api/statements.h"
-#include "base/no_memory.h"
 
 #include "api/aside.h"
 #include "api/dump_text.h"
@@ -11,6 +10,7 @@
 #include "api/queued_writes.h"
 #include "api/replies.h"
 #include "base/bugs.h"
+#include "base/no_memory.h"
 
 namespace lockstep::api {
 namespace {
@@ -180,7 +180,7 @@ void when_seen(Context& context, ExchangePtr exchange, Next next) {
   if (context.node.applied() >= least) return next(std::move(exchange));
   const Duration left = exchange->started + exchange->params.timeout - context.clock.now();
   if (left <= Duration::zero() || exchange->client_left())
-    return exchange->responder.answer(text_response(503, "timeout waiting for min_index"));
+    return exchange->responder.answer(text_response(503, kMinIndexTimeout));
   context.node.when_applied(least, std::min(left, kClientCheck),
                             context.life.guard([&context, exchange = std::move(exchange),
                                                 next = std::move(next)](bool applied) mutable {

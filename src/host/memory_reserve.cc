@@ -19,7 +19,9 @@ namespace {
 
 // Never touched: it takes addresses, and no memory. In parts, as others may take what is given up.
 constexpr std::size_t kReservePartBytes = 4u << 20;
-constexpr std::size_t kReserveParts = 10;
+constexpr std::size_t kReserveParts = 12;
+constexpr std::size_t kStrandsParts = 3;  // which no other thread gets
+constexpr std::chrono::milliseconds kLanePatience{500};
 constexpr std::chrono::milliseconds kMemoryPause{10};
 constexpr std::chrono::seconds kMemoryPatience{30};
 constexpr std::chrono::seconds kReservePatience{3};
@@ -41,8 +43,8 @@ bool take_reserve() {
   });
 }
 
-bool give_up_a_part() {
-  return std::ranges::any_of(reserve, [](std::atomic<void*>& part) {
+bool give_up_a_part(std::size_t kept) {
+  return std::any_of(reserve.begin() + kept, reserve.end(), [](std::atomic<void*>& part) {
     void* const pages = part.exchange(nullptr);
     return pages != nullptr && ::munmap(pages, kReservePartBytes) == 0;
   });
@@ -52,12 +54,17 @@ void on_no_memory() {
   using Clock = std::chrono::steady_clock;
   was_refused.store(true);
   is_short.store(true);
-  if (may_use_reserve && give_up_a_part()) return;
+  if (may_use_reserve && give_up_a_part(0)) return;
   // Who is back at once has been refused the same again.
   thread_local Clock::time_point since;
   thread_local Clock::time_point woke;
   const auto now = Clock::now();
   if (now - woke > 10 * kMemoryPause) since = now;
+  // It was not the clients, then: what is held may be waiting for this very thread.
+  if (now - since > kLanePatience && give_up_a_part(kStrandsParts)) {
+    woke = now;
+    return;
+  }
   if (now - since > kMemoryPatience) {
     std::fputs("fatal: the machine has given this node no more memory for half a minute\n", stderr);
     ::_exit(1);
@@ -104,7 +111,7 @@ bool look_at_memory() {
   const bool is_refused = was_refused.exchange(false);
   if (is_refused) refused_at = now;
   // It may never be whole again: what is free in the middle of a heap keeps its addresses.
-  const bool lacks = (!take_reserve() && now < refused_at + kReservePatience) || is_refused;
+  const bool lacks = is_refused || (!take_reserve() && now < refused_at + kReservePatience);
   is_short.store(lacks);
   return lacks;
 }

@@ -13,7 +13,8 @@ namespace lockstep::host {
 // Takes the reserve, and sets the process's MemoryKeeper. Before any thread exists, and before
 // OpenSSL is used.
 void keep_memory_reserve();
-// The calling thread may use it up.
+// The calling thread may use it up, and at once; others get most of it when they have waited in
+// vain.
 void let_use_memory_reserve();
 // Somebody has had to wait, and look_at_memory() has not found that over yet. Any thread.
 [[nodiscard]] bool memory_is_short();

@@ -31,6 +31,7 @@
 #include "host/https_client.h"
 #include "host/join_resolver.h"
 #include "host/loop.h"
+#include "host/memory_reserve.h"
 #include "host/node_life.h"
 #include "host/node_links.h"
 #include "host/posix_disk.h"
@@ -49,7 +50,7 @@ constexpr Duration kLastJobs = seconds(5);
 // A job cannot be ended half way, and a write of minutes would keep a node that has failed, or was
 // told to stop, from starting again. To end in the middle of one is as good as a crash.
 void end_soon(int exit_code) {
-  std::thread([exit_code] {
+  start_thread_when_possible([exit_code] {
     std::this_thread::sleep_for(kLastJobs);
     std::fputs("ending in the middle of a long job, which the log still has\n", stderr);
     std::_Exit(exit_code);
@@ -338,9 +339,10 @@ void Server::State::begin_stop(const std::string& why, bool leave_cluster) {
   });
 }
 
-// A read that is under way on a thread of the loop would keep it from ending.
+// A job that is under way on a thread of the loop would keep it from ending.
 void Server::State::end_loop() {
   if (life && life->node()) life->node()->end_reads();
+  end_soon(exit_code);
   loop.stop();
 }
 
@@ -389,7 +391,6 @@ int Server::run() {
   // Taking apart waits for jobs that are running, though not for long. Who has no time for that
   // sends another signal, which means what it always does from here on.
   state.signals.clear(error);
-  end_soon(state.exit_code);
   state.take_apart();
   return state.exit_code;
 }

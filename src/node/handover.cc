@@ -14,7 +14,9 @@ void Handover::begin(std::optional<NodeId> target, Done done) {
   done_ = std::move(done);
   ++attempt_;
   env_.turns.at(env_.clock.now() + patience_, life_.guard([this, attempt = attempt_] {
-    if (attempt == attempt_) answer(fail(Errc::timeout, "leadership transfer timeout"));
+    if (attempt != attempt_) return;
+    if (consensus_.core().role() != raft::Role::leader) return answer({});
+    answer(fail(Errc::timeout, "leadership transfer timeout"));
   }));
   consensus_.transfer(id_, std::move(target));
 }
@@ -25,8 +27,9 @@ void Handover::refused(const raft::Refused& refused) {
               : fail(Errc::invalid, "cannot find peer"));
 }
 
+// Who has waited for it is going to write next, and needs a leader for that.
 void Handover::status_changed() {
-  if (consensus_.core().role() != raft::Role::leader) answer({});
+  if (consensus_.core().role() != raft::Role::leader && consensus_.core().leader()) answer({});
 }
 
 void Handover::answer(Status status) {

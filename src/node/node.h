@@ -291,7 +291,7 @@ class Node {
 
   // Leader only: hands leadership to `target`, or to the most up-to-date voter. invalid: no such
   // voter, or none at all. not_leader. busy: a transfer is under way. timeout: it did not come
-  // about, and this node leads on.
+  // about, and this node leads on. Success once the next leader is known, or for long none is.
   void transfer_leadership(std::optional<NodeId> target,
                            std::move_only_function<void(Status)> done);
   // A snapshot now: durable point, checkpoint, and a log that keeps `keep` entries behind it (or as

@@ -35,7 +35,7 @@ Status indexes(Shell& shell, const Arguments& arguments) {
 Status schema(Shell& shell, const Arguments& arguments) {
   const std::string from =
       "FROM sqlite_master WHERE sql IS NOT NULL AND name NOT GLOB 'sqlite_lockstep_*'" +
-      like("tbl_name", arguments) + " ORDER BY tbl_name, type DESC, name";
+      like("tbl_name", arguments) + " ORDER BY tbl_name, type NOT IN ('table','view'), type, name";
   Settings& settings = shell.session().settings;
   if (settings.rqlite) return show_rows(shell, "SELECT sql " + from);
   const Mode mode = std::exchange(settings.look.mode, Mode::text);

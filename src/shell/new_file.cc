@@ -16,13 +16,18 @@ Result<NewFile> NewFile::create(const std::string& name, bool is_private) {
   const auto found = std::filesystem::status(name, problem);
   if (exists(found) && !is_regular_file(found))
     return fail(Errc::io, "cannot write " + name + ": it is no plain file");
-  const bool is_link = exists(found) && std::filesystem::is_symlink(name, problem);
+  const bool is_link = std::filesystem::is_symlink(name, problem);
+  if (is_link && !exists(found))
+    return fail(Errc::io, "cannot write " + name + ": it is a link that leads nowhere");
   const std::string path = is_link ? std::filesystem::canonical(name, problem).string() : name;
   std::FILE* file = std::fopen((path + ".part").c_str(), "we");
   if (file == nullptr)
     return fail(Errc::io, "cannot write " + path + ".part: " + std::strerror(errno));
   NewFile created(path, file);
-  if (is_private && ::fchmod(::fileno(file), S_IRUSR | S_IWUSR) != 0) return created.failure();
+  // Nobody is to read it who could not read the one before.
+  const auto mode = is_private ? S_IRUSR | S_IWUSR : static_cast<mode_t>(found.permissions());
+  if ((is_private || exists(found)) && ::fchmod(::fileno(file), mode) != 0)
+    return created.failure();
   return created;
 }
 

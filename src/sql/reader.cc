@@ -8,7 +8,6 @@
 #include "base/no_memory.h"
 #include "sql/backup.h"
 #include "sql/executor.h"
-#include "sql/memory.h"
 #include "sql/sql_text.h"
 
 namespace lockstep::sql {

@@ -79,6 +79,14 @@ TEST_F(HandlerTest, an_undecided_forward_is_told_and_never_repeated) {
 }
 
 // Scripts look at the status alone before they wipe a disk.
+TEST_F(HandlerTest, a_min_index_that_the_leader_waits_for_in_vain_is_told_as_such) {
+  start(Standing::follower);
+  script_.replies.push_back(fail(Errc::timeout, "timed out"));
+  const auto late = get("/db/query?q=A&min_index=999");
+  EXPECT_EQ(late.status, 503u);
+  EXPECT_EQ(late.body, "timeout waiting for min_index\n");
+}
+
 TEST_F(HandlerTest, an_undecided_removal_is_no_success) {
   start(Standing::follower);
   script_.membership_result = fail(Errc::not_leader, "");

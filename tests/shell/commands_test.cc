@@ -40,6 +40,18 @@ TEST(Commands, backup_and_dump_write_whole_files) {
   EXPECT_EQ(world.errors, "");
 }
 
+TEST(Commands, a_backup_is_as_private_as_the_file_that_it_replaces) {
+  namespace fs = std::filesystem;
+  ShellWorld world(node_with_files());
+  const std::string file = world.folder.write("x", "old");
+  fs::permissions(file, fs::perms::owner_read | fs::perms::owner_write);
+  EXPECT_EQ(world.run(".backup " + file), "backup file written successfully\n");
+  EXPECT_EQ(fs::status(file).permissions(), fs::perms::owner_read | fs::perms::owner_write);
+  fs::create_symlink("nowhere", world.folder.file("link"));
+  world.run(".backup " + world.folder.file("link"));
+  EXPECT_TRUE(world.errors.contains("leads nowhere")) << world.errors;
+}
+
 TEST(Commands, a_backup_that_breaks_off_leaves_the_old_file) {
   ShellWorld world([](const Asked&) {
     return std::string(

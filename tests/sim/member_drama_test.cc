@@ -358,5 +358,18 @@ TEST_F(MembersDrama, id_of_a_member_that_answers_is_taken) {
             "another id");
 }
 
+TEST_F(MemberDrama, who_waits_for_a_handover_finds_the_next_leader_known) {
+  begin(calm_swarm(), 1);
+  const std::size_t former = *world->leader();
+  std::optional<bool> knows_one;
+  world->machine(former).as_step([&](node::Node& node) {
+    node.transfer_leadership(std::nullopt, [&](const Status& status) {
+      knows_one = status && core(former).leader().has_value();
+    });
+  });
+  ASSERT_TRUE(until([&] { return knows_one.has_value(); }));
+  EXPECT_TRUE(*knows_one);
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim
