@@ -280,7 +280,7 @@ TEST_F(StorageDrama, leadership_is_handed_over_on_request) {
     node.transfer_leadership(NodeId{world->machine(target).name()},
                              [&](Status status) { outcome = std::move(status); });
   });
-  world->run_until([&] { return world->leader() == target; }, seconds(5));
+  world->run_until([&] { return outcome.has_value(); }, seconds(5));
   EXPECT_EQ(world->leader(), target);
   ASSERT_TRUE(outcome);
   EXPECT_TRUE(outcome->has_value());
