@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+
 #include "wire/staged_file.h"
 
 namespace lockstep::node {

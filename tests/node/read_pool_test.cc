@@ -213,14 +213,15 @@ TEST_F(Trials, a_short_read_overtakes_all_that_are_not) {
 
 TEST_F(Trials, a_short_read_does_not_wait_for_the_trials_of_a_burst) {
   begin_warily(1);
-  for (int i = 0; i < 50; ++i) ask("lengthy");
+  // More than three jobs of the usual size take.
+  for (int i = 0; i < 90; ++i) ask("lengthy");
   ask("short");
   int jobs = 0;
   for (; answered_.empty(); ++jobs) lanes_.finish(0);
   EXPECT_EQ(answered_, (Answers{"short"}));
   EXPECT_LE(jobs, 3) << "of one read each";
   finish_all();
-  EXPECT_EQ(answered_.size(), 51u);
+  EXPECT_EQ(answered_.size(), 91u);
 }
 
 TEST_F(Trials, lengthy_reads_leave_the_last_lane_to_short_ones) {
