@@ -43,14 +43,9 @@ loaded() {
     ((each <= more)) || more=$each
   done
 }
-row_load() {
+# loads WHAT: of $work/file, which is that.
+loads() {
   local round began restored took more most=0 restores=() loads=()
-  command -v sqlite3 >/dev/null || die "sqlite3 is missing"
-  database a "$megabytes"
-  serve a && await_ready a
-  backup "$work/file"
-  stop a TERM
-  rm -rf "${work:?}/a"
   for ((round = 0; round < (rounds + 1) / 2; round++)); do
     sync -f "$work"
     began=$(now_us)
@@ -66,9 +61,26 @@ row_load() {
     rm -rf "${work:?}/a"
   done
   took=$(median_of loads) restored=$(median_of restores)
-  figure load "$megabytes MB into one node: $took s (${loads[*]}); sqlite3's .restore and a sync take $restored s \
+  figure load "$megabytes MB of $1 into one node: $took s (${loads[*]}); sqlite3's .restore and a sync take $restored s \
 (${restores[*]})" "2 x" "$(verdict "$took <= 2 * $restored")"
   figure load "memory: at most $(mib "$most") MiB more" "64 MiB" "$(verdict "$most <= 65536")"
+}
+row_load() {
+  local took more
+  command -v sqlite3 >/dev/null || die "sqlite3 is missing"
+  # What costs most to check: eight thousand rows a megabyte, and an index.
+  sqlite3 "$work/file" "PRAGMA journal_mode=OFF; CREATE TABLE t(id INTEGER PRIMARY KEY, name, age, note);
+    INSERT INTO t SELECT value, 'user' || abs(random() % 100000000), value % 90,
+      printf('order %d of customer %d was shipped to warehouse %d on day %d', value, random(), value % 50, value % 365)
+      FROM generate_series(1, $megabytes * 8000); CREATE INDEX by_name ON t(name)" >/dev/null
+  loads "short rows"
+  database a "$megabytes"
+  unset 'http[a]' 'raft[a]'
+  serve a && await_ready a
+  backup "$work/file"
+  stop a TERM
+  rm -rf "${work:?}/a"
+  loads "random bytes"
   serve_three
   loaded a b c
   figure load "the same into three nodes on this disk: $took s, at most $(mib "$more") MiB more in each"

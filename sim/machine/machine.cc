@@ -2,14 +2,29 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
+#include "storage/log_format.h"
 
 namespace lockstep::sim {
 namespace {
 
 constexpr Duration kSlowSync = milliseconds(20);
+
+// Of a long batch the beginning is written last, and makes one of what stands behind it.
+std::string with_rest_of_batch(const SimDisk& disk, std::string_view file, std::uint64_t offset,
+                               std::string_view written) {
+  const auto segment = storage::decode_segment_header(written);
+  const std::size_t at = segment ? storage::segment_header_bytes(*segment) : 0;
+  const auto batch = storage::decode_batch_header(written.substr(std::min(at, written.size())));
+  std::string bytes(written);
+  if (!batch || at + storage::batch_bytes(*batch) <= written.size()) return bytes;
+  const std::string all = disk.contents(file).value_or("");
+  const std::size_t end = std::min(all.size(), offset + written.size());
+  return bytes + all.substr(end, at + storage::batch_bytes(*batch) - written.size());
+}
 
 // A node's own messages: part of the trace, as text only. The scrubber says nothing but what it
 // finds.
@@ -61,7 +76,7 @@ void Machine::watch_disk() {
     if (op == "write" && file == "db.sqlite-wal") host_.wal_written(*this);
     if (op == "write" && offset > 0 && file.starts_with("sums-")) trace_.count(Sign::later_sums);
     if (op == "write" && file.find("log-") != std::string_view::npos)
-      host_.log_written(*this, bytes);
+      host_.log_written(*this, with_rest_of_batch(disk_, file, offset, bytes));
     if (op == "sync failed" || op == "sync_dir failed" || op == "rename failed" ||
         op == "list failed") {
       trace_.count(Sign::failed_sync);
@@ -180,13 +195,15 @@ Status Machine::start_repair(Error original) {
   if (!planned) return std::unexpected(std::move(planned).error());
   p.repair = std::move(*planned);
   p.gate->at(queue_.now(), Wake::turn, [this] {
-    process_->repair->start([this](const Status& status) {
+    const auto done = [this](const Status& status) {
       if (status) {
+        repair_pace_.ended(clock_.now());
         repair_next_ = false;
         return end_later(node::End{node::End::Kind::reopen, {}});
       }
       end_later(node::End{node::End::Kind::failed, status.error()});
-    });
+    };
+    process_->repair->start(done, repair_pace_.pause_before(clock_.now()));
   });
   return {};
 }
@@ -203,7 +220,9 @@ void Machine::end_later(std::optional<node::End> end) {
             [this, start = starts_, lives_on, was_member, end = std::move(end)]() mutable {
               if (process_ == nullptr || starts_ != start) return;  // A crash came first.
               auto write_queue = lives_on ? write_queue_ : nullptr;
+              const auto repair_pace = lives_on ? repair_pace_ : node::RepairPace{};
               crash(end ? Crash{} : death_);
+              repair_pace_ = repair_pace;
               write_queue_ = std::move(write_queue);
               was_member_ = was_member;
               host_.process_ended(*this, std::move(end));
@@ -224,6 +243,7 @@ void Machine::lose_power(Loss loss) {
 void Machine::crash(Crash crash) {
   was_member_ = false;
   write_queue_ = nullptr;
+  repair_pace_ = {};
   if (process_ == nullptr) {
     if (crash.power) lose_power(crash.loss);
     return;

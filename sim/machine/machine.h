@@ -15,6 +15,7 @@
 #include "base/rng.h"
 #include "node/node.h"
 #include "node/repair.h"
+#include "node/repair_pace.h"
 #include "sim/machine/clock.h"
 #include "sim/machine/disk.h"
 #include "sim/machine/gate.h"
@@ -173,6 +174,7 @@ class Machine {
   std::uint64_t starts_ = 0;
   unsigned raft_port_ = 4002;
   std::string raft_address_ = options_.name + ":" + std::to_string(raft_port_);
+  node::RepairPace repair_pace_;                  // lasts as long as a real process would
   bool repair_next_ = false;                      // the last process found its database damaged
   std::shared_ptr<api::WriteQueue> write_queue_;  // outlives a node that is opened again
   bool was_member_ = false;  // that process knew that it was a member, and has ended by itself

@@ -167,6 +167,7 @@ void draw_node(Rng rng, Swarm& swarm) {
   node.log.segment_bytes = pick<std::uint64_t>(rng, {16u << 10, 32u << 10, 128u << 10});
   Rng hollow = rng.derive("hollow segments");
   node.log.long_batch_bytes = pick<std::uint64_t>(hollow, {4u << 10, 8u << 10, 128u << 10});
+  node.log.portion_bytes = pick<std::uint64_t>(hollow, {4u << 10, 8u << 10, 256u << 10});
   node.batch_bytes_max = pick<std::uint64_t>(rng, {300, 4'000, 4u << 20});
   node.batch_entries_max = pick<std::uint64_t>(rng, {1, 4, 64, 1024});
   node.cache_bytes_max = pick<std::uint64_t>(rng, {200, 4'000, 16u << 20});

@@ -119,10 +119,13 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
     if (gathered_.size() < usual && gathered_.capacity() > 4 * usual) gathered_.shrink_to_fit();
     const std::uint64_t offset = bytes_;
     bytes_ += aside->plain.size();
+    // To compress takes longer than a quick disk needs for the difference: it is done in the time
+    // that this piece would wait behind others anyway.
+    const bool would_wait = pieces_.size() >= kPiecesMax * 3 / 4;
     context_.node.aside(
-        [aside, name = name_, offset] {
+        [aside, name = name_, offset, would_wait] {
           aside->hash = hash64(aside->plain, aside->hash);
-          const auto packed = wire::compress_if_it_pays(aside->plain);
+          const auto packed = would_wait ? wire::compress_if_it_pays(aside->plain) : std::nullopt;
           aside->command = wire::encode_staged(
               wire::StagedPiece{.load = name,
                                 .offset = offset,

@@ -245,10 +245,18 @@ void NodeLife::repair(const Error& damage) {
   log_.write(LogLevel::warning, "repair", "damaged storage: " + damage.text);
   life_->repair = std::move(*planned);
   repairs_ = damage.text;
-  life_->repair->start([this](const Status& status) {
-    // Not inside the call, which belongs to what is destroyed now.
-    loop_.post(alive_.guard([this, status] { repaired(status); }));
-  });
+  const Duration pause = repair_pace_.pause_before(loop_.now());
+  if (pause > Duration::zero())
+    log_.write(
+        LogLevel::error, "repair",
+        "damaged again so soon: this disk may have to be replaced. The next repair begins in " +
+            std::to_string(pause / seconds(1)) + " s");
+  life_->repair->start(
+      [this](const Status& status) {
+        // Not inside the call, which belongs to what is destroyed now.
+        loop_.post(alive_.guard([this, status] { repaired(status); }));
+      },
+      pause);
   if (!options_.config.join.empty()) look_for_others();
 }
 
@@ -257,6 +265,7 @@ void NodeLife::repaired(const Status& status) {
   if (!status) return events_.failed(status.error());
   log_.write(LogLevel::info, "repair", "the storage is whole again; opening it");
   damage_.reset();
+  repair_pace_.ended(loop_.now());
   open_again();
 }
 

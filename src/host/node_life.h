@@ -21,6 +21,7 @@
 #include "host/node_options.h"
 #include "node/lifeline.h"
 #include "node/node.h"
+#include "node/repair_pace.h"
 
 namespace lockstep::host {
 
@@ -109,6 +110,7 @@ class NodeLife {
   TimePoint began_{};
   std::optional<Error> damage_;  // that the last node found in its database
   std::string repairs_;          // what is being repaired
+  node::RepairPace repair_pace_;
   bool last_ = false;
   node::Lifeline alive_;
 };

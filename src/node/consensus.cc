@@ -55,7 +55,7 @@ Consensus::Consensus(env::Env env, Options options, storage::RaftLog& log, stora
       log_(log),
       core_(options.raft, options.seed, std::move(recovered), env.clock.now()),
       cache_(options.cache_bytes_max),
-      writer_(env, log, vote,
+      writer_(env, log, vote, options.log_batch_bytes_max,
               {.persisted = [this](Ticket ticket) { persisted(ticket); },
                .space = [this](bool space) { listener_.space(space); },
                .failed = [this](Error error) { listener_.failed(std::move(error)); }}),

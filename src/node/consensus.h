@@ -62,6 +62,7 @@ class Consensus {
     std::uint32_t run = 0;
     std::uint64_t piece_bytes = 0;  // see NodeOptions
     std::uint64_t cache_bytes_max = 0;
+    std::uint64_t log_batch_bytes_max = 0;    // see LogWriter
     std::string raft_addr;                    // this node's
     storage::VoteFile::Cluster cluster = {};  // nil if the log alone says which
     raft::Position since = {};                // see raft::Member

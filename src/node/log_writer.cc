@@ -32,8 +32,12 @@ raft::Write merge_writes(std::vector<raft::Write> writes) {
 }
 
 LogWriter::LogWriter(env::Env env, storage::RaftLog& log, storage::VoteFile& vote,
-                     Listener listener)
-    : env_(env), log_(log), vote_(vote), listener_(std::move(listener)) {}
+                     std::uint64_t batch_bytes_max, Listener listener)
+    : env_(env),
+      log_(log),
+      vote_(vote),
+      batch_bytes_max_(batch_bytes_max),
+      listener_(std::move(listener)) {}
 
 void LogWriter::add(raft::Write write) {
   queue_.push_back(std::move(write));
@@ -78,18 +82,27 @@ Status LogWriter::carry_out(raft::Write& write, const std::optional<storage::Spa
   return named;
 }
 
-void LogWriter::pump() {
-  if (busy_ || queue_.empty()) return;
-  busy_ = true;
+// Precondition: some wait.
+std::size_t LogWriter::writes_of_next_batch() const {
   // A founding entry that found no room goes alone. The hard state of a later write would overtake
   // it, and a founder that died in between would have a vote, no log, and no right to found again.
   const auto& first = queue_.front().entries;
-  const bool goes_alone = disk_full_ && !first.empty() && first.front().index == LogIndex{1};
-  std::vector<raft::Write> writes = std::exchange(queue_, {});
-  if (goes_alone) {
-    std::move(std::next(writes.begin()), writes.end(), std::back_inserter(queue_));
-    writes.erase(std::next(writes.begin()), writes.end());
+  if (disk_full_ && !first.empty() && first.front().index == LogIndex{1}) return 1;
+  std::size_t count = 0;
+  for (std::uint64_t bytes = 0; count < queue_.size(); ++count) {
+    for (const raft::Entry& entry : queue_[count].entries) bytes += entry.payload.size();
+    if (count > 0 && bytes > batch_bytes_max_) break;
   }
+  return count;
+}
+
+void LogWriter::pump() {
+  if (busy_ || queue_.empty()) return;
+  busy_ = true;
+  const auto count = static_cast<std::ptrdiff_t>(writes_of_next_batch());
+  std::vector<raft::Write> writes = std::exchange(queue_, {});
+  std::move(writes.begin() + count, writes.end(), std::back_inserter(queue_));
+  writes.erase(writes.begin() + count, writes.end());
   // Shared, to be had again if the disk is full.
   auto write = std::make_shared<raft::Write>(merge_writes(std::move(writes)));
   const Ticket ticket = write->ticket;

@@ -29,7 +29,10 @@ class LogWriter {
     std::function<void(bool)> space;
     std::function<void(Error)> failed;  // final
   };
-  LogWriter(env::Env env, storage::RaftLog& log, storage::VoteFile& vote, Listener listener);
+  // Writes are put together only while their batch is not longer than `batch_bytes_max`: who needs
+  // one entry of it has to read all.
+  LogWriter(env::Env env, storage::RaftLog& log, storage::VoteFile& vote,
+            std::uint64_t batch_bytes_max, Listener listener);
 
   // Queues a write behind all earlier ones. Bounded by what the core has in flight.
   void add(raft::Write write);
@@ -51,6 +54,7 @@ class LogWriter {
   };
   Status store_notes();
   Status carry_out(raft::Write& write, const std::optional<storage::SpareAhead>& spare);
+  [[nodiscard]] std::size_t writes_of_next_batch() const;
   void pump();
   void write_ahead(storage::SpareAhead spare);
   void finish(Ticket ticket, std::shared_ptr<raft::Write> write, Status status);
@@ -58,6 +62,7 @@ class LogWriter {
   env::Env env_;
   storage::RaftLog& log_;
   storage::VoteFile& vote_;
+  const std::uint64_t batch_bytes_max_;
   Listener listener_;
   std::vector<raft::Write> queue_;
   std::vector<Note> notes_;  // the log lane's: those that have found no room

@@ -103,12 +103,13 @@ Result<std::unique_ptr<Repair>> Repair::plan(env::Env env, const NodeOptions& op
   return repair;
 }
 
-void Repair::start(DoneFn done) {
+void Repair::start(DoneFn done, Duration pause) {
   done_ = std::move(done);
   env_.log.write(LogLevel::warning, "repair",
                  damage_ ? "asking other nodes for what the log lost: " + damage_->text
                          : std::string("asking other nodes for an image of the database"));
-  ticker_.poke();
+  if (pause == Duration::zero()) return ticker_.poke();
+  env_.turns.at(env_.clock.now() + pause, life_.guard([this] { ticker_.poke(); }));
 }
 
 bool Repair::receive(std::string_view bytes) {

@@ -37,7 +37,8 @@ class Repair {
   ~Repair();
 
   // Turns from here on. `done` is called once, not inside the call; the owner then destroys this.
-  void start(DoneFn done);
+  // Nobody is asked before `pause` is over (node/repair_pace.h).
+  void start(DoneFn done, Duration pause = {});
   // A frame arrived from the network. True: another member has sent it.
   bool receive(std::string_view frame);
   // Members may be found at these Raft addresses, too: what the storage says of them may be of

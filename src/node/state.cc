@@ -80,6 +80,7 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
                  .run = run_number(rng),
                  .piece_bytes = options.piece_bytes,
                  .cache_bytes_max = options.cache_bytes_max,
+                 .log_batch_bytes_max = options.log.segment_bytes / 2,
                  .raft_addr = options.raft_addr,
                  .cluster = vote->cluster(),
                  .since = vote->since(),

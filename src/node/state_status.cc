@@ -214,7 +214,8 @@ std::string Node::State::waits_for() const {
              why;
     return "a leader" + silent + (silent.empty() ? "" : ")") + why;
   }
-  if (consensus.disk_waits() >= kTouchLost) return "the disk of its log, which completes nothing";
+  if (consensus.disk_waits() >= kTouchLost)
+    return "its log, which completes nothing: the disk, or memory";
   if (!is_in_touch()) return "word from the leader, node " + core.leader()->value;
   if (consensus.is_recovering())
     return "the recovery that raft/peers.json asks for; if the cluster went on without one, take "

@@ -79,24 +79,21 @@ std::uint64_t encoded_batch_bytes(const std::vector<raft::Entry>& entries) {
   return entries.empty() ? 0 : in_blocks(kBatchHeaderBytes + body_bytes_of(entries));
 }
 
-std::string encode_batch(ChainLink before, std::uint64_t salt,
-                         const std::vector<raft::Entry>& entries, BatchContext context) {
+std::string encode_entry_head(const raft::Entry& entry) {
+  Encoder fixed;
+  fixed.u64(entry.term.value);
+  fixed.u8(static_cast<std::uint8_t>(entry.kind));
+  fixed.u32(static_cast<std::uint32_t>(entry.payload.size()));
+  CHECK(fixed.size() == kEntryFixed);
+  return fixed.take();
+}
+
+std::string encode_batch_header(ChainLink before, std::uint64_t salt,
+                                const std::vector<raft::Entry>& entries, BatchContext context,
+                                std::uint64_t body_checksum) {
   CHECK(!entries.empty());
   const std::uint64_t body_bytes = body_bytes_of(entries);
   CHECK(body_bytes <= std::numeric_limits<std::uint32_t>::max());
-  std::string bytes;
-  bytes.reserve(in_blocks(kBatchHeaderBytes + body_bytes));
-  bytes.resize(kBatchHeaderBytes);
-  for (const auto& entry : entries) {
-    Encoder fixed;
-    fixed.u64(entry.term.value);
-    fixed.u8(static_cast<std::uint8_t>(entry.kind));
-    fixed.u32(static_cast<std::uint32_t>(entry.payload.size()));
-    bytes += fixed.view();
-    bytes += entry.payload.view();
-  }
-  CHECK(bytes.size() == kBatchHeaderBytes + body_bytes);
-
   Encoder header;
   header.bytes(kBatchMagic);
   header.u32(kLogVersion);
@@ -108,10 +105,24 @@ std::string encode_batch(ChainLink before, std::uint64_t salt,
   header.u64(before.checksum);
   header.u64(context.previous_term.value);
   header.u64(context.membership.value);
-  header.u64(hash64(std::string_view(bytes).substr(kBatchHeaderBytes)));
+  header.u64(body_checksum);
   CHECK(header.size() == kBatchChecked);
   header.u64(hash64(header.view()));
-  bytes.replace(0, kBatchHeaderBytes, header.view());
+  return header.take();
+}
+
+std::string encode_batch(ChainLink before, std::uint64_t salt,
+                         const std::vector<raft::Entry>& entries, BatchContext context) {
+  std::string bytes;
+  bytes.reserve(encoded_batch_bytes(entries));
+  bytes.resize(kBatchHeaderBytes);
+  for (const auto& entry : entries) {
+    bytes += encode_entry_head(entry);
+    bytes += entry.payload.view();
+  }
+  const std::uint64_t body_checksum = hash64(std::string_view(bytes).substr(kBatchHeaderBytes));
+  bytes.replace(0, kBatchHeaderBytes,
+                encode_batch_header(before, salt, entries, context, body_checksum));
   bytes.resize(in_blocks(bytes.size()));
   return bytes;
 }

@@ -112,9 +112,15 @@ constexpr std::uint64_t batch_bytes(const BatchHeader& header) {
   return in_blocks(kBatchHeaderBytes + header.body_bytes);
 }
 
-// Precondition: entries not empty and consecutive, below 4 GiB together. Whole blocks.
+// Precondition: entries not empty and consecutive, below 4 GiB together. Whole blocks. (Without
+// ever having all of it in memory: storage/batch_writer.h.)
 std::string encode_batch(ChainLink before, std::uint64_t salt,
                          const std::vector<raft::Entry>& entries, BatchContext context = {});
+// Its parts: the header, and what stands before each payload.
+std::string encode_batch_header(ChainLink before, std::uint64_t salt,
+                                const std::vector<raft::Entry>& entries, BatchContext context,
+                                std::uint64_t body_checksum);
+std::string encode_entry_head(const raft::Entry& entry);
 // How many bytes encode_batch() gives; 0 for no entries.
 std::uint64_t encoded_batch_bytes(const std::vector<raft::Entry>& entries);
 // Errc::corrupt: no batch header stands at the start of `bytes`, or a damaged one. Errc::invalid:

@@ -166,10 +166,10 @@ Status RaftLog::append(const raft::Write& write) {
 
 Status RaftLog::State::append_in_place(const raft::Write& write) {
   Segment& active = segments.back();
-  const BatchContext context{map.last().term, active.membership};
-  const std::string bytes = encode_batch(map.chain(), active.header.salt, write.entries, context);
+  BatchWriter batch(map.chain(), active.header.salt, write.entries,
+                    {map.last().term, active.membership}, portion_bytes);
   const std::uint64_t offset = active.used_bytes;
-  const auto written = active.file->write(offset, bytes);
+  const auto written = batch.write(*active.file, offset);
   if (!written && !LOCKSTEP_BUG(write_error_ignored)) {
     if (written.error().code != Errc::no_space) return final_failure(written.error());
     // Legal where blocks that were written before take new room (btrfs, ZFS). Nobody was told of
@@ -180,10 +180,10 @@ Status RaftLog::State::append_in_place(const raft::Write& write) {
   const auto synced = LOCKSTEP_BUG(log_not_synced) ? Status() : active.file->sync();
   if (!synced && !LOCKSTEP_BUG(sync_error_ignored)) return final_failure(synced.error());
   half_written = false;
-  if (active.is_hollow && bytes.size() >= long_batch_bytes)
-    active.file->leave_to_disk(0, offset + bytes.size());
-  active.used_bytes += bytes.size();
-  note_batch(write, offset, bytes);
+  active.used_bytes += batch.bytes();
+  if (active.is_hollow && batch.bytes() >= long_batch_bytes)
+    active.file->leave_to_disk(0, active.used_bytes);
+  note_batch(write, offset, batch.header());
   return {};
 }
 
@@ -201,43 +201,39 @@ Status RaftLog::State::append_in_new_segment(const raft::Write& write, raft::Pos
   header.chain = map.chain();
   header.salt = salt_of(header, salts.next());
   header.membership = map.membership_at(previous.index);
-  const std::string batch =
-      write.entries.empty()
-          ? ""
-          : encode_batch(map.chain(), header.salt, write.entries, {previous.term, {}});
-  TRY(start_segment(header, batch));
+  TRY_ASSIGN(const BatchHeader batch, start_segment(header, write.entries));
   map.continue_with(header);
-  if (!batch.empty()) note_batch(write, segment_header_bytes(header), batch);
+  if (!write.entries.empty()) note_batch(write, segment_header_bytes(header), batch);
   return {};
 }
 
-Status RaftLog::State::start_segment(const SegmentHeader& header, std::string_view batch) {
-  const std::string spare = spares.find(segment_header_bytes(header) + batch.size());
+Result<BatchHeader> RaftLog::State::start_segment(const SegmentHeader& header,
+                                                  const std::vector<raft::Entry>& entries) {
+  BatchWriter batch(header.chain, header.salt, entries, {header.previous.term, {}}, portion_bytes);
+  const std::string spare = spares.find(segment_header_bytes(header) + batch.bytes());
   bool renaming = false;
   auto segment = create_segment(disk,
                                 {.header = header,
                                  .batch = batch,
                                  .file_bytes = segment_bytes,
                                  .spare = spare,
-                                 .hollow = last_was_long || batch.size() >= long_batch_bytes},
+                                 .hollow = last_was_long || batch.bytes() >= long_batch_bytes},
                                 renaming);
   if (!segment) {
     // Before the rename nothing of it is part of the log.
     if (segment.error().code == Errc::no_space && !renaming)
       return fail(Errc::no_space, "raft log: " + segment.error().text);
-    return final_failure(segment.error());
+    return std::unexpected(final_failure(segment.error()).error());
   }
   if (!spare.empty()) spares.taken();
   segments.push_back(std::move(*segment));
-  return {};
+  return entries.empty() ? BatchHeader{} : batch.header();
 }
 
 void RaftLog::State::note_batch(const raft::Write& write, std::uint64_t offset,
-                                std::string_view bytes) {
-  const auto header = decode_batch_header(bytes);
-  CHECK(header.has_value());
-  last_was_long = bytes.size() >= long_batch_bytes;
-  map.add_batch({header->first, segments.back().header.sequence, offset, *header},
+                                const BatchHeader& header) {
+  last_was_long = batch_bytes(header) >= long_batch_bytes;
+  map.add_batch({header.first, segments.back().header.sequence, offset, header},
                 write.entries.back().term);
   for (const auto& entry : write.entries) {
     if (entry.kind != raft::EntryKind::config) continue;
@@ -375,15 +371,13 @@ Status RaftLog::State::begin_anew(raft::Position at, std::string membership,
   header.previous = at;
   header.salt = salt_of(header, salts.next());
   header.membership = std::move(membership);
-  const std::string batch =
-      write.entries.empty() ? "" : encode_batch({}, header.salt, write.entries, {at.term, {}});
   if (LOCKSTEP_BUG(reset_removes_log_first)) {
     while (!segments.empty()) TRY(retire_front());
     if (const auto synced = disk.sync_dir(); !synced) return final_failure(synced.error());
   }
-  TRY(start_segment(header, batch));
+  TRY_ASSIGN(const BatchHeader batch, start_segment(header, write.entries));
   map.start(header);
-  if (!batch.empty()) note_batch(write, segment_header_bytes(header), batch);
+  if (!write.entries.empty()) note_batch(write, segment_header_bytes(header), batch);
   while (segments.size() > 1) TRY(retire_front());
   if (const auto synced = disk.sync_dir(); !synced) return final_failure(synced.error());
   return {};

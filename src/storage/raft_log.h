@@ -43,6 +43,8 @@ struct LogOptions {
   Covered durable{};
   // While batches are this long, new segments are hollow (storage/segment.h).
   std::uint64_t long_batch_bytes = 128u << 10;
+  // A batch is written so much at a time (storage/batch_writer.h); a multiple of 4096.
+  std::uint64_t portion_bytes = 256u << 10;
 };
 
 // Where a log is damaged beyond what open() may settle by itself: a batch that was durable holds

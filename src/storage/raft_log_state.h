@@ -20,6 +20,7 @@ struct RaftLog::State {
       : disk(d),
         segment_bytes(o.segment_bytes),
         long_batch_bytes(o.long_batch_bytes),
+        portion_bytes(o.portion_bytes),
         salts(Rng(o.seed).derive("segment salts")),
         spares(d, o.segment_bytes) {}
 
@@ -29,8 +30,10 @@ struct RaftLog::State {
   [[nodiscard]] Result<std::shared_ptr<const DecodedBatch>> decoded(const BatchPlace& place) const;
   Status append_in_place(const raft::Write& write);
   Status append_in_new_segment(const raft::Write& write, raft::Position previous);
-  void note_batch(const raft::Write& write, std::uint64_t offset, std::string_view bytes);
-  Status start_segment(const SegmentHeader& header, std::string_view batch);
+  void note_batch(const raft::Write& write, std::uint64_t offset, const BatchHeader& header);
+  // With `entries`, if there are any, as its first batch, whose header is returned.
+  Result<BatchHeader> start_segment(const SegmentHeader& header,
+                                    const std::vector<raft::Entry>& entries);
   Status begin_anew(raft::Position at, std::string membership, const raft::Write& write);
   Status retire_front();
   Status final_failure(const Error& error);
@@ -40,6 +43,7 @@ struct RaftLog::State {
   env::Disk& disk;
   std::uint64_t segment_bytes;
   std::uint64_t long_batch_bytes;
+  std::uint64_t portion_bytes;
   bool last_was_long = false;  // of the batches appended
   Rng salts;
   LogMap map;

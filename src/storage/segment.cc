@@ -44,40 +44,22 @@ Status synced(env::File& file) {
   return LOCKSTEP_BUG(sync_error_ignored) ? Status() : done;
 }
 
-// Everything up to, but without, the rename.
-Status fill(env::File& file, std::string_view start, std::uint64_t file_bytes, bool hollow) {
-  // Legal: an attempt that met a full disk left bytes here; none of them may show through.
-  TRY(file.truncate(0));
-  TRY(file.write(0, start));
-  if (hollow) {
-    TRY(file.truncate(file_bytes));
-    return synced(file);
-  }
-  const std::string zeros(std::min(kZeroChunk, file_bytes), '\0');
-  for (std::uint64_t at = start.size(); at < file_bytes;) {
-    const std::uint64_t part = std::min<std::uint64_t>(zeros.size(), file_bytes - at);
-    TRY(file.write(at, std::string_view(zeros).substr(0, part)));
-    at += part;
-  }
-  return synced(file);
+Status write_zeros(env::File& file, std::uint64_t from, std::uint64_t end) {
+  const std::string zeros(std::min(kZeroChunk, end - from), '\0');
+  for (std::uint64_t at = from; at < end; at += zeros.size())
+    TRY(file.write(at, std::string_view(zeros).substr(0, end - at)));
+  return {};
 }
 
-Status fill_spare(env::Disk& disk, Segment& segment, const std::string& name,
-                  std::string_view start) {
-  TRY_ASSIGN(segment.file, disk.open(name, env::OpenMode::existing));
-  TRY_ASSIGN(segment.file_bytes, segment.file->size());
-  CHECK(start.size() <= segment.file_bytes);
-  TRY(segment.file->write(0, start));
-  return synced(*segment.file);
-}
-
-}  // namespace
-
-Result<std::unique_ptr<env::File>> create_written(env::Disk& disk, const std::string& name,
-                                                  std::string_view start, std::uint64_t file_bytes,
-                                                  bool hollow) {
+// A file with nothing but what `fill` writes, synced. On failure it is gone again.
+template <class Fill>
+Result<std::unique_ptr<env::File>> create_filled(env::Disk& disk, const std::string& name,
+                                                 Fill fill) {
   TRY_ASSIGN(auto file, disk.open(name, env::OpenMode::create));
-  const Status filled = fill(*file, start, file_bytes, hollow);
+  // Legal: an attempt that met a full disk left bytes here; none of them may show through.
+  Status filled = file->truncate(0);
+  if (filled) filled = fill(*file);
+  if (filled) filled = synced(*file);
   if (filled) return file;
   file.reset();
   // Give the space back. A failure here is not the caller's: RaftLog::open removes such files too.
@@ -85,26 +67,48 @@ Result<std::unique_ptr<env::File>> create_written(env::Disk& disk, const std::st
   return std::unexpected(filled.error());
 }
 
+Status fill_new(env::Disk& disk, Segment& segment, const std::string& name, BatchWriter& batch) {
+  const auto fill = [&](env::File& file) -> Status {
+    TRY(batch.write(file, 0, encode_segment_header(segment.header)));
+    return segment.is_hollow ? file.truncate(segment.file_bytes)
+                             : write_zeros(file, segment.used_bytes, segment.file_bytes);
+  };
+  TRY_ASSIGN(segment.file, create_filled(disk, name, fill));
+  return {};
+}
+
+Status fill_spare(env::Disk& disk, Segment& segment, const std::string& name, BatchWriter& batch) {
+  TRY_ASSIGN(segment.file, disk.open(name, env::OpenMode::existing));
+  TRY_ASSIGN(segment.file_bytes, segment.file->size());
+  CHECK(segment.used_bytes <= segment.file_bytes);
+  TRY(batch.write(*segment.file, 0, encode_segment_header(segment.header)));
+  return synced(*segment.file);
+}
+
+}  // namespace
+
+Status create_written(env::Disk& disk, const std::string& name, std::uint64_t file_bytes) {
+  TRY(create_filled(disk, name, [&](env::File& file) { return write_zeros(file, 0, file_bytes); }));
+  return {};
+}
+
 Result<Segment> create_segment(env::Disk& disk, SegmentRequest request, bool& renaming) {
   renaming = false;
   Segment segment;
   segment.header = std::move(request.header);
-  segment.header.sealed = segment_header_bytes(segment.header) + request.batch.size();
+  segment.header.sealed = segment_header_bytes(segment.header) + request.batch.bytes();
   segment.used_bytes = segment.header.sealed;
   segment.file_bytes = std::max(in_blocks(request.file_bytes), segment.used_bytes);
 
   const std::string name = segment_name(segment.header.sequence);
-  std::string start = encode_segment_header(segment.header);
-  start += request.batch;
   std::string unfinished = std::move(request.spare);
   if (unfinished.empty()) {
     unfinished = "tmp." + name;
     CHECK(is_unfinished_segment(unfinished));
     segment.is_hollow = request.hollow;
-    TRY_ASSIGN(segment.file,
-               create_written(disk, unfinished, start, segment.file_bytes, request.hollow));
+    TRY(fill_new(disk, segment, unfinished, request.batch));
   } else {
-    TRY(fill_spare(disk, segment, unfinished, start));
+    TRY(fill_spare(disk, segment, unfinished, request.batch));
   }
   // A segment that this log does not know of holds what somebody was promised.
   const auto there = disk.open(name, env::OpenMode::existing);

@@ -16,6 +16,7 @@
 #include <string_view>
 
 #include "env/disk.h"
+#include "storage/batch_writer.h"
 #include "storage/log_format.h"
 
 namespace lockstep::storage {
@@ -36,18 +37,16 @@ std::optional<std::uint64_t> segment_sequence(std::string_view name);
 // A segment that a crash left half made.
 bool is_unfinished_segment(std::string_view name);
 
-// A file of that name (new, or an attempt that failed) with `start`, then zeros up to `file_bytes`,
-// written unless `hollow`, synced. Its name is not durable. On failure it is gone again.
-Result<std::unique_ptr<env::File>> create_written(env::Disk& disk, const std::string& name,
-                                                  std::string_view start, std::uint64_t file_bytes,
-                                                  bool hollow = false);
+// A file of that name (new, or an attempt that failed) of `file_bytes` zeros, written and synced.
+// Its name is not durable. On failure it is gone again.
+Status create_written(env::Disk& disk, const std::string& name, std::uint64_t file_bytes);
 
 // Makes the segment durable with `batch` (may be empty) as its first; header.sealed is set here.
 // On failure no segment of that name appears, unless the failure came from the rename or after it;
 // `renaming` tells. Before that, a new file is gone again, and a spare is still one.
 struct SegmentRequest {
   SegmentHeader header;
-  std::string_view batch;
+  BatchWriter& batch;
   std::uint64_t file_bytes = 0;  // of a new file; grown if header and batch need more
   std::string spare{};           // a file of written blocks that hold header and batch; or empty
   bool hollow = false;           // if it is a new file

@@ -12,8 +12,7 @@ constexpr std::string_view kAheadPrefix = "tmp.spare-ahead-";
 }  // namespace
 
 Status write_spare(env::Disk& disk, const SpareAhead& spare) {
-  TRY(create_written(disk, spare.name, {}, spare.file_bytes));
-  return {};
+  return create_written(disk, spare.name, spare.file_bytes);
 }
 
 bool Spares::is_spare(std::string_view name) {

@@ -22,8 +22,10 @@ struct Progress {
 
 Progress run(SimDisk& disk, const History& history) {
   Progress progress;
-  auto opened =
-      RaftLog::open(disk, {.segment_bytes = kSegment, .seed = 1, .long_batch_bytes = kLongBatch});
+  auto opened = RaftLog::open(disk, {.segment_bytes = kSegment,
+                                     .seed = 1,
+                                     .long_batch_bytes = kLongBatch,
+                                     .portion_bytes = 4096});
   if (!opened) return progress;
   for (const Step& step : history.steps) {
     ++progress.attempted;
