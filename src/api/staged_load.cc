@@ -120,8 +120,9 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
     const std::uint64_t offset = bytes_;
     bytes_ += aside->plain.size();
     // To compress takes longer than a quick disk needs for the difference: it is done in the time
-    // that this piece would wait behind others anyway.
-    const bool would_wait = pieces_.size() >= kPiecesMax * 3 / 4;
+    // that this piece would wait for the network anyway.
+    const bool would_wait = pieces_.size() >= kPiecesMax * 3 / 4 &&
+                            context_.node.core().membership().members.size() > 1;
     context_.node.aside(
         [aside, name = name_, offset, would_wait] {
           aside->hash = hash64(aside->plain, aside->hash);

@@ -101,9 +101,7 @@ void Caretaker::measure_folder() {
 // writes that would stay so.
 void Caretaker::make_durable() {
   loop_.at(loop_.now() + options_.snapshot_interval, life_.guard([this] { make_durable(); }));
-  const auto status = node_.status();
-  if (status.applied <= status.durable || status.disk_full) return;
-  node_.snapshot({}, nullptr);
+  if (!node_.status().disk_full) node_.snapshot({}, nullptr);
 }
 
 }  // namespace lockstep::host

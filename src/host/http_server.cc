@@ -112,6 +112,7 @@ struct HttpServer::State : std::enable_shared_from_this<State> {
   const std::shared_ptr<HttpClients> clients;  // outlives the server while answers are owed
   std::list<Door> doors;                       // only the first one may be secure
   asio::steady_timer sweep_timer;
+  TimePoint opens_at{};
   bool complained = false;  // of lacking descriptors: once is enough
 };
 
@@ -124,6 +125,7 @@ void HttpServer::State::listen(Door& door) {
 }
 
 void HttpServer::State::accept(Door& door) {
+  if (clients->loop.now() < opens_at) return pause(door);
   for (int i = 0; i < kAcceptsPerTurn; ++i) {
     if (clients->lacks_memory()) return pause(door);
     HttpSession* const other = clients->full() ? clients->dispensable() : nullptr;
@@ -231,6 +233,10 @@ HttpServer::~HttpServer() {
 
 void HttpServer::listen_in_clear(Listening socket) {
   state_->listen(state_->doors.emplace_back(state_->clients->loop, socket, /*is_secure=*/false));
+}
+
+void HttpServer::open_at(TimePoint time) {
+  state_->opens_at = time;
 }
 
 void HttpServer::set_handler(Handle handle) {

@@ -40,6 +40,8 @@ class HttpServer {
   // From the next request on.
   void set_handler(Handle handle);
 
+  // Who connects before then waits.
+  void open_at(TimePoint time);
   // Accepts nothing more, closes idle connections; requests in work are finished. `drained` is
   // called once none is left (never inside this call).
   void drain(std::function<void()> drained);

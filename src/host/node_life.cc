@@ -25,6 +25,7 @@ constexpr Duration kFullDiskPause = seconds(2);
 constexpr unsigned kReadsAtOnceMin = 2;
 constexpr unsigned kReadsAtOnceMax = 8;
 constexpr unsigned kReserveLanes = 6;
+constexpr Duration kTimeToMeetStrangers = seconds(3);
 // Those who have moved all at once may be started one after another.
 constexpr Duration kLookForOthers = std::chrono::hours(24);
 
@@ -150,7 +151,11 @@ Status NodeLife::open_node(std::vector<std::string> join) {
 void NodeLife::open() {
   if (const auto opened = open_node({}); !opened) return cannot_open(opened.error());
   if (options_.config.join.empty()) return serve();
-  if (life_->node->status().holds_data) {
+  if (const auto status = life_->node->status(); status.holds_data) {
+    // A cluster by itself ends if those turn out to be another one (node/joiner.cc).
+    const bool is_alone = status.members.size() == 1 && !options_.recover_members;
+    if (is_alone && lives_ == 1 && options_.config.bootstrap_expect == 0)
+      events_.may_end(loop_.now() + kTimeToMeetStrangers);
     serve();
     return look_for_others();
   }

@@ -46,8 +46,10 @@ class NodeLife {
   };
   // None of them may destroy this object.
   struct Events {
-    std::function<void()> opened;              // node() and handler() are there, and started
-    std::function<void()> closing;             // both go now; called after each `opened`
+    std::function<void()> opened;   // node() and handler() are there, and started
+    std::function<void()> closing;  // both go now; called after each `opened`
+    // Before `opened`: until then it may turn out that this start is a mistake.
+    std::function<void(TimePoint)> may_end = [](TimePoint) {};
     std::function<void(const Error&)> failed;  // there will be no other life
   };
 

@@ -204,6 +204,7 @@ void Server::State::make_life() {
                         .recover_members = recovery},
       NodeLife::Events{.opened = [this] { opened(); },
                        .closing = [this] { closing(); },
+                       .may_end = [this](TimePoint until) { http->api().open_at(until); },
                        .failed = [this](const Error& error) { fatal(error); }});
 }
 

@@ -295,7 +295,8 @@ class Node {
   void transfer_leadership(std::optional<NodeId> target,
                            std::move_only_function<void(Status)> done);
   // A snapshot now: durable point, checkpoint, and a log that keeps `keep` entries behind it (or as
-  // many as usual). False: nothing was new. no_space, busy. Without `done` it is not counted.
+  // many as usual). False: nothing was new. no_space, busy. Without `done` it is the clock's, and
+  // is counted only if `durable_point_entries` have come since the last that was.
   void snapshot(std::optional<std::uint64_t> keep,
                 std::move_only_function<void(Result<bool>)> done);
 

@@ -54,24 +54,32 @@ Proposer::Proposer(env::Env env, Options options, Rng rng, Consensus& consensus,
       rng_(rng),
       consensus_(consensus),
       room_(std::move(room)),
+      backlog_(options.pending_bytes_max),
       sweeper_(env, kProposalSweepInterval, [this] { sweep(); }) {}
 
 void Proposer::write(std::string command, AnswerFn done) {
   if (closed_) return done(std::unexpected(*closed_));
   if (consensus_.core().role() != raft::Role::leader)
     return done(fail(Errc::not_leader, "not leader"));
-  // Where there is room at all, there is for one of any length: else a long one might never get in.
-  if (bytes_ >= options_.pending_bytes_max)
+  if (!backlog_.has_room_for(command.size()))
     return done(fail(Errc::busy, "too many writes are waiting; try again later"));
+  if (auto write = backlog_.add({std::move(command), std::move(done)})) enqueue(std::move(*write));
+  if (consensus_.disk_idle()) schedule_flush();
+}
+
+void Proposer::enqueue(Backlog::Write&& write) {
   // Stamps never go back while this node leads, whatever the wall clock does.
   last_stamp_ =
       LOCKSTEP_BUG(stamps_go_back) ? env_.clock.wall() : std::max(last_stamp_, env_.clock.wall());
-  wire::stamp_command(command,
-                      {last_stamp_, rng_.next(), consensus_.foreign_keys(), room_(command)});
-  bytes_ += command.size();
-  queue_.push_back({{++last_id_, Blob(std::move(command))}, std::move(done)});
+  wire::stamp_command(write.command,
+                      {last_stamp_, rng_.next(), consensus_.foreign_keys(), room_(write.command)});
+  queue_.push_back({{++last_id_, Blob(std::move(write.command))}, std::move(write.done)});
   CHECK(last_id_ < kIdLimit);
-  if (consensus_.disk_idle()) schedule_flush();
+}
+
+void Proposer::ended(std::uint64_t bytes) {
+  backlog_.ended(bytes);
+  if (backlog_.has_next()) schedule_flush();
 }
 
 Duration Proposer::stamps_ahead() const {
@@ -114,6 +122,7 @@ void Proposer::gather(unsigned turns_left) {
 }
 
 void Proposer::flush() {
+  while (auto write = backlog_.next()) enqueue(std::move(*write));
   if (queue_.empty()) return;
   std::vector<raft::Proposal> batch;
   batch.reserve(std::min<std::size_t>(queue_.size(), options_.batch_entries_max));
@@ -141,12 +150,12 @@ Proposer::Queued& Proposer::proposed(raft::RequestId id) {
 void Proposer::accepted(const raft::Accepted& accepted) {
   Queued& queued = proposed(accepted.id);
   if (LOCKSTEP_BUG(ack_before_commit)) {
-    bytes_ -= queued.proposal.payload.size();
+    ended(queued.proposal.payload.size());
     auto done = std::exchange(queued.done, nullptr);
     return done(made_up_answer(queued.proposal, accepted.at.index));
   }
   // It waits for all that is before it in the log.
-  const Duration length = milliseconds(bytes_ / kSlowestBytesPerMs);
+  const Duration length = milliseconds(backlog_.bytes_under_way() / kSlowestBytesPerMs);
   add({.index = accepted.at.index,
        .term = accepted.at.term,
        .deadline = env_.clock.now() + options_.apply_timeout + length,
@@ -156,7 +165,7 @@ void Proposer::accepted(const raft::Accepted& accepted) {
 
 void Proposer::refused(const raft::Refused& refused) {
   Queued& queued = proposed(refused.id);
-  bytes_ -= queued.proposal.payload.size();
+  ended(queued.proposal.payload.size());
   auto done = std::exchange(queued.done, nullptr);
   done(std::unexpected(refusal_error(refused.reason)));
 }
@@ -168,8 +177,9 @@ void Proposer::leadership_lost() {
   if (LOCKSTEP_BUG(undecided_refused))
     for (Pending& pending : std::exchange(pending_, {}))
       answer(std::move(pending), fail(Errc::not_leader, "not leader"));
+  for (auto& held : backlog_.give_up()) held.done(fail(Errc::not_leader, "not leader"));
   for (auto& queued : std::exchange(queue_, {})) {
-    bytes_ -= queued.proposal.payload.size();
+    ended(queued.proposal.payload.size());
     queued.done(fail(Errc::not_leader, "not leader"));
   }
 }
@@ -201,7 +211,7 @@ void Proposer::discard(sql::CommandResult result) {
 }
 
 void Proposer::answer(Pending pending, Result<Answer> answer) {
-  bytes_ -= pending.bytes;
+  ended(pending.bytes);
   pending.done(std::move(answer));
 }
 

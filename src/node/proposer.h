@@ -14,6 +14,7 @@
 
 #include "base/rng.h"
 #include "env/env.h"
+#include "node/backlog.h"
 #include "node/consensus.h"
 #include "node/lifeline.h"
 #include "node/node.h"
@@ -25,7 +26,7 @@ namespace lockstep::node {
 class Proposer {
  public:
   struct Options {
-    std::uint64_t pending_bytes_max = 0;  // what would begin beyond it is refused
+    std::uint64_t pending_bytes_max = 0;  // see Backlog
     std::uint64_t batch_bytes_max = 0;
     std::uint64_t batch_entries_max = 0;
     Duration apply_timeout{};
@@ -75,6 +76,8 @@ class Proposer {
     AnswerFn done;
   };
 
+  void enqueue(Backlog::Write&& write);
+  void ended(std::uint64_t bytes);
   void flush();
   void schedule_flush();
   void gather(unsigned turns_left);
@@ -93,7 +96,7 @@ class Proposer {
   std::deque<Queued> queue_;
   std::vector<Queued> proposed_;  // with ids in a row; each until its accepted() or refused()
   std::deque<Pending> pending_;   // by index
-  std::uint64_t bytes_ = 0;
+  Backlog backlog_;
   raft::RequestId last_id_ = 0;
   WallTime last_stamp_;
   bool flush_scheduled_ = false;

@@ -33,7 +33,7 @@ Snapshotter::Snapshotter(env::Env env, Options options, const std::vector<storag
       retry_(env, kRetryPause, [this] { try_now(); }),
       overdue_(env, "snapshot") {
   const auto status = database.status();
-  durable_ = snapshot_ = status.durable;
+  durable_ = durable_point_ = counted_ = status.durable;
   applied_ = status.applied;
   settled_ = status.settled;
   wal_bytes_ = status.wal_bytes;
@@ -55,7 +55,7 @@ std::optional<Snapshotter::Job> Snapshotter::due() const {
                            wal_bytes_ >= options_.wal_bytes_max;
     return very_long ? Job::restart_wal : Job::checkpoint;
   }
-  if (settled_ - snapshot_ >= options_.durable_point_entries) return Job::durable_point;
+  if (settled_ - durable_point_ >= options_.durable_point_entries) return Job::durable_point;
   return std::nullopt;
 }
 
@@ -91,13 +91,10 @@ void Snapshotter::finish(Job job, Outcome outcome) {
   } else {
     const bool news = outcome.database.durable > durable_;
     durable_ = outcome.database.durable;
-    // What is done for its own sake is no snapshot to rqlite's users, nor does it put the next off.
     const bool is_awaited =
         std::ranges::any_of(running_, [](const Done& done) { return done != nullptr; });
-    if (job == Job::durable_point || is_awaited) {
-      if (durable_ > snapshot_) ++made_;
-      snapshot_ = durable_;
-    }
+    if (job == Job::durable_point || is_awaited) durable_point_ = durable_;
+    if (!running_.empty()) count(is_awaited);
     wal_bytes_ = outcome.database.wal_bytes;
     if (job != Job::durable_point) {
       const bool short_again = wal_bytes_ < options_.checkpoint_wal_bytes;
@@ -111,6 +108,15 @@ void Snapshotter::finish(Job job, Outcome outcome) {
   }
   if (halted_ && on_halted_) return std::exchange(on_halted_, nullptr)();
   poke();
+}
+
+// To rqlite's users a snapshot is what they ask for, or what a look by the clock finds enough
+// entries for; not what is done here in between.
+void Snapshotter::count(bool is_awaited) {
+  const std::uint64_t entries = is_awaited ? 1 : options_.durable_point_entries;
+  if (durable_ <= counted_ || durable_ - counted_ < entries) return;
+  counted_ = durable_;
+  ++made_;
 }
 
 void Snapshotter::answer(const Result<bool>& result) {
@@ -135,6 +141,7 @@ void Snapshotter::try_now() {
 void Snapshotter::snapshot(std::optional<std::uint64_t> keep, Done done) {
   if (halted_ && done) done(fail(Errc::busy, "an image is being installed"));
   if (halted_) return;
+  if (!done && !keep && database_.status().applied <= durable_) return count(false);
   if (keep) keep_asked_ = keep;
   asked_.push_back(std::move(done));
   poke();

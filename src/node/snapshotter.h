@@ -72,6 +72,7 @@ class Snapshotter {
   void start(Job job);
   void finish(Job job, Outcome outcome);
   void press();
+  void count(bool is_awaited);
   void answer(const Result<bool>& result);
   void compact();
 
@@ -84,7 +85,8 @@ class Snapshotter {
   LogIndex durable_;
   LogIndex applied_;
   LogIndex settled_;
-  LogIndex snapshot_;  // the last one; at most durable_
+  LogIndex durable_point_;  // the last that was made for its entries, or awaited
+  LogIndex counted_;        // the last of made_
   std::uint64_t made_ = 0;
   std::uint64_t wal_bytes_ = 0;
   // A checkpoint that could not finish is tried again only after this much more WAL.

@@ -13,6 +13,7 @@ class FreightDrama : public MemberDrama {
     Swarm swarm = calm_swarm();
     swarm.network.bytes_per_second_min = swarm.network.bytes_per_second_max = 200'000;
     swarm.node.piece_bytes = piece_bytes;
+    swarm.node.pending_bytes_max = 400'000;
     begin(swarm, 1);
   }
 
@@ -53,6 +54,36 @@ TEST_F(FreightDrama, a_long_entry_sent_whole_deposes_its_leader) {
 TEST_F(FreightDrama, a_long_request_at_a_follower_deposes_nobody) {
   begin_slow();
   EXPECT_TRUE(is_written_in_one_term((*world->leader() + 1) % 3)) << world->progress_text();
+  EXPECT_EQ(violation(), "");
+}
+
+TEST_F(FreightDrama, long_entries_that_fill_the_backlog_have_no_short_write_refused) {
+  begin_slow();
+  const std::size_t leader = *world->leader();
+  write_long(leader);
+  world->run_for(milliseconds(1'500));
+  ASSERT_FALSE(answer_);
+  EXPECT_EQ(
+      ask({.act = Act::write, .key = 3, .value = 1, .machine = leader, .bytes = 9'000}).outcome,
+      check::Outcome::fail);
+  EXPECT_TRUE(write(leader, 2, 5));
+  EXPECT_TRUE(written());
+}
+
+TEST_F(FreightDrama, a_short_write_waits_for_one_long_one_and_not_for_all) {
+  begin_slow();
+  const std::size_t leader = *world->leader();
+  int written = 0;
+  const Task task{.act = Act::write, .key = 1, .value = 7, .machine = leader, .bytes = 70'000};
+  for (int i = 0; i < 5; ++i)
+    world->clients().send(leader, make_request(task, 3, seconds(9), false), seconds(9),
+                          [&](const Exchange& exchange) {
+                            written += read_answer(exchange).outcome == check::Outcome::ok;
+                          });
+  world->run_for(milliseconds(100));
+  EXPECT_TRUE(write(leader, 2, 5));
+  EXPECT_LE(written, 1);
+  EXPECT_TRUE(until([&] { return written == 5; }, seconds(9)));
   EXPECT_EQ(violation(), "");
 }
 

@@ -308,7 +308,7 @@ TEST_F(StorageDrama, follower_reads_linearizably_by_itself) {
   EXPECT_EQ(read(reader, 1, Level::linearizable), "5");
 }
 
-TEST_F(StorageDrama, snapshots_for_their_own_sake_are_not_counted_and_put_none_off) {
+TEST_F(StorageDrama, snapshots_by_the_clock_are_counted_when_enough_entries_have_come) {
   Swarm swarm = calm_swarm();
   swarm.nodes = 1;
   swarm.node.durable_point_entries = 20;
@@ -321,6 +321,9 @@ TEST_F(StorageDrama, snapshots_for_their_own_sake_are_not_counted_and_put_none_o
   const node::NodeStatus status = world->machine(0).node().status();
   EXPECT_EQ(status.durable, status.applied);
   EXPECT_EQ(status.snapshots, 2u);
+  write_many(0, 45);
+  EXPECT_GT(world->machine(0).node().status().durable, status.durable);
+  EXPECT_EQ(world->machine(0).node().status().snapshots, 2u) << "before the clock has looked";
 }
 
 }  // namespace THIS_FILE
