@@ -170,7 +170,7 @@ Status Machine::start_node() {
                           .staged_piece_bytes = options_.staged_piece_bytes,
                           .queue = write_queue_,
                           .turns = p.turns.get(),
-                          .sqlite = {"sim", "", "", "", {}}});
+                          .sqlite = {"sim", 0, "", "", "", {}}});
   p.gate->at(queue_.now(), Wake::turn, [this] {
     Process& started = *process_;
     started.node->start(

@@ -133,7 +133,7 @@ void serve_backup(Context& context, ExchangePtr exchange) {
   const Params& params = exchange->params;
   const bool is_file = params.format != "sql" && params.format != "delete";
   if (params.vacuum && !is_file)
-    return exchange->responder.answer(text_response(400, "invalid backup format"));
+    return exchange->responder.answer(text_response(500, "invalid backup format"));
   if (params.redirect && !params.no_leader && !context.leads())
     return pass_on(context, std::move(exchange));
   auto stream = std::make_shared<BackupStream>(context, params, exchange->responder.outlet());

@@ -45,8 +45,15 @@ Result<std::string> loadable_text(std::string_view dump) {
   std::optional<std::size_t> commit_at;  // of the last one, behind all statistics
   std::optional<std::size_t> pragma_at;  // of foreign_keys, if nothing has followed
   bool has_statistics = false;
+  bool in_trigger = false;
   while (!dump.empty()) {
     const Clause clause = take_clause(dump);
+    if (in_trigger) {
+      in_trigger = !is_named(clause.first[0], "end");
+      text += clause.text;
+      continue;
+    }
+    in_trigger = clause.begins("create", "trigger");
     if (clause.inserts_into("sqlite_schema") || clause.inserts_into("sqlite_master"))
       return fail(Errc::invalid,
                   "this dump makes a virtual table by editing the schema: make a file of it "

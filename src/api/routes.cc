@@ -33,7 +33,7 @@ constexpr Route kRoutes[] = {
     {"/db/request", false, "POST", true, kBoth, serve_request, "requests", "remote_requests"},
     {"/db/queue", true, "GET POST", true, execute, serve_queue},
     {"/db/hash", true, "GET", true, status, serve_hash},
-    {"/db/backup", false, "GET POST", false, backup, serve_backup, "backups", "remote_backups"},
+    {"/db/backup", false, "GET", false, backup, serve_backup, "backups", "remote_backups"},
     {"/db/load", false, "POST", true, load, serve_load, "loads", "remote_loads"},
     {"/db/sql", false, "GET POST", true, query, serve_sql},
     {"/boot", true, "POST", false, load, serve_boot, "boot"},

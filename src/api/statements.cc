@@ -279,8 +279,9 @@ void execute_dump(Context& context, ExchangePtr exchange) {
   if (const auto key = key_of(exchange->request); !key)
     return exchange->responder.answer(text_response(400, key.error().text));
   exchange->is_dump = true;
-  auto parse = [options = parse_options(*exchange, wire::CommandKind::execute)](
-                   const std::string& body) -> Result<std::string> {
+  ParseOptions options = parse_options(*exchange, wire::CommandKind::execute);
+  options.no_parse = true;  // No rows are answered: who may load need not be allowed to read.
+  auto parse = [options = std::move(options)](const std::string& body) -> Result<std::string> {
     TRY_ASSIGN(const std::string text, loadable_text(body));
     return single_statement(text, options);
   };

@@ -114,6 +114,11 @@ std::uint64_t WriteQueue::put(std::string command, DoneFn done) {
   return last_sequence_;
 }
 
+void WriteQueue::hurry() {
+  hurries_ = !waiting_.empty();
+  if (attached_) look_at(clock_->now());
+}
+
 void WriteQueue::close(std::function<void()> empty) {
   closed_ = true;
   empty_ = std::move(empty);

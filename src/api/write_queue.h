@@ -82,6 +82,8 @@ class WriteQueue {
   // Precondition: nothing refuses it.
   std::uint64_t put(std::string command, DoneFn done);
 
+  // What is here is written without waiting for company.
+  void hurry();
   // Takes no more requests, and writes what is here without waiting for company. `empty` is called
   // in a later turn, if it comes to that: not while nobody is attached.
   void close(std::function<void()> empty);

@@ -12,6 +12,7 @@ namespace lockstep::host {
 
 namespace {
 
+constexpr Duration kQuiet = milliseconds(100);
 constexpr Duration kLeaderPoll = milliseconds(10);
 constexpr Duration kTransferPause = milliseconds(50);
 constexpr unsigned kLeaveAttempts = 5;
@@ -19,11 +20,14 @@ constexpr Duration kLeavePause = milliseconds(250);
 constexpr Duration kLeaveAnswerLimit = seconds(5);
 constexpr Duration kLeaveLimit = seconds(10);
 
+bool has_other_voters(const node::NodeStatus& status) {
+  return std::ranges::any_of(status.members, [&](const node::PeerStatus& peer) {
+    return peer.member.voter && peer.member.id != status.self;
+  });
+}
+
 bool can_hand_over(const node::NodeStatus& status) {
-  return status.role == raft::Role::leader &&
-         std::ranges::any_of(status.members, [&](const node::PeerStatus& peer) {
-           return peer.member.voter && peer.member.id != status.self;
-         });
+  return status.role == raft::Role::leader && has_other_voters(status);
 }
 
 wire::Forward remove_request(const NodeId& id, const std::string& user) {
@@ -55,7 +59,22 @@ GracefulStop::GracefulStop(Loop& loop, LogSink& log, HttpServer& http,
 
 void GracefulStop::begin(std::function<void(Status)> done) {
   done_ = std::move(done);
-  step_down();
+  node::Node* node = node_();
+  if (node == nullptr || options_.write_queue == nullptr || !has_other_voters(node->status()))
+    return step_down();
+  options_.write_queue->hurry();
+  go_on_ = next(options_.quiet_limit, &GracefulStop::step_down);
+  await_quiet(node->status().last_index);
+}
+
+void GracefulStop::await_quiet(LogIndex last) {
+  loop_.at(loop_.now() + kQuiet, life_.guard([this, last, step = step_] {
+    if (over(step)) return;
+    if (node_() == nullptr) return go_on_();
+    const LogIndex now = node_()->status().last_index;
+    if (now == last && options_.write_queue->status().requests == 0) return go_on_();
+    await_quiet(now);
+  }));
 }
 
 // The way to the next step, taken once: by whoever calls it, or by itself when time is up.

@@ -1,5 +1,7 @@
 // GracefulStop: what a node does between SIGTERM and its end, step after step, each for a bounded
 // time only:
+//   0. among other voters, it hurries its write queue and stays until nothing is written any more:
+//      they may all be stopping, and their queues need a majority;
 //   1. if it leads, it hands leadership on and waits for the new leader. What it had accepted is
 //      settled meanwhile, and requests that still come are passed on;
 //   2. its write queue takes no more, and what it holds is written;
@@ -30,6 +32,7 @@ class GracefulStop {
     bool step_down = true;
     bool leave_cluster = false;
     std::string user = {};  // as whom it asks for that; "": as nobody
+    Duration quiet_limit = milliseconds(500);
     Duration step_down_limit = seconds(2);
     Duration drain_limit = seconds(1);
     Duration snapshot_limit = seconds(5);
@@ -46,6 +49,7 @@ class GracefulStop {
   void begin(std::function<void(Status)> done);
 
  private:
+  void await_quiet(LogIndex last);
   void step_down();
   void try_to_step_down();
   void await_leader();

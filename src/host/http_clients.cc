@@ -21,6 +21,7 @@ constexpr Duration kTimeForBody = seconds(1);
 constexpr std::ptrdiff_t kLookedAtMax = 256;
 constexpr Duration kTimeForMemory = seconds(5);
 constexpr std::uint64_t kWorthWhileBytes = 64u << 10;
+constexpr std::uint64_t kShortBytes = 16u << 10;
 
 }  // namespace
 
@@ -87,6 +88,13 @@ void HttpClients::watch_memory() {
         if (session->asked_at() <= long_ago) session->close();
     self->watch_memory();
   });
+}
+
+void HttpClients::make_room() {
+  const std::uint64_t room = may_hold();
+  if (held_ <= room) return;
+  const std::size_t could_go = list(Doing::sending).size() + list(Doing::taking).size();
+  shed_to(room, could_go * kShortBytes <= room / 16 ? kShortBytes : 0);
 }
 
 void HttpClients::shed_to(std::uint64_t bytes, std::uint64_t least) {

@@ -79,8 +79,8 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   // between two whatever else is ready.
   void read_in_turn(std::shared_ptr<HttpSession> session);
   // Ends requests that are being sent, the longest first, then answers that are being taken, until
-  // what is held fits.
-  void make_room() { shed_to(may_hold(), 0); }
+  // what is held fits. Short ones stay while they are few: to end them would gain nothing.
+  void make_room();
   // The machine is short of memory (host/memory_reserve.h): nobody is to be accepted, and whoever
   // is to be read stands in line. Meanwhile half of what is held is ended likewise, again and
   // again; and if that does not help, so is what has waited long for its answer.

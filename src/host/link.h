@@ -48,6 +48,9 @@ class LinkReader {
   // stream is broken (final).
   Status feed(std::string_view bytes, const std::function<bool(std::string_view)>& on_frame);
 
+  // From the next frame on; legal inside `on_frame`.
+  void limit_frames(std::uint64_t bytes_max) { frame_bytes_max_ = bytes_max; }
+
   // The preamble was right.
   [[nodiscard]] bool greeted() const { return greeted_; }
   // Of a frame that is not complete.

@@ -70,7 +70,8 @@ class PeerListener::Link : public std::enable_shared_from_this<Link> {
         id_(id),
         stream_(std::move(stream)),
         greeting_(listener_->loop.io()),
-        reader_(listener_->options.frame_bytes_max),
+        reader_(std::min(listener_->options.frame_bytes_max,
+                         listener_->options.strangers_frame_bytes_max)),
         buffer_(kFirstReadBytes) {
     error_code error;
     stream_->socket().set_option(asio::socket_base::keep_alive(true), error);
@@ -212,6 +213,7 @@ class PeerListener::Link : public std::enable_shared_from_this<Link> {
     spoken_ = listener_->loop.now();
     if (std::exchange(of_member_, true)) return;
     more_ = true;
+    reader_.limit_frames(listener_->options.frame_bytes_max);
   }
 
   void complain(const Error& error) {

@@ -26,6 +26,8 @@ struct NodeKeys;
 struct ListenerOptions {
   std::size_t links_max = 1024;  // beyond: another one is closed
   std::uint64_t frame_bytes_max = kFrameBytesMax;
+  // Until a member has spoken on a link: a frame is gathered and checked in one turn.
+  std::uint64_t strangers_frame_bytes_max = 2u << 20;
   // Of frames that are not complete, on all links; beyond: one is closed. Not less than a frame.
   std::uint64_t unfinished_bytes_max = kFrameBytesMax + (24u << 20);
   Duration greeting_timeout = seconds(5);     // a connection that says nothing is closed

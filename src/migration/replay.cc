@@ -1,12 +1,12 @@
 #include "migration/replay.h"
 
 #include <algorithm>
-#include <array>
 #include <span>
 #include <string_view>
 #include <utility>
 
 #include "base/check.h"
+#include "migration/own_errors.h"
 #include "wire/command.h"
 
 namespace lockstep::migration {
@@ -14,43 +14,6 @@ namespace {
 
 // A write-ahead file that grew so long goes into the database.
 constexpr std::uint64_t kWalBytesMax = 64u << 20;
-
-// What SQLite says where a statement fails for its text and the data alone, and so did at rqlite's
-// nodes. What it says else may be this program's: bounds, or a module, function or extension that
-// it does not have.
-constexpr std::array<std::string_view, 22> kSameEverywhere = {
-    "constraint failed",   "no such table",
-    "no such column",      "no such index",
-    "no such view",        "no such trigger",
-    "already exists",      "already another",
-    "syntax error",        "incomplete input",
-    "has no column named", "values were supplied",
-    "values for",          "duplicate column",
-    "datatype mismatch",   "unrecognized token",
-    "not enough args",     "ambiguous column name",
-    "already indexed",     "more than one primary",
-    "cannot add a",        "does not begin with a letter"};
-
-bool is_same_everywhere(std::string_view error) {
-  return std::ranges::any_of(kSameEverywhere, [error](std::string_view known) {
-    return error.find(known) != std::string_view::npos;
-  });
-}
-
-// The first error that another program might not have met; empty: there is none.
-std::string own_error(const sql::CommandResult& result) {
-  const auto is_own = [](const std::string& error) {
-    // That PRAGMA is looked at for all entries together.
-    return !error.empty() && !is_same_everywhere(error) &&
-           !error.starts_with("PRAGMA foreign_keys");
-  };
-  if (is_own(result.error)) return result.error;
-  for (const sql::StatementResult& each : result.statements)
-    if (const auto* error = std::get_if<sql::SqlError>(&each.outcome);
-        error != nullptr && is_own(error->text))
-      return error->text;
-  return "";
-}
 
 }  // namespace
 
@@ -87,18 +50,18 @@ Status Replay::apply(const Record& record) {
   TRY_ASSIGN(const auto applied, database_.apply(std::span(&entry, 1)));
   CHECK(applied.size() == 1);
   ++carried_out_;
-  judge(record, command, translated, applied.front().result);
+  judge(record, command, translated, entry.payload.view(), applied.front().result);
   if (database_.status().wal_bytes < kWalBytesMax) return {};
   return database_.checkpoint(sql::Checkpoint::restart_wal);
 }
 
 void Replay::judge(const Record& record, const RqliteCommand& command, const Translated& translated,
-                   const sql::CommandResult& result) {
+                   std::string_view carried_out, const sql::CommandResult& result) {
   const std::string entry = "entry " + to_string(record.at.index);
   foreign_keys_were_set_ = foreign_keys_were_set_ || translated.sets_foreign_keys;
   if (asked_chance_)
     doubts_.add(entry + " asks for the time, or a random number, as it is carried out");
-  if (const std::string error = own_error(result); !error.empty())
+  if (const std::string error = own_error(carried_out, result); !error.empty())
     doubts_.add(entry + " fails here, and may not have failed there: " + error);
   if (translated.ambiguous)
     doubts_.add(entry +

@@ -44,7 +44,7 @@ class Replay {
 
  private:
   void judge(const Record& record, const RqliteCommand& command, const Translated& translated,
-             const sql::CommandResult& result);
+             std::string_view carried_out, const sql::CommandResult& result);
 
   sql::Database& database_;
   bool& asked_chance_;

@@ -4,7 +4,6 @@
 #include <bit>
 
 #include "base/check.h"
-#include "migration/inflate.h"
 #include "migration/protobuf.h"
 #include "wire/command.h"
 
@@ -139,22 +138,36 @@ Result<Translated> translate(const RqliteCommand& command) {
 }
 
 Result<Chunk> decode_chunk(const RqliteCommand& command) {
-  const bool whole = command.kind == RqliteCommand::Kind::load;
-  CHECK(whole || command.kind == RqliteCommand::Kind::load_chunk);
+  if (command.kind == RqliteCommand::Kind::load)
+    return Chunk{.stream = {}, .number = 1, .last = true, .data = command.body, .is_message = true};
+  CHECK(command.kind == RqliteCommand::Kind::load_chunk);
   Chunk chunk;
   ProtobufReader in(command.body);
   while (in.next()) {
-    if (in.field() == (whole ? 1 : 4)) chunk.data = in.bytes();
-    if (whole) continue;
     if (in.field() == 1) chunk.stream = in.bytes();
     if (in.field() == 2) chunk.number = static_cast<std::int64_t>(in.number());
     if (in.field() == 3) chunk.last = in.number() != 0;
+    if (in.field() == 4) chunk.data = in.bytes();
     if (in.field() == 5) chunk.aborted = in.number() != 0;
   }
   if (!in.ok()) return malformed("file to load");
-  if (whole) chunk.number = 1;
-  if (whole) chunk.last = true;
   return chunk;
+}
+
+Status unpack_chunk(const Chunk& chunk, const Inflater::Put& put) {
+  if (chunk.data.empty()) return {};
+  // Before the file stand the field's tag and its length, whose last byte has no high bit.
+  constexpr char kFileTag = 1 << 3 | 2;
+  enum class At { tag, length, file } at = chunk.is_message ? At::tag : At::file;
+  Inflater inflater;
+  TRY(inflater.add(chunk.data, [&](std::string_view piece) -> Status {
+    for (; at != At::file && !piece.empty(); piece.remove_prefix(1)) {
+      if (at == At::tag && piece.front() != kFileTag) return malformed("file to load");
+      at = at == At::tag || (piece.front() & 0x80) != 0 ? At::length : At::file;
+    }
+    return piece.empty() ? Status() : put(piece);
+  }));
+  return inflater.finish();
 }
 
 }  // namespace lockstep::migration

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "migration/inflate.h"
 
 namespace lockstep::migration {
 
@@ -49,8 +50,13 @@ struct Chunk {
   bool last = false;
   bool aborted = false;
   std::string_view data;
+  // Of a `load`, what is compressed is the whole message, whose one field is the file (rqlite's
+  // command/marshal.go).
+  bool is_message = false;
 };
 // Precondition: of kind `load` or `load_chunk`.
 Result<Chunk> decode_chunk(const RqliteCommand& command);
+// Gives `put` its bytes of the file, in pieces. Errors are those of `put`, and Errc::corrupt.
+Status unpack_chunk(const Chunk& chunk, const Inflater::Put& put);
 
 }  // namespace lockstep::migration

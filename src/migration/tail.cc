@@ -4,7 +4,6 @@
 #include <map>
 #include <string_view>
 
-#include "migration/inflate.h"
 #include "migration/rqlite_command.h"
 #include "sql/file_header.h"
 
@@ -32,7 +31,7 @@ class Loads {
     if (chunk.number != file.next) return std::nullopt;
     ++file.next;
     file.load.entries.push_back(at);
-    TRY(add_beginning(chunk.data, file.beginning));
+    TRY(add_beginning(chunk, file.beginning));
     if (!chunk.last) return std::nullopt;
     const File complete = std::move(file);
     under_way_.erase(stream);
@@ -47,10 +46,9 @@ class Loads {
     Load load{};
   };
 
-  static Status add_beginning(std::string_view data, std::string& beginning) {
-    if (data.empty() || beginning.size() == sql::kMagic.size()) return {};
-    Inflater inflater;
-    const Status read = inflater.add(data, [&](std::string_view piece) -> Status {
+  static Status add_beginning(const Chunk& chunk, std::string& beginning) {
+    if (beginning.size() == sql::kMagic.size()) return {};
+    const Status read = unpack_chunk(chunk, [&](std::string_view piece) -> Status {
       beginning += piece.substr(0, sql::kMagic.size() - beginning.size());
       if (beginning.size() < sql::kMagic.size()) return {};
       return fail(Errc::exists, "that is enough");
@@ -95,10 +93,7 @@ Status unpack_load(const RqliteLog& log, const Load& load, env::File& into) {
   const auto unpack = [&put](const Record& record) -> Result<bool> {
     TRY_ASSIGN(const RqliteCommand command, decode_command(record.data));
     TRY_ASSIGN(const Chunk chunk, decode_chunk(command));
-    if (chunk.data.empty()) return false;
-    Inflater inflater;
-    TRY(inflater.add(chunk.data, put));
-    TRY(inflater.finish());
+    TRY(unpack_chunk(chunk, put));
     return false;
   };
   for (const LogIndex entry : load.entries) TRY(log.each(entry, unpack));

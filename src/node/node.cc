@@ -9,6 +9,7 @@
 #include "node/small_disk.h"
 #include "node/state.h"
 #include "raft/well_formed.h"
+#include "sql/fingerprint.h"
 #include "storage/inventory.h"
 
 namespace lockstep::node {
@@ -61,6 +62,8 @@ Status open_log(env::Disk& disk, const NodeOptions& options, const storage::Dura
 
 Status open_database(env::Env env, const NodeOptions& options, Storage& storage) {
   auto database = sql::Database::open(env.disk, options.database);
+  if (!database && database.error().code == Errc::corrupt)
+    TRY(storage::check_damaged_database(env.disk, sql::sqlite_build().version_number));
   if (!database) return std::unexpected(about("database", std::move(database).error()));
   storage.database = std::move(*database);
   for (unsigned i = 0; i + options.spare_read_lanes < env.lanes.read_lanes(); ++i) {

@@ -221,7 +221,7 @@ Status read(Shell& shell, const Arguments& arguments) {
 }
 
 Status import(Shell& shell, const Arguments& arguments) {
-  return import_csv(shell.session(), arguments[0], arguments[1]);
+  return import_csv(shell.session(), arguments[0], arguments[1], shell.runner().foreign_keys());
 }
 
 constexpr Command kFileCommands[] = {

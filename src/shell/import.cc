@@ -9,7 +9,9 @@
 #include <memory>
 #include <utility>
 
+#include "base/utf8.h"
 #include "shell/csv.h"
+#include "shell/kind.h"
 #include "shell/progress.h"
 #include "shell/session.h"
 #include "shell/text.h"
@@ -44,16 +46,20 @@ bool looks_like_blob(const CsvField& field) {
 
 class Import {
  public:
-  Import(Session& session, std::string table) : session_(session), table_(std::move(table)) {}
+  Import(Session& session, std::string table, std::optional<bool> foreign_keys)
+      : session_(session), table_(std::move(table)), foreign_keys_(foreign_keys) {}
 
   Status take(const CsvRecord& record) {
+    if (!std::ranges::all_of(record.fields, is_valid_utf8, &CsvField::text))
+      return fail(Errc::invalid,
+                  "line " + std::to_string(record.line) + " has bytes that are no UTF-8");
     if (width_ == 0) return begin(record);
     if (record.fields.size() != width_)
       return fail(Errc::invalid, "line " + std::to_string(record.line) + " has " +
                                      std::to_string(record.fields.size()) + " fields instead of " +
                                      std::to_string(width_));
     // As a parameter, the text x'41' would be a BLOB.
-    const bool alone = std::ranges::any_of(record.fields, looks_like_blob);
+    const bool alone = foreign_keys_ || std::ranges::any_of(record.fields, looks_like_blob);
     std::string statement = '[' + (alone ? std::string() : json_quoted(insert_));
     std::string values;
     for (const CsvField& field : record.fields) {
@@ -61,9 +67,10 @@ class Import {
       values += (values.empty() ? "" : ",") + (is_null ? "NULL" : literal(field.text));
       if (!alone) statement += ',' + (is_null ? "null" : json_quoted(field.text));
     }
-    if (alone) statement += json_quoted(insert_.substr(0, insert_.rfind('(') + 1) + values + ')');
+    const std::string text = insert_.substr(0, insert_.rfind('(') + 1) + values + ')';
+    if (alone) statement += json_quoted(text);
     bytes_ += statement.size();
-    statements_.push_back(statement + ']');
+    statements_.push_back(foreign_keys_ ? text : statement + ']');
     lines_.push_back(record.line);
     if (statements_.size() >= kImportRowsMax || bytes_ >= kBytesMax) return send();
     return {};
@@ -72,10 +79,12 @@ class Import {
   Status send() {
     if (statements_.empty()) return {};
     Strict strict;
-    const Status sent = session_.send(
-        {.path = "/db/execute?transaction", .statements = std::exchange(statements_, {})}, strict);
+    const Status sent = session_.send(batch_of(std::exchange(statements_, {})), strict);
     const std::vector<std::uint64_t> lines = std::exchange(lines_, {});
     bytes_ = 0;
+    if (!sent && foreign_keys_)
+      return fail(sent.error().code, "lines " + std::to_string(lines.front()) + " to " +
+                                         std::to_string(lines.back()) + ": " + sent.error().text);
     if (!sent && strict.failed && strict.done < lines.size())
       return fail(sent.error().code,
                   "line " + std::to_string(lines[strict.done]) + ": " + sent.error().text);
@@ -86,6 +95,17 @@ class Import {
   [[nodiscard]] std::uint64_t rows() const { return rows_; }
 
  private:
+  // The PRAGMA cannot stand in a transaction, which the whole of a request would be.
+  [[nodiscard]] Session::Batch batch_of(std::vector<std::string> statements) const {
+    if (!foreign_keys_)
+      return {.path = "/db/execute?transaction", .statements = std::move(statements)};
+    std::string text = "BEGIN;";
+    for (const std::string& each : statements) text += each + ';';
+    return {.path = "/db/execute",
+            .statements = {json_quoted(foreign_keys_pragma(*foreign_keys_)),
+                           json_quoted(text + "COMMIT")}};
+  }
+
   Status begin(const CsvRecord& record) {
     std::string names, places, columns;
     for (const CsvField& field : record.fields) {
@@ -107,9 +127,10 @@ class Import {
 
   Session& session_;
   std::string table_;
+  std::optional<bool> foreign_keys_;
   std::string insert_;
   std::size_t width_ = 0;
-  std::vector<std::string> statements_;  // of the next request
+  std::vector<std::string> statements_;  // of the next request: JSON; with foreign_keys_, SQL
   std::vector<std::uint64_t> lines_;     // where each of them stands
   std::size_t bytes_ = 0;
   std::uint64_t rows_ = 0;  // that were written
@@ -117,13 +138,14 @@ class Import {
 
 }  // namespace
 
-Status import_csv(Session& session, const std::string& path, const std::string& table) {
+Status import_csv(Session& session, const std::string& path, const std::string& table,
+                  std::optional<bool> foreign_keys) {
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "re"),
                                                              std::fclose);
   struct stat about{};
   if (!file || ::fstat(::fileno(file.get()), &about) != 0)
     return fail(Errc::io, "cannot read " + path + ": " + std::strerror(errno));
-  Import import(session, table);
+  Import import(session, table, foreign_keys);
   CsvReader reader;
   Status status;
   {

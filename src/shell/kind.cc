@@ -83,9 +83,13 @@ Kind kind_of(std::string_view sql) {
   if (is_one_of(first, {"select", "values", "explain"})) return Kind::read;
   if (same_word(first, "with")) return kind_of_with(sql);
   if (same_word(first, "pragma")) return kind_of_pragma(tokens);
+  if (same_word(first, "savepoint") && tokens.size() > 1) return Kind::savepoint;
+  if (same_word(first, "release") && tokens.size() > 1) return Kind::release;
+  // A transaction may have a name, which means nothing.
+  const bool is_named = tokens.size() > 2 && same_word(tokens[tokens.size() - 2], "transaction");
   // What follows wrongly is the server's to refuse.
   const auto only = [&](std::initializer_list<std::string_view> words) {
-    return std::all_of(tokens.begin() + 1, tokens.end(),
+    return std::all_of(tokens.begin() + 1, tokens.end() - (is_named ? 1 : 0),
                        [&](auto each) { return is_one_of(each, words); });
   };
   if (same_word(first, "begin") && only({"deferred", "immediate", "exclusive", "transaction"}))
@@ -93,6 +97,21 @@ Kind kind_of(std::string_view sql) {
   if (is_one_of(first, {"commit", "end"}) && only({"transaction"})) return Kind::commit;
   if (same_word(first, "rollback") && only({"transaction"})) return Kind::rollback;
   return Kind::other;
+}
+
+std::string foreign_keys_pragma(bool on) {
+  return on ? "PRAGMA foreign_keys=ON" : "PRAGMA foreign_keys=OFF";
+}
+
+std::string savepoint_of(std::string_view sql) {
+  const std::vector<std::string_view> tokens = first_tokens(sql);
+  const bool is_wordy = tokens.size() > 2 && same_word(tokens[1], "savepoint");
+  std::string name;
+  for (std::size_t i = is_wordy ? 2 : 1; i < tokens.size(); ++i)
+    for (const char c : tokens[i])
+      if (!std::string_view("\"'`[]").contains(c))
+        name += c >= 'A' && c <= 'Z' ? static_cast<char>(c | 32) : c;
+  return name;
 }
 
 }  // namespace lockstep::shell

@@ -1,12 +1,12 @@
 #include "shell/runner.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
 #include <utility>
 
 #include "base/utf8.h"
-#include "shell/kind.h"
 #include "shell/text.h"
 
 namespace lockstep::shell {
@@ -14,6 +14,8 @@ namespace {
 
 // A node takes no longer bodies.
 constexpr std::size_t kTransactionBytesMax = 256u << 20;
+
+constexpr char kNoUtf8[] = "the statement has bytes that are no UTF-8";
 
 std::string in_seconds(std::string_view number) {
   char text[64];
@@ -82,10 +84,6 @@ class Shown final : public Results {
   bool failed_ = false;
 };
 
-std::string foreign_keys_pragma(bool on) {
-  return on ? "PRAGMA foreign_keys=ON" : "PRAGMA foreign_keys=OFF";
-}
-
 }  // namespace
 
 std::string Runner::path(bool transaction, bool only_reads) const {
@@ -101,14 +99,14 @@ std::string Runner::path(bool transaction, bool only_reads) const {
 }
 
 void Runner::run(const Statement& statement) {
-  if (!is_valid_utf8(statement.sql))
-    return session_.report_error("the statement has bytes that are no UTF-8");
   const Kind kind = kind_of(statement.sql);
   const bool open = transaction_.has_value();
   if (kind == Kind::begin && !open) {
-    transaction_ = Transaction{{}, 0, false};
-    if (session_.settings.interactive)
-      session_.note("Statements are kept until COMMIT, and then carried out together.");
+    begin();
+  } else if (kind == Kind::savepoint && !open) {
+    begin();
+    keep(statement.sql, kind);
+    transaction_->savepoints = {savepoint_of(statement.sql)};
   } else if (kind == Kind::commit && open) {
     commit();
   } else if (kind == Kind::rollback && open) {
@@ -118,9 +116,11 @@ void Runner::run(const Statement& statement) {
   } else if (kind == Kind::begin) {
     session_.report_error("cannot start a transaction within a transaction");
   } else if (open) {
-    keep(statement.sql);
+    keep(statement.sql, kind);
   } else if (kind == Kind::foreign_keys_on || kind == Kind::foreign_keys_off) {
     foreign_keys_ = kind == Kind::foreign_keys_on;
+  } else if (!is_valid_utf8(statement.sql)) {
+    session_.report_error(kNoUtf8);
   } else {
     run_alone(statement.sql, kind == Kind::read && !session_.settings.force_writes
                                  ? client::Repeat::safely
@@ -148,22 +148,37 @@ void Runner::run_alone(const std::string& sql, client::Repeat repeat) {
   if (!sent) session_.report_failure(sent.error());
 }
 
-void Runner::keep(const std::string& sql) {
+void Runner::begin() {
+  transaction_ = Transaction{{}};
+  if (session_.settings.interactive)
+    session_.note("Statements are kept until COMMIT, and then carried out together.");
+}
+
+void Runner::keep(const std::string& sql, Kind kind) {
   transaction_->bytes += sql.size();
-  if (transaction_->bytes <= kTransactionBytesMax) {
-    transaction_->statements.push_back(sql);
-  } else if (!std::exchange(transaction_->too_long, true)) {
-    transaction_->statements.clear();
-    session_.report_error("the transaction is longer than a request may be (256 MiB)");
-  }
+  if (!is_valid_utf8(sql)) spoil(kNoUtf8);
+  if (transaction_->bytes > kTransactionBytesMax && !transaction_->is_spoilt)
+    spoil("the transaction is longer than a request may be (256 MiB)");
+  if (!transaction_->is_spoilt) transaction_->statements.push_back(sql);
+  std::vector<std::string>& open = transaction_->savepoints;
+  if (open.empty()) return;
+  if (kind == Kind::savepoint) open.push_back(savepoint_of(sql));
+  if (kind != Kind::release) return;
+  const auto released = std::find(open.rbegin(), open.rend(), savepoint_of(sql));
+  if (released != open.rend()) open.erase(std::prev(released.base()), open.end());
+  if (open.empty()) commit();
+}
+
+void Runner::spoil(std::string_view why) {
+  transaction_->is_spoilt = true;
+  transaction_->statements.clear();
+  session_.report_error(why);
 }
 
 void Runner::commit() {
   const Transaction transaction = *std::exchange(transaction_, std::nullopt);
-  if (transaction.too_long) {
-    session_.report_error("nothing was changed: the transaction was too long");
-    return;
-  }
+  if (transaction.is_spoilt)
+    return session_.report_error("nothing was changed: not all of the transaction could be sent");
   if (transaction.statements.empty()) return;
   if (foreign_keys_) return commit_as_text(transaction.statements);
   Session::Batch batch{.path = path(true), .statements = {}};

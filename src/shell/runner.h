@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "shell/kind.h"
 #include "shell/session.h"
 #include "shell/splitter.h"
 
@@ -25,16 +26,22 @@ class Runner {
   // Forgets an open transaction.
   void abandon() { transaction_.reset(); }
   [[nodiscard]] bool in_transaction() const { return transaction_.has_value(); }
+  // As PRAGMA foreign_keys was given last, if it was.
+  [[nodiscard]] std::optional<bool> foreign_keys() const { return foreign_keys_; }
 
  private:
   struct Transaction {
     std::vector<std::string> statements;
     std::size_t bytes = 0;
-    bool too_long = false;
+    bool is_spoilt = false;  // a statement could not be kept
+    // Those that are open, if the first of them has begun it: it ends with that one.
+    std::vector<std::string> savepoints{};
   };
 
   void run_alone(const std::string& sql, client::Repeat repeat);
-  void keep(const std::string& sql);
+  void begin();
+  void keep(const std::string& sql, Kind kind);
+  void spoil(std::string_view why);
   void commit();
   void commit_as_text(const std::vector<std::string>& statements);
   [[nodiscard]] std::string path(bool transaction, bool only_reads = false) const;

@@ -20,7 +20,8 @@ constexpr std::size_t kDumpPieceBytes = 64u << 10;
 
 struct Object {
   std::string type, name, table, sql;
-  ModuleTable made_with;  // if it is a virtual table
+  ModuleTable made_with;    // if it is a virtual table
+  bool goes_first = false;  // its name is refused once a certain virtual table is there
 };
 
 std::string literal(std::string_view text) {
@@ -84,11 +85,15 @@ class Dump {
       if (object.type == "table") {
         tables_.insert(to_lower(object.name));
         object.made_with = ModuleTable(object.sql);
+        has_full_text_ = has_full_text_ || object.made_with.is_full_text();
         for (const std::string_view shadow : object.made_with.shadows())
           shadows_.insert(to_lower(object.name) + '_' + std::string(shadow));
       }
       objects_.push_back(std::move(object));
     });
+    for (Object& each : objects_)
+      if (each.type == "table" && only_looks_like_a_shadow(to_lower(each.name), each.sql))
+        each.goes_first = shadows_.erase(to_lower(each.name)) > 0;
   }
 
   [[nodiscard]] bool is_wanted(const std::string& table) const {
@@ -104,8 +109,9 @@ class Dump {
     std::vector<const Object*> found;
     for (const Object& each : objects_)
       if (is_dumped(each) && !each.made_with.is_index_only()) found.push_back(&each);
-    std::ranges::sort(found, {},
-                      [](const Object* each) -> const std::string& { return each->name; });
+    std::ranges::sort(found, {}, [](const Object* each) {
+      return std::pair(!each->goes_first, std::string_view(each->name));
+    });
     return found;
   }
 
@@ -128,7 +134,16 @@ class Dump {
                         if (kind == 1) hidden = text_at(row, 1);
                       });
     if (made_with.has_language()) columns.push_back(hidden);
-    write_rows(table.name, columns, made_with.has_row_ids());
+    write_rows(table.name, columns,
+               made_with.is_virtual() ? made_with.has_row_ids() : keeps_ids(table, columns));
+  }
+
+  // Rows of full text tables keep their ids, and are commonly joined to others' by them.
+  bool keeps_ids(const Object& table, const std::vector<std::string>& columns) {
+    const std::string id = row_id_beside(columns);
+    const std::string name = name_in_quotes(table.name);
+    return has_full_text_ && !id.empty() &&
+           queries_.fault_of(name, "SELECT " + id + " FROM main." + name + " LIMIT 0").empty();
   }
 
   void write_rows(const std::string& table, const std::vector<std::string>& columns,
@@ -174,7 +189,7 @@ class Dump {
     const std::string name = name_in_quotes(table.name);
     const bool is_fts5 = table.made_with.module() == "fts5";
     const std::string kept = table.name + (is_fts5 ? "_config" : "_stat");
-    if (!tables_.contains(to_lower(kept))) return;
+    if (!tables_.contains(to_lower(kept)) || !shadows_.contains(to_lower(kept))) return;
     const std::string insert =
         "INSERT INTO " + name + '(' + name + (is_fts5 ? ",rank) VALUES(" : ") VALUES(");
     queries_.each_row(name, settings_query(kept, is_fts5),
@@ -232,6 +247,7 @@ class Dump {
   std::set<std::string> shadows_;
   std::vector<Object> objects_;
   bool has_sequence_ = false;
+  bool has_full_text_ = false;
   std::string text_;
 };
 

@@ -41,6 +41,7 @@ Fingerprint taken() {
 
 SqliteBuild sqlite_build() {
   SqliteBuild build{.version = sqlite3_libversion(),
+                    .version_number = static_cast<std::uint32_t>(sqlite3_libversion_number()),
                     .source_id = sqlite3_sourceid(),
                     .package = lockstep_sqlite3_origin.sqlite_package,
                     .math_package = lockstep_sqlite3_origin.math_package,

@@ -10,11 +10,12 @@ namespace lockstep::sql {
 
 // What this project makes of an entry, above SQLite: functions, limits, settings, what is refused
 // and how far it is counted. To be raised with every change that a replica would show.
-inline constexpr std::uint32_t kSqlVersion = 15;
+inline constexpr std::uint32_t kSqlVersion = 16;
 
 // Of what the SQLite in this program is made.
 struct SqliteBuild {
   std::string version;               // as 3.46.1
+  std::uint32_t version_number = 0;  // as 3046001
   std::string source_id;             // SQLite's own name of its source
   std::string package;               // Debian's version of it, as 3.46.1-7+deb13u2
   std::string math_package;          // and of musl, whose mathematical functions it calls

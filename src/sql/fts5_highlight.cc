@@ -121,10 +121,37 @@ std::uint64_t text_bytes_of(sqlite3_value* value) {
   return static_cast<std::uint64_t>(sqlite3_value_bytes(value));
 }
 
+// Before it tells any place where something was found, SQLite puts all in order, and looks at each
+// phrase for each of them. False: the statement is to end, and the context says so.
+bool may_list_places(const Api* api, Fts5Context* table, sqlite3_context* context) {
+  constexpr std::uint64_t kBytesOfALook = 4;
+  const int phrases = api->xPhraseCount(table);
+  std::uint64_t work = 0;
+  for (int phrase = 0; phrase < phrases && work <= kCallBytesMax; ++phrase) {
+    Fts5PhraseIter places;
+    int column = -1;
+    int offset = 0;
+    // SQLite's own function will meet that, too.
+    if (api->xPhraseFirst(table, phrase, &places, &column, &offset) != SQLITE_OK) break;
+    for (; column >= 0; api->xPhraseNext(table, &places, &column, &offset))
+      work += kBytesOfALook * static_cast<std::uint64_t>(phrases);
+  }
+  if (work <= kCallBytesMax) return charge(context, work);
+  sqlite3_result_error(context, "too many words were found too often in one row", -1);
+  return false;
+}
+
+void bm25(const Api* api, Fts5Context* table, sqlite3_context* context, int count,
+          sqlite3_value** arguments) {
+  if (may_list_places(api, table, context))
+    lockstep_sqlite3_own_functions.fts5_bm25(api, table, context, count, arguments);
+}
+
 void highlight(const Api* api, Fts5Context* table, sqlite3_context* context, int count,
                sqlite3_value** arguments) {
   const auto stock = lockstep_sqlite3_own_functions.fts5_highlight;
   if (count != 3) return stock(api, table, context, count, arguments);
+  if (!may_list_places(api, table, context)) return;
   const int column = sqlite3_value_int(arguments[0]);
   const char* text = nullptr;
   int bytes = 0;
@@ -154,6 +181,7 @@ void highlight(const Api* api, Fts5Context* table, sqlite3_context* context, int
 
 void snippet(const Api* api, Fts5Context* table, sqlite3_context* context, int count,
              sqlite3_value** arguments) {
+  if (!may_list_places(api, table, context)) return;
   int places = 0;
   if (count == 5 && api->xInstCount(table, &places) == SQLITE_OK) {
     // More than this is far too much.
@@ -191,6 +219,7 @@ int install_highlight(sqlite3* db) {
   if (api == nullptr) return code == SQLITE_OK ? SQLITE_ERROR : code;
   code = api->xCreateFunction(api, "highlight", nullptr, &highlight, nullptr);
   if (code == SQLITE_OK) code = api->xCreateFunction(api, "snippet", nullptr, &snippet, nullptr);
+  if (code == SQLITE_OK) code = api->xCreateFunction(api, "bm25", nullptr, &bm25, nullptr);
   return code;
 }
 

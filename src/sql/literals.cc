@@ -2,8 +2,11 @@
 
 #include <sqlite3.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <cstdint>
+#include <limits>
 
 #include "base/utf8.h"
 
@@ -21,8 +24,30 @@ void append_hex(std::string& out, std::string_view bytes) {
   out += '\'';
 }
 
+// Far from 1, SQLite reads some numbers as their neighbours, however many digits it is given.
+bool is_read_as(sqlite3* db, const char* text, double value) {
+  if (value == 0 || (std::abs(value) >= 1e-20 && std::abs(value) <= 1e20)) return true;
+  sqlite3_stmt* cast = nullptr;
+  const bool is_same =
+      sqlite3_prepare_v2(db, "SELECT CAST(? AS REAL)", -1, &cast, nullptr) == SQLITE_OK &&
+      sqlite3_bind_text(cast, 1, text, -1, SQLITE_STATIC) == SQLITE_OK &&
+      sqlite3_step(cast) == SQLITE_ROW && sqlite3_column_double(cast, 0) == value;
+  sqlite3_finalize(cast);
+  return is_same;
+}
+
+// An integer times a power of two, of which nothing is rounded.
+std::string as_product(double value) {
+  constexpr int kLowestPower = -1074;
+  int power = 0;
+  std::frexp(value, &power);
+  power = std::max(power - std::numeric_limits<double>::digits, kLowestPower);
+  const auto whole = static_cast<std::int64_t>(std::ldexp(value, -power));
+  return std::to_string(whole) + "*pow(2," + std::to_string(power) + ')';
+}
+
 // As quote() writes it, but that keeps neither -0.0 nor the infinities.
-void append_real(std::string& out, double value) {
+void append_real(std::string& out, sqlite3* db, double value) {
   if (std::isinf(value)) {
     out += value < 0 ? "-9.0e+999" : "9.0e+999";
     return;
@@ -37,7 +62,7 @@ void append_real(std::string& out, double value) {
   const std::string_view digits(text);
   std::from_chars(digits.data(), digits.data() + digits.size(), again);
   if (again != value) sqlite3_snprintf(sizeof text, text, "%!.20e", value);
-  out += text;
+  out += is_read_as(db, text, value) ? text : as_product(value);
 }
 
 }  // namespace
@@ -65,7 +90,7 @@ void append_literal(std::string& out, sqlite3_stmt* row, int column) {
       out += std::to_string(sqlite3_column_int64(row, column));
       return;
     case SQLITE_FLOAT:
-      return append_real(out, sqlite3_column_double(row, column));
+      return append_real(out, sqlite3_db_handle(row), sqlite3_column_double(row, column));
     case SQLITE_TEXT:
       return append_literal(out, bytes(sqlite3_column_text(row, column)));
     case SQLITE_BLOB:

@@ -81,4 +81,10 @@ std::span<const std::string_view> ModuleTable::shadows() const {
   return is_index_only() ? traits_->shadows.subspan(1) : traits_->shadows;
 }
 
+bool only_looks_like_a_shadow(std::string_view name, std::string_view sql) {
+  if (name.ends_with("_stat")) return !sql.ends_with("(id INTEGER PRIMARY KEY, value BLOB)");
+  return name.ends_with("_docsize") && !sql.contains("(id INTEGER PRIMARY KEY, sz BLOB") &&
+         !sql.ends_with("(docid INTEGER PRIMARY KEY, size BLOB)");
+}
+
 }  // namespace lockstep::sql

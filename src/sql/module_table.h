@@ -44,4 +44,8 @@ class ModuleTable {
   bool has_language_ = false;
 };
 
+// Two of the shadows are there only with some options, and else anybody's table may have their
+// names. `name`, in lower case, and `sql` are of such a table.
+bool only_looks_like_a_shadow(std::string_view name, std::string_view sql);
+
 }  // namespace lockstep::sql

@@ -99,13 +99,21 @@ int write_disk(TempFile& file, std::uint64_t at, std::string_view buffer) {
   return code;
 }
 
+// Readers together take no more of the disk than they leave: writes need it more.
+bool leaves_room(TempFile& file, std::uint64_t size) {
+  constexpr std::uint64_t kLookBytes = 1u << 20;
+  if (file.access == FileAccess::write || size / kLookBytes == file.bytes / kLookBytes) return true;
+  const auto space = file.files.disk().space();
+  return !space || space->free_bytes >= file.files.temp_space().bytes();
+}
+
 int temp_write(sqlite3_file* base, const void* from, int bytes, sqlite3_int64 offset) {
   TempFile& file = temp_of(base);
   const auto at = static_cast<std::uint64_t>(offset);
   const std::string_view buffer(static_cast<const char*>(from), static_cast<std::size_t>(bytes));
   const std::uint64_t size = std::max(file.bytes, at + buffer.size());
   const bool fits = file.room.bytes - file.bytes + size <= file.room.bytes_max;
-  if (!fits) return SQLITE_FULL;
+  if (!fits || !leaves_room(file, size)) return SQLITE_FULL;
   const int code = write_disk(file, at, buffer);
   if (code == SQLITE_OK) resize(file, size);
   return code;

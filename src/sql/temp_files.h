@@ -3,10 +3,10 @@
 // folder without a name: it is taken from them as soon as they are open, so that they go with their
 // handle, or with the process. They are never synced and belong to no state.
 //
-// Readers have them: each connection has so much room (TempRoom), and a statement that wants more
-// fails with SQLite's "database or disk is full". A writer keeps all in memory, but for VACUUM's
-// copy of the database: of that it keeps what the disk has no room for, as what an entry does must
-// not depend on the disk.
+// Readers have them: each connection has so much room (TempRoom), all together half of what is
+// free, and a statement that wants more fails with SQLite's "database or disk is full". A writer
+// keeps all in memory, but for VACUUM's copy of the database: of that it keeps what the disk has no
+// room for, as what an entry does must not depend on the disk.
 #pragma once
 
 #include <sqlite3.h>

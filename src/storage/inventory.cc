@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <string_view>
 
 #include "storage/at_rest.h"
@@ -86,18 +87,32 @@ Status check_database(const Names& names, const DurableState& state) {
   return {};
 }
 
-// Ours is in WAL mode from its first moment on, and no rot makes both bytes say otherwise
-// ("Database File Format", 1.3.3). Taken for damage, somebody's database would be replaced by an
-// image.
-Status check_journal_mode(env::Disk& disk) {
-  TRY_ASSIGN(const auto main, disk.open("db.sqlite", env::OpenMode::existing));
-  std::string header(20, '\0');
-  const bool is_read = env::read_exactly(*main, 0, header).has_value();
-  if (!is_read || !header.starts_with("SQLite format 3") || !header.ends_with("\1\1")) return {};
+// The header of db.sqlite ("Database File Format", 1.3); "" if it has none.
+std::string database_header(env::Disk& disk) {
+  const auto main = disk.open("db.sqlite", env::OpenMode::existing);
+  std::string header(100, '\0');
+  const bool is_read = main && env::read_exactly(**main, 0, header).has_value();
+  return is_read && header.starts_with("SQLite format 3") ? header : "";
+}
+
+// Taken for damage, somebody's database would be replaced by an image.
+std::unexpected<Error> foreign_database() {
   return fail(Errc::refused,
               "the file db.sqlite is a database of another program, not the one that the manifest "
               "names. Nothing was changed: put the right one back; or move this one away, and the "
               "node takes its data from the others. (POST /db/load loads a file)");
+}
+
+// Ours is in WAL mode from its first moment on, and no rot makes both bytes say otherwise.
+bool has_rollback_journal(const std::string& header) {
+  return !header.empty() && header.substr(18, 2) == "\1\1";
+}
+
+std::uint32_t number_at(const std::string& header, std::size_t at, std::size_t bytes) {
+  std::uint32_t number = 0;
+  for (const char c : header.substr(at, bytes))
+    number = number << 8 | static_cast<unsigned char>(c);
+  return number;
 }
 
 }  // namespace
@@ -139,8 +154,23 @@ Result<std::optional<DurableState>> check_folder(env::Disk& disk, bool recovers)
   // Where no node was yet, none has promised anything.
   if (!is_ownerless(**manifest)) TRY(check_promises(names, **manifest, vote->untouched, recovers));
   TRY(check_database(names, **manifest));
-  if (!(*manifest)->installing) TRY(check_journal_mode(disk));
+  if (!(*manifest)->installing && has_rollback_journal(database_header(disk)))
+    return foreign_database();
   return *manifest;
+}
+
+Status check_damaged_database(env::Disk& disk, std::uint32_t sqlite_version) {
+  const std::string header = database_header(disk);
+  if (header.empty()) return {};
+  // Values that a program may have written, and that no single wrong bit makes of ours.
+  const std::uint32_t page_bytes = number_at(header, 16, 2);
+  const std::uint32_t version = number_at(header, 96, 4);
+  const bool has_other_pages = std::has_single_bit(page_bytes) && page_bytes != 4096;
+  const bool has_other_writer = version / 100'000 == 30 && version % 1'000 < 30 &&
+                                std::popcount(version ^ sqlite_version) > 1;
+  if (has_rollback_journal(header) || has_other_pages || has_other_writer)
+    return foreign_database();
+  return {};
 }
 
 Status check_new_folder(const Names& names, std::string_view path) {

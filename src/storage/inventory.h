@@ -43,5 +43,9 @@ inline constexpr std::string_view kWayOut =
 // line. Errc::corrupt: a file is missing or is none of its kind; node/repair.h knows whether others
 // can help.
 Result<std::optional<DurableState>> check_folder(env::Disk& disk, bool recovers);
+// Once the database was found not to be what the manifest names. Errc::refused: that is no damage,
+// for another program has written db.sqlite, as far as its header tells. `sqlite_version`: ours, as
+// it stands there. Only reads.
+Status check_damaged_database(env::Disk& disk, std::uint32_t sqlite_version);
 
 }  // namespace lockstep::storage

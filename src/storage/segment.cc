@@ -9,7 +9,7 @@ namespace lockstep::storage {
 namespace {
 
 constexpr std::string_view kPrefix = "log-";
-constexpr std::string_view kUnfinishedPrefix = "tmp.log-";
+constexpr std::string_view kUnfinishedPrefix = "tmp.";
 constexpr std::string_view kDigits = "0123456789abcdef";
 constexpr std::size_t kDigitCount = 16;
 constexpr std::uint64_t kZeroChunk = 1u << 20;
@@ -30,11 +30,12 @@ std::optional<std::uint64_t> segment_sequence(std::string_view name) {
     if (digit == std::string_view::npos) return {};
     sequence = sequence << 4 | digit;
   }
-  return sequence;
+  return sequence == 0 ? std::nullopt : std::optional(sequence);  // The first is 1.
 }
 
 bool is_unfinished_segment(std::string_view name) {
-  return name.starts_with(kUnfinishedPrefix);
+  return name.starts_with(kUnfinishedPrefix) &&
+         segment_sequence(name.substr(kUnfinishedPrefix.size()));
 }
 
 namespace {
@@ -103,7 +104,7 @@ Result<Segment> create_segment(env::Disk& disk, SegmentRequest request, bool& re
   const std::string name = segment_name(segment.header.sequence);
   std::string unfinished = std::move(request.spare);
   if (unfinished.empty()) {
-    unfinished = "tmp." + name;
+    unfinished = std::string(kUnfinishedPrefix) + name;
     CHECK(is_unfinished_segment(unfinished));
     segment.is_hollow = request.hollow;
     TRY(fill_new(disk, segment, unfinished, request.batch));

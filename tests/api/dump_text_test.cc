@@ -23,7 +23,8 @@ TEST(DumpText, all_else_stays) {
   for (const char* text :
        {"", "PRAGMA foreign_keys=ON", "INSERT INTO t VALUES(';INSERT INTO sqlite_stat1 ');-- x",
         "/* ; INSERT INTO sqlite_schema */ SELECT 'open", "SELECT 1;PRAGMA foreign_keys=0;SELECT 2",
-        "CREATE TRIGGER x AFTER INSERT ON t BEGIN SELECT 1; END;"})
+        "CREATE TRIGGER x AFTER INSERT ON t BEGIN SELECT 1; INSERT INTO sqlite_stat1 VALUES(1); "
+        "END;"})
     EXPECT_EQ(loadable_text(text), text);
 }
 

@@ -165,6 +165,19 @@ TEST_F(HttpServerTest, the_longest_unfinished_request_goes_when_there_is_no_room
   EXPECT_TRUE(until([&] { return longest.closed(); }));
 }
 
+TEST_F(HttpServerTest, a_short_request_is_served_while_others_in_work_fill_the_memory) {
+  options_.held_bytes_max = 1'000'000;
+  hold_ = true;
+  serve();
+  const auto all = server_->take_memory(1'000'000);
+  ASSERT_NE(all, nullptr);
+  TcpClient client(port_);
+  client.send(loop_, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\n");
+  ASSERT_TRUE(until([&] { return server_->held_bytes() > 1'000'000 || client.closed(); }));
+  client.send(loop_, "abc");
+  EXPECT_TRUE(until([&] { return held_.size() == 1; })) << client.received();
+}
+
 TEST_F(HttpServerTest, a_request_in_work_never_holds_more_than_there_is) {
   options_.held_bytes_max = 1'000'000;
   hold_ = true;

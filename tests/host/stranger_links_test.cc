@@ -82,6 +82,16 @@ TEST_F(StrangerLinks, lose_their_unfinished_frames_first) {
   EXPECT_EQ(listener_->links(), 3u);
 }
 
+TEST_F(StrangerLinks, carry_no_long_frames) {
+  listen({.strangers_frame_bytes_max = 1'000});
+  const auto member = connect("member");
+  const auto stranger = connect("stranger");
+  begin_frame(*member, 2'000);
+  begin_frame(*stranger, 2'000);
+  EXPECT_TRUE(run_until(loop_, [&] { return stranger->closed(); }));
+  EXPECT_FALSE(member->closed());
+}
+
 TEST_F(StrangerLinks, queue_no_more_for_all_addresses_than_there_is_room_for) {
   TcpPeers peers(loop_, log_, {.queued_bytes_max = 1'000});
   for (int i = 1; i <= 3; ++i) peers.send("127.0.0.1:" + std::to_string(i), std::string(400, 'x'));

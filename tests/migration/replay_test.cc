@@ -45,6 +45,19 @@ TEST_F(Replayed, errors_of_the_statements_alone_are_no_doubt) {
   EXPECT_EQ(rows("SELECT v FROM t ORDER BY v"), "1 2");
 }
 
+TEST_F(Replayed, what_a_newer_sqlite_or_an_extension_would_have_done_is_a_doubt) {
+  for (const char* sql :
+       {"INSERT INTO t SELECT value FROM generate_series(1,3)",
+        "INSERT INTO t SELECT value FROM jsonb_each('[1]')", "ALTER TABLE t ALTER v SET NOT NULL",
+        "CREATE TRIGGER g BEFORE INSERT ON t BEGIN SELECT RAISE(ABORT,'bad: '||new.v); END"})
+    EXPECT_TRUE(
+        doubts({execute({"CREATE TABLE t(v)"}), execute({sql})}).starts_with("entry 2 fails here"))
+        << sql;
+  EXPECT_EQ(doubts({execute({"DELETE FROM u", "UPDATE \"U\" SET v=1", "DROP TABLE u",
+                             "CREATE INDEX i ON u(v)"})}),
+            "");
+}
+
 TEST_F(Replayed, the_time_is_when_the_leader_had_the_entry) {
   const std::string text = doubts({execute({"CREATE TABLE t(v, at DEFAULT CURRENT_TIMESTAMP)"}),
                                    execute({"INSERT INTO t VALUES(1, 'told')"}),

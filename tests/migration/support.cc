@@ -180,7 +180,7 @@ std::string execute(const std::vector<std::string>& texts, Form form) {
 }
 
 std::string load(std::string_view file) {
-  return number(1, 4) + message(2, message(1, gzipped(file)));
+  return number(1, 4) + message(2, gzipped(message(1, std::string(file))));
 }
 
 std::string gzipped(std::string_view bytes) {

@@ -169,6 +169,11 @@ TEST(Commands, import_sends_rows_in_transactions) {
   const std::string ragged = world.folder.write("c.csv", "a,b\n1,2\n1\n");
   world.run(".import " + ragged + " t");
   EXPECT_NE(world.errors.find("line 3 has 1 fields instead of 2"), std::string::npos);
+  world.run(".import " + world.folder.write("d.csv", "a\ncaf\xe9\n") + " t");
+  EXPECT_NE(world.errors.find("line 2 has bytes that are no UTF-8"), std::string::npos);
+  world.run("PRAGMA foreign_keys=ON;\n.import " + world.folder.write("e.csv", "a\n1\n") + " t");
+  EXPECT_EQ(world.server.asked().back().body,
+            R"x(["PRAGMA foreign_keys=ON","BEGIN;INSERT INTO \"t\"(\"a\") VALUES('1');COMMIT"])x");
 }
 
 TEST(Csv, is_the_same_in_any_pieces) {

@@ -122,6 +122,27 @@ TEST(Runner, a_transaction_that_fails_says_that_nothing_was_changed) {
       "Error: statement 2 of 3 failed: the transaction was rolled back, nothing was changed\n");
 }
 
+TEST(Runner, no_part_of_a_transaction_is_sent_without_the_rest) {
+  ShellWorld world(says(kWrite));
+  for (const char* script :
+       {"BEGIN; DELETE FROM a; DELETE FROM b /* caf\xe9 */ WHERE 1; COMMIT;",
+        "BEGIN /* caf\xe9 */ TRANSACTION t; DELETE FROM a; ROLLBACK TRANSACTION t; END;",
+        "SAVEPOINT a; DELETE FROM a; ROLLBACK TO a;"}) {
+    world.run(script);
+    EXPECT_NE(world.errors, "") << script;
+    EXPECT_TRUE(world.server.asked().empty()) << script;
+  }
+}
+
+TEST(Runner, a_savepoint_that_begins_a_transaction_ends_it) {
+  ShellWorld world(says(kWrite));
+  world.run(
+      "SAVEPOINT a; SAVEPOINT a; RELEASE a; SAVEPOINT b; RELEASE SAVEPOINT \"A\"; DELETE FROM c;");
+  ASSERT_EQ(world.server.asked().size(), 2U);
+  EXPECT_EQ(world.server.asked().at(0).body,
+            R"(["SAVEPOINT a","SAVEPOINT a","RELEASE a","SAVEPOINT b","RELEASE SAVEPOINT \"A\""])");
+}
+
 TEST(Runner, what_makes_no_transaction_is_an_error) {
   ShellWorld world(says(kWrite));
   world.run("COMMIT;");

@@ -64,7 +64,7 @@ TEST_F(FreightDrama, long_entries_that_fill_the_backlog_have_no_short_write_refu
   world->run_for(milliseconds(1'500));
   ASSERT_FALSE(answer_);
   EXPECT_EQ(
-      ask({.act = Act::write, .key = 3, .value = 1, .machine = leader, .bytes = 9'000}).outcome,
+      ask({.act = Act::write, .key = 3, .value = 1, .machine = leader, .bytes = 20'000}).outcome,
       check::Outcome::fail);
   EXPECT_TRUE(write(leader, 2, 5));
   EXPECT_TRUE(written());

@@ -94,6 +94,20 @@ TEST(BoundedModules, fts5_functions_end_soon) {
             "!argument of virtual table is too long");
 }
 
+// Each row took 48 seconds, which nothing counted.
+TEST(BoundedModules, fts5_functions_count_phrases_times_places) {
+  Rig rig;
+  rig.run({"CREATE VIRTUAL TABLE f USING fts5(a)",
+           "CREATE TABLE t(x)",
+           {"INSERT INTO f VALUES(?)", {{"", times(4'000, "a ")}}}});
+  const std::string found = " FROM f('" + times(2'000, "a ") + "')";
+  for (const std::string call :
+       {"bm25(f)", "rank", "highlight(f,0,'','')", "snippet(f,0,'','','',3)"})
+    EXPECT_EQ(rig.run({"INSERT INTO t SELECT " + call + found}),
+              "!too many words were found too often in one row");
+  EXPECT_EQ(rig.query({"SELECT rank<0 AS x FROM f('a a') ORDER BY rank"}), "x [] 1");
+}
+
 // These wrote past their memory once, or took hours.
 TEST(BoundedModules, fts4_functions_end_soon) {
   Rig rig;

@@ -59,6 +59,16 @@ TEST(TempFiles, a_read_that_wants_too_much_fails_alone) {
   EXPECT_EQ(rig.run({"INSERT INTO t VALUES(2)"}), "(2,1)");
 }
 
+TEST(TempFiles, of_reads_leave_half_of_the_disk_to_writes) {
+  Rig rig;
+  ASSERT_EQ(rig.query({kMuch}).find('!'), std::string::npos);
+  const std::uint64_t needed = rig.database->status().temp_bytes_most;
+  rig.disk.set_capacity(needed * 2 / 3);  // It counts no file without a name.
+  EXPECT_EQ(rig.query({kMuch}), "?!database or disk is full");
+  rig.disk.set_capacity(needed * 3 / 2);
+  EXPECT_EQ(rig.query({kMuch}).find('!'), std::string::npos);
+}
+
 TEST(TempFiles, of_a_late_read_are_given_up_and_the_next_question_is_answered) {
   Rig rig;
   TimePoint now{};

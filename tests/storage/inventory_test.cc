@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "storage/manifest.h"
+#include "storage/segment.h"
 #include "storage/vote_file.h"
 #include "tests/storage/support.h"
 
@@ -41,6 +42,32 @@ TEST(Inventory, folders_of_rqlite_are_known_by_name) {
 TEST(Inventory, a_database_of_somebody_else_is_not_touched) {
   for (const char* name : {"db.sqlite", "db.sqlite-wal", "db.sqlite-journal", "db.sqlite-shm"})
     EXPECT_TRUE(refusal({name}).starts_with("has a file " + std::string(name) + " that no node"));
+}
+
+TEST(Inventory, a_database_that_another_program_wrote_is_no_damage) {
+  constexpr std::uint32_t kOurs = 3'046'001;
+  std::string ours("SQLite format 3\0\x10\0\2\2", 20);
+  ours.resize(96);
+  ours.append("\0\x2e\x7a\x71", 4);
+  const auto is_damage = [](const std::string& header) {
+    sim::SimDisk disk(Rng(1));
+    disk.put("db.sqlite", header);
+    return check_damaged_database(disk, kOurs).has_value();
+  };
+  for (std::size_t bit = 0; bit < 8 * ours.size(); ++bit) {
+    std::string rotten = ours;
+    rotten[bit / 8] = static_cast<char>(rotten[bit / 8] ^ (1 << bit % 8));
+    EXPECT_TRUE(is_damage(rotten)) << bit;
+  }
+  EXPECT_FALSE(is_damage(std::string(ours).replace(18, 2, "\1\1")));
+  EXPECT_FALSE(is_damage(std::string(ours).replace(16, 1, "\x20")));
+  EXPECT_FALSE(is_damage(std::string(ours).replace(98, 2, "\x63\x01")));  // 3.40.1
+}
+
+TEST(Inventory, names_that_are_only_like_those_of_the_log_are_not_of_it) {
+  EXPECT_TRUE(is_unfinished_segment("tmp." + segment_name(7)));
+  EXPECT_FALSE(is_unfinished_segment("tmp.log-2024"));
+  EXPECT_EQ(segment_sequence("log-0000000000000000"), std::nullopt);
 }
 
 TEST(Inventory, what_is_left_of_ours_is_no_new_folder) {
