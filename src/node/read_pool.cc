@@ -143,6 +143,8 @@ void ReadPool::pump_queue() {
 // After the others, but on lanes that those have no use for.
 void ReadPool::pump_long() {
   while (idle_ > 0 && long_ones() < long_max_) {
+    // Lengthy ones have taken the others, and will keep them until they are found out.
+    if (idle_ == 1 && working(Source::queue) == 0 && working(Source::lengthy) > 0) return;
     const auto next = next_put_off();
     if (next == put_off_.end()) return;
     start(Source::put_off, put_off_, next, 1);

@@ -239,6 +239,22 @@ TEST_F(Trials, lengthy_reads_leave_the_last_lane_to_short_ones) {
   EXPECT_EQ(answered_, (Answers{"short", "lengthy"}));
 }
 
+TEST_F(Trials, beside_lengthy_reads_one_that_was_put_off_does_not_take_the_last_lane) {
+  begin_warily(3);
+  meanwhile_ = [&, is_first = true]() mutable {
+    if (!std::exchange(is_first, false)) return;
+    for (const char* command : {"sent 2", "lengthy", "lengthy", "lengthy"}) {
+      ask(command);
+      lanes_.finish(1);
+    }
+  };
+  ask("sent 1");
+  lanes_.finish(0);
+  EXPECT_EQ(busy(), (Lanes{1, 2, 3}));
+  finish_all();
+  EXPECT_EQ(answered_.size(), 5u);
+}
+
 TEST_F(Trials, a_lengthy_read_that_nobody_wants_gets_no_lane) {
   begin_warily(1);
   const auto demand = std::make_shared<sql::Demand>();

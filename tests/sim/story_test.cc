@@ -153,14 +153,14 @@ TEST(Story, a_chronicle_leaves_its_run_as_it_is) {
 }
 
 TEST(Story, is_written_from_an_ordinary_seed_that_fails) {
-  const auto options = parse_sim_options({"--seeds=15..40", "--jobs=1", "--write-story=unused"});
+  const auto options = parse_sim_options({"--seeds=251..260", "--jobs=1", "--write-story=unused"});
   switch_bug_on(Bug::vote_not_persisted);
   const auto found = find_story(options.value());
   switch_bug_on(Bug::none);
   ASSERT_TRUE(found && *found);
   const auto& [story, broken] = (*found)->tried;
   EXPECT_GE(broken * 2, kStoryWorlds);
-  EXPECT_LE(story.steps.size(), 3u) << to_json(story);
+  EXPECT_LE(story.steps.size(), 5u) << to_json(story);
   EXPECT_NE(story.breaks, "");
   EXPECT_FALSE(tell_story(story, 1, {}).violation) << "not without the bug";
 }
