@@ -280,7 +280,7 @@ void execute_dump(Context& context, ExchangePtr exchange) {
     return exchange->responder.answer(text_response(400, key.error().text));
   exchange->is_dump = true;
   ParseOptions options = parse_options(*exchange, wire::CommandKind::execute);
-  options.no_parse = true;  // No rows are answered: who may load need not be allowed to read.
+  options.no_parse = true;  // Counters are answered and no rows, as in rqlite.
   auto parse = [options = std::move(options)](const std::string& body) -> Result<std::string> {
     TRY_ASSIGN(const std::string text, loadable_text(body));
     return single_statement(text, options);

@@ -13,6 +13,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
+#include <random>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -28,6 +29,7 @@
 #include "host/import_command.h"
 #include "host/memory_reserve.h"
 #include "host/server.h"
+#include "sql/bounded.h"
 #include "sql/fingerprint.h"
 
 namespace {
@@ -54,6 +56,8 @@ void prepare_process() {
   // SQLite's 'localtime' must mean the same on every replica.
   (void)::setenv("TZ", "UTC", 1);
   ::tzset();
+  std::random_device chance;
+  lockstep::sql::hash_words_by(std::uint64_t{chance()} << 32 | chance());
   // A connection that breaks is an error of its write, not the end of the process.
   (void)std::signal(SIGPIPE, SIG_IGN);
   (void)::mallopt(M_TRIM_THRESHOLD, kKeptMemoryBytes);

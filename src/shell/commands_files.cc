@@ -118,6 +118,7 @@ class FirstError final : public Results {
 };
 
 Status restore(Shell& shell, const Arguments& arguments) {
+  TRY(shell.runner().check_outside());
   Session& session = shell.session();
   TRY_ASSIGN(Sent sent, open_file(arguments[0]));
   std::string suffix;
@@ -134,6 +135,7 @@ Status restore(Shell& shell, const Arguments& arguments) {
 }
 
 Status boot(Shell& shell, const Arguments& arguments) {
+  TRY(shell.runner().check_outside());
   TRY_ASSIGN(Sent sent, open_file(arguments[0]));
   if (!sent.is_database) return fail(Errc::invalid, arguments[0] + " is no SQLite database");
   TRY(upload(shell.session(), "/boot", arguments[0], sent, {}));
@@ -221,6 +223,7 @@ Status read(Shell& shell, const Arguments& arguments) {
 }
 
 Status import(Shell& shell, const Arguments& arguments) {
+  TRY(shell.runner().check_outside());
   return import_csv(shell.session(), arguments[0], arguments[1], shell.runner().foreign_keys());
 }
 

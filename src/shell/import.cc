@@ -44,6 +44,15 @@ bool looks_like_blob(const CsvField& field) {
   return text.size() >= 3 && (text[0] | 32) == 'x' && text[1] == '\'' && text.back() == '\'';
 }
 
+// A statement would end at a NUL.
+std::string whole_literal(std::string_view text) {
+  if (!text.contains('\0')) return literal(text);
+  constexpr char kDigits[] = "0123456789abcdef";
+  std::string hex;
+  for (const char c : text) hex += {kDigits[c >> 4 & 15], kDigits[c & 15]};
+  return "CAST(x'" + hex + "' AS TEXT)";
+}
+
 class Import {
  public:
   Import(Session& session, std::string table, std::optional<bool> foreign_keys)
@@ -64,7 +73,7 @@ class Import {
     std::string values;
     for (const CsvField& field : record.fields) {
       const bool is_null = !field.quoted && field.text == session_.settings.look.null;
-      values += (values.empty() ? "" : ",") + (is_null ? "NULL" : literal(field.text));
+      values += (values.empty() ? "" : ",") + (is_null ? "NULL" : whole_literal(field.text));
       if (!alone) statement += ',' + (is_null ? "null" : json_quoted(field.text));
     }
     const std::string text = insert_.substr(0, insert_.rfind('(') + 1) + values + ')';

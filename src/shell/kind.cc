@@ -23,7 +23,8 @@ std::string_view next_token(std::string_view& sql) {
   }
   if (sql.empty()) return sql;
   std::size_t size = 0;
-  while (size < sql.size() && (sql[size] == '_' || (sql[size] >= '0' && sql[size] <= '9') ||
+  while (size < sql.size() && (sql[size] == '_' || sql[size] == '$' || (sql[size] & 0x80) != 0 ||
+                               (sql[size] >= '0' && sql[size] <= '9') ||
                                ((sql[size] | 32) >= 'a' && (sql[size] | 32) <= 'z')))
     ++size;
   const char first = sql.front();
@@ -85,6 +86,8 @@ Kind kind_of(std::string_view sql) {
   if (same_word(first, "pragma")) return kind_of_pragma(tokens);
   if (same_word(first, "savepoint") && tokens.size() > 1) return Kind::savepoint;
   if (same_word(first, "release") && tokens.size() > 1) return Kind::release;
+  const auto is_to = [](std::string_view token) { return same_word(token, "to"); };
+  if (same_word(first, "rollback") && std::ranges::any_of(tokens, is_to)) return Kind::rollback_to;
   // A transaction may have a name, which means nothing.
   const bool is_named = tokens.size() > 2 && same_word(tokens[tokens.size() - 2], "transaction");
   // What follows wrongly is the server's to refuse.
@@ -104,13 +107,13 @@ std::string foreign_keys_pragma(bool on) {
 }
 
 std::string savepoint_of(std::string_view sql) {
-  const std::vector<std::string_view> tokens = first_tokens(sql);
-  const bool is_wordy = tokens.size() > 2 && same_word(tokens[1], "savepoint");
+  std::string_view last;
+  for (auto token = next_token(sql); !token.empty() && token != ";"; token = next_token(sql))
+    last = token;
   std::string name;
-  for (std::size_t i = is_wordy ? 2 : 1; i < tokens.size(); ++i)
-    for (const char c : tokens[i])
-      if (!std::string_view("\"'`[]").contains(c))
-        name += c >= 'A' && c <= 'Z' ? static_cast<char>(c | 32) : c;
+  for (const char c : last)
+    if (!std::string_view("\"'`[]").contains(c))
+      name += c >= 'A' && c <= 'Z' ? static_cast<char>(c | 32) : c;
   return name;
 }
 

@@ -13,6 +13,7 @@ enum class Kind {
   rollback,   // ROLLBACK, not to a savepoint
   savepoint,  // outside of a transaction it begins one
   release,
+  rollback_to,
   read,             // cannot change anything, so that it may be asked twice
   foreign_keys_on,  // PRAGMA foreign_keys = ...
   foreign_keys_off,
@@ -21,7 +22,7 @@ enum class Kind {
 Kind kind_of(std::string_view sql);
 // A statement of one of those two kinds.
 std::string foreign_keys_pragma(bool on);
-// Without quotes, in lower case. Precondition: of kind savepoint or release.
+// Without quotes, in lower case. Precondition: of kind savepoint, release or rollback_to.
 std::string savepoint_of(std::string_view sql);
 
 }  // namespace lockstep::shell

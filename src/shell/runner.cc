@@ -163,10 +163,16 @@ void Runner::keep(const std::string& sql, Kind kind) {
   std::vector<std::string>& open = transaction_->savepoints;
   if (open.empty()) return;
   if (kind == Kind::savepoint) open.push_back(savepoint_of(sql));
-  if (kind != Kind::release) return;
-  const auto released = std::find(open.rbegin(), open.rend(), savepoint_of(sql));
-  if (released != open.rend()) open.erase(std::prev(released.base()), open.end());
+  if (kind != Kind::release && kind != Kind::rollback_to) return;
+  const auto named = std::find(open.rbegin(), open.rend(), savepoint_of(sql));
+  if (named != open.rend()) open.erase(named.base() - (kind == Kind::release ? 1 : 0), open.end());
   if (open.empty()) commit();
+}
+
+Status Runner::check_outside() {
+  if (!transaction_) return {};
+  transaction_->is_spoilt = true;
+  return fail(Errc::invalid, "this command cannot be a part of a transaction");
 }
 
 void Runner::spoil(std::string_view why) {

@@ -23,6 +23,9 @@ class Runner {
   void read(const std::string& sql);
   // No more statements come: a transaction that is still open is an error, and forgotten.
   void finish();
+  // For a command that writes by itself, and so cannot be a part of a transaction. Errc::invalid:
+  // one is open, and will not be committed.
+  Status check_outside();
   // Forgets an open transaction.
   void abandon() { transaction_.reset(); }
   [[nodiscard]] bool in_transaction() const { return transaction_.has_value(); }

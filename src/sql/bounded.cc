@@ -98,6 +98,10 @@ void bound_functions() {
   bound_text_functions();
 }
 
+void hash_words_by(std::uint64_t secret) {
+  lockstep_sqlite3_hash_words_by(secret);
+}
+
 int bound_connection(sqlite3* db, StepBudget& budget) {
   if (const int code = sqlite3_set_clientdata(db, kBudgetName, &budget, nullptr); code != SQLITE_OK)
     return code;

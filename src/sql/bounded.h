@@ -33,6 +33,9 @@ inline constexpr std::uint64_t kFullTextRowBytesMax = 16 << 20;
 
 // Once per process, after SQLite is initialised and before its first connection.
 void bound_functions();
+// Random bits, without which a client could choose words that full text takes hours to tell apart.
+// They change nothing but time. While no connection is open.
+void hash_words_by(std::uint64_t secret);
 // The functions and modules that every connection has for itself; before any statement of it.
 // `budget` outlives the connection. Returns SQLite's result code.
 int bound_connection(sqlite3* db, StepBudget& budget);

@@ -6,10 +6,13 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <ranges>
+#include <string>
 #include <string_view>
 
 #include "sql/bounded.h"
 #include "sql/fts5_highlight.h"
+#include "sql/sql_text.h"
 
 namespace lockstep::sql {
 namespace {
@@ -133,10 +136,22 @@ int update(sqlite3_vtab* table, int count, sqlite3_value** arguments, sqlite3_in
   return own_of(table).xUpdate(table, count, arguments, row);
 }
 
+// Each word goes through each stemmer that stands before another, and into the index of each prefix
+// (of which FTS5 itself allows no more).
+bool multiplies_work(const char* argument) {
+  constexpr std::ptrdiff_t kStemmersMax = 4;
+  constexpr std::ptrdiff_t kPrefixesMax = 31;
+  const std::string text = to_lower(argument);
+  if (!text.contains('=')) return false;
+  if (text.starts_with("prefix")) return std::ranges::count(text, ',') >= kPrefixesMax;
+  return std::ranges::distance(std::views::split(text, std::string_view("porter"))) >
+         kStemmersMax + 1;
+}
+
 // Tokenizers sort the characters they are told of by inserting them one by one.
 bool arguments_are_short(int count, const char* const* arguments, char** error) {
   const auto is_long = [](const char* argument) {
-    return std::strlen(argument) > kModuleArgumentBytesMax;
+    return std::strlen(argument) > kModuleArgumentBytesMax || multiplies_work(argument);
   };
   if (std::none_of(arguments, arguments + count, is_long)) return true;
   *error = sqlite3_mprintf("argument of virtual table is too long");

@@ -85,7 +85,7 @@ class Dump {
       if (object.type == "table") {
         tables_.insert(to_lower(object.name));
         object.made_with = ModuleTable(object.sql);
-        has_full_text_ = has_full_text_ || object.made_with.is_full_text();
+        has_virtual_ = has_virtual_ || object.made_with.is_virtual();
         for (const std::string_view shadow : object.made_with.shadows())
           shadows_.insert(to_lower(object.name) + '_' + std::string(shadow));
       }
@@ -125,30 +125,32 @@ class Dump {
     if (!made_with.has_rows()) return;
     // Without generated columns, which cannot be written, and of hidden ones only what is data.
     std::vector<std::string> columns;
+    std::vector<std::string> names;  // of all
     std::string hidden;
     queries_.each_row(name_in_quotes(table.name),
                       "PRAGMA main.table_xinfo(" + literal(table.name) + ")",
                       [&](sqlite3_stmt* row) {
                         const int kind = sqlite3_column_int(row, 6);
+                        names.push_back(text_at(row, 1));
                         if (kind == 0) columns.push_back(text_at(row, 1));
                         if (kind == 1) hidden = text_at(row, 1);
                       });
     if (made_with.has_language()) columns.push_back(hidden);
-    write_rows(table.name, columns,
-               made_with.is_virtual() ? made_with.has_row_ids() : keeps_ids(table, columns));
+    const std::string id = row_id_beside(names);
+    const bool with_ids = made_with.is_virtual() ? made_with.has_row_ids() : keeps_ids(table, id);
+    write_rows(table.name, columns, with_ids, with_ids ? id : "");
   }
 
-  // Rows of full text tables keep their ids, and are commonly joined to others' by them.
-  bool keeps_ids(const Object& table, const std::vector<std::string>& columns) {
-    const std::string id = row_id_beside(columns);
+  // Rows of virtual tables keep their ids, and are commonly joined to others' by them.
+  bool keeps_ids(const Object& table, const std::string& id) {
     const std::string name = name_in_quotes(table.name);
-    return has_full_text_ && !id.empty() &&
+    return has_virtual_ && !id.empty() &&
            queries_.fault_of(name, "SELECT " + id + " FROM main." + name + " LIMIT 0").empty();
   }
 
-  void write_rows(const std::string& table, const std::vector<std::string>& columns,
-                  bool with_ids) {
-    std::string list = with_ids ? row_id_beside(columns) : "";
+  // `list`: the name of the ids, if they have one and are written.
+  void write_rows(const std::string& table, const std::vector<std::string>& columns, bool with_ids,
+                  std::string list) {
     for (const std::string& each : columns)
       list += (list.empty() ? "" : ",") + name_in_quotes(each);
     if (list.empty()) return;
@@ -247,7 +249,7 @@ class Dump {
   std::set<std::string> shadows_;
   std::vector<Object> objects_;
   bool has_sequence_ = false;
-  bool has_full_text_ = false;
+  bool has_virtual_ = false;
   std::string text_;
 };
 

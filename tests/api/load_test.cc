@@ -26,7 +26,7 @@ TEST_F(Load, text_is_one_statement_whatever_its_type) {
   start(Standing::leader);
   EXPECT_EQ(post("/db/load", "BEGIN; COMMIT;").body, kOneRow);
   EXPECT_EQ(script_.commands.back().statements.at(0).sql, "BEGIN; COMMIT;");
-  EXPECT_TRUE(script_.commands.back().no_parse) << "RETURNING would let who may load read";
+  EXPECT_TRUE(script_.commands.back().no_parse) << "RETURNING would answer rows";
 }
 
 TEST_F(Load, text_that_fails_has_the_error_as_its_one_result) {

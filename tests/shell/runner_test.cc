@@ -127,7 +127,8 @@ TEST(Runner, no_part_of_a_transaction_is_sent_without_the_rest) {
   for (const char* script :
        {"BEGIN; DELETE FROM a; DELETE FROM b /* caf\xe9 */ WHERE 1; COMMIT;",
         "BEGIN /* caf\xe9 */ TRANSACTION t; DELETE FROM a; ROLLBACK TRANSACTION t; END;",
-        "SAVEPOINT a; DELETE FROM a; ROLLBACK TO a;"}) {
+        "SAVEPOINT a; DELETE FROM a; ROLLBACK TO a;", "BEGIN TRANSACTION änderung; DELETE FROM a;",
+        "BEGIN; DELETE FROM a;\n.import a.csv a\nCOMMIT;"}) {
     world.run(script);
     EXPECT_NE(world.errors, "") << script;
     EXPECT_TRUE(world.server.asked().empty()) << script;
@@ -141,6 +142,8 @@ TEST(Runner, a_savepoint_that_begins_a_transaction_ends_it) {
   ASSERT_EQ(world.server.asked().size(), 2U);
   EXPECT_EQ(world.server.asked().at(0).body,
             R"(["SAVEPOINT a","SAVEPOINT a","RELEASE a","SAVEPOINT b","RELEASE SAVEPOINT \"A\""])");
+  world.run("SAVEPOINT a; SAVEPOINT b; SAVEPOINT a; ROLLBACK TO b; RELEASE a;");
+  EXPECT_EQ(world.server.asked().size(), 3U);
 }
 
 TEST(Runner, what_makes_no_transaction_is_an_error) {

@@ -109,6 +109,7 @@ const Story kStories[] = {
      "SELECT a, b FROM f_docsize, g_stat"},
     {"ids_that_full_text_is_joined_by",
      {"CREATE TABLE t(x)", "INSERT INTO t(rowid,x) VALUES(5,'b'),(9,'c')",
+      "CREATE TABLE g(a, rowid AS (a+1))", "INSERT INTO g VALUES(1)",
       "CREATE TABLE w(k PRIMARY KEY) WITHOUT ROWID", "INSERT INTO w VALUES(1)",
       "CREATE VIRTUAL TABLE f USING fts5(x)", "INSERT INTO f(rowid,x) SELECT rowid,x FROM t"},
      "SELECT t.x, k FROM w, t JOIN f ON t.rowid=f.rowid WHERE f MATCH 'b'"},
