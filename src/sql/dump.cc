@@ -127,24 +127,32 @@ class Dump {
     std::vector<std::string> columns;
     std::vector<std::string> names;  // of all
     std::string hidden;
+    bool has_key = false;
     queries_.each_row(name_in_quotes(table.name),
                       "PRAGMA main.table_xinfo(" + literal(table.name) + ")",
                       [&](sqlite3_stmt* row) {
                         const int kind = sqlite3_column_int(row, 6);
                         names.push_back(text_at(row, 1));
+                        has_key = has_key || sqlite3_column_int(row, 5) > 0;
                         if (kind == 0) columns.push_back(text_at(row, 1));
                         if (kind == 1) hidden = text_at(row, 1);
                       });
     if (made_with.has_language()) columns.push_back(hidden);
     const std::string id = row_id_beside(names);
-    const bool with_ids = made_with.is_virtual() ? made_with.has_row_ids() : keeps_ids(table, id);
+    const bool with_ids =
+        made_with.is_virtual() ? made_with.has_row_ids() : keeps_ids(table, id, has_key);
     write_rows(table.name, columns, with_ids, with_ids ? id : "");
   }
 
   // Rows of virtual tables keep their ids, and are commonly joined to others' by them.
-  bool keeps_ids(const Object& table, const std::string& id) {
+  bool keeps_ids(const Object& table, const std::string& id, bool has_key) {
+    if (!has_virtual_ || id.empty()) return false;
     const std::string name = name_in_quotes(table.name);
-    return has_virtual_ && !id.empty() &&
+    // A primary key without an index is the id, and is written anyway.
+    bool is_key = has_key;
+    queries_.each_row(name, "PRAGMA main.index_list(" + literal(table.name) + ")",
+                      [&](sqlite3_stmt* row) { is_key = is_key && text_at(row, 3) != "pk"; });
+    return !is_key &&
            queries_.fault_of(name, "SELECT " + id + " FROM main." + name + " LIMIT 0").empty();
   }
 

@@ -168,6 +168,16 @@ TEST(Dump, says_what_is_not_in_it) {
   EXPECT_EQ(other.run({text}).find('!'), std::string::npos);
 }
 
+TEST(Dump, names_ids_only_where_no_column_is_the_id) {
+  Rig rig;
+  rig.run({"CREATE VIRTUAL TABLE f USING fts5(x)", "CREATE TABLE a(k INTEGER PRIMARY KEY)",
+           "CREATE TABLE b(k TEXT PRIMARY KEY)", "INSERT INTO a VALUES(7)",
+           "INSERT INTO b VALUES('x')"});
+  const std::string text = dump(rig);
+  EXPECT_TRUE(text.contains("INSERT INTO \"a\" VALUES(7);")) << text;
+  EXPECT_TRUE(text.contains("INSERT INTO \"b\"(rowid,\"k\") VALUES(1,'x');")) << text;
+}
+
 TEST(Dump, of_some_tables_has_their_counters) {
   Rig rig;
   rig.run({"CREATE TABLE a(id INTEGER PRIMARY KEY AUTOINCREMENT)", "INSERT INTO a VALUES(41)",
