@@ -1,8 +1,8 @@
-// LogWriter: carries the core's writes to the log lane. One job at a time; everything that arrives
-// meanwhile becomes the next job's one batch, so that one fdatasync serves all of it (group commit
-// by backpressure). The next segment's file is written ahead, on the image lane. On a full disk the
-// job that could not be done stays the next one until there is space: to everybody else it is a
-// slow disk.
+// LogWriter: carries the core's writes to the log lane. One job at a time; what arrives meanwhile
+// becomes the next job's one batch, up to a bound, so that one fdatasync serves all of it (group
+// commit by backpressure). The next segment's file is written ahead, on the image lane. On a full
+// disk the job that could not be done stays the next one until there is space: to everybody else it
+// is a slow disk.
 #pragma once
 
 #include <functional>
