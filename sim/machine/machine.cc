@@ -304,17 +304,20 @@ void Machine::receive(std::string frame) {
 namespace {
 
 // The way of a long answer to a client that takes all of it at once; or, if it has the header
-// "x-stalls" and jobs can pause, nothing until it leaves.
+// "x-stalls" and jobs can pause, nothing until it leaves; with "x-dawdles", a piece now and then.
 class SimOutlet final : public api::Outlet {
  public:
   SimOutlet(const api::Request& request, std::weak_ptr<Gate> gate) : gate_(std::move(gate)) {
-    for (const auto& [name, value] : request.headers)
+    for (const auto& [name, value] : request.headers) {
       if (name == "x-stalls") stalled_ = request.demand;
+      if (name == "x-dawdles") dawdles_ = true;
+    }
   }
   void begin(api::Response head) override { begun_ = std::move(head); }
   bool put(std::string piece) override {
     while (is_stalled() && Fiber::pause(milliseconds(10))) {
     }
+    if (dawdles_) (void)Fiber::pause(milliseconds(15));
     begun_->body += piece;
     return stalled_ == nullptr;
   }
@@ -335,6 +338,7 @@ class SimOutlet final : public api::Outlet {
 
   std::weak_ptr<Gate> gate_;
   std::shared_ptr<sql::Demand> stalled_;
+  bool dawdles_ = false;
   bool closed_ = false;
   std::optional<api::Response> begun_;
 };

@@ -37,6 +37,7 @@ class BackupStream final : public sql::ResultStream {
     if (params_.compress) gzip_ = std::make_unique<GzipWriter>();
   }
   bool take(const sql::CommandResult& part, bool /*goes_on*/, bool may_send) override {
+    if (has_sent_) out_.reserve(context_.options.piece_bytes);
     add(part);
     if (!outlet_) return out_.size() <= kHeldBytesMax;
     if (!may_send || out_.size() < context_.options.piece_bytes) return true;

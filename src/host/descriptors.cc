@@ -12,6 +12,8 @@ namespace {
 
 // Of the node's own files and links hardly a hundred are open at a time.
 constexpr std::uint64_t kKeptMax = 2048;
+constexpr std::uint64_t kParkedMax = 1024;
+constexpr std::uint64_t kFilesOfParked = 3;
 constexpr std::uint64_t kUnlimited = 1u << 20;
 
 int open_nothing() {
@@ -21,9 +23,12 @@ int open_nothing() {
 }  // namespace
 
 DescriptorShares share_descriptors(std::uint64_t descriptors) {
-  const std::uint64_t kept = std::min(descriptors / 2, kKeptMax);
+  const std::uint64_t parked = std::min(descriptors / 32, kParkedMax);
+  const std::uint64_t kept = std::min(descriptors / 2, kKeptMax + kFilesOfParked * parked);
+  const std::uint64_t links = std::min(descriptors / 2, kKeptMax) / 2;
   return {.clients = static_cast<std::size_t>(std::max<std::uint64_t>(descriptors - kept, 1)),
-          .links = static_cast<std::size_t>(std::max<std::uint64_t>(kept / 2, 1))};
+          .links = static_cast<std::size_t>(std::max<std::uint64_t>(links, 1)),
+          .parked = static_cast<std::size_t>(parked)};
 }
 
 DescriptorShares share_descriptors() {

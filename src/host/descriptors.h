@@ -12,8 +12,9 @@ namespace lockstep::host {
 struct DescriptorShares {
   std::size_t clients = 0;  // connections to the HTTP port
   std::size_t links = 0;    // connections to the Raft port
+  std::size_t parked = 0;   // reads that wait for their clients, each with files of its own
 };
-// `descriptors`: as many as the process may have open. At least one of each.
+// `descriptors`: as many as the process may have open. At least one client and link.
 DescriptorShares share_descriptors(std::uint64_t descriptors);
 // With the limit that holds now.
 DescriptorShares share_descriptors();

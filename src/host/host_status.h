@@ -40,6 +40,8 @@ std::string tls_status(const Config& config, const Credentials* credentials,
 
 // What the kernel says of this process; the rest is left out.
 api::ProcessFacts process_facts();
+// One of them; 0 if the system does not tell. Any thread.
+std::uint64_t resident_bytes();
 
 // What the object "store" of that page says of the configuration, as JSON by name.
 std::vector<std::pair<std::string, std::string>> store_status(const Config& config);

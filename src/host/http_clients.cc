@@ -47,21 +47,39 @@ void HttpClients::leave(List::iterator place, Doing doing) {
 }
 
 void HttpClients::read_in_turn(std::shared_ptr<HttpSession> session) {
-  line_.push_back(std::move(session));
-  if (line_.size() == 1) next_in_line();
+  to_read_.push_back(std::move(session));
+  if (to_read_.size() == 1) next_to_read();
 }
 
-void HttpClients::next_in_line() {
+void HttpClients::write_in_turn(std::shared_ptr<HttpSession> session) {
+  to_write_.push_back(std::move(session));
+  if (to_write_.size() == 1) next_to_write();
+}
+
+void HttpClients::next_to_read() {
   loop.post([weak = weak_from_this()] {
     const auto self = weak.lock();
-    if (!self || self->line_.empty()) return;
-    self->line_stands_ = self->lacks_memory();
-    if (self->line_stands_) return;
-    std::exchange(self->line_.front(), nullptr)->read_now();
-    // Legal: that closed them all.
-    if (!self->line_.empty()) self->line_.pop_front();
-    if (!self->line_.empty()) self->next_in_line();
+    if (!self || self->to_read_.empty()) return;
+    self->reading_stands_ = self->lacks_memory();
+    if (self->reading_stands_) return;
+    if (serve_first(self->to_read_, &HttpSession::read_now)) self->next_to_read();
   });
+}
+
+void HttpClients::next_to_write() {
+  loop.post([weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self || self->to_write_.empty()) return;
+    if (serve_first(self->to_write_, &HttpSession::write_now)) self->next_to_write();
+  });
+}
+
+// True: more are waiting.
+bool HttpClients::serve_first(Line& line, void (HttpSession::*go_on)()) {
+  std::invoke(go_on, std::exchange(line.front(), nullptr));
+  // Legal: that closed them all.
+  if (!line.empty()) line.pop_front();
+  return !line.empty();
 }
 
 bool HttpClients::lacks_memory() {
@@ -78,7 +96,7 @@ void HttpClients::watch_memory() {
     if (!self) return;
     if (!look_at_memory()) {
       self->short_since_.reset();
-      if (std::exchange(self->line_stands_, false)) self->next_in_line();
+      if (std::exchange(self->reading_stands_, false)) self->next_to_read();
       return;
     }
     self->shed_to(self->held_ / 2, kWorthWhileBytes);
@@ -202,7 +220,8 @@ void HttpClients::close_all() {
   for (const auto& session :
        all({Doing::idle, Doing::sending, Doing::waiting, Doing::taking, Doing::leaving}))
     session->close();
-  line_.clear();
+  to_read_.clear();
+  to_write_.clear();
 }
 
 void HttpClients::check_drained() {

@@ -78,6 +78,8 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   // Reads on, soon. Who sends much stands in line: of all of them one is read at a time, and
   // between two whatever else is ready.
   void read_in_turn(std::shared_ptr<HttpSession> session);
+  // Writes on, likewise: a short request waits for one piece of the long answers, not one of each.
+  void write_in_turn(std::shared_ptr<HttpSession> session);
   // Ends requests that are being sent, the longest first, then answers that are being taken, until
   // what is held fits. Short ones stay while they are few: to end them would gain nothing.
   void make_room();
@@ -107,13 +109,18 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   std::function<void()> drained;
 
  private:
+  // The first may be null: it has its turn.
+  using Line = std::deque<std::shared_ptr<HttpSession>>;
+
   [[nodiscard]] std::uint64_t may_hold() const {
     return options.memory ? options.memory->left_for_connections() : options.held_bytes_max;
   }
   // Nobody who holds less than `least`.
   void shed_to(std::uint64_t bytes, std::uint64_t least);
   void watch_memory();
-  void next_in_line();
+  void next_to_read();
+  void next_to_write();
+  static bool serve_first(Line& line, void (HttpSession::*go_on)());
   void watch_waiting();
   void find_departed();
   [[nodiscard]] HttpSession* longest(Doing doing);
@@ -125,9 +132,9 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   std::uint64_t held_ = 0;
   bool watching_ = false;
   std::optional<TimePoint> short_since_;  // of memory
-  bool line_stands_ = false;              // for that
-  std::deque<std::shared_ptr<HttpSession>>
-      line_;  // to be read; the first may be null, and is being
+  bool reading_stands_ = false;           // for that
+  Line to_read_;
+  Line to_write_;
 };
 
 }  // namespace lockstep::host

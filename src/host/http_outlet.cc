@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "host/job_watch.h"
 #include "host/loop.h"
 
 namespace lockstep::host {
@@ -22,6 +23,7 @@ void HttpOutlet::begin(api::Response head) {
 }
 
 bool HttpOutlet::put(std::string piece) {
+  const JobWatch::Sends sends;
   std::unique_lock lock(mutex_);
   taken_.wait(lock, [this] { return closed_ || bytes_.size() < kWaitingBytesMax; });
   if (closed_) return false;

@@ -37,8 +37,9 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   [[nodiscard]] bool has_asked() const;
   [[nodiscard]] std::uint64_t held() const { return held_; }
   [[nodiscard]] TimePoint deadline() const { return deadline_; }
-  // Its turn has come (HttpClients::read_in_turn()).
+  // Its turn has come (HttpClients::read_in_turn(), write_in_turn()).
   void read_now();
+  void write_now();
   // For who sends a request, or waits for an answer: since when; the socket; and that it has sent
   // all it ever will, which is taken for its departure (a client that only says so is answered all
   // the same).
@@ -62,14 +63,16 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   void refuse(unsigned status, std::string_view text);
   void refuse_for_room();
   void end_body();
+  void linger();
+  void discard();
+
+  // http_session_answer.cc
   void answer(api::Response&& response);
   void send_pieces();
   void end_pieces(api::Response rest);
   void reset_at_close(bool on);
-  void write();
+  void write_in_turn();
   void written();
-  void linger();
-  void discard();
 
   std::shared_ptr<HttpClients> clients_;
   std::unique_ptr<HttpConnection> connection_;

@@ -28,6 +28,17 @@ class JobWatch {
   // processor goes first; but it keeps a fifth of the time for itself, as far as it is up to this.
   static void let_others_pass();
 
+  // The job of this thread, if it has one, gives its client a piece of the answer while this lives,
+  // and may wait for that. There may be hundreds of such jobs (node/read_pool.h), and all may
+  // compute in between: then let_others_pass() has each rest so long that together they are as a
+  // few.
+  struct Sends {
+    Sends();
+    ~Sends();
+    Sends(const Sends&) = delete;
+    Sends& operator=(const Sends&) = delete;
+  };
+
  private:
   std::mutex mutex_;
   pid_t thread_ = 0;  // 0: no job

@@ -13,12 +13,18 @@
 #include <mutex>
 #include <thread>
 
+#include "host/host_status.h"
+
 namespace lockstep::host {
 namespace {
 
 constexpr std::chrono::seconds kQuietTime{1};
 // Pages that were touched for the first time, after which there may be holes worth looking for.
 constexpr long kTrimFaults = 2048;
+// What is held for slow clients becomes holes long after it was touched: a process with so much is
+// looked at now and then in any case.
+constexpr std::uint64_t kMuchBytes = 96u << 20;
+constexpr unsigned kQuietTimesToTrim = 10;
 
 long page_faults() {
   rusage usage{};
@@ -45,13 +51,17 @@ class Bin {
 
  private:
   [[noreturn]] void serve() {
+    unsigned quiet_times = 0;
     for (long trimmed_at = page_faults();;) {
       if (void* const block = take()) {
         std::free(block);
-      } else if (const long faults = page_faults(); faults - trimmed_at >= kTrimFaults) {
-        trimmed_at = faults;
-        (void)::malloc_trim(0);
+        continue;
       }
+      const long faults = page_faults();
+      const bool is_due = ++quiet_times % kQuietTimesToTrim == 0 && resident_bytes() >= kMuchBytes;
+      if (faults - trimmed_at < kTrimFaults && !is_due) continue;
+      trimmed_at = faults;
+      (void)::malloc_trim(0);
     }
   }
   // Null: none has come for a while.

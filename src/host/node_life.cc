@@ -33,22 +33,20 @@ unsigned reads_at_once() {
   return std::clamp(std::thread::hardware_concurrency(), kReadsAtOnceMin, kReadsAtOnceMax);
 }
 
-// For answers whose clients have stalled. Each may have three files open, and files have as many
-// descriptors as links do.
-unsigned spare_lanes() {
-  constexpr std::size_t kMax = 20;
-  constexpr std::size_t kDescriptorsEach = 16;
-  static const std::size_t lanes = std::min(kMax, share_descriptors().links / kDescriptorsEach);
-  return static_cast<unsigned>(lanes);
+// For answers whose clients are slow. They leave a part of the memory to everybody else.
+unsigned spare_lanes(const Config& config) {
+  constexpr std::uint64_t kBytesEach = 4u << 20;
+  static const std::uint64_t by_descriptors = share_descriptors().parked;
+  return static_cast<unsigned>(std::min(by_descriptors, config.max_memory / kBytesEach));
 }
 
 }  // namespace
 
 // What is new in each life. Either `node` or `repair` or `resolver` is there.
 struct NodeLife::Life {
-  explicit Life(Loop& loop)
+  Life(Loop& loop, unsigned spares)
       : turns(loop),
-        lanes(loop, reads_at_once() + kReserveLanes + spare_lanes(), reads_at_once()) {}
+        lanes(loop, reads_at_once() + kReserveLanes + spares, reads_at_once(), spares) {}
   // First the lanes, whose running jobs use what the node owns; then tasks that hold node state;
   // the node last.
   ~Life() {
@@ -92,7 +90,7 @@ void NodeLife::stop() {
 void NodeLife::begin() {
   CHECK(life_ == nullptr);
   if (++lives_ == 1) began_ = loop_.now();
-  life_ = std::make_unique<Life>(loop_);
+  life_ = std::make_unique<Life>(loop_, spare_lanes(options_.config));
   if (damage_) return repair(*damage_);
   open();
 }
@@ -123,7 +121,7 @@ node::NodeOptions NodeLife::options_of_this_life() const {
   if (options_.access != nullptr) options.judge_join = api::judge_of_joins(*options_.access);
   options.was_member = was_member_;
   options.reads_at_once = reads_at_once();
-  options.spare_read_lanes = spare_lanes();
+  options.spare_read_lanes = spare_lanes(options_.config);
   options.expect.patience = time_to_form();
   return options;
 }

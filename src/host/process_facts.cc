@@ -23,16 +23,6 @@ std::string contents(const char* path) {
   return {std::istreambuf_iterator<char>(file), {}};
 }
 
-// /proc/self/statm: sizes in pages, the second one is what is resident.
-std::uint64_t resident_bytes() {
-  const std::string sizes = contents("/proc/self/statm");
-  const auto space = sizes.find(' ');
-  std::uint64_t pages = 0;
-  if (space != std::string::npos)
-    std::from_chars(sizes.data() + space + 1, sizes.data() + sizes.size(), pages);
-  return pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-}
-
 std::uint64_t open_files() {
   // Since Linux 6.2. To go through thousands would be a long turn.
   if (struct stat info{}; ::stat("/proc/self/fd", &info) == 0 && info.st_size > 0)
@@ -46,6 +36,16 @@ std::uint64_t open_files() {
 }
 
 }  // namespace
+
+// /proc/self/statm: sizes in pages, the second one is what is resident.
+std::uint64_t resident_bytes() {
+  const std::string sizes = contents("/proc/self/statm");
+  const auto space = sizes.find(' ');
+  std::uint64_t pages = 0;
+  if (space != std::string::npos)
+    std::from_chars(sizes.data() + space + 1, sizes.data() + sizes.size(), pages);
+  return pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+}
 
 api::ProcessFacts process_facts() {
   api::ProcessFacts facts;

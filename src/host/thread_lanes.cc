@@ -1,5 +1,6 @@
 #include "host/thread_lanes.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -14,12 +15,20 @@ namespace {
 // A read that has computed for this long gives way to writes and other reads.
 constexpr Duration kLongRead = milliseconds(100);
 constexpr Duration kJobWatchInterval = milliseconds(50);
+// At one look: the strand waits for each thread to end.
+constexpr unsigned kEndedAtOnceMax = 8;
+constexpr std::size_t kFirstReadLane = 4;
 
 }  // namespace
 
-ThreadLanes::ThreadLanes(Loop& loop, unsigned read_lanes, unsigned short_lanes)
-    : loop_(loop), read_lanes_(read_lanes), completions_(std::make_shared<Completions>(loop)) {
-  CHECK(read_lanes_ >= 1);
+ThreadLanes::ThreadLanes(Loop& loop, unsigned read_lanes, unsigned short_lanes,
+                         unsigned spare_lanes)
+    : loop_(loop),
+      read_lanes_(read_lanes),
+      short_lanes_(short_lanes),
+      first_spare_(read_lanes - spare_lanes),
+      completions_(std::make_shared<Completions>(loop)) {
+  CHECK(read_lanes_ > spare_lanes);
   const auto add = [this](const Lane::Traits& traits) {
     lanes_.push_back(std::make_unique<Lane>(*completions_, traits));
   };
@@ -27,8 +36,8 @@ ThreadLanes::ThreadLanes(Loop& loop, unsigned read_lanes, unsigned short_lanes)
   add({.name = "apply", .offers = true, .gives_way = false});
   add({.name = "image", .offers = false, .gives_way = false});
   add({.name = "scrub", .offers = false, .gives_way = false, .is_humble = true});
-  for (unsigned k = 0; k < read_lanes_; ++k)
-    add({.name = "read" + std::to_string(k), .offers = k < short_lanes, .gives_way = true});
+  lanes_.resize(kFirstReadLane + read_lanes_);
+  for (unsigned k = 0; k < first_spare_; ++k) read_lane(k);
 }
 
 ThreadLanes::~ThreadLanes() {
@@ -53,7 +62,15 @@ Lane& ThreadLanes::lane(env::LaneId id) {
 
 Lane& ThreadLanes::read_lane(unsigned number) {
   CHECK(number < read_lanes_);
-  return *lanes_[4 + number];
+  std::unique_ptr<Lane>& lane = lanes_[kFirstReadLane + number];
+  if (lane == nullptr) {
+    const bool is_short = number < std::min(short_lanes_, first_spare_);
+    lane =
+        std::make_unique<Lane>(*completions_, Lane::Traits{.name = "read" + std::to_string(number),
+                                                           .offers = is_short,
+                                                           .gives_way = true});
+  }
+  return *lane;
 }
 
 void ThreadLanes::run(env::LaneId id, env::Task work, env::Task done) {
@@ -66,14 +83,27 @@ void ThreadLanes::run(env::LaneId id, env::Task work, env::Task done) {
 void ThreadLanes::watch_reads() {
   watch_ = loop_.at(loop_.now() + kJobWatchInterval, [this] {
     watch_ = {};
-    bool busy = false;
-    for (unsigned k = 0; k < read_lanes_; ++k) {
-      if (!read_lane(k).is_busy()) continue;
-      read_lane(k).give_way(kLongRead);
-      busy = true;
-    }
-    if (busy) watch_reads();
+    if (watch_read_lanes()) watch_reads();
   });
+}
+
+// False: there is nothing more to watch.
+bool ThreadLanes::watch_read_lanes() {
+  bool any = false;
+  unsigned ended = 0;
+  for (unsigned k = 0; k < read_lanes_; ++k) {
+    std::unique_ptr<Lane>& lane = lanes_[kFirstReadLane + k];
+    if (lane == nullptr || (k < first_spare_ && !lane->is_busy())) continue;
+    any = true;
+    if (lane->is_busy()) {
+      lane->give_way(kLongRead);
+    } else if (++ended <= kEndedAtOnceMax) {
+      lane->ask_to_stop();
+      lane->join();
+      lane.reset();
+    }
+  }
+  return any;
 }
 
 ThreadLanes::Counts ThreadLanes::counts(env::LaneId id) {
@@ -85,8 +115,10 @@ void ThreadLanes::stop() {
   if (std::exchange(stopped_, true)) return;
   loop_.cancel(watch_);
   completions_->stop();
-  for (const auto& each : lanes_) each->ask_to_stop();
-  for (const auto& each : lanes_) each->join();
+  for (const auto& each : lanes_)
+    if (each) each->ask_to_stop();
+  for (const auto& each : lanes_)
+    if (each) each->join();
   completions_->drop();
 }
 

@@ -26,8 +26,10 @@ class Loop;
 class ThreadLanes final : public env::Lanes {
  public:
   // Starts the threads. `loop` outlives this object.
-  // The first `short_lanes` of the read lanes are those whose jobs are likely to be short.
-  ThreadLanes(Loop& loop, unsigned read_lanes, unsigned short_lanes = ~0u);
+  // The first `short_lanes` of the read lanes are those whose jobs are likely to be short. The
+  // last `spare_lanes` have a thread only while they have work.
+  ThreadLanes(Loop& loop, unsigned read_lanes, unsigned short_lanes = ~0u,
+              unsigned spare_lanes = 0);
   ~ThreadLanes() override;  // stop()
   ThreadLanes(const ThreadLanes&) = delete;
   ThreadLanes& operator=(const ThreadLanes&) = delete;
@@ -50,13 +52,16 @@ class ThreadLanes final : public env::Lanes {
   Lane& lane(env::LaneId id);
   Lane& read_lane(unsigned number);
   void watch_reads();
+  bool watch_read_lanes();
 
   Loop& loop_;
   const unsigned read_lanes_;
+  const unsigned short_lanes_;
+  const unsigned first_spare_;
   bool stopped_ = false;
   std::shared_ptr<Completions> completions_;
   env::TimerId watch_;                        // of the reads; 0: none is under way
-  std::vector<std::unique_ptr<Lane>> lanes_;  // log, apply, image, scrub, read 0, ...
+  std::vector<std::unique_ptr<Lane>> lanes_;  // log, apply, image, scrub, read 0, ...; null: spare
 };
 
 }  // namespace lockstep::host

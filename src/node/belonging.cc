@@ -45,7 +45,7 @@ Status check_terms(const raft::Recovered& log, Term voted, bool recovers) {
   return cannot_go_on("the log is of later terms than the file \"vote\"");
 }
 
-std::unexpected<Error> foreign_database(const std::string& because) {
+std::unexpected<Error> database_of_another_cluster(const std::string& because) {
   return fail(Errc::refused,
               "the database (db.sqlite, manifest) is not the one that this log has made: it is of "
               "another cluster, " +
@@ -60,8 +60,8 @@ Status check_database(const raft::Recovered& log, const storage::DurableState& d
   const bool is_in_log =
       durable.index >= log.base.index && durable.index <= log.base.index + log.terms.size();
   if (!grew_here || !is_in_log || log_holds(log, {durable.index, durable.term})) return {};
-  return foreign_database("as its entry " + to_string(durable.index) + " is of term " +
-                          to_string(durable.term));
+  return database_of_another_cluster("as its entry " + to_string(durable.index) + " is of term " +
+                                     to_string(durable.term));
 }
 
 // An image takes the place of the log that does not lead to it, so it must be of a cluster that
@@ -78,7 +78,7 @@ Status check_image(const raft::Recovered& log, const storage::VoteAtRest& vote,
       std::ranges::find(known, members->cluster) != known.end() ||
       is_name_by_recovery(vote.cluster.recovery, members->cluster))
     return {};
-  return foreign_database(to_string(members->cluster));
+  return database_of_another_cluster(to_string(members->cluster));
 }
 
 }  // namespace

@@ -6,10 +6,10 @@
 // lane, kept in reserve maybe, takes its place. But long reads never take the last lanes: those
 // that are too many are put off, and begin anew when one of the others has ended. So they wait for
 // each other, and nobody else waits for them. Those whose answers go out while they are made wait
-// for their clients, too; they leave some of the lanes for long reads to others. One whose client
-// takes nothing while another wants its seat is parked: a spare lane takes its place in the pool.
-// And the newest long read gives way to one that has had far less time, so that a read of a tenth
-// of a second does not wait for those of minutes.
+// for their clients, too; they leave some of the lanes for long reads to others. One that has had
+// its seat for a while when another wants it is parked: a spare lane takes its place in the
+// pool. And the newest long read gives way to one that has had far less time, so that a read of a
+// tenth of a second does not wait for those of minutes.
 //
 // To find out by the clock that a read is long takes a lane 10 ms, and behind fifty of them a short
 // one would wait for a quarter of a second. So while long reads are about, each new one is first
@@ -140,7 +140,7 @@ class ReadPool {
   void take_back(Lane& lane);
   void put_off_newest(std::size_t count);
   void rotate();
-  Lane* stalled_lane();
+  Lane* lane_to_park();
   void open_spare();
   void park(Lane spare);
   void close(Lane lane);

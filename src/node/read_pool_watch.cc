@@ -15,8 +15,8 @@ constexpr Duration kTrialsLast = seconds(2);
 // has. Each try is that much longer than the last, which bounds what is done in vain.
 constexpr Duration kSliceMin = milliseconds(100);
 constexpr int kSliceGrowth = 4;
-// A client that takes so long over one part of its answer has stalled.
-constexpr Duration kStalled = milliseconds(100);
+// Who has had a seat for so long may have it for hours: its client is slow, or its answer endless.
+constexpr Duration kSeatedLong = milliseconds(20);
 
 }  // namespace
 
@@ -97,17 +97,17 @@ void ReadPool::rotate() {
 }
 
 // Null: there is none, or it is in nobody's way.
-ReadPool::Lane* ReadPool::stalled_lane() {
+ReadPool::Lane* ReadPool::lane_to_park() {
   if (retired_ || (put_off_.empty() && long_ones() <= long_max_)) return nullptr;
   const auto found = std::ranges::find_if(lanes_, [](const Lane& lane) {
-    return lane.batch && lane.reader->stalled_for() >= kStalled;
+    return lane.batch && lane.reader->seated_for() >= kSeatedLong;
   });
   return found == lanes_.end() ? nullptr : &*found;
 }
 
 // A failure of the disk is for the next query to meet; after any other, reads wait as they did.
 void ReadPool::open_spare() {
-  if (opening_ || spares_.empty() || stalled_lane() == nullptr) return;
+  if (opening_ || spares_.empty() || lane_to_park() == nullptr) return;
   opening_ = true;
   const unsigned number = spares_.back();
   spares_.pop_back();
@@ -119,11 +119,11 @@ void ReadPool::open_spare() {
               }));
 }
 
-// A stalled lane takes its seat with it.
+// A parked lane takes its seat with it.
 void ReadPool::park(Lane spare) {
-  Lane* const stalled = stalled_lane();
-  if (stalled == nullptr) return close(std::move(spare));
-  parked_.push_back(std::exchange(*stalled, std::move(spare)));
+  Lane* const seated = lane_to_park();
+  if (seated == nullptr) return close(std::move(spare));
+  parked_.push_back(std::exchange(*seated, std::move(spare)));
   std::ranges::sort(lanes_, {}, &Lane::number);
   ++idle_;
   seats_->add(1);

@@ -22,8 +22,10 @@ BackupEnd write_file(Connection& connection, bool has_rollback_journal, const Pu
   const auto count = connection.value_of("PRAGMA page_count");
   if (!count) return {.code = sqlite3_extended_errcode(connection.handle()), .error = {}};
   const auto pages = static_cast<unsigned>(std::stoul(*count));
+  const ReadsAhead reads_ahead(connection.handle());
   std::string piece;
   for (unsigned page = 1; page <= pages; ++page) {
+    piece.reserve(kPieceBytes);
     const std::size_t at = piece.size();
     piece.resize(at + kPageBytes);
     const int code = lockstep_sqlite3_read_page(connection.handle(), page, piece.data() + at);

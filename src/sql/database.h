@@ -107,9 +107,9 @@ class Reader {
   // it is at and those that follow. To be told every few milliseconds while one is under way; one
   // whose time nobody tells ends by its steps. Turns.
   virtual void tell_time(TimePoint now) = 0;
-  // For how long, by the times that were told, the query under way has been waiting for its client
-  // to take one part. Turns.
-  [[nodiscard]] virtual Duration stalled_for() = 0;
+  // For how long, by the times that were told, the query under way has had a seat: its answer goes
+  // out, and it cannot be put off. Turns.
+  [[nodiscard]] virtual Duration seated_for() = 0;
   // Like interrupt(), of the query under way and all that are still to come. Turns and every lane.
   virtual void retire() = 0;
 };

@@ -21,7 +21,6 @@ namespace {
 
 // Fields of the header ("Database File Format", 1.3).
 constexpr std::size_t kChangesAt = 24;
-constexpr std::size_t kPagesAt = 28;
 constexpr std::size_t kLargestRootAt = 52;  // 0: without a pointer map
 constexpr std::size_t kPagesValidForAt = 92;
 

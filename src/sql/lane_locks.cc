@@ -73,6 +73,7 @@ void Interruption::begin(Duration timeout, Demand* demand) {
 void Interruption::end() {
   const Held held(lock_);
   running_ = false;
+  kept_since_.reset();
   if (asked_ || late_ || put_off_) asked_ = late_ = put_off_ = false;
   demand_ = nullptr;
 }
@@ -97,12 +98,11 @@ bool Interruption::keep() {
 void Interruption::wait(bool waits) {
   const Held held(lock_);
   waits_ = waits;
-  waits_since_.reset();
 }
 
-Duration Interruption::waited() {
+Duration Interruption::kept_for() {
   const Held held(lock_);
-  return waits_since_ ? told_ - *waits_since_ : Duration::zero();
+  return kept_since_ ? told_ - *kept_since_ : Duration::zero();
 }
 
 void Interruption::ask_for_good() {
@@ -113,7 +113,7 @@ void Interruption::ask_for_good() {
 void Interruption::tell_time(TimePoint now) {
   const Held held(lock_);
   const Duration passed = now - std::exchange(told_, now);
-  if (waits_ && !waits_since_) waits_since_ = now;
+  if (running_ && kept_ && !kept_since_) kept_since_ = now;
   if (!running_ || timeout_ == Duration::zero()) return;
   if (!deadline_)
     deadline_ = now + timeout_;

@@ -108,8 +108,8 @@ class Interruption {
   void ask_for_good();
   // Any turn.
   void tell_time(TimePoint now);
-  // Any turn. How long the present wait() has lasted by those times.
-  [[nodiscard]] Duration waited();
+  // Any turn. How long ago, by those times, the query under way called keep(); zero: it has not.
+  [[nodiscard]] Duration kept_for();
 
  private:
   Lock lock_;  // for every change; the reader's lane looks without it
@@ -123,7 +123,7 @@ class Interruption {
   Demand* demand_ = nullptr;
   Duration timeout_{};
   std::optional<TimePoint> deadline_;
-  std::optional<TimePoint> waits_since_;
+  std::optional<TimePoint> kept_since_;
   TimePoint told_{};  // last
 };
 

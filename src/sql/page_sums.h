@@ -48,8 +48,9 @@ class PageSums {
   static Status rebuild(env::Disk& disk, env::File& main);
   // Only reads: takes over the sums of the named file for a main file of `main_pages`
   // pages, except for pages that frames of the state hold. Errc::corrupt: the file is missing or
-  // damaged, or the main file lacks pages. Before the first turn.
-  Status load(env::Disk& disk, std::uint8_t named, std::uint32_t main_pages,
+  // damaged, or the main file lacks pages. Errc::refused: `main`, the plain file, is another
+  // database. Before the first turn.
+  Status load(env::Disk& disk, std::uint8_t named, env::File& main, std::uint32_t main_pages,
               const WalContents& wal);
   // After load(), before store(): makes the other file if it is missing; its name is not durable
   // yet.
@@ -86,6 +87,8 @@ class PageSums {
   void extend(std::uint32_t pages);
   void cut(std::uint32_t pages);
   Status read_named(std::uint8_t named);
+  bool is_another_database(env::File& main, std::uint32_t main_pages, const WalContents& wal);
+  [[nodiscard]] std::uint32_t first_missing(std::uint32_t main_pages, const WalContents& wal) const;
   Status match_length(std::uint8_t named, std::uint32_t main_pages, const WalContents& wal);
   Status write_dirty(SumsFile& target, std::uint64_t chunks);
   SumsChunk chunk(std::uint64_t number);

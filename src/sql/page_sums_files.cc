@@ -5,8 +5,10 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "sql/file_header.h"
 #include "sql/page_sums.h"
 #include "sql/vfs.h"
+#include "storage/inventory.h"
 
 namespace lockstep::sql {
 namespace {
@@ -43,8 +45,8 @@ Status PageSums::open_files(env::Disk& disk) {
   return {};
 }
 
-Status PageSums::load(env::Disk& disk, std::uint8_t named, std::uint32_t main_pages,
-                      const WalContents& wal) {
+Status PageSums::load(env::Disk& disk, std::uint8_t named, env::File& main,
+                      std::uint32_t main_pages, const WalContents& wal) {
   CHECK(pages_ == 0);
   if (named >= files_.size()) return fail(Errc::corrupt, "manifest: no such file of checksums");
   auto found = disk.open(kSumsNames[named], env::OpenMode::existing);
@@ -52,6 +54,7 @@ Status PageSums::load(env::Disk& disk, std::uint8_t named, std::uint32_t main_pa
   if (!found) return std::unexpected(std::move(found).error());
   files_[named].file = std::move(*found);
   TRY(read_named(named));
+  if (is_another_database(main, main_pages, wal)) return storage::foreign_database();
   TRY(match_length(named, main_pages, wal));
   // SQLite reads these pages from the WAL; here a checkpoint that a crash cut short may have left
   // them half copied.
@@ -82,17 +85,49 @@ Status PageSums::read_named(std::uint8_t named) {
   return {};
 }
 
+// Whole in itself, and with nothing of ours where no crash could have changed it: no fault of a
+// disk makes that of our file. Few pages that differ prove nothing: one lost write of the sums does
+// so.
+bool PageSums::is_another_database(env::File& main, std::uint32_t main_pages,
+                                   const WalContents& wal) {
+  constexpr std::uint32_t kLookedAtMax = 64;
+  constexpr unsigned kProof = 4;
+  std::string bytes(kPageBytes, '\0');
+  unsigned differ = 0;
+  for (std::uint32_t page = 1; page <= std::min({main_pages, pages_, kLookedAtMax}); ++page) {
+    if (sums_.get(page) == SumTable::kUnknown ||
+        std::ranges::find(wal.pages, page) != wal.pages.end())
+      continue;
+    const std::uint64_t at = std::uint64_t{page - 1} * kPageBytes;
+    if (!env::read_exactly(main, at, bytes) || first_bad_page(at, kPageBytes, bytes) == 0)
+      return false;
+    ++differ;
+  }
+  const bool is_longer = !wal.pages.empty() && main_pages > std::max({pages_, wal.database_pages,
+                                                                      std::ranges::max(wal.pages)});
+  if (differ < kProof && !is_longer && first_missing(main_pages, wal) == 0) return false;
+  return env::read_exactly(main, 0, bytes) && bytes.starts_with(kMagic) &&
+         big32(bytes.data() + kPagesAt) == main_pages;
+}
+
+// The first page of the state that is neither in the main file nor in a frame; 0: there is none.
+std::uint32_t PageSums::first_missing(std::uint32_t main_pages, const WalContents& wal) const {
+  const std::uint32_t needed = wal.pages.empty() ? pages_ : std::min(pages_, wal.database_pages);
+  if (needed <= main_pages) return 0;
+  std::vector<std::uint32_t> in_wal = wal.pages;
+  std::ranges::sort(in_wal);
+  for (std::uint32_t page = main_pages; page < needed; ++page)
+    if (!std::ranges::binary_search(in_wal, page + 1)) return page + 1;
+  return 0;
+}
+
 // Without frames the main file is as long as the sums say. With frames, a checkpoint that a crash
 // cut short may have made it longer, or cut off what the state no longer has.
 Status PageSums::match_length(std::uint8_t named, std::uint32_t main_pages,
                               const WalContents& wal) {
   if (wal.pages.empty() && main_pages > pages_)
     return damaged(named, "ends before page " + std::to_string(main_pages));
-  const std::uint32_t needed = wal.pages.empty() ? pages_ : std::min(pages_, wal.database_pages);
-  std::vector<std::uint32_t> in_wal = wal.pages;
-  std::ranges::sort(in_wal);
-  for (std::uint64_t page = std::uint64_t{main_pages} + 1; page <= needed; ++page)
-    if (!std::ranges::binary_search(in_wal, page)) return missing_page(page);
+  if (const std::uint32_t page = first_missing(main_pages, wal)) return missing_page(page);
   cut(main_pages);
   if (pages_ < main_pages) set(main_pages, SumTable::kUnknown);
   return {};

@@ -17,7 +17,7 @@ namespace {
 constexpr std::size_t kReadBytesMax = 256u << 20;
 
 // Of a part and of what SQLite holds for the query.
-constexpr std::uint64_t kLightBytesMax = 4u << 20;
+constexpr std::uint64_t kLightBytesMax = 1u << 20;
 // Bytes of a long answer.
 constexpr std::uint64_t kCacheKeptFor = 1u << 20;
 

@@ -27,7 +27,7 @@ class ConnectionReader final : public Reader {
   void tell_time(TimePoint now) override { interruption_.tell_time(now); }
   // Zero for one that holds much, and no share of the budget for it: there are to be no more of
   // those than there are seats.
-  Duration stalled_for() override { return is_heavy_ ? Duration::zero() : interruption_.waited(); }
+  Duration seated_for() override { return is_heavy_ ? Duration::zero() : interruption_.kept_for(); }
 
   // For tests that hold a snapshot open across the writer's work.
   [[nodiscard]] Connection& connection() { return *connection_; }

@@ -10,8 +10,9 @@ namespace lockstep::sql {
 
 // Success: the WAL holds what `state` names, and every later read of it and of the main file
 // through `files` is checked. `main` and `wal` are the plain files. Errc::corrupt: the WAL, the
-// file of page checksums or the main file's length is not what `state` names. Only reads, before
-// the first turn. `wal` may be null where the state has no frames.
+// file of page checksums or the main file's length is not what `state` names. Errc::refused: the
+// main file is another database. Only reads, before the first turn. `wal` may be null where the
+// state has no frames.
 Status recover_sums(DatabaseFiles& files, const storage::DurableState& state, env::File& main,
                     env::File* wal);
 

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/rng.h"
@@ -24,6 +25,7 @@
 #include "sql/image.h"
 #include "sql/lane_locks.h"
 #include "sql/page_sums.h"
+#include "sql/read_ahead.h"
 #include "sql/temp_files.h"
 #include "sql/vfs_locks.h"
 #include "sql/wal_format.h"
@@ -145,6 +147,7 @@ struct OpenFile {
   bool is_main = false;
   FileAccess access = FileAccess::read;
   LockHolder locks;
+  std::optional<ReadAhead> ahead{};  // see ReadsAhead
 };
 struct SqliteFile {
   sqlite3_file base;
@@ -152,5 +155,19 @@ struct SqliteFile {
 };
 // The io_methods of OpenFile (version 2: with shared memory).
 const sqlite3_io_methods* file_methods();
+
+// While this lives the connection reads its main file in long steps. Precondition: it is in one
+// read transaction all the while: the pages which that takes from the main file do not change
+// there.
+class ReadsAhead {
+ public:
+  explicit ReadsAhead(sqlite3* db);
+  ~ReadsAhead() { main_->ahead.reset(); }
+  ReadsAhead(const ReadsAhead&) = delete;
+  ReadsAhead& operator=(const ReadsAhead&) = delete;
+
+ private:
+  OpenFile* main_;
+};
 
 }  // namespace lockstep::sql

@@ -76,8 +76,9 @@ int read(sqlite3_file* base, void* into, int bytes, sqlite3_int64 offset) {
   const std::span<char> buffer(static_cast<char*>(into), static_cast<std::size_t>(bytes));
   const auto at = static_cast<std::uint64_t>(offset);
   if (const int code = catch_up(file, at + buffer.size()); code != SQLITE_OK) return code;
-  auto got = file.is_main ? file.file->read(at, buffer)
-                          : file.files.wal_tail().read(*file.file, at, buffer);
+  auto got = file.ahead     ? file.ahead->read(*file.file, at, buffer)
+             : file.is_main ? file.file->read(at, buffer)
+                            : file.files.wal_tail().read(*file.file, at, buffer);
   if (!got) {
     const bool corrupt = got.error().code == Errc::corrupt;
     return failed(file, std::move(got).error(), corrupt ? SQLITE_IOERR_DATA : SQLITE_IOERR_READ);
@@ -219,6 +220,14 @@ const sqlite3_io_methods* file_methods() {
                                                .xFetch = nullptr,
                                                .xUnfetch = nullptr};
   return &kMethods;
+}
+
+ReadsAhead::ReadsAhead(sqlite3* db) {
+  sqlite3_file* file = nullptr;
+  CHECK(sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, &file) == SQLITE_OK);
+  CHECK(file->pMethods == file_methods() && sqlite3_txn_state(db, "main") == SQLITE_TXN_READ);
+  main_ = &self(file);
+  main_->ahead.emplace();
 }
 
 }  // namespace lockstep::sql

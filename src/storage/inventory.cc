@@ -87,20 +87,25 @@ Status check_database(const Names& names, const DurableState& state) {
   return {};
 }
 
+constexpr std::string_view kMagic = "SQLite format 3";
+
 // The header of db.sqlite ("Database File Format", 1.3); "" if it has none.
 std::string database_header(env::Disk& disk) {
   const auto main = disk.open("db.sqlite", env::OpenMode::existing);
   std::string header(100, '\0');
   const bool is_read = main && env::read_exactly(**main, 0, header).has_value();
-  return is_read && header.starts_with("SQLite format 3") ? header : "";
+  return is_read && header.starts_with(kMagic) ? header : "";
 }
 
-// Taken for damage, somebody's database would be replaced by an image.
-std::unexpected<Error> foreign_database() {
-  return fail(Errc::refused,
-              "the file db.sqlite is a database of another program, not the one that the manifest "
-              "names. Nothing was changed: put the right one back; or move this one away, and the "
-              "node takes its data from the others. (POST /db/load loads a file)");
+// A disk loses the end of a file, or what its sectors hold; it makes no other length with another
+// beginning.
+bool is_no_database(env::Disk& disk) {
+  constexpr std::uint64_t kSectorBytes = 512;
+  const auto main = disk.open("db.sqlite", env::OpenMode::existing);
+  const std::uint64_t bytes = main ? (*main)->size().value_or(0) : 0;
+  if (bytes % kSectorBytes == 0) return false;
+  std::string begins(std::min(bytes, kMagic.size()), '\0');
+  return env::read_exactly(**main, 0, begins) && !kMagic.starts_with(begins);
 }
 
 // Ours is in WAL mode from its first moment on, and no rot makes both bytes say otherwise.
@@ -116,6 +121,13 @@ std::uint32_t number_at(const std::string& header, std::size_t at, std::size_t b
 }
 
 }  // namespace
+
+std::unexpected<Error> foreign_database() {
+  return fail(Errc::refused,
+              "the file db.sqlite is another program's, not the database that the manifest "
+              "names. Nothing was changed: put the right one back; or move this one away, and the "
+              "node takes its data from the others. (POST /db/load loads a file)");
+}
 
 std::string found_of_ours(const Names& names) {
   for (const std::string& name : names)
@@ -154,7 +166,8 @@ Result<std::optional<DurableState>> check_folder(env::Disk& disk, bool recovers)
   // Where no node was yet, none has promised anything.
   if (!is_ownerless(**manifest)) TRY(check_promises(names, **manifest, vote->untouched, recovers));
   TRY(check_database(names, **manifest));
-  if (!(*manifest)->installing && has_rollback_journal(database_header(disk)))
+  if (!(*manifest)->installing &&
+      (has_rollback_journal(database_header(disk)) || is_no_database(disk)))
     return foreign_database();
   return *manifest;
 }

@@ -43,6 +43,9 @@ inline constexpr std::string_view kWayOut =
 // line. Errc::corrupt: a file is missing or is none of its kind; node/repair.h knows whether others
 // can help.
 Result<std::optional<DurableState>> check_folder(env::Disk& disk, bool recovers);
+// The refusal of a start for a db.sqlite that is not ours: taken for damage, it would be replaced
+// by an image.
+std::unexpected<Error> foreign_database();
 // Once the database was found not to be what the manifest names. Errc::refused: that is no damage,
 // for another program has written db.sqlite, as far as its header tells. `sqlite_version`: ours, as
 // it stands there. Only reads.

@@ -72,7 +72,7 @@ class SlowReader final : public sql::Reader {
   bool put_off() override { return put_off_ = !sends_; }
   void retire() override {}
   void tell_time(TimePoint now) override { told_ = now; }
-  Duration stalled_for() override { return {}; }
+  Duration seated_for() override { return {}; }
 
  private:
   const std::function<void()>& meanwhile_;

@@ -46,6 +46,15 @@ TEST_F(StalledClients, keep_no_long_answer_waiting_and_give_their_lanes_back) {
   EXPECT_EQ(violation(), "");
 }
 
+TEST_F(StalledClients, nor_do_those_that_are_only_slow) {
+  begin_with(4);
+  api::Request slow = long_read({{"x-dawdles", ""}});
+  slow.body.replace(slow.body.find("k<30"), 4, "k<900");
+  for (int i = 0; i < 3; ++i) world->clients().send(0, slow, seconds(3), [](const Exchange&) {});
+  world->run_for(milliseconds(50));
+  EXPECT_TRUE(is_answered());
+}
+
 // What they hold is bounded, also after some have come and gone.
 TEST_F(StalledClients, beyond_the_spare_lanes_keep_only_long_answers_waiting) {
   begin_with(2);

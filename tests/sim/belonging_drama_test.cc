@@ -92,7 +92,23 @@ TEST_F(BelongingDrama, an_imported_database_is_not_adopted_beside_a_log) {
 TEST_F(BelongingDrama, somebodys_database_is_not_taken_for_damage) {
   live(1, 5);
   disk().put("db.sqlite", disk().contents("db.sqlite")->replace(18, 2, "\1\1"));
-  expect_refusal("is a database of another program");
+  expect_refusal("is another program's");
+}
+
+TEST_F(BelongingDrama, nor_is_a_file_that_is_no_database) {
+  for (const std::size_t bytes : {11u, 10'000u}) {
+    live(1, 5);
+    disk().put("db.sqlite", std::string(bytes, 'x'));
+    expect_refusal("is another program's");
+  }
+}
+
+TEST_F(BelongingDrama, nor_a_database_that_is_written_as_ours_are) {
+  live(1, 5);
+  std::string theirs = disk().contents("db.sqlite")->substr(0, 100).replace(28, 4, {0, 0, 0, 99});
+  theirs.resize(99 * 4096, 'x');
+  disk().put("db.sqlite", theirs);
+  expect_refusal("is another program's");
 }
 
 }  // namespace THIS_FILE

@@ -7,6 +7,7 @@
 #include "base/codec.h"
 #include "base/hash.h"
 #include "sim/machine/disk.h"
+#include "sql/file_header.h"
 #include "sql/frame_sums.h"
 #include "sql/vfs.h"
 
@@ -47,7 +48,7 @@ struct Main {
 
 // What a start after a state with `wal` finds.
 Status load(Main& main, std::uint8_t named, std::uint32_t pages, const WalContents& wal = {}) {
-  TRY(main.sums.load(main.disk, named, pages, wal));
+  TRY(main.sums.load(main.disk, named, *main.plain, pages, wal));
   TRY(main.sums.open_files(main.disk));
   return main.disk.sync_dir();
 }
@@ -326,6 +327,36 @@ TEST(PageSums, are_made_for_a_file_that_came_whole) {
     EXPECT_TRUE(is_corrupt(main.scrub()));
     disk.flip_bit(kMainName, offset, 3);
   }
+}
+
+// Our file had `ours` pages. One of `theirs` stands there, which has the first `same` of ours
+// behind its header.
+Status load_another(std::uint32_t ours, std::uint32_t theirs, std::uint32_t same, bool is_whole) {
+  sim::SimDisk disk(Rng(1));
+  {
+    Main main(disk);
+    main.fill(ours);
+    TRY(main.sums.create(disk, ours));
+  }
+  std::string file = std::string(kMagic) + std::string(kPageBytes - kMagic.size(), '\0');
+  file[kPagesAt + 3] = static_cast<char>(is_whole ? theirs : theirs + 1);
+  for (std::uint32_t page = 2; page <= theirs; ++page)
+    file += page_of(page <= same + 1 ? page : ~page);
+  disk.put(kMainName, file);
+  Main main(disk);
+  return load(main, 0, theirs);
+}
+
+TEST(PageSums, another_database_is_refused_where_no_fault_could_have_made_it) {
+  const auto is_refused = [](const Status& status) {
+    return !status && status.error().code == Errc::refused;
+  };
+  EXPECT_TRUE(is_refused(load_another(10, 10, 0, true)));
+  EXPECT_TRUE(is_refused(load_another(10, 20, 0, true)));
+  EXPECT_TRUE(is_refused(load_another(10, 2, 0, true)));
+  EXPECT_FALSE(is_refused(load_another(10, 10, 1, true))) << "a page of ours: lost writes";
+  EXPECT_FALSE(is_refused(load_another(10, 2, 0, false))) << "it was cut";
+  EXPECT_FALSE(is_refused(load_another(2, 3, 0, true))) << "the sums may be old ones";
 }
 
 }  // namespace THIS_FILE
