@@ -13,24 +13,21 @@ namespace lockstep::host {
 
 namespace {
 
-// Ticks without a loan after which the standby stops looking.
-constexpr int kQuietTicksMax = 16;
+// To set the alarm costs a virtual machine microseconds, so it is done every other tick.
+constexpr int kTicksAhead = 3;
 
 constinit thread_local Relay* lending = nullptr;  // whose strand this thread has lent
 
 }  // namespace
 
 void Relay::run(const std::function<Next()>& step) {
-  {
-    const std::lock_guard lock(mutex_);
-    ended_ = false;
-  }
+  ended_ = false;
   start_thread(step, true);
   start_thread(step, false);
   std::vector<std::thread> started;
   {
     std::unique_lock lock(mutex_);
-    wake_up_.wait(lock, [this] { return ended_; });
+    has_ended_.wait(lock, [this] { return ended_.load(); });
     started = std::exchange(started_, {});
   }
   for (std::thread& each : started) each.join();
@@ -65,21 +62,19 @@ void Relay::serve(const std::function<Next()>& step, bool holds) {
     if (next != Next::end) continue;
     const std::lock_guard lock(mutex_);
     ended_ = true;
-    wake_up_.notify_all();
+    alarm_.set(Duration::zero());
+    has_ended_.notify_all();
     return;
   }
 }
 
 bool Relay::lend(const std::function<void()>& work) {
   CHECK(can_lend());
-  // Counted before watching_ is read; the standby stops watching before it counts for the last
-  // time (stand_by()). One of the two sees the other.
-  loans_.fetch_add(1);
-  state_.store(State::lent, std::memory_order_release);
-  if (!watching_.load()) {
-    const std::lock_guard lock(mutex_);
-    watching_.store(true);
-    wake_up_.notify_all();
+  // First: an alarm that has not rung by the clock below finds the strand lent.
+  state_.store(State::lent);
+  if (const auto now = std::chrono::steady_clock::now(); rings_at_.load() < now + tick_) {
+    rings_at_ = now + kTicksAhead * tick_;
+    alarm_.set(kTicksAhead * tick_);
   }
   lending = this;
   work();
@@ -91,44 +86,23 @@ bool Relay::lend(const std::function<void()>& work) {
 void Relay::loan_will_last() {
   Relay* const relay = std::exchange(lending, nullptr);
   if (relay == nullptr) return;
-  const std::lock_guard lock(relay->mutex_);
-  relay->will_last_ = true;
-  relay->wake_up_.notify_all();
+  relay->rings_at_ = std::chrono::steady_clock::time_point{};
+  relay->alarm_.set(Duration::zero());
 }
 
 // True: the caller is the strand thread now. False: the strand has ended.
 bool Relay::stand_by() {
-  std::unique_lock lock(mutex_);
   standby_.store(true, std::memory_order_release);
-  std::uint64_t seen = loans_.load();
-  int quiet_ticks = 0;
-  while (!ended_) {
-    if (!watching_.load()) {
-      wake_up_.wait(lock, [this] { return ended_ || watching_.load(); });
-      seen = loans_.load();
-      quiet_ticks = 0;
-    }
-    wake_up_.wait_for(lock, tick_, [this] { return ended_ || will_last_; });
-    if (ended_) break;
-    const std::uint64_t loans = loans_.load();
-    if (!std::exchange(will_last_, false) && loans != seen) {
-      seen = loans;
-      quiet_ticks = 0;
-      continue;
-    }
-    // The loan of the last look, if there is one, has lasted a tick; or it is known to last. To
-    // take over another one does no harm.
+  bool holds = false;
+  while (!holds && !ended_) {
+    alarm_.wait();
+    // The loan, if there is one, has lasted a tick; or it is known to last. To take over another
+    // one does no harm.
     State expected = State::lent;
-    if (state_.compare_exchange_strong(expected, State::held, std::memory_order_acq_rel)) {
-      standby_.store(false, std::memory_order_release);
-      return true;
-    }
-    if (++quiet_ticks < kQuietTicksMax) continue;
-    watching_.store(false);
-    if (loans_.load() != seen) watching_.store(true);
+    holds = state_.compare_exchange_strong(expected, State::held);
   }
   standby_.store(false, std::memory_order_release);
-  return false;
+  return holds;
 }
 
 }  // namespace lockstep::host

@@ -1,22 +1,24 @@
 // Relay: two threads that take turns at being the strand thread. One runs the strand's steps; while
 // it does a job itself it lends the strand, and the standby takes it over if the job lasts longer
 // than a tick. So a short job costs no hop between threads, and a long one keeps nobody waiting
-// for more than about two ticks. A thread that is good for nothing else after its job retires, and
-// another one is started.
+// for more than three ticks. While short jobs follow each other the standby's alarm is put off,
+// and it sleeps: to look every tick would cost a lone writer of three nodes a twentieth. A thread
+// that is good for nothing else after its job retires, and another one is started.
 //
 // What one strand thread wrote is visible to the next: the strand changes hands by an
 // acquire-release exchange.
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
-#include <cstdint>
 #include <functional>
 #include <mutex>
 #include <thread>
 #include <vector>
 
 #include "base/time.h"
+#include "host/alarm.h"
 
 namespace lockstep::host {
 
@@ -55,14 +57,13 @@ class Relay {
 
   const Duration tick_;
   std::atomic<State> state_ = State::held;
-  std::atomic<std::uint64_t> loans_ = 0;
-  std::atomic<bool> standby_ = false;   // a thread is in stand_by()
-  std::atomic<bool> watching_ = false;  // it looks every tick; else it sleeps until a loan
-  std::atomic<bool> missing_ = false;   // a thread has retired; the strand thread starts another
+  Alarm alarm_;                                                    // of the standby
+  std::atomic<std::chrono::steady_clock::time_point> rings_at_{};  // or has rung
+  std::atomic<bool> standby_ = false;                              // a thread is in stand_by()
+  std::atomic<bool> missing_ = false;  // a thread has retired; the strand thread starts another
   std::mutex mutex_;
-  std::condition_variable wake_up_;
-  bool ended_ = false;                // guarded by mutex_
-  bool will_last_ = false;            // guarded by mutex_
+  std::condition_variable has_ended_;
+  std::atomic<bool> ended_ = false;   // set with mutex_
   std::vector<std::thread> started_;  // guarded by mutex_; without those that have retired
 };
 
