@@ -104,11 +104,6 @@ row_isolation() {
   open_idle 5000
   beside "5,000 idle connections" && isolation_figure
   close_idle
-  # Last: the nodes are busy with these for seconds after their client has gone.
-  beside "writes of 60 MB" large_write && isolation_figure
-
-  figure isolation "the leader's longest turn: $(status_of a runtime.longest_turn); the most that one computed: \
-$(status_of a runtime.longest_turn_cpu)"
 
   before=$(resident a)
   reset_peak a
@@ -116,6 +111,12 @@ $(status_of a runtime.longest_turn_cpu)"
   wait "${jobs[@]}"
   figure isolation "64 clients that each read 100 MB: $(mib "($(peak a) - $before)") MiB more than before" "256" \
     "$(verdict "$(peak a) - $before <= 256 * 1024")"
+
+  # Last: the nodes are busy with these for seconds after their client has gone.
+  beside "writes of 60 MB" large_write && isolation_figure
+
+  figure isolation "the leader's longest turn: $(status_of a runtime.longest_turn); the most that one computed: \
+$(status_of a runtime.longest_turn_cpu)"
 }
 
 # --- instructions

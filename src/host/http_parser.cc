@@ -25,7 +25,7 @@ namespace {
 
 // A claimed length is believed up to here; further memory comes with the bytes.
 constexpr std::uint64_t kReserveMax = 1u << 20;
-constexpr std::uint64_t kBelievedFrom = 4u << 20;
+constexpr std::uint64_t kBelievedFrom = 256u << 10;
 // Of those that are kept, each of which takes many times the memory of its line.
 constexpr std::size_t kHeededMax = 32;
 // What is between chunks, and behind the last one, is kept until it is whole: longer lines than
@@ -115,7 +115,9 @@ class RequestParser final : public http::basic_parser<true> {
   std::size_t take(View bytes, std::uint64_t most) {
     const std::size_t size = request.body.size();
     const bool is_believed = size >= kBelievedFrom && (most <= 4 * size || addresses_are_free());
-    if (is_believed && most <= held_max && !api::comes_in_parts(request))
+    if (is_believed && api::comes_in_parts(request))
+      request.body.reserve(std::min(most, kFirstPartBytes + kReserveMax));
+    else if (is_believed && most <= held_max)
       request.body.reserve(most);
     request.body.append(bytes.data(), bytes.size());
     return bytes.size();

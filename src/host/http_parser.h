@@ -16,6 +16,9 @@ struct HttpLimits {
   std::uint64_t body_bytes_max = 256u << 20;
 };
 
+// With so much of a body that may come in parts, the request is in work.
+inline constexpr std::uint64_t kFirstPartBytes = 4u << 20;
+
 class HttpParser {
  public:
   enum class State { header, body, done, refused };

@@ -25,8 +25,6 @@ constexpr std::size_t kReadBytesMax = 256u << 10;
 constexpr std::size_t kLongBytes = 64u << 10;
 // A buffer that a long request made longer than this is not kept for the next one.
 constexpr std::size_t kKeptBytesMax = 16u << 10;
-// With so much of a body that may come in parts, the request is in work.
-constexpr std::size_t kFirstPartBytes = 4u << 20;
 // What is thrown away at a time.
 constexpr std::size_t kDiscardedBytes = 16u << 10;
 constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";

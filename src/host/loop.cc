@@ -72,6 +72,7 @@ Relay::Next Loop::State::step(Loop& loop) {
     return job.done_late() ? Relay::Next::standby : Relay::Next::retire;
   loop.begin_turn();
   job.done_here();
+  loop.end_turn(boot_time());
   return Relay::Next::step;
 }
 

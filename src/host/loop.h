@@ -62,6 +62,11 @@ class Loop final : public env::Clock, public env::Turns {
   // The most time of a processor that one took, of those that lasted over a millisecond; it may be
   // too much by that. Unlike the above it leaves out what others did on a busy machine meanwhile.
   [[nodiscard]] Duration longest_turn_cpu() const { return longest_turn_cpu_; }
+  // What this turn has done so far counts in neither: nobody could be served before it.
+  void leave_turn_out() {
+    in_turn_ = false;
+    begin_turn();
+  }
   // Those before this one are nothing.
   void forget_turns() { longest_turn_ = longest_turn_cpu_ = {}; }
 

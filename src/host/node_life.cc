@@ -141,6 +141,7 @@ Status NodeLife::open_node(std::vector<std::string> join) {
   options.join = std::move(join);
   const env::Env env{loop_, life_->turns, life_->lanes, disk_, peers_, log_};
   TRY_ASSIGN(life_->node, node::Node::open(env, std::move(options)));
+  loop_.leave_turn_out();
   return {};
 }
 

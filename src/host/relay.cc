@@ -1,8 +1,12 @@
 #include "host/relay.h"
 
 #include <pthread.h>
+#include <sched.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <utility>
 
 #include "base/check.h"
@@ -15,6 +19,26 @@ namespace {
 
 // To set the alarm costs a virtual machine microseconds, so it is done every other tick.
 constexpr int kTicksAhead = 3;
+
+// Since Linux 6.12 a thread may ask for short time slices: it gets no more of a processor than
+// others, but need not wait for the end of theirs when it wakes up (sched_setattr(2), EEVDF). What
+// it starts does not inherit that.
+void ask_for_short_slices() {
+  struct {
+    std::uint32_t size, policy;
+    std::uint64_t flags;
+    std::int32_t nice;
+    std::uint32_t priority;
+    std::uint64_t runtime_ns, deadline, period;
+  } attributes{};
+  constexpr std::uint64_t kResetOnFork = 1;
+  if (::syscall(SYS_sched_getattr, 0, &attributes, sizeof attributes, 0) != 0) return;
+  // An operator has chosen otherwise.
+  if (attributes.policy != SCHED_OTHER || attributes.nice < 0) return;
+  attributes.flags = kResetOnFork;
+  attributes.runtime_ns = 300'000;
+  (void)::syscall(SYS_sched_setattr, 0, &attributes, 0);
+}
 
 constinit thread_local Relay* lending = nullptr;  // whose strand this thread has lent
 
@@ -54,6 +78,7 @@ void Relay::retire() {
 void Relay::serve(const std::function<Next()>& step, bool holds) {
   leave_large_blocks_to_others();
   let_use_memory_reserve();
+  ask_for_short_slices();
   while (holds || stand_by()) {
     if (missing_.load(std::memory_order_relaxed)) start_thread(step, false);
     const Next next = step();

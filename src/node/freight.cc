@@ -16,6 +16,8 @@ constexpr std::uint64_t kFrameBytesMax = 264u << 20;
 // the memory of what was complete, so that late pieces do not begin it anew.
 constexpr Duration kUnfinishedFor = seconds(4);
 constexpr Duration kKeptFor = seconds(10);
+// Pieces of one way in one turn. A whole window is megabytes to copy, for each follower.
+constexpr std::uint64_t kBurstMax = 4;
 // Ways that something comes on; more than a cluster has members.
 constexpr std::size_t kIncomingMax = 256;
 
@@ -43,7 +45,8 @@ void Freight::send(const NodeId& to, wire::Track track, std::vector<Blob> frame,
   if (way == outgoing_.end()) {
     const FreightSender::Options options{.piece_bytes = options_.piece_bytes,
                                          .queue_max = options_.queue_max,
-                                         .waiting_bytes_max = kWaitingBytesMax};
+                                         .waiting_bytes_max = kWaitingBytesMax,
+                                         .burst_max = kBurstMax};
     way = outgoing_
               .try_emplace({to, track}, options, track, ++last_haul_,
                            [this, to](wire::Piece piece) {
@@ -53,7 +56,19 @@ void Freight::send(const NodeId& to, wire::Track track, std::vector<Blob> frame,
               .first;
   }
   way->second.add(env_.clock.now(), std::move(frame), label);
+  if (way->second.may_send()) go_on_soon();
   ticker_.start();
+}
+
+void Freight::go_on_soon() {
+  if (std::exchange(goes_on_, true)) return;
+  env_.turns.post(life_.guard([this] {
+    goes_on_ = false;
+    for (auto& [way, sender] : outgoing_) {
+      if (sender.may_send()) sender.take_turn(env_.clock.now());
+      if (sender.may_send()) go_on_soon();
+    }
+  }));
 }
 
 bool Freight::carries(const NodeId& to, wire::Track track, std::uint64_t label) const {
@@ -65,6 +80,7 @@ void Freight::on_reply(const NodeId& from, const wire::PieceReply& reply) {
   const auto way = outgoing_.find({from, reply.track});
   if (way == outgoing_.end()) return;  // Legal: late.
   way->second.on_reply(env_.clock.now(), reply);
+  if (way->second.may_send()) go_on_soon();
   if (way->second.done()) outgoing_.erase(way);
   listener_.alive(from, reply.term);
 }
@@ -138,6 +154,8 @@ void Freight::look() {
   });
   for (auto way = outgoing_.begin(); way != outgoing_.end();)
     way = way->second.look(now) ? std::next(way) : outgoing_.erase(way);
+  if (std::ranges::any_of(outgoing_, [](const auto& way) { return way.second.may_send(); }))
+    go_on_soon();
   if (incoming_.empty() && outgoing_.empty()) ticker_.stop();
 }
 

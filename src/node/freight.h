@@ -15,6 +15,7 @@
 #include "env/env.h"
 #include "node/freight_receiver.h"
 #include "node/freight_sender.h"
+#include "node/lifeline.h"
 #include "node/ticker.h"
 #include "wire/frames.h"
 
@@ -64,6 +65,7 @@ class Freight {
     std::uint64_t told = 0;       // that it has arrived
     std::uint64_t unpacking = 0;  // frames that came and are not heeded yet
   };
+  void go_on_soon();
   void look();
   [[nodiscard]] bool has_room_for(const Incoming& incoming) const;
   void answer(const Way& way, Incoming& incoming);
@@ -75,7 +77,9 @@ class Freight {
   std::uint64_t last_haul_;
   std::map<Way, FreightSender> outgoing_;  // while something is under way
   std::map<Way, Incoming> incoming_;       // for a while after the last piece
+  bool goes_on_ = false;                   // in a turn that is posted
   Ticker ticker_;
+  Lifeline life_;
 };
 
 }  // namespace lockstep::node

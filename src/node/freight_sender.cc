@@ -59,7 +59,12 @@ bool FreightSender::carries(std::uint64_t label) const {
 }
 
 void FreightSender::pump(TimePoint now) {
-  while (next_ < end_ && next_ - arrived_ < window_) send_piece(now);
+  for (; may_send() && burst_ < options_.burst_max; ++burst_) send_piece(now);
+}
+
+void FreightSender::take_turn(TimePoint now) {
+  burst_ = 0;
+  pump(now);
 }
 
 void FreightSender::send_piece(TimePoint now) {

@@ -24,8 +24,9 @@ class FreightSender {
   struct Options {
     std::uint64_t piece_bytes = 0;
     Duration queue_max{};  // that others may have to wait behind pieces
-    std::uint64_t waiting_bytes_max =
-        0;  // what does not fit is dropped; a single frame always does
+    // What does not fit is dropped; a single frame always does.
+    std::uint64_t waiting_bytes_max = 0;
+    std::uint64_t burst_max = UINT64_MAX;  // pieces from one take_turn() to the next
   };
   using Send = std::function<void(wire::Piece)>;
 
@@ -37,6 +38,10 @@ class FreightSender {
   void on_reply(TimePoint now, const wire::PieceReply& reply);
   // To be called now and then. False: it got nowhere, and is to be given up.
   [[nodiscard]] bool look(TimePoint now);
+
+  // The window has room for a piece that was not sent: the calls above have left it to take_turn().
+  [[nodiscard]] bool may_send() const { return next_ < end_ && next_ - arrived_ < window_; }
+  void take_turn(TimePoint now);
 
   // A frame of this label is under way, or waits.
   [[nodiscard]] bool carries(std::uint64_t label) const;
@@ -71,6 +76,7 @@ class FreightSender {
   std::uint64_t next_ = 0;
   std::uint64_t end_ = 0;
   std::uint64_t window_;
+  std::uint64_t burst_ = 0;
   std::deque<Sent> under_way_;
   Duration fastest_ = Duration::max();  // that a piece was answered
   Duration last_;                       // that it took

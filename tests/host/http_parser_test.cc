@@ -87,6 +87,17 @@ TEST(HttpParser, chunks_of_any_length_pass_in_pieces_of_any_length) {
   EXPECT_EQ(parser.request().body.size(), 3000u * 5 + 0xfffff);
 }
 
+// To copy megabytes into new pages would be a long turn.
+TEST(HttpParser, a_long_body_moves_only_while_it_is_short) {
+  HttpParser parser({.header_bytes_max = 8192, .body_bytes_max = 16u << 20});
+  const std::string part(1u << 20, 'x');
+  feed(parser, post("Content-Length: 8388608\r\n", "") + part, 100'000);
+  const char* const place = parser.request().body.data();
+  for (int i = 1; i < 8; ++i) feed(parser, part, 100'000);
+  ASSERT_EQ(parser.state(), HttpParser::State::done);
+  EXPECT_EQ(static_cast<const void*>(parser.request().body.data()), place);
+}
+
 // Beast asserts that it sees at least five bytes of a last chunk that it has begun.
 TEST(HttpParser, an_empty_body_may_end_in_pieces_of_any_length) {
   const std::string request = post("Transfer-Encoding: chunked\r\n");

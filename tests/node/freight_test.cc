@@ -190,5 +190,30 @@ TEST_F(FreightTest, long_frames_of_many_senders_come_one_after_another) {
   EXPECT_EQ(whole, (std::vector<std::string>{std::string(900, 'a'), std::string(900, 'b')}));
 }
 
+TEST_F(FreightTest, a_window_is_filled_in_several_turns) {
+  ManualEnv world;
+  std::uint64_t sent = 0;
+  wire::Piece last;
+  Freight freight(world.env,
+                  {.run = 1, .piece_bytes = kPiece, .queue_max = {}, .held_bytes_max = 1'000},
+                  {.post =
+                       [&](const NodeId&, const wire::FrameBody& body) {
+                         ++sent;
+                         last = std::get<wire::Piece>(body);
+                       },
+                   .alive = [](const NodeId&, Term) {},
+                   .arrived = nullptr,
+                   .term = [] { return Term{1}; }});
+  const NodeId to{"b"};
+  freight.send(to, wire::Track::entries, {Blob(std::string(100 * kPiece, 'x'))}, 1);
+  for (int round = 0; round < 3; ++round) {
+    EXPECT_LE(sent, 4u) << round;
+    world.turns.run_for(milliseconds(1));
+    EXPECT_GE(std::exchange(sent, 0), 8u) << round;
+    freight.on_reply(
+        to, {.haul = last.haul, .track = last.track, .term = {}, .arrived = last.offset + kPiece});
+  }
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::node
