@@ -4,6 +4,7 @@
 
 #include "api/access.h"
 #include "api/aside.h"
+#include "api/cluster.h"
 #include "api/long_answers.h"
 #include "api/replies.h"
 #include "api/routes.h"
@@ -61,7 +62,9 @@ void undecided(Context& context, ExchangePtr exchange, const Error& error) {
       results_response(context, *exchange, nullptr, std::move(verdict.text)));
 }
 
-void on_reply(Context& context, ExchangePtr exchange, Result<wire::ForwardReply> reply) {
+// `asked`: who led when it was sent.
+void on_reply(Context& context, ExchangePtr exchange, const std::optional<NodeId>& asked,
+              Result<wire::ForwardReply> reply) {
   if (reply && reply->status == kReadItYourself) {
     exchange->read_at = read_at(reply->headers);
     const Serve endpoint = exchange->serve;
@@ -80,6 +83,9 @@ void on_reply(Context& context, ExchangePtr exchange, Result<wire::ForwardReply>
     case Errc::out_of_service:
       return exchange->responder.answer(text_response(503, reply.error().text));
     default:
+      // That there is another leader may be the very answer.
+      if (exchange->serve == serve_leader && has_stepped_down(context, exchange->request, asked))
+        return exchange->responder.answer(stepped_down(context, *exchange));
       return undecided(context, std::move(exchange), reply.error());
   }
 }
@@ -105,9 +111,10 @@ void send(Context& context, ExchangePtr exchange, std::string body) {
   auto forward = forward_of(*exchange, std::move(body));
   auto demand = exchange->request.demand;
   context.node.forward(std::move(forward), left,
-                       context.life.guard([&context, exchange = std::move(exchange)](
+                       context.life.guard([&context, asked = context.node.core().leader(),
+                                           exchange = std::move(exchange)](
                                               Result<wire::ForwardReply> reply) mutable {
-                         on_reply(context, std::move(exchange), std::move(reply));
+                         on_reply(context, std::move(exchange), asked, std::move(reply));
                        }),
                        std::move(demand));
 }

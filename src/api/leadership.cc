@@ -30,14 +30,8 @@ Response failed(std::string_view why) {
   return text_response(500, "stepdown: " + std::string(why));
 }
 
-void transferred(Context& context, ExchangePtr exchange) {
-  Response response = empty_response(200);
-  add_served_by(context, *exchange, response);
-  exchange->responder.answer(std::move(response));
-}
-
 void on_outcome(Context& context, ExchangePtr exchange, const Status& status) {
-  if (status) return transferred(context, std::move(exchange));
+  if (status) return exchange->responder.answer(stepped_down(context, *exchange));
   if (status.error().code == Errc::not_leader) return pass_on(context, std::move(exchange));
   exchange->responder.answer(failed(status.error().text));
 }
@@ -46,7 +40,7 @@ void on_outcome(Context& context, ExchangePtr exchange, const Status& status) {
 void begin_transfer(Context& context, ExchangePtr exchange, std::optional<NodeId> target) {
   if (!exchange->params.wait) {
     context.node.transfer_leadership(std::move(target), [](const Status&) {});
-    return transferred(context, std::move(exchange));
+    return exchange->responder.answer(stepped_down(context, *exchange));
   }
   context.node.transfer_leadership(
       std::move(target),
@@ -76,6 +70,20 @@ Result<std::optional<NodeId>> transfer_target(const Request& request) {
     return fail(Errc::invalid, "invalid JSON: must be an object with a string \"id\"");
   if (id == nullptr || id->get_string().empty()) return std::nullopt;
   return NodeId{std::string(std::string_view(id->get_string()))};
+}
+
+bool has_stepped_down(const Context& context, const Request& request,
+                      const std::optional<NodeId>& asked) {
+  const auto leader = context.node.core().leader();
+  const auto target = transfer_target(request);
+  return request.method == "POST" && leader && leader != asked && target &&
+         (!*target || *target == leader);
+}
+
+Response stepped_down(const Context& context, const Exchange& exchange) {
+  Response response = empty_response(200);
+  add_served_by(context, exchange, response);
+  return response;
 }
 
 void serve_leader(Context& context, ExchangePtr exchange) {

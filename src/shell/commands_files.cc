@@ -96,9 +96,14 @@ Result<Answer> upload(Session& session, const std::string& target, const std::st
 }
 
 // A dump switches foreign keys off, and on an rqlite node that outlives it. A Lockstep node, which
-// is known by its settings, forgets it by itself.
+// is known by its settings, forgets it by itself. A user may load and yet not ask.
 Result<std::string> pragma_after(Session& session) {
-  TRY_ASSIGN(const Json store, session.get_json("/status?key=store"));
+  constexpr unsigned kUnauthorized = 401;
+  TRY_ASSIGN(const Answer status, session.nodes.ask({.target = "/status?key=store"},
+                                                    session.patience(), client::Repeat::safely));
+  if (status.status == kUnauthorized) return std::string();
+  if (status.status != 200) return fail(Errc::refused, answered(status));
+  TRY_ASSIGN(const Json store, parse_json(status.body));
   if (store.find("settings") != nullptr) return std::string();
   const Json* database = store.find("db_conf");
   const bool on = database != nullptr && database->text_of("fk_constraints") == "enabled";
@@ -219,7 +224,9 @@ Status redirect(Shell& shell, const Arguments& arguments) {
 }
 
 Status read(Shell& shell, const Arguments& arguments) {
-  return shell.read_file(arguments[0]);
+  Status done = shell.read_file(arguments[0]);
+  if (!done) shell.runner().miss_statements();
+  return done;
 }
 
 Status import(Shell& shell, const Arguments& arguments) {

@@ -11,7 +11,7 @@ std::optional<CsvRecord> CsvReader::next(bool last) {
     if (!read(record, last)) return std::nullopt;
     const CsvField& first = record.fields.front();
     const bool is_empty = record.fields.size() == 1 && first.text.empty() && !first.quoted;
-    if (!is_empty) return record;
+    if (!is_empty || keeps_empty_lines_) return record;
   }
   return std::nullopt;
 }

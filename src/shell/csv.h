@@ -24,7 +24,9 @@ class CsvReader {
   void add(std::string_view text) { text_ += text; }
   // The next whole record; empty lines are skipped. `last`: no more text comes.
   std::optional<CsvRecord> next(bool last);
-  // The text ended inside quotes. Once next(true) has given all it has.
+  // From now on they are records of one empty field.
+  void keep_empty_lines() { keeps_empty_lines_ = true; }
+  // The text ended inside quotes, in the record that next() gave last.
   [[nodiscard]] bool is_open() const { return open_; }
 
  private:
@@ -34,6 +36,7 @@ class CsvReader {
   std::size_t at_ = 0;
   std::uint64_t line_ = 1;
   bool open_ = false;
+  bool keeps_empty_lines_ = false;
 };
 
 }  // namespace lockstep::shell

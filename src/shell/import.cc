@@ -172,12 +172,17 @@ Status import_csv(Session& session, const std::string& path, const std::string& 
       while (status) {
         const auto record = reader.next(last);
         if (!record) break;
-        status = import.take(*record);
+        if (reader.is_open())
+          status = fail(Errc::invalid, "line " + std::to_string(record->line) +
+                                           ": a quote is left open at the end");
+        if (status) status = import.take(*record);
+        // That is how the shell itself writes a NULL then.
+        if (record->fields.size() == 1 && session.settings.look.null.empty())
+          reader.keep_empty_lines();
       }
     }
     if (status && std::ferror(file.get()) != 0)
       status = fail(Errc::io, "cannot read " + path + ": " + std::strerror(errno));
-    if (status && reader.is_open()) status = fail(Errc::invalid, "a quote is left open at the end");
     if (status) status = import.send();
   }
   const std::string rows = std::to_string(import.rows());

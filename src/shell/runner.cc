@@ -15,7 +15,12 @@ namespace {
 // A node takes no longer bodies.
 constexpr std::size_t kTransactionBytesMax = 256u << 20;
 
-constexpr char kNoUtf8[] = "the statement has bytes that are no UTF-8";
+// Null: there is none.
+const char* obstacle_in(std::string_view sql) {
+  if (!is_valid_utf8(sql)) return "the statement has bytes that are no UTF-8";
+  return sql.contains('\0') ? "the statement has a zero byte, at which SQLite would end it"
+                            : nullptr;
+}
 
 std::string in_seconds(std::string_view number) {
   char text[64];
@@ -119,8 +124,8 @@ void Runner::run(const Statement& statement) {
     keep(statement.sql, kind);
   } else if (kind == Kind::foreign_keys_on || kind == Kind::foreign_keys_off) {
     foreign_keys_ = kind == Kind::foreign_keys_on;
-  } else if (!is_valid_utf8(statement.sql)) {
-    session_.report_error(kNoUtf8);
+  } else if (const char* const obstacle = obstacle_in(statement.sql)) {
+    session_.report_error(obstacle);
   } else {
     run_alone(statement.sql, kind == Kind::read && !session_.settings.force_writes
                                  ? client::Repeat::safely
@@ -156,7 +161,7 @@ void Runner::begin() {
 
 void Runner::keep(const std::string& sql, Kind kind) {
   transaction_->bytes += sql.size();
-  if (!is_valid_utf8(sql)) spoil(kNoUtf8);
+  if (const char* const obstacle = obstacle_in(sql)) spoil(obstacle);
   if (transaction_->bytes > kTransactionBytesMax && !transaction_->is_spoilt)
     spoil("the transaction is longer than a request may be (256 MiB)");
   if (!transaction_->is_spoilt) transaction_->statements.push_back(sql);
@@ -169,9 +174,13 @@ void Runner::keep(const std::string& sql, Kind kind) {
   if (open.empty()) commit();
 }
 
+void Runner::miss_statements() {
+  if (transaction_) transaction_->is_spoilt = true;
+}
+
 Status Runner::check_outside() {
   if (!transaction_) return {};
-  transaction_->is_spoilt = true;
+  miss_statements();
   return fail(Errc::invalid, "this command cannot be a part of a transaction");
 }
 

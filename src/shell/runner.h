@@ -26,6 +26,8 @@ class Runner {
   // For a command that writes by itself, and so cannot be a part of a transaction. Errc::invalid:
   // one is open, and will not be committed.
   Status check_outside();
+  // Some that were meant to come will not: an open transaction will not be committed.
+  void miss_statements();
   // Forgets an open transaction.
   void abandon() { transaction_.reset(); }
   [[nodiscard]] bool in_transaction() const { return transaction_.has_value(); }

@@ -17,6 +17,7 @@ namespace lockstep::sql {
 namespace {
 
 constexpr std::size_t kDumpPieceBytes = 64u << 10;
+constexpr std::size_t kColumnsMax = 2000;  // of a table, and of what a query answers
 
 struct Object {
   std::string type, name, table, sql;
@@ -62,6 +63,9 @@ class Dump {
         if (!tables_.contains(table))
           return {.code = SQLITE_ERROR, .error = "no such table: " + table};
     write("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n");
+    for (const std::string& table : wanted_)
+      if (shadows_.contains(table) || (table.starts_with("sqlite_") && table != "sqlite_sequence"))
+        write(comment_line(name_in_quotes(table) + " is not in this dump: it is no user's table"));
     for (const Object* table : tables()) write_table(*table);
     write_sequence();
     for (const Object& each : objects_)
@@ -138,9 +142,11 @@ class Dump {
                         if (kind == 1) hidden = text_at(row, 1);
                       });
     if (made_with.has_language()) columns.push_back(hidden);
-    const std::string id = row_id_beside(names);
-    const bool with_ids =
-        made_with.is_virtual() ? made_with.has_row_ids() : keeps_ids(table, id, has_key);
+    std::string id = row_id_beside(names);
+    if (id.empty() && made_with.is_full_text() && made_with.module() != "fts5") id = "docid";
+    const bool with_ids = made_with.is_virtual()
+                              ? made_with.has_row_ids()
+                              : columns.size() < kColumnsMax && keeps_ids(table, id, has_key);
     write_rows(table.name, columns, with_ids, with_ids ? id : "");
   }
 
@@ -211,10 +217,10 @@ class Dump {
     if (!write_virtual(table)) return;
     if (table.made_with.keeps_no_text())
       return write(comment_line(name + " keeps no text: its index is not in this dump"));
-    const std::string fault =
-        queries_.fault_of(name, "SELECT rowid FROM main." + name + " LIMIT 1");
-    write(fault.empty() ? "INSERT INTO " + name + '(' + name + ") VALUES('rebuild');\n"
-                        : comment_line(name + " is empty here, as its text is gone: " + fault));
+    const std::string fault = queries_.fault_of(name, "SELECT * FROM main." + name);
+    write(fault.empty()
+              ? "INSERT INTO " + name + '(' + name + ") VALUES('rebuild');\n"
+              : comment_line(name + " is empty here, as its text cannot be read: " + fault));
   }
 
   // The counters of AUTOINCREMENT, which are there only if a table has one: last, as the rows of

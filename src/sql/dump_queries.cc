@@ -46,8 +46,8 @@ std::string DumpQueries::fault_of(const std::string& of, const std::string& sql)
   sqlite3_stmt* statement = nullptr;
   int code = sqlite3_prepare_v2(connection_.handle(), sql.c_str(), -1, &statement, nullptr);
   const Prepared prepared(statement, sqlite3_finalize);
-  if (code == SQLITE_OK) code = sqlite3_step(statement);
-  if (code == SQLITE_ROW || code == SQLITE_DONE || !go_on()) return "";
+  while (code == SQLITE_OK || code == SQLITE_ROW) code = sqlite3_step(statement);
+  if (code == SQLITE_DONE || !go_on()) return "";
   std::string fault = (code & 0xff) == SQLITE_ERROR ? own_error(connection_, code) : "";
   if (fault.empty()) fail(code, of);
   return fault;

@@ -26,8 +26,7 @@ class DumpQueries {
   // Hands every row to `use`. `of` is what the user knows it by, if it fails.
   void each_row(const std::string& of, const std::string& sql,
                 const std::function<void(sqlite3_stmt* row)>& use);
-  // Why SQLite has no first row to give of what can be a user's table; "": it has, or there is
-  // none.
+  // Why SQLite cannot give all rows of what can be a user's table; "": it can.
   std::string fault_of(const std::string& of, const std::string& sql);
   [[nodiscard]] const BackupEnd& end() const { return end_; }
 

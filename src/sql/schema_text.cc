@@ -1,6 +1,7 @@
 #include "sql/schema_text.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "sql/sql_text.h"
@@ -40,16 +41,19 @@ ModuleText module_text(std::string_view sql) {
   if (to_lower(tokens.next()) != "using") return module;
   module.name = name_of(tokens.next());
   if (tokens.next() != "(") return module;
-  std::size_t begin = tokens.end();
-  std::size_t end = begin;
+  // As SQLite hands it to the module: from its first token to its last.
+  std::optional<std::size_t> begin;
+  std::size_t end = 0;
   for (int depth = 1; depth > 0;) {
     const std::string_view token = tokens.next();
     if (token.empty()) break;
     if (token == "(") ++depth;
     if (token == ")") --depth;
     if (depth == 0 || (depth == 1 && token == ",")) {
-      add_option(module, sql.substr(begin, end - begin));
-      begin = tokens.end();
+      if (begin) add_option(module, sql.substr(*begin, end - *begin));
+      begin.reset();
+    } else if (!begin) {
+      begin = tokens.begin();
     }
     end = tokens.end();
   }

@@ -176,6 +176,37 @@ TEST(Commands, import_sends_rows_in_transactions) {
             R"x(["PRAGMA foreign_keys=ON","BEGIN;INSERT INTO \"t\"(\"a\") VALUES('1');COMMIT"])x");
 }
 
+TEST(Commands, send_nothing_that_is_only_a_part_of_what_was_meant) {
+  ShellWorld world([](const Asked&) { return SmallServer::answer(200, R"({"results":[{}]})"); });
+  using namespace std::string_literals;
+  world.run("DELETE FROM t\0 WHERE a=5;\n"s);
+  EXPECT_TRUE(world.errors.contains("zero byte")) << world.errors;
+  world.run("BEGIN;\nDELETE FROM t;\n.read no-such-file\nCOMMIT;\n");
+  EXPECT_TRUE(world.errors.contains("nothing was changed")) << world.errors;
+  EXPECT_TRUE(world.server.asked().empty());
+  std::string rows = "a\n";
+  for (int i = 1; i < 500; ++i) rows += "1\n";
+  world.run(".import " + world.folder.write("a.csv", rows + "\"2\n3\n") + " t");
+  EXPECT_TRUE(world.errors.contains("line 501: a quote is left open at the end (0 rows"))
+      << world.errors;
+}
+
+TEST(Commands, import_takes_empty_lines_for_null_where_that_is_how_it_looks) {
+  ShellWorld world([](const Asked&) { return SmallServer::answer(200, R"({"results":[{}]})"); });
+  world.run(".nullvalue ''\n.import " + world.folder.write("a.csv", "a\n1\n\n2\n") + " t");
+  EXPECT_TRUE(world.server.asked().back().body.contains(",null]")) << world.errors;
+}
+
+TEST(Commands, restore_needs_no_permission_for_the_status) {
+  ShellWorld world([](const Asked& asked) {
+    return asked.line().contains("/status") ? SmallServer::answer(401, "")
+                                            : SmallServer::answer(200, R"({"results":[]})");
+  });
+  EXPECT_EQ(world.run(".restore " + world.folder.write("a.sql", "SELECT 1;")),
+            "Database restored successfully.\n")
+      << world.errors;
+}
+
 TEST(Csv, is_the_same_in_any_pieces) {
   const std::string text = "a,\"b,\"\"\n\"\r\n\r\n,\n\"\"\nlast";
   for (std::size_t step = 1; step <= text.size(); ++step) {

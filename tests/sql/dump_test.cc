@@ -48,6 +48,23 @@ const Story kStories[] = {
      {"CREATE VIRTUAL TABLE f USING fts4(t, languageid=\"lid\")",
       "INSERT INTO f(docid,t,lid) VALUES(5,'hello',3)"},
      "SELECT docid, lid FROM f WHERE f MATCH 'hello' AND lid=3"},
+    {"comments_before_options",
+     {"CREATE TABLE f_content(id INTEGER PRIMARY KEY, t)",
+      "INSERT INTO f_content VALUES(4,'hello')",
+      "CREATE VIRTUAL TABLE f USING fts5(t, -- elsewhere\n content=f_content, content_rowid=id)",
+      "INSERT INTO f(f) VALUES('rebuild')",
+      "CREATE VIRTUAL TABLE g USING fts4(t, /* whose */ languageid=l)",
+      "INSERT INTO g(t,l) VALUES('hello',3)"},
+     "SELECT f.rowid, f.t, l FROM f('hello'), g WHERE l=3"},
+    {"fts4_without_a_name_for_its_ids",
+     {"CREATE VIRTUAL TABLE f USING fts4(rowid,_rowid_,oid)",
+      "INSERT INTO f(docid,oid) VALUES(7,'x')"},
+     "SELECT docid, oid FROM f"},
+    {"an_index_of_what_cannot_be_read",
+     {"CREATE TABLE z(id INTEGER PRIMARY KEY, j)", "INSERT INTO z VALUES(1,'[1]'),(2,'bad')",
+      "CREATE VIEW v AS SELECT id, j->>0 AS t FROM z",
+      "CREATE VIRTUAL TABLE f USING fts5(t,content=v,content_rowid=id)"},
+     "SELECT * FROM z"},
     {"fts4_automerge",
      {"CREATE VIRTUAL TABLE f USING fts4(t)", "INSERT INTO f(f) VALUES('automerge=5')"},
      "SELECT id, value FROM f_stat WHERE id=2"},
@@ -156,14 +173,15 @@ TEST(Dump, says_what_is_not_in_it) {
            "CREATE TABLE e(a)", "CREATE VIRTUAL TABLE bare USING fts4(content='e')", "DROP TABLE e",
            "CREATE VIRTUAL TABLE packed USING fts4(a,compress=zip,uncompress=x)"});
   const std::string text = dump(rig);
-  EXPECT_EQ(text, std::string(kBegin) +
-                      "-- \"packed\" is not in this dump: SQL logic error\n"
-                      "CREATE VIRTUAL TABLE gone USING fts5(content='d',a);\n"
-                      "-- \"gone\" is empty here, as its text is gone: no such table: main.d\n"
-                      "CREATE VIRTUAL TABLE \"none\nDROP\" USING fts4(content='',a);\n"
-                      "-- \"none DROP\" keeps no text: its index is not in this dump\n"
-                      "-- \"bare\" is not in this dump: no such table: main.e\n"
-                      "COMMIT;\n");
+  EXPECT_EQ(text,
+            std::string(kBegin) +
+                "-- \"packed\" is not in this dump: SQL logic error\n"
+                "CREATE VIRTUAL TABLE gone USING fts5(content='d',a);\n"
+                "-- \"gone\" is empty here, as its text cannot be read: no such table: main.d\n"
+                "CREATE VIRTUAL TABLE \"none\nDROP\" USING fts4(content='',a);\n"
+                "-- \"none DROP\" keeps no text: its index is not in this dump\n"
+                "-- \"bare\" is not in this dump: no such table: main.e\n"
+                "COMMIT;\n");
   Rig other;
   EXPECT_EQ(other.run({text}).find('!'), std::string::npos);
 }
@@ -176,6 +194,16 @@ TEST(Dump, names_ids_only_where_no_column_is_the_id) {
   const std::string text = dump(rig);
   EXPECT_TRUE(text.contains("INSERT INTO \"a\" VALUES(7);")) << text;
   EXPECT_TRUE(text.contains("INSERT INTO \"b\"(rowid,\"k\") VALUES(1,'x');")) << text;
+}
+
+TEST(Dump, has_the_widest_table_and_says_which_are_nobodys) {
+  Rig rig;
+  std::string columns = "c0";
+  for (int i = 1; i < 2000; ++i) columns += ",c" + std::to_string(i);
+  rig.run({"CREATE VIRTUAL TABLE f USING fts5(x)", "CREATE TABLE w(" + columns + ")",
+           "INSERT INTO w(c0) VALUES(7)"});
+  EXPECT_TRUE(dump(rig).contains("INSERT INTO \"w\" VALUES(7,NULL,"));
+  EXPECT_TRUE(dump(rig, {"f_content"}).contains("-- \"f_content\" is not in this dump"));
 }
 
 TEST(Dump, of_some_tables_has_their_counters) {
