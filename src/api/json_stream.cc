@@ -1,5 +1,6 @@
 #include "api/json_stream.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "api/replies.h"
@@ -48,13 +49,20 @@ Status JsonStream::send(std::string& written) {
   }
   if (!std::exchange(has_sent_, true)) outlet_->begin(results_head(context_));
   std::string piece = std::exchange(written, {});
-  if (options_.pretty) {
-    std::string indented;
-    indenter_.append(indented, piece);
-    piece = std::move(indented);
-  }
-  if (outlet_->put(std::move(piece))) return {};
+  if (options_.pretty ? put_indented(piece) : outlet_->put(std::move(piece))) return {};
   return fail(Errc::unknown, "nobody takes the answer");
+}
+
+// Little at a time: an array of bytes becomes ten times as long.
+bool JsonStream::put_indented(std::string_view json) {
+  const std::size_t step = std::max<std::size_t>(context_.options.piece_bytes / 16, 1);
+  std::string piece;
+  for (std::size_t at = 0; at < json.size(); at += step) {
+    indenter_.append(piece, json.substr(at, step));
+    const bool is_due = piece.size() >= context_.options.piece_bytes || at + step >= json.size();
+    if (is_due && !outlet_->put(std::exchange(piece, {}))) return false;
+  }
+  return true;
 }
 
 Result<std::string> JsonStream::finish(const Envelope& rest) {

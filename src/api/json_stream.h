@@ -21,6 +21,7 @@ class JsonStream final : public sql::ResultStream {
 
   void begin() override;
   bool take(const sql::CommandResult& part, bool goes_on, bool may_send) override;
+  [[nodiscard]] std::uint64_t kept_bytes() const override { return out_.size(); }
   void end() override;
 
   // Once the query has ended, on any turn: whether it took anything, and if so, whether some of it
@@ -34,6 +35,7 @@ class JsonStream final : public sql::ResultStream {
 
  private:
   Status send(std::string& written);
+  bool put_indented(std::string_view json);
 
   const Context& context_;
   const RenderOptions options_;

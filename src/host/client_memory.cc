@@ -40,6 +40,16 @@ std::uint64_t body_bytes_by_limits() {
   return address_limit() / 16;
 }
 
+std::uint64_t spare_threads_by_limits() {
+  constexpr std::uint64_t kAddressesEach = 12u << 20;  // most of it a stack
+  std::uint64_t threads = address_limit() / kAddressesEach;
+  if (rlimit limit{}; ::getrlimit(RLIMIT_NPROC, &limit) == 0)
+    threads = std::min<std::uint64_t>(threads, limit.rlim_cur);
+  for (const char* name : {"/sys/fs/cgroup/pids.max", "/sys/fs/cgroup/pids/pids.max"})
+    if (std::uint64_t limit = 0; std::ifstream(name) >> limit) threads = std::min(threads, limit);
+  return threads / 4;
+}
+
 std::string doubt_about_limits() {
   // Stacks and heaps that are hardly used, what one entry may hold, and entries on their way.
   constexpr std::uint64_t kNeededBytes = 1u << 30;

@@ -5,11 +5,9 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cerrno>
-#include <thread>
-#include <utility>
 
+#include "host/crowd.h"
 #include "host/relay.h"
 
 namespace lockstep::host {
@@ -24,24 +22,6 @@ constexpr int kLongJobNice = 10;
 constexpr Duration kUndisturbed = microseconds(150);
 constexpr Duration kBetweenPasses = microseconds(50);
 thread_local JobWatch::Clock::time_point next_pass = JobWatch::Clock::time_point::max();
-
-// Jobs that are between two pieces of their answers.
-constinit std::atomic<unsigned> senders = 0;
-thread_local bool is_sender = false;
-thread_local JobWatch::Clock::time_point rested;
-
-void end_sending() {
-  if (std::exchange(is_sender, false)) --senders;
-}
-
-void rest_in_crowd(JobWatch::Clock::time_point now) {
-  constexpr Duration kSlice = milliseconds(1);
-  static const unsigned few = std::max(2 * std::thread::hardware_concurrency(), 4u);
-  const unsigned crowd = senders;
-  if (crowd <= few || now - rested < kSlice) return;
-  std::this_thread::sleep_for(kSlice * (crowd - few) / few);
-  rested = JobWatch::Clock::now();
-}
 
 pid_t thread_id() {
   thread_local const pid_t id = ::gettid();
@@ -62,7 +42,7 @@ bool JobWatch::end() {
   const std::lock_guard lock(mutex_);
   thread_ = 0;
   next_pass = Clock::time_point::max();
-  end_sending();
+  leave_crowd();
   return !gives_way_;
 }
 
@@ -74,17 +54,15 @@ void JobWatch::let_others_pass() {
   (void)::sched_yield();
   const auto now = Clock::now();
   next_pass = now + std::max<Duration>(kBetweenPasses, (now - before) / 4);
-  if (is_sender) rest_in_crowd(now);
+  rest_in_crowd(now);
 }
 
 JobWatch::Sends::Sends() {
-  end_sending();
+  leave_crowd();
 }
 
 JobWatch::Sends::~Sends() {
-  if (next_pass == Clock::time_point::max()) return;
-  ++senders;
-  is_sender = true;
+  if (next_pass != Clock::time_point::max()) join_crowd();
 }
 
 // With the lock: the thread is in its job until end() has it.

@@ -29,9 +29,7 @@ class JobWatch {
   static void let_others_pass();
 
   // The job of this thread, if it has one, gives its client a piece of the answer while this lives,
-  // and may wait for that. There may be hundreds of such jobs (node/read_pool.h), and all may
-  // compute in between: then let_others_pass() has each rest so long that together they are as a
-  // few.
+  // and may wait for that. Afterwards it is one of a crowd (host/crowd.h).
   struct Sends {
     Sends();
     ~Sends();

@@ -68,11 +68,12 @@ void Completions::drop() {
 
 Lane::Lane(Completions& completions, Traits traits)
     : completions_(completions), traits_(std::move(traits)) {
-  start_thread();
+  start_thread(!traits_.is_spare);
 }
 
-void Lane::start_thread() {
-  thread_ = start_thread_when_possible([this] { serve(); });
+void Lane::start_thread(bool waits) {
+  const auto body = [this] { serve(); };
+  thread_ = waits ? start_thread_when_possible(body) : std::thread(body);
   (void)::pthread_setname_np(thread_.native_handle(), traits_.name.c_str());
 }
 

@@ -57,6 +57,9 @@ class Lane final : public IdleJob {
     // From the start, to everybody, at the processors and, where the disk's scheduler knows of it,
     // at the disk.
     bool is_humble = false;
+    // Without a thread to be had at once the constructor throws std::system_error, and does not
+    // wait.
+    bool is_spare = false;
   };
   Lane(Completions& completions, Traits traits);
 
@@ -91,7 +94,7 @@ class Lane final : public IdleJob {
   void done_here() override;
   [[nodiscard]] bool done_late() override;
   void pass_on() override;
-  void start_thread();
+  void start_thread(bool waits = true);
   void serve();
   Thread run_all(std::deque<Job>& round);
   Thread run(Job& job);

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/rng.h"
+#include "host/client_memory.h"
 #include "host/descriptors.h"
 #include "host/join_resolver.h"
 #include "host/loop.h"
@@ -36,8 +37,9 @@ unsigned reads_at_once() {
 // For answers whose clients are slow. They leave a part of the memory to everybody else.
 unsigned spare_lanes(const Config& config) {
   constexpr std::uint64_t kBytesEach = 4u << 20;
-  static const std::uint64_t by_descriptors = share_descriptors().parked;
-  return static_cast<unsigned>(std::min(by_descriptors, config.max_memory / kBytesEach));
+  static const std::uint64_t by_limits =
+      std::min<std::uint64_t>(share_descriptors().parked, spare_threads_by_limits());
+  return static_cast<unsigned>(std::min(by_limits, config.max_memory / kBytesEach));
 }
 
 }  // namespace
@@ -114,6 +116,7 @@ node::NodeOptions NodeLife::options_of_this_life() const {
                               Rng(options_.seed).derive("life", lives_).next());
   options.recover_members = options_.recover_members;
   options.database.memory = options_.memory;
+  options.database.shared_temp_files = share_descriptors().temp_files;
   options.new_cluster = options_.new_cluster;
   options.may_join = !options_.config.join.empty();
   if (options_.login)

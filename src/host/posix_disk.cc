@@ -17,6 +17,8 @@
 #include "base/check.h"
 #include "host/hardware.h"
 
+#include "sql/temp_files.h"
+
 namespace lockstep::host {
 
 namespace {
@@ -219,6 +221,9 @@ Result<std::unique_ptr<env::File>> PosixDisk::open(std::string_view name, env::O
   const int flags = O_RDWR | O_CLOEXEC | (mode == env::OpenMode::create ? O_CREAT : 0);
   const int fd = spares_.open(
       [&] { return restarting([&] { return ::openat(dir_fd_, file.c_str(), flags, 0644); }); });
+  // Who wants such a file can do without, as on a full disk.
+  if (fd < 0 && (errno == EMFILE || errno == ENFILE) && name.starts_with(sql::kTempPrefix))
+    return fail(Errc::no_space, "no descriptor is left for a temporary file");
   if (fd < 0) return failed("open", folder_ + "/" + file, errno);
   return std::make_unique<PosixFile>(folder_ + "/" + file, fd);
 }

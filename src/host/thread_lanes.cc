@@ -1,12 +1,14 @@
 #include "host/thread_lanes.h"
 
-#include <algorithm>
+#include <ranges>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "base/check.h"
 #include "host/lane.h"
 #include "host/loop.h"
+#include "host/memory_reserve.h"
 
 namespace lockstep::host {
 
@@ -25,7 +27,6 @@ ThreadLanes::ThreadLanes(Loop& loop, unsigned read_lanes, unsigned short_lanes,
                          unsigned spare_lanes)
     : loop_(loop),
       read_lanes_(read_lanes),
-      short_lanes_(short_lanes),
       first_spare_(read_lanes - spare_lanes),
       completions_(std::make_shared<Completions>(loop)) {
   CHECK(read_lanes_ > spare_lanes);
@@ -36,8 +37,9 @@ ThreadLanes::ThreadLanes(Loop& loop, unsigned read_lanes, unsigned short_lanes,
   add({.name = "apply", .offers = true, .gives_way = false});
   add({.name = "image", .offers = false, .gives_way = false});
   add({.name = "scrub", .offers = false, .gives_way = false, .is_humble = true});
+  for (unsigned k = 0; k < first_spare_; ++k)
+    add({.name = "read" + std::to_string(k), .offers = k < short_lanes, .gives_way = true});
   lanes_.resize(kFirstReadLane + read_lanes_);
-  for (unsigned k = 0; k < first_spare_; ++k) read_lane(k);
 }
 
 ThreadLanes::~ThreadLanes() {
@@ -62,15 +64,31 @@ Lane& ThreadLanes::lane(env::LaneId id) {
 
 Lane& ThreadLanes::read_lane(unsigned number) {
   CHECK(number < read_lanes_);
-  std::unique_ptr<Lane>& lane = lanes_[kFirstReadLane + number];
-  if (lane == nullptr) {
-    const bool is_short = number < std::min(short_lanes_, first_spare_);
-    lane =
-        std::make_unique<Lane>(*completions_, Lane::Traits{.name = "read" + std::to_string(number),
-                                                           .offers = is_short,
-                                                           .gives_way = true});
+  CHECK(lanes_[kFirstReadLane + number] != nullptr);
+  return *lanes_[kFirstReadLane + number];
+}
+
+bool ThreadLanes::hire(env::LaneId id) {
+  CHECK(id.kind == env::LaneKind::read && id.number < read_lanes_);
+  std::erase(dismissed_, id.number);
+  std::unique_ptr<Lane>& lane = lanes_[kFirstReadLane + id.number];
+  if (lane != nullptr) return true;
+  if (stopped_ || memory_is_short()) return false;
+  try {
+    lane = std::make_unique<Lane>(
+        *completions_,
+        Lane::Traits{.name = "spare", .offers = false, .gives_way = true, .is_spare = true});
+  } catch (const std::system_error&) {
+    return false;
   }
-  return *lane;
+  return true;
+}
+
+void ThreadLanes::dismiss(env::LaneId id) {
+  if (stopped_ || id.number < first_spare_) return;
+  CHECK(!lane(id).is_busy());
+  dismissed_.push_back(id.number);
+  if (watch_.value == 0) watch_reads();
 }
 
 void ThreadLanes::run(env::LaneId id, env::Task work, env::Task done) {
@@ -83,27 +101,23 @@ void ThreadLanes::run(env::LaneId id, env::Task work, env::Task done) {
 void ThreadLanes::watch_reads() {
   watch_ = loop_.at(loop_.now() + kJobWatchInterval, [this] {
     watch_ = {};
-    if (watch_read_lanes()) watch_reads();
+    end_dismissed();
+    bool busy = !dismissed_.empty();
+    for (const auto& lane : lanes_ | std::views::drop(kFirstReadLane)) {
+      if (lane == nullptr || !lane->is_busy()) continue;
+      lane->give_way(kLongRead);
+      busy = true;
+    }
+    if (busy) watch_reads();
   });
 }
 
-// False: there is nothing more to watch.
-bool ThreadLanes::watch_read_lanes() {
-  bool any = false;
-  unsigned ended = 0;
-  for (unsigned k = 0; k < read_lanes_; ++k) {
-    std::unique_ptr<Lane>& lane = lanes_[kFirstReadLane + k];
-    if (lane == nullptr || (k < first_spare_ && !lane->is_busy())) continue;
-    any = true;
-    if (lane->is_busy()) {
-      lane->give_way(kLongRead);
-    } else if (++ended <= kEndedAtOnceMax) {
-      lane->ask_to_stop();
-      lane->join();
-      lane.reset();
-    }
-  }
-  return any;
+void ThreadLanes::end_dismissed() {
+  std::vector<std::unique_ptr<Lane>> ending;
+  for (; !dismissed_.empty() && ending.size() < kEndedAtOnceMax; dismissed_.pop_back())
+    ending.push_back(std::move(lanes_[kFirstReadLane + dismissed_.back()]));
+  for (const auto& lane : ending) lane->ask_to_stop();
+  for (const auto& lane : ending) lane->join();
 }
 
 ThreadLanes::Counts ThreadLanes::counts(env::LaneId id) {

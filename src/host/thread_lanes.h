@@ -27,7 +27,7 @@ class ThreadLanes final : public env::Lanes {
  public:
   // Starts the threads. `loop` outlives this object.
   // The first `short_lanes` of the read lanes are those whose jobs are likely to be short. The
-  // last `spare_lanes` have a thread only while they have work.
+  // last `spare_lanes` have a thread only while they are hired, and a little longer.
   ThreadLanes(Loop& loop, unsigned read_lanes, unsigned short_lanes = ~0u,
               unsigned spare_lanes = 0);
   ~ThreadLanes() override;  // stop()
@@ -36,6 +36,8 @@ class ThreadLanes final : public env::Lanes {
 
   void run(env::LaneId lane, env::Task work, env::Task done) override;
   [[nodiscard]] unsigned read_lanes() const override { return read_lanes_; }
+  [[nodiscard]] bool hire(env::LaneId id) override;
+  void dismiss(env::LaneId id) override;
 
   // Strand thread. Waits for the jobs that are running, drops those that are not, joins the
   // threads. No `done` runs afterwards, and run() does nothing. Comes before the node is destroyed:
@@ -52,12 +54,12 @@ class ThreadLanes final : public env::Lanes {
   Lane& lane(env::LaneId id);
   Lane& read_lane(unsigned number);
   void watch_reads();
-  bool watch_read_lanes();
+  void end_dismissed();
 
   Loop& loop_;
   const unsigned read_lanes_;
-  const unsigned short_lanes_;
   const unsigned first_spare_;
+  std::vector<unsigned> dismissed_;  // spare lanes that still have a thread
   bool stopped_ = false;
   std::shared_ptr<Completions> completions_;
   env::TimerId watch_;                        // of the reads; 0: none is under way

@@ -144,6 +144,7 @@ class ReadPool {
   void open_spare();
   void park(Lane spare);
   void close(Lane lane);
+  void dismiss(unsigned number);
   static void end_stream(const Lane& lane);
   void drop_unwanted();
 

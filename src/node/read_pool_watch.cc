@@ -108,13 +108,14 @@ ReadPool::Lane* ReadPool::lane_to_park() {
 // A failure of the disk is for the next query to meet; after any other, reads wait as they did.
 void ReadPool::open_spare() {
   if (opening_ || spares_.empty() || lane_to_park() == nullptr) return;
-  opening_ = true;
   const unsigned number = spares_.back();
+  if (!env_.lanes.hire({env::LaneKind::read, number})) return;
+  opening_ = true;
   spares_.pop_back();
   env::run_on(env_.lanes, {env::LaneKind::read, number}, options_.open_spare,
               life_.guard([this, number](Result<std::unique_ptr<sql::Reader>> reader) {
                 opening_ = false;
-                if (!reader) return spares_.push_back(number);
+                if (!reader) return dismiss(number);
                 park({.number = number, .reader = std::move(*reader), .batch = nullptr});
               }));
 }
@@ -123,6 +124,7 @@ void ReadPool::open_spare() {
 void ReadPool::park(Lane spare) {
   Lane* const seated = lane_to_park();
   if (seated == nullptr) return close(std::move(spare));
+  seated->reader->park();
   parked_.push_back(std::exchange(*seated, std::move(spare)));
   std::ranges::sort(lanes_, {}, &Lane::number);
   ++idle_;
@@ -134,7 +136,12 @@ void ReadPool::close(Lane lane) {
   env_.lanes.run(
       {env::LaneKind::read, lane.number},
       [reader = std::move(lane.reader)]() mutable { reader.reset(); },
-      life_.guard([this, number = lane.number] { spares_.push_back(number); }));
+      life_.guard([this, number = lane.number] { dismiss(number); }));
+}
+
+void ReadPool::dismiss(unsigned number) {
+  env_.lanes.dismiss({env::LaneKind::read, number});
+  spares_.push_back(number);
 }
 
 // Those whose client has gone, or whose time is up, need not wait for a lane to end.

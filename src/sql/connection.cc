@@ -156,7 +156,9 @@ Connection::Connection(DatabaseFiles& files, const DatabaseOptions& options, Rol
       step_limit_(options.step_limit),
       limits_(options.limits),
       vfs_(files, access_of(role), options.seed,
-           role == Role::reader ? options.temp_bytes_max : ~std::uint64_t{0}),
+           role == Role::reader ? TempRoom{.bytes_max = options.temp_bytes_max,
+                                           .shared_files_max = options.shared_temp_files}
+                                : TempRoom{}),
       chance_{.rng = Rng(options.seed), .asked = options.asked_chance} {
   vfs_.watch_time(options.asked_chance);
 }

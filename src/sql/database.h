@@ -49,6 +49,8 @@ struct DatabaseOptions {
   RequestLimits limits{};
   // What a statement that reads may have in temporary files (sql/temp_files.h).
   std::uint64_t temp_bytes_max = std::uint64_t{4} << 30;
+  // So many of those files may be open beyond two for each reader.
+  std::uint64_t shared_temp_files = 512;
   // Of a read's results so much is held at a time, and so much before any of it is sent.
   std::uint64_t part_bytes = 64u << 10;
   std::uint64_t whole_bytes = 1u << 20;
@@ -110,6 +112,9 @@ class Reader {
   // For how long, by the times that were told, the query under way has had a seat: its answer goes
   // out, and it cannot be put off. Turns.
   [[nodiscard]] virtual Duration seated_for() = 0;
+  // The query under way is one of very many from now on: all but a little of what it holds draws on
+  // the budget (sql/read_share.h). Turns.
+  virtual void park() = 0;
   // Like interrupt(), of the query under way and all that are still to come. Turns and every lane.
   virtual void retire() = 0;
 };

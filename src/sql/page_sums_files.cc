@@ -21,6 +21,13 @@ std::unexpected<Error> damaged(std::uint8_t named, const std::string& what) {
   return fail(Errc::corrupt, std::string(kSumsNames[named]) + ": " + what);
 }
 
+// By its header ("Database File Format", 1.6), which neither zeros nor noise have.
+bool is_of_a_tree(std::string_view page) {
+  constexpr std::uint32_t kCellsMax = 818;
+  const bool has_type = page[0] == 2 || page[0] == 5 || page[0] == 10 || page[0] == 13;
+  return has_type && big16(page.data() + 3) <= kCellsMax && big16(page.data() + 5) <= kPageBytes;
+}
+
 std::unexpected<Error> missing_page(std::uint64_t page) {
   return fail(Errc::corrupt, std::string(kMainName) + " ends before page " + std::to_string(page));
 }
@@ -90,18 +97,19 @@ Status PageSums::read_named(std::uint8_t named) {
 // so.
 bool PageSums::is_another_database(env::File& main, std::uint32_t main_pages,
                                    const WalContents& wal) {
-  constexpr std::uint32_t kLookedAtMax = 64;
+  constexpr std::uint32_t kLookedAt = 64;  // at the beginning, and as many all over the rest
   constexpr unsigned kProof = 4;
+  const std::uint64_t pages = std::min(main_pages, pages_);
   std::string bytes(kPageBytes, '\0');
   unsigned differ = 0;
-  for (std::uint32_t page = 1; page <= std::min({main_pages, pages_, kLookedAtMax}); ++page) {
+  for (std::uint64_t page = 1; page <= pages; page += page < kLookedAt ? 1 : pages / kLookedAt) {
     if (sums_.get(page) == SumTable::kUnknown ||
         std::ranges::find(wal.pages, page) != wal.pages.end())
       continue;
-    const std::uint64_t at = std::uint64_t{page - 1} * kPageBytes;
+    const std::uint64_t at = (page - 1) * kPageBytes;
     if (!env::read_exactly(main, at, bytes) || first_bad_page(at, kPageBytes, bytes) == 0)
       return false;
-    ++differ;
+    if (is_of_a_tree(bytes)) ++differ;
   }
   const bool is_longer = !wal.pages.empty() && main_pages > std::max({pages_, wal.database_pages,
                                                                       std::ranges::max(wal.pages)});

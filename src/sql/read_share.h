@@ -6,6 +6,8 @@
 
 #include <cstdint>
 
+#include "sql/vfs_locks.h"
+
 namespace lockstep::sql {
 
 class MemoryBudget;
@@ -16,28 +18,37 @@ class ReadShare {
   // Enough to sort, too.
   static constexpr std::uint64_t kLightBytes = 16u << 20;
 
-  // One that is on trial gets none, and is light only up to a megabyte. `budget` outlives it; null:
-  // there is no bound.
-  ReadShare(MemoryBudget* budget, bool on_trial)
-      : budget_(budget), on_trial_(on_trial), covered_(on_trial ? 1u << 20 : kLightBytes) {}
+  // One that is on trial gets none, and is light only up to a megabyte; one that is parked up to
+  // two. `budget` and `is_parked` outlive it; null: there is no bound, it never is.
+  ReadShare(MemoryBudget* budget, bool on_trial, const SharedWord<bool>* is_parked = nullptr)
+      : budget_(budget), on_trial_(on_trial), is_parked_(is_parked) {}
   ~ReadShare();
   ReadShare(const ReadShare&) = delete;
   ReadShare& operator=(const ReadShare&) = delete;
 
   // Whether the read may hold so many bytes in SQLite, and as many in a row.
-  bool covers(std::uint64_t bytes) { return bytes <= covered_ || grow(bytes); }
-  // Whether it may keep so many while it waits for its client, beside any number of others: they
-  // count from now on, however light it is.
-  bool may_keep(std::uint64_t bytes);
+  bool covers(std::uint64_t bytes) {
+    if (bytes <= kStepBytes || bytes <= light_bytes() || grow(bytes)) return true;
+    was_short_ = true;
+    return false;
+  }
+  // Whether it may keep so many, and a little more, beside any number of others: beyond a megabyte
+  // they count from now on, however light it is.
+  bool may_keep(std::uint64_t bytes) {
+    return bytes <= kStepBytes || (budget_ != nullptr && grow(bytes));
+  }
   // covers() has said no.
   [[nodiscard]] bool was_short() const { return was_short_; }
 
  private:
+  static constexpr std::uint64_t kStepBytes = 1u << 20;
+
+  [[nodiscard]] std::uint64_t light_bytes() const;
   bool grow(std::uint64_t bytes);
 
   MemoryBudget* const budget_;
   const bool on_trial_;
-  std::uint64_t covered_;
+  const SharedWord<bool>* const is_parked_;
   std::uint64_t taken_ = 0;
   bool was_short_ = false;
 };

@@ -16,8 +16,6 @@ namespace {
 // What would hold more bytes than this is an error instead. (What has a stream never does.)
 constexpr std::size_t kReadBytesMax = 256u << 20;
 
-// Of a part and of what SQLite holds for the query.
-constexpr std::uint64_t kLightBytesMax = 1u << 20;
 // Bytes of a long answer.
 constexpr std::uint64_t kCacheKeptFor = 1u << 20;
 
@@ -123,7 +121,8 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
       return CommandResult{.statements = {}, .error = begun.error().text};
     }
   }
-  Found found{.asker = asker, .share = {memory_.get(), asker.trial_steps > 0}};
+  is_parked_ = false;
+  Found found{.asker = asker, .share = {memory_.get(), asker.trial_steps > 0, &is_parked_}};
   if (asker.stream != nullptr) asker.stream->begin();
   connection_->meter().draw_on(&found.share);
   const Status done = read_statements(*command, found);
@@ -179,9 +178,9 @@ Status ConnectionReader::give(Rows* rows, Found& found) {
   if ((found.given + found.bytes) / kCacheKeptFor != found.given / kCacheKeptFor)
     sqlite3_db_release_memory(connection_->handle());
   const std::uint64_t held = found.bytes + connection_->meter().held();
-  is_heavy_ = held > kLightBytesMax && (memory_ == nullptr || !found.share.may_keep(held));
+  is_heavy_ = !found.share.may_keep(held);
   found.given += std::exchange(found.bytes, 0);
-  if (!found.seated && found.given >= whole_bytes_) {
+  if (!found.seated && std::max(found.given, found.asker.stream->kept_bytes()) >= whole_bytes_) {
     Seats* const seats = found.asker.seats;
     if (seats != nullptr && !seats->take()) return fail(Errc::refused, "too many long answers");
     found.seated = true;

@@ -16,6 +16,9 @@ class ResultStream {
   // follow in the next part (or an error in their place). It keeps them, or, if it may send them,
   // waits until the client has taken most of what came before. False: nobody wants more.
   virtual bool take(const CommandResult& part, bool goes_on, bool may_send) = 0;
+  // The reader's lane. Bytes of what it has made of all that it keeps, which may be many times
+  // those that it took.
+  [[nodiscard]] virtual std::uint64_t kept_bytes() const { return 0; }
   // Any lane, any turn. Nobody wants more, from now on.
   virtual void end() = 0;
 };

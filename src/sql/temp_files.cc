@@ -50,8 +50,23 @@ void resize(TempFile& file, std::uint64_t bytes) {
   file.bytes = bytes;
 }
 
+// What a sort needs is a reader's own. A query may want hundreds, and a process has only so many.
+constexpr unsigned kOwnFiles = 2;
+
+bool take_file(DatabaseFiles& files, TempRoom& room) {
+  if (room.files >= kOwnFiles && !files.temp_space().take_shared_file(room.shared_files_max))
+    return false;
+  ++room.files;
+  return true;
+}
+
+void give_back_file(DatabaseFiles& files, TempRoom& room) {
+  if (--room.files >= kOwnFiles) files.temp_space().give_back_shared_file();
+}
+
 int temp_close(sqlite3_file* base) {
   TempFile& file = temp_of(base);
+  if (file.access == FileAccess::read) give_back_file(file.files, file.room);
   if (file.kept != nullptr)
     *file.kept = {.file = std::move(file.file), .bytes = file.bytes, .held = std::move(file.held)};
   else
@@ -200,7 +215,9 @@ Status remove_temp_files(env::Disk& disk) {
 
 int open_temp_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sqlite3_file* out,
                    KeptFile* kept) {
+  if (access == FileAccess::read && !take_file(files, room)) return SQLITE_FULL;
   auto file = open_nameless(files);
+  if (access == FileAccess::read && !file) give_back_file(files, room);
   const bool goes_on = !file && access == FileAccess::write && file.error().code == Errc::no_space;
   if (!file && !goes_on) return failed(files, std::move(file).error(), SQLITE_CANTOPEN);
   auto* const target = reinterpret_cast<SqliteTempFile*>(out);
@@ -215,6 +232,7 @@ int open_temp_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sqli
 
 void open_kept_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sqlite3_file* out,
                     KeptFile kept) {
+  CHECK(access != FileAccess::read);
   auto* const target = reinterpret_cast<SqliteTempFile*>(out);
   target->open = new TempFile{.files = files,
                               .access = access,
@@ -245,6 +263,18 @@ void discard_temp_pages(sqlite3_file* base, std::uint64_t last) {
 std::uint64_t TempSpace::next_number() {
   const Held held(lock_);
   return numbers_++;
+}
+
+bool TempSpace::take_shared_file(std::uint64_t most) {
+  const Held held(lock_);
+  if (shared_files_ >= most) return false;
+  ++shared_files_;
+  return true;
+}
+
+void TempSpace::give_back_shared_file() {
+  const Held held(lock_);
+  --shared_files_;
 }
 
 void TempSpace::grew(std::uint64_t bytes) {

@@ -4,9 +4,9 @@
 // handle, or with the process. They are never synced and belong to no state.
 //
 // Readers have them: each connection has so much room (TempRoom), all together half of what is
-// free, and a statement that wants more fails with SQLite's "database or disk is full". A writer
-// keeps all in memory, but for VACUUM's copy of the database: of that it keeps what the disk has no
-// room for, as what an entry does must not depend on the disk.
+// free and so many files, and a statement that wants more fails with SQLite's "database or disk is
+// full". A writer keeps all in memory, but for VACUUM's copy of the database: of that it keeps what
+// the disk has no room for, as what an entry does must not depend on the disk.
 #pragma once
 
 #include <sqlite3.h>
@@ -33,6 +33,9 @@ class TempSpace {
  public:
   // A number that no file of this process had.
   std::uint64_t next_number();
+  // One more of `most` that readers share is open. False: it may not be.
+  bool take_shared_file(std::uint64_t most);
+  void give_back_shared_file();
   void grew(std::uint64_t bytes);
   void shrank(std::uint64_t bytes);
   [[nodiscard]] std::uint64_t bytes() const;
@@ -42,14 +45,17 @@ class TempSpace {
  private:
   mutable Lock lock_;
   std::uint64_t numbers_ = 0;
+  std::uint64_t shared_files_ = 0;
   std::uint64_t bytes_ = 0;
   std::uint64_t most_ = 0;
 };
 
 // The room of one connection; its lane only.
 struct TempRoom {
-  std::uint64_t bytes_max = 0;
+  std::uint64_t bytes_max = ~std::uint64_t{0};
+  std::uint64_t shared_files_max = 0;  // a reader's: see DatabaseOptions::shared_temp_files
   std::uint64_t bytes = 0;
+  unsigned files = 0;  // a reader's, that are open
 };
 
 // One that is there after SQLite has closed it; it still counts in the connection's room.

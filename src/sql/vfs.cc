@@ -149,11 +149,8 @@ struct VfsCalls {
   static int last_error(sqlite3_vfs*, int, char*) { return 0; }
 };
 
-Vfs::Vfs(DatabaseFiles& files, FileAccess access, std::uint64_t seed, std::uint64_t temp_bytes_max)
-    : files_(files),
-      access_(access),
-      rng_(Rng(seed).derive("sqlite vfs")),
-      temp_room_{.bytes_max = temp_bytes_max} {
+Vfs::Vfs(DatabaseFiles& files, FileAccess access, std::uint64_t seed, TempRoom temp_room)
+    : files_(files), access_(access), rng_(Rng(seed).derive("sqlite vfs")), temp_room_(temp_room) {
   base_.iVersion = 2;
   base_.szOsFile = sizeof(SqliteFile);
   base_.mxPathname = 64;

@@ -105,8 +105,7 @@ struct SqliteFile;
 class Vfs {
  public:
   // Registers a VFS under a name of its own. `files` outlives it, it outlives its connections.
-  // Temporary files take up to `temp_bytes_max` of the disk.
-  Vfs(DatabaseFiles& files, FileAccess access, std::uint64_t seed, std::uint64_t temp_bytes_max);
+  Vfs(DatabaseFiles& files, FileAccess access, std::uint64_t seed, TempRoom temp_room);
   ~Vfs();
   Vfs(const Vfs&) = delete;
   Vfs& operator=(const Vfs&) = delete;

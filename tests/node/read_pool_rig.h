@@ -73,6 +73,7 @@ class SlowReader final : public sql::Reader {
   void retire() override {}
   void tell_time(TimePoint now) override { told_ = now; }
   Duration seated_for() override { return {}; }
+  void park() override {}
 
  private:
   const std::function<void()>& meanwhile_;

@@ -106,7 +106,9 @@ TEST_F(BelongingDrama, nor_is_a_file_that_is_no_database) {
 TEST_F(BelongingDrama, nor_a_database_that_is_written_as_ours_are) {
   live(1, 5);
   std::string theirs = disk().contents("db.sqlite")->substr(0, 100).replace(28, 4, {0, 0, 0, 99});
-  theirs.resize(99 * 4096, 'x');
+  theirs.resize(99 * 4096);
+  constexpr char kLeafOfTable = 13;
+  for (std::size_t at = 4096; at < theirs.size(); at += 4096) theirs[at] = kLeafOfTable;
   disk().put("db.sqlite", theirs);
   expect_refusal("is another program's");
 }

@@ -331,7 +331,8 @@ TEST(PageSums, are_made_for_a_file_that_came_whole) {
 
 // Our file had `ours` pages. One of `theirs` stands there, which has the first `same` of ours
 // behind its header.
-Status load_another(std::uint32_t ours, std::uint32_t theirs, std::uint32_t same, bool is_whole) {
+Status load_another(std::uint32_t ours, std::uint32_t theirs, std::uint32_t same, bool is_whole,
+                    bool is_noise = false) {
   sim::SimDisk disk(Rng(1));
   {
     Main main(disk);
@@ -341,7 +342,9 @@ Status load_another(std::uint32_t ours, std::uint32_t theirs, std::uint32_t same
   std::string file = std::string(kMagic) + std::string(kPageBytes - kMagic.size(), '\0');
   file[kPagesAt + 3] = static_cast<char>(is_whole ? theirs : theirs + 1);
   for (std::uint32_t page = 2; page <= theirs; ++page)
-    file += page_of(page <= same + 1 ? page : ~page);
+    file += page <= same + 1 ? page_of(page)
+            : is_noise       ? page_of(~page)
+                             : "\15" + std::string(kPageBytes - 1, '\0');
   disk.put(kMainName, file);
   Main main(disk);
   return load(main, 0, theirs);
@@ -355,6 +358,7 @@ TEST(PageSums, another_database_is_refused_where_no_fault_could_have_made_it) {
   EXPECT_TRUE(is_refused(load_another(10, 20, 0, true)));
   EXPECT_TRUE(is_refused(load_another(10, 2, 0, true)));
   EXPECT_FALSE(is_refused(load_another(10, 10, 1, true))) << "a page of ours: lost writes";
+  EXPECT_FALSE(is_refused(load_another(100, 100, 0, true, true))) << "all is lost but the header";
   EXPECT_FALSE(is_refused(load_another(10, 2, 0, false))) << "it was cut";
   EXPECT_FALSE(is_refused(load_another(2, 3, 0, true))) << "the sums may be old ones";
 }

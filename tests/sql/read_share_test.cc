@@ -56,10 +56,21 @@ TEST_F(HeavyReads, the_only_one_runs_whatever_connections_hold) {
 TEST(ReadShare, what_light_reads_keep_while_they_wait_is_bounded) {
   MemoryBudget budget(32u << 20);
   ReadShare one(&budget, false), other(&budget, false), third(&budget, false);
-  EXPECT_TRUE(one.may_keep(10u << 20));
-  EXPECT_TRUE(other.may_keep(10u << 20));
-  EXPECT_FALSE(third.may_keep(10u << 20));
+  EXPECT_TRUE(one.may_keep(4u << 20));
+  EXPECT_TRUE(other.may_keep(4u << 20));
+  EXPECT_FALSE(third.may_keep(4u << 20));
   EXPECT_FALSE(third.was_short());
+}
+
+TEST(ReadShare, one_that_is_parked_grows_only_by_the_budget) {
+  MemoryBudget budget(32u << 20);
+  SharedWord<bool> is_parked = false;
+  ReadShare other(&budget, false), one(&budget, false, &is_parked);
+  ASSERT_TRUE(other.covers(20u << 20));
+  EXPECT_TRUE(one.covers(10u << 20));
+  is_parked = true;
+  EXPECT_TRUE(one.covers(2u << 20));
+  EXPECT_FALSE(one.covers(3u << 20));
 }
 
 TEST(MemoryBudget, leaves_connections_what_reads_do_not_have_and_always_a_quarter) {

@@ -26,6 +26,7 @@ class Joiner final : public ResultStream {
     may_send_ = may_send_ || may_send;
     return --left_ > 0;
   }
+  [[nodiscard]] std::uint64_t kept_bytes() const override { return kept_; }
   void end() override {}
 
   void add(const CommandResult& part) {
@@ -41,6 +42,7 @@ class Joiner final : public ResultStream {
   }
 
   CommandResult all_;
+  std::uint64_t kept_ = 0;
   int begun_ = 0;
   int left_;
   bool goes_on_ = false;
@@ -50,6 +52,16 @@ class Joiner final : public ResultStream {
 std::string long_query() {
   return command({"SELECT 1", kRows, "SELECT nothing", kRows, "SELECT 2"},
                  {.kind = wire::CommandKind::query});
+}
+
+TEST(ReadStream, may_send_once_what_it_has_made_of_few_bytes_is_long) {
+  Rig rig({.part_bytes = 100, .whole_bytes = 10'000'000});
+  for (const std::uint64_t kept : {9'999'999u, 10'000'000u}) {
+    Joiner stream;
+    stream.kept_ = kept;
+    ASSERT_TRUE(rig.reader->query(long_query(), {.stream = &stream}));
+    EXPECT_EQ(stream.may_send_, kept == 10'000'000u);
+  }
 }
 
 TEST(ReadStream, parts_make_the_same_results) {

@@ -59,6 +59,24 @@ TEST(TempFiles, a_read_that_wants_too_much_fails_alone) {
   EXPECT_EQ(rig.run({"INSERT INTO t VALUES(2)"}), "(2,1)");
 }
 
+TEST(TempFiles, of_reads_are_only_so_many) {
+  const auto with_tables = [](int count) {
+    std::string with = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<40)";
+    std::string from = " SELECT 1 AS c FROM t0";
+    for (int i = 0; i < count; ++i) {
+      const std::string name = "t" + std::to_string(i);
+      with += "," + name + " AS MATERIALIZED (SELECT hex(zeroblob(50000)) FROM n)";
+      if (i > 0) from += "," + name;
+    }
+    return with + from + " LIMIT 1";
+  };
+  Rig rig({.shared_temp_files = 2});
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_EQ(rig.query({with_tables(5)}), "?!database or disk is full");
+    EXPECT_EQ(rig.query({with_tables(4)}), "c [] 1");
+  }
+}
+
 TEST(TempFiles, of_reads_leave_half_of_the_disk_to_writes) {
   Rig rig;
   ASSERT_EQ(rig.query({kMuch}).find('!'), std::string::npos);
