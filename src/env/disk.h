@@ -43,7 +43,8 @@ class File {
   virtual Result<std::uint64_t> size() = 0;
   // Nobody will read these bytes again: the disk and its cache may have their room back.
   virtual void discard(std::uint64_t /*offset*/, std::uint64_t /*bytes*/) {}
-  // These bytes are synced, and will hardly be read: their memory is better used for others.
+  // These bytes will not be read soon: as far as the disk has them, their memory is better used for
+  // others.
   virtual void leave_to_disk(std::uint64_t /*offset*/, std::uint64_t /*bytes*/) {}
   // It is never synced and soon gone: what is written need not go to the disk while there is
   // memory.

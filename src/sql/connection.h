@@ -67,6 +67,7 @@ class Connection {
   [[nodiscard]] StepBudget& budget() { return budget_; }
   [[nodiscard]] Meter& meter() { return meter_; }
   [[nodiscard]] Vfs& vfs() { return vfs_; }
+  [[nodiscard]] DatabaseFiles& files() { return files_; }
   [[nodiscard]] bool in_transaction() const { return sqlite3_get_autocommit(db_) == 0; }
   [[nodiscard]] Role role() const { return role_; }
   // For the switchable bug replica_applies_differently: true in some processes, not in others.

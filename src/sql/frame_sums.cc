@@ -47,6 +47,9 @@ class FrameSums::Guarded final : public env::File {
 
   Status sync() override { return sums_.syncs_.seen(wal_->sync()); }
   Result<std::uint64_t> size() override { return wal_->size(); }
+  void leave_to_disk(std::uint64_t offset, std::uint64_t bytes) override {
+    wal_->leave_to_disk(offset, bytes);
+  }
 
  private:
   Result<std::size_t> read_whole(std::uint64_t offset, std::span<char> into) {

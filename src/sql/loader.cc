@@ -65,7 +65,9 @@ int replace_with(Connection& connection, Candidate& candidate, const wire::Room&
   // What a statement may make it grow by bounds no file: that is as long as it is.
   constexpr unsigned kAnyGrowth = 1U << 31;
   lockstep_sqlite3_let_grow(connection.handle(), kAnyGrowth, room.pages_max);
+  connection.files().is_loading = true;
   const int code = candidate.move_into(connection.handle());
+  connection.files().is_loading = false;
   Connection::unlimit_writes();
   return code;
 }

@@ -78,6 +78,8 @@ class DatabaseFiles {
   // Committed frames before the first effect of the batch under way: beyond it nothing can be
   // undone any more.
   std::uint64_t batch_begins_at = 0;
+  // The transaction under way replaces all pages, and reads none of them again.
+  bool is_loading = false;
 
  private:
   env::Disk& disk_;

@@ -45,6 +45,17 @@ int close(sqlite3_file* base) {
   return SQLITE_OK;
 }
 
+// A long file that is loaded stands in the system's cache once already. Its frames would push out
+// as much again, so those that the disk has by now make room for the next ones.
+void spare_the_cache(env::File& wal, std::uint64_t from, std::uint64_t to) {
+  constexpr std::uint64_t kKeptBytes = 128u << 20;
+  constexpr std::uint64_t kStepBytes = 8u << 20;
+  constexpr std::uint64_t kBehindBytes = 4 * kStepBytes;
+  const std::uint64_t edge = to / kStepBytes * kStepBytes;
+  if (edge > from && edge >= kKeptBytes + kBehindBytes)
+    wal.leave_to_disk(edge - kBehindBytes, kStepBytes);
+}
+
 // A write that finds no room is taken into memory, if its batch cannot be undone any more.
 Status write_wal(OpenFile& file, std::uint64_t offset, std::string_view bytes) {
   DatabaseFiles& files = file.files;
@@ -55,6 +66,7 @@ Status write_wal(OpenFile& file, std::uint64_t offset, std::string_view bytes) {
   if (bytes.empty()) return {};
   auto done = file.file->write(offset, bytes);
   if (done) tail.written_to_file(offset + bytes.size());
+  if (done && files.is_loading) spare_the_cache(*file.file, offset, offset + bytes.size());
   if (done || done.error().code != Errc::no_space) return done;
   if (files.wal_index().frames == files.batch_begins_at) return done;
   return tail.begin_with(*file.file, offset, bytes);
