@@ -87,7 +87,7 @@ row_load() {
 }
 
 row_keys() {
-  local round plain=() keyed=() plain_cpu=() keyed_cpu=() without with
+  local round plain=() keyed=() plain_cpu=() keyed_cpu=() lone=() lone_keyed=() without with
   serve a && await_ready a
   bench a --connections 64 --seconds 2 >/dev/null
   bench a --connections 64 --requests 12000 --keys first >/dev/null
@@ -96,9 +96,14 @@ row_keys() {
     plain_cpu+=("$(field server_cpu_us)")
     take keyed per_second load a 64 --keys "$round"
     keyed_cpu+=("$(field server_cpu_us)")
+    take lone p50_us load a 1
+    take lone_keyed p50_us load a 1 --keys "lone$round"
   done
   without=$(median_of plain) with=$(median_of keyed)
   figure keys "64 writers: $with/s with a key each, $without/s without: $(calc "$with / $without" 2)" "0.9" \
     "$(verdict "$with >= 0.9 * $without")"
   figure keys "CPU a write: $(median_of keyed_cpu) us with, $(median_of plain_cpu) us without"
+  without=$(median_of lone) with=$(median_of lone_keyed)
+  figure keys "one writer: p50 $with us with a key, $without us without: $(calc "$with / $without" 2) x" "1.1 x" \
+    "$(verdict "$with <= 1.1 * $without")"
 }
