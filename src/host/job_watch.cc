@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <thread>
 
 #include "host/crowd.h"
 #include "host/relay.h"
@@ -55,6 +56,11 @@ void JobWatch::let_others_pass() {
   const auto now = Clock::now();
   next_pass = now + std::max<Duration>(kBetweenPasses, (now - before) / 4);
   rest_in_crowd(now);
+}
+
+void JobWatch::wait_a_moment() {
+  const Sends is_no_part_of_a_crowd;
+  std::this_thread::sleep_for(milliseconds(10));
 }
 
 JobWatch::Sends::Sends() {

@@ -27,6 +27,8 @@ class JobWatch {
   // Any thread, as often as it likes. If it has been in a job for a while, whoever waits for its
   // processor goes first; but it keeps a fifth of the time for itself, as far as it is up to this.
   static void let_others_pass();
+  // For sql::DatabaseOptions.
+  static void wait_a_moment();
 
   // The job of this thread, if it has one, gives its client a piece of the answer while this lives,
   // and may wait for that. Afterwards it is one of a crowd (host/crowd.h).

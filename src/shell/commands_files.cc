@@ -66,6 +66,10 @@ Result<Sent> open_file(const std::string& path) {
   std::string head(kSqliteHeader.size(), '\0');
   head.resize(std::fread(head.data(), 1, head.size(), sent.file.get()));
   sent.is_database = head == kSqliteHeader;
+  if (sent.is_database && ::stat((path + "-wal").c_str(), &about) == 0 && about.st_size > 0)
+    return fail(Errc::invalid,
+                path + " is not all of its database, as " + path +
+                    "-wal is not empty: send a copy (sqlite3 FILE \".backup COPY\")");
   std::rewind(sent.file.get());
   return sent;
 }

@@ -65,6 +65,8 @@ struct DatabaseOptions {
   // next tick. So it calls this now and then, on its lane and with no lock held; nothing of an
   // answer depends on it. Null: nobody takes the offer.
   void (*offer_processor)() = nullptr;
+  // Holds a read's lane for some 10 ms, while it waits for `memory`. Null: none waits.
+  void (*wait_a_moment)() = nullptr;
 };
 
 // Whom a query is for.

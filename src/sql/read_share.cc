@@ -1,5 +1,7 @@
 #include "sql/read_share.h"
 
+#include <utility>
+
 #include "sql/memory_budget.h"
 
 namespace lockstep::sql {
@@ -8,16 +10,32 @@ ReadShare::~ReadShare() {
   if (taken_ > 0 && budget_ != nullptr) budget_->end_read(taken_);
 }
 
-std::uint64_t ReadShare::light_bytes() const {
-  if (on_trial_) return kStepBytes;
-  return is_parked_ != nullptr && *is_parked_ ? 2 * kStepBytes : kLightBytes;
+bool ReadShare::may_keep(std::uint64_t bytes) {
+  const std::uint64_t wanted = bytes <= kStepBytes ? 0 : bytes;
+  if (budget_ == nullptr) return wanted == 0;
+  if (wanted > taken_) return take(wanted);
+  // Others may be waiting for it, as this one can.
+  if (is_parked() && taken_ <= 2 * (kLightBytes + kStepBytes))
+    budget_->end_read(std::exchange(taken_, wanted) - wanted);
+  return true;
 }
 
-bool ReadShare::grow(std::uint64_t bytes) {
-  if (2 * bytes <= taken_) return true;
-  const std::uint64_t wanted = 2 * (bytes + kStepBytes);
-  if (on_trial_ || (budget_ != nullptr && !budget_->grow_read(taken_, wanted))) return false;
-  taken_ = wanted;
+bool ReadShare::covers_much(std::uint64_t bytes) {
+  // Reads that all have some, and wait for more, end one after another.
+  constexpr int kMomentsMax = 6'000;
+  const bool is_little = bytes <= kLightBytes;
+  if (!on_trial_ && ((is_little && !is_parked()) || 2 * bytes <= taken_)) return true;
+  for (int moments = 0; !on_trial_ && moments < kMomentsMax; ++moments) {
+    if (take(2 * (bytes + kStepBytes))) return true;
+    if (!is_little || !parking_->wait()) break;
+  }
+  was_short_ = true;
+  return false;
+}
+
+bool ReadShare::take(std::uint64_t bytes) {
+  if (budget_ != nullptr && !budget_->grow_read(taken_, bytes)) return false;
+  taken_ = bytes;
   return true;
 }
 

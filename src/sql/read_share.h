@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 
 #include "sql/vfs_locks.h"
 
@@ -18,37 +19,40 @@ class ReadShare {
   // Enough to sort, too.
   static constexpr std::uint64_t kLightBytes = 16u << 20;
 
-  // One that is on trial gets none, and is light only up to a megabyte; one that is parked up to
-  // two. `budget` and `is_parked` outlive it; null: there is no bound, it never is.
-  ReadShare(MemoryBudget* budget, bool on_trial, const SharedWord<bool>* is_parked = nullptr)
-      : budget_(budget), on_trial_(on_trial), is_parked_(is_parked) {}
+  // A read that is parked (node/read_pool.h) is one of too many to be light up to there. But its
+  // answer has begun, so for so little it waits rather than fails.
+  struct Parking {
+    SharedWord<bool> is_parked = false;
+    // Lets a moment pass. False: it is not to wait.
+    std::function<bool()> wait = [] { return false; };
+  };
+
+  // One that is on trial gets none, and is light only up to a megabyte. `budget` and `parking`
+  // outlive it; null: there is no bound, it is never parked.
+  ReadShare(MemoryBudget* budget, bool on_trial, const Parking* parking = nullptr)
+      : budget_(budget), on_trial_(on_trial), parking_(parking) {}
   ~ReadShare();
   ReadShare(const ReadShare&) = delete;
   ReadShare& operator=(const ReadShare&) = delete;
 
   // Whether the read may hold so many bytes in SQLite, and as many in a row.
-  bool covers(std::uint64_t bytes) {
-    if (bytes <= kStepBytes || bytes <= light_bytes() || grow(bytes)) return true;
-    was_short_ = true;
-    return false;
-  }
-  // Whether it may keep so many, and a little more, beside any number of others: beyond a megabyte
-  // they count from now on, however light it is.
-  bool may_keep(std::uint64_t bytes) {
-    return bytes <= kStepBytes || (budget_ != nullptr && grow(bytes));
-  }
+  bool covers(std::uint64_t bytes) { return bytes <= kStepBytes || covers_much(bytes); }
+  // Whether it may keep so many while it waits for its client, beside any number of others: beyond
+  // a megabyte they count from now on, however light it is.
+  bool may_keep(std::uint64_t bytes);
   // covers() has said no.
   [[nodiscard]] bool was_short() const { return was_short_; }
 
  private:
   static constexpr std::uint64_t kStepBytes = 1u << 20;
 
-  [[nodiscard]] std::uint64_t light_bytes() const;
-  bool grow(std::uint64_t bytes);
+  [[nodiscard]] bool is_parked() const { return parking_ != nullptr && parking_->is_parked; }
+  bool covers_much(std::uint64_t bytes);
+  bool take(std::uint64_t bytes);
 
   MemoryBudget* const budget_;
   const bool on_trial_;
-  const SharedWord<bool>* const is_parked_;
+  const Parking* const parking_;
   std::uint64_t taken_ = 0;
   bool was_short_ = false;
 };

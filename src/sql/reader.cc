@@ -121,8 +121,8 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
       return CommandResult{.statements = {}, .error = begun.error().text};
     }
   }
-  is_parked_ = false;
-  Found found{.asker = asker, .share = {memory_.get(), asker.trial_steps > 0, &is_parked_}};
+  parking_.is_parked = false;
+  Found found{.asker = asker, .share = {memory_.get(), asker.trial_steps > 0, &parking_}};
   if (asker.stream != nullptr) asker.stream->begin();
   connection_->meter().draw_on(&found.share);
   const Status done = read_statements(*command, found);

@@ -28,7 +28,7 @@ class ConnectionReader final : public Reader {
   // Zero for one that holds much, and no share of the budget for it: there are to be no more of
   // those than there are seats.
   Duration seated_for() override { return is_heavy_ ? Duration::zero() : interruption_.kept_for(); }
-  void park() override { is_parked_ = true; }
+  void park() override { parking_.is_parked = true; }
 
   // For tests that hold a snapshot open across the writer's work.
   [[nodiscard]] Connection& connection() { return *connection_; }
@@ -42,6 +42,11 @@ class ConnectionReader final : public Reader {
     connection_->budget().watch(&interruption_);
     connection_->budget().offer_processor(options.offer_processor);
     connection_->meter().watch(&interruption_);
+    if (options.wait_a_moment == nullptr) return;
+    parking_.wait = [this, wait = options.wait_a_moment] {
+      wait();
+      return !interruption_.must_end();
+    };
   }
   // What the query under way has found, and not given to its stream yet.
   struct Found {
@@ -73,7 +78,7 @@ class ConnectionReader final : public Reader {
   const std::uint64_t part_bytes_;
   const std::uint64_t whole_bytes_;
   SharedWord<bool> is_heavy_ = false;  // the query, when it last gave a part
-  SharedWord<bool> is_parked_ = false;
+  ReadShare::Parking parking_;
   bool in_row_ = false;
   std::string schema_version_;  // after the last trial that failed
 };

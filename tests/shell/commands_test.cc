@@ -197,6 +197,17 @@ TEST(Commands, import_takes_empty_lines_for_null_where_that_is_how_it_looks) {
   EXPECT_TRUE(world.server.asked().back().body.contains(",null]")) << world.errors;
 }
 
+TEST(Commands, send_no_database_without_its_write_ahead_file) {
+  ShellWorld world([](const Asked&) { return SmallServer::answer(200, R"({"results":[]})"); });
+  const std::string file = world.folder.write("a.db", std::string("SQLite format 3\0", 16));
+  (void)world.folder.write("a.db-wal", "frames");
+  for (const std::string command : {".restore ", ".boot "}) {
+    world.run(command + file);
+    EXPECT_TRUE(world.errors.contains("a.db-wal is not empty")) << world.errors;
+  }
+  EXPECT_TRUE(world.server.asked().empty());
+}
+
 TEST(Commands, restore_needs_no_permission_for_the_status) {
   ShellWorld world([](const Asked& asked) {
     return asked.line().contains("/status") ? SmallServer::answer(401, "")

@@ -56,21 +56,27 @@ TEST_F(HeavyReads, the_only_one_runs_whatever_connections_hold) {
 TEST(ReadShare, what_light_reads_keep_while_they_wait_is_bounded) {
   MemoryBudget budget(32u << 20);
   ReadShare one(&budget, false), other(&budget, false), third(&budget, false);
-  EXPECT_TRUE(one.may_keep(4u << 20));
-  EXPECT_TRUE(other.may_keep(4u << 20));
-  EXPECT_FALSE(third.may_keep(4u << 20));
+  EXPECT_TRUE(one.may_keep(10u << 20));
+  EXPECT_TRUE(other.may_keep(10u << 20));
+  EXPECT_FALSE(third.may_keep(10u << 20));
   EXPECT_FALSE(third.was_short());
 }
 
-TEST(ReadShare, one_that_is_parked_grows_only_by_the_budget) {
+TEST(ReadShare, one_that_is_parked_waits_for_the_budget_and_gives_it_back) {
   MemoryBudget budget(32u << 20);
-  SharedWord<bool> is_parked = false;
-  ReadShare other(&budget, false), one(&budget, false, &is_parked);
-  ASSERT_TRUE(other.covers(20u << 20));
+  ReadShare::Parking parking;
+  ReadShare one(&budget, false, &parking), other(&budget, false, &parking);
   EXPECT_TRUE(one.covers(10u << 20));
-  is_parked = true;
-  EXPECT_TRUE(one.covers(2u << 20));
-  EXPECT_FALSE(one.covers(3u << 20));
+  EXPECT_EQ(budget.left_for_connections(), 32u << 20);
+  parking.is_parked = true;
+  ASSERT_TRUE(other.covers(10u << 20));
+  EXPECT_FALSE(one.covers(10u << 20));
+  int moments = 0;
+  parking.wait = [&] { return ++moments < 3 || other.may_keep(100); };
+  EXPECT_TRUE(one.covers(10u << 20));
+  EXPECT_EQ(moments, 3);
+  EXPECT_FALSE(other.covers(20u << 20));
+  EXPECT_EQ(moments, 3) << "a heavy one does not wait";
 }
 
 TEST(MemoryBudget, leaves_connections_what_reads_do_not_have_and_always_a_quarter) {
