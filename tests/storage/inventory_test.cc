@@ -83,7 +83,7 @@ class Folder : public testing::Test {
     const DurableState state{.index = LogIndex{3}, .term = Term{1}, .wal_frames = 2};
     EXPECT_TRUE((*Manifest::open(disk_))->store(state));
     for (const char* name : {"db.sqlite", "db.sqlite-wal", "sums-0", "sums-1"})
-      disk_.put(name, "x");
+      disk_.put(name, "SQLite format 3");
     EXPECT_TRUE((*VoteFile::open(disk_, kSelf))->store({.term = Term{1}, .vote = kSelf}));
     EXPECT_TRUE(RaftLog::open(disk_, {}));
   }
