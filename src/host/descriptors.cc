@@ -13,8 +13,8 @@ namespace {
 // Of the node's own files and links hardly a hundred are open at a time.
 constexpr std::uint64_t kKeptMax = 2048;
 constexpr std::uint64_t kParkedMax = 1024;
-constexpr std::uint64_t kFilesOfParked =
-    4;  // the database's two, and two of its own (sql/temp_files.h)
+// The database's two, and two of its own (sql/temp_files.h).
+constexpr std::uint64_t kFilesOfParked = 4;
 constexpr std::uint64_t kTempFilesMax = 512;
 constexpr std::uint64_t kUnlimited = 1u << 20;
 

@@ -13,6 +13,7 @@
 #include <mutex>
 #include <thread>
 
+#include "base/no_memory.h"
 #include "host/host_status.h"
 
 namespace lockstep::host {
@@ -30,6 +31,12 @@ long page_faults() {
   rusage usage{};
   (void)::getrusage(RUSAGE_SELF, &usage);
   return usage.ru_minflt;
+}
+
+// To ask takes memory, for which the thread that frees it must not wait.
+bool has_much() {
+  std::uint64_t bytes = 0;
+  return if_there_is_memory([&] { bytes = resident_bytes(); }) && bytes >= kMuchBytes;
 }
 
 class Bin {
@@ -58,7 +65,7 @@ class Bin {
         continue;
       }
       const long faults = page_faults();
-      const bool is_due = ++quiet_times % kQuietTimesToTrim == 0 && resident_bytes() >= kMuchBytes;
+      const bool is_due = ++quiet_times % kQuietTimesToTrim == 0 && has_much();
       if (faults - trimmed_at < kTrimFaults && !is_due) continue;
       trimmed_at = faults;
       (void)::malloc_trim(0);

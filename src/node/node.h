@@ -90,8 +90,8 @@ struct NodeOptions {
   // Read lanes that work at once; the rest takes the place of those that are busy with a long read.
   // 0: all of them at once.
   unsigned reads_at_once = 0;
-  // So many of the read lanes, fewer than all, only ever take the place of one that waits for a
-  // stalled client (node/read_pool.h).
+  // So many of the read lanes, fewer than all, only ever take the place of one that is parked
+  // (node/read_pool.h).
   unsigned spare_read_lanes = 0;
   std::uint64_t batch_bytes_max = 4u << 20;  // one log batch, one apply job
   std::uint64_t batch_entries_max = 1024;
