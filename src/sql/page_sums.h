@@ -87,6 +87,7 @@ class PageSums {
   void extend(std::uint32_t pages);
   void cut(std::uint32_t pages);
   Status read_named(std::uint8_t named);
+  bool is_ours_but_for_a_bit(std::uint64_t page, std::string bytes);
   bool is_another_database(env::File& main, std::uint32_t main_pages, const WalContents& wal);
   [[nodiscard]] std::uint32_t first_missing(std::uint32_t main_pages, const WalContents& wal) const;
   Status match_length(std::uint8_t named, std::uint32_t main_pages, const WalContents& wal);

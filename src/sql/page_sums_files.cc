@@ -92,9 +92,22 @@ Status PageSums::read_named(std::uint8_t named) {
   return {};
 }
 
+// Some milliseconds, for it tries each bit.
+bool PageSums::is_ours_but_for_a_bit(std::uint64_t page, std::string bytes) {
+  for (char& byte : bytes) {
+    const char was = byte;
+    for (unsigned bit = 0; bit < 8; ++bit) {
+      byte = static_cast<char>(was ^ 1 << bit);
+      if (first_bad_page((page - 1) * kPageBytes, kPageBytes, bytes) == 0) return true;
+    }
+    byte = was;
+  }
+  return false;
+}
+
 // Whole in itself, and with nothing of ours where no crash could have changed it: no fault of a
 // disk makes that of our file. Few pages that differ prove nothing: one lost write of the sums does
-// so.
+// so. Nor do all, if a broken line of memory has changed one bit in each.
 bool PageSums::is_another_database(env::File& main, std::uint32_t main_pages,
                                    const WalContents& wal) {
   constexpr std::uint32_t kLookedAt = 64;  // at the beginning, and as many all over the rest
@@ -102,6 +115,7 @@ bool PageSums::is_another_database(env::File& main, std::uint32_t main_pages,
   const std::uint64_t pages = std::min(main_pages, pages_);
   std::string bytes(kPageBytes, '\0');
   unsigned differ = 0;
+  unsigned searched = 0;
   for (std::uint64_t page = 1; page <= pages; page += page < kLookedAt ? 1 : pages / kLookedAt) {
     if (sums_.get(page) == SumTable::kUnknown ||
         std::ranges::find(wal.pages, page) != wal.pages.end())
@@ -109,6 +123,7 @@ bool PageSums::is_another_database(env::File& main, std::uint32_t main_pages,
     const std::uint64_t at = (page - 1) * kPageBytes;
     if (!env::read_exactly(main, at, bytes) || first_bad_page(at, kPageBytes, bytes) == 0)
       return false;
+    if (searched++ < kProof && is_ours_but_for_a_bit(page, bytes)) return false;
     if (is_of_a_tree(bytes)) ++differ;
   }
   const bool is_longer = !wal.pages.empty() && main_pages > std::max({pages_, wal.database_pages,

@@ -80,6 +80,25 @@ TEST_F(ScrubDrama, two_replicas_of_three_that_rot_are_both_mended) {
   EXPECT_EQ(violation(), "");
 }
 
+// No page is what its sum says, as in a file of somebody else's (lockstep-chaos swarm
+// --seed=30581).
+TEST_F(ScrubDrama, a_wrong_bit_in_every_page_is_damage_and_no_foreign_file) {
+  for (const std::uint64_t within : {0u, 18u, 1'000u, 4'095u}) {
+    start_cluster(3, seconds(60));
+    const std::size_t rotten = follower();
+    const std::size_t whole = 3 - rotten - *world->leader();
+    world->crash(rotten, {}, std::nullopt);
+    world->expect_difference(rotten);
+    for (std::uint64_t page = 0; page < pages(rotten); ++page)
+      world->machine(rotten).disk().flip_bit("db.sqlite", page * 4096 + within, 1);
+    world->start_machine(rotten);
+    ASSERT_TRUE(until([&] { return world->repairs() == 1 && runs(rotten); }, seconds(120)))
+        << within << ": " << violation();
+    ASSERT_TRUE(converge(*world, seconds(30))) << violation();
+    EXPECT_TRUE(is_whole(rotten, whole));
+  }
+}
+
 // Nobody could mend it: it serves what it has, and says what it found.
 TEST_F(ScrubDrama, a_lone_node_says_what_it_found_and_goes_on) {
   start_cluster(1, seconds(30));
