@@ -1,20 +1,29 @@
 #include "api/json_weight.h"
 
+#include <algorithm>
+
 namespace lockstep::api {
 
 std::uint64_t JsonWeight::of(std::string_view body) {
-  std::size_t at = seen_;
-  for (; at < body.size() && !is_over_; ++at) {
-    if (!in_string_) {
-      outside_string(body[at]);
-    } else if (body[at] == '\\') {
-      ++at;  // maybe to a byte that has not come yet
-    } else if (body[at] == '"') {
-      in_string_ = false;
-    }
+  while (seen_ < body.size() && !is_over_) {
+    if (in_string_)
+      pass_string(body);
+    else
+      outside_string(body[seen_++]);
   }
-  seen_ = at;
   return bytes_;
+}
+
+// To its end, or that of `body`.
+void JsonWeight::pass_string(std::string_view body) {
+  const std::size_t quote = std::min(body.find('"', seen_), body.size());
+  while (seen_ < quote) {
+    const std::size_t escape = body.substr(0, quote).find('\\', seen_);
+    seen_ = escape == body.npos ? quote : escape + 2;  // maybe beyond what has come
+  }
+  if (seen_ > quote || quote == body.size()) return;
+  in_string_ = false;
+  ++seen_;
 }
 
 // Deeper commas part the bytes of one blob.

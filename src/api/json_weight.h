@@ -19,6 +19,7 @@ class JsonWeight {
   std::uint64_t of(std::string_view body);
 
  private:
+  void pass_string(std::string_view body);
   void outside_string(char c);
 
   std::size_t seen_ = 0;

@@ -21,6 +21,9 @@ namespace {
 
 constexpr std::size_t kReadBytesMin = 4u << 10;
 constexpr std::size_t kReadBytesMax = 256u << 10;
+// Of a body that is kept whole, and so goes to pages that were never touched: in a virtual machine
+// each may take 20 us, and a short request waits for three such turns.
+constexpr std::size_t kGatheredBytesMax = 32u << 10;
 // Requests from this length on take turns to be read.
 constexpr std::size_t kLongBytes = 64u << 10;
 // A buffer that a long request made longer than this is not kept for the next one.
@@ -134,7 +137,7 @@ void HttpSession::read_now() {
   if (doing_ == Doing::gone) return came(0, /*fails=*/true);
   const bool ends = doing_ == Doing::leaving || (doing_ > Doing::sending && !body_rest_);
   if (turned_away_ || ends) return came(0, /*fails=*/false);
-  const std::size_t usual = std::clamp(bytes_so_far() / 4, kReadBytesMin, kReadBytesMax);
+  const std::size_t usual = std::clamp(bytes_so_far() / 4, kReadBytesMin, kGatheredBytesMax);
   const std::size_t want = body_rest_ ? kReadBytesMax : usual;
   char* room = nullptr;
   if (!if_there_is_memory([&] { room = connection_->buffer.prepare(want); }))

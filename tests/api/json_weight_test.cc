@@ -15,6 +15,17 @@ TEST(JsonWeight, counts_statements_and_values_in_whatever_pieces_they_come) {
   EXPECT_EQ(weight.of(kBody), kRight);
 }
 
+TEST(JsonWeight, a_string_ends_at_a_quote_behind_an_even_number_of_backslashes) {
+  for (std::size_t slashes = 0; slashes < 6; ++slashes) {
+    const std::string body = "[\"\\n" + std::string(slashes, '\\') + "\",";
+    for (std::size_t cut = 0; cut < body.size(); ++cut) {
+      JsonWeight weight;
+      weight.of(body.substr(0, cut));
+      EXPECT_EQ(weight.of(body), slashes % 2 == 0 ? JsonWeight::kStatementBytes : 0) << body;
+    }
+  }
+}
+
 TEST(JsonWeight, plain_sql_weighs_nothing) {
   EXPECT_EQ(JsonWeight().of("INSERT INTO [a,b] VALUES(:c, 1)"), 0u);
 }
