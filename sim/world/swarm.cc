@@ -170,6 +170,8 @@ void draw_node(Rng rng, Swarm& swarm) {
   node.log.portion_bytes = pick<std::uint64_t>(hollow, {4u << 10, 8u << 10, 256u << 10});
   node.batch_bytes_max = pick<std::uint64_t>(rng, {300, 4'000, 4u << 20});
   node.batch_entries_max = pick<std::uint64_t>(rng, {1, 4, 64, 1024});
+  Rng gather = rng.derive("gathering followers");
+  node.apply_gather = milliseconds(pick(gather, {0, 5, 40}));
   node.cache_bytes_max = pick<std::uint64_t>(rng, {200, 4'000, 16u << 20});
   node.pending_bytes_max = pick<std::uint64_t>(rng, {4'000, 1u << 20, 64u << 20});
   node.pending_reads_max = pick<std::uint64_t>(rng, {2, 1'000, 65'536});

@@ -11,6 +11,10 @@ namespace {
 
 constexpr Duration kSweepInterval = milliseconds(50);
 constexpr Duration kFullDiskPause = milliseconds(100);
+// More entries are a job that is worth its while.
+constexpr std::uint64_t kGatheredMax = 16;
+// After a read, more are expected for so long.
+constexpr Duration kReadersStay = seconds(10);
 
 }  // namespace
 
@@ -29,7 +33,7 @@ void Applier::poke() {
   const auto& core = consensus_.core();
   const LogIndex committed = LOCKSTEP_BUG(dirty_read) ? core.durable_index() : core.apply_limit();
   const LogIndex limit = std::min(committed, next_mark());
-  if (limit <= applied_) return;
+  if (limit <= applied_ || gathers(committed)) return;
   busy_ = true;
   auto entries = consensus_.cache().take(applied_.next(), limit.next(), options_.batch_entries_max,
                                          options_.batch_bytes_max);
@@ -38,6 +42,25 @@ void Applier::poke() {
   } else {
     apply(std::move(entries));
   }
+}
+
+// Each job is a commit of SQLite's, and on a busy processor stands between two appends.
+bool Applier::gathers(LogIndex committed) {
+  const TimePoint now = env_.clock.now();
+  const bool is_wanted = consensus_.core().role() == raft::Role::leader || !waiters_.empty() ||
+                         now < read_until_ || committed >= applied_ + kGatheredMax;
+  if (is_wanted || now >= gather_until_) return false;
+  if (std::exchange(will_look_, true)) return true;
+  env_.turns.at(gather_until_, life_.guard([this] {
+    will_look_ = false;
+    poke();
+  }));
+  return true;
+}
+
+void Applier::expect_readers() {
+  const TimePoint now = env_.clock.now();
+  if (std::exchange(read_until_, now + kReadersStay) <= now) poke();
 }
 
 LogIndex Applier::next_mark() const {
@@ -56,6 +79,8 @@ void Applier::load(LogIndex first, LogIndex end) {
 
 void Applier::apply(std::vector<raft::Entry> entries) {
   CHECK(entries.front().index == applied_.next());
+  const bool is_all = entries.back().index >= consensus_.core().apply_limit();
+  gather_until_ = is_all ? env_.clock.now() + options_.gather : TimePoint{};
   std::vector<Term> terms;
   terms.reserve(entries.size());
   for (const auto& entry : entries) terms.push_back(entry.term);
@@ -114,6 +139,7 @@ void Applier::when_applied(LogIndex index, TimePoint deadline,
   if (index <= applied_ || LOCKSTEP_BUG(read_before_applied)) return task(true);
   waiters_.emplace(index, Waiter{deadline, std::move(task)});
   sweeper_.start();
+  poke();
 }
 
 void Applier::release_waiters() {

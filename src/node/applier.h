@@ -21,6 +21,7 @@ class Applier {
     std::uint64_t batch_entries_max = 0;
     std::uint64_t batch_bytes_max = 0;
     std::uint64_t mark = 0;  // a batch ends at each index that this divides
+    Duration gather{};       // NodeOptions::apply_gather
   };
   // An entry was applied; called in log order, one turn for a whole job's entries.
   using AppliedFn = std::function<void(raft::Position at, sql::CommandResult result)>;
@@ -39,6 +40,8 @@ class Applier {
 
   // There may be more to apply.
   void poke();
+  // This node is read from: for a while nothing is gathered.
+  void expect_readers();
   [[nodiscard]] LogIndex applied() const { return applied_; }
   // No job begins any more; `done` as soon as none is under way, maybe at once.
   void halt(std::move_only_function<void()> done);
@@ -54,6 +57,7 @@ class Applier {
     std::move_only_function<void(bool)> task;
   };
 
+  bool gathers(LogIndex committed);
   void load(LogIndex first, LogIndex end);
   [[nodiscard]] LogIndex next_mark() const;
   void apply(std::vector<raft::Entry> entries);
@@ -68,6 +72,9 @@ class Applier {
   sql::Database& database_;
   Listener listener_;
   LogIndex applied_;
+  TimePoint gather_until_{};
+  TimePoint read_until_{};
+  bool will_look_ = false;  // when gather_until_ has come
   bool busy_ = false;
   bool disk_full_ = false;
   bool halted_ = false;

@@ -95,6 +95,8 @@ struct NodeOptions {
   unsigned spare_read_lanes = 0;
   std::uint64_t batch_bytes_max = 4u << 20;  // one log batch, one apply job
   std::uint64_t batch_entries_max = 1024;
+  // A follower that nobody reads from applies what comes within so long of its last job together.
+  Duration apply_gather = milliseconds(5);
   std::uint64_t cache_bytes_max = 16u << 20;  // entries kept in memory for lagging followers
   // A snapshot (durable point) after so many applied entries, or, with a checkpoint, when the
   // write-ahead file is this long (0: never for that reason). Behind it the log keeps this many

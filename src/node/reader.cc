@@ -25,6 +25,7 @@ ReadGate::ReadGate(env::Env env, Rng rng, std::uint32_t run, Consensus& consensu
 
 void ReadGate::read(ReadLevel level, std::string command, Duration wait, ReadTerms terms,
                     AnswerFn done) {
+  applier_.expect_readers();
   if (level == ReadLevel::strong)
     return strong(std::move(command), std::move(terms), std::move(done));
   // 'now' and random() in a read: the same injection as for writes.

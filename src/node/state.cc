@@ -29,7 +29,8 @@ Proposer::Options proposer_options(const NodeOptions& options) {
 Applier::Options applier_options(const NodeOptions& options) {
   return {.batch_entries_max = options.batch_entries_max,
           .batch_bytes_max = options.batch_bytes_max,
-          .mark = options.hash_mark};
+          .mark = options.hash_mark,
+          .gather = options.apply_gather};
 }
 
 Snapshotter::Options snapshotter_options(const NodeOptions& options) {
