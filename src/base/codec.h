@@ -10,6 +10,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/blob.h"
+
 namespace lockstep {
 
 static_assert(std::endian::native == std::endian::little,
@@ -44,6 +46,8 @@ class Encoder {
 class Decoder {
  public:
   explicit Decoder(std::string_view in) : in_(in) {}
+  // `whole` outlives this.
+  explicit Decoder(const Blob& whole) : in_(whole.view()), whole_(&whole) {}
 
   std::uint8_t u8() { return fixed<std::uint8_t>(); }
   std::uint32_t u32() { return fixed<std::uint32_t>(); }
@@ -58,6 +62,12 @@ class Decoder {
   }
   // A view into the input; empty after a failure.
   std::string_view string() { return bytes(u32()); }
+  // A string() that outlives the input.
+  Blob blob() {
+    const std::string_view got = string();
+    if (got.empty()) return {};
+    return whole_ != nullptr ? whole_->part(got) : Blob(std::string(got));
+  }
   std::string_view bytes(std::size_t n) {
     if (!ok_ || n > in_.size()) {
       ok_ = false;
@@ -84,6 +94,7 @@ class Decoder {
     return v;
   }
   std::string_view in_;
+  const Blob* whole_ = nullptr;
   bool ok_ = true;
 };
 

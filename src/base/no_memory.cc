@@ -26,6 +26,10 @@ bool wait_for_memory() {
   return memory_keeper != nullptr && memory_keeper->wait();
 }
 
+void will_fill(void* block, std::size_t bytes) {
+  if (memory_keeper != nullptr) memory_keeper->prepare(block, bytes);
+}
+
 void* reallocate_or_wait(void* block, std::size_t bytes) {
   for (;;) {
     void* const got = std::realloc(block, bytes);

@@ -14,6 +14,8 @@ class MemoryKeeper {
   virtual void may_fail(bool may) = 0;
   // As wait_for_memory().
   virtual bool wait() = 0;
+  // As will_fill().
+  virtual void prepare(void* block, std::size_t bytes) = 0;
 
  protected:
   ~MemoryKeeper() = default;
@@ -32,6 +34,9 @@ class MayFindNoMemory {
 
 // After a refusal. True: try again. False: it is to fail.
 bool wait_for_memory();
+// Of a long block that a library of C has got from std::malloc(): the keeper may know how to make
+// its first use cheaper.
+void will_fill(void* block, std::size_t bytes);
 // std::realloc(), for libraries of C, which waits likewise.
 void* reallocate_or_wait(void* block, std::size_t bytes);
 

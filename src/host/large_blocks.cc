@@ -15,6 +15,7 @@
 
 #include "base/no_memory.h"
 #include "host/host_status.h"
+#include "host/relay.h"
 
 namespace lockstep::host {
 namespace {
@@ -90,10 +91,10 @@ constinit thread_local Bin* bin_of_thread = nullptr;
 
 void* with_huge_pages(void* block, std::size_t bytes) noexcept {
   constexpr std::size_t kHugePage = 2u << 20;
-  void* first = block;
+  if (bytes < 8 * kHugePage) return block;
   // Not for the strand: in a virtual machine one of them may take milliseconds.
-  if (bin_of_thread == nullptr && bytes >= 8 * kHugePage &&
-      std::align(kHugePage, kHugePage, first, bytes) != nullptr)
+  if (bin_of_thread != nullptr && !Relay::loan_will_last()) return block;
+  if (void* first = block; std::align(kHugePage, kHugePage, first, bytes) != nullptr)
     (void)::madvise(first, bytes / kHugePage * kHugePage, MADV_HUGEPAGE);
   return block;
 }

@@ -13,6 +13,7 @@
 #include <system_error>
 
 #include "base/no_memory.h"
+#include "host/large_blocks.h"
 
 namespace lockstep::host {
 namespace {
@@ -81,6 +82,7 @@ class ReserveKeeper final : public MemoryKeeper {
     on_no_memory();
     return true;
   }
+  void prepare(void* block, std::size_t bytes) override { with_huge_pages(block, bytes); }
 };
 
 }  // namespace

@@ -40,7 +40,8 @@ void ask_for_short_slices() {
   (void)::syscall(SYS_sched_setattr, 0, &attributes, 0);
 }
 
-constinit thread_local Relay* lending = nullptr;  // whose strand this thread has lent
+constinit thread_local Relay* lending = nullptr;         // whose strand this thread has lent
+constinit thread_local bool has_called_standby = false;  // in this loan
 
 }  // namespace
 
@@ -102,17 +103,19 @@ bool Relay::lend(const std::function<void()>& work) {
     alarm_.set(kTicksAhead * tick_);
   }
   lending = this;
+  has_called_standby = false;
   work();
   lending = nullptr;
   State expected = State::lent;
   return state_.compare_exchange_strong(expected, State::held, std::memory_order_acq_rel);
 }
 
-void Relay::loan_will_last() {
-  Relay* const relay = std::exchange(lending, nullptr);
-  if (relay == nullptr) return;
-  relay->rings_at_ = std::chrono::steady_clock::time_point{};
-  relay->alarm_.set(Duration::zero());
+bool Relay::loan_will_last() {
+  if (lending == nullptr) return false;
+  if (std::exchange(has_called_standby, true)) return true;
+  lending->rings_at_ = std::chrono::steady_clock::time_point{};
+  lending->alarm_.set(Duration::zero());
+  return true;
 }
 
 // True: the caller is the strand thread now. False: the strand has ended.

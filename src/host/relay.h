@@ -44,8 +44,8 @@ class Relay {
   // strand thread still. False: another one has been since, and the step must return `standby`
   // without touching what belongs to the strand.
   [[nodiscard]] bool lend(const std::function<void()>& work);
-  // Any thread. If it is in lend(), the standby is not to wait for its tick.
-  static void loan_will_last();
+  // Any thread. If it is in lend(), the standby is not to wait for its tick; false: it is not.
+  static bool loan_will_last();
 
  private:
   enum class State : unsigned char { held, lent };

@@ -52,7 +52,7 @@ class Consensus {
     std::function<void()> contradicted;  // see raft::Effects
     std::function<void(bool)> space;  // false: the disk is full, nothing is persisted; true: again
     // By freight(): see there.
-    std::function<void(wire::Track, FreightReceiver::Frame, std::function<void()>)> frame;
+    std::function<void(wire::Track, FreightReceiver::Portion, std::function<void()>)> frame;
     std::function<void(Error)> failed;
   };
 

@@ -33,14 +33,14 @@ std::optional<Load> load_of(const wire::FrameBody& body) {
 }  // namespace
 
 Freight::Listener Consensus::freight_listener() {
-  return {
-      .post = [this](const NodeId& to, wire::FrameBody body) { post(to, std::move(body)); },
-      .alive = [this](const NodeId& from, Term term) { alive(from, term); },
-      .arrived =
-          [this](wire::Track track, FreightReceiver::Frame frame, std::function<void()> unpacked) {
-            listener_.frame(track, std::move(frame), std::move(unpacked));
-          },
-      .term = [this] { return core_.term(); }};
+  return {.post = [this](const NodeId& to, wire::FrameBody body) { post(to, std::move(body)); },
+          .alive = [this](const NodeId& from, Term term) { alive(from, term); },
+          .arrived =
+              [this](wire::Track track, FreightReceiver::Portion portion,
+                     std::function<void()> unpacked) {
+                listener_.frame(track, std::move(portion), std::move(unpacked));
+              },
+          .term = [this] { return core_.term(); }};
 }
 
 void Consensus::send(raft::Message message) {

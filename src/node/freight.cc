@@ -18,6 +18,9 @@ constexpr Duration kUnfinishedFor = seconds(4);
 constexpr Duration kKeptFor = seconds(10);
 // Pieces of one way in one turn. A whole window is megabytes to copy, for each follower.
 constexpr std::uint64_t kBurstMax = 4;
+// Of entries, so many are joined while the next ones come: those behind it in the log wait for a
+// long one, and its pieces need the same memory again and again instead of ever new pages.
+constexpr std::size_t kPortionPieces = 8;
 // Ways that something comes on; more than a cluster has members.
 constexpr std::size_t kIncomingMax = 256;
 
@@ -95,8 +98,10 @@ void Freight::on_piece(const NodeId& from, wire::Piece piece) {
   auto way = incoming_.find({from, track});
   if (way == incoming_.end()) {
     if (incoming_.size() >= kIncomingMax) return;
-    const FreightReceiver::Options options{.piece_bytes = options_.piece_bytes,
-                                           .frame_bytes_max = kFrameBytesMax};
+    const FreightReceiver::Options options{
+        .piece_bytes = options_.piece_bytes,
+        .frame_bytes_max = kFrameBytesMax,
+        .portion_pieces = track == wire::Track::entries ? kPortionPieces : 0};
     way = incoming_.try_emplace({from, track}, FreightReceiver(options), TimePoint{}).first;
   }
   Incoming& incoming = way->second;
@@ -110,14 +115,16 @@ void Freight::on_piece(const NodeId& from, wire::Piece piece) {
                                                  .term = listener_.term(),
                                                  .arrived = goes_on ? incoming.told : 0});
   incoming.heard = env_.clock.now();
-  auto frames = incoming.receiver.take(std::move(piece));
+  auto portions = incoming.receiver.take(std::move(piece));
   const std::uint64_t haul = incoming.receiver.haul();
   if (std::exchange(incoming.haul, haul) != haul) incoming.told = incoming.unpacking = 0;
-  incoming.unpacking += frames.size();
+  for (const auto& portion : portions) incoming.unpacking += portion.is_last ? 1 : 0;
   answer(way->first, incoming);
-  for (auto& frame : frames)
-    listener_.arrived(track, std::move(frame),
-                      [this, key = Way{from, track}, haul] { unpacked(key, haul); });
+  for (auto& portion : portions) {
+    std::function<void()> heeded;
+    if (portion.is_last) heeded = [this, key = Way{from, track}, haul] { unpacked(key, haul); };
+    listener_.arrived(track, std::move(portion), std::move(heeded));
+  }
 }
 
 bool Freight::has_room_for(const Incoming& incoming) const {

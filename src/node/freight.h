@@ -35,9 +35,10 @@ class Freight {
     std::function<void(const NodeId& to, wire::FrameBody body)> post;
     // A piece, or the answer to one, came from a node that was in `term` when it sent it.
     std::function<void(const NodeId& from, Term term)> alive;
-    // A whole frame has come. `unpacked` is to be called once it was heeded: before that its sender
-    // is not told that all of it is there, and would send again what is taken for lost.
-    std::function<void(wire::Track track, FreightReceiver::Frame frame,
+    // A portion of a frame has come; only entries come in more than one. After the last, `unpacked`
+    // is to be called once the frame was heeded: before that its sender is not told that all of it
+    // is there, and would send again what is taken for lost. It is empty for the others.
+    std::function<void(wire::Track track, FreightReceiver::Portion portion,
                        std::function<void()> unpacked)>
         arrived;
     std::function<Term()> term;

@@ -13,15 +13,14 @@ bool is_older(std::uint64_t haul, std::uint64_t other) {
 
 }  // namespace
 
-std::vector<FreightReceiver::Frame> FreightReceiver::take(wire::Piece piece) {
-  std::vector<Frame> complete;
+std::vector<FreightReceiver::Portion> FreightReceiver::take(wire::Piece piece) {
+  std::vector<Portion> complete;
   if (is_older(piece.haul, haul_)) return complete;
   if (piece.haul != haul_) {
     haul_ = piece.haul;
     arrived_ = 0;
     refuses_ = false;
-    held_ = {};
-    held_bytes_ = 0;
+    forget_frame();
     early_.clear();
     early_bytes_ = 0;
   }
@@ -43,33 +42,39 @@ std::vector<FreightReceiver::Frame> FreightReceiver::take(wire::Piece piece) {
   return complete;
 }
 
-void FreightReceiver::load(wire::Piece piece, std::vector<Frame>& complete) {
+void FreightReceiver::load(wire::Piece piece, std::vector<Portion>& complete) {
   const std::uint64_t here = held_bytes_ + piece.bytes.size();
   if (refuses_ || here > options_.frame_bytes_max || piece.rest > options_.frame_bytes_max - here) {
     refuses_ = true;
-    held_ = {};
-    held_bytes_ = 0;
-    return;
+    return forget_frame();
   }
   arrived_ += piece.bytes.size();
   held_bytes_ = here;
   // Short ones are put together: each would take more memory than it counts for.
-  if (!held_.empty() && held_.back().size() + piece.bytes.size() <= options_.piece_bytes)
-    held_.back() += piece.bytes;
+  std::vector<std::string>& pieces = held_.pieces;
+  if (!pieces.empty() && pieces.back().size() + piece.bytes.size() <= options_.piece_bytes)
+    pieces.back() += piece.bytes;
   else
-    held_.push_back(std::move(piece.bytes));
-  if (piece.rest > 0) return;
-  complete.push_back(std::exchange(held_, {}));
+    pieces.push_back(std::move(piece.bytes));
+  held_.frame_bytes = here + piece.rest;
+  held_.is_last = piece.rest == 0;
+  const bool is_portion = options_.portion_pieces > 0 && pieces.size() >= options_.portion_pieces;
+  if (!held_.is_last && (!is_portion || here < held_.frame_bytes / 4)) return;
+  if (!held_.front) held_.front = std::make_shared<std::string>();
+  complete.push_back(std::exchange(held_, {.front = held_.front, .pieces = {}}));
+  if (piece.rest == 0) forget_frame();
+}
+
+void FreightReceiver::forget_frame() {
+  held_ = {};
   held_bytes_ = 0;
 }
 
-std::string joined(const FreightReceiver::Frame& frame) {
-  std::size_t size = 0;
-  for (const std::string& piece : frame) size += piece.size();
-  std::string all;
-  all.reserve(size);
-  for (const std::string& piece : frame) all += piece;
-  return all;
+Blob join(FreightReceiver::Portion portion) {
+  std::string& all = *portion.front;
+  all.reserve(portion.frame_bytes);
+  for (const std::string& piece : portion.pieces) all += piece;
+  return portion.is_last ? Blob(std::move(all)) : Blob();
 }
 
 }  // namespace lockstep::node

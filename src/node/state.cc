@@ -177,28 +177,28 @@ void Node::State::start(ServeForwardFn serve_in, std::function<void(End)> ended_
 }
 
 Consensus::Listener Node::State::consensus_listener() {
-  return {
-      .accepted = [this](const auto& a) { accepted(a); },
-      .refused = [this](const auto& r) { refused(r); },
-      .read_granted =
-          [this](const auto& g) {
-            if (membership.owns(g.id)) return membership.granted(g);
-            reads.granted(g);
-          },
-      .apply_more = [this] { applier.poke(); },
-      .status_changed = [this] { status_changed(); },
-      .disk_idle = [this] { proposer.disk_idle(); },
-      .image_wanted =
-          [this](const auto& wanted) {
-            if (!installer.busy()) fetcher.fetch(wanted.from, wanted.at.index);
-          },
-      .contradicted = [this] { contradict(); },
-      .space = [this](bool space) { space_changed(log_full, space); },
-      .frame =
-          [this](wire::Track track, FreightReceiver::Frame frame, std::function<void()> heeded) {
-            receive_long(track, std::move(frame), std::move(heeded));
-          },
-      .failed = on_failure()};
+  return {.accepted = [this](const auto& a) { accepted(a); },
+          .refused = [this](const auto& r) { refused(r); },
+          .read_granted =
+              [this](const auto& g) {
+                if (membership.owns(g.id)) return membership.granted(g);
+                reads.granted(g);
+              },
+          .apply_more = [this] { applier.poke(); },
+          .status_changed = [this] { status_changed(); },
+          .disk_idle = [this] { proposer.disk_idle(); },
+          .image_wanted =
+              [this](const auto& wanted) {
+                if (!installer.busy()) fetcher.fetch(wanted.from, wanted.at.index);
+              },
+          .contradicted = [this] { contradict(); },
+          .space = [this](bool space) { space_changed(log_full, space); },
+          .frame =
+              [this](wire::Track track, FreightReceiver::Portion portion,
+                     std::function<void()> heeded) {
+                receive_long(track, std::move(portion), std::move(heeded));
+              },
+          .failed = on_failure()};
 }
 
 Applier::Listener Node::State::applier_listener() {

@@ -73,7 +73,7 @@ struct Node::State {
   bool receive(Result<wire::Frame> decoded);
   void heed(wire::Frame& frame, bool same);
   void heed_namesake(wire::Frame& frame);
-  void receive_long(wire::Track track, FreightReceiver::Frame pieces,
+  void receive_long(wire::Track track, FreightReceiver::Portion portion,
                     std::function<void()> unpacked);
   void serve_log(const NodeId& from, const wire::LogAsk& ask);
 

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "base/bugs.h"
+#include "base/check.h"
 #include "node/state.h"
 
 namespace lockstep::node {
@@ -88,11 +89,16 @@ struct Node::State::FrameVisitor {
 
 // Joining and decoding it takes long enough to be missed. Entries keep their order, on the lane
 // that they go to next.
-void Node::State::receive_long(wire::Track track, FreightReceiver::Frame pieces,
+void Node::State::receive_long(wire::Track track, FreightReceiver::Portion portion,
                                std::function<void()> unpacked) {
+  if (!portion.is_last) {
+    CHECK(track == wire::Track::entries);  // Its lane keeps their order.
+    auto work = [portion = std::move(portion)]() mutable { join(std::move(portion)); };
+    return env.lanes.run({env::LaneKind::log, 0}, std::move(work), [] {});
+  }
   auto decoded = std::make_shared<Result<wire::Frame>>();
-  auto work = [decoded, pieces = std::move(pieces)]() mutable {
-    *decoded = wire::decode_frame(joined(std::exchange(pieces, {})));
+  auto work = [decoded, portion = std::move(portion)]() mutable {
+    *decoded = wire::decode_frame(join(std::move(portion)));
   };
   auto done = life.guard([this, decoded, unpacked = std::move(unpacked)] {
     // No honest node packs a piece into pieces.

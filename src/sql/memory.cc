@@ -12,6 +12,8 @@
 namespace lockstep::sql {
 namespace {
 
+constexpr std::size_t kLongBlockBytes = 1u << 20;
+
 // SQLite has one allocator for the process, and one kind of page cache.
 struct Watch {
   sqlite3_pcache_methods2 caches{};  // SQLite's own
@@ -42,6 +44,7 @@ Header* ask_machine(Header* old, std::uint32_t bytes) {
   for (;;) {
     const std::size_t size = sizeof(Header) + bytes;
     void* const got = old == nullptr ? std::malloc(size) : std::realloc(old, size);
+    if (got != nullptr && old == nullptr && size >= kLongBlockBytes) will_fill(got, size);
     if (got != nullptr) return static_cast<Header*>(got);
     const Meter* const meter = Meter::in_force();
     if (meter != nullptr && meter->is_of_read()) return nullptr;

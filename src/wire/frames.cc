@@ -262,6 +262,35 @@ bool needs_receiver(Type type) {
   }
 }
 
+Result<Frame> frame_from(Decoder in) {
+  const auto version = in.u8();
+  const auto type = static_cast<Type>(in.u8());
+  Frame frame;
+  frame.cluster.high = in.u64();
+  frame.cluster.low = in.u64();
+  const std::string_view from = in.string();
+  const std::string_view to = in.string();
+  const std::string_view reply_to = in.string();
+  frame.since = raft::decode_position(in);
+  frame.to_since = raft::decode_position(in);
+  if (version != kFrameVersion)
+    return fail(Errc::invalid, "frame: of format version " + std::to_string(version));
+  if (!in.ok()) return fail(Errc::corrupt, "frame: bad header");
+  // Looked at before anything is copied.
+  if (!are_names(from, to, reply_to))
+    return fail(Errc::corrupt, "frame: ids or addresses that are too long");
+  frame.from.value = from;
+  frame.to.value = to;
+  frame.reply_to = reply_to;
+  if (frame.from.value.empty()) return fail(Errc::corrupt, "frame: no sender");
+  if (frame.to.value.empty() && needs_receiver(type)) {
+    return fail(Errc::corrupt, "frame: no receiver");
+  }
+  if (!decode_body(in, type, frame)) return fail(Errc::corrupt, "frame: bad body");
+  if (!in.complete()) return fail(Errc::corrupt, "frame: trailing bytes");
+  return frame;
+}
+
 }  // namespace
 
 std::string encode_frame(const Frame& frame) {
@@ -323,33 +352,11 @@ std::vector<Blob> encode_frame_in_parts(Frame frame) {
 }
 
 Result<Frame> decode_frame(std::string_view bytes) {
-  Decoder in(bytes);
-  const auto version = in.u8();
-  const auto type = static_cast<Type>(in.u8());
-  Frame frame;
-  frame.cluster.high = in.u64();
-  frame.cluster.low = in.u64();
-  const std::string_view from = in.string();
-  const std::string_view to = in.string();
-  const std::string_view reply_to = in.string();
-  frame.since = raft::decode_position(in);
-  frame.to_since = raft::decode_position(in);
-  if (version != kFrameVersion)
-    return fail(Errc::invalid, "frame: of format version " + std::to_string(version));
-  if (!in.ok()) return fail(Errc::corrupt, "frame: bad header");
-  // Looked at before anything is copied.
-  if (!are_names(from, to, reply_to))
-    return fail(Errc::corrupt, "frame: ids or addresses that are too long");
-  frame.from.value = from;
-  frame.to.value = to;
-  frame.reply_to = reply_to;
-  if (frame.from.value.empty()) return fail(Errc::corrupt, "frame: no sender");
-  if (frame.to.value.empty() && needs_receiver(type)) {
-    return fail(Errc::corrupt, "frame: no receiver");
-  }
-  if (!decode_body(in, type, frame)) return fail(Errc::corrupt, "frame: bad body");
-  if (!in.complete()) return fail(Errc::corrupt, "frame: trailing bytes");
-  return frame;
+  return frame_from(Decoder(bytes));
+}
+
+Result<Frame> decode_frame(const Blob& bytes) {
+  return frame_from(Decoder(bytes));
 }
 
 }  // namespace lockstep::wire

@@ -150,5 +150,7 @@ std::vector<Blob> encode_frame_in_parts(Frame frame);
 // Errc::corrupt unless `bytes` is exactly one well-formed frame, with ids and addresses that may be
 // such (raft::is_name()). For a raft::Message from/to are set from the frame.
 Result<Frame> decode_frame(std::string_view bytes);
+// Likewise; an entry that is nearly all of the frame shares its bytes.
+Result<Frame> decode_frame(const Blob& bytes);
 
 }  // namespace lockstep::wire

@@ -1,5 +1,5 @@
-// Encoding of the consensus messages. Decoding copies each entry's payload once, into the Blob that
-// the log write, the apply and further sends will share.
+// Encoding of the consensus messages. Decoding copies each entry's payload once at most, into the
+// Blob that the log write, the apply and further sends will share.
 #include "wire/messages_codec.h"
 
 #include <limits>
@@ -133,9 +133,8 @@ bool decode_entries(Decoder& in, LogIndex before, std::vector<raft::Entry>& entr
     const auto kind = in.u8();
     if (kind > static_cast<std::uint8_t>(raft::EntryKind::config)) return false;
     entry.kind = static_cast<raft::EntryKind>(kind);
-    const auto payload = in.string();
+    entry.payload = in.blob();
     if (!in.ok()) return false;
-    if (!payload.empty()) entry.payload = Blob(std::string(payload));
     entries.push_back(std::move(entry));
   }
   return true;

@@ -19,6 +19,13 @@ namespace THIS_FILE {
 
 constexpr std::uint64_t kPiece = 100;
 
+void take(FreightReceiver& receiver, wire::Piece piece, std::vector<std::string>& frames) {
+  for (const auto& portion : receiver.take(std::move(piece))) {
+    const Blob frame = join(portion);
+    if (portion.is_last) frames.emplace_back(frame.view());
+  }
+}
+
 // A sender and a receiver, and a network that a test can spoil.
 class FreightTest : public testing::Test {
  protected:
@@ -41,7 +48,7 @@ class FreightTest : public testing::Test {
       const std::size_t at = reorders_ ? rng_.below(wire_.size()) : 0;
       wire::Piece piece = std::move(wire_[at]);
       wire_.erase(wire_.begin() + static_cast<std::ptrdiff_t>(at));
-      for (const auto& frame : receiver_.take(std::move(piece))) got_.push_back(joined(frame));
+      take(receiver_, std::move(piece), got_);
       if (rng_.chance(lost_in_100_, 100)) continue;
       sender.on_reply(now_, answer());
     }
@@ -56,7 +63,8 @@ class FreightTest : public testing::Test {
   std::uint64_t sent_ = 0;
   bool alive_ = true;
   std::deque<wire::Piece> wire_;
-  FreightReceiver receiver_{{.piece_bytes = kPiece, .frame_bytes_max = 100'000}};
+  FreightReceiver receiver_{
+      {.piece_bytes = kPiece, .frame_bytes_max = 100'000, .portion_pieces = 12}};
   std::vector<std::string> got_;
 };
 
@@ -94,7 +102,7 @@ TEST_F(FreightTest, a_bad_network_costs_time_only) {
 }
 
 TEST_F(FreightTest, short_pieces_take_no_more_memory_than_long_ones) {
-  std::vector<FreightReceiver::Frame> complete;
+  std::vector<FreightReceiver::Portion> complete;
   constexpr std::uint64_t kBytes = 10 * kPiece;
   for (std::uint64_t i = 0; i < kBytes; ++i) {
     wire::Piece next = piece(1, kBytes - 1 - i, "x");
@@ -102,8 +110,27 @@ TEST_F(FreightTest, short_pieces_take_no_more_memory_than_long_ones) {
     complete = receiver_.take(std::move(next));
   }
   ASSERT_EQ(complete.size(), 1U);
-  EXPECT_EQ(complete[0].size(), 10U);
-  EXPECT_EQ(joined(complete[0]), std::string(kBytes, 'x'));
+  EXPECT_EQ(complete[0].pieces.size(), 10U);
+  EXPECT_EQ(join(complete[0]).view(), std::string(kBytes, 'x'));
+}
+
+TEST_F(FreightTest, a_frame_is_joined_while_it_comes_once_a_quarter_of_it_is_there) {
+  constexpr std::uint64_t kPieces = 80;
+  std::vector<std::size_t> portions;
+  std::string sent;
+  Blob got;
+  for (std::uint64_t i = 0; i < kPieces; ++i) {
+    wire::Piece next = piece(1, (kPieces - 1 - i) * kPiece, std::string(kPiece, char('0' + i)));
+    next.offset = sent.size();
+    sent += next.bytes;
+    for (const auto& portion : receiver_.take(std::move(next))) {
+      portions.push_back(portion.pieces.size());
+      got = join(portion);
+    }
+    EXPECT_EQ(receiver_.held_bytes(), i + 1 < kPieces ? sent.size() : 0) << "what is joined, too";
+  }
+  EXPECT_EQ(portions, (std::vector<std::size_t>{20, 12, 12, 12, 12, 12}));
+  EXPECT_EQ(got.view(), sent);
 }
 
 TEST_F(FreightTest, what_gets_nowhere_is_given_up) {
@@ -134,7 +161,7 @@ TEST_F(FreightTest, little_is_under_way_on_a_slow_link) {
     now_ += milliseconds(10);
     wire::Piece piece = std::move(wire_.front());
     wire_.pop_front();
-    for (const auto& frame : receiver_.take(std::move(piece))) got_.push_back(joined(frame));
+    take(receiver_, std::move(piece), got_);
     sender.on_reply(now_, answer());
     if (i > 50) most_later = std::max(most_later, wire_.size());
   }
@@ -162,9 +189,11 @@ TEST_F(FreightTest, long_frames_of_many_senders_come_one_after_another) {
                        },
                    .alive = [](const NodeId&, Term) {},
                    .arrived =
-                       [&](wire::Track, const FreightReceiver::Frame& frame,
+                       [&](wire::Track, const FreightReceiver::Portion& portion,
                            const std::function<void()>& unpacked) {
-                         whole.push_back(joined(frame));
+                         const Blob frame = join(portion);
+                         if (!portion.is_last) return;
+                         whole.emplace_back(frame.view());
                          unpacked();
                        },
                    .term = [] { return Term{1}; }});

@@ -58,6 +58,23 @@ RC_GTEST_PROP(Frames, parts_are_the_frame, ()) {
   RC_ASSERT(joined == whole);
 }
 
+TEST(Frames, an_entry_that_is_nearly_all_of_its_frame_is_not_copied) {
+  raft::Append append{.prev = {{7}, {3}}, .commit = {6}, .round = 9, .count = 3, .entries = {}};
+  append.entries = {{{3}, {8}, raft::EntryKind::command, Blob("short")},
+                    {{3}, {9}, raft::EntryKind::command, Blob(std::string(20'000, 'x'))},
+                    {{3}, {10}, raft::EntryKind::command, Blob("behind")}};
+  const Blob bytes(encode_frame({{"a"}, {"b"}, raft::Message{{"a"}, {"b"}, {4}, append}}));
+  const auto decoded = decode_frame(bytes);
+  ASSERT_TRUE(decoded);
+  const auto& got = std::get<raft::Append>(std::get<raft::Message>(decoded->body).body).entries;
+  ASSERT_EQ(got.size(), 3u);
+  for (std::size_t i = 0; i < got.size(); ++i) {
+    const std::string_view payload = got[i].payload.view();
+    EXPECT_EQ(payload, append.entries[i].payload.view());
+    EXPECT_EQ(payload.data() == bytes.view().data() + bytes.view().find(payload), i == 1);
+  }
+}
+
 RC_GTEST_PROP(Frames, random_bytes_never_break_the_decoder, ()) {
   std::string bytes = any_bytes();
   const auto decoded = decode_frame(bytes);
