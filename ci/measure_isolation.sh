@@ -4,34 +4,45 @@
 
 # --- isolation
 
-# paced KIND: short requests at a steady rate, which they are late against when the node dawdles;
-# their p99 in us.
-paced() {
+# paced KIND: short requests at a steady rate, which they are late against when the node dawdles. As
+# if from another machine: where that is allowed, their client waits for no processor.
+paced() (
   local options=(--work write)
   [[ $1 == write ]] || options=(--work read --level none)
+  chrt --fifo --pid 1 "$BASHPID" 2>/dev/null || true
   bench a "${options[@]}" --rate 200 --connections 16 --seconds "$load_seconds"
+)
+again_and_again() { while :; do "$@"; done; }
+once() { sleep 1 && "$@"; }
+# disturbed KIND [COMMAND...]: paced, while the command runs.
+disturbed() {
+  local kind=$1 began disturber=
+  shift
+  if (($# > 0)); then
+    {
+      [[ ${2:-} == compute ]] || as_if_elsewhere
+      "$@"
+    } &
+    disturber=$!
+    sleep 0.5
+  fi
+  paced "$kind"
+  [[ -z $disturber ]] || { kill "$disturber" && wait "$disturber"; } 2>/dev/null || true
+  began=$(now_ms)
+  until ready a; do (($(now_ms) - began < 60000)) || die "not ready a minute after: $*"; done
 }
-# beside WHAT [COMMAND...]: runs the command again and again while short reads and writes go on.
-# Sets `read_p99`, `write_p99` and `told`.
+# beside WHAT [COMMAND...]: short reads and writes while the command runs. Sets `read_p99`, `write_p99`
+# and `longest_write`, medians of the rounds (one stall of the machine spoils a p99), and `told`.
 beside() {
-  local what=$1 began term kind disturber=
+  local what=$1 term round reads=() writes=() longest=()
   shift
   term=$(status_of a store.raft.term)
-  for kind in read write; do
-    if (($# > 0)); then
-      {
-        [[ $1 == compute ]] || as_if_elsewhere
-        while :; do "$@"; done
-      } &
-      disturber=$!
-      sleep 0.5
-    fi
-    paced "$kind" >"$work/bench.json"
-    printf -v "${kind}_p99" '%s' "$(field p99_us)"
-    [[ -z $disturber ]] || { kill "$disturber" && wait "$disturber"; } 2>/dev/null || true
-    began=$(now_ms)
-    until ready a; do (($(now_ms) - began < 60000)) || die "not ready a minute after: $what"; done
+  for ((round = 0; round < (rounds + 2) / 3; round++)); do
+    take reads p99_us disturbed read "$@"
+    take writes p99_us disturbed write "$@"
+    longest+=("$(field max_us)")
   done
+  read_p99=$(median_of reads) write_p99=$(median_of writes) longest_write=$(median_of longest)
   [[ $(status_of a store.raft.term) == "$term" ]] || what+=", WHICH MOVED THE TERM,"
   told=$what
 }
@@ -83,24 +94,20 @@ $write_times x" "3 x each, and the same term" \
     "$([[ $told == *TERM* ]] && echo missed || verdict "$read_times <= 3 && $write_times <= 3")"
 }
 row_isolation() {
-  local alone_read alone_write read_p99 write_p99 told before i jobs=()
+  local alone_read alone_write read_p99 write_p99 longest_write told before i jobs=()
   ulimit -n "$(ulimit -Hn)"
   serve_three
   execute a '["CREATE TABLE large(v)"]'
   { printf '[["INSERT INTO large VALUES(?)","' && head -c 60000000 /dev/zero | tr '\0' x && printf '"]]'; } >"$work/large"
   bench a --connections 16 --seconds 1 >/dev/null
   bench a --work read --connections 16 --seconds 1 >/dev/null
-  # The better of two: a new cluster is busy with its first files.
   beside nobody
   alone_read=$read_p99 alone_write=$write_p99
-  beside nobody
-  alone_read=$(calc "$read_p99 < $alone_read ? $read_p99 : $alone_read")
-  alone_write=$(calc "$write_p99 < $alone_write ? $write_p99 : $alone_write")
   figure isolation "three nodes, 200 requests/s to the leader: p99 of reads $alone_read us, of writes $alone_write us"
-  beside "programs that only compute" compute
+  beside "programs that only compute" again_and_again compute
   figure isolation "beside $told, one for each processor: p99 of reads $read_p99 us, of writes $write_p99 us"
-  beside "results of 240 MB" long_result && isolation_figure
-  beside "50 long reads that are left" abandoned && isolation_figure
+  beside "results of 240 MB" again_and_again long_result && isolation_figure
+  beside "50 long reads that are left" again_and_again abandoned && isolation_figure
   open_idle 5000
   beside "5,000 idle connections" && isolation_figure
   close_idle
@@ -113,7 +120,9 @@ row_isolation() {
     "$(verdict "$(peak a) - $before <= 256 * 1024")"
 
   # Last: the nodes are busy with these for seconds after their client has gone.
-  beside "writes of 60 MB" large_write && isolation_figure
+  beside "one write of 60 MB in $load_seconds s" once large_write && isolation_figure
+  figure isolation "a short write waited for it for $(calc "$longest_write / 1000" 0) ms at most"
+  beside "writes of 60 MB" again_and_again large_write && isolation_figure
 
   figure isolation "the leader's longest turn: $(status_of a runtime.longest_turn); the most that one computed: \
 $(status_of a runtime.longest_turn_cpu)"
