@@ -149,7 +149,11 @@ class MembershipDesk {
   std::map<NodeId, TimePoint> doubted_since_;
   std::set<NodeId> lost_;
   JoinCounts joins_;
-  std::map<NodeId, std::uint64_t> counted_;  // the life of each that was counted last; bounded
+  struct Counted {  // the life that did so last
+    std::optional<std::uint64_t> asked;
+    std::optional<std::uint64_t> heeded;  // by this node as the leader
+  };
+  std::map<NodeId, Counted> counted_;  // bounded
   raft::RequestId last_id_ = Proposer::kIdLimit * 2;
   std::uint64_t epoch_ = 0;  // grows when leadership is lost: what waited then is over
   bool was_leader_ = false;

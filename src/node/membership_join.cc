@@ -62,11 +62,11 @@ void MembershipDesk::heed(ClusterId theirs, const wire::JoinAsk& ask, bool may_j
                              " with the data it has: start it with an empty data folder, or "
                              "without -join");
   }
+  count(ask);
   if (!leads()) {
     note_loss(ask);
     return reply_to_join(ask, Answer::redirect);
   }
-  count(ask);
   if (ask.as_member && !is_in(consensus_.core().membership(), ask) && !has_place(ask))
     return tell_standing(ask);
   decide(ask, may_join);
@@ -74,9 +74,9 @@ void MembershipDesk::heed(ClusterId theirs, const wire::JoinAsk& ask, bool may_j
 
 void MembershipDesk::count(const wire::JoinAsk& ask) {
   if (counted_.size() >= kCountedMax) counted_.clear();  // some count twice then
-  const auto [life, is_new] = counted_.try_emplace(ask.member.id, ask.id);
-  if (!is_new && std::exchange(life->second, ask.id) == ask.id) return;
-  ++joins_.asked;
+  Counted& counted = counted_[ask.member.id];
+  if (std::exchange(counted.asked, ask.id) != ask.id) ++joins_.asked;
+  if (!leads() || std::exchange(counted.heeded, ask.id) == ask.id) return;
   const auto* known = consensus_.core().membership().find(ask.member.id);
   if (known != nullptr) ++(known->address == ask.member.address ? joins_.known : joins_.moved);
 }

@@ -146,7 +146,8 @@ struct PeerStatus {
 // Which members answered just now, and after how long.
 using Answered = std::map<NodeId, Duration>;
 
-// Who asked this node, while it led, to be a member; each life of an asker counts once.
+// Who asked this node to be a member; each life of an asker counts once. The kinds of them are
+// counted while it leads.
 struct JoinCounts {
   std::uint64_t asked = 0;  // all
   std::uint64_t known = 0;  // it was one already, under this address
