@@ -1,7 +1,10 @@
 #include "node/freight_receiver.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
+
+#include "base/no_memory.h"
 
 namespace lockstep::node {
 namespace {
@@ -44,7 +47,9 @@ std::vector<FreightReceiver::Portion> FreightReceiver::take(wire::Piece piece) {
 
 void FreightReceiver::load(wire::Piece piece, std::vector<Portion>& complete) {
   const std::uint64_t here = held_bytes_ + piece.bytes.size();
-  if (refuses_ || here > options_.frame_bytes_max || piece.rest > options_.frame_bytes_max - here) {
+  const bool is_too_long =
+      here > options_.frame_bytes_max || piece.rest > options_.frame_bytes_max - here;
+  if (refuses_ || is_too_long || (held_bytes_ > 0 && here + piece.rest != held_.frame_bytes)) {
     refuses_ = true;
     return forget_frame();
   }
@@ -60,8 +65,9 @@ void FreightReceiver::load(wire::Piece piece, std::vector<Portion>& complete) {
   held_.is_last = piece.rest == 0;
   const bool is_portion = options_.portion_pieces > 0 && pieces.size() >= options_.portion_pieces;
   if (!held_.is_last && (!is_portion || here < held_.frame_bytes / 4)) return;
-  if (!held_.front) held_.front = std::make_shared<std::string>();
-  complete.push_back(std::exchange(held_, {.front = held_.front, .pieces = {}}));
+  if (!held_.front) held_.front = std::make_shared<Front>();
+  complete.push_back(
+      std::exchange(held_, {.front = held_.front, .pieces = {}, .frame_bytes = held_.frame_bytes}));
   if (piece.rest == 0) forget_frame();
 }
 
@@ -71,9 +77,16 @@ void FreightReceiver::forget_frame() {
 }
 
 Blob join(FreightReceiver::Portion portion) {
-  std::string& all = *portion.front;
-  all.reserve(portion.frame_bytes);
-  for (const std::string& piece : portion.pieces) all += piece;
+  std::string& all = portion.front->joined;
+  std::vector<std::string>& waiting = portion.front->waiting;
+  std::ranges::move(portion.pieces, std::back_inserter(waiting));
+  const auto reserve = [&] { all.reserve(portion.frame_bytes); };
+  // Nobody waits for memory on a sender's word.
+  if (portion.is_last)
+    reserve();
+  else if (!if_there_is_memory(reserve))
+    return {};
+  for (const std::string& piece : std::exchange(waiting, {})) all += piece;
   return portion.is_last ? Blob(std::move(all)) : Blob();
 }
 

@@ -18,10 +18,15 @@ namespace lockstep::node {
 
 class FreightReceiver {
  public:
+  // What join() has made of the portions so far.
+  struct Front {
+    std::string joined;
+    std::vector<std::string> waiting;  // for the memory of the whole frame
+  };
   // Pieces of a frame, as they came: to be joined where nobody waits for that. The portions of one
   // frame in their order, and one at a time.
   struct Portion {
-    std::shared_ptr<std::string> front;  // what join() has made of the portions before
+    std::shared_ptr<Front> front;
     std::vector<std::string> pieces;
     std::uint64_t frame_bytes = 0;  // as its sender says
     bool is_last = false;
@@ -50,7 +55,7 @@ class FreightReceiver {
   const Options options_;
   std::uint64_t haul_ = 0;
   std::uint64_t arrived_ = 0;
-  bool refuses_ = false;  // a frame of this haul is too long
+  bool refuses_ = false;  // a frame of this haul is too long, or of two lengths
   Portion held_;          // of one that is not complete
   std::uint64_t held_bytes_ = 0;
   std::map<std::uint64_t, wire::Piece> early_;

@@ -133,6 +133,14 @@ TEST_F(FreightTest, a_frame_is_joined_while_it_comes_once_a_quarter_of_it_is_the
   EXPECT_EQ(got.view(), sent);
 }
 
+TEST_F(FreightTest, a_frame_that_changes_its_length_is_dropped) {
+  EXPECT_TRUE(receiver_.take(piece(1, 1, "a")).empty());
+  wire::Piece second = piece(1, 1, "b");
+  second.offset = 1;
+  EXPECT_TRUE(receiver_.take(second).empty());
+  EXPECT_EQ(receiver_.held_bytes(), 0u);
+}
+
 TEST_F(FreightTest, what_gets_nowhere_is_given_up) {
   lost_in_100_ = 100;
   FreightSender sender = make_sender(1);
