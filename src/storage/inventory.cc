@@ -123,10 +123,11 @@ std::uint32_t number_at(const std::string& header, std::size_t at, std::size_t b
 }  // namespace
 
 std::unexpected<Error> foreign_database() {
-  return fail(Errc::refused,
-              "the file db.sqlite is another program's, not the database that the manifest "
-              "names. Nothing was changed: put the right one back; or move this one away, and the "
-              "node takes its data from the others. (POST /db/load loads a file)");
+  return fail(
+      Errc::refused,
+      "the file db.sqlite is another program's, or damaged throughout: not the database "
+      "that the manifest names. Nothing was changed: put the right one back; or move this "
+      "one away, and the node takes its data from the others. (POST /db/load loads a file)");
 }
 
 std::string found_of_ours(const Names& names) {
