@@ -108,6 +108,14 @@ void HttpClients::watch_memory() {
   });
 }
 
+// Streams are no more than there are lanes. They alone may fill what reads always leave, and
+// clients that take what they get would be cut off for the memory of their own reads.
+std::uint64_t HttpClients::may_hold() const {
+  if (!options.memory) return options.held_bytes_max;
+  return std::min(options.held_bytes_max,
+                  options.memory->left_for_connections(streams_ * kStreamBytes));
+}
+
 void HttpClients::make_room() {
   const std::uint64_t room = may_hold();
   if (held_ <= room) return;

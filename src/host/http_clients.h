@@ -72,6 +72,10 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
     held_ += now - before;
     if (options.memory) options.memory->connections_hold(held_);
   }
+  // What is held of an answer that goes out in pieces, about.
+  static constexpr std::uint64_t kStreamBytes = 1u << 20;
+  // One more of those, or one less.
+  void count_stream(bool begins) { begins ? ++streams_ : --streams_; }
   [[nodiscard]] std::uint64_t held() const { return held_; }
   // See api::HandlerOptions::take_memory. Longer requests that are still being sent give way.
   [[nodiscard]] std::shared_ptr<void> take_memory(std::uint64_t bytes);
@@ -112,9 +116,7 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   // The first may be null: it has its turn.
   using Line = std::deque<std::shared_ptr<HttpSession>>;
 
-  [[nodiscard]] std::uint64_t may_hold() const {
-    return options.memory ? options.memory->left_for_connections() : options.held_bytes_max;
-  }
+  [[nodiscard]] std::uint64_t may_hold() const;
   // Nobody who holds less than `least`.
   void shed_to(std::uint64_t bytes, std::uint64_t least);
   void watch_memory();
@@ -130,6 +132,7 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   std::array<List, 6> lists_;
   std::size_t connected_ = 0;
   std::uint64_t held_ = 0;
+  std::uint64_t streams_ = 0;
   bool watching_ = false;
   std::optional<TimePoint> short_since_;  // of memory
   bool reading_stands_ = false;           // for that

@@ -68,6 +68,7 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
 
   // http_session_answer.cc
   void answer(api::Response&& response);
+  void set_streams(bool streams);
   void send_pieces();
   void end_pieces(api::Response rest);
   void reset_at_close(bool on);

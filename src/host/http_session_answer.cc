@@ -11,12 +11,9 @@ namespace lockstep::host {
 namespace asio = boost::asio;
 using boost::system::error_code;
 
-namespace {
-
-// What is held of an answer that goes out in pieces, about.
-constexpr std::uint64_t kStreamBytes = 1u << 20;
-
-}  // namespace
+void HttpSession::set_streams(bool streams) {
+  if (std::exchange(streams_, streams) != streams) clients_->count_stream(streams);
+}
 
 // Pieces of a long answer have come, and the client has taken those before.
 void HttpSession::send_pieces() {
@@ -25,12 +22,13 @@ void HttpSession::send_pieces() {
   const BodyEnd end = http_1_0_ ? BodyEnd::end_of_connection : BodyEnd::last_chunk;
   change(Doing::taking);
   connection_->sent = 0;
-  if (std::exchange(streams_, true)) {
+  if (streams_) {
     connection_->out.set_piece(std::move(load.bytes), end, false);
   } else {
     keep_alive_ = keep_alive_ && !http_1_0_ && !clients_->stopping;
     if (http_1_0_) reset_at_close(true);
-    hold(held_ + kStreamBytes);
+    set_streams(true);
+    hold(held_ + HttpClients::kStreamBytes);
     connection_->out.set_first_piece(
         *load.head, {.keep_alive = keep_alive_, .body_end = end, .date = clients_->date.now()},
         std::move(load.bytes));
@@ -47,7 +45,7 @@ void HttpSession::end_pieces(api::Response rest) {
     return answer(std::move(rest));
   }
   if (rest.is_broken) return close();
-  streams_ = false;
+  set_streams(false);
   change(Doing::taking);
   connection_->sent = 0;
   load.bytes += rest.body;

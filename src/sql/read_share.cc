@@ -8,6 +8,7 @@ namespace lockstep::sql {
 
 ReadShare::~ReadShare() {
   if (taken_ > 0 && budget_ != nullptr) budget_->end_read(taken_);
+  if (overdraws_) budget_->end_overdraft();
 }
 
 bool ReadShare::may_keep(std::uint64_t bytes) {
@@ -17,20 +18,31 @@ bool ReadShare::may_keep(std::uint64_t bytes) {
   // Others may be waiting for it, as this one can.
   if (is_parked() && taken_ <= 2 * (kLightBytes + kStepBytes))
     budget_->end_read(std::exchange(taken_, wanted) - wanted);
+  if (overdraws_ && (taken_ == 0 || !budget_->is_overdrawn())) {
+    overdraws_ = false;
+    budget_->end_overdraft();
+  }
   return true;
 }
 
 bool ReadShare::covers_much(std::uint64_t bytes) {
-  // Reads that all have some, and wait for more, end one after another.
+  // The one that overdraws may wait for a client that takes nothing.
   constexpr int kMomentsMax = 6'000;
   const bool is_little = bytes <= kLightBytes;
   if (!on_trial_ && ((is_little && !is_parked()) || 2 * bytes <= taken_)) return true;
   for (int moments = 0; !on_trial_ && moments < kMomentsMax; ++moments) {
-    if (take(2 * (bytes + kStepBytes))) return true;
-    if (!is_little || !parking_->wait()) break;
+    const std::uint64_t wanted = 2 * (bytes + kStepBytes);
+    if (take(wanted) || (is_little && overdraw(wanted))) return true;
+    if (!is_little || was_short_ || !parking_->wait()) break;
   }
   was_short_ = true;
   return false;
+}
+
+bool ReadShare::overdraw(std::uint64_t bytes) {
+  overdraws_ = overdraws_ || budget_->begin_overdraft();
+  if (overdraws_) budget_->overdraw(bytes - std::exchange(taken_, bytes));
+  return overdraws_;
 }
 
 bool ReadShare::take(std::uint64_t bytes) {

@@ -20,7 +20,8 @@ class ReadShare {
   static constexpr std::uint64_t kLightBytes = 16u << 20;
 
   // A read that is parked (node/read_pool.h) is one of too many to be light up to there. But its
-  // answer has begun, so for so little it waits rather than fails.
+  // answer has begun, so for so little it overdraws, or waits for the one that does, rather than
+  // fails.
   struct Parking {
     SharedWord<bool> is_parked = false;
     // Lets a moment pass. False: it is not to wait.
@@ -49,11 +50,13 @@ class ReadShare {
   [[nodiscard]] bool is_parked() const { return parking_ != nullptr && parking_->is_parked; }
   bool covers_much(std::uint64_t bytes);
   bool take(std::uint64_t bytes);
+  bool overdraw(std::uint64_t bytes);
 
   MemoryBudget* const budget_;
   const bool on_trial_;
   const Parking* const parking_;
   std::uint64_t taken_ = 0;
+  bool overdraws_ = false;
   bool was_short_ = false;
 };
 

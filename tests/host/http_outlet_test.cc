@@ -105,5 +105,25 @@ TEST_F(HttpOutletTest, what_is_made_faster_than_it_is_taken_waits_until_the_clie
   outlet->close();  // whatever was expected above
 }
 
+TEST_F(HttpOutletTest, none_is_cut_for_what_reads_have_of_the_memory) {
+  options_.held_bytes_max = 16u << 20;
+  options_.memory = std::make_shared<sql::MemoryBudget>(options_.held_bytes_max);
+  ASSERT_TRUE(options_.memory->grow_read(0, 12u << 20));
+  hold_ = true;
+  serve();
+  std::vector<std::unique_ptr<TcpClient>> clients;
+  for (std::size_t i = 0; i < 5; ++i) {
+    clients.push_back(std::make_unique<TcpClient>(port_, 4096));
+    clients.back()->send(loop_, "GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+    ASSERT_TRUE(until([&] { return held_.size() > i; }));
+    const auto outlet = held_[i].outlet();
+    outlet->begin({.status = 200, .headers = {}, .body = ""});
+    ASSERT_TRUE(outlet->put(std::string(1u << 20, 'x')));
+  }
+  for (const auto& client : clients)
+    EXPECT_TRUE(until([&] { return client->received().size() > 1u << 20; }));
+  EXPECT_EQ(server_->connections(), 5u);
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -156,9 +156,9 @@ TEST_F(HttpsTest, who_stops_in_the_middle_of_a_handshake_costs_nobody_else_anyth
     if (i % 2 == 0) silent.back()->send(loop_, "\x16\x03\x01");
   }
   for (int i = 0; i < 3; ++i) EXPECT_EQ(ask_once(context), "hello");
-  EXPECT_TRUE(silent.front()->closed());
+  EXPECT_TRUE(until([&] { return silent.front()->closed(); }));
   EXPECT_TRUE(comes_to_log("too many other TLS handshakes are under way"));
-  EXPECT_EQ(server_->connections(), 0u);
+  EXPECT_TRUE(until([&] { return server_->connections() == 0; }));
 }
 
 // Its handshake takes a while, as over a long way, in which somebody else begins many.

@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include <list>
+
 #include "sql/memory_budget.h"
 #include "tests/sql/support.h"
 
@@ -69,14 +71,31 @@ TEST(ReadShare, one_that_is_parked_waits_for_the_budget_and_gives_it_back) {
   EXPECT_TRUE(one.covers(10u << 20));
   EXPECT_EQ(budget.left_for_connections(), 32u << 20);
   parking.is_parked = true;
+  ReadShare overdrawing(&budget, false, &parking), impatient(&budget, false, &parking);
   ASSERT_TRUE(other.covers(10u << 20));
-  EXPECT_FALSE(one.covers(10u << 20));
+  ASSERT_TRUE(overdrawing.covers(10u << 20));
+  EXPECT_FALSE(impatient.covers(10u << 20));
   int moments = 0;
-  parking.wait = [&] { return ++moments < 3 || other.may_keep(100); };
+  parking.wait = [&] { return ++moments < 3 || overdrawing.may_keep(100); };
   EXPECT_TRUE(one.covers(10u << 20));
   EXPECT_EQ(moments, 3);
   EXPECT_FALSE(other.covers(20u << 20));
-  EXPECT_EQ(moments, 3) << "a heavy one does not wait";
+  EXPECT_FALSE(impatient.covers(10u << 20));
+  EXPECT_EQ(moments, 3) << "a heavy one does not wait, nor one that has waited in vain";
+}
+
+TEST(ReadShare, of_parked_ones_that_all_have_some_and_want_more_one_gets_on) {
+  MemoryBudget budget(32u << 20);
+  ReadShare::Parking parking;
+  parking.is_parked = true;
+  std::list<ReadShare> reads;
+  for (int i = 0; i < 4; ++i)
+    ASSERT_TRUE(reads.emplace_back(&budget, false, &parking).covers(2u << 20));
+  ASSERT_FALSE(budget.is_overdrawn());
+  for (; !reads.empty(); reads.pop_front())
+    for (const std::uint64_t bytes : {4u << 20, 8u << 20, 16u << 20})
+      EXPECT_TRUE(reads.front().covers(bytes));
+  EXPECT_EQ(budget.left_for_connections(), 32u << 20);
 }
 
 TEST(MemoryBudget, leaves_connections_what_reads_do_not_have_and_always_a_quarter) {
