@@ -115,6 +115,7 @@ void Joiner::tick() {
       raft::same_but_since(*in_force(), wanted()))
     return ticker_.stop();
   follows_hint_ = false;
+  echoed_ = 0;
   look_at_itself();
   look_for_strangers();
   // What it hears of a leader may be meant for the life before this one; an answer is not.
@@ -283,7 +284,9 @@ void Joiner::on_reply(const Sender& from, const wire::JoinReply& reply) {
     case Answer::taken:
       return;  // Those were told apart above.
     case Answer::confirm:
-      if (!removed_) post_ask(from.address, from.id, !wants_in(), reply.echo);
+      // Once a tick: that may be asked back in turn, and frames that are doubled would multiply.
+      if (!removed_ && std::exchange(echoed_, reply.echo) != reply.echo)
+        post_ask(from.address, from.id, !wants_in(), reply.echo);
       return;
     case Answer::removed:
       return on_removed();

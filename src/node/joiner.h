@@ -114,6 +114,7 @@ class Joiner {
   std::size_t next_address_ = 0;
   std::string leader_hint_;    // asked next
   bool follows_hint_ = false;  // one was, at once, since the last look
+  std::uint64_t echoed_ = 0;   // last, since then
   bool asks_leader_ = false;   // whom it asked last
   std::string refused_because_;
   std::string left_out_because_;  // the others went on without this node

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <vector>
@@ -31,7 +32,7 @@ class FoundingTest : public testing::Test {
       ASSERT_EQ(from, 0u);
       if (const auto* ask = std::get_if<wire::FoundAsk>(&frame->body)) asked_.push_back(ask->id);
       if (const auto* reply = std::get_if<wire::FoundReply>(&frame->body)) reply_ = *reply;
-      joins_ += std::holds_alternative<wire::JoinAsk>(frame->body) ? 1 : 0;
+      if (const auto* ask = std::get_if<wire::JoinAsk>(&frame->body)) joins_.push_back(*ask);
       const auto* message = std::get_if<raft::Message>(&frame->body);
       if (message != nullptr) ++sent_[message->body.index()];
     });
@@ -89,7 +90,7 @@ class FoundingTest : public testing::Test {
   std::vector<std::uint64_t> asked_;
   std::optional<wire::FoundReply> reply_;
   std::map<std::size_t, unsigned> sent_;
-  int joins_ = 0;
+  std::vector<wire::JoinAsk> joins_;
 };
 
 TEST_F(FoundingTest, proposes_once_it_knows_all_and_founds_once_all_propose_the_same) {
@@ -211,9 +212,28 @@ TEST_F(FoundingTest, takes_no_part_in_consensus_before_it_has_founded) {
 TEST_F(FoundingTest, joins_where_a_cluster_is) {
   for (const char* other : {"n2", "n3"}) answer(other, Stage::ready, {});
   answer("n2", Stage::member, kOther);
-  EXPECT_TRUE(until([&] { return joins_ > 0; }));
+  EXPECT_TRUE(until([&] { return !joins_.empty(); }));
   EXPECT_EQ(told().stage, Stage::joining);
   EXPECT_FALSE(has_founded());
+}
+
+// Seed 290000516: a leader that could take nobody in just then asked back each time, and where
+// frames are doubled they became millions.
+TEST_F(FoundingTest, who_joins_gives_an_echo_once_however_often_it_is_asked_for) {
+  answer("n2", Stage::member, kOther);
+  ASSERT_TRUE(until([&] { return !joins_.empty(); }));
+  const auto ask_back = [&] {
+    for (int i = 0; i < 3; ++i)
+      send("n2", wire::JoinReply{.id = joins_[0].id,
+                                 .answer = wire::JoinReply::Answer::confirm,
+                                 .leader_address = {},
+                                 .reason = {},
+                                 .echo = 7});
+    world_->run_for(milliseconds(300));
+    return std::ranges::count(joins_, 7u, &wire::JoinAsk::echo);
+  };
+  EXPECT_EQ(ask_back(), 1);
+  EXPECT_EQ(ask_back(), 2) << "the first may have been lost";
 }
 
 TEST_F(FoundingTest, waits_on_after_a_restart) {
