@@ -5,6 +5,7 @@
 // Names in brackets are the properties of Ongaro's dissertation, figure 3.2.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -26,7 +27,10 @@ class RaftOracle {
   // Somebody was told that the node is removed, who had asked when all up to `asked` was committed.
   void removed(TimePoint now, const NodeId& id, LogIndex asked);
   // The machine lost its disk. What it had acknowledged may still be counted by leaders.
-  void forget(std::size_t number) { seen_[number].lost = seen_[number].durable; }
+  // So may what stood on the disk before that one (seed 290002287).
+  void forget(std::size_t number) {
+    seen_[number].lost = std::max(seen_[number].lost, seen_[number].durable);
+  }
 
   // A machine goes on with members it was given after the quorum was lost: its leader appends them
   // at once.
