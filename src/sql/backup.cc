@@ -21,6 +21,7 @@ BackupEnd write_file(Connection& connection, bool has_rollback_journal, const Pu
   // Begins the transaction's view, too.
   const auto count = connection.value_of("PRAGMA page_count");
   if (!count) return {.code = sqlite3_extended_errcode(connection.handle()), .error = {}};
+  if (!connection.in_transaction()) return {.code = SQLITE_IOERR, .error = {}};  // see is_fatal()
   const auto pages = static_cast<unsigned>(std::stoul(*count));
   const ReadsAhead reads_ahead(connection.handle());
   std::string piece;

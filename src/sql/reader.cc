@@ -13,6 +13,8 @@
 namespace lockstep::sql {
 namespace {
 
+// They would read another state than those before them.
+constexpr char kTransactionEnded[] = "not run: an error before it has ended the transaction";
 // What would hold more bytes than this is an error instead. (What has a stream never does.)
 constexpr std::size_t kReadBytesMax = 256u << 20;
 
@@ -151,8 +153,15 @@ Status ConnectionReader::read_statements(const wire::Command& command, Found& fo
       found.result.statements.push_back(read_error(kReadInterrupted));
       continue;
     }
+    if (command.transaction && !connection_->in_transaction()) {
+      found.result.statements.push_back(read_error(kTransactionEnded));
+      continue;
+    }
     const bool is_backup = command.kind == wire::CommandKind::backup;
     TRY_ASSIGN(StatementResult && one, is_backup ? back_up(text, found) : read_text(text, found));
+    // Without a word, too: see Connection::is_fatal().
+    if (command.transaction && !connection_->in_transaction() && connection_->is_fatal(SQLITE_OK))
+      return std::unexpected(connection_->failure());
     const bool is_over = connection_->budget().spent() || found.share.was_short();
     if (found.asker.trial_steps > 0 && is_over) return not_short();
     if (found.ended) return {};

@@ -118,6 +118,32 @@ TEST_F(Backup, is_of_one_state_while_writes_go_on) {
   }
 }
 
+// SQLite does without them, and says nothing; but it has rolled the transaction back, so that what
+// follows is of no one state (seeds 290000852 and 290002729).
+TEST(ReadInTransaction, fails_where_the_statistics_cannot_be_read) {
+  const auto backup = wire::CommandKind::backup;
+  for (const auto& [text, kind] : {std::pair("wal", backup), std::pair("sql", backup),
+                                   std::pair("SELECT * FROM t", wire::CommandKind::query)}) {
+    Rig rig;
+    rig.run({"CREATE TABLE t(v)", "INSERT INTO t VALUES(1),(2)", "CREATE INDEX ix ON t(v)"});
+    rig.run({"ANALYZE"});
+    rig.disk.flip_bit("db.sqlite-wal", rig.disk.contents("db.sqlite-wal")->rfind("tix2 1"), 0);
+    const auto result = rig.reader->query(command({text}, {.kind = kind, .transaction = true}));
+    ASSERT_FALSE(result) << text;
+    EXPECT_EQ(result.error().code, Errc::corrupt);
+  }
+}
+
+TEST(ReadInTransaction, ends_with_a_statement_that_has_ended_the_transaction) {
+  Rig rig({.limits = {.memory_bytes_max = 8u << 20}});
+  rig.run({"CREATE TABLE t(v)", "INSERT INTO t VALUES(40000000)"});
+  EXPECT_EQ(rig.query({"SELECT nothing", "SELECT v FROM t",
+                       "SELECT length(hex(zeroblob(v))) FROM t", "SELECT v FROM t"},
+                      {.transaction = true}),
+            "?!near \"nothing\": syntax error; v [] 40000000; ?!out of memory; "
+            "?!not run: an error before it has ended the transaction");
+}
+
 TEST_F(Backup, vacuum_leaves_out_unused_pages_and_its_file) {
   fill();
   rig.run({"DELETE FROM t WHERE id > 10"});
