@@ -74,7 +74,7 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   }
   // What is held of an answer that goes out in pieces, about.
   static constexpr std::uint64_t kStreamBytes = 1u << 20;
-  // One more of those, or one less.
+  // One more of those that a lane is still making, or one less.
   void count_stream(bool begins) { begins ? ++streams_ : --streams_; }
   [[nodiscard]] std::uint64_t held() const { return held_; }
   // See api::HandlerOptions::take_memory. Longer requests that are still being sent give way.

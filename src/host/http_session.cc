@@ -52,7 +52,7 @@ HttpSession::HttpSession(std::shared_ptr<HttpClients> clients, int fd, bool v6,
       place_(clients_->enter(*this)) {}
 
 HttpSession::~HttpSession() {
-  set_streams(false);
+  set_fed(false);
   hold(0);
   clients_->leave(place_, doing_);
 }
@@ -78,7 +78,7 @@ void HttpSession::close() {
   }
   if (doing_ == Doing::idle) connection_->stream.take_leave();
   change(Doing::gone);
-  set_streams(false);
+  set_fed(false);
   demand_->end();
   if (outlet_) outlet_->close();
   connection_->stream.close();

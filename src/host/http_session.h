@@ -68,7 +68,7 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
 
   // http_session_answer.cc
   void answer(api::Response&& response);
-  void set_streams(bool streams);
+  void set_fed(bool is_fed);
   void send_pieces();
   void end_pieces(api::Response rest);
   void reset_at_close(bool on);
@@ -83,6 +83,7 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   std::shared_ptr<HttpOutlet> outlet_;   // for the request in work
   std::shared_ptr<HttpRest> body_rest_;  // while its body is still coming
   bool streams_ = false;                 // its answer goes out in pieces
+  bool is_fed_ = false;                  // and a lane is still making them
   std::optional<api::Response> rest_{};  // of that, once it has come
   TimePoint deadline_ = kNever;
   TimePoint asked_at_{};

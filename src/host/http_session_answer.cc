@@ -11,8 +11,8 @@ namespace lockstep::host {
 namespace asio = boost::asio;
 using boost::system::error_code;
 
-void HttpSession::set_streams(bool streams) {
-  if (std::exchange(streams_, streams) != streams) clients_->count_stream(streams);
+void HttpSession::set_fed(bool is_fed) {
+  if (std::exchange(is_fed_, is_fed) != is_fed) clients_->count_stream(is_fed);
 }
 
 // Pieces of a long answer have come, and the client has taken those before.
@@ -27,7 +27,8 @@ void HttpSession::send_pieces() {
   } else {
     keep_alive_ = keep_alive_ && !http_1_0_ && !clients_->stopping;
     if (http_1_0_) reset_at_close(true);
-    set_streams(true);
+    streams_ = true;
+    set_fed(!rest_);
     hold(held_ + HttpClients::kStreamBytes);
     connection_->out.set_first_piece(
         *load.head, {.keep_alive = keep_alive_, .body_end = end, .date = clients_->date.now()},
@@ -45,7 +46,7 @@ void HttpSession::end_pieces(api::Response rest) {
     return answer(std::move(rest));
   }
   if (rest.is_broken) return close();
-  set_streams(false);
+  streams_ = false;
   change(Doing::taking);
   connection_->sent = 0;
   load.bytes += rest.body;
@@ -64,6 +65,7 @@ void HttpSession::reset_at_close(bool on) {
 void HttpSession::answer(api::Response&& response) {
   if (doing_ == Doing::gone) return;
   end_body();
+  set_fed(false);
   if (outlet_ && outlet_->has_begun()) {
     if (doing_ == Doing::waiting) return end_pieces(std::move(response));
     rest_ = std::move(response);

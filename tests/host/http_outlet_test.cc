@@ -125,5 +125,25 @@ TEST_F(HttpOutletTest, none_is_cut_for_what_reads_have_of_the_memory) {
   EXPECT_EQ(server_->connections(), 5u);
 }
 
+TEST_F(HttpOutletTest, but_those_that_are_made_and_not_taken_are) {
+  options_.held_bytes_max = 16u << 20;
+  options_.memory = std::make_shared<sql::MemoryBudget>(options_.held_bytes_max);
+  ASSERT_TRUE(options_.memory->grow_read(0, 12u << 20));
+  hold_ = true;
+  serve();
+  std::vector<std::unique_ptr<TcpClient>> clients;
+  for (std::size_t i = 0; i < 8; ++i) {
+    clients.push_back(std::make_unique<TcpClient>(port_, 4096));
+    clients.back()->send(loop_, "GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+    ASSERT_TRUE(until([&] { return held_.size() > i; }));
+    const auto outlet = held_[i].outlet();
+    outlet->begin({.status = 200, .headers = {}, .body = ""});
+    ASSERT_TRUE(outlet->put(std::string(8u << 20, 'x')));  // more than the kernel takes
+    run_for(loop_, milliseconds(20));
+    held_[i].answer({.status = 200, .headers = {}, .body = "rest"});
+  }
+  EXPECT_TRUE(until([&] { return server_->connections() <= 5; }));
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::host
