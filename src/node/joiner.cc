@@ -284,7 +284,7 @@ void Joiner::on_reply(const Sender& from, const wire::JoinReply& reply) {
     case Answer::taken:
       return;  // Those were told apart above.
     case Answer::confirm:
-      // Once a tick: that may be asked back in turn, and frames that are doubled would multiply.
+      // Each once a tick: it may be asked back in turn, and frames that are doubled would multiply.
       if (!removed_ && std::exchange(echoed_, reply.echo) != reply.echo)
         post_ask(from.address, from.id, !wants_in(), reply.echo);
       return;

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "sql/dump.h"
 #include "sql/file_header.h"
+#include "sql/meter.h"
 
 namespace lockstep::sql {
 namespace {
@@ -22,6 +23,7 @@ BackupEnd write_file(Connection& connection, bool has_rollback_journal, const Pu
   const auto count = connection.value_of("PRAGMA page_count");
   if (!count) return {.code = sqlite3_extended_errcode(connection.handle()), .error = {}};
   if (!connection.in_transaction()) return {.code = SQLITE_IOERR, .error = {}};  // see is_fatal()
+  if (count->empty()) return {.code = SQLITE_NOMEM, .error = {}};
   const auto pages = static_cast<unsigned>(std::stoul(*count));
   const ReadsAhead reads_ahead(connection.handle());
   std::string piece;
@@ -45,7 +47,12 @@ struct WritesScope {
   ~WritesScope() { set("PRAGMA query_only=1"); }
   WritesScope(const WritesScope&) = delete;
   WritesScope& operator=(const WritesScope&) = delete;
-  void set(const char* sql) const { CHECK(connection.exec(sql)); }
+  void set(const char* sql) const {
+    // Not the read's, so that memory which the machine refuses is waited for.
+    Meter nobodys;
+    const MeterScope scope(nobodys);
+    CHECK(connection.exec(sql));
+  }
   Connection& connection;
 };
 
