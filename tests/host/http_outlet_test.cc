@@ -105,42 +105,41 @@ TEST_F(HttpOutletTest, what_is_made_faster_than_it_is_taken_waits_until_the_clie
   outlet->close();  // whatever was expected above
 }
 
-TEST_F(HttpOutletTest, none_is_cut_for_what_reads_have_of_the_memory) {
-  options_.held_bytes_max = 16u << 20;
-  options_.memory = std::make_shared<sql::MemoryBudget>(options_.held_bytes_max);
-  ASSERT_TRUE(options_.memory->grow_read(0, 12u << 20));
-  hold_ = true;
-  serve();
-  std::vector<std::unique_ptr<TcpClient>> clients;
-  for (std::size_t i = 0; i < 5; ++i) {
-    clients.push_back(std::make_unique<TcpClient>(port_, 4096));
-    clients.back()->send(loop_, "GET / HTTP/1.1\r\nHost: a\r\n\r\n");
-    ASSERT_TRUE(until([&] { return held_.size() > i; }));
-    const auto outlet = held_[i].outlet();
-    outlet->begin({.status = 200, .headers = {}, .body = ""});
-    ASSERT_TRUE(outlet->put(std::string(1u << 20, 'x')));
+// Reads have all that they may: three quarters of 16 MiB.
+class StreamsBesideReads : public HttpServerTest {
+ protected:
+  StreamsBesideReads() {
+    options_.held_bytes_max = 16u << 20;
+    options_.memory = std::make_shared<sql::MemoryBudget>(options_.held_bytes_max);
+    EXPECT_TRUE(options_.memory->grow_read(0, 12u << 20));
+    hold_ = true;
+    serve();
   }
-  for (const auto& client : clients)
+  // One more client, whose answer begins with so much.
+  void begin_stream(std::size_t bytes) {
+    clients_.push_back(std::make_unique<TcpClient>(port_, 4096));
+    clients_.back()->send(loop_, "GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+    ASSERT_TRUE(until([&] { return held_.size() == clients_.size(); }));
+    const auto outlet = held_.back().outlet();
+    outlet->begin({.status = 200, .headers = {}, .body = ""});
+    ASSERT_TRUE(outlet->put(std::string(bytes, 'x')));
+  }
+
+  std::vector<std::unique_ptr<TcpClient>> clients_;
+};
+
+TEST_F(StreamsBesideReads, are_not_cut_while_they_are_made) {
+  for (int i = 0; i < 5; ++i) begin_stream(1u << 20);
+  for (const auto& client : clients_)
     EXPECT_TRUE(until([&] { return client->received().size() > 1u << 20; }));
   EXPECT_EQ(server_->connections(), 5u);
 }
 
-TEST_F(HttpOutletTest, but_those_that_are_made_and_not_taken_are) {
-  options_.held_bytes_max = 16u << 20;
-  options_.memory = std::make_shared<sql::MemoryBudget>(options_.held_bytes_max);
-  ASSERT_TRUE(options_.memory->grow_read(0, 12u << 20));
-  hold_ = true;
-  serve();
-  std::vector<std::unique_ptr<TcpClient>> clients;
-  for (std::size_t i = 0; i < 8; ++i) {
-    clients.push_back(std::make_unique<TcpClient>(port_, 4096));
-    clients.back()->send(loop_, "GET / HTTP/1.1\r\nHost: a\r\n\r\n");
-    ASSERT_TRUE(until([&] { return held_.size() > i; }));
-    const auto outlet = held_[i].outlet();
-    outlet->begin({.status = 200, .headers = {}, .body = ""});
-    ASSERT_TRUE(outlet->put(std::string(8u << 20, 'x')));  // more than the kernel takes
+TEST_F(StreamsBesideReads, are_cut_once_they_are_made_and_not_taken) {
+  for (int i = 0; i < 8; ++i) {
+    begin_stream(8u << 20);  // more than the kernel takes
     run_for(loop_, milliseconds(20));
-    held_[i].answer({.status = 200, .headers = {}, .body = "rest"});
+    held_.back().answer({.status = 200, .headers = {}, .body = "rest"});
   }
   EXPECT_TRUE(until([&] { return server_->connections() <= 5; }));
 }
