@@ -6,11 +6,12 @@
 
 # paced KIND: short requests at a steady rate, which they are late against when the node dawdles. As
 # if from another machine: where that is allowed, their client waits for no processor.
+pace=(--rate 200 --connections 16)
 paced() (
   local options=(--work write)
   [[ $1 == write ]] || options=(--work read --level none)
   chrt --fifo --pid 1 "$BASHPID" 2>/dev/null || true
-  bench a "${options[@]}" --rate 200 --connections 16 --seconds "$load_seconds"
+  bench a "${options[@]}" "${pace[@]}" --seconds "$load_seconds"
 )
 again_and_again() { while :; do "$@"; done; }
 once() { sleep 1 && "$@"; }
@@ -122,6 +123,13 @@ row_isolation() {
   # Last: the nodes are busy with these for seconds after their client has gone.
   beside "one write of 60 MB in $load_seconds s" once large_write && isolation_figure
   figure isolation "a short write waited for it for $(calc "$longest_write / 1000" 0) ms at most"
+  # What a stall costs the one request that meets it is in no p99 of such a client.
+  (
+    pace=(--connections 1)
+    beside nobody
+    alone_read=$read_p99 alone_write=$write_p99
+    beside "the same, for a client that asks when it has its answer" once large_write && isolation_figure
+  )
   beside "writes of 60 MB" again_and_again large_write && isolation_figure
 
   figure isolation "the leader's longest turn: $(status_of a runtime.longest_turn); the most that one computed: \

@@ -96,6 +96,11 @@ void read_dump(std::string_view text, Answer& answer) {
   answer.outcome = check::Outcome::ok;
 }
 
+bool says(const Answer& answer, std::string_view error) {
+  return std::ranges::any_of(answer.results,
+                             [&](const StatementAnswer& each) { return each.error == error; });
+}
+
 bool is_dump(const api::Response& response) {
   return std::ranges::any_of(response.headers, [](const auto& header) {
     return header.first == "Content-Type" && header.second == "application/sql";
@@ -147,19 +152,19 @@ std::vector<std::string> results_in(const std::string& body) {
 
 void take_lack_of_room_for_failure(Answer& answer) {
   constexpr std::string_view kFull = "database or disk is full";
-  const bool lacked = answer.first_error.starts_with(kFull) ||
-                      std::ranges::any_of(answer.results, [&](const StatementAnswer& statement) {
-                        return statement.error == kFull;
-                      });
+  const bool lacked = answer.first_error.starts_with(kFull) || says(answer, kFull);
   if (lacked && answer.outcome == check::Outcome::ok && excluded("writes that had no room"))
     answer.outcome = check::Outcome::fail;
 }
 
 void take_interruption_for_failure(Answer& answer) {
-  const bool ended = std::ranges::any_of(answer.results, [](const StatementAnswer& statement) {
-    return statement.error == sql::kReadInterrupted;
-  });
-  if (ended && excluded("reads that were ended for the write-ahead file"))
+  if (says(answer, sql::kReadInterrupted) &&
+      excluded("reads that were ended for the write-ahead file"))
+    answer.outcome = check::Outcome::fail;
+}
+
+void take_lack_of_memory_for_failure(Answer& answer) {
+  if (says(answer, sql::kNoShare) && excluded("reads that got no memory"))
     answer.outcome = check::Outcome::fail;
 }
 

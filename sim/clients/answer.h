@@ -47,6 +47,9 @@ void take_lack_of_room_for_failure(Answer& answer);
 // nothing.
 void take_interruption_for_failure(Answer& answer);
 
+// In a world where memory is scarce, likewise of a read that got none.
+void take_lack_of_memory_for_failure(Answer& answer);
+
 // The node that was asked, if it answered from its own state; "" if the answer came from another
 // one (a SELECT that does not prepare here passes for a write and is forwarded).
 std::string answering_node(const Exchange& exchange, const std::string& asked);

@@ -158,6 +158,7 @@ void Client::answered(Call call, const Exchange& exchange) {
   if (world_.swarm().draws(Fault::full_disk)) take_lack_of_room_for_failure(answer);
   if (world_.swarm().node.wal_bytes_max < node::NodeOptions().wal_bytes_max)
     take_interruption_for_failure(answer);
+  if (world_.swarm().scarcity) take_lack_of_memory_for_failure(answer);
   // What is refused now may have been carried out when it was sent before.
   if (call.may_have_happened && answer.outcome == check::Outcome::fail)
     answer.outcome = check::Outcome::info;

@@ -126,6 +126,10 @@ class Handle final : public env::File {
     }
     return file_->read(offset, into);
   }
+  Result<std::size_t> read_afresh(std::uint64_t offset, std::span<char> into) override {
+    if (!is_void()) file_->forget_strays(offset, into.size());
+    return read(offset, into);
+  }
   Status write(std::uint64_t offset, std::string_view bytes) override {
     disk_->begin_slowly();
     if (is_void()) return dead_disk();
@@ -208,6 +212,10 @@ Status SimDisk::sync_dir() {
   state_->begin_slowly();
   if (!state_->begin()) return dead_disk();
   if (state_->folder_fails(Refusal::sync_dir, "sync_dir failed")) return folder_error();
+  if (state_->is_full_for(Refusal::full_sync_dir)) {
+    state_->tell("sync_dir failed", "", 0);
+    return folder_error();
+  }
   state_->tell("sync_dir", "", 0);
   for (const auto& operation : state_->folder_pending) carry_out(operation, state_->durable_folder);
   state_->folder_pending.clear();
@@ -258,7 +266,8 @@ bool SimDisk::lose_power(Loss loss) {
   state_->end_process();
   bool any = !state_->folder_pending.empty();
   state_->lose_folder(loss);
-  for (const auto& [name, file] : state_->folder) any = file->lose(loss, state_->rng) || any;
+  for (const auto& [name, file] : state_->folder)
+    any = file->lose(loss, state_->rng, state_->garbling) || any;
   return any;
 }
 
@@ -271,9 +280,15 @@ void SimDisk::fail_writes(unsigned count) {
 void SimDisk::set_capacity(std::uint64_t bytes) {
   state_->capacity = bytes;
 }
-void SimDisk::set_full(bool full, bool in_place) {
+void SimDisk::garble_overwrites(bool garbles) {
+  state_->garbling.is_on = garbles;
+}
+std::uint64_t SimDisk::garbled() const {
+  return state_->garbling.sectors;
+}
+void SimDisk::set_full(bool full, RefusalSet also) {
   state_->full = full;
-  state_->in_place = in_place;
+  state_->full_for = also;
 }
 void SimDisk::fail_folder(std::optional<Refusal> call) {
   state_->failing_call = call;

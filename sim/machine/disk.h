@@ -12,6 +12,7 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,7 +31,8 @@ enum class Refusal : std::uint8_t {
   read,  // a block that it cannot give
   full_overwrite,
   full_create,
-  full_rename,  // no room where none was needed so far
+  full_rename,
+  full_sync_dir,  // no room where none was needed so far
   rename,
   sync_dir,
   list,  // the folder fails
@@ -38,6 +40,35 @@ enum class Refusal : std::uint8_t {
 };
 inline constexpr std::size_t kRefusals = static_cast<std::size_t>(Refusal::count_);
 using Refusals = std::array<std::uint64_t, kRefusals>;
+
+class RefusalSet {
+ public:
+  constexpr RefusalSet() = default;
+  constexpr RefusalSet(std::initializer_list<Refusal> all) {
+    for (const Refusal each : all) add(each);
+  }
+  constexpr void add(Refusal what) { bits_ |= 1u << static_cast<unsigned>(what); }
+  [[nodiscard]] constexpr bool has(Refusal what) const {
+    return (bits_ >> static_cast<unsigned>(what) & 1) != 0;
+  }
+
+ private:
+  unsigned bits_ = 0;
+};
+// Where no block is ever overwritten (btrfs, ZFS).
+inline constexpr RefusalSet kCopyOnWrite = {Refusal::full_overwrite, Refusal::full_create,
+                                            Refusal::full_rename};
+
+inline constexpr std::array<const char*, kRefusals> kRefusalNames = {
+    "unreadable block",
+    "overwrite without room",
+    "new file without room",
+    "rename without room",
+    "sync of the folder without room",
+    "rename failed",
+    "sync of the folder failed",
+    "listing failed",
+};
 
 class SimDisk final : public env::Disk {
  public:
@@ -74,6 +105,10 @@ class SimDisk final : public env::Disk {
   // The machine loses power: as kill_process(), and pending operations are lost as `loss` says.
   // False: there were none.
   bool lose_power(Loss loss);
+  // Whether a write that is torn may leave neither the old bytes nor the new ones; at first it may.
+  void garble_overwrites(bool garbles);
+  // Sectors that it has left so.
+  [[nodiscard]] std::uint64_t garbled() const;
 
   // The next `count` syncs fail with Errc::io after losing (or, by draw, keeping) the pending
   // operations of that file; a later sync succeeds whatever was lost, as Linux may (faults.md 1.2).
@@ -84,9 +119,9 @@ class SimDisk final : public env::Disk {
   // What would grow a file beyond that fails with Errc::no_space.
   static constexpr std::uint64_t kUnbounded = std::uint64_t{1} << 40;
   void set_capacity(std::uint64_t bytes);
-  // While true, operations that grow a file fail with Errc::no_space. `in_place`: all writes, new
-  // files and renames do, as where no block is ever overwritten (btrfs, ZFS).
-  void set_full(bool full, bool in_place = false);
+  // While true, operations that grow a file fail with Errc::no_space, and `also` those; a
+  // sync of the folder with Errc::io, as any sync that fails.
+  void set_full(bool full, RefusalSet also = {});
   // The next such call (rename, sync_dir or list) fails with Errc::io and changes nothing; nullopt:
   // none does.
   void fail_folder(std::optional<Refusal> call);

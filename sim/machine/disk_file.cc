@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/machine/excluded.h"
 
 namespace lockstep::sim {
 namespace {
@@ -179,6 +180,13 @@ void FileImage::back_to_durable() {
   }
 }
 
+void FileImage::forget_strays(std::uint64_t offset, std::uint64_t bytes) {
+  auto stray = stray_.lower_bound(offset / kBlock);
+  for (; stray != stray_.end() && stray->first * kBlock < offset + bytes;
+       stray = stray_.erase(stray))
+    slots_[stray->first] = {std::move(stray->second), Copy::same};
+}
+
 void FileImage::sync_badly(Rng& rng) {
   switch (rng.below(3)) {
     case 0:
@@ -211,7 +219,8 @@ void FileImage::replay(const Operation& operation, std::uint64_t from, std::uint
     put_bytes(from, std::string_view(operation.bytes).substr(from - operation.offset, length));
 }
 
-void FileImage::replay_torn(const Operation& operation, std::uint64_t sector, Rng& rng) {
+void FileImage::replay_torn(const Operation& operation, std::uint64_t sector, Rng& rng,
+                            Garbling& garbling) {
   const std::uint64_t how = rng.below(4);
   if (how == 0) return;
   if (how == 1 || operation.truncate) {
@@ -228,8 +237,10 @@ void FileImage::replay_torn(const Operation& operation, std::uint64_t sector, Rn
     if (next <= size_) {
       if (luck < 8) {
         replay(operation, at, next - at);
-      } else if (luck == 8 && at >= size_before) {
-        // The size is there, the data is not: some file systems show what the block held before.
+      } else if (at >= size_before ? luck == 8 : luck < 11 && garbling.is_on) {
+        // The size is there, the data is not: some file systems show what the block held before. Or
+        // the power went in the middle of a sector.
+        if (at < size_before && excluded("garbage beside what was written")) ++garbling.sectors;
         std::string garbage(next - at, '\0');
         for (char& c : garbage) c = static_cast<char>(rng.next());
         put_bytes(at, garbage);
@@ -239,7 +250,7 @@ void FileImage::replay_torn(const Operation& operation, std::uint64_t sector, Rn
   }
 }
 
-bool FileImage::lose(Loss loss, Rng& rng) {
+bool FileImage::lose(Loss loss, Rng& rng, Garbling& garbling) {
   const auto operations = std::exchange(pending_, {});
   back_to_durable();
   const std::uint64_t prefix = loss == Loss::prefix ? rng.below(operations.size() + 1) : 0;
@@ -255,10 +266,10 @@ bool FileImage::lose(Loss loss, Rng& rng) {
         if (rng.chance(1, 2)) replay(operation, operation.offset, operation.length);
         break;
       case Loss::torn_512:
-        replay_torn(operation, 512, rng);
+        replay_torn(operation, 512, rng, garbling);
         break;
       case Loss::torn_4096:
-        replay_torn(operation, 4096, rng);
+        replay_torn(operation, 4096, rng, garbling);
         break;
     }
   }

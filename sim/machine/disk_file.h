@@ -19,6 +19,12 @@
 
 namespace lockstep::sim {
 
+// See SimDisk::garble_overwrites().
+struct Garbling {
+  bool is_on = true;
+  std::uint64_t sectors = 0;
+};
+
 class FileImage {
  public:
   explicit FileImage(std::string name) : name_(std::move(name)) {}
@@ -45,7 +51,9 @@ class FileImage {
   void sync_badly(Rng& rng);
   // Power loss: keeps of the pending operations what `loss` draws, and makes the result durable.
   // False: there were none.
-  bool lose(Loss loss, Rng& rng);
+  bool lose(Loss loss, Rng& rng, Garbling& garbling);
+  // The cache forgets what it takes for written there: what a failed sync has lost is gone.
+  void forget_strays(std::uint64_t offset, std::uint64_t bytes);
   // Precondition: the byte exists now.
   void flip_bit(std::uint64_t offset, unsigned bit);
   // The block of `to` holds what stands in that of `from`. False: it did, or one is no whole block.
@@ -95,7 +103,7 @@ class FileImage {
   void remember(Operation operation, std::string_view bytes);
   void back_to_durable();
   void replay(const Operation& operation, std::uint64_t from, std::uint64_t length);
-  void replay_torn(const Operation& operation, std::uint64_t sector, Rng& rng);
+  void replay_torn(const Operation& operation, std::uint64_t sector, Rng& rng, Garbling& garbling);
 
   std::string name_;
   std::uint64_t size_ = 0;

@@ -38,8 +38,9 @@ struct SimDisk::State {
   void refuse(Refusal what) { ++refusals[static_cast<std::size_t>(what)]; }
   // No room for a name, or for other bytes where some stand.
   bool is_full_for(Refusal what) {
-    if (full && in_place) refuse(what);
-    return full && in_place;
+    const bool refuses = full && full_for.has(what);
+    if (refuses) refuse(what);
+    return refuses;
   }
   bool folder_fails(Refusal call, std::string_view op) {
     if (failing_call != call) return false;
@@ -70,7 +71,8 @@ struct SimDisk::State {
   unsigned failing_writes = 0;
   bool full = false;
   bool tampered_with = false;
-  bool in_place = false;
+  RefusalSet full_for;
+  Garbling garbling;
   std::optional<Refusal> failing_call;
   Refusals refusals{};
   std::uint64_t capacity = kUnbounded;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/machine/outlet.h"
 #include "storage/log_format.h"
 
 namespace lockstep::sim {
@@ -24,6 +25,12 @@ std::string with_rest_of_batch(const SimDisk& disk, std::string_view file, std::
   const std::string all = disk.contents(file).value_or("");
   const std::size_t end = std::min(all.size(), offset + written.size());
   return bytes + all.substr(end, at + storage::batch_bytes(*batch) - written.size());
+}
+
+bool is_whole_batch(std::string_view bytes) {
+  const auto batch = storage::decode_batch_header(bytes);
+  return batch && storage::batch_bytes(*batch) <= bytes.size() &&
+         storage::body_is_intact(*batch, bytes);
 }
 
 // A node's own messages: part of the trace, as text only. The scrubber says nothing but what it
@@ -55,6 +62,7 @@ Machine::Machine(EventQueue& queue, Trace& trace, SimNetwork& network, MachineHo
       disk_rng_(rng.derive("disk speed")),
       disk_(rng.derive("disk")),
       clock_(queue, options_.clock),
+      scarcity_(queue, trace, rng.derive("scarcity"), options_.scarcity),
       disk_speed_(options_.disk_speed) {
   watch_disk();
 }
@@ -77,6 +85,11 @@ void Machine::watch_disk() {
     if (op == "write" && offset > 0 && file.starts_with("sums-")) trace_.count(Sign::later_sums);
     if (op == "write" && file.find("log-") != std::string_view::npos)
       host_.log_written(*this, with_rest_of_batch(disk_, file, offset, bytes));
+    if ((op == "write failed" || op == "no room") && file.starts_with("log-")) {
+      // The part that came may be all but the zeros behind it.
+      const std::string there = with_rest_of_batch(disk_, file, offset, bytes);
+      if (is_whole_batch(there)) host_.log_written(*this, there);
+    }
     if (op == "sync failed" || op == "sync_dir failed" || op == "rename failed" ||
         op == "list failed") {
       trace_.count(Sign::failed_sync);
@@ -112,6 +125,7 @@ std::unique_ptr<Machine::Process> Machine::new_process() {
   process->turns = std::make_unique<SimTurns>(queue_, clock_, process->gate, rng.derive("turns"),
                                               options_.turns);
   SimLanes::Options lanes = options_.lanes;
+  scarcity_.govern(lanes);
   lanes.take_disk_time = [this] { return take_disk_time(); };
   lanes.died = [this] { return check_disk_death(); };
   process->lanes =
@@ -150,6 +164,7 @@ Status Machine::start_node() {
   const env::Env env{clock_, *p.turns, *p.lanes, disk_, *p.peers, *p.log};
   auto options = node_template_(starts_);
   options.was_member = was_member_;
+  scarcity_.govern(options);
   auto opened = node::Node::open(env, std::move(options));
   take_disk_time();
   if (!opened) return std::unexpected(std::move(opened).error());
@@ -159,9 +174,7 @@ Status Machine::start_node() {
     queue.name = options_.name + " " + std::to_string(starts_);
     write_queue_ = std::make_shared<api::WriteQueue>(std::move(queue));
   }
-  p.handler = std::make_unique<api::Handler>(
-      *p.node, clock_,
-      api::HandlerOptions{.version = "sim",
+  api::HandlerOptions api{.version = "sim",
                           .http_adv_addr = options_.name + ":4001",
                           .http_allow_origin = "",
                           .host_status = {},
@@ -170,7 +183,9 @@ Status Machine::start_node() {
                           .staged_piece_bytes = options_.staged_piece_bytes,
                           .queue = write_queue_,
                           .turns = p.turns.get(),
-                          .sqlite = {"sim", 0, "", "", "", {}}});
+                          .sqlite = {"sim", 0, "", "", "", {}}};
+  scarcity_.govern(api);
+  p.handler = std::make_unique<api::Handler>(*p.node, clock_, std::move(api));
   p.gate->at(queue_.now(), Wake::turn, [this] {
     Process& started = *process_;
     started.node->start(
@@ -237,7 +252,9 @@ bool Machine::check_disk_death() {
 }
 
 void Machine::lose_power(Loss loss) {
+  const std::uint64_t garbled = disk_.garbled();
   if (disk_.lose_power(loss)) trace_.count(Sign::lost_write);
+  if (disk_.garbled() > garbled) trace_.count(Sign::garbled_sector);
 }
 
 void Machine::crash(Crash crash) {
@@ -274,6 +291,7 @@ void Machine::destroy_process() {
   process_->node.reset();
   process_->repair.reset();
   process_.reset();
+  scarcity_.process_ended();
 }
 
 void Machine::crash_in_job(std::uint64_t operations, Crash crash) {
@@ -301,53 +319,10 @@ void Machine::receive(std::string frame) {
   });
 }
 
-namespace {
-
-// The way of a long answer to a client that takes all of it at once; or, if it has the header
-// "x-stalls" and jobs can pause, nothing until it leaves; with "x-dawdles", a piece now and then.
-class SimOutlet final : public api::Outlet {
- public:
-  SimOutlet(const api::Request& request, std::weak_ptr<Gate> gate) : gate_(std::move(gate)) {
-    for (const auto& [name, value] : request.headers) {
-      if (name == "x-stalls") stalled_ = request.demand;
-      if (name == "x-dawdles") dawdles_ = true;
-    }
-  }
-  void begin(api::Response head) override { begun_ = std::move(head); }
-  bool put(std::string piece) override {
-    while (is_stalled() && Fiber::pause(milliseconds(10))) {
-    }
-    if (dawdles_) (void)Fiber::pause(milliseconds(15));
-    begun_->body += piece;
-    return stalled_ == nullptr;
-  }
-  void close() override { closed_ = true; }
-  // What the client has got in the end, with the rest.
-  api::Response complete(api::Response rest) {
-    rest.is_broken = rest.is_broken && begun_;
-    if (!begun_) return rest;
-    begun_->body += rest.body;
-    begun_->is_broken = rest.is_broken;
-    return std::move(*begun_);
-  }
-
- private:
-  [[nodiscard]] bool is_stalled() const {
-    return stalled_ && !stalled_->has_ended() && !closed_ && gate_.lock()->alive();
-  }
-
-  std::weak_ptr<Gate> gate_;
-  std::shared_ptr<sql::Demand> stalled_;
-  bool dawdles_ = false;
-  bool closed_ = false;
-  std::optional<api::Response> begun_;
-};
-
-}  // namespace
-
 bool Machine::handle(api::Request request, api::Responder::Sink answer) {
   if (!running()) return false;
-  const auto outlet = std::make_shared<SimOutlet>(request, process_->gate);
+  const auto outlet =
+      std::make_shared<SimOutlet>(request, process_->gate, scarcity_.request_arrives());
   auto sink = [gate = process_->gate, outlet,
                answer = std::move(answer)](api::Response response) mutable {
     if (gate->alive()) answer(outlet->complete(std::move(response)));

@@ -21,6 +21,7 @@
 #include "sim/machine/gate.h"
 #include "sim/machine/lanes.h"
 #include "sim/machine/network.h"
+#include "sim/machine/scarcity.h"
 #include "sim/machine/trace.h"
 #include "sim/machine/turns.h"
 
@@ -74,6 +75,7 @@ class Machine {
     std::size_t answer_piece_bytes = 256u << 10;
     std::size_t staged_piece_bytes = 1u << 20;
     api::WriteQueue::Options write_queue = {};
+    Scarcity::Options scarcity = {};
     Loss death_loss = Loss::all;  // what a disk that dies in a job loses, if it is a power loss
   };
   // What is needed to start a process.
@@ -118,6 +120,7 @@ class Machine {
     return *process_->node;
   }
   [[nodiscard]] SimDisk& disk() { return disk_; }
+  [[nodiscard]] Scarcity& scarcity() { return scarcity_; }
   [[nodiscard]] const SimClock& clock() const { return clock_; }
 
   // A frame arrived; lost if no process runs.
@@ -168,6 +171,7 @@ class Machine {
   Rng disk_rng_;
   SimDisk disk_;
   SimClock clock_;
+  Scarcity scarcity_;
   DiskSpeed disk_speed_;
   Duration disk_time_{};
   Crash death_;  // how a disk that dies in a job ends the process

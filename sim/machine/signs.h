@@ -49,6 +49,8 @@ enum class Sign : std::uint8_t {
   lost_request,     // or its answer
   late_request,     //
   refused_request,  // nobody listened
+  garbled_sector,   // a power loss left neither the old bytes nor the new ones
+  scarce_memory,    // a request came while others held all that is meant for clients
   count_
 };
 inline constexpr std::size_t kSigns = static_cast<std::size_t>(Sign::count_);
@@ -96,6 +98,8 @@ inline constexpr std::array<const char*, kSigns> kSignNames = {
     "request or answer lost",
     "request late",
     "request refused",
+    "garbage in an overwritten sector",
+    "request without memory",
 };
 
 }  // namespace lockstep::sim

@@ -8,11 +8,6 @@
 namespace lockstep::sim {
 namespace {
 
-constexpr std::array<const char*, kRefusals> kRefusalNames = {
-    "unreadable block", "overwrite without room",    "new file without room", "rename without room",
-    "rename failed",    "sync of the folder failed", "listing failed",
-};
-
 // A disk has to fill up between the making of a file and its renaming: once in some 500 seeds.
 constexpr auto kRareRefusal = static_cast<std::size_t>(Refusal::full_rename);
 // Two of five machines have to be damaged at once: seeds 160022001..160023000 have no such run.

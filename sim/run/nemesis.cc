@@ -161,10 +161,10 @@ void Nemesis::strike(Fault fault) {
       return bend_clock(fault, draw_machine());
     case Fault::failed_sync: {
       const std::size_t machine = draw_machine();
-      if (world_.swarm().folder_fails && folder_calls_.chance(1, 2)) {
-        constexpr std::array kCalls = {Refusal::rename, Refusal::sync_dir, Refusal::list};
-        return world_.fail_folder(machine, kCalls[folder_calls_.below(kCalls.size())]);
-      }
+      constexpr std::array kCalls = {Refusal::rename, Refusal::sync_dir, Refusal::list};
+      const Refusal call = kCalls[folder_calls_.below(kCalls.size())];
+      if (world_.swarm().refusals.has(call) && folder_calls_.chance(1, 2))
+        return world_.fail_folder(machine, call);
       return world_.fail_syncs(machine, static_cast<unsigned>(rng_.between(1, 2)));
     }
     case Fault::failed_write: {

@@ -110,7 +110,8 @@ void Nemesis::react_to_log_writes() {
 // vote, a checkpoint or an installation.
 void Nemesis::react_to_syncs() {
   world_.on_sync = [this](std::size_t machine, std::string_view file) {
-    const bool ends_checkpoint = file == "db.sqlite" && world_.swarm().full_in_place;
+    const bool ends_checkpoint =
+        file == "db.sqlite" && world_.swarm().refusals.has(Refusal::full_overwrite);
     // For a moment only: it is tried again before anything else has changed.
     if (ends_checkpoint && wants(Fault::full_disk) && reactions_.chance(1, 40)) {
       count(Fault::full_disk);

@@ -112,16 +112,16 @@ bool may_vanish(const RotPlace& place) {
 }
 
 // True: something else stands there now, every bit of which somebody has written.
-bool displace(SimDisk& disk, const RotPlace& place, const std::vector<RotPlace>& places,
-              Trace& trace, Rng& rng) {
-  if (rng.chance(1, 3)) {
+bool displace(const Swarm& swarm, SimDisk& disk, const RotPlace& place,
+              const std::vector<RotPlace>& places, Trace& trace, Rng& rng) {
+  if (swarm.misplaces_writes && (!swarm.loses_writes || rng.chance(1, 3))) {
     const RotPlace& other = places[rng.below(places.size())];
     if (other.file != place.file || !disk.misplace(place.file, other.offset, place.offset))
       return false;
     trace.count(Sign::misplaced_write);
     return true;
   }
-  if (!may_vanish(place) || !disk.lose_write(place.file)) return false;
+  if (!swarm.loses_writes || !may_vanish(place) || !disk.lose_write(place.file)) return false;
   trace.count(Sign::vanished_write);
   return true;
 }
@@ -152,9 +152,10 @@ bool World::rot(std::size_t number, Rng& rng) {
   const std::uint64_t offset = place.offset + within;
   const auto bit = static_cast<unsigned>(rng.below(8));
   const bool slot = place.file == "vote" || place.file == "manifest";
-  if (swarm_.unreadable_blocks && rng.chance(1, 2))
+  if (swarm_.refusals.has(Refusal::read) && rng.chance(1, 2))
     machine.disk().spoil(place.file, offset);
-  else if (slot || !rng.chance(1, 2) || !displace(machine.disk(), place, places, trace_, rng))
+  else if (slot || !rng.chance(1, 2) ||
+           !displace(swarm_, machine.disk(), place, places, trace_, rng))
     machine.disk().flip_bit(place.file, offset, bit);
   if (slot)
     trace_.count(in_use ? Sign::rotten_slot_in_use : Sign::rotten_slot);

@@ -1,8 +1,6 @@
 #include "sim/world/swarm.h"
 #include "sim/machine/excluded.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <initializer_list>
 #include <iterator>
@@ -11,54 +9,6 @@
 namespace lockstep::sim {
 namespace {
 
-constexpr std::array<const char*, kFaults> kFaultNames = {
-    "kill",
-    "power loss",
-    "power loss everywhere",
-    "death in a job",
-    "restart storm",
-    "pause",
-    "pause of the leader",
-    "isolated leader",
-    "isolated node",
-    "split",
-    "one-way cut",
-    "clogged link",
-    "slow disk",
-    "clock jump",
-    "clock drift",
-    "wall clock jump",
-    "failed sync",
-    "crash after vote",
-    "crash after ack",
-    "crash in append",
-    "crash of a new leader",
-    "change of members",
-    "bit rot",
-    "lost disk",
-    "full disk",
-    "hung disk",
-    "new address",
-    "new addresses everywhere",
-    "handover",
-    "snapshot",
-    "another cluster's frames",
-    "recovery by a file",
-    "lost disk of a founder",
-    "crash of a new member",
-    "pause in a read round",
-    "snapshot during an image transfer",
-    "failed write",
-    "disk that goes back",
-    "slow opening",
-    "address of another cluster",
-    "stalled lane",
-};
-constexpr std::array<const char*, kActs> kActNames = {
-    "write",       "cas",          "read",          "read many", "increment",
-    "transfer",    "read bank",    "insert random", "evolve",    "transaction",
-    "any request", "queued write", "order",
-};
 // How often a fault is taken when it is switched on; rare ones stop the whole cluster.
 constexpr std::array<unsigned, kFaults> kFaultWeights = {
     8, 8,  3, 8, 4, 5, 8, 12, 5, 6, 6, 6, 4, 4, 3, 2, 4, 10, 10, 10, 6,
@@ -126,6 +76,18 @@ void draw_faults(Rng rng, Swarm& swarm) {
   if (swarm.nodes < 3 && excluded("another cluster's frames to one that founded alone")) trades = 0;
   if (recovery > 0 && excluded("recoveries beside moves")) moves = all_move = trades = 0;
   swarm.drift_ppm_max = pick<std::int64_t>(rng, {0, 100, 50'000});
+}
+
+void draw_variants(Rng rng, Swarm& swarm) {
+  for (std::size_t i = 0; i < kRefusals; ++i) {
+    const auto what = static_cast<Refusal>(i);
+    if (rng.chance(1, fault_of(what) == Fault::full_disk ? 3 : 2)) swarm.refusals.add(what);
+  }
+  swarm.loses_writes = rng.chance(2, 3);
+  swarm.misplaces_writes = rng.chance(2, 3);
+  swarm.garbles_overwrites = rng.chance(1, 2);
+  swarm.steady_power = swarm.draws(Fault::bit_rot) && rng.chance(1, 4);
+  if (swarm.nodes == 5 && rng.chance(1, 2)) swarm.damaged_max = 2;
 }
 
 void draw_network(Rng rng, Swarm& swarm) {
@@ -219,6 +181,16 @@ void draw_clients(Rng rng, Swarm& swarm) {
   for (unsigned& level : swarm.levels) level *= pick(rng, {1u, 1u, 1u, 4u});
 }
 
+// With what it takes to park a read: jobs that pause, and answers in many pieces.
+void draw_scarcity(Rng rng, Swarm& swarm) {
+  if (!rng.chance(1, 10) || !swarm.any_fault()) return;
+  const auto step = pick<std::uint64_t>(rng, {50, 500, 5'000});
+  swarm.scarcity = {.step_bytes = step, .light_bytes = step * pick(rng, {1u, 16u, 1'000u})};
+  swarm.lanes.pauses_per_1k = std::max(swarm.lanes.pauses_per_1k, 1u);
+  swarm.node.database.part_bytes = swarm.node.database.whole_bytes = 1;
+  swarm.answer_piece_bytes = 1;
+}
+
 // Three chunks of page sums (sql/sums_chunk.h), of which the middle one rests while the others
 // change.
 void draw_ballast(Rng rng, Swarm& swarm) {
@@ -233,12 +205,9 @@ void draw_ballast(Rng rng, Swarm& swarm) {
 
 }  // namespace
 
-const char* fault_name(Fault fault) {
-  return kFaultNames[static_cast<std::size_t>(fault)];
-}
-
-const char* act_name(Act act) {
-  return kActNames[static_cast<std::size_t>(act)];
+Fault fault_of(Refusal variant) {
+  if (variant == Refusal::read) return Fault::bit_rot;
+  return variant <= Refusal::full_sync_dir ? Fault::full_disk : Fault::failed_sync;
 }
 
 bool Swarm::any_fault() const {
@@ -278,12 +247,7 @@ Swarm draw_swarm(Rng rng) {
   Rng loads = rng.derive("loads");
   swarm.loads = loads.chance(1, 4);
   swarm.staged_piece_bytes = pick<std::size_t>(loads, {3'000, 10'000, 40'000});
-  Rng variants = rng.derive("variants of disk faults");
-  swarm.unreadable_blocks = variants.chance(1, 2);
-  swarm.full_in_place = variants.chance(1, 3);
-  swarm.folder_fails = variants.chance(1, 2);
-  swarm.steady_power = swarm.draws(Fault::bit_rot) && variants.chance(1, 4);
-  if (swarm.nodes == 5 && variants.chance(1, 2)) swarm.damaged_max = 2;
+  draw_variants(rng.derive("variants of disk faults"), swarm);
   draw_network(rng.derive("network"), swarm);
   draw_machine(rng.derive("machine"), swarm);
   draw_node(rng.derive("node"), swarm);
@@ -324,48 +288,9 @@ Swarm draw_swarm(Rng rng) {
     swarm.node.raft.first_term_jump_max = 1u << 16;
   if (Rng scrub = rng.derive("scrub"); scrub.chance(1, 3))
     swarm.node.scrub_interval = draw_between(scrub, seconds(10), seconds(40));
+  draw_scarcity(rng.derive("scarcity"), swarm);
   draw_ballast(rng.derive("ballast"), swarm);
   return swarm;
-}
-
-std::string describe(const Swarm& swarm) {
-  const auto ms = [](Duration d) { return d / microseconds(1) / 1000.0; };
-  std::string faults;
-  for (std::size_t i = 0; i < kFaults; ++i) {
-    if (swarm.faults[i] == 0) continue;
-    faults += faults.empty() ? "" : ", ";
-    faults += kFaultNames[i];
-    const auto fault = static_cast<Fault>(i);
-    if (fault == Fault::bit_rot && swarm.unreadable_blocks) faults += " and unreadable blocks";
-    if (fault == Fault::bit_rot && swarm.steady_power) faults += " at steady power";
-    const bool damages = fault == Fault::bit_rot || fault == Fault::lost_disk;
-    if (damages && swarm.damaged_max > 1) faults += " of two";
-    if (fault == Fault::full_disk && swarm.full_in_place) faults += " that overwrites nothing";
-    if (fault == Fault::failed_sync && swarm.folder_fails) faults += " or folder";
-  }
-  const node::NodeOptions& node = swarm.node;
-  return fmt::format(
-      "nodes {}{}{}, clients {}, keys {}, faults for {} s{}\n"
-      "network {} to {} ms, lost {}, doubled {}, stragglers {} of 10000, {}{}\n"
-      "disk sync up to {} ms, jobs pause {} times in 1000 for up to {} ms, election after {} ms, "
-      "heartbeat {} ms\n"
-      "message {} B, segment {} B, batch {} entries {} B, durable point {} entries, checkpoint {} "
-      "B, log keeps {}\n"
-      "faults every {} ms for up to {} ms: {}",
-      swarm.nodes, swarm.learner ? " and a learner" : "",
-      swarm.expect ? " that expect each other" : "", swarm.clients, swarm.keys,
-      swarm.safety / seconds(1), swarm.faults_from_start ? ", from the start" : "",
-      ms(swarm.network.delay_min), ms(swarm.network.delay_max), swarm.network.loss_per_10k,
-      swarm.network.double_per_10k, swarm.network.straggler_per_10k,
-      swarm.network.in_order ? "in order" : "any order",
-      swarm.network.bytes_per_second_max == 0
-          ? ""
-          : fmt::format(", from {} B/s", swarm.network.bytes_per_second_min),
-      ms(swarm.disk_speed.sync_max), swarm.lanes.pauses_per_1k, ms(swarm.lanes.pause_max),
-      ms(node.raft.election_timeout), ms(node.raft.heartbeat_interval), node.raft.message_bytes_max,
-      node.log.segment_bytes, node.batch_entries_max, node.batch_bytes_max,
-      node.durable_point_entries, node.checkpoint_wal_bytes, node.log_keep_entries,
-      ms(swarm.fault_interval), ms(swarm.fault_length_max), faults.empty() ? "none" : faults);
 }
 
 }  // namespace lockstep::sim

@@ -63,6 +63,8 @@ enum class Fault : std::uint8_t {
 };
 inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::count_);
 const char* fault_name(Fault fault);
+// That it comes with.
+Fault fault_of(Refusal variant);
 
 enum class Act : std::uint8_t {
   write,
@@ -101,11 +103,13 @@ struct Swarm {
   [[nodiscard]] bool draws(Fault fault) const {
     return faults[static_cast<std::size_t>(fault)] > 0;
   }
-  // Variants of faults that are drawn: rot makes blocks unreadable, too; a full disk has no room
-  // for what it overwrites either; not a file's sync fails, but the folder.
-  bool unreadable_blocks = false;
-  bool full_in_place = false;
-  bool folder_fails = false;
+  // Variants of faults that are drawn, each on a switch of its own. Rot makes blocks unreadable,
+  // too; a full disk has no room for what does not grow; not a file's sync fails, but the folder.
+  RefusalSet refusals;
+  // Rot is a write that never came, or that went to the wrong place.
+  bool loses_writes = true;
+  bool misplaces_writes = true;
+  bool garbles_overwrites = true;  // at a power loss
   // A power loss is a mere kill. Then vote and manifest may rot while they are in use, too.
   bool steady_power = false;
   // So many machines may be damaged at a time.
@@ -136,6 +140,7 @@ struct Swarm {
   SimNetwork::Options network;
   DiskSpeed disk_speed;
   SimLanes::Options lanes;
+  Scarcity::Options scarcity;
   node::NodeOptions node;  // identity and seeds are filled in per start
 
   [[nodiscard]] std::size_t machines() const { return nodes + (learner ? 1 : 0); }

@@ -60,7 +60,7 @@ void World::fail_writes(std::size_t number, unsigned count) {
 }
 
 void World::set_full(std::size_t number, bool full) {
-  machines_[number]->disk().set_full(full, swarm_.full_in_place);
+  machines_[number]->disk().set_full(full, swarm_.refusals);
 }
 
 void World::fail_folder(std::size_t number, Refusal call) {
@@ -199,6 +199,7 @@ void World::heal() {
     end_hanging(i);
     machine.disk().fail_folder(std::nullopt);
     machine.set_disk_speed(swarm_.disk_speed);
+    machine.scarcity().allow(false);
     ++lives_[i].pauses;
     machine.resume();
     if (moved_ && excluded("lists of old addresses")) crash(i, {}, milliseconds(1));
@@ -212,6 +213,7 @@ void World::heal() {
 void World::relapse() {
   network_.set_options(swarm_.network);
   clients_->set_options(client_options());
+  for (const auto& machine : machines_) machine->scarcity().allow(true);
   queue_.cancel(restoring_members_);
 }
 

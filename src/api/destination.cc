@@ -16,10 +16,14 @@ Destination parse(std::string_view text) {
 
 }  // namespace
 
+std::shared_ptr<const Destination> destination_of(std::string_view target) {
+  return std::make_shared<const Destination>(parse(target));
+}
+
 std::shared_ptr<const Destination> Destinations::of(std::string_view target) {
   for (const Known& known : known_)
     if (known.destination && known.target == target) return known.destination;
-  auto found = std::make_shared<const Destination>(parse(target));
+  auto found = destination_of(target);
   // With a statement or an index in it there is another one each time.
   const bool comes_again = found->params && !found->params->q && found->params->min_index == 0;
   if (comes_again && target.size() <= kKnownBytesMax) {

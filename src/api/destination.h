@@ -18,10 +18,13 @@ struct Destination {
   Result<Params> params;         // Errc::invalid with the text of a 400 answer
 };
 
+// Of "path?query", as on a request line. Never null. Any lane.
+std::shared_ptr<const Destination> destination_of(std::string_view target);
+
 // Turns only.
 class Destinations {
  public:
-  // Of "path?query", as on a request line. Never null.
+  // As destination_of().
   std::shared_ptr<const Destination> of(std::string_view target);
 
  private:

@@ -84,15 +84,14 @@ void judge(Context& context, const Route& route, ExchangePtr exchange) {
 // command made of it, and what that takes once it is decoded. Short ones are served in any case; so
 // are the batches of a queue or a file, which their senders keep few, and whose order matters.
 void admit(Context& context, const Route& route, ExchangePtr exchange) {
-  constexpr std::size_t kCountedFrom = 4u << 10;
-  if (!context.options.take_memory || exchange->request.body.size() < kCountedFrom ||
-      route.serve == &serve_queue)
+  if (!context.options.take_memory ||
+      exchange->request.body.size() < context.options.counted_from || route.serve == &serve_queue)
     return enter(context, route, std::move(exchange));
   with_body(
       context, std::move(exchange),
       [](const std::string& body) { return 2 * body.size() + JsonWeight().of(body); },
       [&context, &route](ExchangePtr asked, std::uint64_t bytes) {
-        asked->memory = context.options.take_memory(bytes);
+        asked->memory = context.options.take_memory(bytes, MemoryFor::request);
         if (asked->memory) return enter(context, route, std::move(asked));
         asked->responder.answer(text_response(
             503, "server busy: the leader has no " + std::to_string((bytes >> 20) + 1) +
@@ -134,8 +133,8 @@ void judge_forwarded(Context& context, const Route& route, ExchangePtr exchange)
               }));
 }
 
-void serve(Context& context, Request&& request, Responder&& given, bool forwarded) {
-  auto destination = context.destinations.of(request.target);
+void serve_at(Context& context, std::shared_ptr<const Destination>&& destination, Request&& request,
+              Responder&& given, bool forwarded) {
   const auto& [route, params] = *destination;
   // The node that passed it on adds its own headers.
   Responder responder =
@@ -156,6 +155,20 @@ void serve(Context& context, Request&& request, Responder&& given, bool forwarde
   if (context.options.access != nullptr) return judge(context, *route, std::move(exchange));
   note_client(context.options.audit, *route, exchange->request, true);
   enter(context, *route, std::move(exchange));
+}
+
+void serve(Context& context, Request&& request, Responder&& given, bool forwarded) {
+  if (request.target.size() < kLongBody)
+    return serve_at(context, context.destinations.of(request.target), std::move(request),
+                    std::move(given), forwarded);
+  const auto target = std::make_shared<std::string>(std::move(request.target));
+  work_then(
+      context, true, [target] { return destination_of(*target); },
+      [&context, target, request = std::move(request), given = std::move(given),
+       forwarded](std::shared_ptr<const Destination> destination) mutable {
+        request.target = std::move(*target);
+        serve_at(context, std::move(destination), std::move(request), std::move(given), forwarded);
+      });
 }
 
 wire::ForwardReply reply_of(std::uint64_t id, Response response) {

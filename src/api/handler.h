@@ -104,6 +104,8 @@ class Responder {
   std::shared_ptr<Outlet> outlet_;
 };
 
+enum class MemoryFor { request, answer };
+
 struct HandlerOptions {
   std::string version;            // X-Rqlite-Version
   std::string http_adv_addr;      // "host:port", for X-Rqlite-Served-By
@@ -122,9 +124,11 @@ struct HandlerOptions {
   // Hears what clients of this node do that matters later; outlives the handler. Null: nobody does.
   Audit* audit = nullptr;
   // Takes so many bytes of the memory that is meant for clients, for a request that another node
-  // has passed on, until what it returns is destroyed; null if they do not fit. Turns. Without it
-  // everything does.
-  std::function<std::shared_ptr<void>(std::uint64_t bytes)> take_memory = {};
+  // has passed on or for an answer that is held whole, until what it returns is destroyed; null if
+  // they do not fit. Turns. Without it everything does.
+  std::function<std::shared_ptr<void>(std::uint64_t bytes, MemoryFor what)> take_memory = {};
+  // A request with a shorter body takes none.
+  std::size_t counted_from = 4u << 10;
   // A long answer goes out in pieces of about this size.
   std::size_t piece_bytes = 256u << 10;
   // A file to load that is longer than this, or comes in parts, becomes pieces of this length, each

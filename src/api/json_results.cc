@@ -10,17 +10,6 @@ namespace {
 // A longer value is written in pieces of this length, which divides by three.
 constexpr std::size_t kPieceBytes = 48u << 10;
 
-// An array of the strings text(0), text(1), ...
-template <class Text>
-void append_strings(std::string& out, std::size_t count, Text text) {
-  out += '[';
-  for (std::size_t i = 0; i < count; ++i) {
-    if (i > 0) out += ',';
-    append_json_string(out, text(i));
-  }
-  out += ']';
-}
-
 std::string_view shown_type(const sql::Rows& rows, std::size_t column) {
   const std::string_view declared = rows.columns[column].type;
   const bool infer = declared.empty() && column < rows.cells.size();
@@ -108,15 +97,28 @@ Status ResultsWriter::fail_table(const sql::SqlError& error, bool goes_on) {
 }
 
 Status ResultsWriter::append_table(const sql::Rows& rows, Duration time, bool goes_on) {
-  if (!table_) begin_table(rows);
-  Status done = append_rows(rows);
+  Status done = table_ ? Status() : begin_table(rows);
+  if (done) done = append_rows(rows);
   if (!done && done.error().code == Errc::refused)
     return fail_table({.text = std::move(done).error().text, .rows_wanted = true}, goes_on);
   if (done && !goes_on) end_table(time);
   return done;
 }
 
-void ResultsWriter::begin_table(const sql::Rows& rows) {
+// An array of the strings text(0), text(1), ..., one for each column.
+template <class Text>
+Status ResultsWriter::append_strings(Member name, Text text) {
+  member(name) += '[';
+  for (std::size_t i = 0; i < table_->width; ++i) {
+    if (i > 0) out_ += ',';
+    append_json_string(out_, text(i));
+    TRY(drain_if_long());
+  }
+  out_ += ']';
+  return {};
+}
+
+Status ResultsWriter::begin_table(const sql::Rows& rows) {
   OpenTable& table = table_.emplace();
   table.width = rows.columns.size();
   table.classes.reserve(table.width);
@@ -128,11 +130,11 @@ void ResultsWriter::begin_table(const sql::Rows& rows) {
   }
   if (options_.associative) {
     for (std::size_t i = 0; i < table.width; ++i) table.by_name[shown_name(rows, i)] = i;
-    append_types_by_name(rows);
-  } else if (table.width > 0) {
-    append_strings(member("columns"), table.width, [&](auto i) { return shown_name(rows, i); });
-    append_strings(member("types"), table.width, [&](auto i) { return shown_type(rows, i); });
+    return append_types_by_name(rows);
   }
+  if (table.width == 0) return {};
+  TRY(append_strings("columns", [&](auto i) { return shown_name(rows, i); }));
+  return append_strings("types", [&](auto i) { return shown_type(rows, i); });
 }
 
 std::string ResultsWriter::shown_name(const sql::Rows& rows, std::size_t column) const {
@@ -141,18 +143,21 @@ std::string ResultsWriter::shown_name(const sql::Rows& rows, std::size_t column)
   return shown.table + "." + shown.name;
 }
 
-void ResultsWriter::append_types_by_name(const sql::Rows& rows) {
+Status ResultsWriter::append_types_by_name(const sql::Rows& rows) {
   if (table_->width > 0) {
-    member("types") += '{';
+    member("types");
+    char before = '{';
     for (const auto& [name, i] : table_->by_name) {
-      if (out_.back() != '{') out_ += ',';
+      out_ += std::exchange(before, ',');
       append_json_string(out_, name);
       out_ += ':';
       append_json_string(out_, shown_type(rows, i));
+      TRY(drain_if_long());
     }
     out_ += '}';
   }
   member("rows") += '[';
+  return {};
 }
 
 Status ResultsWriter::append_rows(const sql::Rows& rows) {

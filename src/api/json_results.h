@@ -67,9 +67,11 @@ class ResultsWriter {
 
   Status append_one(const sql::StatementResult& result, Duration time, bool goes_on);
   Status append_table(const sql::Rows& rows, Duration time, bool goes_on);
-  void begin_table(const sql::Rows& rows);
+  Status begin_table(const sql::Rows& rows);
+  template <class Text>
+  Status append_strings(Member name, Text text);
   [[nodiscard]] std::string shown_name(const sql::Rows& rows, std::size_t column) const;
-  void append_types_by_name(const sql::Rows& rows);
+  Status append_types_by_name(const sql::Rows& rows);
   Status append_rows(const sql::Rows& rows);
   Status append_row(const sql::Rows& rows, std::size_t first_cell);
   Status append_value(const sql::Cell& cell, ColumnClass column);

@@ -66,7 +66,7 @@ void answer_without_rows(Exchange& exchange, Aside& aside, Error why) {
 // Nothing: there is no room. Few bytes are not counted, and neither is anything without a budget.
 std::optional<std::shared_ptr<void>> room_for(const Context& context, std::uint64_t bytes) {
   if (bytes < kCountedFrom || !context.options.take_memory) return nullptr;
-  auto memory = context.options.take_memory(bytes);
+  auto memory = context.options.take_memory(bytes, MemoryFor::answer);
   return memory ? std::optional(std::move(memory)) : std::nullopt;
 }
 

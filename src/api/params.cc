@@ -108,7 +108,8 @@ std::string lower_case(std::string_view text) {
 }
 
 // "a, b" as two names; what is empty is none.
-std::vector<std::string> names_in(std::string_view list) {
+Result<std::vector<std::string>> names_in(std::string_view list) {
+  if (std::ranges::count(list, ',') >= 1'000) return fail(Errc::invalid, "more than 1000 tables");
   std::vector<std::string> names;
   while (!list.empty()) {
     const std::size_t comma = std::min(list.find(','), list.size());
@@ -193,7 +194,7 @@ Result<Params> parse_params(std::string_view raw_query) {
   params.index = number_of(values["index"]);
   params.min_index = number_of(values["min_index"]).value_or(0);
   params.format = lower_case(values["fmt"]);
-  params.tables = names_in(values["tables"]);
+  TRY_ASSIGN(params.tables, names_in(values["tables"]));
   params.key = values["key"];
   params.version = values["ver"];
   return result;

@@ -79,6 +79,7 @@ void serve_sql(Context& context, ExchangePtr exchange) {
   for (const wire::Statement& each : command->statements)
     if (!each.sql.empty()) texts.emplace_back(each.sql);
   std::string command_bytes = compiling(texts);
+  node::ReadTerms terms{.demand = exchange->request.demand};
   context.node.read(
       node::ReadLevel::none, std::move(command_bytes), kCompileWait,
       context.life.guard([exchange = std::move(exchange),
@@ -90,7 +91,8 @@ void serve_sql(Context& context, ExchangePtr exchange) {
           entries.push_back(entry(*exchange, rng, texts[i], *answer, i));
         exchange->responder.answer(
             json_page(*exchange, JsonObject().raw("results", json_array(entries)).print()));
-      }));
+      }),
+      std::move(terms));
 }
 
 }  // namespace lockstep::api

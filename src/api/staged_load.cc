@@ -143,7 +143,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
 
   // In order. An answer may come inside the call.
   void send() {
-    while (!pausing_ && done_ && (has_begun_ || under_way_ == 0)) {
+    while (!pausing_ && done_ && under_way_ < window_) {
       const auto next = std::ranges::find(pieces_, Piece::State::waits, &Piece::state);
       if (next == pieces_.end()) return;
       next->state = Piece::State::sent;
@@ -168,7 +168,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
           {Errc::refused, "the file was given up: the log heard nothing of it for long"});
     if (answer && !is_missing) {
       moved_ = context_.clock.now();
-      has_begun_ = true;
+      window_ = was_refused_ ? std::min(window_ + 1, kPiecesMax) : kPiecesMax;
       piece->state = Piece::State::taken;
       while (!pieces_.empty() && pieces_.front().state == Piece::State::taken) pieces_.pop_front();
       if (!pausing_) return go_on();
@@ -183,6 +183,9 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   void pause() {
     later(kPause, [](StagedLoad& self) {
       self.pausing_ = false;
+      // Where there is room for few, later ones would take it from the first again and again.
+      self.was_refused_ = true;
+      self.window_ = 1;
       for (Piece& piece : self.pieces_)
         if (piece.state == Piece::State::sent) piece.state = Piece::State::waits;
       self.go_on();
@@ -245,7 +248,8 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   std::uint64_t bytes_ = 0;         // of all pieces so far
   std::uint64_t hash_ = 0;
   std::size_t under_way_ = 0;
-  bool has_begun_ = false;  // a piece was taken
+  std::size_t window_ = 1;    // so many may be under way
+  bool was_refused_ = false;  // a piece, or its answer was lost
   bool reading_ = false;
   bool packing_ = false;
   bool pausing_ = false;  // something went wrong: nothing is sent until all are answered

@@ -229,11 +229,13 @@ void classify(Context& context, ExchangePtr exchange, node::ReadLevel level, std
   if (is_logged && !exchange->read_at) {
     return read_or_write(context, std::move(exchange), level, std::move(command), false);
   }
-  context.node.classify(
-      std::move(command), context.life.guard([&context, exchange = std::move(exchange), level](
-                                                 std::string text, bool read_only) mutable {
-        read_or_write(context, std::move(exchange), level, std::move(text), read_only);
-      }));
+  auto demand = exchange->request.demand;
+  auto done = [&context, exchange = std::move(exchange), level](std::string text,
+                                                                Result<bool> read_only) mutable {
+    if (!read_only) return exchange->responder.answer(text_response(503, read_only.error().text));
+    read_or_write(context, std::move(exchange), level, std::move(text), *read_only);
+  };
+  context.node.classify(std::move(command), std::move(demand), context.life.guard(std::move(done)));
 }
 
 void request(Context& context, ExchangePtr exchange, Result<std::string>&& command) {
@@ -292,11 +294,17 @@ void execute_dump(Context& context, ExchangePtr exchange) {
 }
 
 void serve_query(Context& context, ExchangePtr exchange) {
-  const Params& params = exchange->params;
   if (exchange->request.method == "GET") {
-    auto command =
-        single_statement(params.q.value_or(""), parse_options(*exchange, wire::CommandKind::query));
-    return query(context, std::move(exchange), std::move(command));
+    const bool is_long = exchange->request.target.size() >= kLongBody;
+    auto parse = [destination = exchange->destination,
+                  options = parse_options(*exchange, wire::CommandKind::query)] {
+      const auto& text = destination->params->q;
+      return single_statement(text ? *text : std::string_view(), options);
+    };
+    return work_then(context, is_long, std::move(parse),
+                     [&context, asked = std::move(exchange)](std::string command) mutable {
+                       query(context, std::move(asked), std::move(command));
+                     });
   }
   const bool plain_text = is_plain_text(exchange->request);
   read_command(context, std::move(exchange), wire::CommandKind::query, plain_text,

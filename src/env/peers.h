@@ -4,6 +4,7 @@
 #pragma once
 
 #include <string>
+#include <utility>
 
 namespace lockstep::env {
 
@@ -13,6 +14,11 @@ class Peers {
   // Turns only. Never blocks; the queue to each address is bounded in bytes, and what does not fit
   // is dropped. `address` is "host:port" of the other node's Raft listener.
   virtual void send(const std::string& address, std::string frame) = 0;
+  // Likewise, to an address that is not known for a member's. Anybody may have a node answer to any
+  // number of those, which must cost members nothing.
+  virtual void send_to_stranger(const std::string& address, std::string frame) {
+    send(address, std::move(frame));
+  }
 };
 
 }  // namespace lockstep::env

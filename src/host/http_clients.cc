@@ -99,7 +99,10 @@ void HttpClients::watch_memory() {
       if (std::exchange(self->reading_stands_, false)) self->next_to_read();
       return;
     }
-    self->shed_to(self->held_ / 2, kWorthWhileBytes);
+    const std::uint64_t half = self->held_ / 2;
+    while (self->held_ > half &&
+           (self->turn_one_away(kWorthWhileBytes) || self->cut_one(kWorthWhileBytes, false))) {
+    }
     const TimePoint long_ago = self->loop.now() - kTimeForMemory;
     if (*self->short_since_ <= long_ago)
       for (const auto& session : self->all({Doing::waiting}))
@@ -116,45 +119,65 @@ std::uint64_t HttpClients::may_hold() const {
                   options.memory->left_for_connections(streams_ * kStreamBytes));
 }
 
-void HttpClients::make_room() {
-  const std::uint64_t room = may_hold();
-  if (held_ <= room) return;
+// Whether a request that holds so many bytes, of `all`, may go on. Half as many again are SQLite's
+// when it is applied, and an eighth is left to the answers of others. One that is nearly alone may
+// take all: it would be refused for ever.
+bool HttpClients::admits(std::uint64_t request, std::uint64_t all) const {
+  std::uint64_t room = options.held_bytes_max;
+  if (options.memory)
+    room = std::min(room, options.memory->left_for_requests(streams_ * kStreamBytes));
+  return all + request / 2 <= room - room / 8 || (all <= room && all - request <= room / 8);
+}
+
+std::uint64_t HttpClients::least_to_shed() const {
   const std::size_t could_go = list(Doing::sending).size() + list(Doing::taking).size();
-  shed_to(room, could_go * kShortBytes <= room / 16 ? kShortBytes : 0);
+  return could_go * kShortBytes <= may_hold() / 16 ? kShortBytes : 0;
 }
 
-void HttpClients::shed_to(std::uint64_t bytes, std::uint64_t least) {
-  while (held_ > bytes) {
-    if (HttpSession* const asking = longest(Doing::sending);
-        asking != nullptr && asking->held() >= least) {
-      asking->turn_away();
-    } else if (HttpSession* const taking = longest(Doing::taking);
-               taking != nullptr && taking->held() > least) {
-      // Not one that was just turned away, and is yet to be told.
-      taking->close();
-    } else {
-      return;
-    }
+void HttpClients::make_room() {
+  const std::uint64_t least = least_to_shed();
+  while (held_ > may_hold() && (turn_one_away(least) || cut_one(least, true))) {
   }
 }
 
-std::shared_ptr<void> HttpClients::take_memory(std::uint64_t bytes) {
-  while (held_ + bytes > may_hold()) {
-    HttpSession* const asking = longest(Doing::sending);
-    if (asking == nullptr || asking->held() <= bytes) return nullptr;
-    asking->turn_away();
+void HttpClients::make_room_for(const HttpSession& asking) {
+  const std::uint64_t least = least_to_shed();
+  while (asking.held() >= kShortBytes && !admits(asking.held(), held_) && turn_one_away(least)) {
   }
+  make_room();
+}
+
+bool HttpClients::turn_one_away(std::uint64_t least) {
+  const List& sending = list(Doing::sending);
+  const auto longest = std::ranges::max_element(sending, {}, &HttpSession::held);
+  if (longest == sending.end() || (*longest)->held() < least) return false;
+  (*longest)->turn_away();
+  return true;
+}
+
+bool HttpClients::cut_one(std::uint64_t least, bool spares_streams) {
+  const auto held = [spares_streams](const HttpSession* session) {
+    return spares_streams && session->is_fed() ? 0 : session->held();
+  };
+  const List& taking = list(Doing::taking);
+  const auto longest = std::ranges::max_element(taking, {}, held);
+  // Not one that was just turned away, and is yet to be told.
+  if (longest == taking.end() || held(*longest) <= least) return false;
+  (*longest)->close();
+  return true;
+}
+
+std::shared_ptr<void> HttpClients::take_memory(std::uint64_t bytes, api::MemoryFor what) {
+  const auto fits = [&] {
+    return what == api::MemoryFor::request ? admits(bytes, held_ + bytes)
+                                           : held_ + bytes <= may_hold();
+  };
+  while (!fits())
+    if (!turn_one_away(bytes + 1)) return nullptr;
   hold(0, bytes);
   return {static_cast<void*>(this), [weak = weak_from_this(), bytes](void*) {
             if (const auto self = weak.lock()) self->hold(bytes, 0);
           }};
-}
-
-HttpSession* HttpClients::longest(Doing doing) {
-  const List& sessions = list(doing);
-  if (sessions.empty()) return nullptr;
-  return *std::ranges::max_element(sessions, {},
-                                   [](const HttpSession* session) { return session->held(); });
 }
 
 HttpSession* HttpClients::dispensable() {

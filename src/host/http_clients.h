@@ -78,15 +78,18 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   void count_stream(bool begins) { begins ? ++streams_ : --streams_; }
   [[nodiscard]] std::uint64_t held() const { return held_; }
   // See api::HandlerOptions::take_memory. Longer requests that are still being sent give way.
-  [[nodiscard]] std::shared_ptr<void> take_memory(std::uint64_t bytes);
+  [[nodiscard]] std::shared_ptr<void> take_memory(std::uint64_t bytes, api::MemoryFor what);
   // Reads on, soon. Who sends much stands in line: of all of them one is read at a time, and
   // between two whatever else is ready.
   void read_in_turn(std::shared_ptr<HttpSession> session);
   // Writes on, likewise: a short request waits for one piece of the long answers, not one of each.
   void write_in_turn(std::shared_ptr<HttpSession> session);
   // Ends requests that are being sent, the longest first, then answers that are being taken, until
-  // what is held fits. Short ones stay while they are few: to end them would gain nothing.
+  // what is held fits. Short ones stay while they are few: to end them would gain nothing. So do
+  // answers that a lane is still making.
   void make_room();
+  // Likewise, where the request of this one has grown. That may have to go before all is full.
+  void make_room_for(const HttpSession& asking);
   // The machine is short of memory (host/memory_reserve.h): nobody is to be accepted, and whoever
   // is to be read stands in line. Meanwhile half of what is held is ended likewise, again and
   // again; and if that does not help, so is what has waited long for its answer.
@@ -117,16 +120,21 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   using Line = std::deque<std::shared_ptr<HttpSession>>;
 
   [[nodiscard]] std::uint64_t may_hold() const;
-  // Nobody who holds less than `least`.
-  void shed_to(std::uint64_t bytes, std::uint64_t least);
+  [[nodiscard]] bool admits(std::uint64_t request, std::uint64_t all) const;
+  [[nodiscard]] std::uint64_t least_to_shed() const;
+  // The longest, unless it holds less than `least`. False: there is none.
+  bool turn_one_away(std::uint64_t least);
+  bool cut_one(std::uint64_t least, bool spares_streams);
   void watch_memory();
   void next_to_read();
   void next_to_write();
   static bool serve_first(Line& line, void (HttpSession::*go_on)());
   void watch_waiting();
   void find_departed();
-  [[nodiscard]] HttpSession* longest(Doing doing);
   [[nodiscard]] List& list(Doing doing) { return lists_[static_cast<std::size_t>(doing)]; }
+  [[nodiscard]] const List& list(Doing doing) const {
+    return lists_[static_cast<std::size_t>(doing)];
+  }
   [[nodiscard]] std::vector<std::shared_ptr<HttpSession>> all(std::initializer_list<Doing> doing);
 
   std::array<List, 6> lists_;

@@ -257,8 +257,8 @@ void HttpServer::close_all() {
   state_->clients->close_all();
 }
 
-std::shared_ptr<void> HttpServer::take_memory(std::uint64_t bytes) {
-  return state_->clients->take_memory(bytes);
+std::shared_ptr<void> HttpServer::take_memory(std::uint64_t bytes, api::MemoryFor what) {
+  return state_->clients->take_memory(bytes, what);
 }
 
 std::size_t HttpServer::connections() const {

@@ -49,7 +49,7 @@ class HttpServer {
   void close_all();
 
   // See api::HandlerOptions::take_memory.
-  [[nodiscard]] std::shared_ptr<void> take_memory(std::uint64_t bytes);
+  [[nodiscard]] std::shared_ptr<void> take_memory(std::uint64_t bytes, api::MemoryFor what);
 
   [[nodiscard]] std::size_t connections() const;
   [[nodiscard]] std::uint64_t requests() const;    // handed to the handler so far

@@ -26,6 +26,7 @@ constexpr std::size_t kReadBytesMax = 256u << 10;
 constexpr std::size_t kGatheredBytesMax = 32u << 10;
 // Requests from this length on take turns to be read.
 constexpr std::size_t kLongBytes = 64u << 10;
+constexpr std::size_t kShortTargetBytes = 8u << 10;
 // A buffer that a long request made longer than this is not kept for the next one.
 constexpr std::size_t kKeptBytesMax = 16u << 10;
 // What is thrown away at a time.
@@ -187,8 +188,12 @@ void HttpSession::parse() {
   const std::uint64_t weight =
       body_bytes < kReadBytesMin ? 0 : connection_->weight.of(parser.request().body);
   // What a long one says is held beside its body, until there is an answer.
-  const std::size_t said =
-      state == HttpParser::State::done && body_bytes >= kLongBytes ? body_bytes : 0;
+  // So is a long target, as parameters and as a command.
+  const std::size_t target_bytes = parser.request().target.size();
+  const std::size_t said = state != HttpParser::State::done
+                               ? 0
+                               : (body_bytes >= kLongBytes ? body_bytes : 0) +
+                                     (target_bytes >= kShortTargetBytes ? 2 * target_bytes : 0);
   hold(buffer.capacity() + header_bytes_ + body_bytes + said + weight);
   if (const std::uint64_t most = clients_->options.held_bytes_max;
       said + weight > 0 && held_ > most)
@@ -199,7 +204,7 @@ void HttpSession::parse() {
     body_rest_ = std::make_shared<HttpRest>(parser, buffer, [this] { read(); });
   // A short request that came whole is served, unless most of what it takes is still to come.
   const bool is_whole = state == HttpParser::State::done || body_rest_;
-  if (!is_whole || said > 0 || weight > body_bytes) clients_->make_room();
+  if (!is_whole || said > 0 || weight > body_bytes) clients_->make_room_for(*this);
   if (turned_away_) return refuse_for_room();
   if (is_whole) return dispatch();
   set_deadline(clients_->options.send_timeout);

@@ -36,6 +36,8 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   // The header of a request has come whole.
   [[nodiscard]] bool has_asked() const;
   [[nodiscard]] std::uint64_t held() const { return held_; }
+  // A lane is still making its answer.
+  [[nodiscard]] bool is_fed() const { return is_fed_; }
   [[nodiscard]] TimePoint deadline() const { return deadline_; }
   // Its turn has come (HttpClients::read_in_turn(), write_in_turn()).
   void read_now();

@@ -83,6 +83,14 @@ std::expected<bool, int> tells_a_file(int dir_fd, const dirent& entry) {
   return std::unexpected(errno);
 }
 
+// Something else has that name. `fd` and `error`: what came of opening it.
+bool is_no_file(int dir_fd, const std::string& name, int fd, int error) {
+  struct stat info{};
+  if (fd >= 0) return ::fstat(fd, &info) == 0 && !S_ISREG(info.st_mode);
+  if (error != ENOENT) return error == EISDIR || error == ELOOP || error == ENXIO;
+  return ::fstatat(dir_fd, name.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(info.st_mode);
+}
+
 bool name_is_legal(std::string_view name) {
   const auto legal = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
@@ -224,8 +232,14 @@ Result<std::unique_ptr<env::File>> PosixDisk::open(std::string_view name, env::O
   // Who wants such a file can do without, as on a full disk.
   if (fd < 0 && (errno == EMFILE || errno == ENFILE) && name.starts_with(sql::kTempPrefix))
     return fail(Errc::no_space, "no descriptor is left for a temporary file");
-  if (fd < 0) return failed("open", folder_ + "/" + file, errno);
-  return std::make_unique<PosixFile>(folder_ + "/" + file, fd);
+  const int error = errno;
+  const std::string path = folder_ + "/" + file;
+  if (is_no_file(dir_fd_, file, fd, error)) {
+    if (fd >= 0) ::close(fd);
+    return fail(Errc::refused, path + " is no file, nor a link to one: put the right one there");
+  }
+  if (fd < 0) return failed("open", path, error);
+  return std::make_unique<PosixFile>(path, fd);
 }
 
 Status PosixDisk::remove(std::string_view name) {

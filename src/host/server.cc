@@ -233,7 +233,7 @@ api::HandlerOptions Server::State::handler_options() {
   options.process_facts = [this] { return facts(); };
   options.access = users.get();
   options.audit = audit.get();
-  options.take_memory = [this](std::uint64_t bytes) { return http->api().take_memory(bytes); };
+  options.take_memory = [this](auto... asked) { return http->api().take_memory(asked...); };
   options.queue = write_queue;
   options.log = &log;
   return options;

@@ -32,6 +32,7 @@ namespace {
 constexpr std::size_t kGatherFrames = 64;
 constexpr std::size_t kGatherBytes = 1u << 20;
 constexpr std::size_t kLongFrameBytes = 128u << 10;
+constexpr Duration kKeptFor = seconds(10);
 
 struct OutFrame {
   std::array<char, kLinkHeaderBytes> header;
@@ -104,7 +105,10 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
     if (state_ == State::connected) write();
   }
 
-  // Not connected and nothing queued: forgetting it loses nothing.
+  // It is a member's, for a while.
+  void keep() { kept_until_ = shared_->loop.now() + kKeptFor; }
+  [[nodiscard]] bool is_kept() const { return shared_->loop.now() < kept_until_; }
+  // Not connecting and nothing queued: forgetting it loses nothing.
   [[nodiscard]] bool forgettable() const {
     return queue_.empty() && writing_.empty() && state_ != State::connecting;
   }
@@ -303,6 +307,7 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
   bool preamble_pending_ = false;
   char answer_ = 0;
   TimePoint last_used_{};
+  TimePoint kept_until_{};
 };
 
 TcpPeers::TcpPeers(Loop& loop, LogSink& log, PeersOptions options)
@@ -313,24 +318,38 @@ TcpPeers::~TcpPeers() {
 }
 
 void TcpPeers::send(const std::string& address, std::string frame) {
-  if (!shared_) return;
+  Link* const link = link_to(address, true);
+  if (link == nullptr) return;
+  link->keep();
+  link->send(std::move(frame));
+}
+
+void TcpPeers::send_to_stranger(const std::string& address, std::string frame) {
+  if (Link* const link = link_to(address, false)) link->send(std::move(frame));
+}
+
+TcpPeers::Link* TcpPeers::link_to(const std::string& address, bool of_member) {
+  if (!shared_) return nullptr;
   auto found = links_.find(address);
   if (found == links_.end()) {
-    if (links_.size() >= shared_->options.addresses_max && !make_room()) {
+    if (links_.size() >= shared_->options.addresses_max && !make_room(of_member)) {
       ++shared_->dropped;
-      return;
+      return nullptr;
     }
     found = links_.emplace(address, std::make_shared<Link>(shared_, address)).first;
   }
-  found->second->send(std::move(frame));
+  return found->second.get();
 }
 
-bool TcpPeers::make_room() {
+// A stranger takes no member's place; a member takes a stranger's first, whatever is queued there.
+bool TcpPeers::make_room(bool for_member) {
+  const auto rank = [](const Link& link) { return std::pair(link.is_kept(), link.last_used()); };
   auto oldest = links_.end();
   for (auto it = links_.begin(); it != links_.end(); ++it) {
-    if (!it->second->forgettable()) continue;
-    if (oldest == links_.end() || it->second->last_used() < oldest->second->last_used())
-      oldest = it;
+    const Link& link = *it->second;
+    const bool may_go =
+        for_member ? !link.is_kept() || link.forgettable() : !link.is_kept() && link.forgettable();
+    if (may_go && (oldest == links_.end() || rank(link) < rank(*oldest->second))) oldest = it;
   }
   if (oldest == links_.end()) return false;
   oldest->second->close();

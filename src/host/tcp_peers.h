@@ -46,6 +46,7 @@ class TcpPeers final : public env::Peers {
   ~TcpPeers() override;  // stop()
 
   void send(const std::string& address, std::string frame) override;
+  void send_to_stranger(const std::string& address, std::string frame) override;
 
   // Closes all connections; send() does nothing afterwards.
   void stop();
@@ -56,7 +57,9 @@ class TcpPeers final : public env::Peers {
  private:
   class Link;
   struct Shared;
-  bool make_room();
+  // Null: there is no room for another.
+  Link* link_to(const std::string& address, bool of_member);
+  bool make_room(bool for_member);
 
   std::shared_ptr<Shared> shared_;
   std::map<std::string, std::shared_ptr<Link>> links_;

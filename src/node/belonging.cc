@@ -30,6 +30,12 @@ Status check_newest(const storage::Replayed& log, storage::SegmentMark newest) {
       return cannot_go_on("the files \"" + name +
                           "\" and \"vote\" are of two data folders: put "
                           "the right one back if it is somewhere");
+  const storage::Segment& last = log.segments.back();
+  if (last.header.sequence == newest.sequence && last.file_bytes < newest.file_bytes)
+    return cannot_go_on("the file \"" + name + "\" has only " + std::to_string(last.file_bytes) +
+                        " of its " + std::to_string(newest.file_bytes) +
+                        " bytes: put the whole one back if it is somewhere. The last that this "
+                        "node acknowledged may have stood in the rest");
   return {};
 }
 
@@ -57,9 +63,9 @@ std::unexpected<Error> database_of_another_cluster(const std::string& because) {
 // same terms (raft::Options::first_term_jump_max).
 Status check_database(const raft::Recovered& log, const storage::DurableState& durable) {
   const bool grew_here = durable.index > LogIndex{} && durable.image_membership.empty();
-  const bool is_in_log =
-      durable.index >= log.base.index && durable.index <= log.base.index + log.terms.size();
-  if (!grew_here || !is_in_log || log_holds(log, {durable.index, durable.term})) return {};
+  if (!grew_here) return {};
+  TRY(check_reach(log, durable.index));
+  if (log_holds(log, {durable.index, durable.term})) return {};
   return database_of_another_cluster("as its entry " + to_string(durable.index) + " is of term " +
                                      to_string(durable.term));
 }
@@ -82,6 +88,19 @@ Status check_image(const raft::Recovered& log, const storage::VoteAtRest& vote,
 }
 
 }  // namespace
+
+// Entries are applied only when they are durable here, and forgotten only when the database is.
+Status check_reach(const raft::Recovered& log, LogIndex durable) {
+  const LogIndex last = log.base.index + log.terms.size();
+  if (durable >= log.base.index && durable <= last) return {};
+  return fail(Errc::corrupt,
+              "the database (manifest) is at index " + to_string(durable) +
+                  (durable > last
+                       ? " but the raft log (log-...) ends at " + to_string(last)
+                       : " but the raft log (log-...) begins after " + to_string(log.base.index)) +
+                  ": one of them is an older copy; put the right one back if it is somewhere" +
+                  std::string(storage::kWayOut));
+}
 
 Result<storage::Replayed> read_log_that_belongs(env::Disk& disk, const NodeOptions& options,
                                                 const storage::DurableState& durable) {

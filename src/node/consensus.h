@@ -197,7 +197,7 @@ class Consensus {
   const std::uint64_t fetches_max_;  // per follower
   // Reads of old entries under way, per follower: bounded, what exceeds it is dropped and asked for
   // again.
-  std::map<NodeId, unsigned> fetching_;
+  std::map<NodeId, std::set<LogIndex>> fetching_;  // by their first entries
   AddressBook addresses_;
   Freight freight_;
   Lifeline life_;

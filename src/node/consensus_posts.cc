@@ -65,10 +65,10 @@ void Consensus::fetch_and_send(raft::Message message) {
   const LogIndex end = std::min(first + append.count, core_.durable_index().next());
   if (end <= first) return;
   auto& under_way = fetching_[message.to];
-  if (under_way >= fetches_max_) return;
-  ++under_way;
-  fetch(first, end, UINT64_MAX, [this, message = std::move(message)](auto entries) mutable {
-    --fetching_[message.to];
+  // A long entry is asked for again while it is being read.
+  if (under_way.size() >= fetches_max_ || !under_way.insert(first).second) return;
+  fetch(first, end, UINT64_MAX, [this, first, message = std::move(message)](auto entries) mutable {
+    fetching_[message.to].erase(first);
     // What was read is the leader's log only while it still leads in the term of the message.
     if (core_.role() != raft::Role::leader || core_.term() != message.term) return;
     auto& fetched = std::get<raft::Append>(message.body);
@@ -111,7 +111,9 @@ void Consensus::post_to(const std::string& address, const NodeId& to, wire::Fram
   if (load && freight_.takes(to, load->track, load->bytes))
     return freight_.send(to, load->track, wire::encode_frame_in_parts(std::move(frame)),
                          load->label);
-  env_.peers.send(address, wire::encode_frame(frame));
+  if (member != nullptr && (address == member->address || address == address_of(to)))
+    return env_.peers.send(address, wire::encode_frame(frame));
+  env_.peers.send_to_stranger(address, wire::encode_frame(frame));
 }
 
 bool Consensus::note_sender(const NodeId& id, const std::string& address, ClusterId cluster) {

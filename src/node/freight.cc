@@ -16,8 +16,8 @@ constexpr std::uint64_t kFrameBytesMax = 264u << 20;
 // the memory of what was complete, so that late pieces do not begin it anew.
 constexpr Duration kUnfinishedFor = seconds(4);
 constexpr Duration kKeptFor = seconds(10);
-// Pieces of one way in one turn. A whole window is megabytes to copy, for each follower.
-constexpr std::uint64_t kBurstMax = 4;
+// Pieces of one way in one round of turns, of which a short read waits for three or four.
+constexpr std::uint64_t kBurstMax = 1;
 // Of entries, so many are joined while the next ones come: those behind it in the log wait for a
 // long one, and its pieces need the same memory again and again instead of ever new pages.
 constexpr std::size_t kPortionPieces = 8;
@@ -76,7 +76,8 @@ void Freight::go_on_soon() {
 
 bool Freight::carries(const NodeId& to, wire::Track track, std::uint64_t label) const {
   const auto way = outgoing_.find({to, track});
-  return way != outgoing_.end() && way->second.carries(label);
+  return way != outgoing_.end() &&
+         (way->second.carries(label) || env_.clock.now() < way->second.spared_until(label));
 }
 
 void Freight::on_reply(const NodeId& from, const wire::PieceReply& reply) {
@@ -84,7 +85,7 @@ void Freight::on_reply(const NodeId& from, const wire::PieceReply& reply) {
   if (way == outgoing_.end()) return;  // Legal: late.
   way->second.on_reply(env_.clock.now(), reply);
   if (way->second.may_send()) go_on_soon();
-  if (way->second.done()) outgoing_.erase(way);
+  if (way->second.is_over(env_.clock.now())) outgoing_.erase(way);
   listener_.alive(from, reply.term);
 }
 

@@ -50,7 +50,7 @@ class Freight {
   [[nodiscard]] bool takes(const NodeId& to, wire::Track track, std::size_t frame_bytes) const;
   // `label`: the caller's name for it, see carries().
   void send(const NodeId& to, wire::Track track, std::vector<Blob> frame, std::uint64_t label);
-  // A frame of this label is under way to `to`, or waits.
+  // A frame of this label is under way to `to`, or waits, or has only just arrived.
   [[nodiscard]] bool carries(const NodeId& to, wire::Track track, std::uint64_t label) const;
   void on_piece(const NodeId& from, wire::Piece piece);
   void on_reply(const NodeId& from, const wire::PieceReply& reply);

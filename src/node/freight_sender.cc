@@ -17,6 +17,7 @@ constexpr std::uint64_t kWindowMax = wire::kPiecesUnderWayMax;
 constexpr Duration kFirstGuess = milliseconds(100);
 // Nothing has arrived for so long: whoever wants it there has to begin anew.
 constexpr Duration kPatience = seconds(3);
+constexpr Duration kSparedMax = seconds(1);
 
 // `size` bytes from `from` on, of all parts together.
 std::string slice(const std::vector<Blob>& parts, std::uint64_t from, std::uint64_t size) {
@@ -50,12 +51,16 @@ void FreightSender::add(TimePoint now, std::vector<Blob> frame, std::uint64_t la
   const std::uint64_t waiting = end_ - arrived_;
   if (waiting > 0 && waiting + size > options_.waiting_bytes_max) return;
   const std::uint64_t begin = std::exchange(end_, end_ + size);
-  frames_.push_back({std::move(frame), begin, end_, label});
+  frames_.push_back({std::move(frame), begin, end_, label, now});
   pump(now);
 }
 
 bool FreightSender::carries(std::uint64_t label) const {
   return std::ranges::any_of(frames_, [label](const Loaded& each) { return each.label == label; });
+}
+
+TimePoint FreightSender::spared_until(std::uint64_t label) const {
+  return label == spared_ ? spared_until_ : TimePoint::min();
 }
 
 void FreightSender::pump(TimePoint now) {
@@ -95,6 +100,10 @@ void FreightSender::on_reply(TimePoint now, const wire::PieceReply& reply) {
   }
   if (took) measure(*took);
   while (!frames_.empty() && frames_.front().end <= arrived_) {
+    if (const Loaded& loaded = frames_.front(); loaded.end - loaded.begin > options_.piece_bytes) {
+      spared_ = loaded.label;
+      spared_until_ = now + std::min(now - loaded.added, kSparedMax);
+    }
     frames_.pop_front();
     if (at_ > 0) --at_;
   }
@@ -119,7 +128,7 @@ void FreightSender::go_on_at(std::uint64_t offset) {
 }
 
 bool FreightSender::look(TimePoint now) {
-  if (done()) return true;
+  if (done()) return !is_over(now);
   if (now - moved_at_ >= kPatience) return false;
   const Duration late = std::max(2 * kFirstGuess, 3 * last_);
   if (under_way_.empty() || now - under_way_.front().at < late) return true;

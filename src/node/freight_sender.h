@@ -36,7 +36,7 @@ class FreightSender {
   // `label`: the caller's name for it.
   void add(TimePoint now, std::vector<Blob> frame, std::uint64_t label);
   void on_reply(TimePoint now, const wire::PieceReply& reply);
-  // To be called now and then. False: it got nowhere, and is to be given up.
+  // To be called now and then. False: it is over; or it got nowhere, and is to be given up.
   [[nodiscard]] bool look(TimePoint now);
 
   // The window has room for a piece that was not sent: the calls above have left it to take_turn().
@@ -45,6 +45,11 @@ class FreightSender {
 
   // A frame of this label is under way, or waits.
   [[nodiscard]] bool carries(std::uint64_t label) const;
+  // Until then a frame of this label, which has arrived, is better not sent again: to hear what
+  // became of it takes less than that would. The past: there is none.
+  [[nodiscard]] TimePoint spared_until(std::uint64_t label) const;
+  // Everything has arrived, and nothing is spared any more.
+  [[nodiscard]] bool is_over(TimePoint now) const { return done() && now >= spared_until_; }
   // Everything was sent, though perhaps nothing has arrived.
   [[nodiscard]] bool all_sent() const { return next_ == end_; }
   // Everything has arrived.
@@ -56,6 +61,7 @@ class FreightSender {
     std::uint64_t begin;  // its offset in the haul
     std::uint64_t end;
     std::uint64_t label;
+    TimePoint added;
   };
   struct Sent {
     std::uint64_t end;
@@ -80,7 +86,9 @@ class FreightSender {
   std::deque<Sent> under_way_;
   Duration fastest_ = Duration::max();  // that a piece was answered
   Duration last_;                       // that it took
-  TimePoint moved_at_{};                // when an answer came, or the track was empty
+  std::uint64_t spared_ = 0;            // the label of the last long frame
+  TimePoint spared_until_ = TimePoint::min();
+  TimePoint moved_at_{};  // when an answer came, or the track was empty
 };
 
 }  // namespace lockstep::node

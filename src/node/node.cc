@@ -89,8 +89,6 @@ Status begin_log_at_image(const storage::DurableState& state, Storage& storage) 
   return {};
 }
 
-// A database that grew from this log never holds more than the log does: entries are applied only
-// when they are durable here.
 Status check_agreement(Storage& storage) {
   const storage::DurableState state = storage.database->durable();
   const bool from_image =
@@ -98,17 +96,8 @@ Status check_agreement(Storage& storage) {
   // A log that holds the image's last entry goes on: what it has above may be promised.
   if (from_image && !log_holds(storage.recovered, {state.index, state.term}))
     TRY(begin_log_at_image(state, storage));
-  auto& recovered = storage.recovered;
-  const LogIndex last = recovered.base.index + recovered.terms.size();
-  if (state.index > last)
-    return fail(Errc::corrupt, "the database is at index " + to_string(state.index) +
-                                   " but the raft log ends at " + to_string(last) +
-                                   std::string(storage::kWayOut));
-  if (state.index < recovered.base.index)
-    return fail(Errc::corrupt, "the raft log begins after index " +
-                                   to_string(recovered.base.index) + " but the database is at " +
-                                   to_string(state.index));
-  recovered.commit = state.index;
+  TRY(check_reach(storage.recovered, state.index));
+  storage.recovered.commit = state.index;
   return {};
 }
 
@@ -192,8 +181,8 @@ void Node::when_applied(LogIndex index, Duration wait, std::move_only_function<v
   state_->applier.when_applied(index, state_->env.clock.now() + wait, std::move(done));
 }
 
-void Node::classify(std::string command, ClassifiedFn done) {
-  state_->read_pool.classify(std::move(command), std::move(done));
+void Node::classify(std::string command, std::shared_ptr<sql::Demand> demand, ClassifiedFn done) {
+  state_->read_pool.classify(std::move(command), std::move(demand), std::move(done));
 }
 
 void Node::aside(std::move_only_function<void()> work, std::move_only_function<void()> done) {

@@ -130,7 +130,7 @@ struct Answer {
   LogIndex raft_index;
 };
 using AnswerFn = std::move_only_function<void(Result<Answer>)>;
-using ClassifiedFn = std::move_only_function<void(std::string command, bool read_only)>;
+using ClassifiedFn = std::move_only_function<void(std::string command, Result<bool> read_only)>;
 using ForwardFn = std::move_only_function<void(Result<wire::ForwardReply>)>;
 // Serves a forwarded request, whose answer is wanted as long as there is a demand: called on the
 // node that received it; must call the function exactly once.
@@ -261,8 +261,9 @@ class Node {
             ReadTerms terms = {});
   // Once the index is applied here; false: not in time.
   void when_applied(LogIndex index, Duration wait, std::move_only_function<void(bool)> done);
-  // As Reader::is_read_only, on a read lane. `done` gets the command back.
-  void classify(std::string command, ClassifiedFn done);
+  // As Reader::is_read_only, on a read lane. `done` gets the command back, and
+  // Errc::out_of_service if it is not known. `demand` may be null.
+  void classify(std::string command, std::shared_ptr<sql::Demand> demand, ClassifiedFn done);
   // Does what takes long, and owns all that it touches, where nobody waits for it; then `done`.
   void aside(std::move_only_function<void()> work, std::move_only_function<void()> done);
   // Destroys what is long, before more is applied: so no results pile up that nobody will be told.

@@ -61,9 +61,16 @@ void ReadPool::query(std::string command, ReadTerms&& terms, LogIndex raft_index
   pump();
 }
 
-void ReadPool::classify(std::string command, ClassifiedFn done) {
+void ReadPool::classify(std::string command, std::shared_ptr<sql::Demand> demand,
+                        ClassifiedFn done) {
   if (is_full()) return done(std::move(command), false);
-  queue_.push_back(std::make_unique<Job>(Classify{std::move(command), std::move(done)}));
+  auto job = std::make_unique<Job>(Query{.command = std::move(command),
+                                         .terms = {.demand = std::move(demand)},
+                                         .raft_index = {},
+                                         .done = nullptr,
+                                         .classified = std::move(done)});
+  job->number = ++asked_;
+  queue_.push_back(std::move(job));
   pump();
 }
 
@@ -195,25 +202,31 @@ void ReadPool::work(sql::Reader& reader, Batch& batch, sql::Seats& seats) {
     Job& job = *batch.jobs[*i];
     if (auto* query = std::get_if<Query>(&job.task)) {
       query->result.emplace(
-          reader.query(query->command,
-                       {.demand = query->terms.demand.get(),
-                        .stream = query->terms.stream.get(),
-                        .seats = job.seat == Job::Seat::held ? nullptr : &seats,
-                        .trial_steps = batch.on_trial && !query->terms.first ? kTrialSteps : 0}));
+          ask(reader, *query,
+              {.demand = query->terms.demand.get(),
+               .stream = query->terms.stream.get(),
+               .seats = job.seat == Job::Seat::held ? nullptr : &seats,
+               .trial_steps = batch.on_trial && !query->terms.first ? kTrialSteps : 0}));
       if (*query->result) {
         query->too_late = {};  // It may be long.
         continue;
       }
       // Thousands may come to wait, and none of them with the beginning of its answer.
       if (query->terms.stream) query->terms.stream->begin();
-      if (query->deadline == kNever) set_deadline(*query, batch.since);
-    } else if (auto* classify = std::get_if<Classify>(&job.task)) {
-      classify->read_only = reader.is_read_only(classify->command);
+      if (query->deadline == kNever && !query->classified) set_deadline(*query, batch.since);
     } else {
       std::exchange(std::get<Aside>(job.task).work, nullptr)();
     }
   }
   if (is_row) batch.end = reader.end_row();
+}
+
+// Read lane.
+Result<sql::CommandResult> ReadPool::ask(sql::Reader& reader, Query& query,
+                                         const sql::Asker& asker) {
+  if (!query.classified) return reader.query(query.command, asker);
+  TRY_ASSIGN(query.read_only, reader.is_read_only(query.command, asker));
+  return {};
 }
 
 // Read lane: the command may be long.
@@ -267,14 +280,16 @@ void ReadPool::finish(unsigned number) {
 }
 
 void ReadPool::answer(Job& job) {
-  if (auto* query = std::get_if<Query>(&job.task)) {
-    if (!*query->result) return query->done(std::unexpected(query->result->error()));
-    query->done(Result<Answer>(std::in_place, std::move(**query->result), query->raft_index));
-  } else if (auto* classify = std::get_if<Classify>(&job.task)) {
-    classify->done(std::move(classify->command), classify->read_only);
-  } else {
-    std::get<Aside>(job.task).done();
+  auto* const query = std::get_if<Query>(&job.task);
+  if (query == nullptr) return std::get<Aside>(job.task).done();
+  Result<sql::CommandResult>& result = *query->result;
+  if (query->classified) {
+    Result<bool> verdict =
+        result ? Result<bool>(query->read_only) : std::unexpected(result.error());
+    return query->classified(std::move(query->command), std::move(verdict));
   }
+  if (!result) return query->done(std::unexpected(result.error()));
+  query->done(Result<Answer>(std::in_place, std::move(*result), query->raft_index));
 }
 
 // False: that is a failure, and no reason to run it again (sql::Reader::query()).

@@ -56,7 +56,7 @@ class ReadPool {
   void query(std::string command, ReadTerms&& terms, LogIndex raft_index, AnswerFn&& done);
   // If the queue is full it is "not read-only", and goes the way of a write, which has its own
   // bound.
-  void classify(std::string command, ClassifiedFn done);
+  void classify(std::string command, std::shared_ptr<sql::Demand> demand, ClassifiedFn done);
   // Runs what reads nothing, beside the reads; whatever waits already. It cannot be put off, so
   // some lanes are never given to it.
   void run(std::move_only_function<void()> work, std::move_only_function<void()> done);
@@ -74,10 +74,8 @@ class ReadPool {
     std::optional<Result<sql::CommandResult>> result{};  // of its last run
     TimePoint deadline = kNever;    // by its db_timeout, once it has to run again
     sql::CommandResult too_late{};  // its answer from then on
-  };
-  struct Classify {
-    std::string command;
-    ClassifiedFn done;
+    // In the place of `done`: it is only prepared.
+    ClassifiedFn classified = nullptr;
     bool read_only = false;
   };
   struct Aside {
@@ -85,7 +83,7 @@ class ReadPool {
     std::move_only_function<void()> done;
   };
   struct Job {
-    std::variant<Query, Classify, Aside> task;
+    std::variant<Query, Aside> task;
     // For an answer so long that the lane waits for its client.
     enum class Seat : unsigned char { none, wanted, held } seat = Seat::none;
     bool tried_again = false;
@@ -128,6 +126,7 @@ class ReadPool {
   // On a lane that is idle, `count` jobs of `from`, beginning with `first`.
   void start(Source source, Jobs& from, Jobs::iterator first, std::size_t count);
   static void work(sql::Reader& reader, Batch& batch, sql::Seats& seats);
+  static Result<sql::CommandResult> ask(sql::Reader& reader, Query& query, const sql::Asker& asker);
   static void set_deadline(Query& query, TimePoint began);
   void finish(unsigned number);
   std::shared_ptr<Batch> release(unsigned number);

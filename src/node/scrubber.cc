@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/inventory.h"
 #include "storage/log_scrub.h"
 
 namespace lockstep::node {
@@ -58,7 +59,7 @@ void Scrubber::begin() {
   // Of the log, what there is of it on average.
   status_.bytes = database_.status().pages * kPageBytes +
                   (core.durable_index().value - core.first_index().prev().value) * kPageBytes;
-  part_ = Part::vote;
+  part_ = Part::folder;
   at_ = 0;
   worker_.start();
 }
@@ -80,6 +81,8 @@ void Scrubber::step() {
     case Part::none:
       working_ = false;
       return worker_.stop();
+    case Part::folder:
+      return find_files();
     case Part::vote:
       return mend_vote();
     case Part::sums:
@@ -110,6 +113,25 @@ void Scrubber::found(const std::string& what) {
   ++status_.findings;
   status_.last_finding = what;
   env_.log.write(LogLevel::error, "scrub", what);
+}
+
+// On the lane on which segments come and go.
+void Scrubber::find_files() {
+  env::run_on(
+      env_.lanes, {env::LaneKind::log, 0},
+      [this] {
+        std::string names;
+        for (const auto& lost : {storage::lost_files(env_.disk), log_.lost_segments()})
+          for (const std::string& name : lost) names += (names.empty() ? "" : ", ") + name;
+        return names;
+      },
+      life_.guard([this](const std::string& names) {
+        if (!names.empty())
+          found("somebody has removed or cut " + names +
+                " in the data folder. This node works with what it has open, and may not start "
+                "again: take a backup now (GET /db/backup)");
+        done(0, true);
+      }));
 }
 
 void Scrubber::mend_vote() {

@@ -6,7 +6,8 @@
 // What it finds is mended as soon as may be: term and vote, manifest and checksums from memory; a
 // batch of the log by a snapshot behind which the log needs it no more; a page of the database as
 // if a read had met it, from another node (node/repair.h). But a page that nobody reads can wait
-// until the others can do without this node, and a cluster of one only says what is wrong.
+// until the others can do without this node, and a cluster of one only says what is wrong. So
+// does any node of a file that is gone.
 //
 // Turns.
 #pragma once
@@ -44,10 +45,11 @@ class Scrubber {
   [[nodiscard]] const ScrubStatus& status() const { return status_; }
 
  private:
-  enum class Part : std::uint8_t { none, vote, sums, pages, log };
+  enum class Part : std::uint8_t { none, folder, vote, sums, pages, log };
   void look();
   void begin();
   void step();
+  void find_files();
   void mend_vote();
   void mend_sums();
   void read_pages();

@@ -82,6 +82,7 @@ Result<std::vector<Applied>> Applier::apply(std::span<const raft::Entry> entries
   const CounterState before = counters_of(connection_.handle());
   result_bytes_ = 0;
   auto results = run(entries);
+  share_.end();
   if (!results && results.error().code == Errc::no_space) TRY(take_back(before));
   return results;
 }
@@ -200,6 +201,7 @@ Result<Applier::Stop> Applier::try_batch(std::span<const raft::Entry> entries, s
     }
     open = true;
     TRY(staged_.expire((*command)->stamp));
+    share_.in_earlier_results(result_bytes);
     TRY_ASSIGN(Run run, run_batched(entries[i], **command));
     if (run.end == End::destroyed) return Stop{.at = i, .alone = true, .rolled_back = true};
     if (run.end == End::needs_alone) {
@@ -309,7 +311,7 @@ Status Applier::run_alone(const raft::Entry& entry, CommandResult& out) {
       TRY_ASSIGN(out, load_database(*loner, staged_.loose(), **command, entry.index));
       answers_.forget();
     } else {
-      Executor executor(*loner, options_.limits);
+      Executor executor(*loner, options_.limits, share_);
       TRY_ASSIGN(out, executor.run_alone(**command));
     }
     set_counters(connection_.handle(), counters_of(loner->handle()));

@@ -44,7 +44,8 @@ class Applier {
       : files_(files),
         connection_(connection),
         options_(options),
-        executor_(connection, options.limits),
+        share_(options.memory.get()),
+        executor_(connection, options.limits, share_),
         answers_(connection),
         staged_(files, connection),
         salts_(Rng(options.seed).derive("wal salts")) {}
@@ -76,6 +77,7 @@ class Applier {
   std::unique_ptr<env::File> wal_;
   Connection& connection_;
   const DatabaseOptions options_;
+  WriteShare share_;
   Executor executor_;
   KeyedAnswers answers_;
   StagedPieces staged_;

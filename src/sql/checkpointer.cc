@@ -24,6 +24,14 @@ Status sync_for_good(env::File& file) {
   return done;
 }
 
+// Another one for each state of each database.
+std::uint32_t stamp_after(const storage::DurableState& state) {
+  RunningHash hash;
+  for (const std::uint64_t each : {state.index.value, state.term.value, state.page_sum.value_or(0)})
+    hash.add(each);
+  return static_cast<std::uint32_t>(hash.value());
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Checkpointer>> Checkpointer::open(DatabaseFiles& files, Shared& shared,
@@ -213,7 +221,9 @@ Status Checkpointer::complete(const Fixed& fixed) {
   if (found != wanted) TRY(main_->truncate(wanted));
   if (!LOCKSTEP_BUG(main_not_synced)) TRY(sync_for_good(*main_));
   storage::DurableState state = durable();
-  TRY_ASSIGN(state.sums_file, files_.page_sums().store(state.sums_file, fixed.pages));
+  state.sums_stamp = stamp_after(state);
+  TRY_ASSIGN(state.sums_file,
+             files_.page_sums().store(state.sums_file, fixed.pages, state.sums_stamp));
   state.wal_salt1 = state.wal_salt2 = 0;
   state.wal_frames = 0;
   TRY(store(state));
@@ -236,6 +246,7 @@ Result<ImageLabel> Checkpointer::fix_image() {
   label.state.installing = false;
   CHECK(!label.state.condemned);  // nothing comes after that
   label.state.sums_file = 0;
+  label.state.sums_stamp = 0;
   TRY_ASSIGN(label.main_bytes, whole_pages());
   label.wal_bytes = wal_bytes(label.state.wal_frames, kPageBytes);
   TRY(check_label(label));

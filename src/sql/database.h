@@ -54,7 +54,7 @@ struct DatabaseOptions {
   // Of a read's results so much is held at a time, and so much before any of it is sent.
   std::uint64_t part_bytes = 64u << 10;
   std::uint64_t whole_bytes = 1u << 20;
-  // What heavy reads draw on; null: they have only their own limits.
+  // What heavy reads and writes draw on; null: they have only their own limits.
   std::shared_ptr<MemoryBudget> memory = {};
   // How long Checkpoint::restart_wal holds the writer for reads to end that are in the way.
   Duration restart_patience = milliseconds(20);
@@ -99,8 +99,10 @@ class Reader {
   virtual void begin_row() = 0;
   virtual Status end_row() = 0;
   // True if every non-empty statement prepares and only reads (contract 3.2), and none sets
-  // PRAGMA foreign_keys. Its own read lane only.
-  virtual bool is_read_only(std::string_view command) = 0;
+  // PRAGMA foreign_keys. To prepare may take as long as any query, and it ends as one does:
+  // Errc::busy, timeout, and out_of_service, which is also for one that was interrupted or that
+  // nobody wants. Its own read lane only.
+  virtual Result<bool> is_read_only(std::string_view command, const Asker& asker) = 0;
   // Ends the query that is under way, if any, which then answers kReadInterrupted for the statement
   // it was at. Turns and every lane.
   virtual void interrupt() = 0;
@@ -124,6 +126,9 @@ class Reader {
 // What a statement answers that was ended by Reader::interrupt() or retire().
 inline constexpr char kReadInterrupted[] =
     "read interrupted: it held back the write-ahead log for too long; try again";
+// And one that got no ReadShare when its answer had begun.
+inline constexpr char kNoShare[] =
+    "server busy: others hold the memory that this read needs; try again later";
 
 // What a read answers that took too long.
 inline constexpr char kQueryTimeout[] = "query timeout";

@@ -41,11 +41,7 @@ constexpr char kTooLarge[] = "result too large";
 std::size_t bytes_of_texts(const StatementResult& result) {
   if (const auto* error = std::get_if<SqlError>(&result.outcome)) return error->text.size();
   const auto* rows = std::get_if<Rows>(&result.outcome);
-  if (rows == nullptr) return 0;
-  std::size_t bytes = 0;
-  for (const Column& column : rows->columns)
-    bytes += column.name.size() + column.type.size() + column.table.size();
-  return bytes;
+  return rows == nullptr ? 0 : rows->columns.bytes();
 }
 
 std::optional<std::string> refused_whole(const wire::Command& command) {
@@ -253,6 +249,7 @@ Result<Run> Executor::run_texts(const wire::Command& command) {
     TRY_ASSIGN(Outcome && outcome, has_room ? run_text(command, text, last)
                                             : Outcome{.result = error_result(kTooLarge, false)});
     if (has_room) result_bytes_ += bytes_of_texts(outcome.result);
+    share_.in_results(result_bytes_);
     if (outcome.end != End::done) {
       run.end = outcome.end;
       run.result.statements.clear();

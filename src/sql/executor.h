@@ -11,6 +11,7 @@
 #include "sql/counters.h"
 #include "sql/result.h"
 #include "sql/statement.h"
+#include "sql/write_share.h"
 #include "wire/command.h"
 
 namespace lockstep::sql {
@@ -32,8 +33,14 @@ struct Run {
 
 class Executor {
  public:
-  Executor(Connection& connection, const RequestLimits& limits)
-      : connection_(connection), limits_(limits) {}
+  // `connection` and `share` outlive it.
+  Executor(Connection& connection, const RequestLimits& limits, WriteShare& share)
+      : connection_(connection), limits_(limits), share_(share) {
+    connection_.meter().report_to(&share_);
+  }
+  ~Executor() { connection_.meter().report_to(nullptr); }
+  Executor(const Executor&) = delete;
+  Executor& operator=(const Executor&) = delete;
 
   // Precondition: the connection is in the shared transaction. Failure is final.
   Result<Run> run_batched(const wire::Command& command);
@@ -101,6 +108,7 @@ class Executor {
 
   Connection& connection_;
   const RequestLimits limits_;
+  WriteShare& share_;
   // Holds nothing from before a change of schema: such a statement would fail when stepped, where
   // on a replica that had not kept it preparing fails, and the two answer differently.
   StatementCache cache_;

@@ -157,6 +157,7 @@ Executor::Stepped Executor::step(Statement& statement, bool wants_rows) {
       break;
     }
     stepped.bytes += *row_bytes;
+    share_.in_results(result_bytes_ + stepped.bytes);
     stepped.too_large = result_bytes_ + stepped.bytes > limits_.result_bytes_max;
     if (stepped.too_large) {
       stepped.code = SQLITE_TOOBIG;

@@ -128,6 +128,7 @@ Status install_image(env::Disk& disk, const ImageLabel& label, const raft::Membe
   state.image_membership = encode(membership);
   state.installing = true;
   state.sums_file = 0;
+  state.sums_stamp = 0;
   return store_in_manifest(disk, state);
 }
 
@@ -140,6 +141,7 @@ Status finish_installation(env::Disk& disk, storage::Manifest& manifest) {
   storage::DurableState state = *manifest.current();
   state.installing = false;
   state.sums_file = 0;
+  state.sums_stamp = 0;
   return manifest.store(state);
 }
 

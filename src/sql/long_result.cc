@@ -21,9 +21,9 @@ bool is_long(const CommandResult& result) {
     if (bytes >= kShortBytes) return true;
     const auto* rows = std::get_if<Rows>(&statement.outcome);
     if (rows == nullptr || rows->columns.empty()) continue;
-    std::size_t names = 0;
-    for (const Column& column : rows->columns) names += column.name.size();
-    bytes += names * (rows->cells.size() / rows->columns.size() + 1);
+    const std::size_t count = rows->cells.size() / rows->columns.size();
+    bytes += rows->columns.size() * sizeof(Column) + rows->columns.bytes();
+    if (count > 1) bytes += rows->columns.bytes_of_names() * count;
     for (std::size_t i = 0; i < rows->cells.size() && bytes < kShortBytes; ++i)
       bytes += sizeof(Cell) + bytes_of(rows->cells[i]);
     if (bytes >= kShortBytes) return true;
@@ -36,14 +36,17 @@ std::uint64_t bytes_of_rows(const CommandResult& result) {
   std::uint64_t cells = 0;
   std::uint64_t seen = 0;
   std::uint64_t bytes = 0;  // of those
+  std::uint64_t columns = 0;
+  std::uint64_t described = 0;  // by those
   for (std::size_t i = 0; i < result.statements.size() && i < kLookedAt; ++i) {
     const auto* rows = std::get_if<Rows>(&result.statements[i].outcome);
     if (rows == nullptr) continue;
     cells += rows->cells.size();
+    if ((columns += rows->columns.size()) <= kLookedAt) described += rows->columns.bytes();
     for (std::size_t k = 0; k < rows->cells.size() && seen < kLookedAt; ++k, ++seen)
       bytes += sizeof(Cell) + bytes_of(rows->cells[k]);
   }
-  return seen == 0 ? 0 : bytes / seen * cells;
+  return described + (seen == 0 ? 0 : bytes / seen * cells);
 }
 
 }  // namespace lockstep::sql

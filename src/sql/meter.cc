@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "sql/lane_locks.h"
 #include "sql/read_share.h"
+#include "sql/write_share.h"
 
 namespace lockstep::sql {
 namespace {
@@ -72,6 +73,7 @@ void Meter::count_comparisons() {
 bool Meter::refuses(std::uint64_t bytes, std::uint64_t beside) {
   if (beside > bytes_max_ || bytes > bytes_max_ - beside) return true;
   if (share_ != nullptr && !share_->covers(beside + bytes)) return true;
+  if (write_share_ != nullptr) write_share_->in_sqlite(beside + bytes);
   if (allocations_left_ != kAnyNumber) {
     count_comparisons();
     if (allocations_left_ == 0) return true;

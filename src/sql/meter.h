@@ -15,6 +15,7 @@ namespace lockstep::sql {
 
 class Interruption;
 class ReadShare;
+class WriteShare;
 
 class Meter {
  public:
@@ -39,6 +40,8 @@ class Meter {
   // Asked, while armed, whether so much may be held; null: nobody is.
   void draw_on(ReadShare* share) { share_ = share; }
   [[nodiscard]] bool is_of_read() const { return share_ != nullptr; }
+  // Told, while armed, how much is held; null: nobody is.
+  void report_to(WriteShare* share) { write_share_ = share; }
   // Its pages are not counted.
   void leave_out(const sqlite3_pcache* cache) { left_out_ = cache; }
   [[nodiscard]] bool leaves_out(const sqlite3_pcache* cache) const { return cache == left_out_; }
@@ -70,6 +73,7 @@ class Meter {
   bool armed_ = false;
   Interruption* interruption_ = nullptr;
   ReadShare* share_ = nullptr;
+  WriteShare* write_share_ = nullptr;
   const sqlite3_pcache* left_out_ = nullptr;
 };
 

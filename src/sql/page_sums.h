@@ -48,18 +48,18 @@ class PageSums {
   static Status rebuild(env::Disk& disk, env::File& main);
   // Only reads: takes over the sums of the named file for a main file of `main_pages`
   // pages, except for pages that frames of the state hold. Errc::corrupt: the file is missing or
-  // damaged, or the main file lacks pages. Errc::refused: `main`, the plain file, is another
-  // database. Before the first turn.
+  // damaged or has another `stamp`, or the main file lacks pages. Errc::refused: `main`, the plain
+  // file, is another database. Before the first turn.
   Status load(env::Disk& disk, std::uint8_t named, env::File& main, std::uint32_t main_pages,
-              const WalContents& wal);
+              const WalContents& wal, std::uint32_t stamp = 0);
   // After load(), before store(): makes the other file if it is missing; its name is not durable
   // yet.
   Status open_files(env::Disk& disk);
   // At the end of a complete checkpoint, when the main file's `main_pages` pages are durable: makes
   // the sums of now durable in the file that is not `named`, and returns its number, for the
-  // manifest to name. Errc::no_space: not done, may be tried again. Any other failure is final.
-  // Checkpointing lane.
-  Result<std::uint8_t> store(std::uint8_t named, std::uint32_t main_pages);
+  // manifest to name with the `stamp`. Errc::no_space: not done, may be tried again. Any other
+  // failure is final. Checkpointing lane.
+  Result<std::uint8_t> store(std::uint8_t named, std::uint32_t main_pages, std::uint32_t stamp = 0);
   // Makes up for what the switchable bug sums_after_manifest left out. Checkpointing lane.
   Status sync_late(std::uint8_t file) { return files_[file].file->sync(); }
 
@@ -77,6 +77,8 @@ class PageSums {
   struct SumsFile {
     std::unique_ptr<env::File> file;
     std::vector<bool> dirty;  // by chunk: differs from memory, or is not known to be durable
+    std::uint32_t stamp = 0;
+    std::uint64_t chunks = 0;  // that it was left with
   };
 
   // The first of `wanted` bytes' pages that is not right; 0 if all are.

@@ -53,13 +53,14 @@ Status PageSums::open_files(env::Disk& disk) {
 }
 
 Status PageSums::load(env::Disk& disk, std::uint8_t named, env::File& main,
-                      std::uint32_t main_pages, const WalContents& wal) {
+                      std::uint32_t main_pages, const WalContents& wal, std::uint32_t stamp) {
   CHECK(pages_ == 0);
   if (named >= files_.size()) return fail(Errc::corrupt, "manifest: no such file of checksums");
   auto found = disk.open(kSumsNames[named], env::OpenMode::existing);
   if (!found && found.error().code == Errc::not_found) return damaged(named, "missing");
   if (!found) return std::unexpected(std::move(found).error());
   files_[named].file = std::move(*found);
+  files_[named].stamp = stamp;
   TRY(read_named(named));
   if (is_another_database(main, main_pages, wal)) return storage::foreign_database();
   TRY(match_length(named, main_pages, wal));
@@ -81,13 +82,14 @@ Status PageSums::read_named(std::uint8_t named) {
   std::string buffer(kSumsChunkBytes, '\0');
   for (std::uint64_t number = 0; number < bytes / kSumsChunkBytes; ++number) {
     TRY(env::read_exactly(*source.file, number * kSumsChunkBytes, buffer));
-    auto sums = decode_sums_chunk(number, buffer);
+    auto sums = decode_sums_chunk(number, buffer, source.stamp);
     if (!sums)
       return fail(sums.error().code, std::string(kSumsNames[named]) + ": " + sums.error().text);
     for (std::uint64_t i = 0; i < kSumsPerChunk; ++i)
       if ((*sums)[i] != SumTable::kUnknown)
         set(static_cast<std::uint32_t>(number * kSumsPerChunk + i + 1), (*sums)[i]);
   }
+  source.chunks = bytes / kSumsChunkBytes;
   source.dirty.assign(chunks_for(pages_), false);
   return {};
 }
@@ -156,7 +158,8 @@ Status PageSums::match_length(std::uint8_t named, std::uint32_t main_pages,
   return {};
 }
 
-Result<std::uint8_t> PageSums::store(std::uint8_t named, std::uint32_t main_pages) {
+Result<std::uint8_t> PageSums::store(std::uint8_t named, std::uint32_t main_pages,
+                                     std::uint32_t stamp) {
   CHECK(named < files_.size());
   cut(main_pages);
   if (pages_ < main_pages) return missing_page(std::uint64_t{pages_} + 1);
@@ -166,6 +169,10 @@ Result<std::uint8_t> PageSums::store(std::uint8_t named, std::uint32_t main_page
   target.dirty.resize(chunks, true);
   TRY_ASSIGN(const std::uint64_t bytes, target.file->size());
   if (bytes > chunks * kSumsChunkBytes) TRY(target.file->truncate(chunks * kSumsChunkBytes));
+  // Somebody else has cut it.
+  if (bytes < target.chunks * kSumsChunkBytes) target.dirty.assign(chunks, true);
+  if (std::exchange(target.stamp, stamp) != stamp && chunks > 0) target.dirty[0] = true;
+  target.chunks = chunks;
   TRY(write_dirty(target, chunks));
   if (!LOCKSTEP_BUG(sums_after_manifest)) {
     // A failed sync is final, whatever its reason: nobody knows what it left.
@@ -183,7 +190,7 @@ Status PageSums::write_dirty(SumsFile& target, std::uint64_t chunks) {
     const std::uint64_t first = number;
     buffer.clear();
     for (; number < chunks && target.dirty[number] && number - first < kChunksPerWrite; ++number)
-      encode_sums_chunk(number, chunk(number), buffer);
+      encode_sums_chunk(number, chunk(number), buffer, target.stamp);
     if (buffer.empty())
       ++number;
     else
@@ -197,16 +204,16 @@ Status PageSums::write_dirty(SumsFile& target, std::uint64_t chunks) {
 Result<std::uint64_t> PageSums::mend(std::uint8_t named, std::uint64_t first, std::uint64_t count) {
   CHECK(named < files_.size());
   env::File& file = *files_[named].file;
-  TRY_ASSIGN(const std::uint64_t bytes, file.size());
-  const std::uint64_t end = std::min(first + count, bytes / kSumsChunkBytes);
+  const std::uint32_t stamp = files_[named].stamp;
+  const std::uint64_t end = std::min(first + count, files_[named].chunks);
   std::uint64_t mended = 0;
   std::string buffer(kSumsChunkBytes, '\0');
   for (std::uint64_t number = first; number < end; ++number) {
     const auto got = file.read_afresh(number * kSumsChunkBytes, buffer);
     if (!got && got.error().code != Errc::corrupt) return std::unexpected(got.error());
-    if (got && *got == buffer.size() && decode_sums_chunk(number, buffer)) continue;
+    if (got && *got == buffer.size() && decode_sums_chunk(number, buffer, stamp)) continue;
     std::string right;
-    encode_sums_chunk(number, chunk(number), right);
+    encode_sums_chunk(number, chunk(number), right, stamp);
     TRY(file.write(number * kSumsChunkBytes, right));
     ++mended;
   }

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "sql/memory_budget.h"
-
 namespace lockstep::sql {
 
 ReadShare::~ReadShare() {
@@ -12,11 +10,11 @@ ReadShare::~ReadShare() {
 }
 
 bool ReadShare::may_keep(std::uint64_t bytes) {
-  const std::uint64_t wanted = bytes <= kStepBytes ? 0 : bytes;
+  const std::uint64_t wanted = bytes <= grain_.step_bytes ? 0 : bytes;
   if (budget_ == nullptr) return wanted == 0;
   if (wanted > taken_) return take(wanted);
   // Others may be waiting for it, as this one can.
-  if (is_parked() && taken_ <= 2 * (kLightBytes + kStepBytes))
+  if (is_parked() && taken_ <= 2 * (grain_.light_bytes + grain_.step_bytes))
     budget_->end_read(std::exchange(taken_, wanted) - wanted);
   if (overdraws_ && (taken_ == 0 || !budget_->is_overdrawn())) {
     overdraws_ = false;
@@ -28,10 +26,10 @@ bool ReadShare::may_keep(std::uint64_t bytes) {
 bool ReadShare::covers_much(std::uint64_t bytes) {
   // The one that overdraws may wait for a client that takes nothing.
   constexpr int kMomentsMax = 6'000;
-  const bool is_little = bytes <= kLightBytes;
+  const bool is_little = bytes <= grain_.light_bytes;
   if (!on_trial_ && ((is_little && !is_parked()) || 2 * bytes <= taken_)) return true;
   for (int moments = 0; !on_trial_ && moments < kMomentsMax; ++moments) {
-    const std::uint64_t wanted = 2 * (bytes + kStepBytes);
+    const std::uint64_t wanted = 2 * (bytes + grain_.step_bytes);
     if (take(wanted) || (is_little && overdraw(wanted))) return true;
     if (!is_little || was_short_ || !parking_->wait()) break;
   }

@@ -7,19 +7,14 @@
 #include <cstdint>
 #include <functional>
 
-#include "sql/vfs_locks.h"
+#include "sql/memory_budget.h"
 
 namespace lockstep::sql {
-
-class MemoryBudget;
 
 // Its reader's lane only.
 class ReadShare {
  public:
-  // Enough to sort, too.
-  static constexpr std::uint64_t kLightBytes = 16u << 20;
-
-  // A read that is parked (node/read_pool.h) is one of too many to be light up to there. But its
+  // A read that is parked (node/read_pool.h) is one of too many to be light. But its
   // answer has begun, so for so little it overdraws, or waits for the one that does, rather than
   // fails.
   struct Parking {
@@ -31,13 +26,16 @@ class ReadShare {
   // One that is on trial gets none, and is light only up to a megabyte. `budget` and `parking`
   // outlive it; null: there is no bound, it is never parked.
   ReadShare(MemoryBudget* budget, bool on_trial, const Parking* parking = nullptr)
-      : budget_(budget), on_trial_(on_trial), parking_(parking) {}
+      : budget_(budget),
+        grain_(budget == nullptr ? MemoryBudget::Grain{} : budget->grain()),
+        on_trial_(on_trial),
+        parking_(parking) {}
   ~ReadShare();
   ReadShare(const ReadShare&) = delete;
   ReadShare& operator=(const ReadShare&) = delete;
 
   // Whether the read may hold so many bytes in SQLite, and as many in a row.
-  bool covers(std::uint64_t bytes) { return bytes <= kStepBytes || covers_much(bytes); }
+  bool covers(std::uint64_t bytes) { return bytes <= grain_.step_bytes || covers_much(bytes); }
   // Whether it may keep so many while it waits for its client, beside any number of others: beyond
   // a megabyte they count from now on, however light it is.
   bool may_keep(std::uint64_t bytes);
@@ -45,14 +43,13 @@ class ReadShare {
   [[nodiscard]] bool was_short() const { return was_short_; }
 
  private:
-  static constexpr std::uint64_t kStepBytes = 1u << 20;
-
   [[nodiscard]] bool is_parked() const { return parking_ != nullptr && parking_->is_parked; }
   bool covers_much(std::uint64_t bytes);
   bool take(std::uint64_t bytes);
   bool overdraw(std::uint64_t bytes);
 
   MemoryBudget* const budget_;
+  const MemoryBudget::Grain grain_;
   const bool on_trial_;
   const Parking* const parking_;
   std::uint64_t taken_ = 0;

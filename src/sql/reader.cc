@@ -21,9 +21,6 @@ constexpr std::size_t kReadBytesMax = 256u << 20;
 // Bytes of a long answer.
 constexpr std::uint64_t kCacheKeptFor = 1u << 20;
 
-constexpr char kNoShare[] =
-    "server busy: others hold the memory that this read needs; try again later";
-
 // Of its texts and blobs, which SQLite need not hold: zeros, and one value in many columns.
 std::uint64_t length_of_row(sqlite3_stmt* statement) {
   std::uint64_t bytes = 0;
@@ -112,10 +109,7 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
     TRY(connection_->use_foreign_keys(foreign_keys));
   }
   connection_->enter(command->stamp, command->seed);
-  connection_->limit_read(command->db_timeout);
-  StepBudget& budget = connection_->budget();
-  if (asker.trial_steps > 0)
-    budget.start(std::min(budget.left(), asker.trial_steps), budget.granularity());
+  limit(command->db_timeout, asker);
   const MeterScope meter(connection_->meter());
   if ((shares || command->transaction) && !connection_->in_transaction()) {
     if (const Status begun = connection_->run(HostSql::begin_read); !begun) {
@@ -133,6 +127,13 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
   if (!shares) TRY(end_transaction());
   TRY(done);
   return std::move(found.result);
+}
+
+void ConnectionReader::limit(Duration timeout, const Asker& asker) {
+  connection_->limit_read(timeout);
+  StepBudget& budget = connection_->budget();
+  if (asker.trial_steps > 0)
+    budget.start(std::min(budget.left(), asker.trial_steps), budget.granularity());
 }
 
 Status ConnectionReader::end_row() {
@@ -186,7 +187,7 @@ Status ConnectionReader::give(Rows* rows, Found& found) {
   // Many may come to wait for their clients, each with a cache of pages that were read once.
   if ((found.given + found.bytes) / kCacheKeptFor != found.given / kCacheKeptFor)
     sqlite3_db_release_memory(connection_->handle());
-  const std::uint64_t held = found.bytes + connection_->meter().held();
+  const std::uint64_t held = found.bytes + found.of_columns + connection_->meter().held();
   is_heavy_ = !found.share.may_keep(held);
   found.given += std::exchange(found.bytes, 0);
   if (!found.seated && std::max(found.given, found.asker.stream->kept_bytes()) >= whole_bytes_) {
@@ -251,6 +252,12 @@ Result<StatementResult> ConnectionReader::read_text(const wire::Statement& text,
   return read_rows(statement, found);
 }
 
+// Beside SQLite's copy there is ours, and that of whoever renders them.
+bool ConnectionReader::covers_columns(const Rows& rows, Found& found) {
+  found.of_columns = 2 * rows.columns.bytes();
+  return found.share.covers(connection_->meter().held() + found.of_columns);
+}
+
 Result<StatementResult> ConnectionReader::read_rows(Statement& statement, Found& found) {
   if (connection_->budget().spent() || interruption_.is_late()) return read_error(kQueryTimeout);
   std::optional<Rows> rows;
@@ -261,8 +268,11 @@ Result<StatementResult> ConnectionReader::read_rows(Statement& statement, Found&
   while (!found.ended && found.bytes <= kReadBytesMax && (code = statement.step()) == SQLITE_ROW) {
     if (!rows) {
       rows = statement.no_rows();
-      // An answer may repeat the names in each row.
-      for (const Column& column : rows->columns) row_overhead += column.name.size();
+      row_overhead = rows->columns.bytes_of_names();
+      if (!covers_columns(*rows, found)) {
+        code = SQLITE_NOMEM;
+        break;
+      }
     }
     const std::uint64_t length = length_of_row(statement.get());
     if (length > kReadBytesMax) break;
@@ -282,7 +292,10 @@ Result<StatementResult> ConnectionReader::read_rows(Statement& statement, Found&
   if (found.ended) return StatementResult{};
   if (code == SQLITE_ROW) return read_error("result too large");
   if (code != SQLITE_DONE) return failed_read(code, found);
-  if (!rows) rows = statement.no_rows();
+  if (!rows) {
+    rows = statement.no_rows();
+    if (!covers_columns(*rows, found)) return failed_read(SQLITE_NOMEM, found);
+  }
   if (rows->columns.empty()) return StatementResult{};
   return StatementResult{.outcome = std::move(*rows), .time = {}};
 }
@@ -305,18 +318,43 @@ Result<StatementResult> ConnectionReader::back_up(const wire::Statement& form, F
   return StatementResult{.outcome = std::move(rows), .time = {}};
 }
 
-bool ConnectionReader::is_read_only(std::string_view bytes) {
+Result<bool> ConnectionReader::is_read_only(std::string_view bytes, const Asker& asker) {
+  auto result = classify(bytes, asker);
+  const bool fails_trial = !result && result.error().code == Errc::timeout;
+  if (fails_trial && finds_new_schema()) result = classify(bytes, asker);
+  return result;
+}
+
+Result<bool> ConnectionReader::classify(std::string_view bytes, const Asker& asker) {
   const auto command = wire::decode_command(bytes);
   if (!command) return false;
   // Refused by whoever runs it: a reader does that without a log entry.
   if (refused_whole(*command)) return true;
   // Some PRAGMAs act as they are prepared, and otherwise in a transaction.
   if (!end_transaction()) return false;
+  const QueryScope scope(interruption_, Duration::zero(), asker.demand);
   const MeterScope meter(connection_->meter());
-  connection_->limit_read(command->db_timeout);
+  limit(command->db_timeout, asker);
   const TrustScope trust(connection_->authorizer(), Trust::reader);
-  return std::ranges::all_of(command->statements,
-                             [&](const auto& text) { return text_is_read_only(text.sql); });
+  ReadShare share(memory_.get(), asker.trial_steps > 0);
+  connection_->meter().draw_on(&share);
+  const bool only_reads = std::ranges::all_of(command->statements, [&](const auto& text) {
+    const bool is_first = &text == &command->statements.front();
+    return (is_first || !must_end(asker)) && text_is_read_only(text.sql);
+  });
+  connection_->meter().draw_on(nullptr);
+  if (only_reads) return true;
+  // What was not looked at to its end must not go the way of a write.
+  if (interruption_.is_put_off()) return fail(Errc::busy, "the read was put off");
+  if (asker.trial_steps > 0 && (connection_->budget().spent() || share.was_short()))
+    return not_short();
+  if (share.was_short()) return fail(Errc::out_of_service, kNoShare);
+  if (interruption_.asked()) return fail(Errc::out_of_service, "interrupted; nothing was done");
+  return false;
+}
+
+bool ConnectionReader::must_end(const Asker& asker) {
+  return interruption_.must_end() || (asker.trial_steps > 0 && connection_->budget().spent());
 }
 
 bool ConnectionReader::text_is_read_only(std::string_view sql) {

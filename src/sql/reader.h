@@ -20,7 +20,7 @@ class ConnectionReader final : public Reader {
   Result<CommandResult> query(std::string_view command, const Asker& asker) override;
   void begin_row() override { in_row_ = true; }
   Status end_row() override;
-  bool is_read_only(std::string_view command) override;
+  Result<bool> is_read_only(std::string_view command, const Asker& asker) override;
   void interrupt() override { interruption_.ask(); }
   bool put_off() override { return interruption_.put_off(); }
   void retire() override { interruption_.ask_for_good(); }
@@ -53,22 +53,27 @@ class ConnectionReader final : public Reader {
     const Asker& asker;
     ReadShare share;
     CommandResult result{};
-    std::uint64_t bytes = 0;  // in it
-    std::uint64_t given = 0;  // before
+    std::uint64_t bytes = 0;       // in it
+    std::uint64_t given = 0;       // before
+    std::uint64_t of_columns = 0;  // of the last statement
     bool seated = false;
     bool ended = false;  // the stream wants no more
   };
   Result<CommandResult> run(std::string_view command, const Asker& asker);
   bool finds_new_schema();
+  void limit(Duration timeout, const Asker& asker);
   Status end_transaction();
   Status read_statements(const wire::Command& command, Found& found);
   Result<StatementResult> read_text(const wire::Statement& text, Found& found);
+  bool covers_columns(const Rows& rows, Found& found);
   Result<StatementResult> read_rows(Statement& statement, Found& found);
   // The pieces of a backup, each a row of one column.
   Result<StatementResult> back_up(const wire::Statement& form, Found& found);
   Status count(std::uint64_t bytes, Rows* rows, Found& found);
   Status give(Rows* rows, Found& found);
   Result<StatementResult> failed_read(int code, const Found& found);
+  Result<bool> classify(std::string_view command, const Asker& asker);
+  bool must_end(const Asker& asker);
   bool text_is_read_only(std::string_view sql);
 
   Interruption interruption_;

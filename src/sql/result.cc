@@ -40,6 +40,18 @@ struct OutcomeHash {
 
 }  // namespace
 
+std::uint64_t Columns::bytes() const {
+  std::uint64_t all = 0;
+  for (const Column& each : *this) all += each.name.size() + each.table.size() + each.type.size();
+  return all;
+}
+
+std::uint64_t Columns::bytes_of_names() const {
+  std::uint64_t all = 0;
+  for (const Column& each : *this) all += each.name.size() + each.table.size();
+  return all;
+}
+
 void add_to(RunningHash& hash, const CommandResult& result) {
   hash.add(std::string_view(result.error));
   hash.add(std::uint64_t{result.statements.size()});

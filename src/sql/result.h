@@ -48,6 +48,10 @@ class Columns {
   [[nodiscard]] const Column* begin() const { return all_ ? all_->data() : nullptr; }
   [[nodiscard]] const Column* end() const { return begin() + size(); }
   const Column& operator[](std::size_t i) const { return (*all_)[i]; }
+  // Bytes of all their texts, which a short statement may owe to the schema; and of those that an
+  // answer may repeat in each row.
+  [[nodiscard]] std::uint64_t bytes() const;
+  [[nodiscard]] std::uint64_t bytes_of_names() const;
 
  private:
   std::shared_ptr<const std::vector<Column>> all_;

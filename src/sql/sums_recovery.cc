@@ -17,7 +17,8 @@ Status recover_sums(DatabaseFiles& files, const storage::DurableState& state, en
   const auto pages =
       static_cast<std::uint32_t>((bytes + (in_frames ? 0 : kPageBytes - 1)) / kPageBytes);
   files.hash().found(contents, pages);
-  return files.page_sums().load(files.disk(), state.sums_file, main, pages, contents);
+  return files.page_sums().load(files.disk(), state.sums_file, main, pages, contents,
+                                state.sums_stamp);
 }
 
 }  // namespace lockstep::sql

@@ -130,6 +130,20 @@ std::unexpected<Error> foreign_database() {
       "one away, and the node takes its data from the others. (POST /db/load loads a file)");
 }
 
+bool is_lost(env::Disk& disk, std::string_view name, std::uint64_t bytes) {
+  const auto file = disk.open(name, env::OpenMode::existing);
+  if (!file) return file.error().code == Errc::not_found || file.error().code == Errc::refused;
+  return (*file)->size().value_or(bytes) < bytes;
+}
+
+std::vector<std::string> lost_files(env::Disk& disk) {
+  std::vector<std::string> lost;
+  for (const std::string_view name : std::initializer_list<std::string_view>{
+           VoteFile::kName, kManifestName, "db.sqlite", "db.sqlite-wal", "sums-0", "sums-1"})
+    if (is_lost(disk, name, 0)) lost.emplace_back(name);
+  return lost;
+}
+
 std::string found_of_ours(const Names& names) {
   for (const std::string& name : names)
     if (name == VoteFile::kName || segment_sequence(name)) return name;

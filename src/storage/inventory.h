@@ -51,4 +51,10 @@ std::unexpected<Error> foreign_database();
 // it stands there. Only reads.
 Status check_damaged_database(env::Disk& disk, std::uint32_t sqlite_version);
 
+// While a node runs, which would not notice by the files that it has open: that name is gone, or
+// its file has fewer `bytes`. False where the disk does not say. Any lane.
+bool is_lost(env::Disk& disk, std::string_view name, std::uint64_t bytes);
+// Of those that a running node always has, but for the segments of its log.
+std::vector<std::string> lost_files(env::Disk& disk);
+
 }  // namespace lockstep::storage

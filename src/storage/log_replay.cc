@@ -243,6 +243,8 @@ void Replayer::note_tail() {
 
 namespace {
 
+// After a failed sync it may be in the system's cache only, and no sync would write it. But if it
+// is on the disk it may be acknowledged, and a power loss may spoil what is being overwritten.
 Status rewrite_last_batch(const Replayed& replayed) {
   if (!replayed.map.has_batches()) return {};
   const BatchPlace& place = replayed.map.last_batch();
@@ -250,6 +252,12 @@ Status rewrite_last_batch(const Replayed& replayed) {
   if (place.sequence != segment.header.sequence) return {};
   std::string bytes(batch_bytes(place.header), '\0');
   TRY(env::read_exactly(*segment.file, place.offset, bytes));
+  TRY(segment.file->sync());
+  // All of it: the cache keeps a piece that reaches beyond what it is to forget.
+  segment.file->leave_to_disk(0, segment.file_bytes);
+  std::string on_disk(bytes.size(), '\0');
+  const auto got = segment.file->read_afresh(place.offset, on_disk);
+  if (got && on_disk == bytes) return {};
   return segment.file->write(place.offset, bytes);
 }
 

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "storage/inventory.h"
 #include "storage/raft_log_state.h"
 
 namespace lockstep::storage {
@@ -33,6 +34,15 @@ std::vector<BatchPlace> RaftLog::places(LogIndex from, std::uint64_t bytes_min) 
   for (std::size_t i = map.batch_of(from); i < map.batch_count() && bytes < bytes_min; ++i)
     bytes += batch_bytes(found.emplace_back(map.batch(i)).header);
   return found;
+}
+
+std::vector<std::string> RaftLog::lost_segments() const {
+  std::vector<std::string> lost;
+  for (const Segment& segment : state_->segments) {
+    std::string name = segment_name(segment.header.sequence);
+    if (is_lost(state_->disk, name, segment.file_bytes)) lost.push_back(std::move(name));
+  }
+  return lost;
 }
 
 Result<std::optional<LogIndex>> RaftLog::recheck(const BatchPlace& place) const {

@@ -12,11 +12,11 @@
 namespace lockstep::storage {
 namespace {
 
-// Payload (version 2): empty, or u64 index, u64 term, u8 page size (its exponent of two), u32 salt
-// 1, u32 salt 2, u64 frames, i64 last insert id, i64 rows affected, string image membership, u8
-// flags, u64 page sum. Version 1 had u32 page bytes and, from the flags on, bool installing, u8
-// sums file.
-constexpr Slots::Kind kManifestKind{.magic = "LockMani", .version = 2};
+// Payload (version 3): empty, or u64 index, u64 term, u8 page size (its exponent of two), u32 salt
+// 1, u32 salt 2, u32 frames, u32 sums stamp, i64 last insert id, i64 rows affected, string image
+// membership, u8 flags, u64 page sum. Version 2 had u64 frames and no stamp; version 1, too, and
+// u32 page bytes and, from the flags on, bool installing, u8 sums file.
+constexpr Slots::Kind kManifestKind{.magic = "LockMani", .version = 3};
 constexpr std::uint8_t kInstalling = 1;
 constexpr std::uint8_t kSumsFile = 2;
 constexpr std::uint8_t kPageSumKnown = 4;
@@ -33,7 +33,8 @@ std::string encode(const DurableState& state) {
   out.u8(static_cast<std::uint8_t>(std::countr_zero(state.page_bytes)));
   out.u32(state.wal_salt1);
   out.u32(state.wal_salt2);
-  out.u64(state.wal_frames);
+  out.u32(static_cast<std::uint32_t>(state.wal_frames));
+  out.u32(state.sums_stamp);
   out.i64(state.last_insert_id);
   out.i64(state.rows_affected);
   out.string(state.image_membership);
@@ -53,15 +54,16 @@ Result<DurableState> decode_manifest(std::string_view bytes, std::uint32_t versi
   state.page_bytes = version == 1 ? in.u32() : 1u << (exponent & 31u);
   state.wal_salt1 = in.u32();
   state.wal_salt2 = in.u32();
-  state.wal_frames = in.u64();
+  state.wal_frames = version < 3 ? in.u64() : in.u32();
+  state.sums_stamp = version < 3 ? 0 : in.u32();
   state.last_insert_id = in.i64();
   state.rows_affected = in.i64();
   state.image_membership = in.string();
-  bool possible = exponent < 32;
+  bool possible = exponent < 32 && state.wal_frames <= UINT32_MAX;
   if (version == 1) {
     state.installing = in.boolean();
     state.sums_file = in.u8();
-    possible = state.sums_file <= 1;
+    possible = possible && state.sums_file <= 1;
   } else {
     const std::uint8_t flags = in.u8();
     const std::uint64_t page_sum = in.u64();
@@ -134,6 +136,7 @@ Result<bool> Manifest::mend() {
 
 Status Manifest::store(const DurableState& state) {
   CHECK(state.sums_file <= 1);
+  CHECK(state.wal_frames <= UINT32_MAX);  // as SQLite counts them
   CHECK(std::has_single_bit(state.page_bytes));
   TRY(state_->slots.store(encode(state)));
   state_->current = state;

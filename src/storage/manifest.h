@@ -36,6 +36,8 @@ struct DurableState {
   bool installing = false;
   // Which of the two files of page checksums belongs to this state (sql/page_sums.h): 0 or 1.
   std::uint8_t sums_file = 0;
+  // And what that file was stamped with: it has the same name at every other checkpoint.
+  std::uint32_t sums_stamp = 0;
   // The sum over the pages of this state (sql/database_hash.h); nullopt: not known, as in a
   // manifest of version 1.
   std::optional<std::uint64_t> page_sum{};

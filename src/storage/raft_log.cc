@@ -309,8 +309,8 @@ std::vector<LogStretch> RaftLog::stretches() const {
 }
 
 SegmentMark RaftLog::newest() const {
-  const SegmentHeader& header = state_->segments.back().header;
-  return {header.sequence, header.salt};
+  const Segment& segment = state_->segments.back();
+  return {segment.header.sequence, segment.header.salt, segment.file_bytes};
 }
 
 Status RaftLog::drop_through(raft::Position base) {

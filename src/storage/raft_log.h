@@ -77,6 +77,8 @@ class RaftLog {
   // `bytes_min` together, fewer at the end: for check_batch() (storage/log_scrub.h), which needs no
   // log lane. Precondition: `from` is in the log.
   [[nodiscard]] std::vector<BatchPlace> places(LogIndex from, std::uint64_t bytes_min) const;
+  // Names of the segments that are lost (storage/inventory.h).
+  [[nodiscard]] std::vector<std::string> lost_segments() const;
   // Whether a batch that was found damaged is so, and needed still: the last of its entries.
   [[nodiscard]] Result<std::optional<LogIndex>> recheck(const BatchPlace& place) const;
   // The whole log, segment by segment, ascending; where a later one overrides the end of an earlier

@@ -12,13 +12,13 @@
 namespace lockstep::storage {
 namespace {
 
-// Payload (version 4): string node id, u64 term, u64 index and u64 term of the fence, bool voted,
+// Payload (version 6): string node id, u64 term, u64 index and u64 term of the fence, bool voted,
 // string candidate if voted, u64 and u64 of the cluster, u64 and u64 of the one it was recovered
 // from, u64 and u64 of the one that claims this node, bool founded alone, u64 and u64 of the
-// recovery, bool recovering, u64 index and u64 term since when it is a member, u64 sequence and u64
-// salt of the newest segment. Version 4 ends before that, version 3 before since, version 2 before
-// founded alone, version 1 before the cluster.
-constexpr Slots::Kind kVoteKind{.magic = "LockVote", .version = 5};
+// recovery, bool recovering, u64 index and u64 term since when it is a member, u64 sequence, u64
+// salt and u64 length of the newest segment. Version 5 ends before its length, version 4 before it,
+// version 3 before since, version 2 before founded alone, version 1 before the cluster.
+constexpr Slots::Kind kVoteKind{.magic = "LockVote", .version = 6};
 
 struct Kept {
   NodeId self;
@@ -57,6 +57,7 @@ std::string encode(const Kept& kept) {
   raft::encode(out, kept.since);
   out.u64(kept.newest.sequence);
   out.u64(kept.newest.salt);
+  out.u64(kept.newest.file_bytes);
   return out.take();
 }
 
@@ -82,6 +83,7 @@ Result<Kept> decode_vote(std::string_view payload, std::uint32_t version) {
     kept.newest.sequence = in.u64();
     kept.newest.salt = in.u64();
   }
+  if (version > 5) kept.newest.file_bytes = in.u64();
   if (!in.complete()) return fail(Errc::corrupt, "vote: malformed state");
   return kept;
 }

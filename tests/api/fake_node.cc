@@ -168,7 +168,7 @@ void Node::when_applied(LogIndex index, Duration wait, std::move_only_function<v
   done(state_->script.applied_in_time);
 }
 
-void Node::classify(std::string command, ClassifiedFn done) {
+void Node::classify(std::string command, std::shared_ptr<sql::Demand>, ClassifiedFn done) {
   record(state_->script, "classify", command);
   done(std::move(command), state_->script.read_only);
 }

@@ -171,7 +171,7 @@ TEST_F(HandlerTest, bug_forward_retried_sends_an_undecided_write_twice) {
 
 TEST_F(HandlerTest, what_is_passed_on_counts_in_the_memory_of_the_leader) {
   std::weak_ptr<void> taken;
-  take_memory_ = [&taken](std::uint64_t bytes) {
+  take_memory_ = [&taken](std::uint64_t bytes, MemoryFor) {
     std::shared_ptr<void> memory = bytes < 100'000 ? std::make_shared<int>() : nullptr;
     taken = memory;
     return memory;

@@ -76,7 +76,9 @@ TEST_F(LongAnswers, that_fail_in_the_middle_say_so) {
 
 TEST_F(LongAnswers, of_a_write_count_in_the_memory_for_clients) {
   for (const bool fits : {true, false}) {
-    take_memory_ = [fits](std::uint64_t) { return fits ? std::make_shared<int>() : nullptr; };
+    take_memory_ = [fits](std::uint64_t, MemoryFor) {
+      return fits ? std::make_shared<int>() : nullptr;
+    };
     start(Standing::leader);
     script_.answers.push_back(node::Answer{rows(10'000), {7}});
     const std::string body = post("/db/execute", R"(["A"])").body;

@@ -135,6 +135,14 @@ TEST_F(StreamsBesideReads, are_not_cut_while_they_are_made) {
   EXPECT_EQ(server_->connections(), 5u);
 }
 
+TEST_F(StreamsBesideReads, nor_for_requests_in_work_that_fill_the_rest) {
+  const auto rest = server_->take_memory(4u << 20, api::MemoryFor::answer);
+  ASSERT_NE(rest, nullptr);
+  begin_stream(8u << 20);  // more than the kernel takes
+  run_for(loop_, milliseconds(20));
+  EXPECT_EQ(server_->connections(), 1u);
+}
+
 TEST_F(StreamsBesideReads, are_cut_once_they_are_made_and_not_taken) {
   for (int i = 0; i < 8; ++i) {
     begin_stream(8u << 20);  // more than the kernel takes

@@ -201,6 +201,19 @@ TEST_F(PeersTest, addresses_are_bounded) {
   EXPECT_TRUE(run_until(loop_, [&] { return listener_->links() == 1; }));
 }
 
+TEST_F(PeersTest, answers_to_strangers_cost_members_nothing) {
+  listen();
+  TcpPeers peers(loop_, log_, {.addresses_max = 3});
+  const auto answer_many = [&] {
+    for (int i = 1; i <= 10; ++i) peers.send_to_stranger("127.0.0.2:" + std::to_string(i), "x");
+  };
+  for (std::size_t sent = 1; sent <= 3; ++sent) {
+    answer_many();
+    peers.send(address(), "beat");
+    ASSERT_TRUE(run_until(loop_, [&] { return frames_.size() == sent; }));
+  }
+}
+
 TEST_F(PeersTest, http_on_the_raft_port_is_cut_off) {
   listen();
   TcpClient client(port_);

@@ -67,7 +67,10 @@ class SlowReader final : public sql::Reader {
   }
   void begin_row() override {}
   Status end_row() override { return {}; }
-  bool is_read_only(std::string_view) override { return true; }
+  Result<bool> is_read_only(std::string_view command, const sql::Asker& asker) override {
+    TRY(query(command, asker));
+    return true;
+  }
   void interrupt() override {}
   bool put_off() override { return put_off_ = !sends_; }
   void retire() override {}

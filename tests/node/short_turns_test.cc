@@ -82,5 +82,28 @@ TEST_F(ShortTurns, a_long_body_where_none_belongs) {
     expect_short(target, with_long_value("SELECT 1"), "the limit here is 64 KiB");
 }
 
+TEST_F(ShortTurns, columns_that_owe_their_length_to_the_schema) {
+  const std::string name(20'000, 'n');
+  expect_short("/db/execute",
+               "[\"CREATE TABLE IF NOT EXISTS " + name + "(a)\",\"CREATE TABLE IF NOT EXISTS u(a " +
+                   std::string(60'000, 't') + ")\"]",
+               "results");
+  expect_short("/db/execute?associative&qualify_columns",
+               "[\"WITH RECURSIVE i(k) AS (SELECT 1 UNION ALL SELECT k+1 FROM i WHERE k<300) "
+               "INSERT INTO " +
+                   name + " SELECT 7 FROM i RETURNING a\"]",
+               "n.a\":7}]");
+  std::string columns = "a";
+  for (int i = 0; i < 100; ++i) columns += ",a";
+  expect_short("/db/execute", "[\"INSERT INTO u VALUES(7) RETURNING " + columns + "\"]", "7,7]]");
+}
+
+TEST_F(ShortTurns, a_long_target) {
+  std::string target = "/db/query?tables=a";
+  for (int i = 0; i < 400'000; ++i) target += ",a";
+  expect_short(target, "[]", "more than 1000 tables");
+  expect_short("/db/query?level=none&other=" + std::string(kLong, '+'), R"(["SELECT 7"])", "[[7]]");
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -13,9 +13,9 @@ class BelongingDrama : public StorageDrama {
   using Files = std::map<std::string, std::string>;
 
   // A cluster of its own name and terms has written much, and its machine 0 is off.
-  void live(std::uint64_t seed, std::int64_t writes) {
+  void live(std::uint64_t seed, std::int64_t writes, std::size_t nodes = 3) {
     Swarm swarm = calm_swarm();
-    swarm.nodes = 3;
+    swarm.nodes = nodes;
     swarm.node.raft.first_term_jump_max = 65'536;
     swarm.node.log.segment_bytes = 64u << 10;
     swarm.node.log_keep_entries = 1'000;
@@ -25,6 +25,15 @@ class BelongingDrama : public StorageDrama {
     world->machine(0).as_step([](node::Node& node) { node.snapshot({}, [](Result<bool>) {}); });
     world->run_for(milliseconds(200));
     write_many(*world->leader(), 40);
+    world->crash(0, {}, std::nullopt);
+  }
+  // A lone machine that is off writes some more, and copies all into its main file.
+  void live_on() {
+    world->start_machine(0);
+    ASSERT_TRUE(converge(*world, seconds(10)));
+    write_many(0, 3);
+    world->machine(0).as_step([](node::Node& node) { node.snapshot({}, [](Result<bool>) {}); });
+    world->run_for(milliseconds(200));
     world->crash(0, {}, std::nullopt);
   }
   SimDisk& disk() { return world->machine(0).disk(); }
@@ -49,6 +58,53 @@ TEST_F(BelongingDrama, the_newest_segment_is_missed) {
   ASSERT_NE(newest, batches(0).front().file);
   ASSERT_TRUE(disk().remove(newest));
   expect_refusal("has no file \"" + newest);
+}
+
+TEST_F(BelongingDrama, so_is_its_end) {
+  live(1, 5);
+  const Batch last = batches(0).back();
+  disk().put(last.file, disk().contents(last.file)->substr(0, last.offset));
+  expect_refusal(last.file + "\" has only " + std::to_string(last.offset) + " of its 65536 bytes");
+}
+
+// Two checkpoints later it names the same file of checksums, and entries would be applied twice.
+TEST_F(BelongingDrama, an_older_manifest_or_database_is_known) {
+  for (const bool is_manifest : {true, false}) {
+    live(1, 5, 1);
+    live_on();
+    const Files older = files();
+    live_on();
+    live_on();
+    for (const char* name : {"manifest", "db.sqlite", "sums-0", "sums-1"})
+      if ((name == storage::kManifestName) == is_manifest) disk().put(name, older.at(name));
+    expect_refusal("of another time or data folder");
+  }
+}
+
+TEST_F(BelongingDrama, so_is_a_log_that_ends_before_the_database) {
+  live(1, 5, 1);
+  live_on();
+  Files older = files();
+  live_on();
+  for (const auto& [name, bytes] : files())
+    if (name.starts_with("log-") && !older.contains(name)) (void)disk().remove(name);
+  for (const auto& [name, bytes] : older)
+    if (name.starts_with("log-") || name == "vote") disk().put(name, bytes);
+  expect_refusal("one of them is an older copy");
+}
+
+// What was acknowledged is not written again, for a power loss may spoil that.
+TEST_F(BelongingDrama, a_start_that_loses_power_costs_no_entry) {
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    live(seed, 5, 1);
+    for (std::uint64_t operations = 0; operations < 25; ++operations) {
+      world->machine(0).crash_in_job(operations, {.power = true, .loss = Loss::torn_512});
+      if (world->machine(0).start()) world->machine(0).crash({});
+    }
+    world->start_machine(0);
+    ASSERT_TRUE(converge(*world, seconds(10))) << violation();
+    EXPECT_EQ(read(0, 1, check::Level::strong), std::to_string(value_));
+  }
 }
 
 TEST_F(BelongingDrama, the_log_of_another_cluster_is_known) {

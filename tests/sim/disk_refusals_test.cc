@@ -21,7 +21,7 @@ std::unique_ptr<env::File> durable(SimDisk& disk, std::string_view name, std::st
 TEST(SimDisk, full_disk_that_overwrites_nothing_refuses_all_but_removal) {
   SimDisk disk(Rng(1));
   auto file = durable(disk, "a", "abc");
-  disk.set_full(true, true);
+  disk.set_full(true, sim::kCopyOnWrite);
   EXPECT_EQ(file->write(0, "x").error().code, Errc::no_space);
   EXPECT_EQ(disk.open("b", OpenMode::create).error().code, Errc::no_space);
   EXPECT_EQ(disk.rename("a", "b").error().code, Errc::no_space);
@@ -57,6 +57,21 @@ TEST(SimDisk, failing_folder_fails_once_and_changes_nothing) {
   EXPECT_EQ(disk.sync_dir().error().code, Errc::io);
   disk.lose_power(Loss::all);
   EXPECT_EQ(*disk.list(), std::vector<std::string>{"a"});
+}
+
+TEST(SimDisk, torn_overwrite_may_leave_garbage_in_its_own_bytes) {
+  std::uint64_t garbled = 0;
+  for (std::uint64_t seed = 0; seed < 100; ++seed) {
+    SimDisk disk{Rng(seed)};
+    disk.put("a", std::string(1024, 'o'));
+    ASSERT_TRUE(disk.open("a", env::OpenMode::existing).value()->write(512, std::string(512, 'n')));
+    disk.lose_power(Loss::torn_512);
+    const std::string bytes = *disk.contents("a");
+    EXPECT_TRUE(bytes.starts_with(std::string(512, 'o')));
+    EXPECT_EQ(bytes.find_first_not_of("on") != bytes.npos, disk.garbled() == 1);
+    garbled += disk.garbled();
+  }
+  EXPECT_GT(garbled, 0u);
 }
 
 }  // namespace THIS_FILE

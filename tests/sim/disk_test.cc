@@ -111,6 +111,7 @@ TEST(SimDisk, torn_writes_keep_whole_sectors) {
     bool mixed = false;
     for (std::uint64_t seed = 0; seed < 100; ++seed) {
       SimDisk disk{Rng(seed)};
+      disk.garble_overwrites(false);
       auto file = durable(disk, "a", std::string(16384, 'o'));
       ASSERT_TRUE(file->write(0, std::string(16384, 'n')));
       disk.lose_power(loss);

@@ -14,6 +14,7 @@ class FreightDrama : public MemberDrama {
     swarm.network.bytes_per_second_min = swarm.network.bytes_per_second_max = 200'000;
     swarm.node.piece_bytes = piece_bytes;
     swarm.node.pending_bytes_max = 400'000;
+    swarm.node.cache_bytes_max = 100'000;
     begin(swarm, 1);
   }
 
@@ -100,6 +101,25 @@ TEST_F(FreightDrama, reads_do_not_wait_for_a_long_entry) {
   }
   EXPECT_FALSE(answer_);
   EXPECT_TRUE(until([&] { return written(); }, seconds(9)));
+}
+
+// The leader reads it from its disk, which takes longer than the follower waits to ask again.
+TEST_F(FreightDrama, a_follower_that_catches_up_is_sent_a_long_entry_once) {
+  begin_slow();
+  const std::size_t leader = *world->leader();
+  const std::size_t late = (leader + 1) % 3;
+  world->crash(late, {}, std::nullopt);
+  write_long(leader);
+  ASSERT_TRUE(until([&] { return written(); }, seconds(9)));
+  ASSERT_TRUE(write(leader, 2, 5));
+  world->run_for(seconds(5));
+  std::uint64_t bytes = 0;
+  world->on_frame = [&bytes](std::string_view frame) { bytes += frame.size(); };
+  world->machine(leader).stall(env::LaneKind::log, seconds(1));
+  world->start_machine(late);
+  world->run_for(seconds(8));
+  EXPECT_EQ(read(late, 2, Level::none), "5");
+  EXPECT_LT(bytes, 750'000u);
 }
 
 }  // namespace THIS_FILE

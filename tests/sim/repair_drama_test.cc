@@ -89,7 +89,7 @@ TEST_F(RepairDrama, waits_for_room_on_a_disk_that_overwrites_nothing) {
   const auto log = batches(bad);
   flip_bit(bad, log[log.size() - 2], storage::kBatchHeaderBytes + 15);
   world->start_machine(bad);
-  world->machine(bad).disk().set_full(true, true);
+  world->machine(bad).disk().set_full(true, sim::kCopyOnWrite);
   world->run_for(seconds(5));
   EXPECT_TRUE(world->machine(bad).repairing()) << violation();
   world->machine(bad).disk().set_full(false);

@@ -115,7 +115,7 @@ TEST_F(RoomDrama, a_lone_founder_that_dies_behind_a_full_disk_founds_again) {
         [&] { return founder.running() && founder.node().core().last_index() > LogIndex{}; },
         seconds(5)));
     founder.disk().before_each([&founder, left = both / kOperations]() mutable {
-      if (left-- == 0) founder.disk().set_full(true, true);
+      if (left-- == 0) founder.disk().set_full(true, sim::kCopyOnWrite);
     });
     world->run_for(seconds(2));
     founder.disk().set_full(false);
@@ -133,7 +133,7 @@ TEST_F(RoomDrama, disks_that_overwrite_nothing_while_the_cluster_forms_end_nobod
     world->start();
     world->run_for(milliseconds(ms));
     for (const std::size_t machine : {1, 0}) {
-      world->machine(machine).disk().set_full(true, true);
+      world->machine(machine).disk().set_full(true, sim::kCopyOnWrite);
       world->run_for(seconds(1));
       world->machine(machine).disk().set_full(false);
     }
@@ -155,7 +155,7 @@ TEST_F(RoomDrama, writes_are_taken_again_after_a_checkpoint_that_found_no_room_a
     world->machine(0).stall(env::LaneKind::image, seconds(3));
     for (int value = 0; write(0, 1, value); ++value) ASSERT_LT(value, 100);
     disk.before_each([&disk, left = operations]() mutable {
-      if (left-- == 0) disk.set_full(true, true);
+      if (left-- == 0) disk.set_full(true, sim::kCopyOnWrite);
     });
     world->run_for(seconds(4));
     disk.before_each([] {});

@@ -151,5 +151,15 @@ TEST_F(ScrubDrama, a_damaged_batch_of_the_log_is_left_behind) {
   EXPECT_EQ(violation(), "");
 }
 
+TEST_F(ScrubDrama, a_file_that_is_gone_is_named) {
+  for (const bool is_log : {false, true}) {
+    start_cluster(1, seconds(60));
+    const std::string name = is_log ? batches(0).back().file : "db.sqlite";
+    ASSERT_TRUE(world->machine(0).disk().remove(name));
+    ASSERT_TRUE(until([&] { return findings(0) > 0; }, seconds(70)));
+    EXPECT_TRUE(status(0).scrub.last_finding.contains("removed or cut " + name));
+  }
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim

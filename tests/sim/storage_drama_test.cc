@@ -30,7 +30,8 @@ TEST_F(StorageDrama, log_keeps_what_no_snapshot_holds_yet) {
   const bool survived = tell();
   switch_bug_on(Bug::none);
   EXPECT_FALSE(survived);
-  EXPECT_NE(violation().find("the raft log begins after"), std::string::npos) << violation();
+  EXPECT_NE(violation().find("the raft log (log-...) begins after"), std::string::npos)
+      << violation();
 }
 
 TEST_F(StorageDrama, leader_with_a_full_disk_steps_down_and_nothing_is_lost) {

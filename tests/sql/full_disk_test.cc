@@ -25,7 +25,7 @@ class FullDisk {
         in_place_(in_place) {
     disk_.before = [this](std::string_view, std::string_view) {
       if (!was_full_ && below_.operations() >= full_after_)
-        below_.set_full(was_full_ = true, in_place_);
+        below_.set_full(was_full_ = true, in_place_ ? sim::kCopyOnWrite : sim::RefusalSet{});
     };
   }
 
@@ -187,7 +187,8 @@ TEST(Full, disk_that_overwrites_nothing_at_any_write_of_an_entry_that_is_committ
     left = writes;
     rig.disk.observe(
         [&](std::string_view op, std::string_view file, std::uint64_t, std::string_view) {
-          if (op == "write" && file == kWalName && left-- == 0) rig.disk.set_full(true, true);
+          if (op == "write" && file == kWalName && left-- == 0)
+            rig.disk.set_full(true, sim::kCopyOnWrite);
         });
     const auto applied = rig.database->apply(entries);
     rig.disk.observe(nullptr);

@@ -118,5 +118,13 @@ TEST_F(HeavyReads, have_no_row_of_gigabytes) {
   EXPECT_EQ(show(ask(repeated(2000)).value()), "?!result too large");
 }
 
+TEST_F(HeavyReads, are_those_with_long_columns_too) {
+  rig_.run({"CREATE TABLE t(a " + std::string(500'000, 't') + ")"});
+  ReadShare other(memory_.get(), false);
+  ASSERT_TRUE(other.covers(20u << 20));
+  EXPECT_EQ(refusal_of("SELECT a,a,a,a,a,a,a,a,a,a,a,a,a,a,a,a FROM t"), Errc::out_of_service);
+  EXPECT_EQ(refusal_of("SELECT a FROM t"), std::nullopt);
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -227,5 +227,20 @@ TEST(Query, failure_of_the_disk_is_no_answer) {
   EXPECT_EQ(result.error().code, Errc::io);
 }
 
+TEST(Classification, that_is_ended_does_not_take_reads_for_writes) {
+  Rig rig;
+  std::string slow = "WITH a0 AS (SELECT 1 x)";
+  for (int i = 1; i < 10; ++i) {
+    const std::string before = "(SELECT x FROM a" + std::to_string(i - 1) + ")";
+    slow += ",a" + std::to_string(i) + " AS (SELECT " + before + "+" + before + " x)";
+  }
+  const std::string asked = command({slow + " SELECT x FROM a9"});
+  EXPECT_EQ(rig.reader->is_read_only(asked, {.trial_steps = 3'000}).error().code, Errc::timeout);
+  Demand gone;
+  gone.end();
+  EXPECT_EQ(rig.reader->is_read_only(asked, {.demand = &gone}).error().code, Errc::out_of_service);
+  EXPECT_TRUE(rig.reader->is_read_only(asked, {}).value());
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sql

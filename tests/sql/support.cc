@@ -158,7 +158,7 @@ std::string Rig::query(const std::vector<Text>& texts, Options wanted) {
 }
 
 bool Rig::is_read_only(const std::vector<Text>& texts) {
-  return reader->is_read_only(command(texts));
+  return reader->is_read_only(command(texts), {}).value();
 }
 
 std::uint64_t Rig::content() {

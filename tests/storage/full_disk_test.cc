@@ -156,7 +156,7 @@ TEST(FullDisk, appends_wait_where_overwriting_needs_room) {
     for (int step = 0; step < 30; ++step) {
       raft::Write write = draw_write(rng, model, 0, 3000);
       if (rng.chance(1, 3)) {
-        disk.set_full(true, true);
+        disk.set_full(true, sim::kCopyOnWrite);
         const Status done = opened.log->append(write);
         disk.set_full(false);
         if (done) {  // Nothing was to be written.
@@ -186,7 +186,7 @@ TEST(FullDisk, vote_and_manifest_wait_where_overwriting_needs_room) {
     const raft::HardState hard{.term = Term{3}, .vote = NodeId{"n2"}};
     auto vote = *VoteFile::open(disk, NodeId{"n1"});
     ASSERT_TRUE(vote->store(before));
-    disk.set_full(true, true);
+    disk.set_full(true, sim::kCopyOnWrite);
     for (int i = 0; i < 3; ++i) EXPECT_EQ(vote->store(hard).error().code, Errc::no_space);
     disk.set_full(false);
     if (seed % 2 == 0) {

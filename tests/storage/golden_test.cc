@@ -134,10 +134,10 @@ TEST(Golden, vote_file) {
   ASSERT_TRUE((*VoteFile::open(disk, NodeId{"n1"}))->store_admission(admission, cluster));
   ASSERT_TRUE((*VoteFile::open(disk, NodeId{"n1"}))->store_cluster(alone));
   ASSERT_TRUE((*VoteFile::open(disk, NodeId{"n1"}))->store(state));
-  const SegmentMark newest{.sequence = 3, .salt = 0x1112131415161718};
+  const SegmentMark newest{.sequence = 3, .salt = 0x1112131415161718, .file_bytes = 16384};
   ASSERT_TRUE((*VoteFile::open(disk, NodeId{"n1"}))->store_newest(newest));
   SimDisk old(Rng(1));
-  old.put("vote", compare("vote-5.hex", *disk.contents("vote")));
+  old.put("vote", compare("vote-6.hex", *disk.contents("vote")));
   EXPECT_EQ(look_at_vote(old).value().newest, newest);
   const auto read = VoteFile::open(old, NodeId{"n1"});
   ASSERT_TRUE(read) << read.error().text;
@@ -145,6 +145,14 @@ TEST(Golden, vote_file) {
   EXPECT_EQ((*read)->fence(), fence);
   EXPECT_EQ((*read)->cluster(), alone);
   EXPECT_EQ((*read)->since(), admission.since);
+}
+
+// Version 5 did not say how long the segment is.
+TEST(Golden, vote_file_of_version_5) {
+  SimDisk old(Rng(1));
+  old.put("vote", golden("vote-5.hex"));
+  ASSERT_TRUE(VoteFile::open(old, NodeId{"n1"}));
+  EXPECT_EQ(look_at_vote(old).value().newest, (SegmentMark{3, 0x1112131415161718}));
 }
 
 // Version 4 named no segment.
@@ -215,9 +223,13 @@ TEST(Golden, manifest) {
   DurableState state = manifest_state();
   state.page_sum = 0x1112131415161718;
   state.condemned = true;
+  SimDisk second(Rng(1));  // Version 2 knew no stamp.
+  second.put("manifest", golden("manifest-2.hex"));
+  EXPECT_EQ(Manifest::open(second).value()->current(), state);
+  state.sums_stamp = 0x21222324;
   ASSERT_TRUE((*Manifest::open(disk))->store(state));
   SimDisk old(Rng(1));
-  old.put("manifest", compare("manifest-2.hex", *disk.contents("manifest")));
+  old.put("manifest", compare("manifest-3.hex", *disk.contents("manifest")));
   const auto read = Manifest::open(old);
   ASSERT_TRUE(read) << read.error().text;
   EXPECT_EQ((*read)->current(), state);

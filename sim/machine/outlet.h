@@ -1,0 +1,36 @@
+// SimOutlet: the way of a long answer to its client, which takes all of it at once. Where jobs can
+// pause, one with the header "x-stalls" takes nothing until it leaves, and one with "x-dawdles" a
+// piece now and then.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "api/handler.h"
+#include "sim/machine/gate.h"
+
+namespace lockstep::sim {
+
+class SimOutlet final : public api::Outlet {
+ public:
+  // Whatever its headers say, the client dawdles over the first `slow_pieces`.
+  SimOutlet(const api::Request& request, std::weak_ptr<Gate> gate, std::size_t slow_pieces);
+
+  void begin(api::Response head) override { begun_ = std::move(head); }
+  bool put(std::string piece) override;
+  void close() override { closed_ = true; }
+  // What the client has got in the end, with the rest.
+  api::Response complete(api::Response rest);
+
+ private:
+  [[nodiscard]] bool is_stalled() const;
+
+  std::weak_ptr<Gate> gate_;
+  std::shared_ptr<sql::Demand> stalled_;
+  std::size_t slow_pieces_;  // that are yet to come
+  bool closed_ = false;
+  std::optional<api::Response> begun_;
+};
+
+}  // namespace lockstep::sim
