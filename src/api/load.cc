@@ -32,19 +32,23 @@ std::string command_of(std::string_view file) {
   return writer.take();
 }
 
+Response refusal_of_file(const node::Answer& answer) {
+  return text_response(500, std::string_view(answer.result.error).substr(0, kErrorTextBytesMax));
+}
+
 void answer_boot(Context& context, ExchangePtr exchange, Result<node::Answer> answer) {  // NOLINT
   if (answer && answer->result.error.empty()) {
     Response response = empty_response(200);
     add_served_by(context, *exchange, response);
     return exchange->responder.answer(std::move(response));
   }
-  const std::string text = answer ? answer->result.error : verdict_on_write(answer.error()).text;
-  exchange->responder.answer(text_response(answer ? 500 : 503, text));
+  exchange->responder.answer(answer ? refusal_of_file(*answer)
+                                    : text_response(503, verdict_on_write(answer.error()).text));
 }
 
 void answer_load(Context& context, ExchangePtr exchange, Result<node::Answer> answer) {
   if (answer && !answer->result.error.empty())
-    return exchange->responder.answer(text_response(500, answer->result.error));
+    return exchange->responder.answer(refusal_of_file(*answer));
   answer_write(context, std::move(exchange), std::move(answer));
 }
 

@@ -111,7 +111,9 @@ void answer_long_read(Context& context, ExchangePtr exchange, node::Answer answe
 // Names that repeat, arrays for blobs and indentation make anything of the rows' length. So that of
 // the body is found out first, and both count among what clients hold.
 void answer_results(Context& context, ExchangePtr exchange, node::Answer&& answer) {
-  if (!answer.result.error.empty() || !sql::is_long(answer.result))
+  std::string& error = answer.result.error;
+  error.resize(std::min(error.size(), kErrorTextBytesMax));
+  if (!error.empty() || !sql::is_long(answer.result))
     return exchange->responder.answer(results_response(context, *exchange, &answer, {}));
   auto for_rows = room_for(context, sql::bytes_of_rows(answer.result));
   const auto aside = std::make_shared<Aside>(*exchange, std::move(answer));

@@ -8,6 +8,7 @@
 #include "api/aside.h"
 #include "api/cluster.h"
 #include "api/go_format.h"
+#include "api/json_indent.h"
 #include "api/json_object.h"
 #include "api/json_request.h"
 #include "api/json_response.h"
@@ -34,6 +35,8 @@ constexpr std::size_t kSlowestBytesPerMs = 1'000;
 constexpr char kJudgedHeader[] = "lockstep-judged";
 // Of a leader's word on a batch, where a statement takes a few bytes.
 constexpr std::size_t kLongReply = 16u << 10;
+// Each may be kilobytes in JSON.
+constexpr std::size_t kFewFailures = 16;
 
 Response queued_response(const Context& context, const Exchange& exchange, std::uint64_t sequence,
                          const WriteQueue::Outcome* outcome) {
@@ -191,9 +194,9 @@ void serve_batch(Context& context, ExchangePtr exchange) {
       });
 }
 
-std::string failures_json(const WriteQueue& queue) {
+std::string failures_json(const std::vector<WriteQueue::Outcome>& all) {
   std::vector<std::string> failures;
-  for (const WriteQueue::Outcome& each : queue.failures())
+  for (const WriteQueue::Outcome& each : all)
     failures.push_back(JsonObject()
                            .number("sequence_number", each.sequence)
                            .number("raft_index", each.raft_index.value)
@@ -201,6 +204,26 @@ std::string failures_json(const WriteQueue& queue) {
                            .text("first_error", each.first_error)
                            .print());
   return json_array(failures);
+}
+
+JsonObject queue_object(const WriteQueue& queue) {
+  const WriteQueue::Options& options = queue.options();
+  const WriteQueue::Status& status = queue.status();
+  JsonObject json;
+  json.number("batch_size", options.batch_size)
+      .number("batches", status.batches)
+      .number("bytes", status.bytes)
+      .number("bytes_max", options.bytes_max)
+      .number("failed", status.failed)
+      .number("max_size", options.capacity)
+      .number("retries", status.retries)
+      .number("sequence_number", status.last_sequence)
+      .number("size", status.requests)
+      .text("timeout", to_string(options.timeout))
+      .boolean("transaction", options.transaction)
+      .text("waits_for", status.waits_for)
+      .number("written", status.written);
+  return json;
 }
 
 }  // namespace
@@ -226,7 +249,16 @@ void serve_queue(Context& context, ExchangePtr exchange) {
   }
   if (context.options.queue == nullptr)
     return exchange->responder.answer(not_implemented("queued writes"));
-  exchange->responder.answer(json_page(*exchange, queue_json(*context.options.queue, true)));
+  const WriteQueue& queue = *context.options.queue;
+  auto render = [json = queue_object(queue), pretty = exchange->params.render.pretty,
+                 all = std::vector(queue.failures().begin(), queue.failures().end())]() mutable {
+    std::string text = json.raw("failures", failures_json(all)).print();
+    return pretty ? indent_json(text) : text;
+  };
+  work_then(context, queue.failures().size() > kFewFailures, std::move(render),
+            [asked = std::move(exchange)](std::string text) {
+              asked->responder.answer(json_response(std::move(text)));
+            });
 }
 
 void carry_out(Context& context, std::string command, node::AnswerFn done) {
@@ -259,25 +291,8 @@ void take_batches(Context& context, WriteQueue& queue) {
       });
 }
 
-std::string queue_json(const WriteQueue& queue, bool failures) {
-  const WriteQueue::Options& options = queue.options();
-  const WriteQueue::Status& status = queue.status();
-  JsonObject json;
-  json.number("batch_size", options.batch_size)
-      .number("batches", status.batches)
-      .number("bytes", status.bytes)
-      .number("bytes_max", options.bytes_max)
-      .number("failed", status.failed)
-      .number("max_size", options.capacity)
-      .number("retries", status.retries)
-      .number("sequence_number", status.last_sequence)
-      .number("size", status.requests)
-      .text("timeout", to_string(options.timeout))
-      .boolean("transaction", options.transaction)
-      .text("waits_for", status.waits_for)
-      .number("written", status.written);
-  if (failures) json.raw("failures", failures_json(queue));
-  return json.print();
+std::string queue_json(const WriteQueue& queue) {
+  return queue_object(queue).print();
 }
 
 }  // namespace lockstep::api

@@ -22,7 +22,7 @@ void take_batches(Context& context, WriteQueue& queue);
 // of a queue is. The errors of its answer alone come back. unknown, timeout: it may have happened.
 void carry_out(Context& context, std::string command, node::AnswerFn done);
 
-// What GET /status shows of it as `http.queue._default`; with `failures`, all of GET /db/queue.
-std::string queue_json(const WriteQueue& queue, bool failures);
+// What GET /status shows of it as `http.queue._default`.
+std::string queue_json(const WriteQueue& queue);
 
 }  // namespace lockstep::api

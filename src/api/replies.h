@@ -8,6 +8,9 @@
 
 namespace lockstep::api {
 
+// So much is told of the error of a whole request. SQLite's may quote values of any length.
+inline constexpr std::size_t kErrorTextBytesMax = 4u << 10;
+
 Response empty_response(unsigned status);
 // Empty, too; `json`: the endpoint labels even that as JSON.
 Response bare_response(unsigned status, bool json);

@@ -120,13 +120,15 @@ std::uint64_t HttpClients::may_hold() const {
 }
 
 // Whether a request that holds so many bytes, of `all`, may go on. Half as many again are SQLite's
-// when it is applied, and an eighth is left to the answers of others. One that is nearly alone may
-// take all: it would be refused for ever.
+// when it is applied, after the write that is now; and an eighth is left to the answers of others.
+// One that is nearly alone may take all: it would be refused for ever.
 bool HttpClients::admits(std::uint64_t request, std::uint64_t all) const {
-  std::uint64_t room = options.held_bytes_max;
-  if (options.memory)
-    room = std::min(room, options.memory->left_for_requests(streams_ * kStreamBytes));
-  return all + request / 2 <= room - room / 8 || (all <= room && all - request <= room / 8);
+  const std::uint64_t room = may_hold();
+  const std::uint64_t left =
+      options.memory ? options.memory->left_for_requests(streams_ * kStreamBytes) : room;
+  const std::uint64_t applied = room - std::min(room, left);
+  return all + std::max(request / 2, applied) <= room - room / 8 ||
+         (all + applied <= room && all - request <= room / 8);
 }
 
 std::uint64_t HttpClients::least_to_shed() const {

@@ -45,17 +45,10 @@ class LinkDial::Attempt : public std::enable_shared_from_this<Attempt> {
     error_code not_numeric;
     const auto literal = asio::ip::make_address(parsed->host, not_numeric);
     if (!not_numeric) return try_places({Place(literal, parsed->port)});
-    resolver_.async_resolve(
-        parsed->host, std::to_string(parsed->port), tcp::resolver::numeric_service,
-        [self = shared_from_this()](error_code error, const tcp::resolver::results_type& found) {
-          if (error) return self->fail("cannot resolve: " + error.message());
-          std::vector<Place> places;
-          // Servers bind names in their IPv4 meaning (listen_on), so that is tried first.
-          for (const bool v4 : {true, false})
-            for (const auto& each : found)
-              if (each.endpoint().address().is_v4() == v4) places.push_back(each.endpoint());
-          self->try_places(std::move(places));
-        });
+    auto done = std::bind_front(&Attempt::resolved, shared_from_this());
+    const std::string port = std::to_string(parsed->port);
+    if (target.lookups != nullptr) return target.lookups->find(host_, port, std::move(done));
+    resolver_.async_resolve(host_, port, tcp::resolver::numeric_service, std::move(done));
   }
 
   void give_up() {
@@ -63,6 +56,16 @@ class LinkDial::Attempt : public std::enable_shared_from_this<Attempt> {
   }
 
  private:
+  void resolved(error_code error, const tcp::resolver::results_type& found) {
+    if (error) return fail("cannot resolve: " + error.message());
+    std::vector<Place> places;
+    // Servers bind names in their IPv4 meaning (listen_on), so that is tried first.
+    for (const bool v4 : {true, false})
+      for (const auto& each : found)
+        if (each.endpoint().address().is_v4() == v4) places.push_back(each.endpoint());
+    try_places(std::move(places));
+  }
+
   void try_places(std::vector<Place> places) {
     if (!done_) return;
     places_ = std::move(places);

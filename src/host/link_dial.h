@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/time.h"
+#include "host/name_lookups.h"
 #include "host/stream.h"
 
 namespace lockstep::host {
@@ -20,8 +21,9 @@ class LinkDial {
  public:
   using Place = boost::asio::ip::tcp::endpoint;
   struct Target {
-    std::string address;           // "host:port"
-    std::optional<Place> place{};  // where that is; nothing: the name tells
+    std::string address;             // "host:port"
+    std::optional<Place> place{};    // where that is; nothing: the name tells
+    NameLookups* lookups = nullptr;  // who finds that out; null: Asio does
   };
   struct Outcome {
     std::shared_ptr<Stream> stream = {};  // null: the attempt failed

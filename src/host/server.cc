@@ -222,7 +222,7 @@ api::HandlerOptions Server::State::handler_options() {
          .http_held_bytes = http->api().held_bytes(),
          .http_held_bytes_max = config.max_memory,
          .http_tls = tls_status(config, http->credentials().get(), http->api().failed_handshakes()),
-         .write_queue = api::queue_json(*write_queue, false),
+         .write_queue = api::queue_json(*write_queue),
          .longest_turn = loop.longest_turn(),
          .longest_turn_cpu = loop.longest_turn_cpu(),
          .mux = links->status(advertised.raft_addr),

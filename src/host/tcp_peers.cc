@@ -32,6 +32,8 @@ namespace {
 constexpr std::size_t kGatherFrames = 64;
 constexpr std::size_t kGatherBytes = 1u << 20;
 constexpr std::size_t kLongFrameBytes = 128u << 10;
+constexpr std::uint64_t kStrangersQueueBytes = 32u << 10;
+constexpr unsigned kStrangersLookupsMax = 16;
 constexpr Duration kKeptFor = seconds(10);
 
 struct OutFrame {
@@ -76,6 +78,7 @@ struct TcpPeers::Shared {
   QuietLog log;  // addresses are what strangers say they are
   const PeersOptions options;
   Rng jitter;
+  NameLookups strangers_lookups{loop, kStrangersLookupsMax};
   std::optional<Handshakes> handshakes;  // those of strangers with this node wait elsewhere
   std::uint64_t dropped = 0;
   std::uint64_t queued_bytes = 0;  // of all links
@@ -92,7 +95,8 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
   void send(std::string frame) {
     const auto& limits = shared_->options;
     const std::size_t size = frame.size() + kLinkHeaderBytes;
-    const bool fits = queued_bytes_ + size <= limits.queue_bytes_max || queue_.empty();
+    const std::uint64_t most = is_kept() ? limits.queue_bytes_max : kStrangersQueueBytes;
+    const bool fits = queued_bytes_ + size <= most || queue_.empty();
     if (!fits || frame.size() > kFrameBytesMax || !shared_->has_room_for(size)) {
       ++shared_->dropped;
       return;
@@ -132,6 +136,7 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
     LinkDial::Target target{.address = address_};
     // Where it was last reached, then again by name: a resolver that hangs must not keep apart
     // nodes that know each other's place.
+    if (!is_kept()) target.lookups = &shared_->strangers_lookups;
     if (failures_ % 2 == 0) target.place = known_place_;
     Handshakes* const handshakes = shared_->handshakes ? &*shared_->handshakes : nullptr;
     dial_ = std::make_unique<LinkDial>(
@@ -341,14 +346,13 @@ TcpPeers::Link* TcpPeers::link_to(const std::string& address, bool of_member) {
   return found->second.get();
 }
 
-// A stranger takes no member's place; a member takes a stranger's first, whatever is queued there.
+// A stranger's link goes first, whatever is queued there; a member's only for another member's.
 bool TcpPeers::make_room(bool for_member) {
   const auto rank = [](const Link& link) { return std::pair(link.is_kept(), link.last_used()); };
   auto oldest = links_.end();
   for (auto it = links_.begin(); it != links_.end(); ++it) {
     const Link& link = *it->second;
-    const bool may_go =
-        for_member ? !link.is_kept() || link.forgettable() : !link.is_kept() && link.forgettable();
+    const bool may_go = !link.is_kept() || (for_member && link.forgettable());
     if (may_go && (oldest == links_.end() || rank(link) < rank(*oldest->second))) oldest = it;
   }
   if (oldest == links_.end()) return false;

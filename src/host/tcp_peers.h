@@ -26,7 +26,7 @@ struct PeersOptions {
   std::uint64_t queue_bytes_max = 64u << 20;  // per address; a single larger frame still fits
   // For all addresses together. What is long gets half of it, so that heartbeats find room.
   std::uint64_t queued_bytes_max = 288u << 20;
-  std::size_t addresses_max = 256;  // beyond: idle connections go, or the frame is dropped
+  std::size_t addresses_max = 256;  // beyond: strangers' go, then idle ones, or the frame
   Duration backoff_min = milliseconds(5);
   Duration backoff_max = milliseconds(500);
   Duration connect_timeout = seconds(2);

@@ -93,7 +93,8 @@ Status check_image(const raft::Recovered& log, const storage::VoteAtRest& vote,
 Status check_reach(const raft::Recovered& log, LogIndex durable) {
   const LogIndex last = log.base.index + log.terms.size();
   if (durable >= log.base.index && durable <= last) return {};
-  return fail(Errc::corrupt,
+  // Others can bring a database up to date; what a log has promised, they cannot.
+  return fail(durable > last ? Errc::refused : Errc::corrupt,
               "the database (manifest) is at index " + to_string(durable) +
                   (durable > last
                        ? " but the raft log (log-...) ends at " + to_string(last)

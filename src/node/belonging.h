@@ -16,7 +16,8 @@ namespace lockstep::node {
 Result<storage::Replayed> read_log_that_belongs(env::Disk& disk, const NodeOptions& options,
                                                 const storage::DurableState& durable);
 
-// Errc::corrupt: the log does not go on from a database that stands at this index.
+// Errc::refused: the log ends before a database that stands at this index. Errc::corrupt: it begins
+// behind it.
 Status check_reach(const raft::Recovered& log, LogIndex durable);
 
 }  // namespace lockstep::node

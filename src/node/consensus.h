@@ -160,6 +160,8 @@ class Consensus {
   void alive(const NodeId& from, Term term);
   void send(raft::Message message);
   void fetch_and_send(raft::Message message);
+  [[nodiscard]] bool is_strangers(const std::string& address, const NodeId& to,
+                                  const wire::FrameBody& body) const;
   void persisted(Ticket ticket);
   void set_deadline(TimePoint deadline);
   [[nodiscard]] ClusterId cluster_for(const NodeId& to, const wire::FrameBody& body) const;

@@ -111,9 +111,20 @@ void Consensus::post_to(const std::string& address, const NodeId& to, wire::Fram
   if (load && freight_.takes(to, load->track, load->bytes))
     return freight_.send(to, load->track, wire::encode_frame_in_parts(std::move(frame)),
                          load->label);
-  if (member != nullptr && (address == member->address || address == address_of(to)))
+  if (!is_strangers(address, to, frame.body))
     return env_.peers.send(address, wire::encode_frame(frame));
   env_.peers.send_to_stranger(address, wire::encode_frame(frame));
+}
+
+// Whether anybody could have had this node send there.
+bool Consensus::is_strangers(const std::string& address, const NodeId& to,
+                             const wire::FrameBody& body) const {
+  const bool looks_for_cluster = std::holds_alternative<wire::JoinAsk>(body) ||
+                                 (std::holds_alternative<wire::FoundAsk>(body) && to == NodeId{});
+  if (looks_for_cluster) return false;
+  const auto* member = core_.membership().find(to);
+  if (member != nullptr && address == member->address) return false;
+  return (member == nullptr && core_.leader() != to) || address != address_of(to);
 }
 
 bool Consensus::note_sender(const NodeId& id, const std::string& address, ClusterId cluster) {

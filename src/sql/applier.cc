@@ -58,9 +58,11 @@ std::size_t held_by(const Cell& cell) {
 std::size_t held_by(const CommandResult& result) {
   std::size_t bytes = result.error.size();
   for (const StatementResult& statement : result.statements) {
-    bytes += sizeof(StatementResult);
-    if (const auto* rows = std::get_if<Rows>(&statement.outcome))
-      for (const Cell& cell : rows->cells) bytes += held_by(cell);
+    bytes += sizeof(StatementResult) + bytes_of_texts(statement);
+    const auto* const rows = std::get_if<Rows>(&statement.outcome);
+    if (rows == nullptr) continue;
+    bytes += rows->columns.size() * sizeof(Column);
+    for (const Cell& cell : rows->cells) bytes += held_by(cell);
   }
   return bytes;
 }

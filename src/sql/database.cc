@@ -103,7 +103,7 @@ Status SqliteDatabase::check_opened() {
 }
 
 // What came as an image is counted, as long as the manifest says so: whether it is what its sender
-// has is known before anything is built on it.
+// has is known before anything is built on it. So is a state whose files have no stamp yet.
 Status SqliteDatabase::begin_hash(const storage::DurableState& state) {
   DatabaseHash& hash = files_.hash();
   TRY(hash.begin(state.page_sum));
@@ -113,9 +113,17 @@ Status SqliteDatabase::begin_hash(const storage::DurableState& state) {
     known.page_sum = hash.sum();
     return manifest_->store(known);
   }
-  if (state.image_membership.empty()) return {};
-  TRY_ASSIGN(const std::uint64_t counted, hash.count());
-  if (counted == *state.page_sum) return {};
+  const bool is_image = !state.image_membership.empty();
+  if (!is_image && state.sums_stamp != 0) return {};
+  const auto counted = hash.count();
+  // A rotten page stops a node when somebody needs it.
+  if (!counted && counted.error().code == Errc::corrupt && !is_image) return {};
+  TRY(counted);
+  if (*counted == *state.page_sum) return {};
+  if (!is_image)
+    return fail(Errc::corrupt,
+                "db.sqlite is of another time or data folder than the file \"manifest\": put the "
+                "right files back if they are somewhere");
   return fail(Errc::corrupt, "the image of index " + to_string(state.index) +
                                  " is not what its sender had: its pages have another hash");
 }

@@ -14,7 +14,7 @@ std::size_t bytes_of(const Cell& cell) {
 }  // namespace
 
 bool is_long(const CommandResult& result) {
-  std::size_t bytes = 0;
+  std::size_t bytes = result.error.size();
   for (const auto& statement : result.statements) {
     bytes += sizeof statement;
     if (const auto* error = std::get_if<SqlError>(&statement.outcome)) bytes += error->text.size();
@@ -28,7 +28,7 @@ bool is_long(const CommandResult& result) {
       bytes += sizeof(Cell) + bytes_of(rows->cells[i]);
     if (bytes >= kShortBytes) return true;
   }
-  return false;
+  return bytes >= kShortBytes;
 }
 
 std::uint64_t bytes_of_rows(const CommandResult& result) {
@@ -37,16 +37,18 @@ std::uint64_t bytes_of_rows(const CommandResult& result) {
   std::uint64_t seen = 0;
   std::uint64_t bytes = 0;  // of those
   std::uint64_t columns = 0;
-  std::uint64_t described = 0;  // by those
+  std::uint64_t texts = result.error.size();  // of those, and of errors
   for (std::size_t i = 0; i < result.statements.size() && i < kLookedAt; ++i) {
+    if (const auto* error = std::get_if<SqlError>(&result.statements[i].outcome))
+      texts += error->text.size();
     const auto* rows = std::get_if<Rows>(&result.statements[i].outcome);
     if (rows == nullptr) continue;
     cells += rows->cells.size();
-    if ((columns += rows->columns.size()) <= kLookedAt) described += rows->columns.bytes();
+    if ((columns += rows->columns.size()) <= kLookedAt) texts += rows->columns.bytes();
     for (std::size_t k = 0; k < rows->cells.size() && seen < kLookedAt; ++k, ++seen)
       bytes += sizeof(Cell) + bytes_of(rows->cells[k]);
   }
-  return described + (seen == 0 ? 0 : bytes / seen * cells);
+  return texts + (seen == 0 ? 0 : bytes / seen * cells);
 }
 
 }  // namespace lockstep::sql

@@ -98,14 +98,17 @@ std::string database_header(env::Disk& disk) {
 }
 
 // A disk loses the end of a file, or what its sectors hold; it makes no other length with another
-// beginning.
-bool is_no_database(env::Disk& disk) {
+// beginning. Unless a checkpoint `may_be_cut` by a full disk and then by a power loss: that leaves
+// some of the empty room of our first pages.
+bool is_no_database(env::Disk& disk, bool may_be_cut) {
   constexpr std::uint64_t kSectorBytes = 512;
   const auto main = disk.open("db.sqlite", env::OpenMode::existing);
   const std::uint64_t bytes = main ? (*main)->size().value_or(0) : 0;
   if (bytes % kSectorBytes == 0) return false;
-  std::string begins(std::min(bytes, kMagic.size()), '\0');
-  return env::read_exactly(**main, 0, begins) && !kMagic.starts_with(begins);
+  std::string begins(std::min<std::uint64_t>(bytes, 64u << 10), '\0');
+  if (!env::read_exactly(**main, 0, begins)) return false;
+  if (may_be_cut && begins.contains(std::string(kSectorBytes, '\0'))) return false;
+  return !kMagic.starts_with(std::string_view(begins).substr(0, kMagic.size()));
 }
 
 // Ours is in WAL mode from its first moment on, and no rot makes both bytes say otherwise.
@@ -181,8 +184,8 @@ Result<std::optional<DurableState>> check_folder(env::Disk& disk, bool recovers)
   // Where no node was yet, none has promised anything.
   if (!is_ownerless(**manifest)) TRY(check_promises(names, **manifest, vote->untouched, recovers));
   TRY(check_database(names, **manifest));
-  if (!(*manifest)->installing &&
-      (has_rollback_journal(database_header(disk)) || is_no_database(disk)))
+  if (!(*manifest)->installing && (has_rollback_journal(database_header(disk)) ||
+                                   is_no_database(disk, (*manifest)->wal_frames > 0)))
     return foreign_database();
   return *manifest;
 }

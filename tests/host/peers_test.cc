@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "host/link.h"
+#include "host/name_lookups.h"
 #include "host/peer_listener.h"
 #include "host/tcp_peers.h"
 #include "world.h"
@@ -212,6 +213,25 @@ TEST_F(PeersTest, answers_to_strangers_cost_members_nothing) {
     peers.send(address(), "beat");
     ASSERT_TRUE(run_until(loop_, [&] { return frames_.size() == sent; }));
   }
+}
+
+TEST_F(PeersTest, nor_do_they_queue_much_or_keep_a_new_stranger_out) {
+  listen();
+  TcpPeers peers(loop_, log_, {.addresses_max = 3});
+  for (int i = 0; i < 100; ++i) peers.send_to_stranger("127.0.0.2:1", std::string(1'000, 'x'));
+  EXPECT_GT(peers.dropped(), 60u);
+  for (int i = 1; i <= 10; ++i) peers.send_to_stranger("127.0.0.2:" + std::to_string(i), "x");
+  peers.send_to_stranger("localhost:" + std::to_string(port_), "welcome");
+  EXPECT_TRUE(run_until(loop_, [&] { return frames_.size() == 1; }));
+}
+
+TEST_F(PeersTest, lookups_beyond_the_bound_fail_at_once) {
+  NameLookups lookups(loop_, 0);
+  std::optional<boost::system::error_code> said;
+  lookups.find("localhost", "1", [&](auto error, const auto&) { said = error; });
+  EXPECT_FALSE(said);
+  ASSERT_TRUE(run_until(loop_, [&] { return said.has_value(); }));
+  EXPECT_EQ(*said, boost::asio::error::host_not_found_try_again);
 }
 
 TEST_F(PeersTest, http_on_the_raft_port_is_cut_off) {

@@ -105,5 +105,11 @@ TEST_F(ShortTurns, a_long_target) {
   expect_short("/db/query?level=none&other=" + std::string(kLong, '+'), R"(["SELECT 7"])", "[[7]]");
 }
 
+TEST_F(ShortTurns, a_long_error_of_the_whole_request) {
+  expect_short("/db/execute",
+               R"j(["BEGIN","INSERT INTO t SELECT json_extract('{}', hex(zeroblob(3000000)))"])j",
+               "0000");
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim

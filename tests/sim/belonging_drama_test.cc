@@ -2,6 +2,7 @@
 // nothing.
 #include <map>
 
+#include "sql/page_sums.h"
 #include "storage/at_rest.h"
 #include "tests/sim/storage_drama.h"
 
@@ -79,6 +80,21 @@ TEST_F(BelongingDrama, an_older_manifest_or_database_is_known) {
       if ((name == storage::kManifestName) == is_manifest) disk().put(name, older.at(name));
     expect_refusal("of another time or data folder");
   }
+}
+
+// As after an import, an image or an upgrade, until the next checkpoint.
+TEST_F(BelongingDrama, so_are_files_without_a_stamp) {
+  live(1, 5, 1);
+  live_on();
+  storage::DurableState older = *storage::look_at_manifest(disk()).value();
+  live_on();
+  ASSERT_TRUE(
+      sql::PageSums::rebuild(disk(), *disk().open("db.sqlite", env::OpenMode::existing).value()));
+  older.sums_file = 0;
+  older.sums_stamp = 0;
+  ASSERT_TRUE(storage::replace_manifest(disk(), older));
+  world->start_machine(0);
+  EXPECT_TRUE(violation().contains("db.sqlite is of another time")) << violation();
 }
 
 TEST_F(BelongingDrama, so_is_a_log_that_ends_before_the_database) {
@@ -167,6 +183,28 @@ TEST_F(BelongingDrama, nor_a_database_that_is_written_as_ours_are) {
   for (std::size_t at = 4096; at < theirs.size(); at += 4096) theirs[at] = kLeafOfTable;
   disk().put("db.sqlite", theirs);
   expect_refusal("is another program's");
+}
+
+TEST_F(BelongingDrama, but_half_a_page_and_a_spoilt_first_sector_are_of_a_checkpoint) {
+  live(1, 5, 1);
+  live_on();
+  world->start_machine(0);
+  ASSERT_TRUE(converge(*world, seconds(10)));
+  ASSERT_TRUE(world->ask(0, {.method = "POST",
+                             .target = "/db/execute",
+                             .headers = {},
+                             .body = R"j(["CREATE TABLE in_page_one(v)"])j"}));
+  // The checkpoint ends where its manifest is durable, and nothing is copied yet.
+  world->on_sync = [this, syncs = 0](std::size_t, std::string_view file) mutable {
+    if (file == storage::kManifestName && ++syncs == 2) world->crash_in_job(0, 0, {}, seconds(100));
+  };
+  snapshot_everywhere();
+  world->on_sync = nullptr;
+  ASSERT_GT(storage::look_at_manifest(disk()).value()->wal_frames, 0u);
+  disk().put("db.sqlite", disk().contents("db.sqlite")->replace(0, 512, 512, 'x') + "half");
+  world->start_machine(0);
+  ASSERT_TRUE(converge(*world, seconds(10))) << violation();
+  EXPECT_EQ(read(0, 1, check::Level::strong), std::to_string(value_));
 }
 
 }  // namespace THIS_FILE

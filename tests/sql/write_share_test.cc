@@ -44,5 +44,17 @@ TEST_F(HeavyWrites, are_applied_whatever_others_hold) {
   EXPECT_EQ(rig_.run({"INSERT INTO t VALUES(randomblob(5000000))"}), "(1,1)");
 }
 
+TEST(Applier, leaves_entries_for_later_once_errors_or_columns_take_much) {
+  for (const char* sql : {"INSERT INTO t SELECT json_extract('{}', hex(zeroblob(300000)))",
+                          "DELETE FROM t WHERE 0 RETURNING v, v, v, v, v, v"}) {
+    Rig rig({.limits = {.result_bytes_max = 1u << 20}});
+    rig.run({"CREATE TABLE t(v " + std::string(100'000, 't') + ")"});
+    std::vector<raft::Entry> entries;
+    for (std::uint64_t index = 2; index < 12; ++index)
+      entries.push_back(entry(index, command({sql})));
+    EXPECT_EQ(rig.database->apply(entries).value().size(), 2u) << sql;
+  }
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sql
