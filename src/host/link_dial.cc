@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <boost/asio/connect.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -45,10 +46,14 @@ class LinkDial::Attempt : public std::enable_shared_from_this<Attempt> {
     error_code not_numeric;
     const auto literal = asio::ip::make_address(parsed->host, not_numeric);
     if (!not_numeric) return try_places({Place(literal, parsed->port)});
-    auto done = std::bind_front(&Attempt::resolved, shared_from_this());
-    const std::string port = std::to_string(parsed->port);
-    if (target.lookups != nullptr) return target.lookups->find(host_, port, std::move(done));
-    resolver_.async_resolve(host_, port, tcp::resolver::numeric_service, std::move(done));
+    auto done = std::bind_front(&Attempt::resolved, shared_from_this(), parsed->port);
+    if (target.lookups != nullptr) return target.lookups->find(host_, std::move(done));
+    resolver_.async_resolve(host_, "", [done](error_code error, const auto& found) {
+      if (error) return done(lockstep::fail(Errc::not_found, error.message()));
+      std::vector<std::string> all;
+      for (const auto& each : found) all.push_back(each.endpoint().address().to_string());
+      done(all);
+    });
   }
 
   void give_up() {
@@ -56,13 +61,16 @@ class LinkDial::Attempt : public std::enable_shared_from_this<Attempt> {
   }
 
  private:
-  void resolved(error_code error, const tcp::resolver::results_type& found) {
-    if (error) return fail("cannot resolve: " + error.message());
+  void resolved(std::uint16_t port, const NameLookups::Found& found) {
+    if (!found) return fail("cannot resolve: " + found.error().text);
     std::vector<Place> places;
+    for (const std::string& each : *found) {
+      error_code odd;
+      const auto address = asio::ip::make_address(each, odd);
+      if (!odd) places.emplace_back(address, port);
+    }
     // Servers bind names in their IPv4 meaning (listen_on), so that is tried first.
-    for (const bool v4 : {true, false})
-      for (const auto& each : found)
-        if (each.endpoint().address().is_v4() == v4) places.push_back(each.endpoint());
+    std::ranges::stable_partition(places, [](const Place& at) { return at.address().is_v4(); });
     try_places(std::move(places));
   }
 

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
 #include <map>
 #include <mutex>
 #include <system_error>
@@ -13,28 +14,28 @@
 namespace lockstep::host {
 
 namespace asio = boost::asio;
-using boost::system::error_code;
 
 struct NameLookups::State : std::enable_shared_from_this<State> {
   State(Loop& the_loop, unsigned most) : loop(&the_loop), at_once(most) {}
 
   // Any thread.
-  void tell(std::uint64_t number, error_code error, Found found) {
+  void tell(std::uint64_t number, Found found) {
     const std::lock_guard lock(mutex);
     if (loop == nullptr) return;
-    loop->post_from_any_thread([self = shared_from_this(), number, error, all = std::move(found)] {
-      if (auto waiter = self->waiting.extract(number)) waiter.mapped()(error, all);
+    loop->post_from_any_thread([self = shared_from_this(), number, all = std::move(found)] {
+      if (auto waiter = self->waiting.extract(number)) waiter.mapped()(all);
     });
   }
 
   // On a thread of its own.
-  void look_up(std::uint64_t number, const std::string& host, const std::string& port) {
+  void look_up(std::uint64_t number, const std::string& host) {
     asio::io_context unused;
-    error_code error;
-    Found found = asio::ip::tcp::resolver(unused).resolve(
-        host, port, asio::ip::tcp::resolver::numeric_service, error);
+    boost::system::error_code error;
+    std::vector<std::string> found;
+    for (const auto& each : asio::ip::tcp::resolver(unused).resolve(host, "", error))
+      found.push_back(each.endpoint().address().to_string());
     --under_way;
-    tell(number, error, std::move(found));
+    tell(number, error ? fail(Errc::not_found, error.message()) : Found(std::move(found)));
   }
 
   std::mutex mutex;
@@ -54,18 +55,17 @@ NameLookups::~NameLookups() {
   state_->loop = nullptr;
 }
 
-void NameLookups::find(std::string host, std::string port, Done done) {
+void NameLookups::find(std::string host, Done done) {
   const std::uint64_t number = ++state_->asked;
   state_->waiting.emplace(number, std::move(done));
   try {
     if (++state_->under_way <= state_->at_once)
-      return std::thread(&State::look_up, state_, number, std::move(host), std::move(port))
-          .detach();
+      return std::thread(&State::look_up, state_, number, std::move(host)).detach();
   } catch (const std::system_error&) {
     // The machine has no thread for it.
   }
   --state_->under_way;
-  state_->tell(number, asio::error::host_not_found_try_again, {});
+  state_->tell(number, fail(Errc::busy, "too many names are being looked up"));
 }
 
 }  // namespace lockstep::host

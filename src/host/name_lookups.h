@@ -2,10 +2,12 @@
 // thread for all, behind which a name whose server is silent keeps every other waiting.
 #pragma once
 
-#include <boost/asio/ip/tcp.hpp>
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
+
+#include "base/result.h"
 
 namespace lockstep::host {
 
@@ -14,8 +16,9 @@ class Loop;
 // Strand thread.
 class NameLookups {
  public:
-  using Found = boost::asio::ip::tcp::resolver::results_type;
-  using Done = std::function<void(boost::system::error_code, const Found&)>;
+  // Addresses in numbers. Errc::not_found; busy: too many are under way.
+  using Found = Result<std::vector<std::string>>;
+  using Done = std::function<void(const Found&)>;
 
   // `loop` outlives it.
   NameLookups(Loop& loop, unsigned at_once);
@@ -24,9 +27,8 @@ class NameLookups {
   NameLookups(const NameLookups&) = delete;
   NameLookups& operator=(const NameLookups&) = delete;
 
-  // `done` is called at most once, later, on the strand; with host_not_found_try_again if too many
-  // are under way.
-  void find(std::string host, std::string port, Done done);
+  // `done` is called at most once, later, on the strand.
+  void find(std::string host, Done done);
 
  private:
   struct State;

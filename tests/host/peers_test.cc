@@ -227,11 +227,11 @@ TEST_F(PeersTest, nor_do_they_queue_much_or_keep_a_new_stranger_out) {
 
 TEST_F(PeersTest, lookups_beyond_the_bound_fail_at_once) {
   NameLookups lookups(loop_, 0);
-  std::optional<boost::system::error_code> said;
-  lookups.find("localhost", "1", [&](auto error, const auto&) { said = error; });
+  std::optional<NameLookups::Found> said;
+  lookups.find("localhost", [&](const auto& found) { said = found; });
   EXPECT_FALSE(said);
   ASSERT_TRUE(run_until(loop_, [&] { return said.has_value(); }));
-  EXPECT_EQ(*said, boost::asio::error::host_not_found_try_again);
+  EXPECT_EQ(said->error().code, Errc::busy);
 }
 
 TEST_F(PeersTest, http_on_the_raft_port_is_cut_off) {
