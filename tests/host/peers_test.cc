@@ -211,6 +211,7 @@ TEST_F(PeersTest, answers_to_strangers_cost_members_nothing) {
   for (std::size_t sent = 1; sent <= 3; ++sent) {
     answer_many();
     peers.send(address(), "beat");
+    answer_many();
     ASSERT_TRUE(run_until(loop_, [&] { return frames_.size() == sent; }));
   }
 }
