@@ -10,8 +10,7 @@ namespace {
 
 // More than the clients of a seed ever hold together.
 constexpr std::uint64_t kBudgetBytes = 1u << 30;
-constexpr std::uint64_t kFullMillisecondsMax = 600;
-constexpr std::uint64_t kSlowPiecesMax = 12;
+constexpr std::uint64_t kSlowPiecesMax = 30;
 constexpr unsigned kSpareLanes = 2;
 
 }  // namespace
@@ -47,12 +46,20 @@ void Scarcity::govern(api::HandlerOptions& handler) {
 
 std::size_t Scarcity::request_arrives() {
   if (!budget_ || !is_allowed_) return 0;
-  if (!is_full_ && rng_.chance(1, 10)) {
-    set_full(true);
-    queue_.after(milliseconds(rng_.between(1, kFullMillisecondsMax)), [this] { set_full(false); });
-  }
+  if (rng_.chance(1, 20)) fill(Duration::zero(), milliseconds(rng_.between(1, 600)));
   if (is_full_) trace_.count(Sign::scarce_memory);
-  return rng_.chance(1, 2) ? rng_.between(1, kSlowPiecesMax) : 0;
+  if (rng_.chance(1, 2)) return 0;
+  // By then its read may be parked.
+  if (rng_.chance(1, 2)) fill(milliseconds(rng_.between(40, 200)), milliseconds(40));
+  return rng_.between(1, kSlowPiecesMax);
+}
+
+void Scarcity::fill(Duration after, Duration span) {
+  queue_.after(after, [this, span] {
+    if (is_full_ || !is_allowed_) return;
+    set_full(true);
+    queue_.after(span, [this] { set_full(false); });
+  });
 }
 
 void Scarcity::allow(bool is_allowed) {

@@ -35,6 +35,7 @@ class Scarcity {
   void process_ended();
 
  private:
+  void fill(Duration after, Duration span);
   void set_full(bool is_full);
 
   EventQueue& queue_;

@@ -184,11 +184,13 @@ void draw_clients(Rng rng, Swarm& swarm) {
 // With what it takes to park a read: jobs that pause, and answers in many pieces.
 void draw_scarcity(Rng rng, Swarm& swarm) {
   if (!rng.chance(1, 10) || !swarm.any_fault()) return;
-  const auto step = pick<std::uint64_t>(rng, {50, 500, 5'000});
-  swarm.scarcity = {.step_bytes = step, .light_bytes = step * pick(rng, {1u, 16u, 1'000u})};
+  const auto step = pick<std::uint64_t>(rng, {1, 50, 5'000});
+  swarm.scarcity = {.step_bytes = step,
+                    .light_bytes = pick<std::uint64_t>(rng, {step, 1u << 20, 1u << 20})};
   swarm.lanes.pauses_per_1k = std::max(swarm.lanes.pauses_per_1k, 1u);
   swarm.node.database.part_bytes = swarm.node.database.whole_bytes = 1;
   swarm.answer_piece_bytes = 1;
+  swarm.think_max = std::min<Duration>(swarm.think_max, milliseconds(100));
 }
 
 // Three chunks of page sums (sql/sums_chunk.h), of which the middle one rests while the others
