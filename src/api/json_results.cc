@@ -52,7 +52,7 @@ Status ResultsWriter::append_one(const sql::StatementResult& result, Duration ti
   if (const auto* counters = std::get_if<sql::Counters>(&result.outcome)) {
     append_counters(*counters, time);
   } else if (error != nullptr) {
-    append_error(*error);
+    return append_error(*error);
   } else {
     // A comment: an empty result set.
     return append_table({}, time, false);
@@ -79,10 +79,12 @@ void ResultsWriter::append_counters(const sql::Counters& counters, Duration time
   out_ += '}';
 }
 
-void ResultsWriter::append_error(const sql::SqlError& error) {
+Status ResultsWriter::append_error(const sql::SqlError& error) {
   if (options_.associative && error.rows_wanted) member("rows") += "[]";
-  append_json_string(member("error"), error.text);
+  member("error");
+  TRY(append_text(error.text));
   out_ += '}';
+  return {};
 }
 
 Status ResultsWriter::fail_table(const sql::SqlError& error, bool goes_on) {
@@ -91,9 +93,8 @@ Status ResultsWriter::fail_table(const sql::SqlError& error, bool goes_on) {
   out_.resize(*begin_);
   out_ += '{';
   first_member_ = true;
-  append_error(error);
   failed_ = goes_on;
-  return {};
+  return append_error(error);
 }
 
 Status ResultsWriter::append_table(const sql::Rows& rows, Duration time, bool goes_on) {
@@ -111,7 +112,7 @@ Status ResultsWriter::append_strings(Member name, Text text) {
   member(name) += '[';
   for (std::size_t i = 0; i < table_->width; ++i) {
     if (i > 0) out_ += ',';
-    append_json_string(out_, text(i));
+    TRY(append_text(text(i)));
     TRY(drain_if_long());
   }
   out_ += ']';
@@ -149,9 +150,9 @@ Status ResultsWriter::append_types_by_name(const sql::Rows& rows) {
     char before = '{';
     for (const auto& [name, i] : table_->by_name) {
       out_ += std::exchange(before, ',');
-      append_json_string(out_, name);
+      TRY(append_text(name));
       out_ += ':';
-      append_json_string(out_, shown_type(rows, i));
+      TRY(append_text(shown_type(rows, i)));
       TRY(drain_if_long());
     }
     out_ += '}';
@@ -193,7 +194,7 @@ Status ResultsWriter::append_row(const sql::Rows& rows, std::size_t first_cell) 
   char before = '{';
   for (const auto& [name, i] : table_->by_name) {
     out_ += std::exchange(before, ',');
-    append_json_string(out_, name);
+    TRY(append_text(name));
     out_ += ':';
     TRY(append_value(rows.cells[first_cell + i], class_of(i)));
     TRY(drain_if_long());
@@ -210,6 +211,12 @@ Status ResultsWriter::append_value(const sql::Cell& cell, ColumnClass column) {
   if (!in_pieces) return append_cell(out_, cell, column, options_.blob_array);
   if (!is_blob || column == ColumnClass::text_like) return append_long(bytes, ValueForm::text);
   return append_long(bytes, options_.blob_array ? ValueForm::byte_array : ValueForm::base64);
+}
+
+Status ResultsWriter::append_text(std::string_view text) {
+  if (drain_ && text.size() > kPieceBytes) return append_long(text, ValueForm::text);
+  append_json_string(out_, text);
+  return {};
 }
 
 Status ResultsWriter::append_long(std::string_view bytes, ValueForm form) {

@@ -75,10 +75,12 @@ class ResultsWriter {
   Status append_rows(const sql::Rows& rows);
   Status append_row(const sql::Rows& rows, std::size_t first_cell);
   Status append_value(const sql::Cell& cell, ColumnClass column);
+  // A name, a type or an error, which may be as long as any value.
+  Status append_text(std::string_view text);
   Status append_long(std::string_view bytes, ValueForm form);
   void end_table(Duration time);
   void append_counters(const sql::Counters& counters, Duration time);
-  void append_error(const sql::SqlError& error);
+  Status append_error(const sql::SqlError& error);
   // What was written of the result under way is taken back; an error stands in its place.
   Status fail_table(const sql::SqlError& error, bool goes_on);
   Status drain_if_long();

@@ -12,9 +12,23 @@ namespace {
 constexpr std::string_view kAppliedHeader = "x-lockstep-applied";
 constexpr std::string_view kEntryHeader = "x-lockstep-entry";
 constexpr std::uint64_t kCountedFrom = 256u << 10;
-constexpr char kNoMemory[] =
-    "the request took effect, but there is no memory for what it returns (-max-memory)";
-constexpr char kTooLong[] = "the request took effect, but what it returns is too long to be sent";
+constexpr char kNoMemory[] = "there is no memory for what it returns (-max-memory)";
+constexpr char kTooLong[] = "what it returns is too long to be sent";
+
+// For a client that gets no results. A transaction ends with its failure, so the last statement is
+// looked at however many they are.
+std::string what_came_of(const sql::CommandResult& result) {
+  constexpr std::size_t kLookedAt = 20'000;
+  const auto& all = result.statements;
+  for (std::size_t i = 0; i < all.size();
+       i = i == kLookedAt ? std::max(i + 1, all.size() - 1) : i + 1)
+    if (const auto* error = std::get_if<sql::SqlError>(&all[i].outcome))
+      return "statement " + std::to_string(i + 1) + " of the request failed (" +
+             error->text.substr(0, kErrorTextBytesMax) + "), and ";
+  return all.size() <= kLookedAt
+             ? "the request took effect, but "
+             : "the request was carried out, and statements of it may have failed, but ";
+}
 
 // An answer on its way through lanes.
 struct Aside {
@@ -24,7 +38,8 @@ struct Aside {
                  .error = {},
                  .time = exchange.context.clock.now() - exchange.started,
                  .raft_index = exchange.read_at ? exchange.read_at->entry : answer.raft_index},
-        options(exchange.params.render) {}
+        options(exchange.params.render),
+        outcome(what_came_of(answer.result)) {}
 
   // What `render` makes of it. Millions of values take their time to go, too.
   template <class Render>
@@ -38,6 +53,7 @@ struct Aside {
   node::Answer answer;
   const Envelope envelope;  // around that
   const RenderOptions options;
+  const std::string outcome;
 };
 
 Response response_of(const Context& context, const Exchange& exchange, Result<std::string> body) {
@@ -50,17 +66,18 @@ Response response_of(const Context& context, const Exchange& exchange, Result<st
 }
 
 // Of results that are held whole.
-void answer_with(Exchange& exchange, Result<std::string> body) {
+void answer_with(Exchange& exchange, const Aside& aside, Result<std::string> body) {
   const Errc code = body ? Errc::invalid : body.error().code;
   if (code != Errc::refused && code != Errc::busy)
     return exchange.responder.answer(response_of(exchange.context, exchange, std::move(body)));
-  exchange.responder.answer(results_response(exchange.context, exchange, nullptr,
-                                             code == Errc::busy ? kNoMemory : kTooLong));
+  exchange.responder.answer(
+      results_response(exchange.context, exchange, nullptr,
+                       aside.outcome + (code == Errc::busy ? kNoMemory : kTooLong)));
 }
 
 void answer_without_rows(Exchange& exchange, Aside& aside, Error why) {
   exchange.context.node.discard(std::move(aside.answer.result));
-  answer_with(exchange, std::unexpected(std::move(why)));
+  answer_with(exchange, aside, std::unexpected(std::move(why)));
 }
 
 // Nothing: there is no room. Few bytes are not counted, and neither is anything without a budget.
@@ -81,11 +98,11 @@ void render_results(ExchangePtr exchange, std::shared_ptr<Aside> aside, std::siz
       [aside, length] {
         return aside->use_up([&] { return render(aside->envelope, aside->options, length); });
       },
-      [exchange = std::move(exchange),
+      [aside, exchange = std::move(exchange),
        memory =
            std::pair(std::move(for_rows), std::move(*for_body))](Result<std::string> body) mutable {
         memory = {};  // From here on the connection counts it.
-        answer_with(*exchange, std::move(body));
+        answer_with(*exchange, *aside, std::move(body));
       });
 }
 
@@ -119,7 +136,13 @@ void answer_results(Context& context, ExchangePtr exchange, node::Answer&& answe
   const auto aside = std::make_shared<Aside>(*exchange, std::move(answer));
   if (!for_rows) return answer_without_rows(*exchange, *aside, {Errc::busy, kNoMemory});
   work_then(
-      context, true, [aside] { return rendered_length(aside->envelope, aside->options); },
+      context, true,
+      [aside] {
+        Result<std::size_t> length;
+        if (!if_there_is_memory([&] { length = rendered_length(aside->envelope, aside->options); }))
+          length = fail(Errc::busy, kNoMemory);
+        return length;
+      },
       [aside, exchange = std::move(exchange),
        for_rows = std::move(*for_rows)](Result<std::size_t> length) mutable {
         if (!length) return answer_without_rows(*exchange, *aside, std::move(length).error());

@@ -78,7 +78,8 @@ struct TcpPeers::Shared {
   QuietLog log;  // addresses are what strangers say they are
   const PeersOptions options;
   Rng jitter;
-  NameLookups strangers_lookups{loop, kStrangersLookupsMax};
+  // Until stop(): handlers may keep all this until the loop is being destroyed.
+  std::optional<NameLookups> strangers_lookups{std::in_place, loop, kStrangersLookupsMax};
   std::optional<Handshakes> handshakes;  // those of strangers with this node wait elsewhere
   std::uint64_t dropped = 0;
   std::uint64_t queued_bytes = 0;  // of all links
@@ -136,7 +137,7 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
     LinkDial::Target target{.address = address_};
     // Where it was last reached, then again by name: a resolver that hangs must not keep apart
     // nodes that know each other's place.
-    if (!is_kept()) target.lookups = &shared_->strangers_lookups;
+    if (!is_kept()) target.lookups = &*shared_->strangers_lookups;
     if (failures_ % 2 == 0) target.place = known_place_;
     Handshakes* const handshakes = shared_->handshakes ? &*shared_->handshakes : nullptr;
     dial_ = std::make_unique<LinkDial>(
@@ -365,6 +366,7 @@ void TcpPeers::stop() {
   for (auto& [address, link] : links_) link->close();
   links_.clear();
   if (shared_ && shared_->handshakes) shared_->handshakes->stop();
+  if (shared_) shared_->strangers_lookups.reset();
   shared_.reset();
 }
 

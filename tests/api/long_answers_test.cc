@@ -87,6 +87,37 @@ TEST_F(LongAnswers, of_a_write_count_in_the_memory_for_clients) {
   }
 }
 
+TEST_F(LongAnswers, that_cannot_be_sent_tell_of_a_statement_that_failed) {
+  take_memory_ = [](std::uint64_t, MemoryFor) { return nullptr; };
+  start(Standing::leader);
+  for (const std::size_t before : {1u, 30'000u}) {
+    sql::CommandResult result = rows(10'000);
+    result.statements.resize(before);
+    result.statements.push_back(sql::error_result("UNIQUE constraint failed", false));
+    script_.answers.push_back(node::Answer{std::move(result), {7}});
+    const std::string body = post("/db/execute?transaction", R"(["A"])").body;
+    EXPECT_TRUE(body.contains(std::to_string(before + 1) + " of the request failed (UNIQUE"))
+        << body;
+    EXPECT_FALSE(body.contains("took effect"));
+  }
+}
+
+TEST_F(LongAnswers, go_out_in_pieces_where_an_error_or_a_name_is_long) {
+  const std::string text(1u << 20, '\1');
+  sql::CommandResult result;
+  result.statements.push_back(sql::error_result(text, false));
+  result.statements.push_back({.outcome = sql::Rows{.columns = {{.name = text}}}, .time = {}});
+  std::string out;
+  std::size_t longest = 0;
+  const auto drain = [&longest](std::string& written) {
+    longest = std::max(longest, std::exchange(written, {}).size());
+    return Status();
+  };
+  const RenderOptions options;
+  ASSERT_TRUE(ResultsWriter(out, options, 4096, drain).append(result, {}, false));
+  EXPECT_LT(longest, text.size());
+}
+
 TEST_F(LongAnswers, do_not_travel_between_nodes) {
   start(Standing::leader, 4096);
   script_long_read();
