@@ -2,7 +2,6 @@
 
 #include <unistd.h>
 
-#include <algorithm>
 #include <boost/asio/connect.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -64,13 +63,14 @@ class LinkDial::Attempt : public std::enable_shared_from_this<Attempt> {
   void resolved(std::uint16_t port, const NameLookups::Found& found) {
     if (!found) return fail("cannot resolve: " + found.error().text);
     std::vector<Place> places;
-    for (const std::string& each : *found) {
-      error_code odd;
-      const auto address = asio::ip::make_address(each, odd);
-      if (!odd) places.emplace_back(address, port);
-    }
     // Servers bind names in their IPv4 meaning (listen_on), so that is tried first.
-    std::ranges::stable_partition(places, [](const Place& at) { return at.address().is_v4(); });
+    for (const bool v4 : {true, false}) {
+      for (const std::string& each : *found) {
+        error_code odd;
+        const auto address = asio::ip::make_address(each, odd);
+        if (!odd && address.is_v4() == v4) places.emplace_back(address, port);
+      }
+    }
     try_places(std::move(places));
   }
 
