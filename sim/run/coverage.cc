@@ -8,7 +8,7 @@
 namespace lockstep::sim {
 namespace {
 
-// A disk has to fill up between the making of a file and its renaming: once in some 500 seeds.
+// A disk has to be full just when a file that it had room for is renamed.
 constexpr auto kRareRefusal = static_cast<std::size_t>(Refusal::full_rename);
 // Two of five machines have to be damaged at once: seeds 160022001..160023000 have no such run.
 constexpr auto kRareSign = static_cast<std::size_t>(Sign::damaged_beside);

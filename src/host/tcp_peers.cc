@@ -135,9 +135,9 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
   void connect() {
     state_ = State::connecting;
     LinkDial::Target target{.address = address_};
+    if (!is_kept()) target.lookups = &*shared_->strangers_lookups;
     // Where it was last reached, then again by name: a resolver that hangs must not keep apart
     // nodes that know each other's place.
-    if (!is_kept()) target.lookups = &*shared_->strangers_lookups;
     if (failures_ % 2 == 0) target.place = known_place_;
     Handshakes* const handshakes = shared_->handshakes ? &*shared_->handshakes : nullptr;
     dial_ = std::make_unique<LinkDial>(
