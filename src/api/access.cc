@@ -8,6 +8,8 @@ namespace lockstep::api {
 namespace {
 
 constexpr std::string_view kScheme = "basic ";
+// Anybody may send one, and it is decoded and hashed in a turn.
+constexpr std::size_t kAuthorizationBytesMax = 8u << 10;
 
 bool is_basic(std::string_view value) {
   if (value.size() < kScheme.size()) return false;
@@ -24,7 +26,7 @@ std::optional<Login> login_of(const Headers& headers) {
   for (const auto& [name, value] : headers) {
     if (name != "authorization") continue;
     // The first one counts.
-    if (!is_basic(value)) return std::nullopt;
+    if (!is_basic(value) || value.size() > kAuthorizationBytesMax) return std::nullopt;
     const auto text = from_base64(std::string_view(value).substr(kScheme.size()));
     // A zero byte would end the password for crypt(3), whatever follows.
     if (!text || text->find('\0') != std::string::npos) return std::nullopt;

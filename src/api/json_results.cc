@@ -187,6 +187,7 @@ Status ResultsWriter::append_row(const sql::Rows& rows, std::size_t first_cell) 
     for (std::size_t i = 0; i < table_->width; ++i) {
       if (i > 0) out_ += ',';
       TRY(append_value(rows.cells[first_cell + i], class_of(i)));
+      if (i + 1 < table_->width) TRY(drain_if_long());
     }
     out_ += ']';
     return {};

@@ -17,16 +17,18 @@ constexpr char kTooLong[] = "what it returns is too long to be sent";
 
 // For a client that gets no results. A transaction ends with its failure, so the last statement is
 // looked at however many they are.
-std::string what_came_of(const sql::CommandResult& result) {
+std::string what_came_of(const sql::CommandResult& result, bool is_transaction) {
   constexpr std::size_t kLookedAt = 20'000;
   const auto& all = result.statements;
   for (std::size_t i = 0; i < all.size();
        i = i == kLookedAt ? std::max(i + 1, all.size() - 1) : i + 1)
     if (const auto* error = std::get_if<sql::SqlError>(&all[i].outcome))
       return "statement " + std::to_string(i + 1) + " of the request failed (" +
-             error->text.substr(0, kErrorTextBytesMax) + "), and ";
+             error->text.substr(0, kErrorTextBytesMax) +
+             (is_transaction ? "), which took back all of it, and "
+                             : "), the others were carried out, and ");
   return all.size() <= kLookedAt
-             ? "the request took effect, but "
+             ? "the request was carried out, but "
              : "the request was carried out, and statements of it may have failed, but ";
 }
 
@@ -39,7 +41,7 @@ struct Aside {
                  .time = exchange.context.clock.now() - exchange.started,
                  .raft_index = exchange.read_at ? exchange.read_at->entry : answer.raft_index},
         options(exchange.params.render),
-        outcome(what_came_of(answer.result)) {}
+        outcome(what_came_of(answer.result, exchange.params.transaction)) {}
 
   // What `render` makes of it. Millions of values take their time to go, too.
   template <class Render>
@@ -67,12 +69,16 @@ Response response_of(const Context& context, const Exchange& exchange, Result<st
 
 // Of results that are held whole.
 void answer_with(Exchange& exchange, const Aside& aside, Result<std::string> body) {
-  const Errc code = body ? Errc::invalid : body.error().code;
-  if (code != Errc::refused && code != Errc::busy)
-    return exchange.responder.answer(response_of(exchange.context, exchange, std::move(body)));
+  if (body)
+    return exchange.responder.answer(
+        results_response(exchange.context, exchange, std::move(*body)));
+  const Errc code = body.error().code;
+  const std::string why = code == Errc::busy ? kNoMemory
+                          : code == Errc::refused
+                              ? kTooLong
+                              : "a value that it returns cannot be written as JSON";
   exchange.responder.answer(
-      results_response(exchange.context, exchange, nullptr,
-                       aside.outcome + (code == Errc::busy ? kNoMemory : kTooLong)));
+      results_response(exchange.context, exchange, nullptr, aside.outcome + why));
 }
 
 void answer_without_rows(Exchange& exchange, Aside& aside, Error why) {

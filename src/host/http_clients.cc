@@ -6,6 +6,7 @@
 #include <ranges>
 #include <utility>
 
+#include "host/hardware.h"
 #include "host/http_session.h"
 #include "host/loop.h"
 #include "host/memory_reserve.h"
@@ -14,12 +15,12 @@ namespace lockstep::host {
 
 namespace {
 
+constexpr Duration kHandlersSlice = microseconds(500);
 constexpr Duration kWatchInterval = milliseconds(25);
 // Before that a request whose body is still coming gives way to no new connection.
 constexpr Duration kTimeForBody = seconds(1);
 // So many are looked at for one that may go: that is done for each new connection.
 constexpr std::ptrdiff_t kLookedAtMax = 256;
-constexpr Duration kTimeForMemory = seconds(5);
 constexpr std::uint64_t kWorthWhileBytes = 64u << 10;
 constexpr std::uint64_t kShortBytes = 16u << 10;
 
@@ -54,6 +55,32 @@ void HttpClients::read_in_turn(std::shared_ptr<HttpSession> session) {
 void HttpClients::write_in_turn(std::shared_ptr<HttpSession> session) {
   to_write_.push_back(std::move(session));
   if (to_write_.size() == 1) next_to_write();
+}
+
+void HttpClients::hand_over_in_turn(HttpSession& session) {
+  if (handled_ >= kHandlersSlice) return to_hand_over_.push_back(session.shared_from_this());
+  hand_over(session);
+}
+
+void HttpClients::hand_over(HttpSession& session) {
+  const TimePoint began = loop.now();
+  session.hand_over_now();
+  handled_ += boot_time() - began;
+  if (handled_ >= kHandlersSlice) next_slice();
+}
+
+void HttpClients::next_slice() {
+  loop.post([weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self) return;
+    self->handled_ = {};
+    while (!self->to_hand_over_.empty() && self->handled_ < kHandlersSlice) {
+      const auto session = std::move(self->to_hand_over_.front());
+      self->to_hand_over_.pop_front();
+      self->loop.begin_turn();
+      self->hand_over(*session);
+    }
+  });
 }
 
 void HttpClients::next_to_read() {
@@ -103,7 +130,7 @@ void HttpClients::watch_memory() {
     while (self->held_ > half &&
            (self->turn_one_away(kWorthWhileBytes) || self->cut_one(kWorthWhileBytes, false))) {
     }
-    const TimePoint long_ago = self->loop.now() - kTimeForMemory;
+    const TimePoint long_ago = self->loop.now() - self->options.wait_when_full;
     if (*self->short_since_ <= long_ago)
       for (const auto& session : self->all({Doing::waiting}))
         if (session->asked_at() <= long_ago) session->close();
@@ -145,8 +172,27 @@ void HttpClients::make_room() {
 void HttpClients::make_room_for(const HttpSession& asking) {
   const std::uint64_t least = least_to_shed();
   while (asking.held() >= kShortBytes && !admits(asking.held(), held_) && turn_one_away(least)) {
+    dismiss_lingerers();
   }
   make_room();
+}
+
+// One may ask to wait for a day, for an index that never comes.
+void HttpClients::dismiss_lingerers() {
+  if (loop.now() - dismissed_at_ < options.wait_when_full / 5) return;
+  dismissed_at_ = loop.now();
+  auto lingerers = list(Doing::waiting) | std::views::filter([this](const HttpSession* each) {
+                     return each->held() >= kShortBytes && !each->is_fed() &&
+                            loop.now() - each->asked_at() >= options.wait_when_full;
+                   });
+  std::uint64_t bytes = 0;
+  std::size_t count = 0;
+  for (const HttpSession* each : lingerers) {
+    bytes += each->held();
+    ++count;
+  }
+  if (count == 1 || bytes <= may_hold() / 2) return;
+  for (HttpSession* each : lingerers) each->dismiss();
 }
 
 bool HttpClients::turn_one_away(std::uint64_t least) {
@@ -255,6 +301,7 @@ void HttpClients::close_all() {
     session->close();
   to_read_.clear();
   to_write_.clear();
+  to_hand_over_.clear();
 }
 
 void HttpClients::check_drained() {

@@ -41,6 +41,7 @@ struct HttpOptions {
   Duration idle_timeout = seconds(600);  // between two requests
   Duration send_timeout = seconds(60);   // without a byte of a request that has begun
   Duration take_timeout = seconds(60);   // without taking a byte of the answer
+  Duration wait_when_full = seconds(5);  // for an answer, while others need the memory
 };
 
 class HttpClients : public std::enable_shared_from_this<HttpClients> {
@@ -82,13 +83,18 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   // Reads on, soon. Who sends much stands in line: of all of them one is read at a time, and
   // between two whatever else is ready.
   void read_in_turn(std::shared_ptr<HttpSession> session);
+  // Gives its request to the handler: at once, unless that has had half a millisecond since the
+  // loop last looked at its sockets. Else thousands of requests that come together, each of them
+  // short, would all be before the next heartbeat.
+  void hand_over_in_turn(HttpSession& session);
   // Writes on, likewise: a short request waits for one piece of the long answers, not one of each.
   void write_in_turn(std::shared_ptr<HttpSession> session);
   // Ends requests that are being sent, the longest first, then answers that are being taken, until
   // what is held fits. Short ones stay while they are few: to end them would gain nothing. So do
   // answers that a lane is still making.
   void make_room();
-  // Likewise, where the request of this one has grown. That may have to go before all is full.
+  // Likewise, where the request of this one has grown. That may have to go before all is full; and
+  // then so do requests that have waited long, if they hold most of the room.
   void make_room_for(const HttpSession& asking);
   // The machine is short of memory (host/memory_reserve.h): nobody is to be accepted, and whoever
   // is to be read stands in line. Meanwhile half of what is held is ended likewise, again and
@@ -128,6 +134,9 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   void watch_memory();
   void next_to_read();
   void next_to_write();
+  void hand_over(HttpSession& session);
+  void next_slice();
+  void dismiss_lingerers();
   static bool serve_first(Line& line, void (HttpSession::*go_on)());
   void watch_waiting();
   void find_departed();
@@ -146,6 +155,9 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   bool reading_stands_ = false;           // for that
   Line to_read_;
   Line to_write_;
+  Line to_hand_over_;
+  Duration handled_{};  // in this slice; once that is used up, the next one is posted
+  TimePoint dismissed_at_{};
 };
 
 }  // namespace lockstep::host

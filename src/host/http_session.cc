@@ -204,7 +204,8 @@ void HttpSession::parse() {
     body_rest_ = std::make_shared<HttpRest>(parser, buffer, [this] { read(); });
   // A short request that came whole is served, unless most of what it takes is still to come.
   const bool is_whole = state == HttpParser::State::done || body_rest_;
-  if (!is_whole || said > 0 || weight > body_bytes) clients_->make_room_for(*this);
+  if (!is_whole || said > 0 || weight > body_bytes || header_bytes_ >= kShortTargetBytes)
+    clients_->make_room_for(*this);
   if (turned_away_) return refuse_for_room();
   if (is_whole) return dispatch();
   set_deadline(clients_->options.send_timeout);
@@ -229,6 +230,11 @@ void HttpSession::turn_away() {
   if (reading_) connection_->stream.socket().cancel(ignored);
 }
 
+void HttpSession::dismiss() {
+  keep_alive_ = false;
+  demand_->end();
+}
+
 void HttpSession::refuse_for_room() {
   turned_away_ = false;
   refuse(503, "server busy: requests fill the memory that is meant for them");
@@ -236,11 +242,19 @@ void HttpSession::refuse_for_room() {
 
 void HttpSession::dispatch() {
   HttpParser& parser = connection_->parser;
+  clients_->loop.begin_turn();
   change(Doing::waiting);
   deadline_ = kNever;
   keep_alive_ = parser.keep_alive();
   http_1_0_ = parser.http_1_0();
   is_head_ = parser.request().method == "HEAD";
+  asked_at_ = clients_->loop.now();
+  clients_->hand_over_in_turn(*this);
+}
+
+void HttpSession::hand_over_now() {
+  if (doing_ != Doing::waiting) return;  // It was closed while it stood in line.
+  HttpParser& parser = connection_->parser;
   ++clients_->requests;
   // Whoever made the last answer may still know its outlet.
   if (!outlet_ || outlet_.use_count() > 1 || !outlet_->is_unused())
@@ -251,8 +265,6 @@ void HttpSession::dispatch() {
   api::Responder responder(
       [self = shared_from_this()](api::Response&& response) { self->answer(std::move(response)); },
       is_head_ ? nullptr : outlet_);
-  clients_->loop.begin_turn();
-  asked_at_ = clients_->loop.now();
   parser.request().demand = demand_;
   if (clients_->options.audit != nullptr) parser.request().client = connection_->client_name();
   parser.request().rest = body_rest_;

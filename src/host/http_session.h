@@ -33,14 +33,17 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   void close_if_silent(TimePoint now);
   // Its client is sending a request: it is answered 503 instead, and what was held of it is gone.
   void turn_away();
+  // Its request is in work: that ends as if its client had left, and the answer is the last one.
+  void dismiss();
   // The header of a request has come whole.
   [[nodiscard]] bool has_asked() const;
   [[nodiscard]] std::uint64_t held() const { return held_; }
   // A lane is still making its answer.
   [[nodiscard]] bool is_fed() const { return is_fed_; }
   [[nodiscard]] TimePoint deadline() const { return deadline_; }
-  // Its turn has come (HttpClients::read_in_turn(), write_in_turn()).
+  // Its turn has come (HttpClients::read_in_turn(), hand_over_in_turn(), write_in_turn()).
   void read_now();
+  void hand_over_now();
   void write_now();
   // For who sends a request, or waits for an answer: since when; the socket; and that it has sent
   // all it ever will, which is taken for its departure (a client that only says so is answered all

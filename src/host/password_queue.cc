@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "env/slices.h"
 #include "host/lane.h"
 #include "host/loop.h"
 #include "host/password_hash.h"
@@ -56,7 +57,8 @@ void PasswordQueue::begin_next() {
       [this, job, right] {
         busy_ = false;
         begin_next();
-        for (Done& done : job->done) done(*right);
+        env::in_slices(completions_->loop, std::move(job->done),
+                       life_.guard([right](Done done) { done(*right); }));
       });
 }
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "env/turns.h"
+#include "node/lifeline.h"
 
 namespace lockstep::host {
 
@@ -61,6 +62,7 @@ class PasswordQueue {
   std::map<std::string, Jobs> waiting_;  // by user, the oldest first; none is empty
   std::string latest_;                   // whose turn it was
   bool busy_ = false;
+  node::Lifeline life_;
 };
 
 }  // namespace lockstep::host

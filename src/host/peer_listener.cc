@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -59,7 +60,9 @@ struct PeerListener::State : std::enable_shared_from_this<State> {
   bool stopped = false;
   std::uint64_t next_link = 1;
   std::map<std::uint64_t, std::weak_ptr<Link>> links;  // a link removes itself when it is closed
-  std::uint64_t held_bytes = 0;                        // of frames that are not complete
+  using Sources = std::map<std::string, std::size_t>;
+  Sources sources;               // how many of them each host has
+  std::uint64_t held_bytes = 0;  // of frames that are not complete
 };
 
 // One accepted connection; lives as long as one of its handlers is under way.
@@ -86,6 +89,8 @@ class PeerListener::Link : public std::enable_shared_from_this<Link> {
   Link& operator=(const Link&) = delete;
 
   void start() {
+    source_ = listener_->sources.try_emplace(host_).first;
+    ++source_->second;
     greeting_.expires_after(listener_->options.greeting_timeout);
     greeting_.async_wait([weak = weak_from_this()](error_code error) {
       const auto self = weak.lock();
@@ -103,11 +108,16 @@ class PeerListener::Link : public std::enable_shared_from_this<Link> {
 
   // What makes it worth keeping: that a member has spoken on it, and how lately.
   [[nodiscard]] std::pair<bool, TimePoint> worth() const { return {of_member_, spoken_}; }
+  // Else that it has begun to say who it is, and that its host has few links.
+  [[nodiscard]] bool has_begun() const { return has_begun_; }
+  [[nodiscard]] std::size_t of_its_host() const { return source_->second; }
   [[nodiscard]] std::uint64_t held_bytes() const { return held_bytes_; }
 
  private:
   void leave() {
-    if (listener_->links.erase(id_) > 0) listener_->held_bytes -= held_bytes_;
+    if (listener_->links.erase(id_) == 0) return;
+    listener_->held_bytes -= held_bytes_;
+    if (--source_->second == 0) listener_->sources.erase(source_);
   }
 
   // Who says nothing does not come as far as a handshake.
@@ -145,6 +155,7 @@ class PeerListener::Link : public std::enable_shared_from_this<Link> {
     stream_->socket().native_non_blocking(true, error);
     const int fd = stream_->socket().release(error);
     if (error) return close();
+    has_begun_ = true;
     auto context = listener_->options.keys->incoming->now();
     listener_->handshakes->begin(fd, context, {},
                                  [self = shared_from_this(), context](Handshakes::Outcome outcome) {
@@ -231,6 +242,8 @@ class PeerListener::Link : public std::enable_shared_from_this<Link> {
   bool is_closed_ = false;
   bool more_ = false;  // the buffer is to be longer, once nobody looks into it
   bool of_member_ = false;
+  bool has_begun_ = false;  // a handshake
+  State::Sources::iterator source_;
   TimePoint spoken_{};
   std::uint64_t held_bytes_ = 0;
   bool is_v6_ = false;
@@ -241,9 +254,12 @@ class PeerListener::Link : public std::enable_shared_from_this<Link> {
 // The link that is worth least goes; of equals the oldest.
 void PeerListener::State::make_room() {
   std::shared_ptr<Link> least;
+  const auto rank = [](const Link& link) {
+    return std::tuple(link.worth(), SIZE_MAX - link.of_its_host(), link.has_begun());
+  };
   for (const auto& [id, weak] : links) {
     auto link = weak.lock();
-    if (link && (!least || link->worth() < least->worth())) least = std::move(link);
+    if (link && (!least || rank(*link) < rank(*least))) least = std::move(link);
   }
   if (least) least->close();
 }

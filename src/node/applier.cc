@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "env/slices.h"
 
 namespace lockstep::node {
 namespace {
@@ -143,12 +144,13 @@ void Applier::when_applied(LogIndex index, TimePoint deadline,
 }
 
 void Applier::release_waiters() {
+  if (waiters_.empty()) return;
   std::vector<Waiter> ready;
   while (!waiters_.empty() && waiters_.begin()->first <= applied_) {
     ready.push_back(std::move(waiters_.begin()->second));
     waiters_.erase(waiters_.begin());
   }
-  for (auto& waiter : ready) waiter.task(true);
+  env::in_slices(env_.turns, std::move(ready), life_.guard([](Waiter each) { each.task(true); }));
 }
 
 void Applier::sweep() {
@@ -162,7 +164,7 @@ void Applier::sweep() {
     it = waiters_.erase(it);
   }
   if (waiters_.empty()) sweeper_.stop();
-  for (auto& waiter : late) waiter.task(false);
+  env::in_slices(env_.turns, std::move(late), life_.guard([](Waiter each) { each.task(false); }));
 }
 
 }  // namespace lockstep::node

@@ -39,7 +39,7 @@ Status check_newest(const storage::Replayed& log, storage::SegmentMark newest) {
   return {};
 }
 
-Status check_terms(const raft::Recovered& log, Term voted, bool recovers) {
+Status check_terms(const raft::Recovered& log) {
   if (log.terms.empty()) return {};
   // A single frame could take a node of 0.1.0 to the last term of all.
   if (log.terms.back() > raft::kTermMax)
@@ -47,8 +47,20 @@ Status check_terms(const raft::Recovered& log, Term voted, bool recovers) {
                                    ", which no election comes to: somebody has told this cluster "
                                    "so, and it can elect no leader any more" +
                                    std::string(storage::kWayOut));
-  if (log.terms.back() <= voted || recovers) return {};
-  return cannot_go_on("the log is of later terms than the file \"vote\"");
+  return {};
+}
+
+// Whether it has all that it promised others.
+Status check_memory(const storage::Replayed& log, const storage::VoteAtRest& vote) {
+  if (!vote.untouched) TRY(check_newest(log, vote.newest));
+  if (!log.recovered.terms.empty() && log.recovered.terms.back() > vote.term)
+    return cannot_go_on("the log is of later terms than the file \"vote\"");
+  if (vote.forgot_in == newest_membership(log.recovered).cluster)
+    return cannot_go_on(
+        "this node had lost a part of its log or its vote when it was started with "
+        "raft/peers.json, "
+        "and nothing has come of that file");
+  return {};
 }
 
 std::unexpected<Error> database_of_another_cluster(const std::string& because) {
@@ -103,8 +115,8 @@ Status check_reach(const raft::Recovered& log, LogIndex durable) {
                   std::string(storage::kWayOut));
 }
 
-Result<storage::Replayed> read_log_that_belongs(env::Disk& disk, const NodeOptions& options,
-                                                const storage::DurableState& durable) {
+Result<OwnLog> read_log_that_belongs(env::Disk& disk, const NodeOptions& options,
+                                     const storage::DurableState& durable) {
   auto vote = storage::look_at_vote(disk);
   if (!vote && vote.error().code != Errc::not_found) return std::unexpected(vote.error());
   if (!vote) vote = storage::VoteAtRest{.owner = options.self, .term = {}, .newest = {}};
@@ -113,13 +125,13 @@ Result<storage::Replayed> read_log_that_belongs(env::Disk& disk, const NodeOptio
   auto log = storage::replay_log(disk, storage::covered_by(durable));
   if (log && log->damage) log = std::unexpected(Error(*log->damage));
   if (!log) return fail(log.error().code, "raft log: " + log.error().text);
-  if (log->segments.empty()) return log;
-  const bool recovers = options.recover_members.has_value();
-  if (!recovers && !vote->untouched) TRY(check_newest(*log, vote->newest));
-  TRY(check_terms(log->recovered, vote->term, recovers));
+  if (log->segments.empty()) return OwnLog{std::move(*log)};
+  TRY(check_terms(log->recovered));
+  const Status remembers = check_memory(*log, *vote);
+  if (!options.recover_members) TRY(remembers);
   TRY(check_database(log->recovered, durable));
   TRY(check_image(log->recovered, *vote, durable));
-  return log;
+  return OwnLog{std::move(*log), !remembers};
 }
 
 }  // namespace lockstep::node

@@ -10,11 +10,16 @@
 
 namespace lockstep::node {
 
+struct OwnLog {
+  storage::Replayed replayed;
+  bool has_forgotten = false;  // promises; only a recovery goes on with such a node
+};
+
 // Only reads, before the first turn. `durable`: what the manifest names. Success: the log, for
 // storage::RaftLog::open(). Errc::refused: they do not, and the text says what to do.
 // Errc::corrupt: the log is damaged (node/repair.h). Errc::invalid: it is of a newer version.
-Result<storage::Replayed> read_log_that_belongs(env::Disk& disk, const NodeOptions& options,
-                                                const storage::DurableState& durable);
+Result<OwnLog> read_log_that_belongs(env::Disk& disk, const NodeOptions& options,
+                                     const storage::DurableState& durable);
 
 // Errc::refused: the log ends before a database that stands at this index. Errc::corrupt: it begins
 // behind it.

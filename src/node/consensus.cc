@@ -205,7 +205,8 @@ ClusterId Consensus::name_in_log() const {
 
 bool Consensus::is_mending(const wire::Frame& frame) const {
   const bool asks = std::holds_alternative<wire::LogAsk>(frame.body) ||
-                    std::holds_alternative<wire::ImageAsk>(frame.body);
+                    std::holds_alternative<wire::ImageAsk>(frame.body) ||
+                    std::holds_alternative<wire::PieceReply>(frame.body);
   const bool of_before =
       !recovery_.is_nil() && !recovered_from_.is_nil() && frame.cluster == recovered_from_;
   return asks && of_before && core_.membership().find(frame.from) != nullptr &&
@@ -215,7 +216,9 @@ bool Consensus::is_mending(const wire::Frame& frame) const {
 // Members of the recovery know what they call it; those who came later only what their log says,
 // and who mends its storage what it was called before.
 ClusterId Consensus::cluster_for(const NodeId& to, const wire::FrameBody& body) const {
+  const auto* piece = std::get_if<wire::Piece>(&body);
   const bool mends = std::holds_alternative<wire::LogReply>(body) ||
+                     (piece != nullptr && piece->track == wire::Track::requests) ||
                      std::holds_alternative<wire::ImageReply>(body);
   if (mends && mending_.contains(to)) return recovered_from_;
   if (by_recovery_.contains(to)) return recovery_;

@@ -9,25 +9,31 @@
 namespace lockstep::node {
 namespace {
 
-// Frames that may be long, and that a node can wait for. (Who asks for images or for parts of the
-// log sees to it himself that little is under way, and may be no node yet: node/repair.h.)
+// Frames that may be long, and that a node can wait for. (Who asks for an image sees to it
+// himself that little is under way.)
 struct Load {
   wire::Track track = wire::Track::entries;
   std::uint64_t label = 0;
   std::uint64_t bytes = 0;  // about
 };
 
+std::uint64_t bytes_of(const std::vector<raft::Entry>& entries) {
+  std::uint64_t bytes = 0;
+  for (const raft::Entry& entry : entries) bytes += entry.payload.size();
+  return bytes;
+}
+
 std::optional<Load> load_of(const wire::FrameBody& body) {
   if (const auto* forward = std::get_if<wire::Forward>(&body))
     return Load{.track = wire::Track::requests, .bytes = forward->body.size()};
   if (const auto* reply = std::get_if<wire::ForwardReply>(&body))
     return Load{.track = wire::Track::requests, .bytes = reply->body.size()};
+  if (const auto* reply = std::get_if<wire::LogReply>(&body))
+    return Load{wire::Track::requests, reply->first.value, bytes_of(reply->entries)};
   const auto* message = std::get_if<raft::Message>(&body);
   const auto* append = message ? std::get_if<raft::Append>(&message->body) : nullptr;
   if (append == nullptr || append->count == 0) return std::nullopt;
-  Load load{.label = append->prev.index.next().value};
-  for (const raft::Entry& entry : append->entries) load.bytes += entry.payload.size();
-  return load;
+  return Load{.label = append->prev.index.next().value, .bytes = bytes_of(append->entries)};
 }
 
 }  // namespace

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "env/slices.h"
+
 namespace lockstep::node {
 namespace {
 
@@ -87,7 +89,8 @@ void Directory::look_at_probe() {
   probe_ticker_.stop();
   // Whoever is told may probe again.
   Probe over = *std::exchange(probe_, std::nullopt);
-  for (auto& done : over.done) done(over.answered);
+  env::in_slices(env_.turns, std::move(over.done),
+                 life_.guard([answered = std::move(over.answered)](auto done) { done(answered); }));
 }
 
 const Directory::Entry* Directory::find(const NodeId& id) const {

@@ -13,6 +13,7 @@
 
 #include "env/env.h"
 #include "node/consensus.h"
+#include "node/lifeline.h"
 #include "node/node.h"
 #include "node/ticker.h"
 #include "wire/frames.h"
@@ -68,6 +69,7 @@ class Directory {
   std::optional<Probe> probe_;
   std::uint64_t last_probe_ = kRounds;
   Ticker probe_ticker_;
+  Lifeline life_;
 };
 
 }  // namespace lockstep::node

@@ -35,6 +35,7 @@ Freight::Freight(env::Env env, Options options, Listener listener)
 
 bool Freight::takes(const NodeId& to, wire::Track track, std::size_t frame_bytes) const {
   if (frame_bytes > options_.piece_bytes) return true;
+  if (track != wire::Track::entries) return false;
   const auto way = outgoing_.find({to, track});
   return way != outgoing_.end() && !way->second.all_sent();
 }

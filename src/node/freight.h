@@ -45,8 +45,8 @@ class Freight {
   };
   Freight(env::Env env, Options options, Listener listener);
 
-  // Whether a frame for `to` travels as freight: because it is long, or because it must not
-  // overtake a long one.
+  // Whether a frame for `to` travels as freight: because it is long, or because it is of
+  // entries and must not overtake a long one.
   [[nodiscard]] bool takes(const NodeId& to, wire::Track track, std::size_t frame_bytes) const;
   // `label`: the caller's name for it, see carries().
   void send(const NodeId& to, wire::Track track, std::vector<Blob> frame, std::uint64_t label);

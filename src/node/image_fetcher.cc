@@ -16,6 +16,7 @@ namespace {
 constexpr std::size_t kWindow = 8;  // pieces under way
 constexpr Duration kWatchInterval = milliseconds(250);
 constexpr Duration kFetchAgainAfter = seconds(1);
+constexpr Duration kPatienceMax = seconds(4);  // A sender that is not asked lets its image go.
 // So many looks, ten seconds' worth: whoever was stopped for longer finds the answers waiting.
 constexpr unsigned kSilentLooksMax = 40;
 constexpr unsigned kTriesMax = 5;  // of one piece
@@ -37,6 +38,8 @@ struct ImageFetcher::Piece {
   bool asked = false;      // and not yet answered
   unsigned tries = 0;      // answers that were of no use
   TimePoint asked_at{};
+  std::uint64_t first_ask = 0;  // see Attempt::asks
+  std::uint64_t last_ask = 0;
 };
 
 // Pieces live in node state; the staging files belong to the image lane.
@@ -52,6 +55,10 @@ struct ImageFetcher::Attempt {
   std::map<std::uint64_t, Piece> pieces;
   unsigned silent_looks = 0;  // since something was heard
   TimePoint head_asked_at;
+  std::uint64_t asks = 0;      // for pieces, so far: their numbers
+  std::uint64_t answered = 0;  // the latest of them that was answered for certain
+  TimePoint heard_at;
+  Duration patience = kFetchAgainAfter;  // with silence, from then on
 };
 
 ImageFetcher::ImageFetcher(env::Env env, Options options, PostFn post, DoneFn done)
@@ -84,6 +91,7 @@ void ImageFetcher::fetch(const NodeId& from, LogIndex least) {
   attempt_ = std::make_shared<Attempt>();
   attempt_->from = from;
   attempt_->least = least;
+  attempt_->heard_at = env_.clock.now();
   ask_for_head();
   watcher_.start();
 }
@@ -99,8 +107,12 @@ void ImageFetcher::on_reply(const NodeId& from, wire::ImageReply reply) {
   const bool of_head = !attempt_->image && reply.id == attempt_->head_id;
   const auto piece = attempt_->pieces.find(reply.id);
   const bool of_piece = attempt_->image && piece != attempt_->pieces.end() && piece->second.asked;
-  if (!of_head && !of_piece) return;  // Legal: doubled, or of an earlier attempt.
+  const bool is_doubled = attempt_->image && reply.session == attempt_->session;
+  if (!of_head && !of_piece && !is_doubled) return;  // Legal: of an earlier attempt.
   attempt_->silent_looks = 0;
+  const Duration gap = env_.clock.now() - std::exchange(attempt_->heard_at, env_.clock.now());
+  attempt_->patience = std::clamp<Duration>(2 * gap, kFetchAgainAfter, kPatienceMax);
+  if (!of_head && !of_piece) return;
   if (reply.kind == wire::ImageReply::Kind::none)
     return give_up({Errc::not_found, "node " + from.value + ": " + reply.text});
   if (of_head) return on_head(reply);
@@ -172,7 +184,8 @@ void ImageFetcher::start(Piece piece) {
 
 void ImageFetcher::ask(std::uint64_t id) {
   Piece& piece = attempt_->pieces.at(id);
-  piece.asked = true;
+  piece.last_ask = ++attempt_->asks;
+  if (!std::exchange(piece.asked, true)) piece.first_ask = piece.last_ask;
   piece.asked_at = env_.clock.now();
   post_(attempt_->from, wire::ImageAsk{.id = id,
                                        .session = attempt_->session,
@@ -186,6 +199,7 @@ void ImageFetcher::ask(std::uint64_t id) {
 void ImageFetcher::on_piece(std::uint64_t id, wire::ImageReply reply) {
   Piece& piece = attempt_->pieces.at(id);
   piece.asked = false;
+  attempt_->answered = std::max(attempt_->answered, piece.first_ask);
   auto finished = guard([this, id](Result<bool> whole) {
     if (!whole) return stored(id, false, std::unexpected(std::move(whole).error()));
     stored(id, !*whole, {});
@@ -238,8 +252,25 @@ void ImageFetcher::watch() {
   if (waits && ++a.silent_looks >= kSilentLooksMax)
     return give_up({Errc::timeout, "node " + a.from.value + " does not answer"});
   if (!a.image && now - a.head_asked_at >= kFetchAgainAfter) ask_for_head();
-  for (const auto& [id, piece] : a.pieces)
-    if (piece.asked && now - piece.asked_at >= kFetchAgainAfter) ask(id);
+  ask_for_the_lost();
+}
+
+// On a slow link a piece is late because others are before it, and to ask again would put one more
+// there. So it is taken for lost if a later one has overtaken it; and when nothing comes at all,
+// only the oldest is, ever more seldom (as in RFC 8985).
+void ImageFetcher::ask_for_the_lost() {
+  const TimePoint now = env_.clock.now();
+  Attempt& a = *attempt_;
+  bool is_oldest = true;
+  for (const auto& [id, piece] : a.pieces) {
+    if (!piece.asked) continue;
+    const bool is_overtaken =
+        piece.last_ask < a.answered && now - piece.asked_at >= kFetchAgainAfter;
+    const bool probes =
+        std::exchange(is_oldest, false) && now - std::max(a.heard_at, piece.asked_at) >= a.patience;
+    if (probes) a.patience = std::min(2 * a.patience, kPatienceMax);
+    if (is_overtaken || probes) ask(id);
+  }
 }
 
 void ImageFetcher::give_up(Error error) {

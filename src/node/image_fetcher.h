@@ -65,6 +65,7 @@ class ImageFetcher {
   void ask_again(std::uint64_t id);
   void stored(std::uint64_t id, bool again, Status status);
   void watch();
+  void ask_for_the_lost();
   void give_up(Error error);
   void complete();
   // Not to be asked again before this time.

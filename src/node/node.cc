@@ -39,12 +39,14 @@ Status forget_impossible_term(Storage& storage) {
 }
 
 Status open_log(env::Disk& disk, const NodeOptions& options, const storage::DurableState& durable,
-                storage::Replayed replayed, Storage& storage) {
+                OwnLog own, Storage& storage) {
   auto vote = storage::VoteFile::open(disk, options.self);
   if (!vote) return std::unexpected(about("vote file", std::move(vote).error()));
+  if (own.has_forgotten)
+    TRY((*vote)->store_forgot_in(newest_membership(own.replayed.recovered).cluster));
   storage::LogOptions log_options = options.log;
   log_options.durable = storage::covered_by(durable);
-  auto log = storage::RaftLog::open(disk, log_options, std::move(replayed));
+  auto log = storage::RaftLog::open(disk, log_options, std::move(own.replayed));
   if (!log) return std::unexpected(about("raft log", std::move(log).error()));
   storage.vote = std::move(*vote);
   storage.log = std::move(log->log);
@@ -135,11 +137,11 @@ Result<std::unique_ptr<Node>> Node::open(env::Env env, NodeOptions options) {
   TRY_ASSIGN(auto found, storage::check_folder(env.disk, options.recover_members.has_value()));
   if (const auto space = env.disk.space()) options = fitted_to(*space, std::move(options));
   TRY(adopt_database(env.disk, options, found));
-  TRY_ASSIGN(auto replayed,
+  TRY_ASSIGN(auto log,
              read_log_that_belongs(env.disk, options, found.value_or(storage::DurableState{})));
   Storage storage;
   TRY(open_database(env, options, storage));
-  TRY(open_log(env.disk, options, storage.database->durable(), std::move(replayed), storage));
+  TRY(open_log(env.disk, options, storage.database->durable(), std::move(log), storage));
   TRY(check_agreement(storage));
   TRY(options.recover_members ? recover(*options.recover_members, options.new_cluster, storage)
                               : end_recovery(storage));

@@ -17,6 +17,8 @@ namespace {
 constexpr Duration kRepairRetryInterval = milliseconds(500);
 constexpr std::size_t kAsksMax = 64;  // an answer may take many intervals to come
 constexpr std::size_t kMeetingPlacesMax = 64;
+constexpr std::size_t kRepairPeersMax = 256;
+constexpr Duration kFedByAPieceFor = seconds(3);
 
 struct Found {
   storage::Covered durable;
@@ -39,10 +41,22 @@ Repair::Repair(env::Env env, const NodeOptions& options)
       self_(options.self),
       raft_addr_(options.raft_addr),
       run_(static_cast<std::uint32_t>(Rng(options.seed).derive("repair").next())),
+      peers_are_given_(options.recover_members.has_value()),
       fetcher_(
           env, {.run = run_, .piece_bytes = options.image_piece_bytes},
           [this](const NodeId& to, wire::FrameBody body) { post(to, std::move(body)); },
           [this](auto fetched) { image_fetched(std::move(fetched)); }),
+      freight_(
+          env, {.run = run_, .piece_bytes = options.piece_bytes},
+          {.post = [this](const NodeId& to, wire::FrameBody body) { post(to, std::move(body)); },
+           .alive = [this](const NodeId&,
+                           Term) { fed_until_ = env_.clock.now() + kFedByAPieceFor; },
+           .arrived =
+               [this](wire::Track, FreightReceiver::Portion portion,
+                      std::function<void()> unpacked) {
+                 unpack(std::move(portion), std::move(unpacked));
+               },
+           .term = [] { return Term{}; }}),
       last_id_(std::uint64_t{run_} << 32),
       ticker_(env, kRepairRetryInterval, [this] { go_on(); }),
       overdue_(env, "repair") {
@@ -115,18 +129,42 @@ void Repair::start(DoneFn done, Duration pause) {
 bool Repair::receive(std::string_view bytes) {
   auto frame = wire::decode_frame(bytes);
   if (!frame || frame->to != self_ || frame->cluster != cluster_ || finished_) return false;
-  bool of_peer = false;
-  for (Peer& peer : peers_) {
-    if (peer.id != frame->from || frame->reply_to.empty()) continue;
-    peer.address = frame->reply_to;
-    peer.heard = true;
-    of_peer = true;
-  }
+  if (!note_sender(*frame)) return false;
   if (auto* reply = std::get_if<wire::ImageReply>(&frame->body))
     fetcher_.on_reply(frame->from, std::move(*reply));
-  if (auto* reply = std::get_if<wire::LogReply>(&frame->body))
-    on_entries(frame->from, std::move(*reply));
-  return of_peer;
+  if (auto* reply = std::get_if<wire::LogReply>(&frame->body)) on_entries(std::move(*reply));
+  if (auto* piece = std::get_if<wire::Piece>(&frame->body);
+      piece != nullptr && piece->track == wire::Track::requests)
+    freight_.on_piece(frame->from, std::move(*piece));
+  return true;
+}
+
+// False: it is no peer. All that this folder knows may have been replaced by others since, who know
+// the name of the cluster.
+bool Repair::note_sender(const wire::Frame& frame) {
+  if (frame.reply_to.empty() || frame.from == self_) return false;
+  auto peer = std::ranges::find(peers_, frame.from, &Peer::id);
+  if (peer == peers_.end()) {
+    if (peers_are_given_ || cluster_.is_nil() || peers_.size() >= kRepairPeersMax) return false;
+    peer = peers_.insert(peer, {frame.from, {}});
+  }
+  peer->address = frame.reply_to;
+  peer->heard = true;
+  return true;
+}
+
+void Repair::unpack(FreightReceiver::Portion portion, std::function<void()> unpacked) {
+  env::run_on(
+      env_.lanes, {env::LaneKind::log, 0},
+      [portion = std::move(portion)]() mutable {
+        return wire::decode_frame(join(std::move(portion)));
+      },
+      life_.guard([this, unpacked = std::move(unpacked)](Result<wire::Frame> frame) {
+        unpacked();
+        fed_until_ = {};
+        auto* const reply = frame ? std::get_if<wire::LogReply>(&frame->body) : nullptr;
+        if (reply != nullptr && !finished_) on_entries(std::move(*reply));
+      }));
 }
 
 void Repair::meet(const std::vector<std::string>& addresses) {
@@ -195,12 +233,13 @@ const Repair::Peer& Repair::next_peer() {
 }
 
 void Repair::ask_for_entries() {
+  if (env_.clock.now() < fed_until_) return;
   asked_.insert(++last_id_);
   if (asked_.size() > kAsksMax) asked_.erase(asked_.begin());
   post(next_peer().id, wire::LogAsk{last_id_, damage_->first, damage_->count});
 }
 
-void Repair::on_entries(const NodeId&, wire::LogReply reply) {
+void Repair::on_entries(wire::LogReply reply) {
   if (working_ || !damage_ || asked_.erase(reply.id) == 0 || reply.first != damage_->first) return;
   if (reply.entries.size() != damage_->count) {
     ++without_;

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "env/env.h"
+#include "node/freight.h"
 #include "node/image_fetcher.h"
 #include "node/node.h"
 #include "node/overdue.h"
@@ -58,7 +59,9 @@ class Repair {
   void look_for_the_moved();
   void say_what_is_missing();
   void ask_for_entries();
-  void on_entries(const NodeId& from, wire::LogReply reply);
+  void on_entries(wire::LogReply reply);
+  void unpack(FreightReceiver::Portion portion, std::function<void()> unpacked);
+  bool note_sender(const wire::Frame& frame);
   void fetch_image();
   void image_fetched(Result<ImageFetcher::Fetched> fetched);
   void finish(Status status);
@@ -70,11 +73,14 @@ class Repair {
   const NodeId self_;
   const std::string raft_addr_;
   const std::uint32_t run_;
-  ClusterId cluster_;     // nil: one without a name
-  raft::Position since_;  // see raft::Member
-  std::vector<Peer> peers_;
+  ClusterId cluster_;                        // nil: one without a name
+  raft::Position since_;                     // see raft::Member
+  const bool peers_are_given_;               // by a recovery
+  std::vector<Peer> peers_;                  // bounded
   std::vector<std::string> meeting_places_;  // bounded
   ImageFetcher fetcher_;
+  Freight freight_;        // of a long batch
+  TimePoint fed_until_{};  // by its pieces: nobody is asked meanwhile
   DoneFn done_;
   bool database_damaged_ = false;
   std::optional<storage::LogDamage> damage_;

@@ -22,6 +22,7 @@
 #include "node/installer.h"
 #include "node/joiner.h"
 #include "node/lag.h"
+#include "node/log_lender.h"
 #include "node/membership.h"
 #include "node/node.h"
 #include "node/proposer.h"
@@ -75,7 +76,6 @@ struct Node::State {
   void heed_namesake(wire::Frame& frame);
   void receive_long(wire::Track track, FreightReceiver::Portion portion,
                     std::function<void()> unpacked);
-  void serve_log(const NodeId& from, const wire::LogAsk& ask);
 
   // --- state_status.cc
   [[nodiscard]] NodeStatus status() const;
@@ -106,6 +106,7 @@ struct Node::State {
   Snapshotter snapshotter;
   ImageSender images;
   ImageFetcher fetcher;
+  LogLender lender{consensus};
   Installer installer;
   ReadGate reads;
   Readiness readiness;
@@ -133,7 +134,6 @@ struct Node::State {
   std::string condemned_why;         // its database differs from a majority's; empty: not so
   bool contradicted = false;         // by a leader of its own cluster
   bool changes_itself = false;       // its own entry of the membership, as leader
-  unsigned log_jobs = 0;             // that read for others, under way
   std::optional<ElectionHold> hold;  // it takes no part any more
   Lifeline life;
 };

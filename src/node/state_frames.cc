@@ -10,9 +10,6 @@
 namespace lockstep::node {
 namespace {
 
-constexpr std::uint64_t kServedLogBytesMax = 8u << 20;
-constexpr unsigned kLogJobsMax = 2;  // what exceeds it is dropped, and asked for again
-
 // A member whose damaged entries were never committed needs an image that stands behind them, and
 // an idle cluster would never come so far. So its leader goes there by entries that do nothing,
 // some at a time: the member asks again. One is needed, too, where the log ends in loose pieces of
@@ -74,7 +71,7 @@ struct Node::State::FrameVisitor {
     node.images.on_ask(from, ask);
   }
   void operator()(wire::ImageReply& reply) { node.fetcher.on_reply(from, std::move(reply)); }
-  void operator()(wire::LogAsk& ask) { node.serve_log(from, ask); }
+  void operator()(wire::LogAsk& ask) { node.lender.on_ask(from, ask); }
   void operator()(wire::FoundAsk& ask) { node.founding.on_ask(from, address, ask); }
   void operator()(wire::FoundReply& reply) {
     if (node.claims.on_reply(cluster, reply)) return;
@@ -165,23 +162,6 @@ void Node::State::heed(wire::Frame& frame, bool same) {
     if (!std::holds_alternative<wire::JoinAsk>(frame.body)) return;
   }
   std::visit(FrameVisitor{*this, frame.from, frame.reply_to, frame.cluster}, frame.body);
-}
-
-// For a node that heals its log. Any copy will do: the asker can tell whether it is the right one.
-void Node::State::serve_log(const NodeId& from, const wire::LogAsk& ask) {
-  const auto& core = consensus.core();
-  const LogIndex end = ask.first + ask.count;
-  const bool held = ask.count > 0 && end > ask.first && ask.first >= core.first_index() &&
-                    end <= core.durable_index().next();
-  if (!held) return consensus.post(from, wire::LogReply{ask.id, ask.first, {}});
-  if (log_jobs >= kLogJobsMax) return;
-  ++log_jobs;
-  consensus.fetch(ask.first, end, kServedLogBytesMax,
-                  [this, from, ask](std::vector<raft::Entry> entries) {
-                    --log_jobs;
-                    if (entries.size() != ask.count) entries.clear();
-                    consensus.post(from, wire::LogReply{ask.id, ask.first, std::move(entries)});
-                  });
 }
 
 }  // namespace lockstep::node

@@ -13,6 +13,7 @@
 #include "sql/vfs.h"
 #include "sql/wal_format.h"
 #include "storage/at_rest.h"
+#include "storage/inventory.h"
 
 namespace lockstep::sql {
 namespace {
@@ -133,6 +134,9 @@ Status install_image(env::Disk& disk, const ImageLabel& label, const raft::Membe
 }
 
 Status finish_installation(env::Disk& disk, storage::Manifest& manifest) {
+  if (storage::is_lost(disk, kStagedMain, 0) && storage::is_lost(disk, kMainName, 0))
+    return fail(Errc::corrupt,
+                "the data folder has no file \"db.sqlite\", which an image had just become");
   TRY(move_into_place(disk, kStagedMain, kMainName));
   TRY(move_into_place(disk, kStagedWal, kWalName));
   TRY(disk.sync_dir());

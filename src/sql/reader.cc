@@ -18,6 +18,10 @@ constexpr char kTransactionEnded[] = "not run: an error before it has ended the 
 // What would hold more bytes than this is an error instead. (What has a stream never does.)
 constexpr std::size_t kReadBytesMax = 256u << 20;
 
+// From so many bytes on, its errors are cut to so many.
+constexpr std::size_t kWholeErrorsBytes = 1u << 20;
+constexpr std::size_t kCutErrorBytes = 4u << 10;
+
 // Bytes of a long answer.
 constexpr std::uint64_t kCacheKeptFor = 1u << 20;
 
@@ -166,6 +170,10 @@ Status ConnectionReader::read_statements(const wire::Command& command, Found& fo
     const bool is_over = connection_->budget().spent() || found.share.was_short();
     if (found.asker.trial_steps > 0 && is_over) return not_short();
     if (found.ended) return {};
+    // Without a stream all of them are held, and one may be as long as a name in the schema.
+    auto* const error = std::get_if<SqlError>(&one.outcome);
+    if (error != nullptr && found.asker.stream == nullptr && found.bytes >= kWholeErrorsBytes)
+      error->text = error->text.substr(0, kCutErrorBytes);
     const std::size_t bytes = sizeof(StatementResult) + bytes_of_texts(one);
     found.result.statements.push_back(std::move(one));
     TRY(count(bytes, nullptr, found));

@@ -22,6 +22,7 @@ struct VoteAtRest {
   SegmentMark newest;
   raft::Position fence = {};
   VoteFile::Cluster cluster = {};
+  std::optional<ClusterId> forgot_in = {};
   bool untouched = true;  // nothing that was stored there is a promise
 };
 Result<VoteAtRest> look_at_vote(env::Disk& disk);

@@ -12,13 +12,14 @@
 namespace lockstep::storage {
 namespace {
 
-// Payload (version 6): string node id, u64 term, u64 index and u64 term of the fence, bool voted,
+// Payload (version 7): string node id, u64 term, u64 index and u64 term of the fence, bool voted,
 // string candidate if voted, u64 and u64 of the cluster, u64 and u64 of the one it was recovered
 // from, u64 and u64 of the one that claims this node, bool founded alone, u64 and u64 of the
 // recovery, bool recovering, u64 index and u64 term since when it is a member, u64 sequence, u64
-// salt and u64 length of the newest segment. Version 5 ends before its length, version 4 before it,
+// salt and u64 length of the newest segment, bool forgot, u64 and u64 of the cluster in which
+// it did if so. Version 6 ends before forgot, version 5 before its length, version 4 before it,
 // version 3 before since, version 2 before founded alone, version 1 before the cluster.
-constexpr Slots::Kind kVoteKind{.magic = "LockVote", .version = 6};
+constexpr Slots::Kind kVoteKind{.magic = "LockVote", .version = 7};
 
 struct Kept {
   NodeId self;
@@ -27,6 +28,7 @@ struct Kept {
   VoteFile::Cluster cluster = {};
   raft::Position since = {};
   SegmentMark newest = {};
+  std::optional<ClusterId> forgot_in = {};
 };
 
 void encode(Encoder& out, ClusterId id) {
@@ -58,6 +60,8 @@ std::string encode(const Kept& kept) {
   out.u64(kept.newest.sequence);
   out.u64(kept.newest.salt);
   out.u64(kept.newest.file_bytes);
+  out.boolean(kept.forgot_in.has_value());
+  if (kept.forgot_in) encode(out, *kept.forgot_in);
   return out.take();
 }
 
@@ -84,6 +88,7 @@ Result<Kept> decode_vote(std::string_view payload, std::uint32_t version) {
     kept.newest.salt = in.u64();
   }
   if (version > 5) kept.newest.file_bytes = in.u64();
+  if (version > 6 && in.boolean()) kept.forgot_in = decode_cluster(in);
   if (!in.complete()) return fail(Errc::corrupt, "vote: malformed state");
   return kept;
 }
@@ -132,6 +137,7 @@ Result<VoteAtRest> look_at_vote(env::Disk& disk) {
       .newest = kept.newest,
       .fence = kept.fence,
       .cluster = kept.cluster,
+      .forgot_in = kept.forgot_in,
       .untouched = encode(kept) == encode(Kept{.self = kept.self, .newest = kept.newest})};
 }
 
@@ -169,6 +175,12 @@ Status VoteFile::store_newest(SegmentMark segment) {
   if (segment == state_->kept.newest) return {};
   Kept next = state_->kept;
   next.newest = segment;
+  return state_->keep(std::move(next));
+}
+
+Status VoteFile::store_forgot_in(ClusterId cluster) {
+  Kept next = state_->kept;
+  next.forgot_in = cluster;
   return state_->keep(std::move(next));
 }
 

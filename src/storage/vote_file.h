@@ -62,6 +62,9 @@ class VoteFile {
   // Once that segment is durable, and before anything in it is acknowledged. Writes nothing if it
   // is known.
   Status store_newest(SegmentMark segment);
+  // This node has lost what it promised in that cluster, and is no member of it any more. Before
+  // anything else is stored by which that could be told.
+  Status store_forgot_in(ClusterId cluster);
 
  private:
   struct State;

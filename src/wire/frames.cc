@@ -322,9 +322,10 @@ std::vector<Blob> encode_frame_in_parts(Frame frame) {
   const auto add = [&parts](Encoder& out) { parts.emplace_back(std::exchange(out, {}).take()); };
   Encoder out;
   auto* message = std::get_if<raft::Message>(&frame.body);
-  if (auto* append = message ? std::get_if<raft::Append>(&message->body) : nullptr) {
-    const auto entries = std::exchange(append->entries, {});
-    append->count = 0;
+  auto* append = message ? std::get_if<raft::Append>(&message->body) : nullptr;
+  if (auto* of_log = std::get_if<LogReply>(&frame.body); of_log || append) {
+    const auto entries = std::exchange(append ? append->entries : of_log->entries, {});
+    if (append) append->count = 0;
     out.bytes(without_count(frame));
     out.u32(static_cast<std::uint32_t>(entries.size()));
     for (const raft::Entry& entry : entries) {

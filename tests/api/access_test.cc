@@ -18,6 +18,8 @@ TEST(Login, is_read_from_the_header) {
   EXPECT_EQ(login->password, "a:b");
   EXPECT_EQ(authorization_of(*login), "Basic Ym9iOmE6Yg==");
   EXPECT_TRUE(login_of({{"authorization", "bAsIc Og=="}}));
+  EXPECT_TRUE(login_of({{"authorization", authorization_of({"a", std::string(6'000, 'x')})}}));
+  EXPECT_FALSE(login_of({{"authorization", authorization_of({"a", std::string(7'000, 'x')})}}));
   for (const char* none : {"", "Basic", "Basic ", "Basic Ym9i", "Basic Ym9iOmE6Yg",
                            "Basic  Og==", "Bearer Ym9iOmE6Yg==", "Basic YgA6eA=="})
     EXPECT_FALSE(login_of({{"authorization", none}})) << none;

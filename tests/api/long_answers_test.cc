@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <cmath>
+
 #include "handler_fixture.h"
 
 namespace lockstep::api {
@@ -83,7 +85,7 @@ TEST_F(LongAnswers, of_a_write_count_in_the_memory_for_clients) {
     script_.answers.push_back(node::Answer{rows(10'000), {7}});
     const std::string body = post("/db/execute", R"(["A"])").body;
     EXPECT_EQ(body.contains("values"), fits);
-    EXPECT_EQ(body.contains("took effect, but there is no memory"), !fits);
+    EXPECT_EQ(body.contains("was carried out, but there is no memory"), !fits);
   }
 }
 
@@ -98,8 +100,32 @@ TEST_F(LongAnswers, that_cannot_be_sent_tell_of_a_statement_that_failed) {
     const std::string body = post("/db/execute?transaction", R"(["A"])").body;
     EXPECT_TRUE(body.contains(std::to_string(before + 1) + " of the request failed (UNIQUE"))
         << body;
-    EXPECT_FALSE(body.contains("took effect"));
+    EXPECT_TRUE(body.contains("took back all of it")) << body;
   }
+}
+
+TEST_F(LongAnswers, that_cannot_be_written_say_what_stands) {
+  start(Standing::leader);
+  sql::CommandResult result = rows(10'000);
+  std::get<sql::Rows>(result.statements[0].outcome).cells.back() = HUGE_VAL;
+  result.statements.push_back(sql::error_result("no such table", false));
+  script_.answers.push_back(node::Answer{std::move(result), {7}});
+  const std::string body = post("/db/execute", R"(["A","B"])").body;
+  EXPECT_TRUE(body.contains("the others were carried out, and a value that it returns")) << body;
+}
+
+TEST_F(LongAnswers, go_out_in_pieces_where_a_row_is_wide) {
+  const sql::Rows row{sql::Columns(std::vector<sql::Column>(100, {.name = "v"})),
+                      std::vector<sql::Cell>(100, std::string(40'000, 'x'))};
+  std::string out;
+  std::size_t longest = 0;
+  ResultsWriter writer(out, {}, 4096, [&](std::string& piece) -> Status {
+    longest = std::max(longest, std::exchange(piece, {}).size());
+    return {};
+  });
+  ASSERT_TRUE(
+      writer.append({.statements = {{.outcome = row, .time = {}}}, .error = {}}, {}, false));
+  EXPECT_LT(longest, 50'000u);
 }
 
 TEST_F(LongAnswers, go_out_in_pieces_where_an_error_or_a_name_is_long) {

@@ -146,6 +146,19 @@ TEST_F(PosixDiskTest, a_file_in_the_way_is_a_clear_error) {
   EXPECT_FALSE(open_data_folder(path + "/below"));
 }
 
+TEST_F(PosixDiskTest, what_is_no_file_is_not_taken_for_an_absent_one) {
+  const auto disk = open_folder();
+  const std::string data = folder_.path() + "/data/";
+  create_directory(data + "folder");
+  std::filesystem::create_symlink("nowhere", data + "dangling");
+  std::filesystem::create_symlink("/dev/null", data + "device");
+  for (const char* name : {"folder", "dangling", "device"}) {
+    const auto file = disk->open(name, OpenMode::existing);
+    ASSERT_FALSE(file) << name;
+    EXPECT_EQ(file.error().code, Errc::refused) << name;
+  }
+}
+
 // Not even the folder's lock is made in it.
 TEST_F(PosixDiskTest, a_folder_of_another_program_is_left_as_it_is) {
   const std::string path = folder_.path() + "/data";

@@ -64,13 +64,17 @@ Listening listen_anywhere() {
   return *listening;
 }
 
-TcpClient::TcpClient(std::uint16_t port, int room)
+TcpClient::TcpClient(std::uint16_t port, int room, std::uint8_t host)
     : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
   if (room > 0) {
     EXPECT_EQ(0, ::setsockopt(fd_, SOL_SOCKET, SO_RCVBUF, &room, sizeof room));
   }
   sockaddr_in to{};
   to.sin_family = AF_INET;
+  if (host != 1) {
+    to.sin_addr.s_addr = htonl(INADDR_LOOPBACK - 1 + host);
+    EXPECT_EQ(0, ::bind(fd_, reinterpret_cast<const sockaddr*>(&to), sizeof to));
+  }
   to.sin_port = htons(port);
   to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   EXPECT_EQ(0, ::connect(fd_, reinterpret_cast<const sockaddr*>(&to), sizeof to));

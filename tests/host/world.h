@@ -52,8 +52,8 @@ Listening listen_anywhere();
 class TcpClient {
  public:
   // Connects to 127.0.0.1; the kernel completes that without the server's help. It receives about
-  // `room` bytes that nobody took (0: as many as usual).
-  explicit TcpClient(std::uint16_t port, int room = 0);
+  // `room` bytes that nobody took (0: as many as usual). It comes from 127.0.0.`host`.
+  explicit TcpClient(std::uint16_t port, int room = 0, std::uint8_t host = 1);
   ~TcpClient();
   TcpClient(const TcpClient&) = delete;
   TcpClient& operator=(const TcpClient&) = delete;

@@ -207,5 +207,33 @@ TEST_F(BelongingDrama, but_half_a_page_and_a_spoilt_first_sector_are_of_a_checkp
   EXPECT_EQ(read(0, 1, check::Level::strong), std::to_string(value_));
 }
 
+// With a member that never had what this one lost it would be a majority.
+TEST_F(BelongingDrama, a_recovery_that_came_to_nothing_makes_no_loss_good) {
+  for (const bool is_vote : {true, false}) {
+    live(1, 5);
+    ASSERT_TRUE(disk().remove(is_vote ? "vote" : batches(0).back().file));
+    raft::Membership named;
+    for (const std::size_t each : {0, 1})
+      named.put({id(each), world->machine(each).raft_address()});
+    for (const std::size_t each : {1, 2}) world->crash(each, {}, std::nullopt);
+    world->recover_with(0, named);
+    ASSERT_TRUE(world->machine(0).start());
+    world->crash(0, {}, std::nullopt);
+    world->recover_with(0, std::nullopt);
+    expect_refusal("nothing has come of that file");
+  }
+}
+
+TEST_F(BelongingDrama, a_database_that_is_missed_in_the_middle_of_an_installation_is_fetched) {
+  live(1, 5);
+  storage::DurableState state = *storage::look_at_manifest(disk()).value();
+  state.installing = true;
+  ASSERT_TRUE(storage::replace_manifest(disk(), state));
+  disk().flip_bit("db.sqlite", 100, 0);  // By which the judges know of a fault.
+  ASSERT_TRUE(disk().remove("db.sqlite"));
+  world->start_machine(0);
+  EXPECT_TRUE(until([&] { return runs(0); }, seconds(20))) << violation();
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim

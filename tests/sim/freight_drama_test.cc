@@ -122,5 +122,15 @@ TEST_F(FreightDrama, a_follower_that_catches_up_is_sent_a_long_entry_once) {
   EXPECT_LT(bytes, 750'000u);
 }
 
+TEST_F(FreightDrama, a_short_request_at_a_follower_passes_a_long_one) {
+  begin_slow();
+  const std::size_t follower = (*world->leader() + 1) % 3;
+  write_long(follower);
+  world->run_for(milliseconds(300));
+  const TimePoint asked = world->now();
+  EXPECT_TRUE(write(follower, 2, 5));
+  EXPECT_LT(world->now() - asked, milliseconds(300));
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim

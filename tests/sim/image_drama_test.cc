@@ -269,5 +269,32 @@ TEST_F(ImageDrama, writes_go_on_while_an_image_travels) {
   EXPECT_EQ(read(lagging, 1, Level::none), std::to_string(value_));
 }
 
+// The pieces that are under way take three seconds to arrive.
+TEST_F(ImageDrama, slow_link_carries_each_piece_once) {
+  Swarm swarm = calm_swarm();
+  swarm.network.bytes_per_second_min = swarm.network.bytes_per_second_max = 40'000;
+  swarm.node.image_piece_bytes = 16u << 10;
+  begin(swarm, 1);
+  const std::size_t lagging = follower();
+  world->crash(lagging, {}, std::nullopt);
+  const auto filled =
+      world->ask(*world->leader(),
+                 {.method = "POST",
+                  .target = "/db/execute",
+                  .headers = {},
+                  .body = R"j(["CREATE TABLE heavy AS SELECT randomblob(800000) AS v"])j"},
+                 seconds(2));
+  ASSERT_FALSE(filled.value().body.contains("error")) << filled->body;
+  write_many(*world->leader(), 50);
+  snapshot_everywhere();
+  const std::uint64_t before = world->reopenings();
+  std::uint64_t bytes = 0;
+  world->on_frame = [&bytes](std::string_view frame) { bytes += frame.size(); };
+  world->start_machine(lagging);
+  EXPECT_TRUE(until([&] { return world->reopenings() > before; }, seconds(30))) << violation();
+  EXPECT_GT(bytes, 800'000u);
+  EXPECT_LT(bytes, 1'300'000u);
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim

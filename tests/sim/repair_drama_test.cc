@@ -109,5 +109,62 @@ TEST_F(RepairDrama, node_without_a_vote_file_that_can_be_read_does_not_try) {
   EXPECT_NE(started.error().text.find("vote"), std::string::npos) << started.error().text;
 }
 
+// It takes 40 s on the link, and its sender leads.
+TEST_F(RepairDrama, takes_a_long_batch_in_pieces_and_once) {
+  Swarm swarm = calm_swarm();
+  swarm.network.bytes_per_second_min = swarm.network.bytes_per_second_max = 50'000;
+  swarm.node.piece_bytes = 2'000;
+  begin(swarm, 1);
+  const std::size_t bad = follower();
+  const std::size_t leader = *world->leader();
+  const Term term = core(leader).term();
+  const LogIndex last = core(bad).last_index();
+  ask({.act = Act::write, .key = 1, .value = 7, .machine = leader, .bytes = 2'000'000});
+  ASSERT_TRUE(until([&] { return core(bad).durable_index() > last; }, seconds(150)));
+  const Batch long_one = batches(bad).back();
+  world->run_for(seconds(10));
+  write_many(leader, 2);
+  world->crash(bad, {}, std::nullopt);
+  flip_bit(bad, long_one, 1'000'000);
+  std::uint64_t bytes = 0;
+  std::size_t longest = 0;
+  world->on_frame = [&](std::string_view frame) {
+    bytes += frame.size();
+    longest = std::max(longest, frame.size());
+  };
+  world->start_machine(bad);
+  ASSERT_TRUE(world->machine(bad).repairing());
+  EXPECT_TRUE(until([&] { return runs(bad); }, seconds(70))) << violation();
+  EXPECT_LT(longest, 3'000u);
+  EXPECT_GT(bytes, 2'000'000u);
+  EXPECT_LT(bytes, 3'900'000u);
+  EXPECT_EQ(core(leader).term(), term);
+}
+
+TEST_F(RepairDrama, asks_members_that_it_has_never_known) {
+  begin(5);
+  const auto leave = [this](std::size_t machine) {
+    world->remove_member(machine);
+    ASSERT_TRUE(until([&] { return member(machine) == nullptr; })) << world->progress_text();
+    world->run_for(seconds(1));
+  };
+  hand_over_to(0);
+  for (const std::size_t each : {3, 4}) leave(each);
+  write_many(0, 30);
+  snapshot_everywhere();
+  world->crash(2, {}, std::nullopt);
+  for (const std::size_t each : {3, 4}) world->lose_disk(each, seconds(1), true);
+  ASSERT_TRUE(until([&] { return is_voter(3) && is_voter(4); }, seconds(60)))
+      << world->progress_text();
+  world->run_for(seconds(1));
+  hand_over_to(3);
+  for (const std::size_t each : {0, 1}) leave(each);
+  for (const std::size_t each : {0, 1}) world->crash(each, {}, std::nullopt);
+  world->machine(2).disk().flip_bit("db.sqlite", 100, 0);
+  world->start_machine(2);
+  ASSERT_TRUE(world->machine(2).repairing());
+  EXPECT_TRUE(until([&] { return runs(2); }, seconds(90))) << violation();
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim

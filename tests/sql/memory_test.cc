@@ -136,5 +136,17 @@ TEST(Memory, loads_that_lack_it_end_no_process) {
   EXPECT_GT(failed, 10u);
 }
 
+TEST(Memory, errors_that_owe_their_length_to_the_schema_do_not_add_up) {
+  Rig rig;
+  rig.batch({command({"CREATE VIEW v AS SELECT * FROM " + std::string(400'000, 'n')})});
+  wire::CommandWriter writer(wire::CommandKind::query, false, false, {});
+  for (int i = 0; i < 50; ++i) writer.statement("SELECT * FROM v");
+  const auto result = rig.reader->query(writer.take(), {});
+  ASSERT_TRUE(result);
+  ASSERT_EQ(result->statements.size(), 50u);
+  EXPECT_GT(std::get<SqlError>(result->statements.front().outcome).text.size(), 400'000u);
+  EXPECT_LT(std::get<SqlError>(result->statements.back().outcome).text.size(), 5'000u);
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sql

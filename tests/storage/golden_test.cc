@@ -136,8 +136,10 @@ TEST(Golden, vote_file) {
   ASSERT_TRUE((*VoteFile::open(disk, NodeId{"n1"}))->store(state));
   const SegmentMark newest{.sequence = 3, .salt = 0x1112131415161718, .file_bytes = 16384};
   ASSERT_TRUE((*VoteFile::open(disk, NodeId{"n1"}))->store_newest(newest));
+  ASSERT_TRUE((*VoteFile::open(disk, NodeId{"n1"}))->store_forgot_in({.high = 3, .low = 4}));
   SimDisk old(Rng(1));
-  old.put("vote", compare("vote-6.hex", *disk.contents("vote")));
+  old.put("vote", compare("vote-7.hex", *disk.contents("vote")));
+  EXPECT_EQ(look_at_vote(old).value().forgot_in, (ClusterId{.high = 3, .low = 4}));
   EXPECT_EQ(look_at_vote(old).value().newest, newest);
   const auto read = VoteFile::open(old, NodeId{"n1"});
   ASSERT_TRUE(read) << read.error().text;
@@ -145,6 +147,15 @@ TEST(Golden, vote_file) {
   EXPECT_EQ((*read)->fence(), fence);
   EXPECT_EQ((*read)->cluster(), alone);
   EXPECT_EQ((*read)->since(), admission.since);
+}
+
+// Version 6 did not say whether its node has forgotten anything.
+TEST(Golden, vote_file_of_version_6) {
+  SimDisk old(Rng(1));
+  old.put("vote", golden("vote-6.hex"));
+  ASSERT_TRUE(VoteFile::open(old, NodeId{"n1"}));
+  EXPECT_EQ(look_at_vote(old).value().newest, (SegmentMark{3, 0x1112131415161718, 16384}));
+  EXPECT_FALSE(look_at_vote(old).value().forgot_in);
 }
 
 // Version 5 did not say how long the segment is.

@@ -1,0 +1,55 @@
+// Many requests, each of them harmless: together they keep neither timers waiting nor the memory.
+#include <gtest/gtest.h>
+
+#include <list>
+
+#include "host/hardware.h"
+#include "http_fixture.h"
+
+namespace lockstep::host {
+namespace THIS_FILE {
+
+using HttpCrowd = HttpServerTest;
+
+TEST_F(HttpCrowd, that_asks_at_once_leaves_room_for_other_turns) {
+  constexpr std::size_t kClients = 100;
+  const Listening socket = listen_anywhere();
+  std::size_t answered = 0;
+  std::size_t in_a_row = 0;
+  std::size_t most_in_a_row = 0;
+  HttpServer server(loop_, log_, socket, options_, [&](api::Request, api::Responder responder) {
+    for (const TimePoint end = boot_time() + microseconds(200); boot_time() < end;) {
+    }
+    if (in_a_row++ == 0) loop_.post([&] { in_a_row = 0; });
+    most_in_a_row = std::max(most_in_a_row, in_a_row);
+    ++answered;
+    responder.answer({.status = 200, .headers = {}, .body = {}});
+  });
+  std::list<TcpClient> clients;
+  while (clients.size() < kClients) clients.emplace_back(socket.port);
+  ASSERT_TRUE(until([&] { return server.connections() == kClients; }));
+  for (TcpClient& each : clients) each.send(loop_, "GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+  ASSERT_TRUE(until([&] { return answered == kClients && in_a_row == 0; }));
+  EXPECT_LE(most_in_a_row, 6u);
+}
+
+TEST_F(HttpCrowd, that_waits_with_long_headers_is_bounded_and_gives_way) {
+  options_.header_bytes_max = 100'000;
+  options_.held_bytes_max = 1'000'000;
+  options_.wait_when_full = milliseconds(1);
+  hold_ = true;
+  serve();
+  std::list<TcpClient> clients;
+  const auto is_let_in = [&] {
+    const std::size_t before = held_.size();
+    TcpClient& client = clients.emplace_back(port_);
+    client.send(loop_, "GET / HTTP/1.1\r\nHost: a\r\nX: " + std::string(30'000, 'x') + "\r\n\r\n");
+    EXPECT_TRUE(until([&] { return held_.size() > before || !client.received().empty(); }));
+    return held_.size() > before;
+  };
+  while (is_let_in()) ASSERT_LE(server_->held_bytes(), options_.held_bytes_max);
+  EXPECT_TRUE(requests_.front().demand->has_ended());
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::host
