@@ -15,7 +15,9 @@ namespace lockstep::host {
 
 namespace {
 
-constexpr Duration kHandlersSlice = microseconds(500);
+// A slice ends when both are reached: between two, the loop's round costs as much as a request.
+constexpr Duration kSliceTime = microseconds(500);
+constexpr unsigned kSliceRequests = 8;
 constexpr Duration kWatchInterval = milliseconds(25);
 // Before that a request whose body is still coming gives way to no new connection.
 constexpr Duration kTimeForBody = seconds(1);
@@ -57,24 +59,29 @@ void HttpClients::write_in_turn(std::shared_ptr<HttpSession> session) {
   if (to_write_.size() == 1) next_to_write();
 }
 
+bool HttpClients::Slice::is_over() const {
+  return time >= kSliceTime && requests >= kSliceRequests;
+}
+
 void HttpClients::hand_over_in_turn(HttpSession& session) {
-  if (handled_ >= kHandlersSlice) return to_hand_over_.push_back(session.shared_from_this());
+  if (slice_.is_over()) return to_hand_over_.push_back(session.shared_from_this());
   hand_over(session);
 }
 
 void HttpClients::hand_over(HttpSession& session) {
   const TimePoint began = loop.now();
   session.hand_over_now();
-  handled_ += boot_time() - began;
-  if (handled_ >= kHandlersSlice) next_slice();
+  slice_.time += boot_time() - began;
+  ++slice_.requests;
+  if (slice_.is_over()) next_slice();
 }
 
 void HttpClients::next_slice() {
   loop.post([weak = weak_from_this()] {
     const auto self = weak.lock();
     if (!self) return;
-    self->handled_ = {};
-    while (!self->to_hand_over_.empty() && self->handled_ < kHandlersSlice) {
+    self->slice_ = {};
+    while (!self->to_hand_over_.empty() && !self->slice_.is_over()) {
       const auto session = std::move(self->to_hand_over_.front());
       self->to_hand_over_.pop_front();
       self->loop.begin_turn();

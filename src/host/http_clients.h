@@ -124,6 +124,12 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
  private:
   // The first may be null: it has its turn.
   using Line = std::deque<std::shared_ptr<HttpSession>>;
+  // What the handler was given.
+  struct Slice {
+    Duration time{};
+    unsigned requests = 0;
+    [[nodiscard]] bool is_over() const;
+  };
 
   [[nodiscard]] std::uint64_t may_hold() const;
   [[nodiscard]] bool admits(std::uint64_t request, std::uint64_t all) const;
@@ -156,7 +162,7 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   Line to_read_;
   Line to_write_;
   Line to_hand_over_;
-  Duration handled_{};  // in this slice; once that is used up, the next one is posted
+  Slice slice_;  // once it is over, the next one is posted
   TimePoint dismissed_at_{};
 };
 
