@@ -22,6 +22,7 @@ constexpr std::size_t kPiecesMax = 16;
 constexpr std::size_t kFirstPieceBytes = 4u << 10;
 constexpr Duration kLookInterval = seconds(1);
 constexpr Duration kPause = milliseconds(100);
+constexpr std::size_t kTakenBeforeWider = 32;
 // A client that sends nothing for so long has gone, and a cluster that takes nothing has no leader.
 constexpr Duration kPatience = seconds(60);
 // The log is to hear of the file more often than sql::StagedPieces::kPatienceMs, however slow its
@@ -168,7 +169,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
           {Errc::refused, "the file was given up: the log heard nothing of it for long"});
     if (answer && !is_missing) {
       moved_ = context_.clock.now();
-      window_ = was_refused_ ? std::min(window_ + 1, kPiecesMax) : kPiecesMax;
+      widen();
       piece->state = Piece::State::taken;
       while (!pieces_.empty() && pieces_.front().state == Piece::State::taken) pieces_.pop_front();
       if (!pausing_) return go_on();
@@ -180,12 +181,21 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
     if (under_way_ == 0) pause();
   }
 
+  // Each refusal costs a pause, so beyond what has gone well it is tried seldom (as in RFC 5681).
+  void widen() {
+    if (window_ < safe_window_) {
+      window_ = safe_window_;
+    } else if (++taken_ % kTakenBeforeWider == 0) {
+      window_ = std::min(window_ + 1, kPiecesMax);
+    }
+  }
+
   void pause() {
     later(kPause, [](StagedLoad& self) {
       self.pausing_ = false;
       // Where there is room for few, later ones would take it from the first again and again.
-      self.was_refused_ = true;
-      self.window_ = 1;
+      self.safe_window_ = std::exchange(self.window_, 1) / 2;
+      self.taken_ = 0;
       for (Piece& piece : self.pieces_)
         if (piece.state == Piece::State::sent) piece.state = Piece::State::waits;
       self.go_on();
@@ -248,8 +258,9 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   std::uint64_t bytes_ = 0;         // of all pieces so far
   std::uint64_t hash_ = 0;
   std::size_t under_way_ = 0;
-  std::size_t window_ = 1;    // so many may be under way
-  bool was_refused_ = false;  // a piece, or its answer was lost
+  std::size_t window_ = 1;                // so many may be under way
+  std::size_t safe_window_ = kPiecesMax;  // half of that at the last refusal
+  std::size_t taken_ = 0;                 // pieces, since then
   bool reading_ = false;
   bool packing_ = false;
   bool pausing_ = false;  // something went wrong: nothing is sent until all are answered

@@ -15,9 +15,11 @@ namespace lockstep::host {
 
 namespace {
 
-// A slice ends when both are reached: between two, the loop's round costs as much as a request.
+// A slice lasts longer for few pieces of work: the loop's round between two costs as much as one.
 constexpr Duration kSliceTime = microseconds(500);
-constexpr unsigned kSliceRequests = 8;
+constexpr Duration kSliceTimeOfFew = milliseconds(3);
+constexpr unsigned kSlicePieces = 8;
+constexpr std::size_t kDismissedAtOnce = 16;
 constexpr Duration kWatchInterval = milliseconds(25);
 // Before that a request whose body is still coming gives way to no new connection.
 constexpr Duration kTimeForBody = seconds(1);
@@ -59,21 +61,17 @@ void HttpClients::write_in_turn(std::shared_ptr<HttpSession> session) {
   if (to_write_.size() == 1) next_to_write();
 }
 
-bool HttpClients::Slice::is_over() const {
-  return time >= kSliceTime && requests >= kSliceRequests;
+void HttpClients::work_in_turn(HttpSession& session, Work work) {
+  if (!slice_.is_over) return work_now(session, work);
+  to_work_.emplace_back(session.shared_from_this(), work);
 }
 
-void HttpClients::hand_over_in_turn(HttpSession& session) {
-  if (slice_.is_over()) return to_hand_over_.push_back(session.shared_from_this());
-  hand_over(session);
-}
-
-void HttpClients::hand_over(HttpSession& session) {
+void HttpClients::work_now(HttpSession& session, Work work) {
   const TimePoint began = loop.now();
-  session.hand_over_now();
+  std::invoke(work, session);
   slice_.time += boot_time() - began;
-  ++slice_.requests;
-  if (slice_.is_over()) next_slice();
+  const Duration most = ++slice_.pieces < kSlicePieces ? kSliceTimeOfFew : kSliceTime;
+  if (slice_.time >= most && !std::exchange(slice_.is_over, true)) next_slice();
 }
 
 void HttpClients::next_slice() {
@@ -81,11 +79,11 @@ void HttpClients::next_slice() {
     const auto self = weak.lock();
     if (!self) return;
     self->slice_ = {};
-    while (!self->to_hand_over_.empty() && !self->slice_.is_over()) {
-      const auto session = std::move(self->to_hand_over_.front());
-      self->to_hand_over_.pop_front();
+    while (!self->to_work_.empty() && !self->slice_.is_over) {
+      const auto [session, work] = std::move(self->to_work_.front());
+      self->to_work_.pop_front();
       self->loop.begin_turn();
-      self->hand_over(*session);
+      self->work_now(*session, work);
     }
   });
 }
@@ -179,27 +177,36 @@ void HttpClients::make_room() {
 void HttpClients::make_room_for(const HttpSession& asking) {
   const std::uint64_t least = least_to_shed();
   while (asking.held() >= kShortBytes && !admits(asking.held(), held_) && turn_one_away(least)) {
-    dismiss_lingerers();
+    dismiss_heaviest();
   }
   make_room();
 }
 
 // One may ask to wait for a day, for an index that never comes.
-void HttpClients::dismiss_lingerers() {
+std::vector<HttpSession*> HttpClients::lingerers(std::size_t most) const {
+  std::vector<HttpSession*> found;
+  for (HttpSession* each : list(Doing::waiting)) {
+    if (found.size() == most || loop.now() - each->asked_at() < options.wait_when_full) break;
+    if (!each->is_fed() && !each->has_left()) found.push_back(each);
+  }
+  return found;
+}
+
+void HttpClients::dismiss_oldest() {
+  loop.begin_turn();
+  for (HttpSession* each : lingerers(kDismissedAtOnce)) each->dismiss();
+}
+
+// As many as leave half of the room to others.
+void HttpClients::dismiss_heaviest() {
   if (loop.now() - dismissed_at_ < options.wait_when_full / 5) return;
   dismissed_at_ = loop.now();
-  auto lingerers = list(Doing::waiting) | std::views::filter([this](const HttpSession* each) {
-                     return each->held() >= kShortBytes && !each->is_fed() &&
-                            loop.now() - each->asked_at() >= options.wait_when_full;
-                   });
+  std::vector<HttpSession*> all = lingerers(SIZE_MAX);
+  if (all.size() < 2) return;  // One that is alone may take all.
+  std::ranges::sort(all, {}, &HttpSession::held);
   std::uint64_t bytes = 0;
-  std::size_t count = 0;
-  for (const HttpSession* each : lingerers) {
-    bytes += each->held();
-    ++count;
-  }
-  if (count == 1 || bytes <= may_hold() / 2) return;
-  for (HttpSession* each : lingerers) each->dismiss();
+  for (HttpSession* each : all)
+    if (bytes += each->held(); bytes > may_hold() / 2) each->dismiss();
 }
 
 bool HttpClients::turn_one_away(std::uint64_t least) {
@@ -308,7 +315,7 @@ void HttpClients::close_all() {
     session->close();
   to_read_.clear();
   to_write_.clear();
-  to_hand_over_.clear();
+  to_work_.clear();
 }
 
 void HttpClients::check_drained() {

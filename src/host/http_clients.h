@@ -1,6 +1,7 @@
 // HttpClients: the connections of one HTTP server, by what their clients are doing, and what they
 // make this process hold together. It says who goes when others need the room: whoever asks for
-// nothing, before whoever has not finished asking; nobody whose request is in work. Strand thread.
+// nothing, before whoever has not finished asking, before who has waited long for a read or an
+// index. Strand thread.
 #pragma once
 
 #include <array>
@@ -11,6 +12,7 @@
 #include <list>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "api/audit.h"
@@ -41,7 +43,7 @@ struct HttpOptions {
   Duration idle_timeout = seconds(600);  // between two requests
   Duration send_timeout = seconds(60);   // without a byte of a request that has begun
   Duration take_timeout = seconds(60);   // without taking a byte of the answer
-  Duration wait_when_full = seconds(5);  // for an answer, while others need the memory
+  Duration wait_when_full = seconds(5);  // for an answer, while others need its memory or its place
 };
 
 class HttpClients : public std::enable_shared_from_this<HttpClients> {
@@ -83,10 +85,11 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   // Reads on, soon. Who sends much stands in line: of all of them one is read at a time, and
   // between two whatever else is ready.
   void read_in_turn(std::shared_ptr<HttpSession> session);
-  // Gives its request to the handler: at once, unless that has had half a millisecond since the
-  // loop last looked at its sockets. Else thousands of requests that come together, each of them
-  // short, would all be before the next heartbeat.
-  void hand_over_in_turn(HttpSession& session);
+  // Has it do what takes a processor for a while, in a turn: at once, unless such work has had its
+  // slice since the loop last looked at its sockets. Else thousands of requests that come together,
+  // each of them short, would all be before the next heartbeat.
+  using Work = void (HttpSession::*)();
+  void work_in_turn(HttpSession& session, Work work);
   // Writes on, likewise: a short request waits for one piece of the long answers, not one of each.
   void write_in_turn(std::shared_ptr<HttpSession> session);
   // Ends requests that are being sent, the longest first, then answers that are being taken, until
@@ -104,6 +107,8 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   // has been sending the header of its request, or else has sent the least of a body that takes
   // long; of the last two, among those that began first. Null: there is none.
   [[nodiscard]] HttpSession* dispensable();
+  // There is none: of the requests that have waited long, the first few end soon.
+  void dismiss_oldest();
 
   // Closes those that have been silent for too long; those with no request in work; all.
   void close_silent();
@@ -124,11 +129,10 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
  private:
   // The first may be null: it has its turn.
   using Line = std::deque<std::shared_ptr<HttpSession>>;
-  // What the handler was given.
   struct Slice {
     Duration time{};
-    unsigned requests = 0;
-    [[nodiscard]] bool is_over() const;
+    unsigned pieces = 0;   // of work
+    bool is_over = false;  // and the next one is posted
   };
 
   [[nodiscard]] std::uint64_t may_hold() const;
@@ -140,9 +144,10 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   void watch_memory();
   void next_to_read();
   void next_to_write();
-  void hand_over(HttpSession& session);
+  void work_now(HttpSession& session, Work work);
   void next_slice();
-  void dismiss_lingerers();
+  [[nodiscard]] std::vector<HttpSession*> lingerers(std::size_t most) const;
+  void dismiss_heaviest();
   static bool serve_first(Line& line, void (HttpSession::*go_on)());
   void watch_waiting();
   void find_departed();
@@ -161,8 +166,8 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   bool reading_stands_ = false;           // for that
   Line to_read_;
   Line to_write_;
-  Line to_hand_over_;
-  Slice slice_;  // once it is over, the next one is posted
+  std::deque<std::pair<std::shared_ptr<HttpSession>, Work>> to_work_;
+  Slice slice_;
   TimePoint dismissed_at_{};
 };
 

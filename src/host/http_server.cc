@@ -129,7 +129,10 @@ void HttpServer::State::accept(Door& door) {
   for (int i = 0; i < kAcceptsPerTurn; ++i) {
     if (clients->lacks_memory()) return pause(door);
     HttpSession* const other = clients->full() ? clients->dispensable() : nullptr;
-    if (clients->full() && other == nullptr) return pause(door);
+    if (clients->full() && other == nullptr) {
+      clients->dismiss_oldest();
+      return pause(door);
+    }
     if (door.secure && secure->handshakes.under_way() >= 2 * pending_max)
       return pause(door, kHandshakePause);
     tcp::endpoint client;

@@ -148,8 +148,18 @@ void HttpSession::read_now() {
   connection_->stream.async_read_some(
       asio::buffer(room, want),
       connection_->in_place([self = shared_from_this()](const error_code& error, std::size_t size) {
-        self->came(size, error.failed());
+        const bool has_long_head = self->doing_ == Doing::sending && !self->has_asked() &&
+                                   self->header_bytes_ + self->bytes_so_far() >= kShortTargetBytes;
+        if (error || !has_long_head) return self->came(size, error.failed());
+        self->connection_->buffer.commit(size);
+        self->clients_->loop.begin_turn();
+        self->clients_->work_in_turn(*self, &HttpSession::head_came);
       }));
+}
+
+// A head is parsed whole when its end has come. Until then the read counts as under way.
+void HttpSession::head_came() {
+  came(0, /*fails=*/false);
 }
 
 void HttpSession::came(std::size_t size, bool fails) {
@@ -249,10 +259,10 @@ void HttpSession::dispatch() {
   http_1_0_ = parser.http_1_0();
   is_head_ = parser.request().method == "HEAD";
   asked_at_ = clients_->loop.now();
-  clients_->hand_over_in_turn(*this);
+  clients_->work_in_turn(*this, &HttpSession::hand_over);
 }
 
-void HttpSession::hand_over_now() {
+void HttpSession::hand_over() {
   if (doing_ != Doing::waiting) return;  // It was closed while it stood in line.
   HttpParser& parser = connection_->parser;
   ++clients_->requests;

@@ -41,9 +41,8 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   // A lane is still making its answer.
   [[nodiscard]] bool is_fed() const { return is_fed_; }
   [[nodiscard]] TimePoint deadline() const { return deadline_; }
-  // Its turn has come (HttpClients::read_in_turn(), hand_over_in_turn(), write_in_turn()).
+  // Its turn has come (HttpClients::read_in_turn(), write_in_turn()).
   void read_now();
-  void hand_over_now();
   void write_now();
   // For who sends a request, or waits for an answer: since when; the socket; and that it has sent
   // all it ever will, which is taken for its departure (a client that only says so is answered all
@@ -61,10 +60,12 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   void begin_request();
   void read();
   void came(std::size_t size, bool fails);
+  void head_came();
   [[nodiscard]] std::size_t bytes_so_far()
       const;  // of the request, but for what is parsed of its head
   void parse();
   void dispatch();
+  void hand_over();
   void refuse(unsigned status, std::string_view text);
   void refuse_for_room();
   void end_body();

@@ -18,6 +18,7 @@
 #include "host/handshakes.h"
 #include "host/loop.h"
 #include "host/node_keys.h"
+#include "host/source.h"
 #include "host/stream.h"
 
 namespace lockstep::host {
@@ -60,7 +61,7 @@ struct PeerListener::State : std::enable_shared_from_this<State> {
   bool stopped = false;
   std::uint64_t next_link = 1;
   std::map<std::uint64_t, std::weak_ptr<Link>> links;  // a link removes itself when it is closed
-  using Sources = std::map<std::string, std::size_t>;
+  using Sources = std::map<Source, std::size_t>;
   Sources sources;               // how many of them each host has
   std::uint64_t held_bytes = 0;  // of frames that are not complete
 };
@@ -89,7 +90,7 @@ class PeerListener::Link : public std::enable_shared_from_this<Link> {
   Link& operator=(const Link&) = delete;
 
   void start() {
-    source_ = listener_->sources.try_emplace(host_).first;
+    source_ = listener_->sources.try_emplace(source_of(stream_->socket().native_handle())).first;
     ++source_->second;
     greeting_.expires_after(listener_->options.greeting_timeout);
     greeting_.async_wait([weak = weak_from_this()](error_code error) {
@@ -255,7 +256,7 @@ class PeerListener::Link : public std::enable_shared_from_this<Link> {
 void PeerListener::State::make_room() {
   std::shared_ptr<Link> least;
   const auto rank = [](const Link& link) {
-    return std::tuple(link.worth(), SIZE_MAX - link.of_its_host(), link.has_begun());
+    return std::tuple(link.worth(), link.has_begun(), SIZE_MAX - link.of_its_host());
   };
   for (const auto& [id, weak] : links) {
     auto link = weak.lock();

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "node/fail_all.h"
 
 namespace lockstep::node {
 namespace {
@@ -21,6 +22,7 @@ Forwarder::Forwarder(env::Env env, NodeId self, std::uint32_t run, Term started_
       started_in_(started_in),
       consensus_(consensus),
       last_id_(std::uint64_t{run} << 32),
+      last_long_id_(std::uint64_t{~run} << 32),
       sweeper_(env, kForwardSweepInterval, [this] { sweep(); }) {}
 
 void Forwarder::forward(wire::Forward request, Duration timeout,
@@ -30,7 +32,9 @@ void Forwarder::forward(wire::Forward request, Duration timeout,
     return done(fail(Errc::no_leader, "leader not found"));
   if (*leader == self_) return done(fail(Errc::not_leader, "this node leads"));
   if (pending_.size() >= kPendingMax) return done(fail(Errc::busy, "too many forwarded requests"));
-  request.id = ++last_id_;
+  const bool is_long =
+      consensus_.freight().takes(*leader, wire::Track::requests, request.body.size());
+  request.id = ++(is_long ? last_long_id_ : last_id_);
   request.term = consensus_.core().term();
   pending_.emplace(request.id, Pending{consensus_.core().term(), env_.clock.now() + timeout,
                                        std::move(demand), std::move(done)});
@@ -77,7 +81,8 @@ void Forwarder::status_changed() {
     undecided.push_back(std::move(it->second.done));
     it = pending_.erase(it);
   }
-  for (auto& done : undecided) done(fail(Errc::unknown, "leadership lost while committing log"));
+  fail_all(env_.turns, life_, std::move(undecided),
+           {Errc::unknown, "leadership lost while committing log"});
 }
 
 void Forwarder::sweep() {
@@ -100,7 +105,8 @@ void Forwarder::sweep() {
     it = pending_.erase(it);
   }
   if (pending_.empty()) sweeper_.stop();
-  for (auto& done : late) done(fail(Errc::timeout, "timed out waiting for the leader's answer"));
+  fail_all(env_.turns, life_, std::move(late),
+           {Errc::timeout, "timed out waiting for the leader's answer"});
 }
 
 }  // namespace lockstep::node

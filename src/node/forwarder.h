@@ -51,6 +51,9 @@ class Forwarder {
   std::map<std::uint64_t, Pending> pending_;
   std::map<std::pair<NodeId, std::uint64_t>, std::shared_ptr<sql::Demand>> served_;
   std::uint64_t last_id_;
+  // Long requests are of a run of their own: so many short ones may overtake one that it would be
+  // taken for seen.
+  std::uint64_t last_long_id_;
   SeenRequests seen_;
   Ticker sweeper_;  // while something is pending
   Lifeline life_;

@@ -16,7 +16,9 @@ namespace {
 constexpr std::size_t kWindow = 8;  // pieces under way
 constexpr Duration kWatchInterval = milliseconds(250);
 constexpr Duration kFetchAgainAfter = seconds(1);
-constexpr Duration kPatienceMax = seconds(4);  // A sender that is not asked lets its image go.
+constexpr Duration kPatienceMax = seconds(8);
+// A sender that is not asked for five seconds lets its image go.
+constexpr Duration kRemindAfter = seconds(2);
 // So many looks, ten seconds' worth: whoever was stopped for longer finds the answers waiting.
 constexpr unsigned kSilentLooksMax = 40;
 constexpr unsigned kTriesMax = 5;  // of one piece
@@ -53,8 +55,8 @@ struct ImageFetcher::Attempt {
   sql::ImagePart part = sql::ImagePart::main;
   std::uint64_t offset = 0;  // of the next piece to start
   std::map<std::uint64_t, Piece> pieces;
-  unsigned silent_looks = 0;  // since something was heard
-  TimePoint head_asked_at;
+  unsigned silent_looks = 0;   // since something was heard
+  TimePoint asked_at;          // for anything
   std::uint64_t asks = 0;      // for pieces, so far: their numbers
   std::uint64_t answered = 0;  // the latest of them that was answered for certain
   TimePoint heard_at;
@@ -98,7 +100,7 @@ void ImageFetcher::fetch(const NodeId& from, LogIndex least) {
 
 void ImageFetcher::ask_for_head() {
   attempt_->head_id = ++last_id_;
-  attempt_->head_asked_at = env_.clock.now();
+  attempt_->asked_at = env_.clock.now();
   post_(attempt_->from, wire::ImageAsk{.id = attempt_->head_id, .least = attempt_->least});
 }
 
@@ -186,7 +188,7 @@ void ImageFetcher::ask(std::uint64_t id) {
   Piece& piece = attempt_->pieces.at(id);
   piece.last_ask = ++attempt_->asks;
   if (!std::exchange(piece.asked, true)) piece.first_ask = piece.last_ask;
-  piece.asked_at = env_.clock.now();
+  piece.asked_at = attempt_->asked_at = env_.clock.now();
   post_(attempt_->from, wire::ImageAsk{.id = id,
                                        .session = attempt_->session,
                                        .least = attempt_->least,
@@ -251,8 +253,11 @@ void ImageFetcher::watch() {
       !a.image || std::ranges::any_of(a.pieces, [](const auto& each) { return each.second.asked; });
   if (waits && ++a.silent_looks >= kSilentLooksMax)
     return give_up({Errc::timeout, "node " + a.from.value + " does not answer"});
-  if (!a.image && now - a.head_asked_at >= kFetchAgainAfter) ask_for_head();
+  if (!a.image && now - a.asked_at >= kFetchAgainAfter) ask_for_head();
   ask_for_the_lost();
+  if (!a.image || !waits || now - a.asked_at < kRemindAfter) return;
+  a.asked_at = now;
+  post_(a.from, wire::ImageAsk{.id = ++last_id_, .session = a.session, .least = a.least});
 }
 
 // On a slow link a piece is late because others are before it, and to ask again would put one more

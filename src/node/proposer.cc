@@ -6,6 +6,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "node/fail_all.h"
 #include "sql/long_result.h"
 
 namespace lockstep::node {
@@ -177,11 +178,13 @@ void Proposer::leadership_lost() {
   if (LOCKSTEP_BUG(undecided_refused))
     for (Pending& pending : std::exchange(pending_, {}))
       answer(std::move(pending), fail(Errc::not_leader, "not leader"));
-  for (auto& held : backlog_.give_up()) held.done(fail(Errc::not_leader, "not leader"));
+  std::vector<AnswerFn> unproposed;
+  for (auto& held : backlog_.give_up()) unproposed.push_back(std::move(held.done));
   for (auto& queued : std::exchange(queue_, {})) {
     ended(queued.proposal.payload.size());
-    queued.done(fail(Errc::not_leader, "not leader"));
+    unproposed.push_back(std::move(queued.done));
   }
+  fail_all(env_.turns, life_, std::move(unproposed), {Errc::not_leader, "not leader"});
 }
 
 void Proposer::applied(raft::Position at, sql::CommandResult result) {
@@ -218,18 +221,17 @@ void Proposer::answer(Pending pending, Result<Answer> answer) {
 void Proposer::sweep() {
   const TimePoint now = env_.clock.now();
   const bool leads = consensus_.core().role() == raft::Role::leader;
-  std::vector<Pending> late;
+  std::vector<AnswerFn> late;
   std::erase_if(pending_, [&](Pending& pending) {
     if (pending.deadline > now) return false;
-    late.push_back(std::move(pending));
+    ended(pending.bytes);
+    late.push_back(std::move(pending.done));
     return true;
   });
   if (pending_.empty()) sweeper_.stop();
-  for (auto& pending : late) {
-    answer(std::move(pending),
-           leads ? fail(Errc::timeout, "timed out waiting for the write to be committed")
-                 : fail(Errc::unknown, "leadership lost while committing log"));
-  }
+  fail_all(env_.turns, life_, std::move(late),
+           leads ? Error{Errc::timeout, "timed out waiting for the write to be committed"}
+                 : Error{Errc::unknown, "leadership lost while committing log"});
 }
 
 }  // namespace lockstep::node

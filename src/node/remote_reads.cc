@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "node/fail_all.h"
 
 namespace lockstep::node {
 namespace {
@@ -49,13 +50,10 @@ void RemoteReads::on_reply(const NodeId& from, const wire::ReadReply& reply) {
   if (asked_.empty() || late || from != leader_) return;
   auto answered = std::exchange(asked_, {});
   if (!waiting_.empty()) send();
-  for (auto& each : answered) {
-    if (reply.granted) {
-      each.done(reply.index);
-    } else {
-      each.done(fail(Errc::not_leader, "not leader"));
-    }
-  }
+  env::in_slices(env_.turns, std::move(answered), life_.guard([reply](Waiting each) {
+    if (!reply.granted) return each.done(fail(Errc::not_leader, "not leader"));
+    each.done(reply.index);
+  }));
 }
 
 // Whoever leads now is asked instead; nothing is lost by asking twice.
@@ -86,7 +84,8 @@ void RemoteReads::expire() {
       return true;
     });
   }
-  for (auto& done : late) done(fail(Errc::timeout, "timed out waiting for the leader's answer"));
+  fail_all(env_.turns, life_, std::move(late),
+           {Errc::timeout, "timed out waiting for the leader's answer"});
 }
 
 }  // namespace lockstep::node

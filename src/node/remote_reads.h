@@ -8,6 +8,7 @@
 
 #include "env/env.h"
 #include "node/consensus.h"
+#include "node/lifeline.h"
 #include "node/ticker.h"
 
 namespace lockstep::node {
@@ -45,6 +46,7 @@ class RemoteReads {
   std::vector<Waiting> asked_;    // for the answer to last_id_
   NodeId leader_;                 // whom it was sent to
   Ticker asker_;                  // while reads wait
+  Lifeline life_;
 };
 
 }  // namespace lockstep::node

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "env/slices.h"
 #include "sql/vfs.h"
 
 namespace lockstep::node {
@@ -120,8 +121,9 @@ void Snapshotter::count(bool is_awaited) {
 }
 
 void Snapshotter::answer(const Result<bool>& result) {
-  for (auto& done : std::exchange(running_, {}))
+  env::in_slices(env_.turns, std::exchange(running_, {}), life_.guard([result](auto done) {
     if (done) done(result);
+  }));
 }
 
 // No write may come any more that would make the WAL long enough for the next try.

@@ -29,7 +29,8 @@ struct ImageHead {
 };
 
 // session 0: "begin: pin an image that stands at `least` or later, and tell its head". Otherwise a
-// piece of the session's image: part 0 is the main file, 1 the write-ahead file.
+// piece of the session's image: part 0 is the main file, 1 the write-ahead file; one of no bytes
+// only says that the image is still wanted.
 struct ImageAsk {
   std::uint64_t id = 0;
   std::uint64_t session = 0;

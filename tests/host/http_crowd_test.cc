@@ -1,6 +1,7 @@
 // Many requests, each of them harmless: together they keep neither timers waiting nor the memory.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <list>
 
 #include "host/hardware.h"
@@ -48,7 +49,50 @@ TEST_F(HttpCrowd, that_waits_with_long_headers_is_bounded_and_gives_way) {
     return held_.size() > before;
   };
   while (is_let_in()) ASSERT_LE(server_->held_bytes(), options_.held_bytes_max);
-  EXPECT_TRUE(requests_.front().demand->has_ended());
+  const auto dismissed =
+      std::ranges::count_if(requests_, [](const auto& each) { return each.demand->has_ended(); });
+  EXPECT_GT(dismissed, 0);
+  EXPECT_LT(dismissed, std::ssize(requests_));
+}
+
+TEST_F(HttpCrowd, that_waits_in_every_place_gives_way) {
+  options_.connections_max = 1;
+  options_.wait_when_full = milliseconds(1);
+  hold_ = true;
+  serve();
+  TcpClient first(port_);
+  first.send(loop_, "GET /first HTTP/1.1\r\nHost: a\r\n\r\n");
+  ASSERT_TRUE(until([&] { return held_.size() == 1; }));
+  TcpClient second(port_);
+  second.send(loop_, "GET /second HTTP/1.1\r\nHost: a\r\n\r\n");
+  ASSERT_TRUE(until([&] { return requests_[0].demand->has_ended(); }));
+  held_[0].answer({.status = 503, .headers = {}, .body = ""});
+  EXPECT_TRUE(until([&] { return held_.size() == 2 && first.closed(); }));
+}
+
+// They are refused, and so no handler takes any time.
+TEST_F(HttpCrowd, whose_long_heads_end_together_leaves_room_for_other_turns) {
+  constexpr std::size_t kClients = 40;
+  options_.header_bytes_max = 1u << 20;
+  serve();
+  std::string head = "GET / HTTP/1.1\r\n";
+  while (head.size() < 900'000) head += "a:b\r\n";
+  std::list<TcpClient> clients;
+  while (clients.size() < kClients) clients.emplace_back(port_).send(loop_, head);
+  ASSERT_TRUE(until([&] { return server_->held_bytes() > kClients * head.size(); }));
+  run_for(loop_, milliseconds(200));
+  for (TcpClient& each : clients) each.send(loop_, "\r\n");
+  std::ptrdiff_t answered = 0;
+  std::ptrdiff_t most_in_a_round = 0;
+  std::function<void()> look = [&] {
+    const auto now =
+        std::ranges::count_if(clients, [](TcpClient& each) { return !each.received().empty(); });
+    most_in_a_round = std::max(most_in_a_round, now - std::exchange(answered, now));
+    if (answered < std::ssize(clients)) loop_.post(look);
+  };
+  look();
+  ASSERT_TRUE(until([&] { return answered == std::ssize(clients); }));
+  EXPECT_LE(most_in_a_round, 20);
 }
 
 }  // namespace THIS_FILE

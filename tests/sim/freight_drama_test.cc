@@ -132,5 +132,29 @@ TEST_F(FreightDrama, a_short_request_at_a_follower_passes_a_long_one) {
   EXPECT_LT(world->now() - asked, milliseconds(300));
 }
 
+// More of them than the leader remembers.
+TEST_F(FreightDrama, a_long_request_that_thousands_have_passed_is_served) {
+  Swarm swarm = calm_swarm();
+  swarm.network.bytes_per_second_min = swarm.network.bytes_per_second_max = 2'000'000;
+  swarm.node.piece_bytes = 2'000;
+  begin(swarm, 1);
+  const std::size_t follower = (*world->leader() + 1) % 3;
+  const Task heavy{
+      .act = Act::write, .key = 1, .value = 7, .machine = follower, .bytes = 6'000'000};
+  world->clients().send(follower, make_request(heavy, 3, seconds(30), false), seconds(30),
+                        [this](const Exchange& exchange) { answer_ = read_answer(exchange); });
+  world->run_for(milliseconds(100));
+  const LogIndex last = core(*world->leader()).last_index();
+  const Task light{.act = Act::read, .level = Level::weak, .key = 2, .machine = follower};
+  int passed = 0;
+  for (int asked = 1; asked <= 4'200; ++asked) {
+    world->clients().send(follower, make_request(light, 3, seconds(9), false), seconds(9),
+                          [&](const Exchange&) { ++passed; });
+    ASSERT_TRUE(until([&] { return asked - passed < 300; }));
+  }
+  ASSERT_EQ(core(*world->leader()).last_index(), last);
+  EXPECT_TRUE(until([&] { return written(); }, seconds(20)));
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim

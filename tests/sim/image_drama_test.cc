@@ -269,11 +269,11 @@ TEST_F(ImageDrama, writes_go_on_while_an_image_travels) {
   EXPECT_EQ(read(lagging, 1, Level::none), std::to_string(value_));
 }
 
-// The pieces that are under way take three seconds to arrive.
+// The pieces that are under way take ten seconds to arrive.
 TEST_F(ImageDrama, slow_link_carries_each_piece_once) {
   Swarm swarm = calm_swarm();
   swarm.network.bytes_per_second_min = swarm.network.bytes_per_second_max = 40'000;
-  swarm.node.image_piece_bytes = 16u << 10;
+  swarm.node.image_piece_bytes = 48u << 10;
   begin(swarm, 1);
   const std::size_t lagging = follower();
   world->crash(lagging, {}, std::nullopt);
@@ -289,9 +289,17 @@ TEST_F(ImageDrama, slow_link_carries_each_piece_once) {
   snapshot_everywhere();
   const std::uint64_t before = world->reopenings();
   std::uint64_t bytes = 0;
-  world->on_frame = [&bytes](std::string_view frame) { bytes += frame.size(); };
+  int heads = 0;
+  world->on_frame = [&](std::string_view sent) {
+    bytes += sent.size();
+    const auto frame = wire::decode_frame(sent);
+    const auto* reply = std::get_if<wire::ImageReply>(&frame.value().body);
+    heads += reply != nullptr && reply->kind != wire::ImageReply::Kind::piece &&
+             reply->kind != wire::ImageReply::Kind::same;
+  };
   world->start_machine(lagging);
   EXPECT_TRUE(until([&] { return world->reopenings() > before; }, seconds(30))) << violation();
+  EXPECT_EQ(heads, 1);
   EXPECT_GT(bytes, 800'000u);
   EXPECT_LT(bytes, 1'300'000u);
 }

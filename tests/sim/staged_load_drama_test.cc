@@ -14,8 +14,7 @@ using Level = check::Level;
 class StagedLoadDrama : public MemberDrama {
  protected:
   // The database with 7 for the key 1, in some 150 pieces; then it is 8.
-  void begin_with_copy() {
-    Swarm swarm = calm_swarm();
+  void begin_with_copy(Swarm swarm = calm_swarm()) {
     swarm.staged_piece_bytes = 150;
     swarm.node.log_keep_entries = 0;
     begin(swarm, 1);
@@ -216,6 +215,17 @@ TEST_F(StagedLoadDrama, without_its_key_a_load_would_be_denied) {
   world->crash(leader, {.power = true, .loss = Loss::all}, milliseconds(100));
   EXPECT_TRUE(told().starts_with("500 cannot load the file: ")) << told();
   EXPECT_EQ(everywhere(), "7");
+}
+
+// Seeds 300000039 and 310000132: there is room for two pieces.
+TEST_F(StagedLoadDrama, under_back_pressure_is_seldom_refused) {
+  Swarm swarm = calm_swarm();
+  swarm.node.pending_bytes_max = 400;
+  begin_with_copy(swarm);
+  const TimePoint began = world->now();
+  load(*world->leader());
+  EXPECT_EQ(told(), kLoaded);
+  EXPECT_LT((world->now() - began) / milliseconds(1), 1'500);
 }
 
 }  // namespace THIS_FILE
