@@ -3,6 +3,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -31,6 +32,8 @@ namespace {
 
 constexpr std::size_t kReadBytes = 64u << 10;
 constexpr std::size_t kFirstReadBytes = 4u << 10;  // until a member has spoken
+// Members may share an address.
+constexpr std::size_t kFewLinks = 8;
 // Out of descriptors or memory: accepting again at once would spin.
 constexpr Duration kPeerAcceptPause = milliseconds(50);
 
@@ -111,7 +114,7 @@ class PeerListener::Link : public std::enable_shared_from_this<Link> {
   [[nodiscard]] std::pair<bool, TimePoint> worth() const { return {of_member_, spoken_}; }
   // Else that it has begun to say who it is, and that its host has few links.
   [[nodiscard]] bool has_begun() const { return has_begun_; }
-  [[nodiscard]] std::size_t of_its_host() const { return source_->second; }
+  [[nodiscard]] std::size_t of_its_host() const { return std::max(source_->second, kFewLinks); }
   [[nodiscard]] std::uint64_t held_bytes() const { return held_bytes_; }
 
  private:

@@ -109,16 +109,15 @@ void ImageFetcher::on_reply(const NodeId& from, wire::ImageReply reply) {
   const bool of_head = !attempt_->image && reply.id == attempt_->head_id;
   const auto piece = attempt_->pieces.find(reply.id);
   const bool of_piece = attempt_->image && piece != attempt_->pieces.end() && piece->second.asked;
-  const bool is_doubled = attempt_->image && reply.session == attempt_->session;
-  if (!of_head && !of_piece && !is_doubled) return;  // Legal: of an earlier attempt.
+  const bool of_session = attempt_->image && reply.session == attempt_->session;
+  if (!of_head && !of_piece && !of_session) return;  // Legal: of an earlier attempt.
   attempt_->silent_looks = 0;
   const Duration gap = env_.clock.now() - std::exchange(attempt_->heard_at, env_.clock.now());
   attempt_->patience = std::clamp<Duration>(2 * gap, kFetchAgainAfter, kPatienceMax);
-  if (!of_head && !of_piece) return;
   if (reply.kind == wire::ImageReply::Kind::none)
     return give_up({Errc::not_found, "node " + from.value + ": " + reply.text});
   if (of_head) return on_head(reply);
-  on_piece(reply.id, std::move(reply));
+  if (of_piece) on_piece(reply.id, std::move(reply));
 }
 
 void ImageFetcher::on_head(const wire::ImageReply& reply) {

@@ -270,11 +270,11 @@ TEST_F(PeersTest, silent_connections_are_closed) {
 // A member that is far off, and has not said yet who it is.
 TEST_F(PeersTest, who_opens_many_links_is_in_his_own_way) {
   const Listening socket = listen_anywhere();
-  PeerListener listener(loop_, log_, socket, {.links_max = 8},
+  PeerListener listener(loop_, log_, socket, {.links_max = 16},
                         [](std::string_view) { return false; });
   TcpClient far(socket.port, 0, 2);
   std::vector<std::unique_ptr<TcpClient>> many;
-  for (int i = 0; i < 20; ++i) many.push_back(std::make_unique<TcpClient>(socket.port));
+  for (int i = 0; i < 30; ++i) many.push_back(std::make_unique<TcpClient>(socket.port));
   EXPECT_TRUE(run_until(loop_, [&] { return many[10]->closed(); }));
   EXPECT_FALSE(far.closed());
 }

@@ -88,5 +88,28 @@ TEST_F(ImageFetcherTest, files_that_are_no_database_are_refused) {
   EXPECT_EQ(world_.log.count("no database of ours"), 1);
 }
 
+// Seed 310000080: the answer to a reminder was taken for a sign of life, and for nothing else.
+TEST_F(ImageFetcherTest,
+       sender_is_reminded_while_pieces_are_late_and_may_say_that_they_never_come) {
+  fetcher_->fetch(NodeId{"b"}, LogIndex{1});
+  fetcher_->on_reply(
+      NodeId{"b"},
+      {.id = asks_.at(0).id, .session = 1, .kind = wire::ImageReply::Kind::head, .head = head()});
+  TimePoint asked_at = clock_.now();
+  std::optional<wire::ImageAsk> reminder;
+  for (const TimePoint end = clock_.now() + seconds(9); clock_.now() < end;) {
+    ASSERT_GT(turns_.waiting(), 0u);
+    turns_.run_next();
+    ASSERT_LT(clock_.now() - asked_at, seconds(3));
+    for (const auto& ask : std::exchange(asks_, {})) {
+      asked_at = clock_.now();
+      if (ask.session != 0 && ask.bytes == 0) reminder = ask;
+    }
+  }
+  ASSERT_TRUE(reminder && fetcher_->busy());
+  fetcher_->on_reply(NodeId{"b"}, {.id = reminder->id, .session = 1, .text = "gone"});
+  EXPECT_FALSE(fetcher_->busy());
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::node
