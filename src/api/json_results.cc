@@ -241,8 +241,7 @@ void ResultsWriter::end_table(Duration time) {
   table_.reset();
 }
 
-Status ResultsWriter::drain_if_long() {
-  if (!drain_ || out_.size() <= piece_bytes_) return {};
+Status ResultsWriter::drain() {
   TRY(drain_(out_));
   if (out_.empty()) begin_.reset();
   return {};

@@ -83,7 +83,8 @@ class ResultsWriter {
   Status append_error(const sql::SqlError& error);
   // What was written of the result under way is taken back; an error stands in its place.
   Status fail_table(const sql::SqlError& error, bool goes_on);
-  Status drain_if_long();
+  Status drain_if_long() { return drain_ && out_.size() > piece_bytes_ ? drain() : Status(); }
+  Status drain();
   std::string& member(Member name);
   void append_time(Duration time);
 

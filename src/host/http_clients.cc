@@ -15,10 +15,10 @@ namespace lockstep::host {
 
 namespace {
 
-// A slice lasts longer for few pieces of work: the loop's round between two costs as much as one.
-constexpr Duration kSliceTime = microseconds(500);
-constexpr Duration kSliceTimeOfFew = milliseconds(3);
-constexpr unsigned kSlicePieces = 8;
+// Shorter behind a crowd: the loop looks at 128 sockets between two, and a peer's may be the last.
+constexpr Duration kSliceTime = milliseconds(3);
+constexpr Duration kCrowdedSliceTime = microseconds(500);
+constexpr std::size_t kCrowd = 64;
 constexpr std::size_t kDismissedAtOnce = 16;
 constexpr Duration kWatchInterval = milliseconds(25);
 // Before that a request whose body is still coming gives way to no new connection.
@@ -70,7 +70,7 @@ void HttpClients::work_now(HttpSession& session, Work work) {
   const TimePoint began = loop.now();
   std::invoke(work, session);
   slice_.time += boot_time() - began;
-  const Duration most = ++slice_.pieces < kSlicePieces ? kSliceTimeOfFew : kSliceTime;
+  const Duration most = to_work_.size() < kCrowd ? kSliceTime : kCrowdedSliceTime;
   if (slice_.time >= most && !std::exchange(slice_.is_over, true)) next_slice();
 }
 

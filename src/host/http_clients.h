@@ -131,7 +131,6 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   using Line = std::deque<std::shared_ptr<HttpSession>>;
   struct Slice {
     Duration time{};
-    unsigned pieces = 0;   // of work
     bool is_over = false;  // and the next one is posted
   };
 

@@ -114,16 +114,14 @@ void append_response_head(std::string& out, const api::Response& response,
   else
     out.append(options.common);
   append_headers(out, response.headers);
-  out.append("Date: "sv).append(options.date).append("\r\n"sv);
-  if (options.body_end == BodyEnd::content_length) {
-    out.append("Content-Length: "sv);
-    append_number(out, response.body.size());
-    out.append("\r\n"sv);
-  }
-  if (options.body_end == BodyEnd::last_chunk) out.append("Transfer-Encoding: chunked\r\n"sv);
-  if (!options.keep_alive) out.append("Connection: close\r\n"sv);
-  if (options.keep_alive && options.http_1_0) out.append("Connection: keep-alive\r\n"sv);
-  out.append("\r\n"sv);
+  // From here on a line ends with the beginning of the next.
+  out.append("Date: "sv).append(options.date);
+  if (options.body_end == BodyEnd::content_length)
+    append_number(out.append("\r\nContent-Length: "sv), response.body.size());
+  if (options.body_end == BodyEnd::last_chunk) out.append("\r\nTransfer-Encoding: chunked"sv);
+  if (!options.keep_alive) out.append("\r\nConnection: close"sv);
+  if (options.keep_alive && options.http_1_0) out.append("\r\nConnection: keep-alive"sv);
+  out.append("\r\n\r\n"sv);
 }
 
 // An assignment of an empty string would keep the room for the next one.

@@ -31,7 +31,7 @@ TEST_F(HttpCrowd, that_asks_at_once_leaves_room_for_other_turns) {
   ASSERT_TRUE(until([&] { return server.connections() == kClients; }));
   for (TcpClient& each : clients) each.send(loop_, "GET / HTTP/1.1\r\nHost: a\r\n\r\n");
   ASSERT_TRUE(until([&] { return answered == kClients && in_a_row == 0; }));
-  EXPECT_LE(most_in_a_row, 16u);
+  EXPECT_LE(most_in_a_row, 30u);
 }
 
 TEST_F(HttpCrowd, that_waits_with_long_headers_is_bounded_and_gives_way) {
