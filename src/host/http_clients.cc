@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <span>
 #include <utility>
 
 #include "host/hardware.h"
@@ -19,7 +20,6 @@ namespace {
 constexpr Duration kSliceTime = milliseconds(3);
 constexpr Duration kCrowdedSliceTime = microseconds(500);
 constexpr std::size_t kCrowd = 64;
-constexpr std::size_t kDismissedAtOnce = 16;
 constexpr Duration kWatchInterval = milliseconds(25);
 // Before that a request whose body is still coming gives way to no new connection.
 constexpr Duration kTimeForBody = seconds(1);
@@ -182,26 +182,28 @@ void HttpClients::make_room_for(const HttpSession& asking) {
   make_room();
 }
 
-// One may ask to wait for a day, for an index that never comes.
-std::vector<HttpSession*> HttpClients::lingerers(std::size_t most) const {
+// One may ask to wait for a day, for an index that never comes. None for a while after the last
+// look: who was dismissed then takes up to a second to go.
+std::vector<HttpSession*> HttpClients::lingerers() {
   std::vector<HttpSession*> found;
+  if (loop.now() - dismissed_at_ < options.wait_when_full / 5) return found;
+  dismissed_at_ = loop.now();
   for (HttpSession* each : list(Doing::waiting)) {
-    if (found.size() == most || loop.now() - each->asked_at() < options.wait_when_full) break;
+    if (loop.now() - each->asked_at() < options.wait_when_full) break;
     if (!each->is_fed() && !each->has_left()) found.push_back(each);
   }
   return found;
 }
 
-void HttpClients::dismiss_oldest() {
+void HttpClients::dismiss_for(std::size_t newcomers) {
   loop.begin_turn();
-  for (HttpSession* each : lingerers(kDismissedAtOnce)) each->dismiss();
+  const std::vector<HttpSession*> all = lingerers();
+  for (HttpSession* each : std::span(all).last(std::min(newcomers, all.size()))) each->dismiss();
 }
 
 // As many as leave half of the room to others.
 void HttpClients::dismiss_heaviest() {
-  if (loop.now() - dismissed_at_ < options.wait_when_full / 5) return;
-  dismissed_at_ = loop.now();
-  std::vector<HttpSession*> all = lingerers(SIZE_MAX);
+  std::vector<HttpSession*> all = lingerers();
   if (all.size() < 2) return;  // One that is alone may take all.
   std::ranges::sort(all, {}, &HttpSession::held);
   std::uint64_t bytes = 0;

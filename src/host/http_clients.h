@@ -107,8 +107,9 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   // has been sending the header of its request, or else has sent the least of a body that takes
   // long; of the last two, among those that began first. Null: there is none.
   [[nodiscard]] HttpSession* dispensable();
-  // There is none: of the requests that have waited long, the first few end soon.
-  void dismiss_oldest();
+  // There is none for so many who want to connect: as many requests that have waited long end soon,
+  // those that lose least by it.
+  void dismiss_for(std::size_t newcomers);
 
   // Closes those that have been silent for too long; those with no request in work; all.
   void close_silent();
@@ -145,7 +146,7 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   void next_to_write();
   void work_now(HttpSession& session, Work work);
   void next_slice();
-  [[nodiscard]] std::vector<HttpSession*> lingerers(std::size_t most) const;
+  [[nodiscard]] std::vector<HttpSession*> lingerers();
   void dismiss_heaviest();
   static bool serve_first(Line& line, void (HttpSession::*go_on)());
   void watch_waiting();

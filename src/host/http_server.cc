@@ -1,5 +1,6 @@
 #include "host/http_server.h"
 
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -82,6 +83,13 @@ struct Door {
   asio::steady_timer pause;
 };
 
+// How many connections wait to be accepted: Linux tells that of a listening socket in this field.
+std::size_t waiting_at(int listening) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return ::getsockopt(listening, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 ? info.tcpi_unacked : 1;
+}
+
 }  // namespace
 
 struct HttpServer::State : std::enable_shared_from_this<State> {
@@ -130,7 +138,7 @@ void HttpServer::State::accept(Door& door) {
     if (clients->lacks_memory()) return pause(door);
     HttpSession* const other = clients->full() ? clients->dispensable() : nullptr;
     if (clients->full() && other == nullptr) {
-      clients->dismiss_oldest();
+      clients->dismiss_for(waiting_at(door.acceptor.native_handle()));
       return pause(door);
     }
     if (door.secure && secure->handshakes.under_way() >= 2 * pending_max)

@@ -58,8 +58,7 @@ Status check_memory(const storage::Replayed& log, const storage::VoteAtRest& vot
   if (vote.forgot_in == newest_membership(log.recovered).cluster)
     return cannot_go_on(
         "this node had lost a part of its log or its vote when it was started with "
-        "raft/peers.json, "
-        "and nothing has come of that file");
+        "raft/peers.json, and nothing has come of that file");
   return {};
 }
 
@@ -129,6 +128,14 @@ Result<OwnLog> read_log_that_belongs(env::Disk& disk, const NodeOptions& options
   TRY(check_terms(log->recovered));
   const Status remembers = check_memory(*log, *vote);
   if (!options.recover_members) TRY(remembers);
+  // Such a file does nothing twice, and so makes up for no later loss.
+  if (!remembers && took_effect(vote->cluster, newest_membership(log->recovered).cluster) &&
+      vote->cluster.recovery == name_among(*options.recover_members))
+    return fail(Errc::refused,
+                "this node has lost a part of its log since raft/peers.json took effect" +
+                    std::string(storage::kWayOut) +
+                    ". If no other node has the data, delete the file \"vote\" and go on by "
+                    "raft/peers.json anew");
   TRY(check_database(log->recovered, durable));
   TRY(check_image(log->recovered, *vote, durable));
   return OwnLog{std::move(*log), !remembers};

@@ -90,14 +90,14 @@ void Forwarder::sweep() {
   std::vector<ForwardFn> late;
   for (auto it = pending_.begin(); it != pending_.end();) {
     Pending& each = it->second;
-    if (each.demand && each.demand->has_ended()) {
-      // Said once. If it is lost, the read ends when it ends.
-      each.demand = nullptr;
-      if (const auto leader = consensus_.core().leader();
-          leader && each.term == consensus_.core().term())
-        consensus_.post(*leader, wire::ForwardDrop{it->first});
-    }
-    if (each.deadline > now) {
+    const bool is_unwanted = each.demand && each.demand->has_ended();
+    const auto& leader = consensus_.core().leader();
+    const bool is_served = leader && each.term == consensus_.core().term();
+    // Said once. If it is lost, the read ends when it ends.
+    if (is_unwanted && is_served && !std::exchange(each.is_dropped, true))
+      consensus_.post(*leader, wire::ForwardDrop{it->first});
+    // Without a leader it would keep its client's connection for as long as that has asked to wait.
+    if (each.deadline > now && (is_served || !is_unwanted)) {
       ++it;
       continue;
     }

@@ -41,6 +41,7 @@ class Forwarder {
     TimePoint deadline;
     std::shared_ptr<sql::Demand> demand;  // null: there always is
     ForwardFn done;
+    bool is_dropped = false;  // the leader was told
   };
   void sweep();
 

@@ -44,12 +44,6 @@ raft::Membership forced_of(const raft::Membership& members, ClusterId name,
   return forced;
 }
 
-// Its entry is in the log, committed or not: that says with whom the cluster goes on.
-bool took_effect(const storage::VoteFile::Cluster& kept, ClusterId logged) {
-  return kept.recovering && logged != kept.recovered_from &&
-         is_name_by_recovery(kept.recovery, logged);
-}
-
 }  // namespace
 
 ClusterId name_among(const raft::Membership& members) {
@@ -88,6 +82,11 @@ bool log_holds(const raft::Recovered& recovered, raft::Position at) {
   if (at.index <= recovered.base.index) return false;
   const std::uint64_t offset = at.index - recovered.base.index;
   return offset <= recovered.terms.size() && recovered.terms[offset - 1] == at.term;
+}
+
+bool took_effect(const storage::VoteFile::Cluster& kept, ClusterId logged) {
+  return kept.recovering && logged != kept.recovered_from &&
+         is_name_by_recovery(kept.recovery, logged);
 }
 
 // Until it has taken effect it may begin again, with other members, too.

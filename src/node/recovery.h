@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "raft/core.h"
+#include "storage/vote_file.h"
 
 namespace lockstep::node {
 
@@ -26,6 +27,10 @@ bool is_name_by_recovery(ClusterId among, ClusterId name);
 // What the log says last, committed or not.
 const raft::Membership& newest_membership(const raft::Recovered& recovered);
 bool log_holds(const raft::Recovered& recovered, raft::Position at);
+
+// Whether the recovery that a vote file tells of has its entry in a log that ends with this name,
+// committed or not: that says with whom the cluster goes on.
+bool took_effect(const storage::VoteFile::Cluster& kept, ClusterId logged);
 
 // Before a node starts, in any turn. `drawn` is a name that nobody has yet. Errc::refused: this
 // node cannot take part, the text says what to do; else the vote file's failures, which are final.

@@ -125,7 +125,8 @@ class Reader {
 
 // What a statement answers that was ended by Reader::interrupt() or retire().
 inline constexpr char kReadInterrupted[] =
-    "read interrupted: it held back the write-ahead log for too long; try again";
+    "read interrupted: it held back the write-ahead log for too long, or others needed its place; "
+    "try again";
 // And one that got no ReadShare when its answer had begun.
 inline constexpr char kNoShare[] =
     "server busy: others hold the memory that this read needs; try again later";

@@ -55,19 +55,31 @@ TEST_F(HttpCrowd, that_waits_with_long_headers_is_bounded_and_gives_way) {
   EXPECT_LT(dismissed, std::ssize(requests_));
 }
 
-TEST_F(HttpCrowd, that_waits_in_every_place_gives_way) {
-  options_.connections_max = 1;
+TEST_F(HttpCrowd, that_waits_in_every_place_gives_way_to_as_many_as_come) {
+  options_.connections_max = 5;
   options_.wait_when_full = milliseconds(1);
   hold_ = true;
   serve();
-  TcpClient first(port_);
-  first.send(loop_, "GET /first HTTP/1.1\r\nHost: a\r\n\r\n");
-  ASSERT_TRUE(until([&] { return held_.size() == 1; }));
-  TcpClient second(port_);
-  second.send(loop_, "GET /second HTTP/1.1\r\nHost: a\r\n\r\n");
-  ASSERT_TRUE(until([&] { return requests_[0].demand->has_ended(); }));
-  held_[0].answer({.status = 503, .headers = {}, .body = ""});
-  EXPECT_TRUE(until([&] { return held_.size() == 2 && first.closed(); }));
+  std::list<TcpClient> clients;
+  const auto ask = [&] {
+    clients.emplace_back(port_).send(loop_, "GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+  };
+  const auto dismissed = [&] {
+    return std::ranges::count_if(requests_,
+                                 [](const auto& each) { return each.demand->has_ended(); });
+  };
+  while (clients.size() < 5) {
+    ask();
+    ASSERT_TRUE(until([&] { return held_.size() == clients.size(); }));
+  }
+  run_for(loop_, milliseconds(2));
+  ask();
+  ask();
+  ASSERT_TRUE(until([&] { return dismissed() > 0; }));
+  EXPECT_EQ(dismissed(), 2);
+  for (const std::size_t each : {3u, 4u})
+    held_[each].answer({.status = 503, .headers = {}, .body = ""});
+  EXPECT_TRUE(until([&] { return held_.size() == 7; }));
 }
 
 // They are refused, and so no handler takes any time.

@@ -224,6 +224,19 @@ TEST_F(BelongingDrama, a_recovery_that_came_to_nothing_makes_no_loss_good) {
   }
 }
 
+TEST_F(BelongingDrama, nor_does_a_recovery_that_was_before_the_loss) {
+  live(1, 5, 1);
+  raft::Membership named;
+  named.put({id(0), world->machine(0).raft_address()});
+  world->recover_with(0, named);
+  world->start_machine(0);
+  ASSERT_TRUE(until([&] { return world->leader() && write(0, 1, 1); }));
+  world->crash(0, {}, std::nullopt);
+  const Batch last = batches(0).back();
+  disk().put(last.file, disk().contents(last.file)->substr(0, last.offset));
+  expect_refusal("since raft/peers.json took effect");
+}
+
 TEST_F(BelongingDrama, a_database_that_is_missed_in_the_middle_of_an_installation_is_fetched) {
   live(1, 5);
   storage::DurableState state = *storage::look_at_manifest(disk()).value();
