@@ -47,8 +47,20 @@ add_subdirectory(deps)
 
 # Most of a file's time goes into headers and their templates, so a batch takes a third of what its files take one by
 # one. The price: private names must differ within a folder. The preset `clang` compiles each file alone, and its
-# simulator must give the same traces (ci/compare_hashes).
+# simulator must give the same traces (ci/sim/compare_hashes).
 set(CMAKE_UNITY_BUILD ${LOCKSTEP_UNITY})
+# Makes one unity batch of each source folder of `target`, so that a new file cannot move a file of another folder
+# into a batch where its private names clash.
+function(lockstep_batch_by_folder target)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+  get_target_property(sources ${target} SOURCES)
+  foreach(source ${sources})
+    cmake_path(GET source PARENT_PATH folder)
+    file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR} ${folder})
+    string(MAKE_C_IDENTIFIER ${folder} group)
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+  endforeach()
+endfunction()
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # It takes the files of a batch for headers. And it is to inline what is short across them.
@@ -56,18 +68,19 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 # Two that other programs have their own of, and one with `using enum`.
-set_source_files_properties(src/host/hardware.cc src/host/small_blocks.cc src/api/routes.cc
+set_source_files_properties(src/host/os/hardware.cc src/host/runtime/small_blocks.cc src/api/routes.cc
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # One library per folder and floor. Each exists twice: as it runs in production, and for simulation with the
 # switchable bugs and rare-path points compiled in (suffix _sim). See docs/design.md, "Floors".
 function(lockstep_room name)
   cmake_parse_arguments(ROOM "" "" "BELOW;LINK" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${name}/*.cc)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${name}/*.cc)
   foreach(flavour "" "_sim")
     set(target lockstep_${name}${flavour})
     if(sources)
       add_library(${target} STATIC ${sources})
+      lockstep_batch_by_folder(${target})
       set(scope PUBLIC)
     else()
       add_library(${target} INTERFACE)
@@ -101,7 +114,7 @@ foreach(variable musl_source musl_version sqlite_version)
 endforeach()
 file(READ LICENSE own_licence)
 file(READ ${musl_source}/COPYRIGHT musl_licence)
-configure_file(src/api/licenses_text.cc.in licenses_text.cc @ONLY)
+configure_file(src/api/admin/licenses_text.cc.in licenses_text.cc @ONLY)
 target_sources(lockstep_api PRIVATE ${CMAKE_BINARY_DIR}/licenses_text.cc)
 target_sources(lockstep_api_sim PRIVATE ${CMAKE_BINARY_DIR}/licenses_text.cc)
 
@@ -111,8 +124,8 @@ file(GLOB tls_sources CONFIGURE_DEPENDS src/tls/*.cc)
 add_library(lockstep_tls STATIC ${tls_sources})
 target_link_libraries(lockstep_tls PUBLIC lockstep_base OpenSSL::SSL)
 
-# Production: host/ and the programs (src/host/*_main.cc is one program each).
-file(GLOB host_sources CONFIGURE_DEPENDS src/host/*.cc)
+# Production: host/ and the programs (src/host/cli/*_main.cc is one program each).
+file(GLOB_RECURSE host_sources CONFIGURE_DEPENDS src/host/*.cc)
 set(host_mains ${host_sources})
 list(FILTER host_mains INCLUDE REGEX "_main\\.cc$")
 list(FILTER host_sources EXCLUDE REGEX "_main\\.cc$")
@@ -122,6 +135,7 @@ endif()
 if(host_sources)
   find_package(Boost 1.81 REQUIRED COMPONENTS json program_options)
   add_library(lockstep_host STATIC ${host_sources})
+  lockstep_batch_by_folder(lockstep_host)
   # Asio is to take its memory by `new`, which waits for it (src/base/no_memory.h).
   target_compile_definitions(lockstep_host PUBLIC BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC BOOST_ASIO_DISABLE_BOOST_ALIGN)
   # Hashes of passwords.
@@ -144,9 +158,10 @@ add_executable(lockstep-bench ${bench_sources})
 target_link_libraries(lockstep-bench PRIVATE lockstep_client)
 # The shell `lockstep`.
 find_library(EDIT edit REQUIRED)
-file(GLOB shell_sources CONFIGURE_DEPENDS src/shell/*.cc)
+file(GLOB_RECURSE shell_sources CONFIGURE_DEPENDS src/shell/*.cc)
 list(FILTER shell_sources EXCLUDE REGEX "_main\\.cc$")
 add_library(lockstep_shell STATIC ${shell_sources})
+lockstep_batch_by_folder(lockstep_shell)
 target_link_libraries(lockstep_shell PUBLIC lockstep_client Boost::json ${EDIT})
 add_executable(lockstep src/shell/shell_main.cc)
 target_link_libraries(lockstep PRIVATE lockstep_shell)

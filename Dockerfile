@@ -6,7 +6,7 @@ FROM ${BASE} AS build
 LABEL lockstep.stage=build
 COPY . /src
 WORKDIR /src
-RUN [ -d build/image ] || { ci/setup chaos && ci/build && ci/image_root; }
+RUN [ -d build/image ] || { ci/setup chaos && ci/build && ci/deploy/image_root; }
 
 # One node. Environment variables as rqlite's image has them (docs/containers.md).
 FROM scratch AS server

@@ -84,7 +84,7 @@ target_compile_definitions(lockstep_sqlite3 PRIVATE
 
   # A connection belongs to one thread at a time, as sql/ has it; locks within it would be idle.
   SQLITE_THREADSAFE=2
-  # Counted in sql/memory.h, as far as anybody asks.
+  # Counted in sql/limits/memory.h, as far as anybody asks.
   SQLITE_DEFAULT_MEMSTATUS=0
   SQLITE_OMIT_SHARED_CACHE
   SQLITE_OMIT_DEPRECATED

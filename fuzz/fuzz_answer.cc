@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "client/answer_parser.h"
-#include "shell/results.h"
+#include "shell/output/results.h"
 
 namespace client = lockstep::client;
 namespace shell = lockstep::shell;

@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "api/json_object.h"
-#include "api/json_request.h"
-#include "api/json_response.h"
+#include "api/json/json_object.h"
+#include "api/json/json_request.h"
+#include "api/json/json_response.h"
 #include "base/check.h"
 
 namespace api = lockstep::api;

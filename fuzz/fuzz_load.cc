@@ -16,7 +16,7 @@
 
 #include "base/check.h"
 #include "fuzz/sql_replica.h"
-#include "sql/own_tables.h"
+#include "sql/exec/own_tables.h"
 #include "wire/command.h"
 
 namespace {

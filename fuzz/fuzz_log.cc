@@ -19,13 +19,13 @@
 #include "base/check.h"
 #include "base/codec.h"
 #include "base/hash.h"
-#include "sim/machine/disk.h"
-#include "storage/log_format.h"
-#include "storage/manifest.h"
-#include "storage/raft_log.h"
-#include "storage/segment.h"
-#include "storage/slots.h"
-#include "storage/vote_file.h"
+#include "sim/machine/disk/disk.h"
+#include "storage/log/log_format.h"
+#include "storage/meta/manifest.h"
+#include "storage/log/raft_log.h"
+#include "storage/log/segment.h"
+#include "storage/meta/slots.h"
+#include "storage/meta/vote_file.h"
 
 namespace {
 

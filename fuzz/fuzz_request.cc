@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "host/http_parser.h"
+#include "host/http/http_parser.h"
 
 namespace host = lockstep::host;
 

@@ -15,8 +15,8 @@
 #include "migration/rqlite_command.h"
 #include "migration/rqlite_log.h"
 #include "migration/tail.h"
-#include "sim/machine/disk.h"
-#include "sql/wal_fold.h"
+#include "sim/machine/disk/disk.h"
+#include "sql/checksum/wal_fold.h"
 #include "wire/command.h"
 
 namespace {

@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "base/check.h"
-#include "shell/commands.h"
+#include "shell/commands/commands.h"
 #include "shell/completion.h"
-#include "shell/csv.h"
-#include "shell/kind.h"
-#include "shell/splitter.h"
-#include "shell/text.h"
+#include "shell/util/csv.h"
+#include "shell/util/kind.h"
+#include "shell/util/splitter.h"
+#include "shell/util/text.h"
 
 namespace shell = lockstep::shell;
 

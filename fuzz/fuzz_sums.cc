@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/codec.h"
 #include "base/hash.h"
-#include "sql/sums_chunk.h"
+#include "sql/checksum/sums_chunk.h"
 
 namespace sql = lockstep::sql;
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "api/destination.h"
+#include "api/request/destination.h"
 #include "base/check.h"
 
 using namespace lockstep;

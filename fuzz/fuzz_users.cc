@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "api/access.h"
-#include "api/users.h"
+#include "api/request/access.h"
+#include "api/auth/users.h"
 #include "base/check.h"
 
 namespace api = lockstep::api;

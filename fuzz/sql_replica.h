@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/machine/disk.h"
+#include "sim/machine/disk/disk.h"
 #include "sql/database.h"
 
 namespace lockstep::fuzz {

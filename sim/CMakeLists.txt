@@ -1,15 +1,17 @@
 # The rooms of the simulator, from the ground up: check, machine, judges, world, clients, run. check/ is a
 # library of its own, for other programs to judge histories with. NAME_main.cc is the program lockstep-NAME.
-file(GLOB check_sources CONFIGURE_DEPENDS check/*.cc)
-file(GLOB sim_sources CONFIGURE_DEPENDS machine/*.cc judges/*.cc world/*.cc clients/*.cc run/*.cc)
+file(GLOB_RECURSE check_sources CONFIGURE_DEPENDS check/*.cc)
+file(GLOB_RECURSE sim_sources CONFIGURE_DEPENDS machine/*.cc judges/*.cc world/*.cc clients/*.cc run/*.cc)
 list(FILTER check_sources EXCLUDE REGEX "_main\\.cc$")
 list(FILTER sim_sources EXCLUDE REGEX "_main\\.cc$")
 
 add_library(lockstep_check STATIC ${check_sources})
+lockstep_batch_by_folder(lockstep_check)
 target_include_directories(lockstep_check PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(lockstep_check PUBLIC lockstep_base_sim)
 
 add_library(lockstep_sim STATIC ${sim_sources})
+lockstep_batch_by_folder(lockstep_sim)
 target_include_directories(lockstep_sim PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(lockstep_sim PUBLIC lockstep_check lockstep_api_sim PRIVATE lockstep_sqlite3)
 

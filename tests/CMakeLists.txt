@@ -5,7 +5,7 @@ include(GoogleTest)
 set(CMAKE_UNITY_BUILD OFF)
 
 function(lockstep_tests room)
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/*.cc)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/*.cc)
   list(FILTER sources EXCLUDE REGEX "_main\\.cc$")
   if(LOCKSTEP_SANITIZE)  # which have their own operator new
     list(FILTER sources EXCLUDE REGEX "/(charged_memory|short_turns_test)\\.cc$")
@@ -46,13 +46,13 @@ lockstep_tests(check lockstep_check)
 lockstep_tests(tls lockstep_tls)
 lockstep_tests(client lockstep_client)
 lockstep_tests(shell lockstep_shell)
-# Makes histories for ci/second_opinion.
+# Makes histories for ci/sim/second_opinion.
 add_executable(lockstep-opinions check/opinions_main.cc check/random_history.cc check/random_lists.cc)
 target_link_libraries(lockstep-opinions PRIVATE lockstep_check)
 lockstep_tests(chaos lockstep_chaos)
-# The node's side of chaos/bender.h.
-set_source_files_properties(${CMAKE_SOURCE_DIR}/chaos/bent/hardware.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-target_sources(test_chaos PRIVATE ${CMAKE_SOURCE_DIR}/chaos/bent/hardware.cc)
+# The node's side of chaos/agent/bender.h.
+set_source_files_properties(${CMAKE_SOURCE_DIR}/chaos/shim/hardware.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+target_sources(test_chaos PRIVATE ${CMAKE_SOURCE_DIR}/chaos/shim/hardware.cc)
 if(TARGET lockstep_host)
   lockstep_tests(host lockstep_host lockstep_client lockstep_sqlite3)
 endif()
@@ -64,7 +64,7 @@ add_test(NAME sql.Numbers.are_those_of_older_machines
                  $<TARGET_FILE:test_sql> --gtest_filter=Numbers.*)
 
 # Stories of generated SQL, which several replicas live through: for fuzz/fuzz_sql.cc, and for a program
-# that draws them from seeds (ci/sql_stories).
+# that draws them from seeds (ci/sim/sql_stories).
 add_library(sql_story STATIC ${CMAKE_SOURCE_DIR}/fuzz/sql_story.cc ${CMAKE_SOURCE_DIR}/fuzz/sql_replica.cc)
 target_link_libraries(sql_story PUBLIC lockstep_sim)
 add_executable(sql_stories ${CMAKE_SOURCE_DIR}/fuzz/sql_stories_main.cc)

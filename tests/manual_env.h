@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "env/env.h"
-#include "sim/machine/disk.h"
+#include "sim/machine/disk/disk.h"
 #include "tests/manual_turns.h"
 
 namespace lockstep {

@@ -14,10 +14,10 @@
 
 #include "sim/check/foreign.h"
 #include "sim/check/history_parse.h"
-#include "sim/check/history_text.h"
-#include "sim/check/isolation.h"
-#include "sim/check/levels.h"
-#include "sim/check/linear.h"
+#include "sim/check/history/history_text.h"
+#include "sim/check/txn/isolation.h"
+#include "sim/check/levels/levels.h"
+#include "sim/check/linear/linear.h"
 
 namespace lockstep::check {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "sim/check/history.h"
-#include "sim/check/linear.h"
-#include "sim/check/lists.h"
+#include "sim/check/history/history.h"
+#include "sim/check/linear/linear.h"
+#include "sim/check/txn/lists.h"
 
 namespace lockstep::check {
 

@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "sim/check/history_text.h"
+#include "sim/check/history/history_text.h"
 
 namespace lockstep::check {
 

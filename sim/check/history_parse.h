@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "sim/check/history.h"
-#include "sim/check/problem.h"
+#include "sim/check/history/history.h"
+#include "sim/check/linear/problem.h"
 
 namespace lockstep::check {
 

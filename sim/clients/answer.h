@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/check/history.h"
+#include "sim/check/history/history.h"
 #include "sim/world/client_link.h"
 
 namespace lockstep::sim {

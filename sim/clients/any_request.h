@@ -1,14 +1,14 @@
 // AnyRequest: whatever the API lets a client ask, and what it does not: statements of the grammar
 // (sql_grammar.h) with and without parameters, at each endpoint and level, in transactions and out
 // of them, with time limits and freshness; pages about the node; and requests that are malformed.
-// What they must have answered is judged at the end, against the log (sim/run/replay.h).
+// What they must have answered is judged at the end, against the log (sim/run/seed/replay.h).
 #pragma once
 
 #include <cstdint>
 #include <string>
 
 #include "api/handler.h"
-#include "api/json_response.h"
+#include "api/json/json_response.h"
 #include "base/time.h"
 #include "sim/world/swarm.h"
 

@@ -69,7 +69,7 @@ constexpr std::array kBound = {
 constexpr std::array kPlain = {R"("%")", R"("%")", R"("%|%")"};
 
 // The tables of the other clients change most often: a transaction that does not hold shows there.
-// What counts to some hundred takes more steps than a read has on trial (node/read_pool.h).
+// What counts to some hundred takes more steps than a read has on trial (node/read/read_pool.h).
 constexpr std::array kQuestions = {
     R"j("SELECT * FROM buyer ORDER BY id")j",
     R"j("SELECT rowid, * FROM note ORDER BY 1 DESC LIMIT #")j",

@@ -9,7 +9,7 @@
 #include "sim/clients/queued.h"
 #include "sim/clients/transactions.h"
 #include "sim/machine/excluded.h"
-#include "sql/authorizer.h"
+#include "sql/sandbox/authorizer.h"
 
 namespace lockstep::sim {
 namespace {

@@ -15,8 +15,8 @@
 
 #include "api/handler.h"
 #include "base/rng.h"
-#include "sim/check/history.h"
-#include "sim/check/lists.h"
+#include "sim/check/history/history.h"
+#include "sim/check/txn/lists.h"
 #include "sim/clients/answer.h"
 #include "sim/world/swarm.h"
 

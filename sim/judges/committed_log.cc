@@ -7,7 +7,7 @@
 #include <variant>
 
 #include "sim/judges/differential.h"
-#include "sim/machine/disk.h"
+#include "sim/machine/disk/disk.h"
 #include "wire/command.h"
 
 namespace lockstep::sim {

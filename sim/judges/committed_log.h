@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "sim/check/history.h"
+#include "sim/check/history/history.h"
 #include "sim/judges/raft_oracle.h"
 #include "sim/judges/wire_oracle.h"
 #include "sql/database.h"

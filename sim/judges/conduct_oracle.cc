@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "storage/log_format.h"
+#include "storage/log/log_format.h"
 
 namespace lockstep::sim {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "sim/judges/plain_sqlite.h"
 #include "sim/judges/violation.h"
-#include "sim/machine/disk.h"
+#include "sim/machine/disk/disk.h"
 #include "sql/database.h"
 
 namespace lockstep::sim {

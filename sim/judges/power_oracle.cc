@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "sql/vfs.h"
-#include "storage/at_rest.h"
-#include "storage/log_format.h"
-#include "storage/vote_file.h"
+#include "sql/vfs/vfs.h"
+#include "storage/meta/at_rest.h"
+#include "storage/log/log_format.h"
+#include "storage/meta/vote_file.h"
 
 namespace lockstep::sim {
 namespace {

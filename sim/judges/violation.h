@@ -98,9 +98,9 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     // sim/judges/differential.h
     "plain SQLite answers otherwise",
     "plain SQLite has other rows",
-    // sim/run/replayed_reads.h
+    // sim/run/seed/replayed_reads.h
     "plain SQLite reads otherwise",
-    // sim/clients/loader.h, sim/run/last_load.h
+    // sim/clients/loader.h, sim/run/seed/last_load.h
     "half a file was loaded",
     "a load was not what was told",
 });

@@ -8,7 +8,7 @@
 
 #include "sim/judges/majority.h"
 
-#include "storage/log_format.h"
+#include "storage/log/log_format.h"
 #include "wire/command.h"
 
 namespace lockstep::sim {

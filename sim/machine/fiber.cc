@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "sql/job_counts.h"
-#include "sql/vfs_locks.h"
+#include "sql/limits/job_counts.h"
+#include "sql/util/vfs_locks.h"
 
 #if defined(__SANITIZE_ADDRESS__)
 #define LOCKSTEP_FIBER_ASAN 1

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "sim/machine/outlet.h"
-#include "storage/log_format.h"
+#include "storage/log/log_format.h"
 
 namespace lockstep::sim {
 namespace {

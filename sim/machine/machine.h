@@ -10,14 +10,14 @@
 #include <utility>
 
 #include "api/handler.h"
-#include "api/write_queue.h"
+#include "api/request/write_queue.h"
 #include "base/check.h"
 #include "base/rng.h"
 #include "node/node.h"
-#include "node/repair.h"
-#include "node/repair_pace.h"
+#include "node/health/repair.h"
+#include "node/health/repair_pace.h"
 #include "sim/machine/clock.h"
-#include "sim/machine/disk.h"
+#include "sim/machine/disk/disk.h"
 #include "sim/machine/gate.h"
 #include "sim/machine/lanes.h"
 #include "sim/machine/network.h"

@@ -1,5 +1,5 @@
 // Scarcity: what clients that nobody simulates do to those of one machine. Now and then they hold
-// all of the memory for clients (sql/memory_budget.h), whose grain is so fine here that the reads
+// all of the memory for clients (sql/limits/memory_budget.h), whose grain is so fine here that the reads
 // of a seed are heavy; and they make the way to some clients slow, whose reads are then parked.
 #pragma once
 
@@ -11,7 +11,7 @@
 #include "sim/machine/event_queue.h"
 #include "sim/machine/lanes.h"
 #include "sim/machine/trace.h"
-#include "sql/memory_budget.h"
+#include "sql/limits/memory_budget.h"
 
 namespace lockstep::sim {
 

@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "sim/check/foreign.h"
 #include "sim/check/history_parse.h"
-#include "sim/check/lists.h"
+#include "sim/check/txn/lists.h"
 
 namespace lockstep::sim {
 namespace {

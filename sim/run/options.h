@@ -11,7 +11,7 @@
 #include "base/bugs.h"
 #include "base/result.h"
 #include "sim/check/foreign.h"
-#include "sim/run/story.h"
+#include "sim/run/scenario/story.h"
 
 namespace lockstep::sim {
 

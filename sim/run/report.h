@@ -9,7 +9,7 @@
 
 #include "base/result.h"
 #include "sim/run/options.h"
-#include "sim/run/run.h"
+#include "sim/run/seed/run.h"
 
 namespace lockstep::sim {
 

@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "sim/run/story_chronicle.h"
+#include "sim/run/scenario/story_chronicle.h"
 #include "sim/run/sweep.h"
 #include "sim/world/world.h"
 

@@ -10,10 +10,10 @@
 #include "sim/machine/excluded.h"
 #include "sim/world/world.h"
 #include "storage/known_members.h"
-#include "storage/log_format.h"
-#include "storage/manifest.h"
-#include "storage/slots.h"
-#include "storage/vote_file.h"
+#include "storage/log/log_format.h"
+#include "storage/meta/manifest.h"
+#include "storage/meta/slots.h"
+#include "storage/meta/vote_file.h"
 
 namespace lockstep::sim {
 namespace {
@@ -24,7 +24,7 @@ struct RotPlace {
   bool names_members = false;
 };
 
-// Where batches of the log stand (storage/log_format.h), in the order of the log.
+// Where batches of the log stand (storage/log/log_format.h), in the order of the log.
 std::vector<RotPlace> batches_of(Machine& machine) {
   std::vector<RotPlace> batches;
   for (const std::string& name : machine.disk().names()) {

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string>
 
-#include "api/write_queue.h"
+#include "api/request/write_queue.h"
 #include "base/rng.h"
 #include "node/node.h"
 #include "sim/machine/machine.h"

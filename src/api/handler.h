@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "api/counters.h"
-#include "api/process_facts.h"
+#include "api/http/counters.h"
+#include "api/http/process_facts.h"
 #include "base/log.h"
 #include "node/node.h"
 #include "sql/fingerprint.h"

@@ -1,14 +1,14 @@
-#include "api/routes.h"
+#include "api/request/routes.h"
 
 #include <iterator>
 
-#include "api/backup.h"
-#include "api/cluster.h"
-#include "api/licenses.h"
-#include "api/load.h"
-#include "api/queued_writes.h"
-#include "api/replies.h"
-#include "api/statements.h"
+#include "api/db/backup.h"
+#include "api/admin/cluster.h"
+#include "api/admin/licenses.h"
+#include "api/db/load.h"
+#include "api/db/queued_writes.h"
+#include "api/request/replies.h"
+#include "api/db/statements.h"
 
 namespace lockstep::api {
 namespace {

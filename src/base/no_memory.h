@@ -1,6 +1,6 @@
 // What becomes of an allocation that the machine refuses. Where it is for one client, who can be
 // told, it fails. Anywhere else it waits for the process's MemoryKeeper, if there is one, to make
-// room (host/memory_reserve.h). Any thread.
+// room (host/runtime/memory_reserve.h). Any thread.
 #pragma once
 
 #include <cstddef>

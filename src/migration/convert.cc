@@ -5,9 +5,9 @@
 #include "base/check.h"
 #include "migration/snapshots.h"
 #include "migration/tail.h"
-#include "sql/foreign_file.h"
-#include "sql/wal_fold.h"
-#include "storage/at_rest.h"
+#include "sql/restore/foreign_file.h"
+#include "sql/checksum/wal_fold.h"
+#include "storage/meta/at_rest.h"
 #include "wire/command.h"
 
 namespace lockstep::migration {

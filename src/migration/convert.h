@@ -7,7 +7,7 @@
 // with the newest log among several that are stopped: so Report::last is to be compared. An entry
 // that was never acknowledged may be among them.
 //
-// What is made names no node (node/adoption.h): whoever opens it first has it.
+// What is made names no node (node/startup/adoption.h): whoever opens it first has it.
 #pragma once
 
 #include <cstdint>

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "sql/schema_text.h"
-#include "sql/sql_text.h"
-#include "sql/tokens.h"
+#include "sql/util/schema_text.h"
+#include "sql/util/sql_text.h"
+#include "sql/util/tokens.h"
 #include "wire/command.h"
 
 namespace lockstep::migration {

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "migration/rqlite_command.h"
-#include "sql/file_header.h"
+#include "sql/util/file_header.h"
 
 namespace lockstep::migration {
 namespace {

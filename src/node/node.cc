@@ -3,10 +3,10 @@
 #include <utility>
 
 #include "base/check.h"
-#include "node/adoption.h"
-#include "node/belonging.h"
-#include "node/recovery.h"
-#include "node/small_disk.h"
+#include "node/startup/adoption.h"
+#include "node/startup/belonging.h"
+#include "node/startup/recovery.h"
+#include "node/startup/small_disk.h"
 #include "node/state.h"
 #include "raft/well_formed.h"
 #include "sql/fingerprint.h"

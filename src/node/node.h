@@ -17,11 +17,11 @@
 
 #include "base/result.h"
 #include "env/env.h"
-#include "node/read_terms.h"
-#include "node/settings.h"
+#include "node/common/read_terms.h"
+#include "node/common/settings.h"
 #include "raft/core.h"
 #include "sql/database.h"
-#include "storage/raft_log.h"
+#include "storage/log/raft_log.h"
 #include "wire/frames.h"
 
 namespace lockstep::node {
@@ -33,7 +33,7 @@ struct NodeOptions {
   std::string version;
   // Empty: a new node founds a cluster of its own. Otherwise "host:port" Raft addresses of members
   // to join through; a member finds others there that have moved.
-  // (node/joiner.h)
+  // (node/membership/joiner.h)
   std::vector<std::string> join;
   // It was told to join, though no address may be known yet (Node::meet()): it founds no cluster by
   // itself, and asks to be let in again if it was removed. Always so if `join` is not empty.
@@ -57,7 +57,7 @@ struct NodeOptions {
   bool mixed_sql = false;
   bool voter = true;
   // A new voter founds a cluster together with all nodes that `join` names, if they do likewise and
-  // are so many with itself (node/founding.h). 0: it founds none with others. It ends with
+  // are so many with itself (node/membership/founding.h). 0: it founds none with others. It ends with
   // Errc::timeout if no cluster has formed by then.
   struct Expect {
     std::size_t members = 0;
@@ -76,11 +76,11 @@ struct NodeOptions {
   sql::DatabaseOptions database;
 
   // A batch of entries ends at each index that this divides, so that all nodes know their
-  // database's hash there (node/comparison.h). Where nodes have another number, they find fewer
+  // database's hash there (node/health/comparison.h). Where nodes have another number, they find fewer
   // indexes to compare at.
   std::uint64_t hash_mark = 512;
 
-  // What is longer than this goes to other nodes in pieces (node/freight.h). A node is taken for
+  // What is longer than this goes to other nodes in pieces (node/transport/freight.h). A node is taken for
   // silent where a piece needs longer than an election timeout.
   std::uint64_t piece_bytes = 64u << 10;
 
@@ -91,7 +91,7 @@ struct NodeOptions {
   // 0: all of them at once.
   unsigned reads_at_once = 0;
   // So many of the read lanes, fewer than all, only ever take the place of one that is parked
-  // (node/read_pool.h).
+  // (node/read/read_pool.h).
   unsigned spare_read_lanes = 0;
   std::uint64_t batch_bytes_max = 4u << 20;  // one log batch, one apply job
   std::uint64_t batch_entries_max = 1024;
@@ -112,7 +112,7 @@ struct NodeOptions {
   // back; at twice the length new writes are refused.
   std::uint64_t wal_bytes_max = 256u << 20;
   std::uint32_t image_piece_bytes = 256u << 10;
-  // Everything in the data folder is read once in so long (node/scrubber.h); zero: never.
+  // Everything in the data folder is read once in so long (node/health/scrubber.h); zero: never.
   Duration scrub_interval{};
   // How long a write waits for its entry to be applied before the answer is "may or may not".
   Duration apply_timeout = seconds(10);
@@ -154,7 +154,7 @@ struct JoinCounts {
   std::uint64_t moved = 0;  // it was one already, under another
 };
 
-// What came to this node and was not for it (node/doorkeeper.h).
+// What came to this node and was not for it (node/transport/doorkeeper.h).
 struct FramesTurnedAway {
   std::uint64_t malformed = 0;
   std::uint64_t misdirected = 0;
@@ -211,7 +211,7 @@ struct NodeStatus {
   bool recovering = false;  // what recover_members asks for is not committed yet
   // Why it serves nothing; empty if it does.
   std::string out_of_service;
-  // How it compares with the others (node/comparison.h).
+  // How it compares with the others (node/health/comparison.h).
   ComparisonStatus comparison;
   ScrubStatus scrub;
   // What it waits for, in one line; empty if for nothing.
@@ -229,7 +229,7 @@ struct End {
   enum class Kind : std::uint8_t {
     failed,   // it cannot go on: its storage failed, or it could not join or form a cluster
     reopen,   // to be destroyed and opened again at once: an image waits to become its database
-    repair,   // likewise, but its database is damaged: node/repair.h comes first
+    repair,   // likewise, but its database is damaged: node/health/repair.h comes first
     removed,  // it was removed from its cluster before it was opened, and was not told to join
   } kind = Kind::failed;
   Error error;
@@ -238,7 +238,7 @@ struct End {
 class Node {
  public:
   // Recovers from env.disk. Failures: what went wrong with which file, in one line; nothing was
-  // damaged. Errc::corrupt: perhaps peers can help (node/repair.h).
+  // damaged. Errc::corrupt: perhaps peers can help (node/health/repair.h).
   static Result<std::unique_ptr<Node>> open(env::Env env, NodeOptions options);
   ~Node();
 
@@ -319,7 +319,7 @@ class Node {
   void end_reads();
 
   [[nodiscard]] NodeStatus status() const;
-  // When the applied state was last all that a leader called committed (node/lag.h).
+  // When the applied state was last all that a leader called committed (node/read/lag.h).
   [[nodiscard]] std::optional<TimePoint> current_at() const;
   // For oracles: the core and, between lane jobs, the database.
   [[nodiscard]] const raft::Core& core() const;

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "shell/new_file.h"
+#include "shell/util/new_file.h"
 #include "tls/issue.h"
 
 namespace lockstep::shell {

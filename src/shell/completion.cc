@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <iterator>
 
-#include "shell/commands.h"
-#include "shell/rows.h"
-#include "shell/text.h"
+#include "shell/commands/commands.h"
+#include "shell/output/rows.h"
+#include "shell/util/text.h"
 
 namespace lockstep::shell {
 namespace {

@@ -9,7 +9,7 @@
 #include <cstdio>
 #include <cwchar>
 
-#include "shell/text.h"
+#include "shell/util/text.h"
 
 namespace lockstep::shell {
 namespace {

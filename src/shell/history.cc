@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "shell/new_file.h"
+#include "shell/util/new_file.h"
 
 namespace lockstep::shell {
 namespace {

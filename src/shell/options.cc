@@ -7,7 +7,7 @@
 
 #include "base/duration.h"
 #include "base/version.h"
-#include "shell/text.h"
+#include "shell/util/text.h"
 
 namespace lockstep::shell {
 namespace {

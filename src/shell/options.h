@@ -7,7 +7,7 @@
 
 #include "base/result.h"
 #include "client/nodes.h"
-#include "shell/session.h"
+#include "shell/session/session.h"
 
 namespace lockstep::shell {
 

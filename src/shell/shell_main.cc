@@ -12,7 +12,7 @@
 
 #include "shell/certs.h"
 #include "shell/options.h"
-#include "shell/shell.h"
+#include "shell/commands/shell.h"
 #include "shell/terminal.h"
 
 namespace {

@@ -15,8 +15,8 @@
 
 #include "shell/editor.h"
 #include "shell/history.h"
-#include "shell/shell.h"
-#include "shell/text.h"
+#include "shell/commands/shell.h"
+#include "shell/util/text.h"
 
 namespace lockstep::shell {
 namespace {

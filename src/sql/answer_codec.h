@@ -1,4 +1,4 @@
-// Answers as bytes, so that one can be given a second time (sql/keyed_answers.h). All of a
+// Answers as bytes, so that one can be given a second time (sql/idempotency/keyed_answers.h). All of a
 // CommandResult but how long its statements took.
 //
 // Format: u8 version (1), string error, u32 number of statements, then of each u8 what:

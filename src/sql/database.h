@@ -17,10 +17,10 @@
 #include "env/disk.h"
 #include "raft/messages.h"
 #include "sql/image.h"
-#include "sql/lane_locks.h"
+#include "sql/util/lane_locks.h"
 #include "sql/result.h"
 #include "sql/result_stream.h"
-#include "storage/manifest.h"
+#include "storage/meta/manifest.h"
 
 namespace lockstep::sql {
 
@@ -30,7 +30,7 @@ class MemoryBudget;
 // for good, and one that fills a node's memory or disk would do so on all. What a request does is
 // the same everywhere, and so are these: cluster settings, constants of the format.
 struct RequestLimits {
-  // Virtual machine steps, and what counts as such (sql/connection.h).
+  // Virtual machine steps, and what counts as such (sql/exec/connection.h).
   std::uint64_t steps_max = 150'000'000;
   // Held by SQLite at a time, but for the cache of the database's pages.
   std::uint64_t memory_bytes_max = 192u << 20;
@@ -47,7 +47,7 @@ struct DatabaseOptions {
   std::uint64_t step_limit = 0;  // virtual machine steps a statement may take when the command has
                                  // a db_timeout; 0: default
   RequestLimits limits{};
-  // What a statement that reads may have in temporary files (sql/temp_files.h).
+  // What a statement that reads may have in temporary files (sql/vfs/temp_files.h).
   std::uint64_t temp_bytes_max = std::uint64_t{4} << 30;
   // So many of those files may be open beyond two for each reader.
   std::uint64_t shared_temp_files = 512;
@@ -76,7 +76,7 @@ struct Asker {
   // it may send, if there is a seat, which is given back in the end.
   ResultStream* stream = nullptr;
   Seats* seats = nullptr;  // null: there is one, and the caller's
-  // It is on trial: it is to end after so many steps (sql/step_budget.h), those to prepare it
+  // It is on trial: it is to end after so many steps (sql/sandbox/step_budget.h), those to prepare it
   // included, and before anything goes to the stream. 0: it is not.
   std::uint64_t trial_steps = 0;
 };
@@ -117,7 +117,7 @@ class Reader {
   // out, and it cannot be put off. Turns.
   [[nodiscard]] virtual Duration seated_for() = 0;
   // The query under way is one of very many from now on: all but a little of what it holds draws on
-  // the budget (sql/read_share.h). Turns.
+  // the budget (sql/limits/read_share.h). Turns.
   virtual void park() = 0;
   // Like interrupt(), of the query under way and all that are still to come. Turns and every lane.
   virtual void retire() = 0;
@@ -154,10 +154,10 @@ enum class Checkpoint : std::uint8_t {
 struct DatabaseStatus {
   LogIndex applied;
   // Of the database at `applied`: equal on every replica that has applied the same entries, and of
-  // pages and counters alone (sql/database_hash.h).
+  // pages and counters alone (sql/vfs/database_hash.h).
   std::uint64_t hash = 0;
   std::uint32_t pages = 0;  // of the database at `applied`, equal on every replica
-  // What a durable point would name: `applied`, but for loose pieces (sql/loose_pieces.h).
+  // What a durable point would name: `applied`, but for loose pieces (sql/restore/loose_pieces.h).
   LogIndex settled;
   LogIndex durable;                   // of the manifest: a restart begins here
   std::uint64_t wal_bytes = 0;        // of WAL in use since it last restarted

@@ -14,7 +14,7 @@
 #include "base/result.h"
 #include "env/disk.h"
 #include "raft/membership.h"
-#include "storage/manifest.h"
+#include "storage/meta/manifest.h"
 
 namespace lockstep::sql {
 

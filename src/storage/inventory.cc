@@ -5,10 +5,10 @@
 #include <bit>
 #include <string_view>
 
-#include "storage/at_rest.h"
-#include "storage/log_folder.h"
-#include "storage/segment.h"
-#include "storage/vote_file.h"
+#include "storage/meta/at_rest.h"
+#include "storage/log/log_folder.h"
+#include "storage/log/segment.h"
+#include "storage/meta/vote_file.h"
 
 namespace lockstep::storage {
 namespace {

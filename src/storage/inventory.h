@@ -14,11 +14,11 @@
 
 #include "base/result.h"
 #include "env/disk.h"
-#include "storage/manifest.h"
+#include "storage/meta/manifest.h"
 
 namespace lockstep::storage {
 
-// Where `lockstep import` builds a data folder, inside of it (host/import_target.h).
+// Where `lockstep import` builds a data folder, inside of it (host/cli/import_target.h).
 inline constexpr std::string_view kUnfinishedImport = "unfinished-import";
 
 // One of the names that only this program gives, but for `manifest`; "": there is none.
@@ -40,7 +40,7 @@ inline constexpr std::string_view kWayOut =
 // is of a newer version. Only reads. `recovers`: raft/peers.json says with whom to go on, so that
 // nobody counts on what this node has voted. Success: what the manifest names, if it names a state
 // and can be read. Errc::refused, Errc::invalid: the start is at an end, for the reason in one
-// line. Errc::corrupt: a file is missing or is none of its kind; node/repair.h knows whether others
+// line. Errc::corrupt: a file is missing or is none of its kind; node/health/repair.h knows whether others
 // can help.
 Result<std::optional<DurableState>> check_folder(env::Disk& disk, bool recovers);
 // The refusal of a start for a db.sqlite that is not ours: taken for damage, it would be replaced

@@ -2,9 +2,9 @@
 
 #include <string>
 
-#include "storage/log_folder.h"
-#include "storage/log_format.h"
-#include "storage/segment.h"
+#include "storage/log/log_folder.h"
+#include "storage/log/log_format.h"
+#include "storage/log/segment.h"
 
 namespace lockstep::storage {
 namespace {

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "storage/inventory.h"
-#include "storage/raft_log_state.h"
+#include "storage/log/raft_log_state.h"
 
 namespace lockstep::storage {
 

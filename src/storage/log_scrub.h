@@ -3,7 +3,7 @@
 
 #include "base/result.h"
 #include "env/disk.h"
-#include "storage/log_map.h"
+#include "storage/log/log_map.h"
 
 namespace lockstep::storage {
 

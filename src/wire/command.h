@@ -42,8 +42,8 @@ enum class CommandKind : std::uint8_t {
   strong_read = 2,  // a read at level strong: changes nothing; only the proposer runs it
   request = 3,      // POST /db/request: reads and writes mixed
   query = 4,        // a local read; never in the log
-  backup = 5,       // a copy of all there is, as a read (sql/backup.h); never in the log
-  load = 6,         // a whole database in place of what there is (sql/loader.h)
+  backup = 5,       // a copy of all there is, as a read (sql/backup/backup.h); never in the log
+  load = 6,         // a whole database in place of what there is (sql/restore/loader.h)
   stage = 7,        // a step of a load whose file is too long for one entry (wire/staged_file.h)
 };
 
@@ -69,7 +69,7 @@ struct Statement {
 
 // How much of the disk an entry may take, in pages of the database, as found by whoever proposed
 // it: the same for every replica, so that what has no room fails alike instead of waiting for a
-// disk to grow (node/room.h).
+// disk to grow (node/health/room.h).
 struct Room {
   std::uint32_t pages_max = 0;   // that the database may have; 0: any number
   std::uint32_t writes_max = 0;  // that the entry may change, each as often as it is written

@@ -1,4 +1,4 @@
-// How replicas compare themselves (node/comparison.h): the leader names an index or two at which it
+// How replicas compare themselves (node/health/comparison.h): the leader names an index or two at which it
 // knows its hash, whoever knows its own there answers, and with its next ask the leader tells
 // everybody what all of them said of one index. Every frame may be lost, doubled or late.
 #pragma once
@@ -13,7 +13,7 @@
 
 namespace lockstep::wire {
 
-// The hash of a database that has applied everything up to `index` (sql/database_hash.h).
+// The hash of a database that has applied everything up to `index` (sql/vfs/database_hash.h).
 struct HashPoint {
   LogIndex index;
   std::uint64_t hash = 0;

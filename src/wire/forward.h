@@ -1,4 +1,4 @@
-// Requests of clients that one node passes on to another (node/forwarder.h). Every frame may be
+// Requests of clients that one node passes on to another (node/write/forwarder.h). Every frame may be
 // lost or late, and none is sent again.
 #pragma once
 

@@ -1,12 +1,12 @@
 // Frames: what nodes send to each other, whole datagrams. Every frame names cluster, sender and
 // receiver, so that an address that now belongs to another node, or to a node of another cluster,
-// is noticed (node/doorkeeper.h): the frame is dropped, never misread.
+// is noticed (node/transport/doorkeeper.h): the frame is dropped, never misread.
 //
 // Format (version 7): u8 version, u8 type, u64 and u64 of the cluster, string from, string to,
 // string reply_to, u64 index and u64 term since when the sender is a member, the same of the
 // receiver, then the body of the type. (Version 1 had no cluster, version 2 no fingerprints,
 // version 3 did not say since when, version 4 nothing of room, version 5 no pieces, version 6 no
-// echoes; they are not understood.) No checksum: TCP links add their own (host/link.h); the
+// echoes; they are not understood.) No checksum: TCP links add their own (host/peer/link.h); the
 // simulator's network delivers whole frames or none.
 #pragma once
 
@@ -32,7 +32,7 @@
 namespace lockstep::wire {
 
 // "Make me this member", or "am I still a member?" Sent to any node; only one that leads, and has
-// proven it after the ask came, decides (node/membership.h).
+// proven it after the ask came, decides (node/membership/membership.h).
 struct JoinAsk {
   std::uint64_t id = 0;  // drawn anew in each life of the sender; pairs the reply
   raft::Member member;   // what it wants to be
@@ -106,7 +106,7 @@ struct ReadReply {
 };
 
 // "Which cluster would you found?" Asked by nodes that are to form one together
-// (-bootstrap-expect); answered by every node (node/founding.h).
+// (-bootstrap-expect); answered by every node (node/membership/founding.h).
 struct FoundAsk {
   std::uint64_t id = 0;
 };

@@ -1,6 +1,6 @@
 // Frames that are too long to be sent in one go travel in pieces, as freight: between two pieces
 // there is room for a heartbeat, a vote, a read. Whoever sends them, and puts them together again,
-// is node/freight.h. Pieces and answers may be lost, doubled or late.
+// is node/transport/freight.h. Pieces and answers may be lost, doubled or late.
 #pragma once
 
 #include <cstdint>

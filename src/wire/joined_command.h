@@ -1,6 +1,6 @@
 // Many requests as one command, and the keys of such commands (wire::Command::key): a sender that
 // numbers what it sends has each number carried out once, and none after a higher one. So only the
-// newest answer of each sender has to be remembered (sql/keyed_answers.h).
+// newest answer of each sender has to be remembered (sql/idempotency/keyed_answers.h).
 //
 // Such a key is a zero byte, which no client's key begins with, the sender's name, and the number
 // in 8 bytes, big-endian.

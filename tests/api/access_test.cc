@@ -1,5 +1,5 @@
 // What clients say they are, and what the handler makes of the verdict about them.
-#include "api/access.h"
+#include "api/request/access.h"
 
 #include <gtest/gtest.h>
 

@@ -1,13 +1,13 @@
 // Status pages: /status, /nodes, /leader, /remove and /readyz.
-#include "api/cluster.h"
+#include "api/admin/cluster.h"
 
 #include <gtest/gtest.h>
 
 #include <boost/json/parse.hpp>
 
-#include "api/json_object.h"
-#include "api/statements.h"
-#include "api/status_json.h"
+#include "api/json/json_object.h"
+#include "api/db/statements.h"
+#include "api/admin/status_json.h"
 #include "fake_node.h"
 #include "sql/fingerprint.h"
 

@@ -1,4 +1,4 @@
-#include "api/dump_text.h"
+#include "api/db/dump_text.h"
 
 #include <gtest/gtest.h>
 

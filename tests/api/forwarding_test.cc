@@ -1,6 +1,6 @@
 // What needs the leader reaches it, once: redirects, forwarding, new tries after a refusal, and no
 // new try when the outcome is not known.
-#include "api/forwarding.h"
+#include "api/request/forwarding.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Numbers and durations against a table that Go printed.
-#include "api/go_format.h"
+#include "api/text/go_format.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

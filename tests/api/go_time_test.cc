@@ -1,5 +1,5 @@
 // Dates against a table that Go's time package and rqlite's driver formats produced.
-#include "api/go_time.h"
+#include "api/text/go_time.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

@@ -1,5 +1,5 @@
 // What is written is gzip to others, whichever pieces it comes in.
-#include "api/gzip.h"
+#include "api/text/gzip.h"
 
 #include <gtest/gtest.h>
 #include <zlib.h>

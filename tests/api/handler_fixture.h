@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "api/write_queue.h"
+#include "api/request/write_queue.h"
 #include "fake_node.h"
 
 namespace lockstep::api {

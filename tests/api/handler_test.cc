@@ -5,7 +5,7 @@
 
 #include <limits>
 
-#include "api/statements.h"
+#include "api/db/statements.h"
 #include "base/bugs.h"
 #include "handler_fixture.h"
 

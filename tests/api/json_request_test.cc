@@ -1,12 +1,12 @@
 // Statement bodies: what becomes of each form, and which error each bad body gets.
-#include "api/json_request.h"
+#include "api/json/json_request.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
 #include <cstdlib>
 
-#include "api/json_response.h"
+#include "api/json/json_response.h"
 
 namespace lockstep::api {
 namespace THIS_FILE {

@@ -1,5 +1,5 @@
 // Response bodies, byte for byte.
-#include "api/json_response.h"
+#include "api/json/json_response.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

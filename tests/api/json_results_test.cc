@@ -1,9 +1,9 @@
 // Results in parts, written in pieces, are the same bytes as all at once.
-#include "api/json_results.h"
+#include "api/json/json_results.h"
 
 #include <gtest/gtest.h>
 
-#include "api/json_indent.h"
+#include "api/json/json_indent.h"
 
 namespace lockstep::api {
 namespace THIS_FILE {

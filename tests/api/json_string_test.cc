@@ -4,7 +4,7 @@
 
 #include <boost/json/parse.hpp>
 
-#include "api/json_response.h"
+#include "api/json/json_response.h"
 #include "base/utf8.h"
 
 namespace lockstep::api {

@@ -1,4 +1,4 @@
-#include "api/json_weight.h"
+#include "api/json/json_weight.h"
 
 #include <gtest/gtest.h>
 

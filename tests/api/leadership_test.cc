@@ -1,7 +1,7 @@
 // POST /leader, /snapshot and /reap: what an operator asks a node to do.
 #include <gtest/gtest.h>
 
-#include "api/cluster.h"
+#include "api/admin/cluster.h"
 #include "handler_fixture.h"
 
 namespace lockstep::api {

@@ -2,7 +2,7 @@
 #include "base/hash.h"
 #include "base/rng.h"
 #include "handler_fixture.h"
-#include "sql/staged_pieces.h"
+#include "sql/restore/staged_pieces.h"
 #include "wire/staged_file.h"
 
 namespace lockstep::api {

@@ -1,5 +1,5 @@
 // Long answers to reads: sent while they are read, or read where they were asked for.
-#include "api/long_answers.h"
+#include "api/request/long_answers.h"
 
 #include <gtest/gtest.h>
 

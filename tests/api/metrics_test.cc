@@ -3,7 +3,7 @@
 
 #include <boost/json/parse.hpp>
 
-#include "api/metrics_text.h"
+#include "api/admin/metrics_text.h"
 #include "handler_fixture.h"
 
 namespace lockstep::api {

@@ -1,4 +1,4 @@
-#include "api/piece_order.h"
+#include "api/request/piece_order.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // POST /db/execute?queue and GET /db/queue: what clients are told, and how batches get to the
 // leader.
-#include "api/queued_writes.h"
+#include "api/db/queued_writes.h"
 
 #include "handler_fixture.h"
 #include "sql/answer_codec.h"

@@ -1,4 +1,4 @@
-#include "api/request_note.h"
+#include "api/request/request_note.h"
 
 #include <gtest/gtest.h>
 

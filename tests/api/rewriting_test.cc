@@ -1,4 +1,4 @@
-#include "api/rewriting.h"
+#include "api/db/rewriting.h"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
 // Targets, query strings and parameters, against what Go's net/url and rqlite answer.
-#include "api/url.h"
+#include "api/http/url.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
-#include "api/params.h"
+#include "api/http/params.h"
 
 namespace lockstep::api {
 namespace THIS_FILE {

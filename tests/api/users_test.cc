@@ -1,5 +1,5 @@
 // Who may do what: the file of users, and each permission at each endpoint.
-#include "api/users.h"
+#include "api/auth/users.h"
 
 #include <gtest/gtest.h>
 
@@ -7,8 +7,8 @@
 #include <array>
 #include <vector>
 
-#include "api/access.h"
-#include "api/routes.h"
+#include "api/request/access.h"
+#include "api/request/routes.h"
 
 namespace lockstep::api {
 namespace THIS_FILE {

@@ -1,6 +1,6 @@
 // The write queue as a noun: when a batch goes, what is in it, what an error does to others, and
 // that no answer, late or lost, makes it happen twice or out of order.
-#include "api/write_queue.h"
+#include "api/request/write_queue.h"
 
 #include <gtest/gtest.h>
 

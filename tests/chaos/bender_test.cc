@@ -1,5 +1,5 @@
-// The agent's side and the node's (chaos/bent/hardware.cc, which this program is linked with).
-#include "chaos/bender.h"
+// The agent's side and the node's (chaos/shim/hardware.cc, which this program is linked with).
+#include "chaos/agent/bender.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -10,8 +10,8 @@
 #include <csignal>
 #include <filesystem>
 
-#include "chaos/agent.h"
-#include "host/hardware.h"
+#include "chaos/agent/agent.h"
+#include "host/os/hardware.h"
 
 namespace lockstep::chaos {
 namespace THIS_FILE {

@@ -1,4 +1,4 @@
-#include "chaos/data_disk.h"
+#include "chaos/agent/data_disk.h"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "chaos/nemesis.h"
+#include "chaos/nemesis/nemesis.h"
 
 namespace lockstep::chaos {
 namespace THIS_FILE {

@@ -1,9 +1,9 @@
-#include "chaos/options.h"
+#include "chaos/run/options.h"
 
 #include <gtest/gtest.h>
 
-#include "chaos/nemesis.h"
-#include "chaos/tool.h"
+#include "chaos/nemesis/nemesis.h"
+#include "chaos/util/tool.h"
 
 namespace lockstep::chaos {
 namespace THIS_FILE {

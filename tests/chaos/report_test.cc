@@ -1,4 +1,4 @@
-#include "chaos/report.h"
+#include "chaos/run/report.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "chaos/server_process.h"
+#include "chaos/agent/server_process.h"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
-#include "chaos/story_map.h"
+#include "chaos/nemesis/story_map.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
-#include "chaos/bent/bend.h"
+#include "chaos/shim/bend.h"
 
 namespace lockstep::chaos {
 namespace THIS_FILE {

@@ -1,4 +1,4 @@
-#include "chaos/verdict.h"
+#include "chaos/workload/verdict.h"
 
 #include <gtest/gtest.h>
 

@@ -2,8 +2,8 @@
 // histories of a handful of operations; the yardstick of the real checker.
 #pragma once
 
-#include "sim/check/history.h"
-#include "sim/check/problem.h"
+#include "sim/check/history/history.h"
+#include "sim/check/linear/problem.h"
 
 namespace lockstep::check {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "sim/check/history.h"
+#include "sim/check/history/history.h"
 
 namespace lockstep::check {
 

@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "sim/check/levels.h"
-#include "sim/check/linear.h"
+#include "sim/check/levels/levels.h"
+#include "sim/check/linear/linear.h"
 #include "tests/check/cluster_history.h"
 
 namespace lockstep::check {

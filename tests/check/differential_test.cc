@@ -5,8 +5,8 @@
 
 #include <gtest/gtest.h>
 
-#include "sim/check/linear.h"
-#include "sim/check/search.h"
+#include "sim/check/linear/linear.h"
+#include "sim/check/linear/search.h"
 #include "tests/check/brute_force.h"
 #include "tests/check/random_history.h"
 

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "sim/check/history_parse.h"
-#include "sim/check/linear.h"
+#include "sim/check/linear/linear.h"
 #include "tests/check/random_history.h"
 
 namespace lockstep::check {

@@ -6,8 +6,8 @@
 #include <set>
 #include <string>
 
-#include "sim/check/isolation.h"
-#include "sim/check/versions.h"
+#include "sim/check/txn/isolation.h"
+#include "sim/check/txn/versions.h"
 #include "tests/check/random_lists.h"
 
 namespace lockstep::check {

@@ -1,5 +1,5 @@
 // The rules of the read levels, each on the smallest history that shows it.
-#include "sim/check/levels.h"
+#include "sim/check/levels/levels.h"
 
 #include <gtest/gtest.h>
 

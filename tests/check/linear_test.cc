@@ -2,7 +2,7 @@
 // says, and when it admits not to know.
 #include <gtest/gtest.h>
 
-#include "sim/check/linear.h"
+#include "sim/check/linear/linear.h"
 #include "tests/check/random_history.h"
 
 namespace lockstep::check {

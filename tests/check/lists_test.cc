@@ -1,5 +1,5 @@
 // Files of list-append transactions: Elle's verdicts on recorded ones, and the format.
-#include "sim/check/lists.h"
+#include "sim/check/txn/lists.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 #include <sstream>
 #include <string>
 
-#include "sim/check/isolation.h"
+#include "sim/check/txn/isolation.h"
 #include "tests/check/random_lists.h"
 
 namespace lockstep::check {

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "base/rng.h"
-#include "sim/check/history.h"
-#include "sim/check/problem.h"
+#include "sim/check/history/history.h"
+#include "sim/check/linear/problem.h"
 
 namespace lockstep::check {
 

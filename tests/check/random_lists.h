@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "base/rng.h"
-#include "sim/check/lists.h"
+#include "sim/check/txn/lists.h"
 
 namespace lockstep::check {
 

@@ -1,5 +1,5 @@
 // A folder that an import has made belongs to the node that opens it first.
-#include "node/adoption.h"
+#include "node/startup/adoption.h"
 
 #include <gtest/gtest.h>
 

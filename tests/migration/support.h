@@ -10,7 +10,7 @@
 
 #include "migration/convert.h"
 #include "migration/source.h"
-#include "sim/machine/disk.h"
+#include "sim/machine/disk/disk.h"
 #include "sql/result.h"
 
 namespace lockstep::migration::test {

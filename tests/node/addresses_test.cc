@@ -1,5 +1,5 @@
 // One name is one node: where it is heeded, and from when on somewhere else.
-#include "node/addresses.h"
+#include "node/transport/addresses.h"
 
 #include <gtest/gtest.h>
 

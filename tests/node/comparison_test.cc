@@ -1,4 +1,4 @@
-#include "node/comparison.h"
+#include "node/health/comparison.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // One new node that expects two others, and a test that plays both of them, frame by frame.
-#include "node/founding.h"
+#include "node/membership/founding.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Long frames over networks that lose, double and reorder: what arrives is what was sent, in order.
-#include "node/freight.h"
+#include "node/transport/freight.h"
 
 #include <gtest/gtest.h>
 
@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "node/freight_receiver.h"
-#include "node/freight_sender.h"
+#include "node/transport/freight_receiver.h"
+#include "node/transport/freight_sender.h"
 #include "tests/manual_env.h"
 
 namespace lockstep::node {

@@ -1,5 +1,5 @@
 // A follower that nobody reads from applies entries that follow each other closely in one job.
-#include "tests/sim/drama.h"
+#include "tests/sim/support/drama.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

@@ -1,5 +1,5 @@
 // A sender that the test plays: what a receiver does with an image that cannot be right.
-#include "node/image_fetcher.h"
+#include "node/snapshot/image_fetcher.h"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/hash.h"
-#include "node/image_pieces.h"
+#include "node/snapshot/image_pieces.h"
 #include "tests/manual_env.h"
 #include "wire/compression.h"
 

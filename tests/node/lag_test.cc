@@ -1,4 +1,4 @@
-#include "node/lag.h"
+#include "node/read/lag.h"
 
 #include <gtest/gtest.h>
 

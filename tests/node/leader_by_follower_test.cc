@@ -1,6 +1,6 @@
 // What an operator asks of the leader by way of a follower, and what ends that leader's term: the
 // follower may hear of the next leader before it hears the answer.
-#include "tests/sim/drama.h"
+#include "tests/sim/support/drama.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

@@ -1,4 +1,4 @@
-#include "node/log_lengths.h"
+#include "node/snapshot/log_lengths.h"
 
 #include <gtest/gtest.h>
 

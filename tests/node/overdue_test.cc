@@ -1,4 +1,4 @@
-#include "node/overdue.h"
+#include "node/common/overdue.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // A ReadPool whose lanes, readers and time do what a test says.
 #pragma once
 
-#include "node/read_pool.h"
+#include "node/read/read_pool.h"
 
 #include <gtest/gtest.h>
 
@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/machine/disk.h"
+#include "sim/machine/disk/disk.h"
 #include "tests/manual_turns.h"
 
 namespace lockstep::node::pool_rig {

@@ -1,4 +1,4 @@
-#include "node/repair_pace.h"
+#include "node/health/repair_pace.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "node/seen_requests.h"
+#include "node/write/seen_requests.h"
 
 #include <gtest/gtest.h>
 

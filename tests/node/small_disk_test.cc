@@ -1,4 +1,4 @@
-#include "node/small_disk.h"
+#include "node/startup/small_disk.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Clients that take nothing of their long answers wait alone.
-#include "tests/sim/drama.h"
+#include "tests/sim/support/drama.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

@@ -1,4 +1,4 @@
-#include "node/ticker.h"
+#include "node/common/ticker.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // A request that a follower has passed on ends with its client, also when nobody leads any more.
-#include "tests/sim/drama.h"
+#include "tests/sim/support/drama.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

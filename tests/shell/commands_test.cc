@@ -1,6 +1,6 @@
-#include "shell/commands.h"
+#include "shell/commands/commands.h"
 
-#include "shell/csv.h"
+#include "shell/util/csv.h"
 #include "tests/shell/shell_world.h"
 
 namespace lockstep::shell {

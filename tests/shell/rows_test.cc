@@ -1,8 +1,8 @@
-#include "shell/rows.h"
+#include "shell/output/rows.h"
 
-#include "shell/outline.h"
-#include "shell/table.h"
-#include "shell/text.h"
+#include "shell/output/outline.h"
+#include "shell/output/table.h"
+#include "shell/util/text.h"
 #include "tests/shell/shell_world.h"
 
 namespace lockstep::shell {

@@ -1,4 +1,4 @@
-#include "shell/runner.h"
+#include "shell/session/runner.h"
 
 #include "tests/shell/shell_world.h"
 

@@ -9,7 +9,7 @@
 #include <sstream>
 #include <string>
 
-#include "shell/shell.h"
+#include "shell/commands/shell.h"
 #include "tests/small_server.h"
 
 namespace lockstep::shell {

@@ -1,10 +1,10 @@
-#include "shell/splitter.h"
+#include "shell/util/splitter.h"
 
 #include <gtest/gtest.h>
 
 #include <vector>
 
-#include "shell/kind.h"
+#include "shell/util/kind.h"
 
 namespace lockstep::shell {
 namespace THIS_FILE {

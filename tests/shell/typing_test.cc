@@ -3,7 +3,7 @@
 
 #include "shell/completion.h"
 #include "shell/history.h"
-#include "shell/progress.h"
+#include "shell/output/progress.h"
 #include "tests/shell/shell_world.h"
 
 namespace lockstep::shell {

@@ -1,6 +1,6 @@
 // What a sweep says that it has tried: a fault counts as felt only when a sign of its own was seen,
 // and a long sweep without one fails.
-#include "sim/run/coverage.h"
+#include "sim/run/seed/coverage.h"
 
 #include <gtest/gtest.h>
 

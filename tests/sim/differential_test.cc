@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "api/json_request.h"
+#include "api/json/json_request.h"
 #include "base/bugs.h"
 #include "sim/clients/any_request.h"
 

@@ -3,7 +3,7 @@
 
 #include "sim/clients/answer.h"
 #include "sim/judges/wire_oracle.h"
-#include "storage/log_format.h"
+#include "storage/log/log_format.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

@@ -1,8 +1,8 @@
-#include "sim/run/replayed_reads.h"
+#include "sim/run/seed/replayed_reads.h"
 
 #include <gtest/gtest.h>
 
-#include "api/json_request.h"
+#include "api/json/json_request.h"
 #include "sim/clients/any_request.h"
 #include "sim/judges/differential.h"
 

@@ -1,4 +1,4 @@
-#include "sim/run/story_cut.h"
+#include "sim/run/scenario/story_cut.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "sim/run/story.h"
+#include "sim/run/scenario/story.h"
 
 #include <gtest/gtest.h>
 
@@ -7,9 +7,9 @@
 #include <sstream>
 
 #include "base/bugs.h"
-#include "sim/run/story_chronicle.h"
+#include "sim/run/scenario/story_chronicle.h"
 #include "sim/run/story_search.h"
-#include "sim/run/story_world.h"
+#include "sim/run/scenario/story_world.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -91,7 +91,7 @@ TEST(Story, keys_that_do_not_go_together_are_refused) {
   EXPECT_EQ(trouble_of(to_json(kLostLeader) + "{}"), "something follows the story");
 }
 
-// ci/chaos_test tells the same file to real nodes.
+// ci/faults/chaos_test tells the same file to real nodes.
 TEST(Story, waits_for_messages_and_points) {
   std::ostringstream text;
   text << std::ifstream(LOCKSTEP_TEST_DATA "/stories/messages_and_points.json").rdbuf();

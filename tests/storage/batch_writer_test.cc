@@ -1,5 +1,5 @@
 // A batch in portions is the batch, and never all in memory.
-#include "storage/batch_writer.h"
+#include "storage/log/batch_writer.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

@@ -3,11 +3,11 @@
 // torn_tail_cut.)
 #include <gtest/gtest.h>
 
-#include "storage/log_format.h"
-#include "storage/manifest.h"
-#include "storage/segment.h"
-#include "storage/slots.h"
-#include "storage/vote_file.h"
+#include "storage/log/log_format.h"
+#include "storage/meta/manifest.h"
+#include "storage/log/segment.h"
+#include "storage/meta/slots.h"
+#include "storage/meta/vote_file.h"
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {

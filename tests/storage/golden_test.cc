@@ -8,10 +8,10 @@
 #include <fstream>
 #include <sstream>
 
-#include "storage/at_rest.h"
-#include "storage/manifest.h"
-#include "storage/segment.h"
-#include "storage/vote_file.h"
+#include "storage/meta/at_rest.h"
+#include "storage/meta/manifest.h"
+#include "storage/log/segment.h"
+#include "storage/meta/vote_file.h"
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {

@@ -5,8 +5,8 @@
 #include "base/bugs.h"
 #include "base/codec.h"
 #include "base/hash.h"
-#include "storage/log_format.h"
-#include "storage/segment.h"
+#include "storage/log/log_format.h"
+#include "storage/log/segment.h"
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {

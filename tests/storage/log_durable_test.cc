@@ -3,8 +3,8 @@
 // passed over. And damage to what a later segment overrides costs nothing at all.
 #include <gtest/gtest.h>
 
-#include "storage/log_format.h"
-#include "storage/segment.h"
+#include "storage/log/log_format.h"
+#include "storage/log/segment.h"
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {

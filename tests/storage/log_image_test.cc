@@ -2,8 +2,8 @@
 // its index, so that a log that lost a change of it can begin there, and keeps what leads on.
 #include <gtest/gtest.h>
 
-#include "storage/log_format.h"
-#include "storage/segment.h"
+#include "storage/log/log_format.h"
+#include "storage/log/segment.h"
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {

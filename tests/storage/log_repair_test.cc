@@ -2,8 +2,8 @@
 // bytes that stood there, one batch after the other, and a crash in between costs nothing.
 #include <gtest/gtest.h>
 
-#include "storage/log_format.h"
-#include "storage/segment.h"
+#include "storage/log/log_format.h"
+#include "storage/log/segment.h"
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {

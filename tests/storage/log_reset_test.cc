@@ -3,9 +3,9 @@
 #include <gtest/gtest.h>
 
 #include "base/bugs.h"
-#include "storage/log_format.h"
-#include "storage/segment.h"
-#include "storage/spares.h"
+#include "storage/log/log_format.h"
+#include "storage/log/segment.h"
+#include "storage/log/spares.h"
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {

@@ -3,10 +3,10 @@
 #include <gtest/gtest.h>
 
 #include "storage/known_members.h"
-#include "storage/log_format.h"
-#include "storage/manifest.h"
-#include "storage/segment.h"
-#include "storage/vote_file.h"
+#include "storage/log/log_format.h"
+#include "storage/meta/manifest.h"
+#include "storage/log/segment.h"
+#include "storage/meta/vote_file.h"
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {

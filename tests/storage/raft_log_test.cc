@@ -1,12 +1,12 @@
 // RaftLog without crashes: what is appended is read, truncated, dropped and found again.
-#include "storage/raft_log.h"
+#include "storage/log/raft_log.h"
 
 #include <gtest/gtest.h>
 
 #include "base/bugs.h"
-#include "storage/log_format.h"
-#include "storage/segment.h"
-#include "storage/spares.h"
+#include "storage/log/log_format.h"
+#include "storage/log/segment.h"
+#include "storage/log/spares.h"
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {

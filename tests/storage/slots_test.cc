@@ -1,14 +1,14 @@
 // Vote file and manifest: stored states survive any crash and damage to either slot, and what an
 // opened file showed is durable.
-#include "storage/slots.h"
+#include "storage/meta/slots.h"
 
 #include <gtest/gtest.h>
 
 #include "base/bugs.h"
 #include "base/codec.h"
 #include "base/hash.h"
-#include "storage/manifest.h"
-#include "storage/vote_file.h"
+#include "storage/meta/manifest.h"
+#include "storage/meta/vote_file.h"
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {

@@ -1,13 +1,13 @@
 // Files of dropped segments used again: a new segment costs one small write, and what the file held
 // before is never taken for a part of the log.
-#include "storage/spares.h"
+#include "storage/log/spares.h"
 
 #include <gtest/gtest.h>
 
 #include "base/codec.h"
 #include "base/hash.h"
 #include "storage/known_members.h"
-#include "storage/log_format.h"
+#include "storage/log/log_format.h"
 #include "tests/storage/support.h"
 
 namespace lockstep::storage {

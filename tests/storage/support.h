@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "sim/machine/disk.h"
-#include "storage/raft_log.h"
+#include "sim/machine/disk/disk.h"
+#include "storage/log/raft_log.h"
 
 namespace lockstep::storage::test {
 

@@ -1,0 +1,55 @@
+#include "chaos/nemesis/journal.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <utility>
+
+namespace lockstep::chaos {
+namespace {
+
+constexpr std::array<const char*, 4> kStages{"asked", "installed", "effective", "healed"};
+
+std::string json_quoted(const std::string& text) {
+  std::string out = "\"";
+  for (const char c : text) {
+    if (c == '"' || c == '\\') out += '\\';
+    out += static_cast<unsigned char>(c) < ' ' ? ' ' : c;
+  }
+  return out + "\"";
+}
+
+}  // namespace
+
+void Journal::write(Entry entry) {
+  entry.at = std::chrono::steady_clock::now() - began_;
+  file_ << fmt::format(R"({{"at_ms":{},"fault":"{}","where":"{}","state":"{}","{}":{}}})",
+                       entry.at / milliseconds(1), entry.fault, entry.where,
+                       kStages[static_cast<std::size_t>(entry.stage)],
+                       entry.reached ? "evidence" : "failed", json_quoted(entry.words))
+        << std::endl;
+  entries_.push_back(std::move(entry));
+}
+
+void Journal::note(const std::string& fault, const std::string& where, Stage stage,
+                   const std::string& evidence) {
+  if (stage == Stage::asked) ++counts_[fault].asked;
+  if (stage == Stage::effective) ++counts_[fault].effective;
+  write({.fault = fault, .where = where, .stage = stage, .words = evidence});
+}
+
+void Journal::note_failure(const std::string& fault, const std::string& where, Stage stage,
+                           const std::string& reason) {
+  write({.fault = fault, .where = where, .stage = stage, .reached = false, .words = reason});
+}
+
+FaultCount Journal::sum() const {
+  FaultCount sum;
+  for (const auto& [name, count] : counts_) {
+    sum.asked += count.asked;
+    sum.effective += count.effective;
+  }
+  return sum;
+}
+
+}  // namespace lockstep::chaos

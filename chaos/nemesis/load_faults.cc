@@ -1,0 +1,127 @@
+// Faults that leave a node whole and make its life hard: too little processor, and bad clients.
+#include <fmt/format.h>
+
+#include <array>
+#include <thread>
+
+#include "chaos/cluster/http_client.h"
+#include "chaos/nemesis/nemesis.h"
+
+namespace lockstep::chaos {
+namespace {
+
+using Steady = std::chrono::steady_clock;
+
+// Clients that all do the same, and far more of them than the workload has.
+class Crowd {
+ public:
+  explicit Crowd(const Place& place) : place_(place) {}
+
+  // A failure is Errc::refused throughout: it is the node's doing, not this machine's.
+  Result<std::string> begin(std::string_view bytes) {
+    for (Socket& each : sockets_) TRY(each.open(place_.address, place_.http_port, soon()));
+    TRY(send(bytes));
+    return fmt::format("{} clients have sent {} bytes each", kSize, bytes.size());
+  }
+  Status send(std::string_view bytes) {
+    for (Socket& each : sockets_)
+      if (!each.send(bytes, soon())) return fail(Errc::refused, "the node has hung up");
+    return {};
+  }
+  Result<std::string> take_answers() {
+    for (Socket& each : sockets_)
+      if (!receive(each, soon())) return fail(Errc::refused, "a client has no answer");
+    return "each has its whole answer";
+  }
+  void leave() {
+    for (Socket& each : sockets_) each.close();
+  }
+  // Whether the node, by its own count, has them or is rid of them.
+  [[nodiscard]] Result<std::string> seen(bool there) const {
+    const auto open = get_metric(place_, "lockstep_http_connections");
+    if (!open) return fail(Errc::refused, "the node does not tell its connections");
+    const std::string told = fmt::format("the node has {} connections", *open);
+    if ((*open >= kSize) != there) return fail(Errc::refused, told);
+    return told;
+  }
+
+ private:
+  static constexpr int kSize = 32;
+  static Deadline soon() { return Steady::now() + seconds(3); }
+
+  const Place& place_;
+  std::array<Socket, kSize> sockets_;
+};
+
+// The mean of some, each at another moment.
+Duration answer_time(const Place& place) {
+  constexpr int kSamples = 5;
+  Duration sum{};
+  for (int i = 0; i < kSamples; ++i) {
+    std::this_thread::sleep_for(milliseconds(10));
+    const auto before = Steady::now();
+    (void)get_page(place, "/readyz?noleader", milliseconds(500));
+    sum += Steady::now() - before;
+  }
+  return sum / kSamples;
+}
+
+}  // namespace
+
+void Nemesis::starve(std::size_t node) {
+  if (!await_ready()) return;
+  const Duration before = answer_time(place_of(node));
+  play(
+      name_of(node), [&] { return ask(node, "starve"); },
+      [&]() -> Result<std::string> {
+        const Duration now = answer_time(place_of(node));
+        const std::string told = fmt::format("an answer takes {} ms instead of {}",
+                                             now / milliseconds(1), before / milliseconds(1));
+        if (now < before + milliseconds(10)) return fail(Errc::refused, told);
+        return told;
+      },
+      [&] { return ask(node, "cont"); });
+}
+
+void Nemesis::slow_clients(std::size_t node) {
+  constexpr std::size_t kDrops = 10;  // bytes that come one by one
+  if (!await_ready()) return;
+  const std::string request =
+      bytes_of(sim::dump_request("SELECT zeroblob(100000)", check::Level::none), place_of(node));
+  const std::size_t first = rng_.between(1, request.size() - kDrops);
+  Crowd crowd(place_of(node));
+  workload_.prefer(node);
+  play(
+      name_of(node), [&] { return crowd.begin(request.substr(0, first)); },
+      [&]() -> Result<std::string> {
+        for (std::size_t i = 0; i < kDrops; ++i) {
+          TRY(crowd.send(request.substr(first + i, 1)));
+          std::this_thread::sleep_for(milliseconds(10));
+        }
+        TRY(crowd.send(request.substr(first + kDrops)));
+        // They are as slow to listen.
+        std::this_thread::sleep_for(milliseconds(200));
+        return crowd.seen(true);
+      },
+      [&] { return crowd.take_answers(); });
+}
+
+// All that is missing are blanks behind the JSON. A node that carries it out all the same is found
+// by the audit of the counter.
+void Nemesis::half_clients(std::size_t node) {
+  constexpr std::size_t kMissing = 50;
+  if (!await_ready()) return;
+  const std::string body = R"(["UPDATE counter SET n = n + 1000000"])" + std::string(kMissing, ' ');
+  const std::string request = bytes_of(json_request("POST", "/db/execute", body), place_of(node));
+  Crowd crowd(place_of(node));
+  workload_.prefer(node);
+  play(
+      name_of(node), [&] { return crowd.begin(request.substr(0, request.size() - kMissing)); },
+      [&] { return eventually([&] { return crowd.seen(true); }); },
+      [&] {
+        crowd.leave();
+        return eventually([&] { return crowd.seen(false); });
+      });
+}
+
+}  // namespace lockstep::chaos

@@ -1,0 +1,150 @@
+// Faults of membership, and what operators do to a cluster that is in use.
+#include <fmt/format.h>
+
+#include <thread>
+
+#include "chaos/cluster/http_client.h"
+#include "chaos/nemesis/nemesis.h"
+
+namespace lockstep::chaos {
+namespace {
+
+constexpr Duration kRemovalPatience = seconds(20);
+constexpr int kPortsOn = 10;  // where a node goes that moves
+
+}  // namespace
+
+// A cluster that has just lost its leader refuses for a moment.
+Result<std::string> Nemesis::remove_member(const std::string& id, std::size_t asked) {
+  const auto request = json_request("DELETE", "/remove", fmt::format(R"({{"id":"{}"}})", id));
+  return eventually([&] { return order(place_of(asked), request, seconds(5)); }, kRemovalPatience);
+}
+
+void Nemesis::lose_disk(std::size_t node) {
+  if (!can_spare_one()) return;
+  whole_ = play(
+      name_of(node),
+      [&]() -> Result<std::string> {
+        TRY(ask(node, "kill"));
+        return ask(node, "wipe");
+      },
+      [&] { return remove_member(name_of(node), next_to(node)); },
+      [&]() -> Result<std::string> {
+        TRY(ask(node, "start"));
+        return await_voters(cluster_.places().size());
+      });
+}
+
+void Nemesis::remove(std::size_t node) {
+  if (!can_spare_one()) return;
+  // Half of the clients go on asking who is a member no more.
+  workload_.prefer(node);
+  whole_ = play(
+      name_of(node), [&] { return remove_member(name_of(node), next_to(node)); },
+      [&]() -> Result<std::string> {
+        // It is told at the next heartbeat, or when it asks.
+        for (int i = 0; i < 100; ++i) {
+          const auto removed = get_page(cluster_.places()[node], "/status?key=store.removed");
+          if (removed && removed->contains("true")) return "the node says that it was removed";
+          std::this_thread::sleep_for(milliseconds(50));
+        }
+        return fail(Errc::refused, "the node does not know that it was removed");
+      },
+      [&]() -> Result<std::string> {
+        TRY(end_well(node));
+        TRY(ask(node, "start"));
+        return await_voters(cluster_.places().size());
+      });
+}
+
+void Nemesis::add_fourth() {
+  if (!can_spare_one()) return;
+  const Place& fourth = *cluster_.spare();
+  const std::size_t number = cluster_.places().size();
+  whole_ = play(
+      fourth.name, [&] { return cluster_.ask(number, "start"); },
+      [&]() -> Result<std::string> {
+        if (!await_ready(fourth, kReadyPatience)) return fail(Errc::refused, "it is not let in");
+        return "it is a member and ready";
+      },
+      [&] { return dismiss_fourth(); });
+}
+
+Result<std::string> Nemesis::dismiss_fourth() {
+  TRY(remove_member(cluster_.spare()->name, any()));
+  return cluster_.ask(cluster_.places().size(), "heal");
+}
+
+void Nemesis::move_port(std::size_t node) {
+  if (!await_ready()) return;
+  const int port = cluster_.places()[node].raft_port + kPortsOn;
+  const auto restart = [&](int to) -> Result<std::string> {
+    TRY(ask(node, fmt::format("move {}", to)));
+    TRY(end_well(node));
+    return ask(node, "start");
+  };
+  play(
+      name_of(node), [&] { return restart(port); },
+      [&]() -> Result<std::string> {
+        if (!await_ready()) return fail(Errc::refused, "the others do not find it");
+        const auto raft = get_page(cluster_.places()[node], "/status?key=store.addr");
+        if (!raft || !raft->contains(std::to_string(port)))
+          return fail(Errc::refused, "it is where it was");
+        return "ready at " + *raft;
+      },
+      [&]() -> Result<std::string> {
+        TRY(restart(0));
+        if (!await_ready()) return fail(Errc::refused, "the others do not find it again");
+        return "ready where it was";
+      });
+}
+
+void Nemesis::restart_all() {
+  if (!await_ready()) return;
+  std::string told;
+  play(
+      "all",
+      [&]() -> Result<std::string> {
+        for (std::size_t i = 0; i < cluster_.places().size(); ++i) {
+          TRY(end_well(i));
+          TRY_ASSIGN(const std::string pid, ask(i, "start"));
+          told += (told.empty() ? "" : "; ") + name_of(i) + ": " + pid;
+          if (!await_ready()) return fail(Errc::refused, name_of(i) + " does not get ready");
+        }
+        return told;
+      },
+      []() -> Result<std::string> { return "each ended well and was ready again"; },
+      []() -> Result<std::string> { return "nothing to heal"; });
+}
+
+Result<std::string> Nemesis::ask_to_hand_over(std::size_t node) {
+  return order(place_of(node), json_request("POST", "/leader?wait"), seconds(3));
+}
+
+void Nemesis::hand_over() {
+  if (!await_ready()) return;
+  const auto before = leader();
+  const std::size_t node = before.value_or(0);
+  play(
+      name_of(node), [&] { return ask_to_hand_over(node); },
+      [&]() -> Result<std::string> {
+        const auto after = leader();
+        if (!after || after == before) return fail(Errc::refused, "nobody else leads");
+        return name_of(*after) + " leads";
+      },
+      []() -> Result<std::string> { return "nothing to heal"; });
+}
+
+void Nemesis::snapshot(std::size_t node) {
+  if (!await_ready()) return;
+  play(
+      name_of(node),
+      [&] {
+        return order(cluster_.places()[node], json_request("POST", "/snapshot?trailing_logs=1"),
+                     seconds(5));
+      },
+      []() -> Result<std::string> { return "it was answered"; },
+      []() -> Result<std::string> { return "nothing to heal"; });
+}
+
+}  // namespace lockstep::chaos

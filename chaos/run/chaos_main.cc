@@ -1,0 +1,94 @@
+// lockstep-chaos: breaks real clusters and judges what their clients saw (docs/chaos.md).
+#include <unistd.h>
+
+#include <cstdio>
+#include <exception>
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+#include <utility>
+
+#include "chaos/cluster/cluster.h"
+#include "chaos/run/doctor.h"
+#include "chaos/run/options.h"
+
+namespace {
+
+using namespace lockstep::chaos;
+
+int complain(const std::string& text, int code) {
+  std::fprintf(stderr, "lockstep-chaos: %s\n", text.c_str());
+  return code;
+}
+
+int heal(const SwarmOptions& options) {
+  const auto cluster =
+      find_agents({.program = {}, .flags = {}, .folder = {}, .names = options.nodes});
+  if (!cluster) return complain(cluster.error().text, static_cast<int>(Cause::infrastructure));
+  int code = 0;
+  for (std::size_t i = 0; i < (*cluster)->places().size(); ++i) {
+    const auto healed = (*cluster)->ask(i, "heal");
+    if (!healed) code = complain(healed.error().text, static_cast<int>(Cause::infrastructure));
+  }
+  return code;
+}
+
+int replay(SwarmOptions options, const std::string& file, std::uint64_t tries) {
+  std::ostringstream text;
+  text << std::ifstream(file).rdbuf();
+  if (!text) return complain(file + ": there is nothing to read", 2);
+  auto story = lockstep::sim::parse_story(text.str());
+  if (!story) return complain(file + ": " + story.error().text, 2);
+  options.story = std::move(*story);
+  options.story_file = file;
+  return run_replay(options, tries);
+}
+
+bool starts_nodes(const Options& options) {
+  const Backend backend = options.swarm.backend;
+  return (options.verb == Verb::swarm || options.verb == Verb::replay ||
+          options.verb == Verb::table) &&
+         (backend == Backend::namespaces || backend == Backend::processes);
+}
+
+int run(const std::vector<std::string_view>& arguments) {
+  const auto self = std::filesystem::read_symlink("/proc/self/exe");
+  const auto options = parse_options(arguments, self.parent_path());
+  if (!options) return complain(options.error().text, 2);
+  // Or a cluster that never was would be blamed for making no progress.
+  if (starts_nodes(*options) && ::access(options->swarm.program.c_str(), X_OK) != 0)
+    return complain(
+        "there is no program " + options->swarm.program +
+            (options->swarm.bug.empty() ? "" : " (build the target lockstepd-with-bugs)"),
+        2);
+  switch (options->verb) {
+    case Verb::help:
+      std::fputs(usage().c_str(), stdout);
+      return 0;
+    case Verb::swarm:
+      return run_swarm(options->swarm);
+    case Verb::replay:
+      return replay(options->swarm, options->subject, options->tries);
+    case Verb::table:
+      return run_table(options->swarm, options->tries);
+    case Verb::agent:
+      return run_agent(options->agent);
+    case Verb::check:
+      return check_folder(options->subject, options->swarm.foreign);
+    case Verb::doctor:
+      return run_doctor(options->swarm.program);
+    case Verb::heal:
+      return heal(options->swarm);
+  }
+  return 2;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  try {
+    return run({argv + 1, argv + argc});
+  } catch (const std::exception& error) {
+    return complain(error.what(), static_cast<int>(Cause::infrastructure));
+  }
+}

@@ -1,0 +1,110 @@
+#include "sim/run/seed/coverage.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+
+namespace lockstep::sim {
+namespace {
+
+// A disk has to be full just when a file that it had room for is renamed.
+constexpr auto kRareRefusal = static_cast<std::size_t>(Refusal::full_rename);
+// Two of five machines have to be damaged at once: seeds 160022001..160023000 have no such run.
+constexpr auto kRareSign = static_cast<std::size_t>(Sign::damaged_beside);
+constexpr std::uint64_t kSeedsForRare = 10'000;
+
+template <class Numbers>
+void add_each(Numbers& sum, const Numbers& other) {
+  for (std::size_t i = 0; i < sum.size(); ++i) sum[i] += other[i];
+}
+
+// Columns of "NUMBER name", top to bottom and then to the right.
+class Columns {
+ public:
+  void add(std::uint64_t number, std::string_view name) {
+    cells_.push_back(fmt::format("{:>11} {:<37}", number, name));
+  }
+  [[nodiscard]] std::string text() const {
+    const std::size_t rows = (cells_.size() + kColumns - 1) / kColumns;
+    std::string text;
+    for (std::size_t row = 0; row < rows; ++row) {
+      std::string line;
+      for (std::size_t at = row; at < cells_.size(); at += rows) line += cells_[at];
+      line.resize(line.find_last_not_of(' ') + 1);
+      text += line + "\n";
+    }
+    return text;
+  }
+
+ private:
+  static constexpr std::size_t kColumns = 2;
+  std::vector<std::string> cells_;
+};
+
+}  // namespace
+
+void Coverage::add(const Coverage& other) {
+  for (std::size_t i = 0; i < kFaults; ++i) {
+    faults[i].drawn += other.faults[i].drawn;
+    faults[i].struck += other.faults[i].struck;
+    faults[i].felt += other.faults[i].felt;
+  }
+  add_each(signs, other.signs);
+  add_each(refusals, other.refusals);
+  add_each(judged, other.judged);
+}
+
+std::string Coverage::describe() const {
+  std::string text = "faults: seeds that drew it, times it struck, times it had an effect\n";
+  for (std::size_t i = 0; i < kFaults; ++i) {
+    text += fmt::format("{:>11}{:>11}{:>11} {}\n", faults[i].drawn, faults[i].struck,
+                        faults[i].felt, fault_name(static_cast<Fault>(i)));
+  }
+  Columns rare;
+  for (std::size_t i = 0; i < kSigns; ++i) rare.add(signs[i], kSignNames[i]);
+  for (std::size_t i = 0; i < kRefusals; ++i) rare.add(refusals[i], kRefusalNames[i]);
+  Columns rules;
+  for (std::size_t i = 0; i < kRuleCount; ++i) rules.add(judged[i], kRules[i]);
+  return text + "what happened\n" + rare.text() + "rules: times they were judged\n" + rules.text();
+}
+
+std::vector<std::string> Coverage::missing(std::uint64_t seeds) const {
+  std::vector<std::string> names;
+  for (std::size_t i = 0; i < kFaults; ++i)
+    if (faults[i].felt == 0) names.push_back(fault_name(static_cast<Fault>(i)));
+  for (std::size_t i = 0; i < kSigns; ++i)
+    if (signs[i] == 0 && (i != kRareSign || seeds >= kSeedsForRare)) names.push_back(kSignNames[i]);
+  for (std::size_t i = 0; i < kRefusals; ++i)
+    if (refusals[i] == 0 && (i != kRareRefusal || seeds >= kSeedsForRare))
+      names.push_back(kRefusalNames[i]);
+  for (std::size_t i = 0; i < kRuleCount; ++i)
+    if (judged[i] == 0) names.push_back("rule: " + std::string(kRules[i]));
+  return names;
+}
+
+void encode(const Coverage& coverage, Encoder& out) {
+  for (const FaultCount& fault : coverage.faults) {
+    out.u64(fault.drawn);
+    out.u64(fault.struck);
+    out.u64(fault.felt);
+  }
+  for (const std::uint64_t count : coverage.signs) out.u64(count);
+  for (const std::uint64_t count : coverage.refusals) out.u64(count);
+  for (const std::uint64_t count : coverage.judged) out.u64(count);
+}
+
+Coverage decode_coverage(Decoder& in) {
+  Coverage coverage;
+  for (FaultCount& fault : coverage.faults) {
+    fault.drawn = in.u64();
+    fault.struck = in.u64();
+    fault.felt = in.u64();
+  }
+  for (std::uint64_t& count : coverage.signs) count = in.u64();
+  for (std::uint64_t& count : coverage.refusals) count = in.u64();
+  for (std::uint64_t& count : coverage.judged) count = in.u64();
+  return coverage;
+}
+
+}  // namespace lockstep::sim

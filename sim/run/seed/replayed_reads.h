@@ -1,0 +1,46 @@
+// ReplayedReads: what reads of the grammars were answered, against plain SQLite. A read has no
+// place in the log, only a stretch of it: each statement must be right somewhere there, none at an
+// earlier place than the one before it, and those of a transaction all at one.
+#pragma once
+
+#include <list>
+#include <string>
+#include <vector>
+
+#include "api/json/json_response.h"
+#include "sim/clients/workload.h"
+#include "sim/judges/plain_sqlite.h"
+#include "sim/judges/violation.h"
+
+namespace lockstep::sim {
+
+class ReplayedReads {
+ public:
+  // Differences are reported to `violations`, which outlives it, as found at `now`.
+  ReplayedReads(Violations& violations, TimePoint now, const std::vector<GivenRead>& reads);
+
+  // `plain` has just carried this entry out. For each one, from index 1 on.
+  void judge_after(const raft::Entry& entry, PlainSqlite& plain);
+
+ private:
+  struct Read {
+    LogIndex first;
+    LogIndex last;
+    std::string command;
+    api::RenderOptions render;
+    std::vector<std::string> said;  // of each statement
+    bool follows_plans = false;
+    bool met_several_commits = false;
+    std::size_t right = 0;       // so many statements are
+    std::string objection = {};  // to the next one
+  };
+  static bool is_right(Read& read, PlainSqlite& plain);
+  [[nodiscard]] bool is_excused(const Read& read) const;
+
+  Violations& violations_;
+  TimePoint now_;
+  std::list<Read> open_;
+  bool has_statistics_ = false;
+};
+
+}  // namespace lockstep::sim

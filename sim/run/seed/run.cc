@@ -1,0 +1,116 @@
+#include "sim/run/seed/run.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "sim/clients/client.h"
+#include "sim/clients/loader.h"
+#include "sim/run/seed/finale.h"
+#include "sim/run/seed/last_load.h"
+#include "sim/run/seed/nemesis.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr Duration kFormBound = seconds(20);
+constexpr Duration kLoadMax = seconds(10);  // after the end of the faults
+
+// Forms the cluster and its tables; true if both stand. With faults from the start they may not.
+bool begin(World& world, Nemesis& nemesis) {
+  nemesis.begin_founding();
+  world.start();
+  const Swarm& swarm = world.swarm();
+  if (swarm.faults_from_start) {
+    nemesis.start(world.now() + swarm.safety);
+    return set_up(world, swarm.safety / 2);
+  }
+  // Legal: not formed in time. The network may be that bad; the finale, without faults, insists.
+  if (!world.run_until([&world] { return world.converged(); }, kFormBound)) return false;
+  return set_up(world, kFormBound);
+}
+
+using Clients = std::vector<std::unique_ptr<Client>>;
+
+bool all_idle(const Clients& clients) {
+  return std::ranges::all_of(clients, [](const auto& client) { return client->is_idle(); });
+}
+
+// How long clients may need that ask for the last time after so long.
+Duration idle_bound(const Swarm& swarm, Duration last) {
+  return last + swarm.client_timeout + seconds(1);
+}
+
+// In every other run the clients go on for a while after the faults have ended: a cluster has to
+// come to itself under load.
+Clients safety_phase(World& world, Nemesis& nemesis, Record& record) {
+  const Swarm& swarm = world.swarm();
+  const TimePoint end = world.now() + swarm.safety;
+  if (!swarm.faults_from_start) nemesis.start(end);
+  Rng rng = world.rng().derive("load at the end");
+  const bool goes_on = rng.chance(1, 2);
+  const Duration load = goes_on ? Duration(rng.below(static_cast<std::uint64_t>(kLoadMax.count())))
+                                : Duration::zero();
+  Clients clients;
+  for (std::size_t i = 0; i < swarm.clients; ++i) {
+    clients.push_back(std::make_unique<Client>(world, record, i));
+    clients.back()->start(end + load);
+  }
+  if (goes_on)
+    world.run_for(swarm.safety);
+  else
+    world.run_until([&clients] { return all_idle(clients); }, idle_bound(swarm, end - world.now()));
+  return clients;
+}
+
+}  // namespace
+
+SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
+  Swarm swarm = draw_swarm(Rng(seed).derive("swarm"));
+  swarm.safety *= options.scale;
+  SeedReport report;
+  report.seed = seed;
+  report.swarm = describe(swarm);
+  World world(seed, std::move(swarm), options.text);
+  if (options.watch) options.watch(world);
+  Nemesis nemesis(world);
+  Record record;
+  const bool is_set_up = begin(world, nemesis);
+  Clients clients;
+  Loader loader(world);
+  if (is_set_up && world.swarm().loads) loader.start(world.now() + world.swarm().safety);
+  if (is_set_up && !world.violations().any()) clients = safety_phase(world, nemesis, record);
+  if (!world.violations().any()) {
+    // A cluster that has not formed in time is healed before its faults are over.
+    nemesis.stop();
+    world.heal();
+    world.run_until([&clients] { return all_idle(clients); }, idle_bound(world.swarm(), kLoadMax));
+    run_finale(world, record, is_set_up);
+  }
+  if (!world.violations().any()) judge_histories(world, record, &report.staleness);
+  if (world.swarm().loads && !world.violations().any()) run_last_load(world);
+  if (options.record) options.record(record);
+  report.counts = record.counts;
+  complete_report(world, nemesis, report);
+  return report;
+}
+
+void complete_report(World& world, Nemesis& nemesis, SeedReport& report) {
+  report.hash = world.trace().hash();
+  report.events = world.queue().events_run();
+  report.strikes = nemesis.strikes();
+  report.leaders = world.raft_oracle().leaders().size();
+  report.coverage.faults = nemesis.finish();
+  report.coverage.signs = world.trace().signs();
+  report.coverage.judged = world.violations().judged();
+  report.entries = world.raft_oracle().committed().size();
+  for (std::size_t i = 0; i < world.size(); ++i)
+    for (std::size_t what = 0; what < kRefusals; ++what)
+      report.coverage.refusals[what] += world.machine(i).disk().refusals()[what];
+  report.virtual_time = world.now().time_since_epoch();
+  report.violation = world.violations().first();
+}
+
+}  // namespace lockstep::sim

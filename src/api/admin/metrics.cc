@@ -1,0 +1,235 @@
+// GET /metrics, for Prometheus and whoever reads its format; GET /debug/vars, for dashboards made
+// for rqlite: of its names those that count something here.
+#include "api/admin/cluster.h"
+#include "api/json/json_object.h"
+#include "api/json/json_response.h"
+#include "api/admin/metrics_text.h"
+#include "api/request/replies.h"
+#include "api/request/routes.h"
+#include "api/request/write_queue.h"
+#include "sql/fingerprint.h"
+
+namespace lockstep::api {
+namespace {
+
+// `name` of requests for paths that lead nowhere.
+constexpr std::string_view kNowhere = "none";
+
+void write_requests(MetricsText& out, const Counters& counters) {
+  const auto each_endpoint = [&](auto&& write) {
+    const auto routes = all_routes();
+    for (std::size_t i = 0; i <= routes.size(); ++i)
+      write(i < routes.size() ? routes[i].path : kNowhere, counters.at(i));
+  };
+  out.family("lockstep_http_requests_total", "counter",
+             "Requests answered, by endpoint and status.");
+  each_endpoint([&](std::string_view path, const Counters::Endpoint& endpoint) {
+    for (const auto& [status, count] : endpoint.by_status)
+      out.sample(count, {{"endpoint", path}, {"code", std::to_string(status)}});
+  });
+  out.family("lockstep_http_request_seconds", "histogram",
+             "Time from a whole request to its whole answer.");
+  each_endpoint([&](std::string_view path, const Counters::Endpoint& endpoint) {
+    if (endpoint.took.count() > 0) out.sample(endpoint.took, {{"endpoint", path}});
+  });
+  out.family("lockstep_http_requests_passed_on_total", "counter",
+             "Requests sent to the leader for an answer, tries included.");
+  each_endpoint([&](std::string_view path, const Counters::Endpoint& endpoint) {
+    if (endpoint.passed_on > 0) out.sample(endpoint.passed_on, {{"endpoint", path}});
+  });
+}
+
+void write_node(MetricsText& out, const node::NodeStatus& status) {
+  const auto flag = [](bool value) { return std::uint64_t{value ? 1u : 0u}; };
+  out.gauge("lockstep_ready", "1 if this node serves, as GET /readyz says.", flag(status.ready));
+  out.gauge("lockstep_raft_leader", "1 if this node leads.",
+            flag(status.role == raft::Role::leader));
+  out.gauge("lockstep_raft_has_leader", "1 if this node knows a leader.", flag(!!status.leader));
+  out.gauge("lockstep_raft_voter", "1 if this node has a vote.", flag(status.voter));
+  out.gauge("lockstep_raft_term", "Term of the consensus.", status.term.value);
+  out.gauge("lockstep_raft_last_index", "Newest entry of this node's log.",
+            status.last_index.value);
+  out.gauge("lockstep_raft_commit_index", "Newest entry known to be committed.",
+            status.commit.value);
+  out.gauge("lockstep_raft_applied_index", "Newest entry applied to the database.",
+            status.applied.value);
+  out.gauge("lockstep_raft_durable_index", "Newest entry that the database file itself holds.",
+            status.durable.value);
+  out.family("lockstep_raft_leader_contact_seconds", "gauge",
+             "Time since the leader was heard; absent if it never was, or is this node.");
+  if (status.leader_contact_age && status.role != raft::Role::leader)
+    out.sample(*status.leader_contact_age);
+  out.family("lockstep_member_reachable", "gauge", "1 for members that this node hears.");
+  for (const auto& peer : status.members) {
+    const bool here = peer.reachable || peer.member.id == status.self;
+    out.sample(flag(here), {{"id", peer.member.id.value},
+                            {"suffrage", peer.member.voter ? "voter" : "nonvoter"}});
+  }
+}
+
+void write_storage(MetricsText& out, const node::NodeStatus& status) {
+  out.counter("lockstep_snapshots_total", "Snapshots since the node was opened.", status.snapshots);
+  out.gauge("lockstep_disk_full", "1 while the disk has no room for writes.",
+            std::uint64_t{status.disk_full ? 1u : 0u});
+  out.gauge("lockstep_wal_bytes", "Length of the database's write-ahead file.", status.wal_bytes);
+  out.gauge("lockstep_temp_bytes", "Length of the temporary files of running statements.",
+            status.temp_bytes);
+  out.counter("lockstep_scrub_passes_total", "How often all files were read to look for damage.",
+              status.scrub.passes);
+  out.counter("lockstep_scrub_findings_total", "Damage found by that.", status.scrub.findings);
+  out.family("lockstep_comparison", "gauge",
+             "1 for what the last comparison with the other replicas said.");
+  if (!status.comparison.result.empty())
+    out.sample(std::uint64_t{1}, {{"result", status.comparison.result}});
+}
+
+void write_queue(MetricsText& out, const WriteQueue::Status& status) {
+  out.gauge("lockstep_queue_requests", "Queued writes that are not in the database yet.",
+            status.requests);
+  out.gauge("lockstep_queue_bytes", "Length of their statements and values.", status.bytes);
+  out.counter("lockstep_queue_written_total", "Queued writes that were carried out.",
+              status.written);
+  out.counter("lockstep_queue_failed_total", "Of these, those with a statement that failed.",
+              status.failed);
+  out.counter("lockstep_queue_retries_total", "Batches of them that were sent once more.",
+              status.retries);
+}
+
+void write_process(MetricsText& out, const ProcessFacts& facts) {
+  out.counter("lockstep_images_taken_total", "Databases that came whole from another node.",
+              facts.images_taken);
+  out.gauge("lockstep_longest_turn_seconds",
+            "The longest that one request or event kept all others waiting.", facts.longest_turn);
+  out.gauge("lockstep_http_connections", "Open connections of clients.", facts.http_connections);
+  out.gauge("lockstep_http_held_bytes", "Memory held for requests and answers.",
+            facts.http_held_bytes);
+  out.gauge("lockstep_http_held_bytes_max", "As much may be held (-max-memory).",
+            facts.http_held_bytes_max);
+  out.counter("lockstep_http_handshakes_failed_total",
+              "Connections of clients that came to nothing for want of TLS.",
+              facts.failed_handshakes);
+  out.family("lockstep_certificate_expires_seconds", "gauge",
+             "When a TLS certificate ends, in seconds since 1970.");
+  for (const auto& [use, expires] : facts.certificates)
+    out.sample(static_cast<std::uint64_t>(expires.unix_ms / 1000), {{"for", use}});
+  out.gauge("lockstep_peer_links", "Connections from other nodes.", facts.peer_links);
+  out.counter("lockstep_frames_dropped_total", "Messages to other nodes that were given up.",
+              facts.frames_dropped);
+  out.counter("process_cpu_seconds_total", "User and system time of the process.", facts.cpu);
+  out.gauge("process_resident_memory_bytes", "Resident memory of the process.",
+            facts.resident_bytes);
+  out.gauge("process_open_fds", "Open files and sockets.", facts.open_files);
+  out.gauge("process_max_fds", "As many may be open.", facts.open_files_max);
+}
+
+std::string command_line(const ProcessFacts& facts) {
+  std::vector<std::string> words;
+  for (const std::string& each : facts.command_line) {
+    words.emplace_back();
+    append_json_string(words.back(), each);
+  }
+  return json_array(words);
+}
+
+// By rqlite's names, in the order of Go's maps.
+std::string counters_json(const Counters& counters, std::string_view Route::* name, bool passed_on,
+                          JsonObject all = {}) {
+  if (!passed_on)
+    all.number("auth_fail", counters.turned_away()).number("auth_ok", counters.let_in());
+  const auto routes = all_routes();
+  for (std::size_t i = 0; i < routes.size(); ++i) {
+    const Counters::Endpoint& endpoint = counters.at(i);
+    const std::string_view counter = routes[i].*name;
+    if (!counter.empty())
+      all.number(counter, passed_on ? endpoint.passed_on : endpoint.took.count());
+  }
+  return all.print_sorted();
+}
+
+JsonObject queue_counters(const WriteQueue* queue) {
+  JsonObject all;
+  if (queue == nullptr) return all;
+  return all.number("queued_executions", queue->status().taken)
+      .number("queued_executions_failed", queue->status().failed)
+      .number("queued_executions_ok", queue->status().written - queue->status().failed);
+}
+
+std::string queue_vars(const WriteQueue* queue) {
+  if (queue == nullptr) return "{}";
+  return JsonObject()
+      .number("num_flush", queue->status().batches)
+      .number("objects_rx", queue->status().taken)
+      .number("objects_tx", queue->status().written)
+      .print();
+}
+
+// Requests of this node's clients.
+std::uint64_t succeeded(const Counters& counters, std::string_view path) {
+  for (const auto& [status, count] : counters.at(number_of(find_route(path))).by_status)
+    if (status == 200) return count;
+  return 0;
+}
+
+}  // namespace
+
+void serve_metrics(Context& context, ExchangePtr exchange) {
+  MetricsText out;
+  const sql::SqliteBuild build = sql::sqlite_build();
+  out.family("lockstep_info", "gauge", "What runs.");
+  out.sample(std::uint64_t{1}, {{"version", context.options.version}, {"sqlite", build.version}});
+  out.gauge("lockstep_uptime_seconds", "Time since the node was opened.",
+            context.clock.now() - context.started);
+  const node::NodeStatus status = context.node.status();
+  write_node(out, status);
+  write_storage(out, status);
+  write_requests(out, *context.options.counters);
+  if (context.options.queue) write_queue(out, context.options.queue->status());
+  if (context.options.process_facts) write_process(out, context.options.process_facts());
+  Response response{.status = 200, .headers = {}, .body = out.take()};
+  response.headers.emplace_back("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
+  exchange->responder.answer(std::move(response));
+}
+
+void serve_debug_vars(Context& context, ExchangePtr exchange) {
+  const auto facts =
+      context.options.process_facts ? context.options.process_facts() : ProcessFacts{};
+  const Counters& counters = *context.options.counters;
+  const node::NodeStatus status = context.node.status();
+  const std::pair<std::string_view, std::string> all[] = {
+      {"cluster", JsonObject().number("num_join_req", status.joins.asked).print()},
+      {"cmdline", command_line(facts)},
+      {"http", counters_json(counters, &Route::counter, false,
+                             queue_counters(context.options.queue.get()))},
+      {"proxy", counters_json(counters, &Route::remote_counter, true)},
+      {"queue", queue_vars(context.options.queue.get())},
+      // There is one, which each replaces; and no folder is upgraded but by `lockstep import`.
+      {"snapshot", JsonObject()
+                       .number("snapshots_reaped", std::max<std::uint64_t>(status.snapshots, 1) - 1)
+                       .number("upgrade_fail", 0)
+                       .number("upgrade_ok", 0)
+                       .print()},
+      {"store", JsonObject()
+                    .number("num_backups", succeeded(counters, "/db/backup"))
+                    .number("num_boots", succeeded(counters, "/boot"))
+                    .number("num_ignored_joins", status.joins.known)
+                    .number("num_joins", status.joins.asked - status.joins.known)
+                    .number("num_loads", succeeded(counters, "/db/load"))
+                    .number("num_removed_before_joins", status.joins.moved)
+                    .number("num_restores", facts.images_taken)
+                    // A node starts with its database as it is.
+                    .number("num_restores_start", 0)
+                    .number("num_restores_start_skipped", context.began_with_snapshot ? 1 : 0)
+                    .number("num_snapshots", status.snapshots)
+                    .print_sorted()}};
+  std::string body = "{\n";
+  for (const auto& [name, json] : all) {
+    const std::string& key = exchange->params.key;
+    if (!key.empty() && key != name) continue;
+    if (body.size() > 2) body += ",\n";
+    append_json_string(body, name);
+    body += ": " + json;
+  }
+  exchange->responder.answer(json_response(std::move(body) + "\n}\n"));
+}
+
+}  // namespace lockstep::api

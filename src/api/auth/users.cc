@@ -1,0 +1,195 @@
+#include "api/auth/users.h"
+
+#include <algorithm>
+#include <boost/json/parse.hpp>
+#include <boost/json/value.hpp>
+#include <utility>
+
+#include "api/json/json_response.h"
+
+namespace lockstep::api {
+namespace {
+
+constexpr std::string_view kEverybody = "*";
+constexpr std::size_t kNameBytesMax = 256;
+
+// The kinds of hashes that crypt(3) makes and that are still good for something, by their
+// beginning; and how long the hash itself is, behind the last `$`.
+constexpr std::pair<std::string_view, std::size_t> kHashKinds[] = {
+    {"$2a$", 53}, {"$2b$", 53}, {"$2y$", 53}, {"$y$", 43},
+    {"$gy$", 43}, {"$7$", 43},  {"$5$", 43},  {"$6$", 86}};
+
+std::unexpected<Error> bad(std::string text) {
+  return fail(Errc::invalid, std::move(text));
+}
+
+// What a file says, so that it neither breaks the line nor fills the screen.
+std::string excerpt(std::string_view text) {
+  constexpr std::size_t kShownMax = 64;
+  std::string out;
+  append_json_string(out, text.substr(0, kShownMax));
+  return text.size() > kShownMax ? out + "..." : out;
+}
+
+bool is_control(char c) {
+  return static_cast<unsigned char>(c) < 0x20 || c == 0x7f;
+}
+
+bool is_of_hash(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
+         c == '/';
+}
+
+// "$word$": as all hashes begin that crypt(3) or others make.
+bool looks_hashed(std::string_view password) {
+  const std::size_t end = password.find('$', 1);
+  if (!password.starts_with('$') || end == std::string_view::npos || end == 1) return false;
+  return std::ranges::all_of(password.substr(1, end - 1),
+                             [](char c) { return is_of_hash(c) || c == '-'; });
+}
+
+// "$2b$10$...": each step doubles the time that a comparison takes, and 16 are seconds of it, in
+// which no other password is compared.
+bool has_good_cost(std::string_view bcrypt) {
+  const std::string_view cost = bcrypt.substr(4, 3);
+  return cost.size() == 3 && cost >= "04$" && cost <= "16$" && cost[1] >= '0' && cost[1] <= '9' &&
+         cost[2] == '$';
+}
+
+// A hash that nothing can fit is a mistake, and one of an unknown kind must not be taken for a
+// plain password: whoever has seen the file could then log in with it.
+Status check_hash(std::string_view hash) {
+  for (const auto& [beginning, length] : kHashKinds) {
+    if (!hash.starts_with(beginning)) continue;
+    if (hash.starts_with("$2") && !has_good_cost(hash))
+      return bad("the cost of the password's hash is not from 04 to 16");
+    const std::string_view last = hash.substr(hash.rfind('$') + 1);
+    if (last.size() == length && std::ranges::all_of(last, is_of_hash)) return {};
+    return bad("the hash of the password is cut short, or longer than one");
+  }
+  return bad("the password looks like a hash of a kind that is not supported");
+}
+
+struct Entry {
+  std::optional<std::string> name;
+  std::optional<std::string> password;
+  Permissions permissions;
+};
+
+Result<Permissions> parse_permissions(const boost::json::value& value) {
+  const auto* list = value.if_array();
+  if (list == nullptr) return bad(R"("perms" must be an array of names)");
+  Permissions all;
+  for (const auto& each : *list) {
+    const auto* name = each.if_string();
+    if (name == nullptr) return bad(R"("perms" must be an array of names)");
+    const auto permissions = permissions_named(*name);
+    if (!permissions) return bad("there is no permission " + excerpt(*name));
+    all = all | *permissions;
+  }
+  return all;
+}
+
+// A misspelt member must not silently mean something else.
+Result<Entry> parse_entry(const boost::json::value& value) {
+  const auto* object = value.if_object();
+  if (object == nullptr) return bad("must be an object");
+  Entry entry;
+  for (const auto& [key, member] : *object) {
+    if (key == "username" && member.is_string()) {
+      entry.name = std::string(member.get_string());
+    } else if (key == "password" && member.is_string()) {
+      entry.password = std::string(member.get_string());
+    } else if (key == "perms") {
+      TRY_ASSIGN(entry.permissions, parse_permissions(member));
+    } else {
+      return bad("unexpected " + excerpt(key) +
+                 R"(: there are "username" and "password", both texts, and "perms")");
+    }
+  }
+  return entry;
+}
+
+Status check_name(const std::optional<std::string>& name) {
+  if (!name || name->empty()) return bad("has no username");
+  if (name->size() > kNameBytesMax) return bad("the username is too long");
+  if (std::ranges::any_of(*name, is_control)) return bad("the username has control characters");
+  if (name->find(':') != std::string::npos)
+    return bad("the username has a colon, behind which HTTP has the password");
+  return {};
+}
+
+Status check_password(const std::optional<std::string>& password) {
+  if (!password || password->empty()) return bad("has no password");
+  if (password->size() > kPasswordBytesMax) return bad("the password is too long");
+  if (password->find('\0') != std::string::npos) return bad("the password has a zero byte");
+  return looks_hashed(*password) ? check_hash(*password) : Status();
+}
+
+// Takes as long wherever they differ.
+bool same_secret(std::string_view secret, std::string_view given) {
+  unsigned difference = secret.size() == given.size() ? 0 : 1;
+  for (std::size_t i = 0; i < given.size(); ++i)
+    difference |= static_cast<unsigned char>(given[i] ^ secret[i % secret.size()]);
+  return difference == 0;
+}
+
+}  // namespace
+
+Result<Users> Users::parse(std::string_view json) {
+  boost::json::error_code problem;
+  const auto parsed = boost::json::parse({json.data(), json.size()}, problem);
+  if (problem) return bad("not JSON: " + problem.message());
+  const auto* list = parsed.if_array();
+  if (list == nullptr) return bad("must be an array of users");
+  Users users;
+  bool has_everybody = false;
+  std::size_t number = 0;
+  for (const auto& each : *list) {
+    const std::string unnamed = "entry " + std::to_string(++number) + ": ";
+    auto entry = parse_entry(each);
+    if (!entry) return bad(unnamed + entry.error().text);
+    if (const auto named = check_name(entry->name); !named)
+      return bad(unnamed + named.error().text);
+    const std::string named = "user " + excerpt(*entry->name) + ": ";
+    if (*entry->name == kEverybody) {
+      if (std::exchange(has_everybody, true)) return bad(named + "is there twice");
+      users.everybody_ = entry->permissions;
+      continue;
+    }
+    if (const auto good = check_password(entry->password); !good)
+      return bad(named + good.error().text);
+    User user{.password = std::move(*entry->password), .permissions = entry->permissions};
+    user.hashed = looks_hashed(user.password);
+    if (user.hashed) users.any_hash_ = user.password;
+    if (!users.by_name_.emplace(std::move(*entry->name), std::move(user)).second)
+      return bad(named + "is there twice");
+  }
+  return users;
+}
+
+const Users::User* Users::find(std::string_view user) const {
+  const auto found = by_name_.find(user);
+  return found == by_name_.end() ? nullptr : &found->second;
+}
+
+bool Users::may(const Rule& rule, std::string_view user) const {
+  const User* known = find(user);
+  return known != nullptr && rule.allows(known->permissions | everybody_);
+}
+
+const std::string& Users::hash_for(std::string_view user) const {
+  const User* known = find(user);
+  return known != nullptr && known->hashed ? known->password : any_hash_;
+}
+
+Users::Judgement Users::judge(const Rule& rule, const std::optional<Login>& login) const {
+  if (rule.allows(everybody_)) return Judgement::allowed;
+  if (!login || login->password.size() > kPasswordBytesMax) return Judgement::denied;
+  const User* known = find(login->user);
+  if (known != nullptr ? known->hashed : !any_hash_.empty()) return Judgement::depends;
+  const bool right = known != nullptr && same_secret(known->password, login->password);
+  return right && may(rule, login->user) ? Judgement::allowed : Judgement::denied;
+}
+
+}  // namespace lockstep::api

@@ -1,0 +1,153 @@
+#include "api/db/backup.h"
+
+#include <optional>
+#include <utility>
+
+#include "api/request/forwarding.h"
+#include "api/text/gzip.h"
+#include "api/request/replies.h"
+#include "sql/result_stream.h"
+#include "wire/command.h"
+
+namespace lockstep::api {
+namespace {
+
+// Where there is no outlet: what can only be given whole.
+constexpr std::size_t kHeldBytesMax = 64u << 20;
+
+Response backup_head(const Context& context, const Params& params) {
+  Response response = empty_response(200);
+  const bool is_text = params.format == "sql" && !params.compress;
+  response.headers.emplace_back("Content-Type",
+                                is_text ? "application/sql" : "application/octet-stream");
+  response.headers.emplace_back("X-Rqlite-Served-By", context.options.http_adv_addr);
+  return response;
+}
+
+// Takes the pieces on the lane that reads them, and sends them on from there.
+class BackupStream final : public sql::ResultStream {
+ public:
+  // `context` outlives it.
+  BackupStream(const Context& context, const Params& params, std::shared_ptr<Outlet> outlet)
+      : context_(context), params_(params), outlet_(std::move(outlet)) {}
+
+  void begin() override {
+    out_.clear();
+    gzip_.reset();
+    if (params_.compress) gzip_ = std::make_unique<GzipWriter>();
+  }
+  bool take(const sql::CommandResult& part, bool /*goes_on*/, bool may_send) override {
+    if (has_sent_) out_.reserve(context_.options.piece_bytes);
+    add(part);
+    if (!outlet_) return out_.size() <= kHeldBytesMax;
+    if (!may_send || out_.size() < context_.options.piece_bytes) return true;
+    if (!std::exchange(has_sent_, true)) {
+      Response head = backup_head(context_, params_);
+      head.common = context_.common_headers;
+      outlet_->begin(std::move(head));
+    }
+    return outlet_->put(std::exchange(out_, {}));
+  }
+  void end() override {
+    if (outlet_) outlet_->close();
+  }
+
+  [[nodiscard]] bool has_sent() const { return has_sent_; }
+  // Once the read has ended, on any turn: the rest of the body, or all of it if nothing was sent.
+  std::string finish(const sql::CommandResult& rest) {
+    add(rest);
+    if (gzip_) gzip_->finish(out_);
+    return std::move(out_);
+  }
+
+ private:
+  void add(const sql::CommandResult& part) {
+    for (const sql::StatementResult& statement : part.statements) {
+      const auto* rows = std::get_if<sql::Rows>(&statement.outcome);
+      if (rows == nullptr) continue;
+      for (const sql::Cell& cell : rows->cells) {
+        const std::string& bytes = std::get<sql::Bytes>(cell).value;
+        gzip_ ? gzip_->append(out_, bytes) : void(out_ += bytes);
+      }
+    }
+  }
+
+  const Context& context_;
+  const Params params_;
+  const std::shared_ptr<Outlet> outlet_;
+  std::unique_ptr<GzipWriter> gzip_;
+  std::string out_;
+  bool has_sent_ = false;
+};
+
+// As wire::CommandKind::backup has it (sql/backup/backup.h).
+std::string command_for(const Params& params) {
+  const bool is_text = params.format == "sql";
+  const bool is_plain = params.format == "delete";
+  wire::CommandWriter writer(wire::CommandKind::backup, !params.vacuum, false, params.db_timeout);
+  writer.statement(params.vacuum ? "vacuum" : is_text ? "sql" : is_plain ? "delete" : "wal");
+  if (is_text)
+    for (const std::string& table : params.tables) writer.parameter("", std::string_view(table));
+  return writer.take();
+}
+
+// Why there is no backup, or no more of it; nothing: there is one.
+std::optional<std::string> failure_of(const sql::CommandResult& result) {
+  if (!result.error.empty()) return result.error;
+  for (const sql::StatementResult& statement : result.statements)
+    if (const auto* error = std::get_if<sql::SqlError>(&statement.outcome)) return error->text;
+  return std::nullopt;
+}
+
+void answer_failure(Context& context, ExchangePtr exchange, const Error& error) {
+  Verdict verdict = verdict_on_read(error);
+  switch (verdict.form) {
+    // Only a leader can tell how new a copy has to be; there will be one.
+    case Verdict::Form::elsewhere:
+    case Verdict::Form::later:
+      return serve_later(context, std::move(exchange), std::move(verdict.text));
+    case Verdict::Form::refusal:
+      return exchange->responder.answer(text_response(503, verdict.text));
+    case Verdict::Form::envelope:
+      return exchange->responder.answer(text_response(500, verdict.text));
+  }
+}
+
+void answer_backup(Context& context, ExchangePtr exchange, Result<node::Answer> answer,
+                   BackupStream& stream) {
+  if (!answer) return answer_failure(context, std::move(exchange), answer.error());
+  if (const auto failure = failure_of(answer->result)) {
+    const bool is_asked_wrong = failure->starts_with("no such table");
+    Response response = text_response(is_asked_wrong ? 400 : 500, *failure);
+    response.is_broken = stream.has_sent();
+    return exchange->responder.answer(std::move(response));
+  }
+  Response response = backup_head(context, exchange->params);
+  response.body = stream.finish(answer->result);
+  context.last_backup = context.clock.wall();
+  exchange->responder.answer(std::move(response));
+}
+
+}  // namespace
+
+void serve_backup(Context& context, ExchangePtr exchange) {
+  const Params& params = exchange->params;
+  const bool is_file = params.format != "sql" && params.format != "delete";
+  if (params.vacuum && !is_file)
+    return exchange->responder.answer(text_response(500, "invalid backup format"));
+  if (params.redirect && !params.no_leader && !context.leads())
+    return pass_on(context, std::move(exchange));
+  auto stream = std::make_shared<BackupStream>(context, params, exchange->responder.outlet());
+  node::ReadTerms terms{.demand = exchange->request.demand, .stream = stream};
+  const auto level = params.no_leader ? node::ReadLevel::none : node::ReadLevel::linearizable;
+  const Duration wait = params.timeout;
+  std::string command = command_for(params);
+  auto done = [&context, exchange = std::move(exchange),
+               stream](Result<node::Answer> answer) mutable {
+    answer_backup(context, std::move(exchange), std::move(answer), *stream);
+  };
+  context.node.read(level, std::move(command), wait, context.life.guard(std::move(done)),
+                    std::move(terms));
+}
+
+}  // namespace lockstep::api

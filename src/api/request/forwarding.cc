@@ -1,0 +1,159 @@
+#include "api/request/forwarding.h"
+
+#include <algorithm>
+
+#include "api/request/access.h"
+#include "api/request/aside.h"
+#include "api/admin/cluster.h"
+#include "api/request/long_answers.h"
+#include "api/request/replies.h"
+#include "api/request/routes.h"
+#include "base/bugs.h"
+
+namespace lockstep::api {
+namespace {
+
+// A change of leader takes a few election timeouts; these waits add up to 1.6 seconds.
+constexpr unsigned kAttemptsMax = 8;
+constexpr Duration kRetryDelay = milliseconds(50);
+constexpr Duration kRetryDelayMax = milliseconds(250);
+
+TimePoint deadline_of(const Exchange& exchange) {
+  return exchange.started + exchange.params.timeout;
+}
+
+// Serves the request from the start, after a pause: meanwhile this node may have become the leader
+// itself. Nothing was executed so far.
+void try_again(Context& context, ExchangePtr exchange, std::string_view why) {
+  const Duration pause = std::min(kRetryDelay * exchange->attempts, kRetryDelayMax);
+  const TimePoint due = context.clock.now() + pause;
+  if (exchange->attempts >= kAttemptsMax || due >= deadline_of(*exchange)) {
+    return exchange->responder.answer(text_response(503, why));
+  }
+  auto serve = [&context, exchange = std::move(exchange)]() mutable {
+    const Serve endpoint = exchange->serve;
+    endpoint(context, std::move(exchange));
+  };
+  if (context.options.turns == nullptr) return serve();
+  context.options.turns->at(due, context.life.guard(std::move(serve)));
+}
+
+Response passed_back(wire::ForwardReply reply) {
+  return {
+      .status = reply.status, .headers = std::move(reply.headers), .body = std::move(reply.body)};
+}
+
+// Whether the leader executed it is not known.
+void undecided(Context& context, ExchangePtr exchange, const Error& error) {
+  if (LOCKSTEP_BUG(forward_retried) && exchange->is_write && !exchange->sent_again) {
+    exchange->sent_again = true;
+    return pass_on(context, std::move(exchange));
+  }
+  // The leader waits for that as long as this node waits for the leader.
+  if (!exchange->is_write && error.code == Errc::timeout &&
+      context.node.applied().value < exchange->params.min_index)
+    return exchange->responder.answer(text_response(503, kMinIndexTimeout));
+  // Where no statements are answered, the status alone says how it went.
+  const bool has_results = exchange->destination->route->path.starts_with("/db/");
+  auto verdict =
+      exchange->is_write || !has_results ? verdict_on_write(error) : verdict_on_read(error);
+  if (!has_results) return exchange->responder.answer(text_response(500, verdict.text));
+  exchange->responder.answer(
+      results_response(context, *exchange, nullptr, std::move(verdict.text)));
+}
+
+// `asked`: who led when it was sent.
+void on_reply(Context& context, ExchangePtr exchange, const std::optional<NodeId>& asked,
+              Result<wire::ForwardReply> reply) {
+  if (reply && reply->status == kReadItYourself) {
+    exchange->read_at = read_at(reply->headers);
+    const Serve endpoint = exchange->serve;
+    if (exchange->read_at) return endpoint(context, std::move(exchange));
+  }
+  if (reply && !reply->not_leader) {
+    return exchange->responder.answer(passed_back(std::move(*reply)));
+  }
+  if (reply) return try_again(context, std::move(exchange), kLeaderNotFound);
+  switch (reply.error().code) {
+    case Errc::not_leader:
+    case Errc::no_leader:
+      return try_again(context, std::move(exchange), kLeaderNotFound);
+    case Errc::busy:
+    case Errc::refused:
+    case Errc::out_of_service:
+      return exchange->responder.answer(text_response(503, reply.error().text));
+    default:
+      // That there is another leader may be the very answer.
+      if (exchange->serve == serve_leader && has_stepped_down(context, exchange->request, asked))
+        return exchange->responder.answer(stepped_down(context, *exchange));
+      return undecided(context, std::move(exchange), reply.error());
+  }
+}
+
+wire::Forward forward_of(const Exchange& exchange, std::string body) {
+  const Request& request = exchange.request;
+  wire::Forward forward;
+  forward.method = request.method;
+  forward.target = request.target;
+  // If this node has checked the password, that goes no further.
+  const bool is_judged = !exchange.user.empty();
+  for (const auto& header : request.headers)
+    if (header.first != kUserHeader && (!is_judged || header.first != "authorization"))
+      forward.headers.push_back(header);
+  if (is_judged) forward.headers.emplace_back(kUserHeader, exchange.user);
+  forward.body = std::move(body);
+  return forward;
+}
+
+void send(Context& context, ExchangePtr exchange, std::string body) {
+  const Duration left = deadline_of(*exchange) - context.clock.now();
+  context.options.counters->passed_on(exchange->route);
+  auto forward = forward_of(*exchange, std::move(body));
+  auto demand = exchange->request.demand;
+  context.node.forward(std::move(forward), left,
+                       context.life.guard([&context, asked = context.node.core().leader(),
+                                           exchange = std::move(exchange)](
+                                              Result<wire::ForwardReply> reply) mutable {
+                         on_reply(context, std::move(exchange), asked, std::move(reply));
+                       }),
+                       std::move(demand));
+}
+
+}  // namespace
+
+void pass_on(Context& context, ExchangePtr exchange) {
+  if (exchange->forwarded) return exchange->responder.answer(empty_response(kMisdirected));
+  if (exchange->params.redirect) {
+    return exchange->responder.answer(redirect_response(context.node.status().leader_api_addr,
+                                                        *parse_target(exchange->request.target)));
+  }
+  const bool first = exchange->attempts++ == 0;
+  if (!context.node.core().leader()) {
+    if (first) return exchange->responder.answer(text_response(503, kLeaderNotFound));
+    return try_again(context, std::move(exchange), kLeaderNotFound);
+  }
+  // A copy: a refusal by the other side leaves it to be sent elsewhere.
+  with_body(
+      context, std::move(exchange), [](const std::string& body) { return body; },
+      [&context](ExchangePtr asked, std::string body) {
+        send(context, std::move(asked), std::move(body));
+      });
+}
+
+void serve_later(Context& context, ExchangePtr exchange, std::string why) {
+  if (exchange->forwarded) return exchange->responder.answer(empty_response(kMisdirected));
+  ++exchange->attempts;
+  try_again(context, std::move(exchange), why);
+}
+
+Response redirect_response(const std::string& leader_api_addr, const Target& target) {
+  if (leader_api_addr.empty()) return text_response(500, kLeaderNotFound);
+  Response response = empty_response(301);
+  std::string location = leader_api_addr + target.path;
+  if (!target.raw_query.empty()) location += "?" + target.raw_query;
+  response.headers.emplace_back("Content-Type", "application/json; charset=utf-8");
+  response.headers.emplace_back("Location", std::move(location));
+  return response;
+}
+
+}  // namespace lockstep::api

@@ -1,0 +1,39 @@
+// Which endpoint a path and method lead to.
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "api/request/context.h"
+#include "api/auth/permissions.h"
+
+namespace lockstep::api {
+
+struct Route {
+  std::string_view path;
+  bool exact = false;        // else every path with this beginning, as rqlite has it
+  std::string_view methods;  // separated by spaces; empty: any
+  bool json = false;         // answers JSON, and labels even an empty 405 so
+  Permissions needs;         // all of them; see rule_of()
+  Serve serve = nullptr;     // null: not there yet, `missing` says what
+  // What rqlite calls the number of such requests, and of those passed on to the leader, in
+  // GET /debug/vars; empty: nothing.
+  std::string_view counter = {};
+  std::string_view remote_counter = {};
+  std::string_view missing = {};
+};
+
+// Null: 404.
+const Route* find_route(std::string_view path);
+std::span<const Route> all_routes();
+// Its place in all_routes(); of null, their number.
+std::size_t number_of(const Route* route);
+bool allows(const Route& route, std::string_view method);
+// It carries out SQL of the client's.
+bool is_sql(const Route& route);
+// What such a request needs its client to be allowed.
+Rule rule_of(const Route& route, std::string_view method, const Params& params);
+// The same; nothing if it leads nowhere.
+Rule rule_of(const Request& request);
+
+}  // namespace lockstep::api

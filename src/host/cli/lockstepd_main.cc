@@ -1,0 +1,178 @@
+// lockstepd: one node. Prepares the process, reads the flags, runs the server. `lockstepd run` is
+// the same in a container, `lockstepd probe` asks a node whether it is well, `lockstepd import`
+// makes a data folder of another program's.
+#include <fcntl.h>
+#include <malloc.h>
+#include <pthread.h>
+#include <sys/resource.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <exception>
+#include <random>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <vector>
+
+#include "base/bugs.h"
+#include "base/version.h"
+#include "host/config/config_check.h"
+#include "host/config/container.h"
+#include "host/config/flags.h"
+#include "host/runtime/hangups.h"
+#include "host/cli/health_probe.h"
+#include "host/cli/import_command.h"
+#include "host/runtime/memory_reserve.h"
+#include "host/server/server.h"
+#include "sql/sandbox/bounded.h"
+#include "sql/fingerprint.h"
+
+namespace {
+
+// Freed memory up to this much is kept: giving it back and faulting it in again with every batch of
+// requests would cost more than the requests.
+constexpr int kKeptMemoryBytes = 8 << 20;
+// An allocation of so much gets pages of its own, which go back when it is freed.
+constexpr int kMappedAloneBytes = 4 << 20;
+
+// How deep statements may nest is the same everywhere, and so is what that takes; without this the
+// user's limits decide, and where there are none, 2 MiB.
+constexpr std::size_t kStackBytes = 8 << 20;
+
+constexpr rlim_t kDescriptorsAhead = 65'536;
+
+int fatal(const char* text) {
+  std::fprintf(stderr, "fatal: %s\n", text);
+  return 1;
+}
+
+// Before any thread exists: the environment and signal actions are the process's.
+void prepare_process() {
+  // SQLite's 'localtime' must mean the same on every replica.
+  (void)::setenv("TZ", "UTC", 1);
+  ::tzset();
+  std::random_device chance;
+  lockstep::sql::hash_words_by(std::uint64_t{chance()} << 32 | chance());
+  // A connection that breaks is an error of its write, not the end of the process.
+  (void)std::signal(SIGPIPE, SIG_IGN);
+  (void)::mallopt(M_TRIM_THRESHOLD, kKeptMemoryBytes);
+  // Said, because to set any of these stops the C library from raising it by itself: each piece of
+  // an image, 256 KiB, would be pages mapped, faulted in and unmapped again, several times over.
+  (void)::mallopt(M_MMAP_THRESHOLD, kMappedAloneBytes);
+  (void)::mallopt(M_TOP_PAD, 256 << 10);
+  // Each arena reserves 64 MiB of addresses: more than a gigabyte together, which would be missed.
+  if (rlimit addresses{};
+      ::getrlimit(RLIMIT_AS, &addresses) == 0 && addresses.rlim_cur != RLIM_INFINITY)
+    (void)::mallopt(M_ARENA_MAX, 2);
+  pthread_attr_t threads;
+  (void)::pthread_attr_init(&threads);
+  (void)::pthread_attr_setstacksize(&threads, kStackBytes);
+  (void)::pthread_setattr_default_np(&threads);
+  (void)::pthread_attr_destroy(&threads);
+  rlimit files{};
+  if (::getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < files.rlim_max) {
+    files.rlim_cur = files.rlim_max;
+    (void)::setrlimit(RLIMIT_NOFILE, &files);
+  }
+  // Once there are threads, each doubling of the kernel's table of descriptors keeps accept()
+  // waiting for some 10 ms.
+  const auto highest = static_cast<int>(std::min(files.rlim_cur, kDescriptorsAhead)) - 1;
+  if (const int copy = ::fcntl(STDERR_FILENO, F_DUPFD, highest); copy >= 0) ::close(copy);
+}
+
+// The first line as rqlite's.
+void print_version() {
+  const lockstep::sql::SqliteBuild build = lockstep::sql::sqlite_build();
+  const bool is_rqlited = std::string_view(program_invocation_short_name) == "rqlited";
+  std::printf("%s %s linux sqlite%s (%s)\n", is_rqlited ? "rqlited" : "lockstepd",
+              lockstep::kVersion, build.version.c_str(), __VERSION__);
+  std::printf("sqlite3 %s of Debian, source %s\n", build.package.c_str(), build.source_id.c_str());
+  std::printf("mathematical functions of musl %s of Debian\n", build.math_package.c_str());
+  std::printf("fingerprint %s\n", to_string(lockstep::sql::fingerprint()).c_str());
+}
+
+std::string from_environment(const char* name) {
+  const char* value = std::getenv(name);
+  return value != nullptr ? value : "";
+}
+
+int run(const std::vector<std::string_view>& arguments, const lockstep::host::Fallback& fallback) {
+  using namespace lockstep::host;
+  auto line = parse_command_line(arguments, fallback);
+  if (!line) return fatal(line.error().text.c_str());
+  switch (line->want) {
+    case Want::help:
+      std::fputs(help_text().c_str(), stdout);
+      return 0;
+    case Want::version:
+      print_version();
+      return 0;
+    case Want::run:
+      break;
+  }
+  keep_memory_reserve();
+  // Otherwise whoever reads them does it.
+  if (!reads_again(line->config)) release_hangups();
+  return Server(std::move(line->config)).run();
+}
+
+int run_in_container(std::vector<std::string_view> arguments) {
+  using namespace lockstep::host;
+  const auto container = read_container(from_environment, short_host_name(), full_host_name());
+  if (!container) return fatal(container.error().text.c_str());
+  // rqlite's image has `run` as its command, ours as its entry point: who says it again means the
+  // same.
+  if (!arguments.empty() && arguments.front() == "run") arguments.erase(arguments.begin());
+  arguments.insert(arguments.begin(), container->flags.begin(), container->flags.end());
+  std::this_thread::sleep_for(container->start_delay);
+  return run(arguments, container->fallback);
+}
+
+#ifdef LOCKSTEP_SIMULATION
+// A node that must be found out: chaos/ has one built, and nobody installs it.
+int switch_a_bug_on() {
+  const std::string name = from_environment("LOCKSTEP_BUG");
+  if (name.empty()) return 0;
+  const auto bug = lockstep::bug_from_name(name);
+  if (!bug) return fatal(("there is no bug " + name).c_str());
+  lockstep::switch_bug_on(*bug);
+  return 0;
+}
+#else
+int switch_a_bug_on() {
+  return 0;
+}
+#endif
+
+int choose(std::vector<std::string_view> arguments) {
+  if (const int wrong = switch_a_bug_on(); wrong != 0) return wrong;
+  const std::string_view verb = arguments.empty() ? "" : arguments.front();
+  if (verb != "run" && verb != "probe" && verb != "import") return run(arguments, {});
+  arguments.erase(arguments.begin());
+  // In a container, the entry point has said `run` already.
+  const bool imports = verb == "run" && !arguments.empty() && arguments.front() == "import";
+  if (imports) arguments.erase(arguments.begin());
+  if (imports || verb != "run") lockstep::host::release_hangups();
+  if (imports || verb == "import") return lockstep::host::run_import(arguments);
+  if (verb == "run") return run_in_container(std::move(arguments));
+  const std::string address = from_environment("HTTP_ADDR");
+  return lockstep::host::run_health_probe(arguments, address.empty() ? "localhost:4001" : address);
+}
+
+}  // namespace
+
+// Exceptions of libraries end here; our own code throws none.
+int main(int argc, char** argv) {
+  lockstep::host::hold_hangups();
+  prepare_process();
+  try {
+    return choose({argv + 1, argv + argc});
+  } catch (const std::exception& error) {
+    return fatal(error.what());
+  }
+}

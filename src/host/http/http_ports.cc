@@ -1,0 +1,112 @@
+#include "host/http/http_ports.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "host/os/client_memory.h"
+#include "host/http/http_message.h"
+
+namespace lockstep::host {
+
+namespace {
+
+Result<std::shared_ptr<Credentials>> open_credentials(LogSink& log, const Config& config) {
+  if (config.http_cert.empty()) return nullptr;
+  return Credentials::open(log, {.name = "TLS for clients",
+                                 .settings = {.side = tls::Side::server,
+                                              .cert_file = config.http_cert,
+                                              .key_file = config.http_key,
+                                              .ca_file = config.http_ca_cert,
+                                              .verify = config.http_verify_client,
+                                              .common_name = config.http_verify_common_name,
+                                              .speaks_http = true}});
+}
+
+// The longest body is held twice when its request is in work, as what came and as what it says.
+HttpOptions http_options(const Config& config, std::shared_ptr<sql::MemoryBudget> memory,
+                         std::size_t connections_max, api::Audit* audit) {
+  HttpOptions options{.held_bytes_max = config.max_memory,
+                      .memory = std::move(memory),
+                      .connections_max = connections_max,
+                      .audit = audit};
+  options.body_bytes_max =
+      std::min({options.body_bytes_max, config.max_memory / 2, body_bytes_by_limits()});
+  return options;
+}
+
+// There is little to ask, and so little to hold.
+HttpOptions for_probes() {
+  return {.body_bytes_max = 0,
+          .header_bytes_max = 8u << 10,
+          .held_bytes_max = 1u << 20,
+          .connections_max = 32,
+          .idle_timeout = seconds(30),
+          .send_timeout = seconds(5),
+          .take_timeout = seconds(5)};
+}
+
+HttpServer::Handle readiness_alone(HttpServer::Handle handle) {
+  return [handle = std::move(handle)](api::Request request, api::Responder responder) {
+    const std::string_view target = request.target;
+    if (target.substr(0, target.find('?')) != "/readyz")
+      return responder.answer(text_response(404, "this port answers GET /readyz alone"));
+    // Its answer goes out without the body.
+    if (request.method == "HEAD") request.method = "GET";
+    if (request.method != "GET")
+      return responder.answer({.status = 405, .headers = {}, .body = {}});
+    handle(std::move(request), std::move(responder));
+  };
+}
+
+}  // namespace
+
+Result<std::unique_ptr<HttpPorts>> HttpPorts::open(Loop& loop, LogSink& log, const Config& config,
+                                                   std::size_t connections_max, api::Audit* audit,
+                                                   HttpServer::Handle handle) {
+  std::unique_ptr<HttpPorts> ports(new HttpPorts);
+  if (const std::string doubt = doubt_about_limits(); !doubt.empty())
+    log.write(LogLevel::warning, "node", doubt);
+  ports->budget_ = std::make_shared<sql::MemoryBudget>(config.max_memory);
+  TRY_ASSIGN(ports->credentials_, open_credentials(log, config));
+  TRY_ASSIGN(const HostPort address, parse_host_port(config.http_addr));
+  TRY_ASSIGN(const Listening socket, listen_on(address));
+  ports->port_ = socket.port;
+  ports->memory_ = config.max_memory;
+  ports->api_ = std::make_unique<HttpServer>(
+      loop, log, socket, http_options(config, ports->budget_, connections_max, audit), handle,
+      ports->credentials_);
+  if (!config.http_unix_socket.empty()) {
+    TRY_ASSIGN(ports->socket_file_, SocketFile::listen_at(config.http_unix_socket));
+    ports->api_->listen_in_clear(ports->socket_file_->socket());
+  }
+  if (config.http_probe_addr.empty()) return ports;
+  TRY_ASSIGN(const HostPort probe_address, parse_host_port(config.http_probe_addr));
+  TRY_ASSIGN(const Listening probe_socket, listen_on(probe_address));
+  ports->probes_ = std::make_unique<HttpServer>(loop, log, probe_socket, for_probes(),
+                                                readiness_alone(std::move(handle)));
+  return ports;
+}
+
+void HttpPorts::set_handler(const HttpServer::Handle& handle) {
+  api_->set_handler(handle);
+  if (probes_) probes_->set_handler(readiness_alone(handle));
+}
+
+void HttpPorts::describe(api::ProcessFacts& facts) const {
+  facts.http_connections = api_->connections();
+  facts.http_held_bytes = api_->held_bytes();
+  facts.http_held_bytes_max = memory_;
+  facts.failed_handshakes = api_->failed_handshakes();
+  if (credentials_)
+    if (const auto expires = credentials_->state().expires)
+      facts.certificates.emplace_back("http", *expires);
+}
+
+void HttpPorts::close_all() {
+  api_->close_all();
+  socket_file_.reset();
+  if (probes_) probes_->close_all();
+}
+
+}  // namespace lockstep::host

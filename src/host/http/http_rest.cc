@@ -1,0 +1,42 @@
+#include "host/http/http_rest.h"
+
+#include <utility>
+
+namespace lockstep::host {
+namespace {
+
+std::unexpected<Error> gone() {
+  return fail(Errc::io, "the client is gone");
+}
+
+}  // namespace
+
+void HttpRest::next(Got got) {
+  if (parser_ == nullptr) return got(gone());
+  wanted_ = std::move(got);
+  came();
+}
+
+void HttpRest::came() {
+  if (!wanted_) return;
+  if (parser_->state() == HttpParser::State::body && !buffer_.empty())
+    buffer_.consume(parser_->put(buffer_.view()));
+  if (parser_->state() == HttpParser::State::refused)
+    return tell(fail(Errc::invalid, parser_->refusal_text()));
+  std::string part = std::exchange(parser_->request().body, {});
+  is_complete_ = part.empty() && parser_->state() == HttpParser::State::done;
+  if (part.empty() && !is_complete_) return read_();
+  tell(std::move(part));
+}
+
+void HttpRest::end() {
+  parser_ = nullptr;
+  if (wanted_) tell(gone());
+}
+
+void HttpRest::tell(Result<std::string> what) {
+  auto wanted = std::exchange(wanted_, nullptr);
+  wanted(std::move(what));
+}
+
+}  // namespace lockstep::host

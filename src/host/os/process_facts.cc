@@ -1,0 +1,65 @@
+// What the kernel says of this process, for GET /metrics and GET /debug/vars.
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <charconv>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <string>
+
+#include "host/server/host_status.h"
+
+namespace lockstep::host {
+namespace {
+
+Duration duration_of(const timeval& time) {
+  return seconds(time.tv_sec) + microseconds(time.tv_usec);
+}
+
+std::string contents(const char* path) {
+  std::ifstream file(path);
+  return {std::istreambuf_iterator<char>(file), {}};
+}
+
+std::uint64_t open_files() {
+  // Since Linux 6.2. To go through thousands would be a long turn.
+  if (struct stat info{}; ::stat("/proc/self/fd", &info) == 0 && info.st_size > 0)
+    return static_cast<std::uint64_t>(info.st_size);
+  std::error_code problem;
+  std::uint64_t count = 0;
+  for (std::filesystem::directory_iterator it("/proc/self/fd", problem), end; !problem && it != end;
+       it.increment(problem))
+    ++count;
+  return count;
+}
+
+}  // namespace
+
+// /proc/self/statm: sizes in pages, the second one is what is resident.
+std::uint64_t resident_bytes() {
+  const std::string sizes = contents("/proc/self/statm");
+  const auto space = sizes.find(' ');
+  std::uint64_t pages = 0;
+  if (space != std::string::npos)
+    std::from_chars(sizes.data() + space + 1, sizes.data() + sizes.size(), pages);
+  return pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+}
+
+api::ProcessFacts process_facts() {
+  api::ProcessFacts facts;
+  const std::string words = contents("/proc/self/cmdline");
+  for (std::size_t at = 0; at < words.size(); at += facts.command_line.back().size() + 1)
+    facts.command_line.emplace_back(words.c_str() + at);
+  rusage used{};
+  if (::getrusage(RUSAGE_SELF, &used) == 0)
+    facts.cpu = duration_of(used.ru_utime) + duration_of(used.ru_stime);
+  rlimit files{};
+  if (::getrlimit(RLIMIT_NOFILE, &files) == 0) facts.open_files_max = files.rlim_cur;
+  facts.resident_bytes = resident_bytes();
+  facts.open_files = open_files();
+  return facts;
+}
+
+}  // namespace lockstep::host

@@ -1,0 +1,107 @@
+#include "host/server/caretaker.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "host/disk/folder_facts.h"
+#include "host/runtime/loop.h"
+
+namespace lockstep::host {
+
+namespace {
+
+constexpr Duration kLookInterval = seconds(1);
+
+}  // namespace
+
+Caretaker::Caretaker(Loop& loop, LogSink& log, node::Node& node, Options options,
+                     std::function<void()> removed)
+    : loop_(loop),
+      log_(log),
+      node_(node),
+      options_(options),
+      reaper_(options.reap),
+      removed_(std::move(removed)) {
+  look_at_members();
+  measure_folder();
+  loop_.at(loop_.now() + options_.snapshot_interval, life_.guard([this] { make_durable(); }));
+}
+
+void Caretaker::look_at_members() {
+  loop_.at(loop_.now() + kLookInterval, life_.guard([this] { look_at_members(); }));
+  const auto status = node_.status();
+  const auto silent = reaper_.look(status, loop_.now());
+  if (silent && !removing_) remove(*silent);
+  look_for_changes(status);
+  look_for_removal(status);
+}
+
+// Whoever joins does so by the Raft port, and not by the API.
+void Caretaker::look_for_changes(const node::NodeStatus& status) {
+  if (options_.audit == nullptr) return;
+  std::map<NodeId, raft::Member> now;
+  for (const auto& each : status.members) now.emplace(each.member.id, each.member);
+  const auto before = std::exchange(members_, std::move(now));
+  // What was so when this life began is no news.
+  if (before.empty()) return;
+  const auto note = [&](const raft::Member& member, const char* what) {
+    options_.audit->note({.kind = "membership",
+                          .user = {},
+                          .from = member.address,
+                          .what = "node " + member.id.value + what,
+                          .allowed = true});
+  };
+  for (const auto& [id, member] : members_) {
+    const auto old = before.find(id);
+    if (old == before.end())
+      note(member, member.voter ? " is a member" : " is a member without a vote");
+    else if (old->second.voter != member.voter)
+      note(member, member.voter ? " has a vote now" : " has no vote any more");
+    else if (old->second.address != member.address)
+      note(member, " is at this address now");
+  }
+  for (const auto& [id, member] : before)
+    if (!members_.contains(id)) note(member, " is no member any more");
+}
+
+// A leader that removed itself has it in its log; to others a leader said so (node/membership/joiner.h).
+void Caretaker::look_for_removal(const node::NodeStatus& status) {
+  const bool is_member = std::ranges::any_of(
+      status.members, [&](const auto& each) { return each.member.id == status.self; });
+  const bool gone = status.removed || (was_member_ && !is_member);
+  was_member_ = is_member;
+  if (!gone || !removed_) return;
+  std::exchange(removed_, nullptr)();
+}
+
+void Caretaker::remove(const NodeId& id) {
+  removing_ = true;
+  log_.write(LogLevel::warning, "reap", "removing node " + id.value + ": silent for too long");
+  node_.remove_member(id, /*force=*/false, life_.guard([this, id](const Status& status) {
+    removing_ = false;
+    if (status)
+      log_.write(LogLevel::warning, "reap", "node " + id.value + " is removed");
+    else
+      log_.write(LogLevel::warning, "reap",
+                 "node " + id.value + " could not be removed: " + status.error().text);
+  }));
+}
+
+// Not when somebody asks: /status has to answer while the disk hangs.
+void Caretaker::measure_folder() {
+  const auto found = std::make_shared<api::FolderFacts>();
+  node_.aside([found, path = options_.folder] { *found = look_at_folder(path); },
+              life_.guard([this, found] {
+                *options_.folder_facts = *found;
+                loop_.at(loop_.now() + kLookInterval, life_.guard([this] { measure_folder(); }));
+              }));
+}
+
+// What was applied since the last durable point is replayed at the next start: on a node without
+// writes that would stay so.
+void Caretaker::make_durable() {
+  loop_.at(loop_.now() + options_.snapshot_interval, life_.guard([this] { make_durable(); }));
+  if (!node_.status().disk_full) node_.snapshot({}, nullptr);
+}
+
+}  // namespace lockstep::host

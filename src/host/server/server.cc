@@ -1,0 +1,399 @@
+#include "host/server/server.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/signal_set.hpp>
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <optional>
+#include <random>
+#include <thread>
+#include <utility>
+
+#include "api/handler.h"
+#include "api/db/queued_writes.h"
+#include "api/request/write_queue.h"
+#include "base/rng.h"
+#include "host/os/address.h"
+#include "host/auth/audit_log.h"
+#include "host/auth/authenticator.h"
+#include "host/server/caretaker.h"
+#include "host/os/client_memory.h"
+#include "host/server/closed_node.h"
+#include "host/net/credentials_watch.h"
+#include "host/os/descriptors.h"
+#include "host/server/graceful_stop.h"
+#include "host/server/host_status.h"
+#include "host/http/http_ports.h"
+#include "host/net/https_client.h"
+#include "host/server/join_resolver.h"
+#include "host/runtime/loop.h"
+#include "host/runtime/memory_reserve.h"
+#include "host/server/node_life.h"
+#include "host/peer/node_links.h"
+#include "host/disk/posix_disk.h"
+#include "host/server/recovery_file.h"
+#include "host/log/stderr_log.h"
+
+namespace lockstep::host {
+
+namespace {
+
+constexpr Duration kReadyPollInterval = milliseconds(20);
+constexpr Duration kRecoveryPollInterval = milliseconds(100);
+// How long the end of the process waits for jobs that are under way.
+constexpr Duration kLastJobs = seconds(5);
+
+// A job cannot be ended half way, and a write of minutes would keep a node that has failed, or was
+// told to stop, from starting again. To end in the middle of one is as good as a crash.
+void end_soon(int exit_code) {
+  start_thread_when_possible([exit_code] {
+    std::this_thread::sleep_for(kLastJobs);
+    std::fputs("ending in the middle of a long job, which the log still has\n", stderr);
+    std::_Exit(exit_code);
+  }).detach();
+}
+
+std::uint64_t draw_seed() {
+  std::random_device device;
+  const std::uint64_t high = device();
+  return (high << 32) | device();
+}
+
+// What others are told: the flag if given; else the bound address with the port that port 0 became.
+Result<std::string> advertise(const std::string& flag, const std::string& bind,
+                              std::uint16_t port) {
+  if (!flag.empty()) return flag;
+  TRY_ASSIGN(HostPort address, parse_host_port(bind));
+  address.port = port;
+  return to_string(address);
+}
+
+// 128 bits of its own: a seed of 64 would be drawn twice too soon.
+ClusterId draw_cluster() {
+  return {draw_seed(), draw_seed()};
+}
+
+// The name is in the replicated data: nobody else may ever have it.
+std::shared_ptr<api::WriteQueue> make_write_queue(const Config& config) {
+  const ClusterId name = draw_cluster();
+  return std::make_shared<api::WriteQueue>(
+      api::WriteQueue::Options{.name = "queue " + to_string(name),
+                               .capacity = config.write_queue_capacity,
+                               .batch_size = config.write_queue_batch_size,
+                               .timeout = config.write_queue_timeout,
+                               .transaction = config.write_queue_tx});
+}
+
+}  // namespace
+
+struct Server::State {
+  explicit State(Config given)
+      : config(std::move(given)),
+        log({.raft = config.raft_log_level}, config.log_json ? LogFormat::json : LogFormat::text),
+        signals(loop.io()) {
+    if (config.max_memory == 0) config.max_memory = memory_for_clients(machine_memory());
+  }
+
+  Status set_up();
+  Status open_ports();
+  void watch_credentials();
+  Status read_recovery();
+  void make_life();
+  api::HandlerOptions handler_options();
+  api::ProcessFacts facts() const;
+  HttpServer::Handle before_open();
+  void opened();
+  void closing();
+  void say_when_ready();
+  void finish_recovery();
+  void wait_for_signal();
+  void begin_stop(const std::string& why, bool leave_cluster);
+  void end_loop();
+  void fatal(const Error& error);
+  void take_apart();
+  [[nodiscard]] std::string where() const;
+
+  Config config;
+  Loop loop;
+  StderrLog log;
+  boost::asio::signal_set signals;
+  std::uint64_t seed = draw_seed();
+  Advertised advertised;
+  std::optional<raft::Membership> recovery;  // not done yet
+  std::shared_ptr<api::FolderFacts> folder_facts = std::make_shared<api::FolderFacts>();
+  std::unique_ptr<Authenticator> users;  // null: clients are not judged
+  std::unique_ptr<PosixDisk> disk;
+  std::unique_ptr<AuditLog> audit;  // null: nobody wants one
+  std::unique_ptr<NodeLinks> links;
+  std::unique_ptr<HttpPorts> http;
+  std::unique_ptr<HttpsClient> https;       // for -join
+  std::unique_ptr<CredentialsWatch> watch;  // null: there are no TLS files
+  std::unique_ptr<NodeLife> life;
+  std::unique_ptr<Caretaker> caretaker;   // of the present life
+  std::optional<node::Lifeline> present;  // likewise: what polls this life
+  std::shared_ptr<api::Counters> counters = std::make_shared<api::Counters>();
+  std::shared_ptr<api::WriteQueue> write_queue = make_write_queue(config);
+  std::unique_ptr<GracefulStop> stop;
+  int exit_code = 0;
+};
+
+Status Server::State::set_up() {
+  for (const std::string& note : config.notes) log.write(LogLevel::info, "flags", note);
+  if (!config.auth.empty()) {
+    TRY_ASSIGN(users, Authenticator::open(loop, log, config.auth, config.join_as));
+  }
+  if (!config.audit_log.empty()) {
+    TRY_ASSIGN(audit, AuditLog::open(loop, log, {.path = config.audit_log}));
+  }
+  TRY_ASSIGN(disk, open_data_folder(config.data_folder));
+  TRY(open_ports());
+  watch_credentials();
+  TRY(read_recovery());
+  make_life();
+  return {};
+}
+
+Status Server::State::open_ports() {
+  const DescriptorShares shares = share_descriptors();
+  TRY_ASSIGN(http, HttpPorts::open(loop, log, config, shares.clients, audit.get(), before_open()));
+  https = std::make_unique<HttpsClient>(loop, tls::Settings{.cert_file = config.http_cert,
+                                                            .key_file = config.http_key,
+                                                            .ca_file = config.http_ca_cert});
+  TRY_ASSIGN(links,
+             NodeLinks::open(
+                 loop, log, config, {.links_max = shares.links, .seed = seed, .audit = audit.get()},
+                 [this](std::string_view frame) { return life && life->receive(frame); }));
+  TRY_ASSIGN(advertised.http_addr, advertise(config.http_adv_addr, config.http_addr, http->port()));
+  TRY_ASSIGN(advertised.raft_addr,
+             advertise(config.raft_adv_addr, config.raft_addr, links->port()));
+  return {};
+}
+
+void Server::State::watch_credentials() {
+  std::vector<std::shared_ptr<Credentials>> watched = links->credentials();
+  if (http->credentials()) watched.push_back(http->credentials());
+  if (!watched.empty()) watch = std::make_unique<CredentialsWatch>(loop, log, std::move(watched));
+}
+
+Status Server::State::read_recovery() {
+  const NodeId self = node_options(config, advertised, seed).self;
+  TRY_ASSIGN(recovery, read_recovery_file(config.data_folder, self, advertised.raft_addr));
+  if (recovery)
+    log.write(LogLevel::warning, "recovery",
+              "raft/peers.json: going on with " + std::to_string(recovery->members.size()) +
+                  " members, whatever the log says");
+  return {};
+}
+
+void Server::State::make_life() {
+  life = std::make_unique<NodeLife>(
+      loop, log, *disk, links->peers(),
+      NodeLife::Options{.config = config,
+                        .advertised = advertised,
+                        .seed = seed,
+                        .memory = http->budget(),
+                        .new_cluster = draw_cluster(),
+                        .handler = [this] { return handler_options(); },
+                        .access = users.get(),
+                        .login = [this] { return users ? users->own_login() : std::nullopt; },
+                        .https = https.get(),
+                        .recover_members = recovery},
+      NodeLife::Events{.opened = [this] { opened(); },
+                       .closing = [this] { closing(); },
+                       .may_end = [this](TimePoint until) { http->api().open_at(until); },
+                       .failed = [this](const Error& error) { fatal(error); }});
+}
+
+api::HandlerOptions Server::State::handler_options() {
+  api::HandlerOptions options = host::handler_options(config, advertised);
+  options.folder_facts = folder_facts;
+  options.host_status = [this] {
+    return host_status(
+        {.http_bind_addr = config.http_addr,
+         .http_auth = users != nullptr,
+         .http_allow_origin = config.http_allow_origin,
+         .raft_adv_addr = advertised.raft_addr,
+         .http_connections = http->api().connections(),
+         .http_requests = http->api().requests(),
+         .http_held_bytes = http->api().held_bytes(),
+         .http_held_bytes_max = config.max_memory,
+         .http_tls = tls_status(config, http->credentials().get(), http->api().failed_handshakes()),
+         .write_queue = api::queue_json(*write_queue),
+         .longest_turn = loop.longest_turn(),
+         .longest_turn_cpu = loop.longest_turn_cpu(),
+         .mux = links->status(advertised.raft_addr),
+         .peer_links = links->counts().incoming,
+         .frames_dropped = links->counts().frames_dropped});
+  };
+  options.counters = counters;
+  options.process_facts = [this] { return facts(); };
+  options.access = users.get();
+  options.audit = audit.get();
+  options.take_memory = [this](auto... asked) { return http->api().take_memory(asked...); };
+  options.queue = write_queue;
+  options.log = &log;
+  return options;
+}
+
+api::ProcessFacts Server::State::facts() const {
+  api::ProcessFacts facts = process_facts();
+  facts.longest_turn = loop.longest_turn();
+  http->describe(facts);
+  links->describe(facts);
+  facts.images_taken = life->images_taken();
+  return facts;
+}
+
+void Server::State::opened() {
+  http->set_handler([this](api::Request&& request, api::Responder&& responder) {
+    life->handler()->handle(std::move(request), std::move(responder));
+  });
+  std::function<void()> removed;
+  if (config.raft_remove_shutdown)
+    removed = [this] { begin_stop("stopping: this node was removed from the cluster", false); };
+  caretaker = std::make_unique<Caretaker>(
+      loop, log, *life->node(),
+      Caretaker::Options{.snapshot_interval = config.raft_snap_interval,
+                         .reap = {.voters = config.raft_reap_node_timeout,
+                                  .read_replicas = config.raft_reap_read_only_node_timeout},
+                         .audit = audit.get(),
+                         .folder = config.data_folder,
+                         .folder_facts = folder_facts},
+      std::move(removed));
+  log.write(LogLevel::info, "node",
+            "node " + life->node()->status().self.value + " started: " + where());
+  present.emplace();
+  // To open a node takes one, in which nobody could be served.
+  loop.post([this] { loop.forget_turns(); });
+  say_when_ready();
+  finish_recovery();
+}
+
+HttpServer::Handle Server::State::before_open() {
+  return serve_closed(handler_options(), [this] {
+    return ClosedNode{.raft_addr = advertised.raft_addr, .damage = life->damage()};
+  });
+}
+
+void Server::State::closing() {
+  present.reset();
+  http->set_handler(before_open());
+  caretaker.reset();
+}
+
+std::string Server::State::where() const {
+  return "HTTP on " + advertised.http_addr + ", Raft on " + advertised.raft_addr + ", data in " +
+         config.data_folder;
+}
+
+void Server::State::say_when_ready() {
+  if (stop) return;
+  const auto status = life->node()->status();
+  if (status.ready)
+    return log.write(LogLevel::info, "node", "node " + status.self.value + " ready: " + where());
+  loop.at(loop.now() + kReadyPollInterval, present->guard([this] { say_when_ready(); }));
+}
+
+// The file goes first: while it is there, the node remembers that it has heeded it.
+void Server::State::finish_recovery() {
+  if (!recovery || stop) return;
+  if (!is_recovered(life->node()->status())) {
+    loop.at(loop.now() + kRecoveryPollInterval, present->guard([this] { finish_recovery(); }));
+    return;
+  }
+  if (const auto done = finish_recovery_file(config.data_folder); !done) return fatal(done.error());
+  log.write(LogLevel::info, "recovery", "done; raft/peers.json is now raft/peers.info");
+  recovery.reset();
+  life->forget_recovery();
+  life->node()->recovery_finished();
+}
+
+void Server::State::wait_for_signal() {
+  signals.async_wait([this](const boost::system::error_code& error, int signal) {
+    if (error) return;
+    // The second one: somebody does not want to wait.
+    if (stop) std::_Exit(128 + signal);
+    loop.begin_turn();
+    begin_stop(signal == SIGTERM ? "stopping on SIGTERM" : "stopping on SIGINT",
+               config.raft_cluster_remove_shutdown);
+    wait_for_signal();
+  });
+}
+
+void Server::State::begin_stop(const std::string& why, bool leave_cluster) {
+  if (stop) return;
+  log.write(LogLevel::info, "node", why);
+  life->be_the_last();
+  stop = std::make_unique<GracefulStop>(
+      loop, log, http->api(), [this] { return life->node(); },
+      GracefulStop::Options{.step_down = config.raft_shutdown_stepdown,
+                            .leave_cluster = leave_cluster,
+                            .user = config.join_as,
+                            .write_queue = write_queue});
+  stop->begin([this](const Status& status) {
+    if (!status) return fatal(status.error());
+    end_loop();
+  });
+}
+
+// A job that is under way on a thread of the loop would keep it from ending.
+void Server::State::end_loop() {
+  if (life && life->node()) life->node()->end_reads();
+  end_soon(exit_code);
+  loop.stop();
+}
+
+// Whoever reports it may not be destroyed inside the call, so only the loop is told.
+void Server::State::fatal(const Error& error) {
+  if (std::exchange(exit_code, 1) != 0) return;
+  std::fprintf(stderr, "fatal: %s\n", error.text.c_str());
+  end_loop();
+}
+
+// Ports first, so that nothing new comes; then the node, with what its jobs and tasks hold; then
+// what it used.
+void Server::State::take_apart() {
+  stop.reset();
+  caretaker.reset();
+  present.reset();
+  if (http) http->close_all();
+  if (links) links->stop_listening();
+  if (life) life->stop();
+  if (https) https->stop();
+  watch.reset();
+  users.reset();
+  audit.reset();
+  if (links) links->stop();
+  loop.drop_tasks();
+}
+
+Server::Server(Config config) : state_(std::make_unique<State>(std::move(config))) {}
+
+Server::~Server() {
+  state_->take_apart();
+}
+
+int Server::run() {
+  State& state = *state_;
+  boost::system::error_code error;
+  state.signals.add(SIGTERM, error);
+  state.signals.add(SIGINT, error);
+  if (const auto done = state.set_up(); !done) {
+    state.fatal(done.error());
+    return state.exit_code;
+  }
+  state.wait_for_signal();
+  state.loop.post([&state] { state.life->begin(); });
+  state.loop.run();
+  // Taking apart waits for jobs that are running, though not for long. Who has no time for that
+  // sends another signal, which means what it always does from here on.
+  state.signals.clear(error);
+  state.take_apart();
+  return state.exit_code;
+}
+
+}  // namespace lockstep::host

@@ -1,0 +1,337 @@
+#include "node/consensus/consensus.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "node/startup/recovery.h"
+#include "node/common/settings.h"
+#include "wire/frames.h"
+
+namespace lockstep::node {
+
+ElectionHold::ElectionHold(Consensus& consensus) : consensus_(&consensus) {
+  consensus_->hold_elections(true);
+}
+
+ElectionHold::~ElectionHold() {
+  if (consensus_ != nullptr) consensus_->hold_elections(false);
+}
+
+void ElectionHold::release() {
+  Consensus* const consensus = std::exchange(consensus_, nullptr);
+  if (consensus == nullptr) return;
+  consensus->hold_elections(false);
+  consensus->look_at_deadline();
+}
+
+namespace {
+
+// A disk may be as slow as this, and works.
+constexpr std::uint64_t kSlowDiskBytesPerMs = 10'000;
+
+LogIndex last_membership_of(ClusterId cluster, const raft::Recovered& recovered) {
+  LogIndex last = recovered.base_membership.cluster == cluster ? recovered.base.index : LogIndex{};
+  for (const auto& [index, membership] : recovered.memberships)
+    if (membership.cluster == cluster) last = index;
+  return last;
+}
+
+}  // namespace
+
+Consensus::Consensus(env::Env env, Options options, storage::RaftLog& log, storage::VoteFile& vote,
+                     raft::Recovered recovered, Listener listener)
+    : env_(env),
+      self_(options.raft.self),
+      raft_addr_(std::move(options.raft_addr)),
+      cluster_(options.cluster.id),
+      since_(options.since),
+      recovered_from_(options.cluster.recovered_from),
+      recovery_(options.cluster.recovery),
+      recovering_(options.cluster.recovering),
+      recovered_after_(last_membership_of(recovered_from_, recovered)),
+      named_at_(last_membership_of(cluster_, recovered)),
+      recover_members_(std::move(options.recover_members)),
+      log_(log),
+      core_(options.raft, options.seed, std::move(recovered), env.clock.now()),
+      cache_(options.cache_bytes_max),
+      writer_(env, log, vote, options.log_batch_bytes_max,
+              {.persisted = [this](Ticket ticket) { persisted(ticket); },
+               .space = [this](bool space) { listener_.space(space); },
+               .failed = [this](Error error) { listener_.failed(std::move(error)); }}),
+      listener_(std::move(listener)),
+      // As many as the core has under way: a follower must not catch up more slowly because what it
+      // lacks is on the disk.
+      fetches_max_(std::max<std::uint64_t>(
+          2, options.raft.inflight_bytes_max /
+                 std::max<std::uint64_t>(1, options.raft.message_bytes_max))),
+      freight_(env,
+               {.run = options.run,
+                .piece_bytes = options.piece_bytes,
+                .queue_max = options.raft.heartbeat_interval},
+               freight_listener()) {}
+
+template <class Step>
+void Consensus::step(Step step) {
+  raft::Effects effects;
+  step(env_.clock.now(), effects);
+  carry_out(effects);
+}
+
+void Consensus::start() {
+  step([this](TimePoint now, raft::Effects& out) { core_.start(now, out); });
+}
+
+void Consensus::bootstrap(const raft::Membership& membership) {
+  step([&](TimePoint now, raft::Effects& out) { CHECK(core_.bootstrap(now, membership, out)); });
+}
+
+void Consensus::hold_elections(bool held) {
+  held ? ++holds_ : --holds_;
+  core_.hold_elections(holds_ > 0);
+}
+
+void Consensus::look_at_deadline() {
+  step([this](TimePoint now, raft::Effects& out) { core_.deadline_reached(now, out); });
+}
+
+bool Consensus::receive(raft::Message message) {
+  bool believed = true;
+  step([&](TimePoint now, raft::Effects& out) {
+    core_.receive(now, std::move(message), out);
+    believed = !out.disbelieved;
+  });
+  return believed;
+}
+
+void Consensus::alive(const NodeId& from, Term term) {
+  step([&](TimePoint now, raft::Effects& out) { core_.alive(now, from, term, out); });
+}
+
+void Consensus::propose(std::vector<raft::Proposal> proposals) {
+  step([&](TimePoint now, raft::Effects& out) { core_.propose(now, std::move(proposals), out); });
+}
+
+void Consensus::read(raft::RequestId id) {
+  step([&](TimePoint now, raft::Effects& out) { core_.read(now, id, out); });
+}
+
+void Consensus::change_membership(raft::RequestId id, const NodeId& node,
+                                  std::optional<raft::Member> member) {
+  step([&](TimePoint now, raft::Effects& out) {
+    core_.change_membership(now, id, node, std::move(member), out);
+  });
+}
+
+void Consensus::transfer(raft::RequestId id, std::optional<NodeId> target) {
+  step([&](TimePoint now, raft::Effects& out) { core_.transfer(now, id, std::move(target), out); });
+}
+
+void Consensus::name_cluster(raft::RequestId id, ClusterId cluster) {
+  step([&](TimePoint now, raft::Effects& out) { core_.name_cluster(now, id, cluster, out); });
+}
+
+void Consensus::change_settings(raft::RequestId id, std::string settings) {
+  step([&](TimePoint now, raft::Effects& out) {
+    core_.change_settings(now, id, std::move(settings), out);
+  });
+}
+
+void Consensus::admit(const storage::VoteFile::Admission& admission, ClusterId cluster,
+                      std::move_only_function<void()> done) {
+  writer_.note([admission, cluster](
+                   storage::VoteFile& vote) { return vote.store_admission(admission, cluster); },
+               [this, admission, cluster, done = std::move(done)]() mutable {
+                 core_.set_fence(admission.fence);
+                 cluster_ = cluster;
+                 since_ = admission.since;
+                 done();
+               });
+}
+
+void Consensus::keep_claims(bool founded_alone, ClusterId claimed_by) {
+  writer_.note([founded_alone, claimed_by](storage::VoteFile& vote) {
+    auto kept = vote.cluster();
+    kept.founded_alone = founded_alone;
+    kept.claimed_by = claimed_by;
+    return vote.store_cluster(kept);
+  });
+}
+
+bool Consensus::is_by_recovery(ClusterId name) const {
+  return name != recovered_from_ && is_name_by_recovery(recovery_, name);
+}
+
+bool Consensus::is_recovering() const {
+  if (!recovering_) return false;
+  // What is known to be committed right after a start may be far behind; and what is not durable
+  // here yet, this node may forget again.
+  const LogIndex kept = core_.apply_limit();
+  return kept <= recovered_after_ || !is_by_recovery(core_.membership_at(kept).cluster);
+}
+
+void Consensus::end_recovery() {
+  if (!recovering_ || is_recovering()) return;
+  recovering_ = false;
+  keep_name();
+}
+
+// The same file was given a second time, and this node knew of the first only by its log, where it
+// comes by the name that the second one gave.
+void Consensus::follow_name() {
+  if (recovering_ || cluster_.is_nil() || core_.commit() < core_.fence().index) return;
+  const ClusterId name = committed_membership().cluster;
+  if (name == cluster_ || !is_by_recovery(name)) return;
+  if (core_.membership_index_at(core_.commit()) > named_at_) keep_name();
+}
+
+void Consensus::keep_name() {
+  cluster_ = committed_membership().cluster;
+  named_at_ = core_.membership_index_at(core_.commit());
+  writer_.note([cluster = cluster_](storage::VoteFile& vote) {
+    auto kept = vote.cluster();
+    kept.id = cluster;
+    kept.recovering = false;
+    return vote.store_cluster(kept);
+  });
+}
+
+// The name that the recovery has given the cluster, as far as this node's log goes, committed or
+// not; nil if it has none there.
+ClusterId Consensus::name_in_log() const {
+  const ClusterId name = core_.is_recovering() ? ClusterId{} : core_.membership().cluster;
+  return is_by_recovery(name) ? name : ClusterId{};
+}
+
+bool Consensus::is_mending(const wire::Frame& frame) const {
+  const bool asks = std::holds_alternative<wire::LogAsk>(frame.body) ||
+                    std::holds_alternative<wire::ImageAsk>(frame.body) ||
+                    std::holds_alternative<wire::PieceReply>(frame.body);
+  const bool of_before =
+      !recovery_.is_nil() && !recovered_from_.is_nil() && frame.cluster == recovered_from_;
+  return asks && of_before && core_.membership().find(frame.from) != nullptr &&
+         !core_.membership().has_replaced(frame.from, frame.since);
+}
+
+// Members of the recovery know what they call it; those who came later only what their log says,
+// and who mends its storage what it was called before.
+ClusterId Consensus::cluster_for(const NodeId& to, const wire::FrameBody& body) const {
+  const auto* piece = std::get_if<wire::Piece>(&body);
+  const bool mends = std::holds_alternative<wire::LogReply>(body) ||
+                     (piece != nullptr && piece->track == wire::Track::requests) ||
+                     std::holds_alternative<wire::ImageReply>(body);
+  if (mends && mending_.contains(to)) return recovered_from_;
+  if (by_recovery_.contains(to)) return recovery_;
+  const bool later = is_recovering() && recover_members_.find(to) == nullptr;
+  return later && !name_in_log().is_nil() ? name_in_log() : cluster();
+}
+
+std::array<ClusterId, 2> Consensus::other_names() const {
+  return {recovery_, is_recovering() ? name_in_log() : ClusterId{}};
+}
+
+bool Consensus::was_nameless() const {
+  const LogIndex first = std::max(core_.first_index().prev(), LogIndex{1});
+  if (core_.last_index() < first) return false;
+  const raft::Membership& oldest = core_.membership_at(first);
+  return !oldest.members.empty() && oldest.cluster.is_nil();
+}
+
+bool Consensus::is_own(ClusterId cluster) const {
+  if (cluster == this->cluster()) return true;
+  return !cluster.is_nil() && (cluster == other_names()[0] || cluster == other_names()[1]);
+}
+
+ClusterId Consensus::cluster() const {
+  if (recovering_) return is_recovering() ? recovery_ : committed_membership().cluster;
+  if (!cluster_.is_nil()) return cluster_;
+  // The founding entry is the same on every founder: no other can take its place.
+  const bool founder = core_.first_index() == LogIndex{1} && core_.last_index() >= LogIndex{1} &&
+                       core_.commit() == LogIndex{};
+  if (founder) return core_.membership_at(LogIndex{1}).cluster;
+  return committed_membership().cluster;
+}
+
+const raft::Membership& Consensus::committed_membership() const {
+  return core_.membership_at(core_.commit());
+}
+
+std::optional<bool> Consensus::foreign_keys() const {
+  const auto settings = settings_of(core_.membership());
+  return settings ? std::optional(settings->foreign_keys) : std::nullopt;
+}
+
+Duration Consensus::disk_waits() const {
+  if (!disk_busy_since_) return Duration::zero();
+  const Duration writes = milliseconds(writer_.bytes_under_way() / kSlowDiskBytesPerMs);
+  return std::max(Duration::zero(), env_.clock.now() - *disk_busy_since_ - writes);
+}
+
+void Consensus::resign() {
+  step([this](TimePoint now, raft::Effects& out) { core_.resign(now, out); });
+}
+
+void Consensus::compact(LogIndex index) {
+  if (index < core_.first_index()) return;
+  const raft::Position base{index, *core_.term_at(index)};
+  // At once for everybody who asks from now on; jobs that were asked before run before the drop.
+  core_.compacted(index);
+  env::run_on(
+      env_.lanes, {env::LaneKind::log, 0}, [this, base] { return log_.drop_through(base); },
+      life_.guard([this](Status status) {
+        if (!status) listener_.failed(std::move(status).error());
+      }));
+}
+
+void Consensus::applied(LogIndex index) {
+  cache_.trim(index);
+}
+
+void Consensus::persisted(Ticket ticket) {
+  step([&](TimePoint now, raft::Effects& out) { core_.persisted(now, ticket, out); });
+  disk_busy_since_ = env_.clock.now();
+  if (!writer_.idle()) return;
+  disk_busy_since_.reset();
+  listener_.disk_idle();
+}
+
+void Consensus::carry_out(raft::Effects& effects) {
+  // The write is queued before anything is told, so that whoever is told sees the cache that
+  // belongs to it.
+  if (effects.write) {
+    cache_.follow(*effects.write);
+    if (!disk_busy_since_) disk_busy_since_ = env_.clock.now();
+    writer_.add(std::move(*effects.write));
+  }
+  for (auto& message : effects.messages) send(std::move(message));
+  set_deadline(effects.deadline);
+  // Entries of a leader that was deposed are the next one's to send.
+  if (effects.status_changed && core_.role() != raft::Role::leader)
+    freight_.drop(wire::Track::entries);
+  if (effects.status_changed) listener_.status_changed();
+  for (const auto& accepted : effects.accepted) listener_.accepted(accepted);
+  for (const auto& refused : effects.refused) listener_.refused(refused);
+  for (const auto& granted : effects.reads) listener_.read_granted(granted);
+  if (effects.contradicted) listener_.contradicted();
+  follow_name();
+  if (effects.image_wanted) listener_.image_wanted(*effects.image_wanted);
+  if (effects.apply_more) listener_.apply_more();
+}
+
+void Consensus::set_deadline(TimePoint deadline) {
+  if (deadline == deadline_) return;
+  // An election deadline moves with every heartbeat; re-arming only for an earlier one keeps that
+  // free. Waking too early is harmless: the core answers with the deadline that holds by then.
+  if (timer_.value != 0 && deadline > deadline_) return;
+  if (timer_.value != 0) env_.turns.cancel(timer_);
+  timer_ = {};
+  deadline_ = deadline;
+  if (deadline == kNever) return;
+  timer_ = env_.turns.at(deadline, life_.guard([this] {
+    timer_ = {};
+    deadline_ = kNever;
+    look_at_deadline();
+  }));
+}
+
+}  // namespace lockstep::node

@@ -1,0 +1,107 @@
+#include "node/membership/directory.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "env/slices.h"
+
+namespace lockstep::node {
+namespace {
+
+constexpr Duration kDirectoryInterval = milliseconds(250);
+constexpr std::uint64_t kLooksPerRound = 4;
+constexpr Duration kReachableFor = seconds(3);
+// A probe waits this long for who was heard lately, and for others.
+constexpr Duration kProbeWait = seconds(1);
+constexpr Duration kProbeMoment = milliseconds(100);
+constexpr Duration kProbeLook = milliseconds(20);
+
+}  // namespace
+
+Directory::Directory(env::Env env, NodeId self, std::string api_addr, std::string version,
+                     std::uint64_t fingerprint, std::function<wire::Room()> room,
+                     Consensus& consensus)
+    : env_(env),
+      self_(std::move(self)),
+      api_addr_(std::move(api_addr)),
+      version_(std::move(version)),
+      fingerprint_(fingerprint),
+      room_(std::move(room)),
+      consensus_(consensus),
+      ticker_(env, kDirectoryInterval, [this] { look(); }),
+      probe_ticker_(env, kProbeLook, [this] { look_at_probe(); }) {}
+
+void Directory::start() {
+  look();
+  ticker_.start();
+}
+
+// Every second; a node that is alone looks again sooner: the first members come within moments of
+// each other. And at once whoever has come since.
+void Directory::look() {
+  const auto& membership = consensus_.core().membership();
+  const bool all = rounds_++ % kLooksPerRound == 0;
+  for (const auto& member : membership.members) {
+    if (member.id != self_ && (all || find(member.id) == nullptr))
+      consensus_.post(member.id, wire::ProbeAsk{kRounds});
+  }
+  std::erase_if(entries_, [&](const auto& entry) { return !membership.find(entry.first); });
+}
+
+void Directory::on_ask(const NodeId& from, const wire::ProbeAsk& ask) {
+  consensus_.post(from, wire::ProbeReply{ask.id, api_addr_, version_, fingerprint_, room_()});
+}
+
+void Directory::on_reply(const NodeId& from, wire::ProbeReply reply) {
+  if (!consensus_.core().membership().find(from)) return;
+  const std::uint64_t id = reply.id;
+  entries_[from] = {std::move(reply.api_addr), std::move(reply.version), reply.fingerprint,
+                    reply.room, env_.clock.now()};
+  note_answer(from, id);
+}
+
+void Directory::probe(std::move_only_function<void(const Answered&)> done) {
+  if (!probe_) {
+    probe_ = Probe{.id = ++last_probe_, .began = env_.clock.now(), .awaited = {}};
+    for (const auto& member : consensus_.core().membership().members)
+      if (member.id != self_) probe_->awaited.insert(member.id);
+    for (const auto& id : probe_->awaited) consensus_.post(id, wire::ProbeAsk{probe_->id});
+    probe_ticker_.start();
+  }
+  probe_->done.push_back(std::move(done));
+  look_at_probe();
+}
+
+void Directory::note_answer(const NodeId& from, std::uint64_t id) {
+  if (!probe_ || probe_->id != id || probe_->awaited.erase(from) == 0) return;
+  probe_->answered.emplace(from, env_.clock.now() - probe_->began);
+  look_at_probe();
+}
+
+void Directory::look_at_probe() {
+  const Duration waited = env_.clock.now() - probe_->began;
+  const bool may_answer =
+      waited < kProbeWait &&
+      std::ranges::any_of(
+          probe_->awaited,
+          [&](const NodeId& id) { return waited < kProbeMoment || reachable(id); });
+  if (may_answer) return;
+  probe_ticker_.stop();
+  // Whoever is told may probe again.
+  Probe over = *std::exchange(probe_, std::nullopt);
+  env::in_slices(env_.turns, std::move(over.done),
+                 life_.guard([answered = std::move(over.answered)](auto done) { done(answered); }));
+}
+
+const Directory::Entry* Directory::find(const NodeId& id) const {
+  const auto it = entries_.find(id);
+  return it == entries_.end() ? nullptr : &it->second;
+}
+
+bool Directory::reachable(const NodeId& id) const {
+  if (id == self_) return true;
+  const Entry* entry = find(id);
+  return entry && env_.clock.now() - entry->heard <= kReachableFor;
+}
+
+}  // namespace lockstep::node

@@ -1,0 +1,181 @@
+#include "node/snapshot/snapshotter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bugs.h"
+#include "env/slices.h"
+#include "sql/vfs/vfs.h"
+
+namespace lockstep::node {
+namespace {
+
+constexpr Duration kRetryPause = milliseconds(200);
+// A checkpoint beside a busy writer never sees the end of the WAL. When this much has gathered, the
+// writer is held for a moment.
+constexpr std::uint64_t kRestartFactor = 4;
+// What the log may keep is not cut more finely than to this part.
+constexpr std::uint64_t kLogGrains = 16;
+// A follower writes a byte of an image once; one of the log to a segment that it has filled with
+// zeros, to the write-ahead file and to the database.
+constexpr std::uint64_t kEntryCost = 4;
+
+}  // namespace
+
+Snapshotter::Snapshotter(env::Env env, Options options, const std::vector<storage::LogStretch>& log,
+                         Consensus& consensus, sql::Database& database, Listener listener)
+    : env_(env),
+      options_(options),
+      consensus_(consensus),
+      database_(database),
+      listener_(std::move(listener)),
+      log_lengths_(log, options.keep_bytes_min / kLogGrains),
+      checkpoint_at_(options.checkpoint_wal_bytes),
+      retry_(env, kRetryPause, [this] { try_now(); }),
+      overdue_(env, "snapshot") {
+  const auto status = database.status();
+  durable_ = durable_point_ = counted_ = status.durable;
+  applied_ = status.applied;
+  settled_ = status.settled;
+  wal_bytes_ = status.wal_bytes;
+}
+
+void Snapshotter::poke() {
+  const auto status = database_.status();
+  applied_ = status.applied;
+  settled_ = status.settled;
+  wal_bytes_ = status.wal_bytes;
+  log_lengths_.note(applied_, consensus_.log_bytes_written());
+  if (busy_ || halted_ || retry_.running()) return;
+  if (const auto job = due()) start(*job);
+}
+
+std::optional<Snapshotter::Job> Snapshotter::due() const {
+  if (wal_bytes_ >= checkpoint_at_ || !asked_.empty()) {
+    const bool very_long = wal_bytes_ >= kRestartFactor * options_.checkpoint_wal_bytes ||
+                           wal_bytes_ >= options_.wal_bytes_max;
+    return very_long ? Job::restart_wal : Job::checkpoint;
+  }
+  if (settled_ - durable_point_ >= options_.durable_point_entries) return Job::durable_point;
+  return std::nullopt;
+}
+
+void Snapshotter::start(Job job) {
+  busy_ = true;
+  running_ = std::exchange(asked_, {});
+  env::run_on(
+      env_.lanes, {env::LaneKind::image, 0},
+      [this, job] {
+        Status status;
+        if (job == Job::durable_point) {
+          status = database_.durable_point();
+        } else {
+          status = database_.checkpoint(job == Job::restart_wal ? sql::Checkpoint::restart_wal
+                                                                : sql::Checkpoint::beside_writer);
+        }
+        return Outcome{std::move(status), database_.status()};
+      },
+      life_.guard([this, job](Outcome outcome) { finish(job, std::move(outcome)); }));
+}
+
+void Snapshotter::finish(Job job, Outcome outcome) {
+  busy_ = false;
+  if (!outcome.status && outcome.status.error().code != Errc::no_space)
+    return listener_.failed(std::move(outcome.status).error());
+  if (!outcome.status) {
+    answer(std::unexpected(outcome.status.error()));
+    overdue_.waits("still without room on the disk for a snapshot: " + outcome.status.error().text);
+    retry_.start();
+    // It may have copied all frames nevertheless, and then no other one is due before a write.
+    wal_bytes_ = outcome.database.wal_bytes;
+    listener_.job_done();
+  } else {
+    const bool news = outcome.database.durable > durable_;
+    durable_ = outcome.database.durable;
+    const bool is_awaited =
+        std::ranges::any_of(running_, [](const Done& done) { return done != nullptr; });
+    if (job == Job::durable_point || is_awaited) durable_point_ = durable_;
+    if (!running_.empty()) count(is_awaited);
+    wal_bytes_ = outcome.database.wal_bytes;
+    if (job != Job::durable_point) {
+      const bool short_again = wal_bytes_ < options_.checkpoint_wal_bytes;
+      checkpoint_at_ = (short_again ? 0 : wal_bytes_) + options_.checkpoint_wal_bytes;
+      if (wal_bytes_ >= options_.wal_bytes_max) press();
+    }
+    if (wal_bytes_ < options_.wal_bytes_max) overdue_.over();
+    compact();
+    answer(news);
+    listener_.job_done();
+  }
+  if (halted_ && on_halted_) return std::exchange(on_halted_, nullptr)();
+  poke();
+}
+
+// To rqlite's users a snapshot is what they ask for, or what a look by the clock finds enough
+// entries for; not what is done here in between.
+void Snapshotter::count(bool is_awaited) {
+  const std::uint64_t entries = is_awaited ? 1 : options_.durable_point_entries;
+  if (durable_ <= counted_ || durable_ - counted_ < entries) return;
+  counted_ = durable_;
+  ++made_;
+}
+
+void Snapshotter::answer(const Result<bool>& result) {
+  env::in_slices(env_.turns, std::exchange(running_, {}), life_.guard([result](auto done) {
+    if (done) done(result);
+  }));
+}
+
+// No write may come any more that would make the WAL long enough for the next try.
+void Snapshotter::press() {
+  listener_.relieve();
+  overdue_.waits("the write-ahead file is " + std::to_string(wal_bytes_) +
+                 " bytes long and still waits for reads and images to end");
+  checkpoint_at_ = wal_bytes_;
+  retry_.start();
+}
+
+void Snapshotter::try_now() {
+  retry_.stop();
+  poke();
+}
+
+void Snapshotter::snapshot(std::optional<std::uint64_t> keep, Done done) {
+  if (halted_ && done) done(fail(Errc::busy, "an image is being installed"));
+  if (halted_) return;
+  if (!done && !keep && database_.status().applied <= durable_) return count(false);
+  if (keep) keep_asked_ = keep;
+  asked_.push_back(std::move(done));
+  poke();
+}
+
+void Snapshotter::hold_log(std::optional<LogIndex> at) {
+  hold_ = at;
+}
+
+// Legal to forget what no follower has yet: who needs it is offered an image.
+void Snapshotter::compact() {
+  LogIndex limit = LOCKSTEP_BUG(compact_above_durable) ? applied_ : durable_;
+  if (hold_) limit = std::min(limit, *hold_);
+  const std::optional<std::uint64_t> asked = std::exchange(keep_asked_, std::nullopt);
+  const std::uint64_t keep = std::min(limit.value, asked.value_or(options_.keep_entries));
+  LogIndex base{limit.value - keep};
+  if (!asked) {
+    const std::uint64_t image = std::uint64_t{database_.status().pages} * sql::kPageBytes;
+    const std::uint64_t bytes = std::max(image / kEntryCost, options_.keep_bytes_min);
+    base = std::max(base, std::min(limit, log_lengths_.behind_which(bytes)));
+  }
+  if (base == LogIndex{}) return;
+  consensus_.compact(base);
+  log_lengths_.compacted(base);
+}
+
+void Snapshotter::halt(std::move_only_function<void()> done) {
+  halted_ = true;
+  for (auto& waiting : std::exchange(asked_, {}))
+    if (waiting) waiting(fail(Errc::busy, "an image is being installed"));
+  if (!busy_) return done();
+  on_halted_ = std::move(done);
+}
+
+}  // namespace lockstep::node

@@ -1,0 +1,121 @@
+#include "node/transport/doorkeeper.h"
+
+#include <utility>
+#include <variant>
+
+#include "base/bugs.h"
+
+namespace lockstep::node {
+namespace {
+
+constexpr Duration kSayAgainAfter = seconds(60);
+constexpr std::size_t kSaidMax = 32;
+
+bool looks_for_a_cluster(const wire::FrameBody& body) {
+  return std::holds_alternative<wire::JoinAsk>(body) ||
+         std::holds_alternative<wire::JoinReply>(body) ||
+         std::holds_alternative<wire::FoundAsk>(body) ||
+         std::holds_alternative<wire::FoundReply>(body);
+}
+
+// Only a new node's questions may come without knowing whom they reach.
+bool is_open_question(const wire::FrameBody& body) {
+  return std::holds_alternative<wire::JoinAsk>(body) ||
+         std::holds_alternative<wire::ProbeAsk>(body) ||
+         std::holds_alternative<wire::FoundAsk>(body);
+}
+
+std::string sender_of(const wire::Frame& frame) {
+  return "node " + frame.from.value + " at " + frame.reply_to;
+}
+
+}  // namespace
+
+std::optional<wire::Frame> Doorkeeper::admit(Result<wire::Frame> decoded, const Self& self) {
+  claim_.reset();
+  if (!decoded) {
+    ++counts_.malformed;
+    say("malformed", "a frame was dropped: " + decoded.error().text);
+    return std::nullopt;
+  }
+  wire::Frame& frame = *decoded;
+  const bool for_whoever_listens = frame.to.value.empty();
+  if (for_whoever_listens ? !is_open_question(frame.body) : frame.to != self.id) {
+    ++counts_.misdirected;
+    say("to " + frame.to.value, sender_of(frame) + " takes this node, " + self.id.value +
+                                    ", for node " + frame.to.value +
+                                    ": it is asked at an address that is not its own any more");
+    return std::nullopt;
+  }
+  if (frame.from == self.id || looks_for_a_cluster(frame.body)) return std::move(*decoded);
+  if (self.is_mending(frame)) return std::move(*decoded);
+  if (is_own(frame, self)) {
+    const bool means_this = raft::at_least_as_up_to_date(self.since, frame.to_since);
+    if (means_this || LOCKSTEP_BUG(former_member_believed)) return std::move(*decoded);
+    ++counts_.misdirected;
+    say("since", sender_of(frame) + " means the node that was let in under the id " +
+                     self.id.value + " after this one had been removed");
+    return std::nullopt;
+  }
+  ++counts_.foreign;
+  // Who holds nothing is called before it knows what it is called for.
+  if (!frame.cluster.is_nil() && std::holds_alternative<raft::Message>(frame.body))
+    claim_ = {.cluster = frame.cluster, .from = frame.from, .address = frame.reply_to};
+  const std::string theirs =
+      frame.cluster.is_nil() ? "no cluster" : "cluster " + to_string(frame.cluster);
+  if (!self.cluster.is_nil())
+    say("from " + frame.from.value + to_string(frame.cluster),
+        sender_of(frame) + " belongs to " + theirs + ", not to this node's, " +
+            to_string(self.cluster) + ": nothing that it says counts here");
+  return std::nullopt;
+}
+
+void Doorkeeper::turn_away_copy(const wire::Frame& frame, const std::string& kept) {
+  ++counts_.copies;
+  say("copy of " + frame.from.value + frame.reply_to,
+      sender_of(frame) + " speaks while node " + frame.from.value + " is heard from " + kept +
+          ": either it has just moved, or two nodes run under one name, as with a data folder that "
+          "was copied. Only the one at " +
+          kept + " counts");
+}
+
+void Doorkeeper::turn_away_former(const wire::Frame& frame, const raft::Member& now) {
+  ++counts_.former;
+  say("former " + frame.from.value + frame.reply_to,
+      sender_of(frame) + " was removed, and its id is that of the node at " + now.address +
+          " now, which was let in later: nothing that the former one says counts here");
+}
+
+void Doorkeeper::turn_away_lie(const NodeId& from, const std::string& address) {
+  ++counts_.disbelieved;
+  say("disbelieved " + from.value,
+      "node " + from.value + " at " + address +
+          " says what no member of this cluster can: its log would contradict itself, or its term "
+          "is one that nobody has reached. It was ignored");
+}
+
+bool Doorkeeper::is_own(const wire::Frame& frame, const Self& self) const {
+  if (LOCKSTEP_BUG(foreign_frames_believed)) return true;
+  if (frame.cluster == self.cluster) return true;
+  for (const ClusterId other : self.other_names)
+    if (!other.is_nil() && frame.cluster == other) return true;
+  // Clusters that were founded without a name get one by their log; until a node has read it, or
+  // while the other one has not, its members are known by their ids.
+  const bool in_between = self.cluster.is_nil() || (frame.cluster.is_nil() && self.was_nameless);
+  return in_between && self.members.find(frame.from) != nullptr &&
+         (self.cluster.is_nil() || std::holds_alternative<raft::Message>(frame.body));
+}
+
+void Doorkeeper::say(const std::string& about, const std::string& text) {
+  const TimePoint now = env_.clock.now();
+  const auto said = said_.find(about);
+  if (said != said_.end() && now - said->second < kSayAgainAfter) return;
+  if (said == said_.end() && said_.size() >= kSaidMax) {
+    std::erase_if(said_, [&](const auto& each) { return now - each.second >= kSayAgainAfter; });
+    if (said_.size() >= kSaidMax) return;
+  }
+  said_[about] = now;
+  env_.log.write(LogLevel::warning, "frames", text);
+}
+
+}  // namespace lockstep::node

@@ -1,0 +1,112 @@
+#include "node/write/forwarder.h"
+
+#include <utility>
+
+#include "base/bugs.h"
+#include "node/common/fail_all.h"
+
+namespace lockstep::node {
+namespace {
+
+// So much later than here the leader hears that a client has gone.
+constexpr Duration kForwardSweepInterval = milliseconds(25);
+constexpr std::size_t kPendingMax = 65'536;
+
+}  // namespace
+
+// An id is the run and a counter: a late reply to an earlier run of this node pairs with nothing.
+Forwarder::Forwarder(env::Env env, NodeId self, std::uint32_t run, Term started_in,
+                     Consensus& consensus)
+    : env_(env),
+      self_(std::move(self)),
+      started_in_(started_in),
+      consensus_(consensus),
+      last_id_(std::uint64_t{run} << 32),
+      last_long_id_(std::uint64_t{~run} << 32),
+      sweeper_(env, kForwardSweepInterval, [this] { sweep(); }) {}
+
+void Forwarder::forward(wire::Forward request, Duration timeout,
+                        std::shared_ptr<sql::Demand> demand, ForwardFn done) {
+  const auto leader = consensus_.core().leader();
+  if (!leader || consensus_.address_of(*leader).empty())
+    return done(fail(Errc::no_leader, "leader not found"));
+  if (*leader == self_) return done(fail(Errc::not_leader, "this node leads"));
+  if (pending_.size() >= kPendingMax) return done(fail(Errc::busy, "too many forwarded requests"));
+  const bool is_long =
+      consensus_.freight().takes(*leader, wire::Track::requests, request.body.size());
+  request.id = ++(is_long ? last_long_id_ : last_id_);
+  request.term = consensus_.core().term();
+  pending_.emplace(request.id, Pending{consensus_.core().term(), env_.clock.now() + timeout,
+                                       std::move(demand), std::move(done)});
+  consensus_.post(*leader, std::move(request));
+  sweeper_.start();
+}
+
+void Forwarder::on_reply(wire::ForwardReply reply) {
+  auto node = pending_.extract(reply.id);
+  if (node.empty()) return;  // Legal: doubled, or answered "unknown" meanwhile.
+  auto& done = node.mapped().done;
+  if (reply.not_leader) return done(fail(Errc::not_leader, "not leader"));
+  done(std::move(reply));
+}
+
+void Forwarder::on_request(const NodeId& from, wire::Forward request, const ServeForwardFn& serve) {
+  const std::uint64_t id = request.id;
+  // A copy from a term that this run did not witness whole may have been executed before a restart.
+  const bool again = !seen_.first_time(from, id) && !LOCKSTEP_BUG(doubled_forward_served);
+  if (request.term <= started_in_ || again) return;
+  const auto demand = std::make_shared<sql::Demand>();
+  served_.emplace(std::pair(from, id), demand);
+  serve(std::move(request), demand, life_.guard([this, from, id](wire::ForwardReply reply) {
+    served_.erase({from, id});
+    reply.id = id;
+    consensus_.post(from, std::move(reply));
+  }));
+}
+
+void Forwarder::on_drop(const NodeId& from, const wire::ForwardDrop& drop) {
+  const auto found = served_.find({from, drop.id});
+  if (found != served_.end()) found->second->end();
+}
+
+void Forwarder::status_changed() {
+  if (!consensus_.core().leader()) return;
+  const Term term = consensus_.core().term();
+  std::vector<ForwardFn> undecided;
+  for (auto it = pending_.begin(); it != pending_.end();) {
+    if (it->second.term == term) {
+      ++it;
+      continue;
+    }
+    undecided.push_back(std::move(it->second.done));
+    it = pending_.erase(it);
+  }
+  fail_all(env_.turns, life_, std::move(undecided),
+           {Errc::unknown, "leadership lost while committing log"});
+}
+
+void Forwarder::sweep() {
+  const TimePoint now = env_.clock.now();
+  std::vector<ForwardFn> late;
+  for (auto it = pending_.begin(); it != pending_.end();) {
+    Pending& each = it->second;
+    const bool is_unwanted = each.demand && each.demand->has_ended();
+    const auto& leader = consensus_.core().leader();
+    const bool is_served = leader && each.term == consensus_.core().term();
+    // Said once. If it is lost, the read ends when it ends.
+    if (is_unwanted && is_served && !std::exchange(each.is_dropped, true))
+      consensus_.post(*leader, wire::ForwardDrop{it->first});
+    // Without a leader it would keep its client's connection for as long as that has asked to wait.
+    if (each.deadline > now && (is_served || !is_unwanted)) {
+      ++it;
+      continue;
+    }
+    late.push_back(std::move(it->second.done));
+    it = pending_.erase(it);
+  }
+  if (pending_.empty()) sweeper_.stop();
+  fail_all(env_.turns, life_, std::move(late),
+           {Errc::timeout, "timed out waiting for the leader's answer"});
+}
+
+}  // namespace lockstep::node

@@ -1,0 +1,206 @@
+#include "shell/commands/commands.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <utility>
+
+#include "shell/commands/shell.h"
+#include "shell/util/text.h"
+
+namespace lockstep::shell {
+namespace {
+
+// Without an argument, says how it is.
+Status set_switch(Shell& shell, const Arguments& arguments, bool& value) {
+  if (arguments.empty()) {
+    shell.session().output.write(value ? "on\n" : "off\n");
+    return {};
+  }
+  const std::string& wanted = arguments[0];
+  const auto is = [&](std::string_view word) { return same_word(wanted, word); };
+  const bool on = is("on") || is("yes") || is("1") || is("true");
+  if (!on && !is("off") && !is("no") && !is("0") && !is("false"))
+    return fail(Errc::invalid, "invalid option '" + wanted + "'. Use 'on' or 'off'");
+  value = on;
+  return {};
+}
+
+template <bool Settings::* member>
+Status set_member(Shell& shell, const Arguments& arguments) {
+  return set_switch(shell, arguments, shell.session().settings.*member);
+}
+
+Status set_headers(Shell& shell, const Arguments& arguments) {
+  return set_switch(shell, arguments, shell.session().settings.look.headers);
+}
+
+Status set_level(Shell& shell, const Arguments& arguments) {
+  std::string& level = shell.session().settings.level;
+  if (arguments.empty()) {
+    shell.session().output.write(level + '\n');
+    return {};
+  }
+  for (const char* known : {"none", "weak", "linearizable", "strong", "auto"}) {
+    if (!same_word(arguments[0], known)) continue;
+    level = known;
+    return {};
+  }
+  return fail(Errc::invalid, "invalid consistency '" + arguments[0] +
+                                 "'. Use 'none', 'weak', 'linearizable', 'strong' or 'auto'");
+}
+
+Status set_mode(Shell& shell, const Arguments& arguments) {
+  Look& look = shell.session().settings.look;
+  if (arguments.empty()) {
+    shell.session().output.write(std::string(name_of(look.mode)) + '\n');
+    return {};
+  }
+  const auto mode = parse_mode(arguments[0]);
+  if (!mode)
+    return fail(Errc::invalid, "invalid mode '" + arguments[0] + "'. Use one of " + all_modes());
+  look.mode = *mode;
+  return {};
+}
+
+Status set_null(Shell& shell, const Arguments& arguments) {
+  shell.session().settings.look.null = arguments[0];
+  return {};
+}
+
+Status print(Shell& shell, const Arguments& arguments) {
+  std::string line;
+  for (const std::string& each : arguments) line += (line.empty() ? "" : " ") + each;
+  shell.session().output.write(line + '\n');
+  return {};
+}
+
+Status quit(Shell& shell, const Arguments& arguments) {
+  if (arguments.empty()) {
+    shell.quit(std::nullopt);
+    return {};
+  }
+  unsigned code = 0;
+  const std::string& text = arguments[0];
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), code);
+  if (error != std::errc() || end != text.data() + text.size() || code > 255)
+    return fail(Errc::invalid, "an exit code is a number from 0 to 255");
+  shell.quit(static_cast<int>(code));
+  return {};
+}
+
+Status show(Shell& shell, const Arguments&) {
+  Session& session = shell.session();
+  const Settings& now = session.settings;
+  const auto word = [](bool on) { return std::string(on ? "on" : "off"); };
+  std::string hosts;
+  for (const HostPort& each : session.nodes.hosts()) hosts += ' ' + to_string(each);
+  const std::string& path = session.output.path();
+  const std::array<std::pair<const char*, std::string>, 13> lines{{
+      {"bail", word(now.bail)},
+      {"blobarray", word(now.blob_array)},
+      {"changes", word(now.changes)},
+      {"consistency", now.level},
+      {"forcewrites", word(now.force_writes)},
+      {"headers", word(now.look.headers)},
+      {"host", to_string(session.nodes.present())},
+      {"hosts", hosts.substr(1)},
+      {"mode", std::string(name_of(now.look.mode))},
+      {"nullvalue", json_quoted(now.look.null)},
+      {"output", path.empty() ? "stdout" : path},
+      {"timer", word(now.timer)},
+      {"transaction", shell.runner().in_transaction() ? "open" : "none"},
+  }};
+  for (const auto& [name, value] : lines)
+    session.output.write(std::string(11 - std::string_view(name).size(), ' ') + name + ": " +
+                         value + '\n');
+  return {};
+}
+
+Status help(Shell& shell, const Arguments& arguments) {
+  std::string text;
+  for (const Command& each : all_commands()) {
+    std::string line = std::string(each.name) + ' ' + std::string(each.usage);
+    if (!arguments.empty() && line.find(arguments[0]) == std::string::npos &&
+        each.meaning.find(arguments[0]) == std::string_view::npos)
+      continue;
+    line.resize(std::max<std::size_t>(line.size() + 1, 34), ' ');
+    text += line + std::string(each.meaning) + '\n';
+  }
+  if (text.empty()) return fail(Errc::not_found, "no command has '" + arguments[0] + "' in it");
+  shell.session().output.write(text);
+  return {};
+}
+
+constexpr Command kCommands[] = {
+    {".bail", "[on|off]", "Show or set whether to stop at the first error", 0, 1,
+     set_member<&Settings::bail>},
+    {".blobarray", "[on|off]", "Show or set whether BLOBs are arrays of numbers", 0, 1,
+     set_member<&Settings::blob_array>},
+    {".changes", "[on|off]", "Show or set whether writes tell their last insert ID", 0, 1,
+     set_member<&Settings::changes>},
+    {".consistency", "[LEVEL]",
+     "Show or set the read consistency: none, weak, linearizable, strong, auto", 0, 1, set_level},
+    {".exit", "[CODE]", "Exit this program", 0, 1, quit},
+    {".forcewrites", "[on|off]", "Show or set whether every statement is sent as a write", 0, 1,
+     set_member<&Settings::force_writes>},
+    {".headers", "[on|off]", "Show or set whether column names are printed", 0, 1, set_headers},
+    {".help", "[WORD]", "Show this message, or the lines with the word in it", 0, 1, help},
+    {".mode", "[MODE]",
+     "Show or set how rows look: column, box, markdown, csv, tabs, list, line, json", 0, 1,
+     set_mode},
+    {".nullvalue", "TEXT", "Show NULL as the text", 1, 1, set_null},
+    {".print", "TEXT...", "Print the text", 0, 999, print},
+    {".quit", "[CODE]", "Exit this program", 0, 1, quit},
+    {".show", "", "Show the settings", 0, 0, show},
+    {".timer", "[on|off]", "Show or set whether statements tell how long they took", 0, 1,
+     set_member<&Settings::timer>},
+};
+
+}  // namespace
+
+std::span<const Command> setting_commands() {
+  return kCommands;
+}
+
+std::vector<Command> all_commands() {
+  std::vector<Command> all;
+  for (const auto part :
+       {setting_commands(), cluster_commands(), schema_commands(), file_commands()})
+    all.insert(all.end(), part.begin(), part.end());
+  std::ranges::sort(all, {}, &Command::name);
+  return all;
+}
+
+Result<Arguments> split_arguments(std::string_view text) {
+  Arguments words;
+  while (!(text = trimmed(text)).empty()) {
+    const char first = text.front();
+    const bool quote = first == '\'' || first == '"';
+    if (quote) text.remove_prefix(1);
+    const std::size_t end = quote ? text.find(first) : text.find_first_of(" \t");
+    if (quote && end == std::string_view::npos)
+      return fail(Errc::invalid, std::string("a quote ") + first + " is left open");
+    words.emplace_back(text.substr(0, end));
+    text.remove_prefix(std::min(end, text.size() - (quote ? 1 : 0)) + (quote ? 1 : 0));
+  }
+  return words;
+}
+
+Status run_command(Shell& shell, std::string_view line) {
+  // Habit puts a semicolon behind them.
+  while (line.ends_with(';')) line = trimmed(line.substr(0, line.size() - 1));
+  const std::string_view name = line.substr(0, line.find_first_of(" \t"));
+  const std::vector<Command> all = all_commands();
+  const auto found =
+      std::ranges::find_if(all, [&](auto& each) { return same_word(name, each.name); });
+  if (found == all.end())
+    return fail(Errc::invalid, "there is no command " + std::string(name) + " (.help lists them)");
+  TRY_ASSIGN(const Arguments arguments, split_arguments(line.substr(name.size())));
+  if (arguments.size() < found->least || arguments.size() > found->most)
+    return fail(Errc::invalid,
+                "usage: " + std::string(found->name) + ' ' + std::string(found->usage));
+  return found->run(shell, arguments);
+}
+
+}  // namespace lockstep::shell

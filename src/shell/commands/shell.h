@@ -1,0 +1,56 @@
+// Shell: lines, typed or read, into statements for the Runner and dot-commands for itself.
+#pragma once
+
+#include <cstdio>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "shell/session/runner.h"
+#include "shell/session/session.h"
+#include "shell/util/splitter.h"
+
+namespace lockstep::shell {
+
+class Shell {
+ public:
+  explicit Shell(Session& session) : session_(session), runner_(session) {}
+
+  // Where lines come from. One for each file, so that half a statement of one is not the beginning
+  // of another's.
+  struct Source {
+    std::string name;  // for errors: " of x.sql"; "": a person
+    Splitter splitter;
+  };
+
+  // One line, without its end. Does at once what it completes.
+  void line(Source& source, std::string_view text);
+  // The source has no more lines: a statement without a semicolon is complete, too.
+  void end(Source& source);
+  // All lines of a file, called `name` in errors. Errc::io: it cannot be read. What is wrong with
+  // its statements was reported.
+  Status read_stream(std::FILE* file, const std::string& name);
+  Status read_file(const std::string& path);
+
+  // Nothing more is to be read: .quit, or an error after which to stop.
+  [[nodiscard]] bool is_over() const;
+  void quit(std::optional<int> code);
+  // What the process ends with.
+  [[nodiscard]] int exit_code() const;
+
+  [[nodiscard]] Session& session() { return session_; }
+  [[nodiscard]] Runner& runner() { return runner_; }
+
+ private:
+  void run(Source& source, const Statement& statement);
+  void command(Source& source, std::string_view text);
+
+  Session& session_;
+  Runner runner_;
+  bool quit_ = false;
+  std::optional<int> code_;
+  int depth_ = 0;  // of files that read files
+};
+
+}  // namespace lockstep::shell

@@ -1,0 +1,41 @@
+// ResultsReader: the answer of /db/query, /db/execute and /db/request, as it comes: rows are handed
+// on one by one, so that a long result needs no memory here.
+#pragma once
+
+#include <string_view>
+
+#include "shell/util/json.h"
+
+namespace lockstep::shell {
+
+class Results {
+ public:
+  virtual ~Results() = default;
+  // Before the first row of a statement, and for one without rows before its end.
+  virtual void begin_rows(const Json& columns) = 0;
+  virtual void row(const Json& cells) = 0;
+  // A statement is complete: its object without the rows. A failure ends the request.
+  virtual Status statement(const Json& result) = 0;
+};
+
+class ResultsReader {
+ public:
+  // `results` must live as long as this.
+  explicit ResultsReader(Results& results);
+
+  // Errc::invalid: this is not such an answer. What `results` fails with is returned as it is.
+  Status put(std::string_view bytes);
+  // Errc::refused: the request failed as a whole, with its error. Errc::invalid as above.
+  Status finish();
+
+ private:
+  bool take(const JsonReader::Place& place, Json& value);
+
+  Results& results_;
+  Json columns_;        // of the present statement
+  bool begun_ = false;  // its begin_rows() was called
+  Status status_;
+  JsonReader reader_;
+};
+
+}  // namespace lockstep::shell

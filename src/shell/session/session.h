@@ -1,0 +1,84 @@
+// Session: what one run of the shell knows: the nodes, the settings, where output goes, and how to
+// ask for something. Everything blocks, and ends early when Ctrl-C comes.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/nodes.h"
+#include "shell/util/json.h"
+#include "shell/output/output.h"
+#include "shell/output/results.h"
+#include "shell/output/rows.h"
+
+namespace lockstep::shell {
+
+struct Settings {
+  Look look;
+  std::string level = "weak";
+  bool timer = false;
+  bool changes = false;
+  bool blob_array = false;
+  bool force_writes = false;
+  bool bail = false;         // stop at the first error
+  bool rqlite = false;       // was started under that name: see docs/shell.md
+  bool interactive = false;  // a person types
+  Duration timeout = seconds(30);
+};
+
+class Session {
+ public:
+  Session(client::NodesOptions nodes, Settings initial, bool colours);
+
+  Settings settings;
+  client::Nodes nodes;
+  Output output;
+  int stop = -1;  // readable when Ctrl-C came; -1: that ends the process
+  [[nodiscard]] bool is_interrupted() const;
+
+  // Of a command or statement; says whether all went well since the last call.
+  void report_error(std::string_view what);  // "Error: ", of a statement
+  void report_failure(const Error& error);   // "ERR! ", of a command or of the way there
+  void note(std::string_view text);          // for the person only, never among results
+  [[nodiscard]] bool failed() const { return failures_ > 0; }
+  [[nodiscard]] std::uint64_t failures() const { return failures_; }
+  // Where the present statement stands in a script, for its errors: " (line 3 of x.sql)".
+  std::string place;
+
+  // For usual answers, and for those that may take as long as they like.
+  [[nodiscard]] client::Patience patience() const { return {settings.timeout, stop}; }
+  [[nodiscard]] client::Patience long_patience() const { return {Duration{}, stop}; }
+
+  // An answer of status 200, or an Error with what the node says.
+  Result<client::Answer> ask(const client::Request& request, client::Repeat repeat,
+                             const client::Receiver& receiver = {});
+  // Another node, whoever is the present one.
+  [[nodiscard]] Result<client::Answer> ask_node(const HostPort& node, bool https,
+                                                const client::Request& request) const;
+  Result<Json> get_json(const std::string& target);
+
+  // Sends statements (each a JSON string or array) and shows `results` what comes back.
+  struct Batch {
+    std::string path = "/db/request";  // with its parameters
+    std::vector<std::string> statements;
+    client::Repeat repeat = client::Repeat::never;
+  };
+  // Errc::refused: the request as a whole failed, with what the node says.
+  Status send(const Batch& batch, Results& results);
+  // Rows of one read, at the level of the settings. Errc::invalid: its error.
+  Result<std::vector<Json>> rows_of(const std::string& sql);
+
+ private:
+  void report(const char* kind, std::string_view what);
+
+  std::uint64_t failures_ = 0;
+};
+
+// What a node says that did not do what it was asked for, in a line.
+std::string answered(const client::Answer& answer);
+
+// "a b" as "a%20b", for a query string.
+std::string url_escaped(std::string_view text);
+
+}  // namespace lockstep::shell

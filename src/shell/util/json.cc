@@ -1,0 +1,188 @@
+#include "shell/util/json.h"
+
+#include <algorithm>
+#include <boost/json/basic_parser_impl.hpp>
+#include <utility>
+
+namespace lockstep::shell {
+
+namespace json = boost::json;
+using Ec = json::error_code;
+
+const Json* Json::find(std::string_view key) const {
+  const auto at = std::ranges::find(keys, key);
+  return at == keys.end() ? nullptr : &items[static_cast<std::size_t>(at - keys.begin())];
+}
+
+std::string_view Json::text_of(std::string_view key) const {
+  const Json* member = find(key);
+  return member == nullptr ? std::string_view() : member->text;
+}
+
+std::string json_quoted(std::string_view text) {
+  constexpr char kHex[] = "0123456789abcdef";
+  std::string out = "\"";
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    auto c = static_cast<unsigned char>(text[i]);
+    // U+0080..U+009F are C2 80..9F in UTF-8.
+    const bool c1 =
+        c == 0xC2 && i + 1 < text.size() && static_cast<unsigned char>(text[i + 1]) < 0xA0;
+    if (c == '"' || c == '\\') {
+      out += '\\';
+      out += text[i];
+    } else if (c == '\n') {
+      out += "\\n";
+    } else if (c == '\t') {
+      out += "\\t";
+    } else if (c == '\r') {
+      out += "\\r";
+    } else if (c < 0x20 || c == 0x7F || c1) {
+      if (c1) c = static_cast<unsigned char>(text[++i]);
+      out += "\\u00";
+      out += kHex[c >> 4];
+      out += kHex[c & 15];
+    } else {
+      out += text[i];
+    }
+  }
+  return out + '"';
+}
+
+std::string to_text(const Json& value) {
+  std::string out;
+  switch (value.kind) {
+    case Json::Kind::null:
+      return "null";
+    case Json::Kind::boolean:
+    case Json::Kind::number:
+      return value.text;
+    case Json::Kind::string:
+      return json_quoted(value.text);
+    case Json::Kind::array:
+    case Json::Kind::object:
+      break;
+  }
+  const bool object = value.kind == Json::Kind::object;
+  for (std::size_t i = 0; i < value.items.size(); ++i) {
+    if (i > 0) out += ',';
+    if (object) out += json_quoted(value.keys[i]) + ':';
+    out += to_text(value.items[i]);
+  }
+  return object ? '{' + out + '}' : '[' + out + ']';
+}
+
+// Builds the tree from the parser's events. `open_` are the containers around the present place.
+class JsonReader::Handler {
+ public:
+  static constexpr std::size_t max_object_size = static_cast<std::size_t>(-1);
+  static constexpr std::size_t max_array_size = static_cast<std::size_t>(-1);
+  static constexpr std::size_t max_key_size = static_cast<std::size_t>(-1);
+  static constexpr std::size_t max_string_size = static_cast<std::size_t>(-1);
+
+  explicit Handler(Taker taker) : taker_(std::move(taker)) {}
+  Json root;
+
+  bool on_document_begin(Ec&) { return true; }
+  bool on_document_end(Ec&) { return true; }
+  bool on_object_begin(Ec&) { return open(Json::Kind::object); }
+  bool on_object_end(std::size_t, Ec&) { return close(); }
+  bool on_array_begin(Ec&) { return open(Json::Kind::array); }
+  bool on_array_end(std::size_t, Ec&) { return close(); }
+  bool on_key_part(json::string_view part, std::size_t, Ec&) { return more(part); }
+  bool on_key(json::string_view part, std::size_t, Ec&) {
+    more(part);
+    open_.back().key = std::exchange(text_, {});
+    return true;
+  }
+  bool on_string_part(json::string_view part, std::size_t, Ec&) { return more(part); }
+  bool on_string(json::string_view part, std::size_t, Ec&) {
+    return scalar(Json::Kind::string, part);
+  }
+  bool on_number_part(json::string_view part, Ec&) { return more(part); }
+  bool on_int64(std::int64_t, json::string_view part, Ec&) { return number(part); }
+  bool on_uint64(std::uint64_t, json::string_view part, Ec&) { return number(part); }
+  bool on_double(double, json::string_view part, Ec&) { return number(part); }
+  bool on_bool(bool value, Ec&) { return scalar(Json::Kind::boolean, value ? "true" : "false"); }
+  bool on_null(Ec&) { return scalar(Json::Kind::null, {}); }
+  bool on_comment_part(json::string_view, Ec&) { return true; }
+  bool on_comment(json::string_view, Ec&) { return true; }
+
+ private:
+  struct Open {
+    Json value;
+    std::string key;  // of the member that is being read
+  };
+
+  bool more(json::string_view part) {
+    text_.append(part.data(), part.size());
+    return true;
+  }
+  bool number(json::string_view part) { return scalar(Json::Kind::number, part); }
+  bool scalar(Json::Kind kind, json::string_view rest) {
+    more(rest);
+    Json value;
+    value.kind = kind;
+    value.text = std::exchange(text_, {});
+    return complete(std::move(value));
+  }
+  bool open(Json::Kind kind) {
+    open_.emplace_back().value.kind = kind;
+    return true;
+  }
+  bool close() {
+    Json value = std::move(open_.back().value);
+    open_.pop_back();
+    if (taker_ && !open_.empty()) {
+      Place place{{}, open_.back().value};
+      for (const Open& each : open_) place.path.emplace_back(each.key);
+      if (taker_(place, value)) return true;
+    }
+    return complete(std::move(value));
+  }
+  bool complete(Json value) {
+    if (open_.empty()) {
+      root = std::move(value);
+      return true;
+    }
+    Open& around = open_.back();
+    if (around.value.kind == Json::Kind::object) around.value.keys.push_back(around.key);
+    around.value.items.push_back(std::move(value));
+    return true;
+  }
+
+  Taker taker_;
+  std::vector<Open> open_;
+  std::string text_;  // of the scalar or key that is being read
+};
+
+struct JsonReader::Impl {
+  explicit Impl(Taker taker) : parser(json::parse_options{}, std::move(taker)) {}
+  json::basic_parser<Handler> parser;
+};
+
+JsonReader::JsonReader(Taker taker) : impl_(std::make_unique<Impl>(std::move(taker))) {}
+JsonReader::~JsonReader() = default;
+
+Status JsonReader::put(std::string_view bytes) {
+  Ec error;
+  const std::size_t used = impl_->parser.write_some(true, bytes.data(), bytes.size(), error);
+  if (error) return fail(Errc::invalid, "this is not JSON: " + error.message());
+  const bool only_space = bytes.find_first_not_of(" \t\r\n", used) == std::string_view::npos;
+  if (!only_space) return fail(Errc::invalid, "there is more behind the JSON");
+  return {};
+}
+
+Result<Json> JsonReader::finish() {
+  Ec error;
+  impl_->parser.write_some(false, "", 0, error);
+  if (error) return fail(Errc::invalid, "this is not JSON: " + error.message());
+  return std::move(impl_->parser.handler().root);
+}
+
+Result<Json> parse_json(std::string_view text) {
+  JsonReader reader;
+  TRY(reader.put(text));
+  return reader.finish();
+}
+
+}  // namespace lockstep::shell

@@ -1,0 +1,120 @@
+#include "shell/util/kind.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <vector>
+
+#include "shell/util/text.h"
+
+namespace lockstep::shell {
+namespace {
+
+// Takes the next word, quoted text or sign off the statement; comments are none. "": there is none.
+std::string_view next_token(std::string_view& sql) {
+  while (true) {
+    sql = trimmed(sql);
+    if (sql.starts_with("--")) {
+      sql.remove_prefix(std::min(sql.find('\n'), sql.size()));
+    } else if (sql.starts_with("/*")) {
+      sql.remove_prefix(std::min(sql.find("*/", 2), sql.size() - 2) + 2);
+    } else {
+      break;
+    }
+  }
+  if (sql.empty()) return sql;
+  std::size_t size = 0;
+  while (size < sql.size() && (sql[size] == '_' || sql[size] == '$' || (sql[size] & 0x80) != 0 ||
+                               (sql[size] >= '0' && sql[size] <= '9') ||
+                               ((sql[size] | 32) >= 'a' && (sql[size] | 32) <= 'z')))
+    ++size;
+  const char first = sql.front();
+  if (first == '\'' || first == '"' || first == '`' || first == '[')
+    size = std::min(sql.find(first == '[' ? ']' : first, 1), sql.size() - 1) + 1;
+  size = std::max<std::size_t>(size, 1);
+  const std::string_view token = sql.substr(0, size);
+  sql.remove_prefix(size);
+  return token;
+}
+
+// Eight tell all that matters.
+std::vector<std::string_view> first_tokens(std::string_view sql) {
+  std::vector<std::string_view> tokens;
+  while (tokens.size() < 8) {
+    const std::string_view token = next_token(sql);
+    if (token.empty()) break;
+    tokens.push_back(token);
+  }
+  return tokens;
+}
+
+bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
+  return std::ranges::any_of(words, [&](auto each) { return same_word(word, each); });
+}
+
+// WITH a AS (...), b AS (...) SELECT: what follows the definitions decides.
+Kind kind_of_with(std::string_view sql) {
+  int depth = 0;
+  for (std::string_view token = next_token(sql); !token.empty(); token = next_token(sql)) {
+    if (token == "(") ++depth;
+    if (token == ")") --depth;
+    if (depth > 0) continue;
+    if (is_one_of(token, {"select", "values"})) return Kind::read;
+    if (is_one_of(token, {"insert", "update", "delete", "replace"})) return Kind::other;
+  }
+  return Kind::other;
+}
+
+Kind kind_of_pragma(std::vector<std::string_view> tokens) {
+  // PRAGMA main.foreign_keys = ON
+  if (tokens.size() > 3 && tokens[2] == ".") tokens.erase(tokens.begin() + 1, tokens.begin() + 3);
+  if (tokens.size() < 4 || !same_word(tokens[1], "foreign_keys")) return Kind::other;
+  const bool call = tokens[2] == "(" && tokens.size() == 5 && tokens[4] == ")";
+  if (!call && (tokens[2] != "=" || tokens.size() != 4)) return Kind::other;
+  if (is_one_of(tokens[3], {"on", "yes", "true", "1"})) return Kind::foreign_keys_on;
+  if (is_one_of(tokens[3], {"off", "no", "false", "0"})) return Kind::foreign_keys_off;
+  return Kind::other;
+}
+
+}  // namespace
+
+Kind kind_of(std::string_view sql) {
+  const std::vector<std::string_view> tokens = first_tokens(sql);
+  if (tokens.empty()) return Kind::other;
+  const std::string_view first = tokens.front();
+  if (is_one_of(first, {"select", "values", "explain"})) return Kind::read;
+  if (same_word(first, "with")) return kind_of_with(sql);
+  if (same_word(first, "pragma")) return kind_of_pragma(tokens);
+  if (same_word(first, "savepoint") && tokens.size() > 1) return Kind::savepoint;
+  if (same_word(first, "release") && tokens.size() > 1) return Kind::release;
+  const auto is_to = [](std::string_view token) { return same_word(token, "to"); };
+  if (same_word(first, "rollback") && std::ranges::any_of(tokens, is_to)) return Kind::rollback_to;
+  // A transaction may have a name, which means nothing.
+  const bool is_named = tokens.size() > 2 && same_word(tokens[tokens.size() - 2], "transaction");
+  // What follows wrongly is the server's to refuse.
+  const auto only = [&](std::initializer_list<std::string_view> words) {
+    return std::all_of(tokens.begin() + 1, tokens.end() - (is_named ? 1 : 0),
+                       [&](auto each) { return is_one_of(each, words); });
+  };
+  if (same_word(first, "begin") && only({"deferred", "immediate", "exclusive", "transaction"}))
+    return Kind::begin;
+  if (is_one_of(first, {"commit", "end"}) && only({"transaction"})) return Kind::commit;
+  if (same_word(first, "rollback") && only({"transaction"})) return Kind::rollback;
+  return Kind::other;
+}
+
+std::string foreign_keys_pragma(bool on) {
+  return on ? "PRAGMA foreign_keys=ON" : "PRAGMA foreign_keys=OFF";
+}
+
+std::string savepoint_of(std::string_view sql) {
+  std::string_view last;
+  for (auto token = next_token(sql); !token.empty() && token != ";"; token = next_token(sql))
+    last = token;
+  std::string name;
+  for (const char c : last)
+    if (!std::string_view("\"'`[]").contains(c))
+      name += c >= 'A' && c <= 'Z' ? static_cast<char>(c | 32) : c;
+  return name;
+}
+
+}  // namespace lockstep::shell

@@ -1,0 +1,65 @@
+#include "shell/util/new_file.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <utility>
+
+namespace lockstep::shell {
+
+Result<NewFile> NewFile::create(const std::string& name, bool is_private) {
+  // What is moved there must take the place of neither a link nor a device.
+  std::error_code problem;
+  const auto found = std::filesystem::status(name, problem);
+  if (exists(found) && !is_regular_file(found))
+    return fail(Errc::io, "cannot write " + name + ": it is no plain file");
+  const bool is_link = std::filesystem::is_symlink(name, problem);
+  if (is_link && !exists(found))
+    return fail(Errc::io, "cannot write " + name + ": it is a link that leads nowhere");
+  const std::string path = is_link ? std::filesystem::canonical(name, problem).string() : name;
+  std::FILE* file = std::fopen((path + ".part").c_str(), "we");
+  if (file == nullptr)
+    return fail(Errc::io, "cannot write " + path + ".part: " + std::strerror(errno));
+  NewFile created(path, file);
+  // Nobody is to read it who could not read the one before.
+  const auto mode = is_private ? S_IRUSR | S_IWUSR : static_cast<mode_t>(found.permissions());
+  if ((is_private || exists(found)) && ::fchmod(::fileno(file), mode) != 0)
+    return created.failure();
+  return created;
+}
+
+NewFile::NewFile(NewFile&& other) noexcept
+    : path_(std::move(other.path_)), file_(std::exchange(other.file_, nullptr)) {}
+
+NewFile::~NewFile() {
+  if (file_ == nullptr) return;
+  std::fclose(file_);
+  (void)::unlink(part().c_str());
+}
+
+std::unexpected<Error> NewFile::failure() const {
+  return fail(Errc::io, "cannot write " + path_ + ": " + std::strerror(errno));
+}
+
+Status NewFile::write(std::string_view bytes) {
+  if (std::fwrite(bytes.data(), 1, bytes.size(), file_) != bytes.size()) return failure();
+  return {};
+}
+
+Status NewFile::clear() {
+  if (std::fflush(file_) != 0 || ::ftruncate(::fileno(file_), 0) != 0) return failure();
+  std::rewind(file_);
+  return {};
+}
+
+Status NewFile::complete() {
+  if (std::fflush(file_) != 0 || ::fsync(::fileno(file_)) != 0) return failure();
+  if (std::rename(part().c_str(), path_.c_str()) != 0) return failure();
+  std::fclose(std::exchange(file_, nullptr));
+  return {};
+}
+
+}  // namespace lockstep::shell

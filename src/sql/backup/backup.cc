@@ -1,0 +1,108 @@
+#include "sql/backup/backup.h"
+
+#include <sqlite3.h>
+#include <sqlite3_work.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "sql/backup/dump.h"
+#include "sql/util/file_header.h"
+#include "sql/limits/meter.h"
+
+namespace lockstep::sql {
+namespace {
+
+constexpr std::size_t kPieceBytes = 64u << 10;
+// In the header of the file: which journal its writers and its readers need.
+constexpr char kRollbackJournal = 1;
+
+BackupEnd write_file(Connection& connection, bool has_rollback_journal, const PutPiece& put) {
+  // Begins the transaction's view, too.
+  const auto count = connection.value_of("PRAGMA page_count");
+  if (!count) return {.code = sqlite3_extended_errcode(connection.handle()), .error = {}};
+  if (!connection.in_transaction()) return {.code = SQLITE_IOERR, .error = {}};  // see is_fatal()
+  if (count->empty()) return {.code = SQLITE_NOMEM, .error = {}};
+  const auto pages = static_cast<unsigned>(std::stoul(*count));
+  const ReadsAhead reads_ahead(connection.handle());
+  std::string piece;
+  for (unsigned page = 1; page <= pages; ++page) {
+    piece.reserve(kPieceBytes);
+    const std::size_t at = piece.size();
+    piece.resize(at + kPageBytes);
+    const int code = lockstep_sqlite3_read_page(connection.handle(), page, piece.data() + at);
+    if (code != SQLITE_OK) return {.code = code, .error = {}};
+    if (page == 1 && has_rollback_journal)
+      piece[kJournalAt] = piece[kJournalAt + 1] = kRollbackJournal;
+    if (piece.size() < kPieceBytes && page < pages) continue;
+    if (!put(std::exchange(piece, {}))) return {.code = SQLITE_INTERRUPT, .error = {}};
+  }
+  return {};
+}
+
+// A reader may write for a scope: not to the database, which it has open for reading only.
+struct WritesScope {
+  explicit WritesScope(Connection& reader) : connection(reader) { set("PRAGMA query_only=0"); }
+  ~WritesScope() { set("PRAGMA query_only=1"); }
+  WritesScope(const WritesScope&) = delete;
+  WritesScope& operator=(const WritesScope&) = delete;
+  void set(const char* sql) const {
+    // Not the read's, so that memory which the machine refuses is waited for.
+    Meter nobodys;
+    const MeterScope scope(nobodys);
+    CHECK(connection.exec(sql));
+  }
+  Connection& connection;
+};
+
+BackupEnd make_copy(Connection& connection) {
+  const WritesScope writes(connection);
+  // So that it ends when it is to.
+  connection.budget().arm(true);
+  const int code =
+      sqlite3_exec(connection.handle(), "VACUUM INTO 'copy'", nullptr, nullptr, nullptr);
+  connection.budget().arm(false);
+  return {.code = code, .error = code == SQLITE_OK ? "" : own_error(connection, code)};
+}
+
+BackupEnd write_vacuumed(Connection& connection, const PutPiece& put) {
+  CHECK(!connection.in_transaction());
+  BackupEnd end = make_copy(connection);
+  if (end.code != SQLITE_OK) return end;
+  const KeptFile& copy = connection.vfs().copy();
+  for (std::uint64_t at = 0; at < copy.bytes && end.code == SQLITE_OK;) {
+    std::string piece(std::min<std::uint64_t>(kPieceBytes, copy.bytes - at), '\0');
+    const auto got = copy.file->read(at, piece);
+    if (!got || *got != piece.size())
+      end.code = SQLITE_IOERR_READ;
+    else if (!put(std::move(piece)))
+      end.code = SQLITE_INTERRUPT;
+    at += kPieceBytes;
+  }
+  connection.vfs().drop_copy();
+  return end;
+}
+
+}  // namespace
+
+std::string own_error(Connection& connection, int code) {
+  const int kind = code & 0xff;
+  if (kind == SQLITE_INTERRUPT || kind == SQLITE_NOMEM || connection.is_fatal(code)) return "";
+  return sqlite3_errmsg(connection.handle());
+}
+
+BackupEnd write_backup(Connection& connection, const wire::Statement& form, const PutPiece& put) {
+  const TrustScope trust(connection.authorizer(), Trust::host);
+  if (form.sql == "vacuum") return write_vacuumed(connection, put);
+  CHECK(connection.in_transaction());
+  if (form.sql == "wal" || form.sql == "delete")
+    return write_file(connection, form.sql == "delete", put);
+  CHECK(form.sql == "sql");
+  std::vector<std::string> tables;
+  for (const wire::Parameter& table : form.parameters)
+    tables.emplace_back(std::get<std::string_view>(table.value));
+  return write_dump(connection, tables, put);
+}
+
+}  // namespace lockstep::sql

@@ -1,0 +1,16 @@
+// The database as SQL text, in the frame that rqlite's and SQLite's dumps have: tables by name with
+// their rows, then everything else. What cannot be made anew is named in a comment.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "sql/backup/backup.h"
+
+namespace lockstep::sql {
+
+// Only `tables`, with their indexes and triggers, if there are any. As write_backup().
+BackupEnd write_dump(Connection& connection, const std::vector<std::string>& tables,
+                     const PutPiece& put);
+
+}  // namespace lockstep::sql

@@ -1,0 +1,91 @@
+// A reading connection: sees committed transactions only, takes no lock that the writer waits for,
+// and may not write a byte.
+#pragma once
+
+#include <memory>
+
+#include "sql/exec/connection.h"
+#include "sql/util/lane_locks.h"
+#include "sql/limits/read_share.h"
+#include "sql/exec/statement.h"
+
+namespace lockstep::sql {
+
+class ConnectionReader final : public Reader {
+ public:
+  // `files` outlives it.
+  static Result<std::unique_ptr<ConnectionReader>> open(DatabaseFiles& files,
+                                                        const DatabaseOptions& options);
+  using Reader::query;
+  Result<CommandResult> query(std::string_view command, const Asker& asker) override;
+  void begin_row() override { in_row_ = true; }
+  Status end_row() override;
+  Result<bool> is_read_only(std::string_view command, const Asker& asker) override;
+  void interrupt() override { interruption_.ask(); }
+  bool put_off() override { return interruption_.put_off(); }
+  void retire() override { interruption_.ask_for_good(); }
+  void tell_time(TimePoint now) override { interruption_.tell_time(now); }
+  // Zero for one that holds much, and no share of the budget for it: there are to be no more of
+  // those than there are seats.
+  Duration seated_for() override { return is_heavy_ ? Duration::zero() : interruption_.kept_for(); }
+  void park() override { parking_.is_parked = true; }
+
+  // For tests that hold a snapshot open across the writer's work.
+  [[nodiscard]] Connection& connection() { return *connection_; }
+
+ private:
+  ConnectionReader(std::unique_ptr<Connection> connection, const DatabaseOptions& options)
+      : connection_(std::move(connection)),
+        memory_(options.memory),
+        part_bytes_(options.part_bytes),
+        whole_bytes_(options.whole_bytes) {
+    connection_->budget().watch(&interruption_);
+    connection_->budget().offer_processor(options.offer_processor);
+    connection_->meter().watch(&interruption_);
+    if (options.wait_a_moment == nullptr) return;
+    parking_.wait = [this, wait = options.wait_a_moment] {
+      wait();
+      return !interruption_.must_end();
+    };
+  }
+  // What the query under way has found, and not given to its stream yet.
+  struct Found {
+    const Asker& asker;
+    ReadShare share;
+    CommandResult result{};
+    std::uint64_t bytes = 0;       // in it
+    std::uint64_t given = 0;       // before
+    std::uint64_t of_columns = 0;  // of the last statement
+    bool seated = false;
+    bool ended = false;  // the stream wants no more
+  };
+  Result<CommandResult> run(std::string_view command, const Asker& asker);
+  bool finds_new_schema();
+  void limit(Duration timeout, const Asker& asker);
+  Status end_transaction();
+  Status read_statements(const wire::Command& command, Found& found);
+  Result<StatementResult> read_text(const wire::Statement& text, Found& found);
+  bool covers_columns(const Rows& rows, Found& found);
+  Result<StatementResult> read_rows(Statement& statement, Found& found);
+  // The pieces of a backup, each a row of one column.
+  Result<StatementResult> back_up(const wire::Statement& form, Found& found);
+  Status count(std::uint64_t bytes, Rows* rows, Found& found);
+  Status give(Rows* rows, Found& found);
+  Result<StatementResult> failed_read(int code, const Found& found);
+  Result<bool> classify(std::string_view command, const Asker& asker);
+  bool must_end(const Asker& asker);
+  bool text_is_read_only(std::string_view sql);
+
+  Interruption interruption_;
+  std::unique_ptr<Connection> connection_;
+  StatementCache cache_;
+  const std::shared_ptr<MemoryBudget> memory_;
+  const std::uint64_t part_bytes_;
+  const std::uint64_t whole_bytes_;
+  SharedWord<bool> is_heavy_ = false;  // the query, when it last gave a part
+  ReadShare::Parking parking_;
+  bool in_row_ = false;
+  std::string schema_version_;  // after the last trial that failed
+};
+
+}  // namespace lockstep::sql

@@ -1,0 +1,341 @@
+#include "sql/exec/connection.h"
+
+#include <sqlite3.h>
+#include <sqlite3_inside.h>
+#include <sqlite3_work.h>
+
+#include <algorithm>
+#include <ctime>
+
+#include "base/check.h"
+#include "sql/sandbox/bounded.h"
+#include "sql/exec/counters.h"
+#include "sql/limits/memory.h"
+#include "sql/pragmas.h"
+
+namespace lockstep::sql {
+namespace {
+
+// 'localtime' must not ask the machine where it stands.
+int utc_for_local(const void* seconds, void* out) {
+  return gmtime_r(static_cast<const std::time_t*>(seconds), static_cast<std::tm*>(out)) == nullptr;
+}
+
+constexpr const char* kHostSql[] = {"BEGIN IMMEDIATE",
+                                    "BEGIN",
+                                    "COMMIT",
+                                    "ROLLBACK",
+                                    "SAVEPOINT lockstep_entry",
+                                    "RELEASE lockstep_entry",
+                                    "ROLLBACK TO lockstep_entry",
+                                    "SAVEPOINT lockstep_statement",
+                                    "RELEASE lockstep_statement",
+                                    "ROLLBACK TO lockstep_statement"};
+
+struct Limit {
+  int id;
+  int value;
+};
+// Part of what an entry means: changing one is changing the format.
+constexpr Limit kLimits[] = {{SQLITE_LIMIT_LENGTH, 64 << 20},
+                             {SQLITE_LIMIT_SQL_LENGTH, 64 << 20},
+                             {SQLITE_LIMIT_COLUMN, 2000},
+                             {SQLITE_LIMIT_EXPR_DEPTH, 1000},
+                             {SQLITE_LIMIT_COMPOUND_SELECT, 500},
+                             {SQLITE_LIMIT_VDBE_OP, 250'000'000},
+                             {SQLITE_LIMIT_FUNCTION_ARG, 127},
+                             {SQLITE_LIMIT_ATTACHED, 1},  // VACUUM's own
+                             {SQLITE_LIMIT_LIKE_PATTERN_LENGTH, 50'000},
+                             {SQLITE_LIMIT_VARIABLE_NUMBER, 32'766},
+                             {SQLITE_LIMIT_TRIGGER_DEPTH, 1000},
+                             {SQLITE_LIMIT_WORKER_THREADS, 0}};
+
+struct Switch {
+  int id;
+  int on;
+};
+constexpr Switch kSwitches[] = {{SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1},
+                                {SQLITE_DBCONFIG_ENABLE_TRIGGER, 1},
+                                {SQLITE_DBCONFIG_ENABLE_VIEW, 1},
+                                {SQLITE_DBCONFIG_ENABLE_FTS3_TOKENIZER, 0},
+                                {SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 0},
+                                {SQLITE_DBCONFIG_ENABLE_QPSG, 0},
+                                {SQLITE_DBCONFIG_TRIGGER_EQP, 0},
+                                // What modules keep in shadow tables is theirs to write: what
+                                // they cannot read they may meet inside a transaction that many
+                                // entries share.
+                                {SQLITE_DBCONFIG_DEFENSIVE, 1},
+                                {SQLITE_DBCONFIG_WRITABLE_SCHEMA, 0},
+                                {SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, 0},
+                                {SQLITE_DBCONFIG_LEGACY_FILE_FORMAT, 0},
+                                {SQLITE_DBCONFIG_DQS_DML, 1},  // rqlite's users quote with "
+                                {SQLITE_DBCONFIG_DQS_DDL, 1},
+                                {SQLITE_DBCONFIG_TRUSTED_SCHEMA, 1},
+                                {SQLITE_DBCONFIG_STMT_SCANSTATUS, 0},
+                                {SQLITE_DBCONFIG_REVERSE_SCANORDER, 0}};
+
+// What differs from how our SQLite is compiled (deps/CMakeLists.txt); each costs a tenth of what
+// opening a connection does.
+// secure_delete: what freed pages leave behind in reused ones depends on caches and batches, and
+// replicas whose files are to be compared byte by byte must not differ in it. (Unused pages still
+// may: one that a rolled back entry had taken keeps its bytes.)
+// (PRAGMA case_sensitive_like would put SQLite's own LIKE before ours, see sql/sandbox/bounded.h.)
+constexpr const char* kPragmas =
+    "PRAGMA temp_store=2;PRAGMA synchronous=0;PRAGMA recursive_triggers=0;PRAGMA secure_delete=1";
+
+}  // namespace
+
+void initialise_sqlite() {
+  [[maybe_unused]] static const bool done = [] {
+    // The machine may have another SQLite, and its header.
+    CHECK(sqlite3_libversion_number() == SQLITE_VERSION_NUMBER);
+    watch_allocations();
+    // What a savepoint may have to undo stays in memory. How much that is depends on what else is
+    // in the transaction, which is nobody's to see.
+    CHECK(sqlite3_config(SQLITE_CONFIG_STMTJRNL_SPILL, -1) == SQLITE_OK);
+    CHECK(sqlite3_initialize() == SQLITE_OK);
+    bound_functions();
+    sqlite3_test_control(SQLITE_TESTCTRL_LOCALTIME_FAULT, 2, &utc_for_local);
+    return true;
+  }();
+}
+
+void seed_sqlite_generator(std::uint64_t seed) {
+  // Zero would mean "seed from the system".
+  const auto word = static_cast<unsigned>(seed ^ (seed >> 32)) | 1u;
+  sqlite3_test_control(SQLITE_TESTCTRL_PRNG_SEED, static_cast<int>(word),
+                       static_cast<sqlite3*>(nullptr));
+}
+
+namespace {
+
+FileAccess access_of(Role role) {
+  switch (role) {
+    case Role::writer:
+    case Role::loner:
+      return FileAccess::write;
+    case Role::copier:
+      return FileAccess::copy;
+    case Role::reader:
+      break;
+  }
+  return FileAccess::read;
+}
+
+}  // namespace
+
+bool Connection::is_fatal(int extended_code) const {
+  // SQLite does not pass on every failure: it does without statistics that it cannot read, and yet
+  // has rolled the transaction back.
+  if (files_.locks().has_failed()) return true;
+  if (role_ == Role::reader) return false;
+  if (writes() && files_.disk_was_full) return true;
+  // A page that is not what was written, the files say so themselves. What SQLite finds malformed
+  // in good pages is the data's own doing, and so an error of the statement: as an index on an
+  // expression that means something else since. And SQLite says "full" of a table that has run out
+  // of row ids, too.
+  if (extended_code == SQLITE_NOMEM || extended_code == SQLITE_IOERR_NOMEM)
+    return refused_allocations() != refused_before_;
+  switch (extended_code & 0xff) {
+    case SQLITE_IOERR:
+    case SQLITE_CANTOPEN:
+    case SQLITE_NOTADB:
+    case SQLITE_PROTOCOL:
+    case SQLITE_BUSY:
+      return true;
+    default:
+      return false;
+  }
+}
+
+Connection::Connection(DatabaseFiles& files, const DatabaseOptions& options, Role role)
+    : files_(files),
+      role_(role),
+      is_peculiar_(options.seed % 3 == 0),
+      foreign_keys_(options.foreign_keys),
+      step_limit_(options.step_limit),
+      limits_(options.limits),
+      vfs_(files, access_of(role), options.seed,
+           role == Role::reader ? TempRoom{.bytes_max = options.temp_bytes_max,
+                                           .shared_files_max = options.shared_temp_files}
+                                : TempRoom{}),
+      chance_{.rng = Rng(options.seed), .asked = options.asked_chance} {
+  vfs_.watch_time(options.asked_chance);
+}
+
+Connection::~Connection() {
+  for (sqlite3_stmt* statement : host_statements_) sqlite3_finalize(statement);
+  CHECK(sqlite3_close(db_) == SQLITE_OK);  // nobody holds a statement any more
+}
+
+Result<std::unique_ptr<Connection>> Connection::open(DatabaseFiles& files,
+                                                     const DatabaseOptions& options, Role role) {
+  initialise_sqlite();
+  std::unique_ptr<Connection> connection(new Connection(files, options, role));
+  TRY(connection->open_handle());
+  TRY(connection->configure(options));
+  return connection;
+}
+
+Status Connection::open_handle() {
+  constexpr int kFlags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_PRIVATECACHE;
+  const int code = sqlite3_open_v2(kMainName, &db_, kFlags, vfs_.name());
+  if (code != SQLITE_OK) return std::unexpected(failure());
+  sqlite3_extended_result_codes(db_, 1);
+  // Which allocations a connection makes from memory of its own depends on what it did before.
+  if (role_ == Role::loner)
+    CHECK(sqlite3_db_config(db_, SQLITE_DBCONFIG_LOOKASIDE, nullptr, 0, 0) == SQLITE_OK);
+  authorizer_ = std::make_unique<Authorizer>(db_);
+  budget_.mind(authorizer_.get());
+  return {};
+}
+
+bool Connection::equip(sqlite3* db, Chance& chance, StepBudget& budget) {
+  for (const Limit& limit : kLimits) sqlite3_limit(db, limit.id, limit.value);
+  for (const Switch& entry : kSwitches)
+    CHECK(sqlite3_db_config(db, entry.id, entry.on, nullptr) == SQLITE_OK);
+  return install_functions(db, chance) == SQLITE_OK && bound_connection(db, budget) == SQLITE_OK;
+}
+
+Status Connection::configure(const DatabaseOptions& options) {
+  if (!equip(db_, chance_, budget_)) return std::unexpected(failure());
+  // A reader that met the WAL-index half written looks again holding the writer's lock, for a
+  // moment in which the writer may want it.
+  const Pragmas& pragmas = role_ == Role::reader ? kReaderPragmas : kWriterPragmas;
+  CHECK(sqlite3_busy_timeout(db_, pragmas.busy_timeout) == SQLITE_OK);
+  sqlite3_wal_autocheckpoint(db_, pragmas.wal_autocheckpoint);
+  TRY(exec(kPragmas));
+  TRY(exec(("PRAGMA cache_size=" + std::to_string(options.cache_pages)).c_str()));
+  TRY(reset_settings());
+  if (!writes()) TRY(exec("PRAGMA query_only=1"));
+  // A writer whose temporary file finds no room could not take back what its batch has committed.
+  if (role_ == Role::reader) TRY(exec("PRAGMA temp_store=1"));
+  for (unsigned i = 0; i < static_cast<unsigned>(HostSql::count_); ++i) {
+    const auto which = static_cast<HostSql>(i);
+    if (!writes() && which != HostSql::begin_read && which != HostSql::rollback) continue;
+    const int code = sqlite3_prepare_v3(db_, kHostSql[i], -1, SQLITE_PREPARE_PERSISTENT,
+                                        &host_statements_[i], nullptr);
+    if (code != SQLITE_OK) return std::unexpected(failure());
+  }
+  return {};
+}
+
+void Connection::enter(WallTime now, std::uint64_t seed) {
+  enter_unseeded(now);
+  chance_.rng = Rng(seed);
+}
+
+void Connection::enter_unseeded(WallTime now) {
+  vfs_.set_time(now);
+  refused_before_ = refused_allocations();
+}
+
+Status Connection::run(HostSql which) {
+  TRY_ASSIGN(const std::optional<std::string> error, try_run(which));
+  return error ? Status(fail(Errc::io, "SQLite: " + *error)) : Status();
+}
+
+Result<std::optional<std::string>> Connection::try_run(HostSql which) {
+  sqlite3_stmt* const statement = host_statements_[static_cast<unsigned>(which)];
+  CHECK(statement != nullptr);
+  const TrustScope trust(*authorizer_, Trust::host);
+  const CounterState before = counters_of(db_);
+  const int code = sqlite3_step(statement);
+  if (code != SQLITE_DONE && is_fatal(code)) {
+    auto error = failure();
+    sqlite3_reset(statement);
+    return std::unexpected(std::move(error));
+  }
+  std::optional<std::string> text;
+  if (code != SQLITE_DONE) text = sqlite3_errmsg(db_);
+  sqlite3_reset(statement);
+  lockstep_sqlite3_mend_wal(db_);
+  // A savepoint makes full text tables write what they hold back, and that counts as their inserts:
+  // when it happens is a matter of how entries are batched, and nobody's to see.
+  set_counters(db_, before);
+  return text;
+}
+
+Status Connection::exec(const char* sql) {
+  const TrustScope trust(*authorizer_, Trust::host);
+  if (sqlite3_exec(db_, sql, nullptr, nullptr, nullptr) != SQLITE_OK)
+    return std::unexpected(failure());
+  return {};
+}
+
+void Connection::keep_copy_in_file(bool on) {
+  (on ? lockstep_sqlite3_begin_copy : lockstep_sqlite3_end_copy)(db_);
+}
+
+Result<std::string> Connection::value_of(const char* sql) {
+  const TrustScope trust(*authorizer_, Trust::host);
+  sqlite3_stmt* statement = nullptr;
+  int code = sqlite3_prepare_v2(db_, sql, -1, &statement, nullptr);
+  if (code == SQLITE_OK) code = sqlite3_step(statement);
+  if (code != SQLITE_ROW) {
+    auto error = failure();
+    sqlite3_finalize(statement);
+    return std::unexpected(std::move(error));
+  }
+  const auto* text = reinterpret_cast<const char*>(sqlite3_column_text(statement, 0));
+  std::string value(text == nullptr ? "" : text);
+  sqlite3_finalize(statement);
+  return value;
+}
+
+Status Connection::use_foreign_keys(bool on) {
+  if (foreign_keys_ == on) return {};
+  CHECK(!in_transaction());
+  foreign_keys_ = on;
+  return reset_settings();
+}
+
+Status Connection::reset_settings() {
+  const int on = foreign_keys_ ? 1 : 0;
+  CHECK(sqlite3_db_config(db_, SQLITE_DBCONFIG_ENABLE_FKEY, on, nullptr) == SQLITE_OK);
+  return exec("PRAGMA defer_foreign_keys=0");
+}
+
+bool Connection::foreign_keys_now() const {
+  int on = 0;
+  CHECK(sqlite3_db_config(db_, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &on) == SQLITE_OK);
+  return on != 0;
+}
+
+Status Connection::begin_wal() {
+  // A checkpoint beside us may finish at any moment, so what it may copy counts as copied.
+  const std::uint64_t copying = files_.guard().copying();
+  const WalIndex wal = files_.wal_index();
+  if (std::max(wal.backfilled, copying) < wal.frames) return {};
+  // Writes page 1 as it is: one frame for each time the WAL starts, or might.
+  TRY_ASSIGN(const std::string version, value_of("PRAGMA user_version"));
+  TRY(run(HostSql::begin_batch));
+  TRY(exec(("PRAGMA user_version=" + version).c_str()));
+  TRY(run(HostSql::commit));
+  // That was no effect of the batch.
+  if (files_.batch_begins_at == wal.frames) files_.batch_begins_at = files_.wal_index().frames;
+  return {};
+}
+
+Status Connection::load_schema() {
+  TRY_ASSIGN(const std::string bytes,
+             value_of("SELECT coalesce(sum(length(sql)),0) FROM sqlite_schema"));
+  schema_bytes_ = std::stoull(bytes);
+  return {};
+}
+
+Status Connection::reload_schema() {
+  TRY(exec("PRAGMA writable_schema=RESET"));
+  return load_schema();
+}
+
+Error Connection::failure() {
+  if (auto noted = files_.locks().failure()) return *noted;
+  if (writes() && files_.disk_was_full) return Error{Errc::no_space, "no space left on the disk"};
+  const int code = sqlite3_errcode(db_);
+  const bool corrupt = code == SQLITE_CORRUPT || code == SQLITE_NOTADB;
+  const Errc kind = code == SQLITE_FULL ? Errc::no_space : corrupt ? Errc::corrupt : Errc::io;
+  return Error{kind, std::string("SQLite: ") + sqlite3_errmsg(db_)};
+}
+
+}  // namespace lockstep::sql

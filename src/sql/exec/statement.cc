@@ -1,0 +1,230 @@
+#include "sql/exec/statement.h"
+
+#include <sqlite3.h>
+#include <sqlite3_inside.h>
+
+#include <utility>
+
+#include "base/check.h"
+#include "sql/util/sql_text.h"
+
+namespace lockstep::sql {
+namespace {
+
+constexpr std::size_t kCachedStatementsMax = 256;
+constexpr std::size_t kCachedTextMax = 4096;
+// A short text may stand for a long program: of views and triggers, or with long names.
+constexpr int kCachedBytesMax = 64 << 10;
+
+Columns columns_of(sqlite3_stmt* statement) {
+  const auto text = [](const char* value) { return std::string(value == nullptr ? "" : value); };
+  std::vector<Column> all;
+  const int count = sqlite3_column_count(statement);
+  for (int i = 0; i < count; ++i) {
+    all.push_back({.name = text(sqlite3_column_name(statement, i)),
+                   .type = to_lower(text(sqlite3_column_decltype(statement, i))),
+                   .table = text(sqlite3_column_table_name(statement, i))});
+  }
+  return Columns(std::move(all));
+}
+
+}  // namespace
+
+StatementCache::~StatementCache() {
+  clear();
+}
+
+void StatementCache::clear() {
+  for (auto& [sql, slot] : slots_) sqlite3_finalize(slot.prepared.statement);
+  slots_.clear();
+  order_.clear();
+  in_use_.clear();
+}
+
+StatementCache::Prepared StatementCache::take(std::string_view sql) {
+  const auto found = slots_.find(sql);
+  if (found == slots_.end() || found->second.prepared.statement == nullptr) return {};
+  in_use_.splice(in_use_.begin(), order_, found->second.at);
+  return std::exchange(found->second.prepared, {});
+}
+
+bool StatementCache::is_long(Prepared& prepared) {
+  const int renewals =
+      sqlite3_stmt_status(prepared.statement, SQLITE_STMTSTATUS_REPREPARE, /*reset*/ 0);
+  if (renewals == std::exchange(prepared.measured_at, renewals)) return false;
+  return sqlite3_stmt_status(prepared.statement, SQLITE_STMTSTATUS_MEMUSED, 0) > kCachedBytesMax;
+}
+
+void StatementCache::put(std::string_view sql, Prepared prepared) {
+  auto found = slots_.find(sql);
+  const bool has_place = found != slots_.end();
+  const bool is_twice = has_place && found->second.prepared.statement != nullptr;
+  if (is_twice || is_long(prepared)) {
+    sqlite3_finalize(prepared.statement);
+    if (!has_place || is_twice) return;
+    in_use_.erase(found->second.at);
+    slots_.erase(found);
+    return;
+  }
+  if (order_.size() == kCachedStatementsMax) {
+    const auto oldest = slots_.find(*order_.back());
+    sqlite3_finalize(oldest->second.prepared.statement);
+    slots_.erase(oldest);
+    order_.pop_back();
+  }
+  if (found == slots_.end()) {
+    found = slots_.try_emplace(std::string(sql)).first;
+    found->second.at = in_use_.insert(in_use_.begin(), &found->first);
+  }
+  found->second.prepared = std::move(prepared);
+  order_.splice(order_.begin(), in_use_, found->second.at);
+}
+
+Statement::Statement(Statement&& other) noexcept {
+  *this = std::move(other);
+}
+
+Statement& Statement::operator=(Statement&& other) noexcept {
+  if (this == &other) return *this;
+  release();
+  prepared_ = std::exchange(other.prepared_, {});
+  word_ = std::move(other.word_);
+  cached_as_ = other.cached_as_;
+  cache_ = other.cache_;
+  authorizer_ = other.authorizer_;
+  return *this;
+}
+
+Statement::~Statement() {
+  release();
+}
+
+void Statement::release() {
+  if (prepared_.statement == nullptr) return;
+  StatementCache::Prepared prepared = std::exchange(prepared_, {});
+  sqlite3_stmt* const statement = prepared.statement;
+  const RunningScope running(*authorizer_, statement);
+  if (cache_ == nullptr || cached_as_.empty()) {
+    sqlite3_finalize(statement);
+    return;
+  }
+  sqlite3_reset(statement);
+  sqlite3_clear_bindings(statement);
+  cache_->put(cached_as_, std::move(prepared));
+}
+
+bool Statement::is_read_only() const {
+  return sqlite3_stmt_readonly(prepared_.statement) != 0;
+}
+bool Statement::is_explain() const {
+  return sqlite3_stmt_isexplain(prepared_.statement) != 0;
+}
+
+int Statement::step() {
+  const RunningScope running(*authorizer_, prepared_.statement);
+  const int code = sqlite3_step(prepared_.statement);
+  // It may have rolled itself back, or to a savepoint.
+  if (code != SQLITE_ROW) lockstep_sqlite3_mend_wal(sqlite3_db_handle(prepared_.statement));
+  return code;
+}
+
+// They change only where SQLite prepares it anew.
+Rows Statement::no_rows() {
+  const int renewals =
+      sqlite3_stmt_status(prepared_.statement, SQLITE_STMTSTATUS_REPREPARE, /*reset*/ 0);
+  if (prepared_.renewals != renewals) {
+    prepared_.columns = columns_of(prepared_.statement);
+    prepared_.renewals = renewals;
+  }
+  return {.columns = prepared_.columns};
+}
+
+bool Preparer::at_end() const {
+  return is_blank(rest_);
+}
+
+const std::string& Preparer::next_word() {
+  if (word_.empty()) word_ = first_word(rest_);
+  return word_;
+}
+
+int Preparer::next(Statement& out) {
+  out.release();
+  out.word_ = word_.empty() ? first_word(rest_) : std::exchange(word_, {});
+  out.cache_ = cache_;
+  out.cached_as_ = {};
+  out.authorizer_ = &connection_.authorizer();
+  connection_.authorizer().begin_statement(out.word_);
+  connection_.forget_views();
+  if (cache_ != nullptr) {
+    out.prepared_ = cache_->take(rest_);
+    if (out.prepared_.statement != nullptr) {
+      connection_.budget().spend(out.prepared_.allocations * StepBudget::kStepsPerAllocation);
+      out.cached_as_ = std::exchange(rest_, {});
+      return SQLITE_OK;
+    }
+  }
+  const char* tail = nullptr;
+  if (rest_.size() >
+      static_cast<std::size_t>(sqlite3_limit(connection_.handle(), SQLITE_LIMIT_SQL_LENGTH, -1)))
+    return SQLITE_TOOBIG;
+  const std::size_t bytes = rest_.size() + (text_.empty() ? 0 : 1);
+  connection_.begin_prepare();
+  const int code = sqlite3_prepare_v3(connection_.handle(), rest_.data(), static_cast<int>(bytes),
+                                      SQLITE_PREPARE_PERSISTENT, &out.prepared_.statement, &tail);
+  out.prepared_.allocations = connection_.end_prepare();
+  if (code != SQLITE_OK) return code;
+  CHECK(tail > rest_.data());
+  const std::string_view whole = rest_;
+  rest_.remove_prefix(static_cast<std::size_t>(tail - rest_.data()));
+  if (text_.empty() && !at_end()) rest_ = text_ = rest_;
+  // PRAGMAs act when prepared; a text of several statements is rare enough.
+  const bool worth_keeping = at_end() && whole.size() <= kCachedTextMax && out.word_ != "pragma";
+  if (worth_keeping) out.cached_as_ = whole;
+  return SQLITE_OK;
+}
+
+std::string error_text(Connection& connection, int code) {
+  const std::string& refusal = connection.authorizer().refusal();
+  if (!refusal.empty()) return refusal;
+  if (code == SQLITE_TOOBIG) return sqlite3_errstr(code);
+  return sqlite3_errmsg(connection.handle());
+}
+
+std::optional<std::size_t> append_row(sqlite3_stmt* statement, Rows& rows) {
+  std::size_t size = 0;
+  const int count = sqlite3_column_count(statement);
+  rows.cells.reserve(static_cast<std::size_t>(count));  // Many answers have one row.
+  for (int i = 0; i < count; ++i) {
+    size += sizeof(Cell);
+    switch (sqlite3_column_type(statement, i)) {
+      case SQLITE_INTEGER:
+        rows.cells.emplace_back(std::int64_t{sqlite3_column_int64(statement, i)});
+        break;
+      case SQLITE_FLOAT:
+        rows.cells.emplace_back(sqlite3_column_double(statement, i));
+        break;
+      case SQLITE_NULL:
+        rows.cells.emplace_back(wire::Null{});
+        break;
+      default: {
+        const bool is_text = sqlite3_column_type(statement, i) == SQLITE_TEXT;
+        const void* const bytes = is_text
+                                      ? static_cast<const void*>(sqlite3_column_text(statement, i))
+                                      : sqlite3_column_blob(statement, i);
+        const auto length = static_cast<std::size_t>(sqlite3_column_bytes(statement, i));
+        // A blob of zeros gets its bytes only now.
+        if (bytes == nullptr && length > 0) return std::nullopt;
+        size += length;
+        std::string value(static_cast<const char*>(bytes), length);
+        if (is_text)
+          rows.cells.emplace_back(std::move(value));
+        else
+          rows.cells.emplace_back(Bytes{std::move(value)});
+      }
+    }
+  }
+  return size;
+}
+
+}  // namespace lockstep::sql

@@ -1,0 +1,128 @@
+// Prepared statements: one at a time from a text of several, parameters bound by rqlite's rules,
+// rows read into values; and a bounded cache of statements by their text.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "sql/exec/connection.h"
+#include "sql/result.h"
+#include "wire/command.h"
+
+struct sqlite3_stmt;
+
+namespace lockstep::sql {
+
+// Least recently used statements leave first, and those that take much memory are not kept at all.
+// A statement in use is not in the cache, which only keeps its place.
+class StatementCache {
+ public:
+  ~StatementCache();
+  struct Prepared {
+    sqlite3_stmt* statement = nullptr;
+    std::uint64_t allocations = 0;  // that preparing it took
+    Columns columns{};              // as they were
+    int renewals = -1;     // when SQLite had prepared it anew so often; -1: they are not known
+    int measured_at = -1;  // so many renewals: it was not too long then
+  };
+  // Takes it out; no statement if absent.
+  Prepared take(std::string_view sql);
+  // Gives it back, reset and unbound.
+  void put(std::string_view sql, Prepared prepared);
+  void clear();
+
+ private:
+  using Order = std::list<const std::string*>;  // texts, the keys of slots_
+  struct Slot {
+    Prepared prepared{};  // no statement: it is in use
+    Order::iterator at{};
+  };
+  static bool is_long(Prepared& prepared);
+
+  std::map<std::string, Slot, std::less<>> slots_;
+  Order order_;   // newest first
+  Order in_use_;  // in no order
+};
+
+// One prepared statement. Destroyed: reset and given back to the cache it may live in, or gone.
+class Statement {
+ public:
+  Statement() = default;
+  Statement(Statement&& other) noexcept;
+  Statement& operator=(Statement&& other) noexcept;
+  ~Statement();
+
+  [[nodiscard]] sqlite3_stmt* get() const { return prepared_.statement; }
+  // The first word of its text, lower case.
+  [[nodiscard]] std::string_view word() const { return word_; }
+  [[nodiscard]] bool is_read_only() const;
+  [[nodiscard]] bool is_explain() const;
+  // One step: SQLite's code.
+  int step();
+  // An answer without rows so far. Precondition: it was stepped once (before, what is known of its
+  // columns may be out of date).
+  [[nodiscard]] Rows no_rows();
+  // Ends it now; returns nothing, as errors were seen at the step.
+  void release();
+
+ private:
+  friend class Preparer;
+  StatementCache::Prepared prepared_;
+  std::string word_;
+  std::string_view cached_as_;  // empty: not to be cached
+  StatementCache* cache_ = nullptr;
+  Authorizer* authorizer_ = nullptr;
+};
+
+// Walks through the statements of one text. It ends at its first NUL, as it does for rqlite's
+// driver: SQLite reads no further in any case, and what it does not read must not count as left.
+class Preparer {
+ public:
+  // `cache` may be null. `sql` and the Preparer outlive its Statements.
+  Preparer(Connection& connection, StatementCache* cache, std::string_view sql)
+      : connection_(connection), cache_(cache), rest_(sql.substr(0, sql.find('\0'))) {}
+  Preparer(const Preparer&) = delete;
+  Preparer& operator=(const Preparer&) = delete;
+  // Nothing but white space and comments is left.
+  [[nodiscard]] bool at_end() const;
+  // The next statement's first word, lower case.
+  [[nodiscard]] const std::string& next_word();
+  // Prepares the next statement, which is counted, also when it comes from the cache. Not
+  // SQLITE_OK: its code; then error_text() says why.
+  // Precondition: !at_end().
+  int next(Statement& out);
+
+ private:
+  Connection& connection_;
+  StatementCache* cache_;
+  std::string_view rest_;
+  std::string word_;  // the first one of that; empty: not looked for
+  // What is left after the first statement, if anything, ended by a NUL: of a text without one
+  // SQLite makes a copy for each statement, and of all that follow it.
+  std::string text_;
+};
+
+// What the connection says of its last error, in the authorizer's words where it refused.
+std::string error_text(Connection& connection, int code);
+
+// A name that rqlite's driver refuses, whatever the statement: the error text.
+std::optional<std::string> check_names(std::span<const wire::Parameter> parameters);
+// Binds parameters [start, ...) to the statement's positions and every named one to its name; bytes
+// are not copied. Returns an error text, or sets `used` to how many positions it consumed.
+// `counted` is the M of "got M" when there are too few.
+std::optional<std::string> bind_parameters(Connection& connection, sqlite3_stmt* statement,
+                                           std::span<const wire::Parameter> parameters,
+                                           std::size_t start, std::size_t counted,
+                                           std::size_t& used);
+
+// Appends the current row's cells; returns about how many bytes they take. nullopt: there is no
+// memory for one of them, and what was appended is no row.
+std::optional<std::size_t> append_row(sqlite3_stmt* statement, Rows& rows);
+
+}  // namespace lockstep::sql

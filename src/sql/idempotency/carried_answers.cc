@@ -1,0 +1,153 @@
+#include "sql/idempotency/carried_answers.h"
+
+#include <sqlite3.h>
+
+#include <memory>
+
+#include "base/bugs.h"
+#include "sql/idempotency/keyed_answers.h"
+#include "sql/exec/own_tables.h"
+
+namespace lockstep::sql {
+namespace {
+
+// In memory, beside the file that is loaded.
+constexpr std::int64_t kCarriedBytesMax = 64 << 20;
+
+using Prepared = std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)>;
+
+// Whatever a file calls by the name of a table of ours must be that table: an entry that could not
+// write there would stop every replica.
+bool is_clean(sqlite3* db) {
+  constexpr const char* kForeign =
+      "SELECT 1 FROM sqlite_schema WHERE (name LIKE 'sqlite!_lockstep%' ESCAPE '!' OR tbl_name "
+      "LIKE "
+      "'sqlite!_lockstep%' ESCAPE '!') AND NOT (type='table' AND name=?1 AND tbl_name=?1 AND sql "
+      "IN (?2,?5)) AND NOT (type='index' AND tbl_name=?1 AND sql IS NULL) AND NOT (type='table' "
+      "AND name=?3 AND tbl_name=?3 AND sql=?4)";
+  sqlite3_stmt* statement = nullptr;
+  if (sqlite3_prepare_v2(db, kForeign, -1, &statement, nullptr) != SQLITE_OK) return false;
+  int position = 0;
+  for (const char* text :
+       {kKeysTable, kCreateKeys, kPiecesTable, kCreatePieces, kCreateKeysIndexed})
+    sqlite3_bind_text(statement, ++position, text, -1, SQLITE_STATIC);
+  const bool none = sqlite3_step(statement) == SQLITE_DONE;
+  sqlite3_finalize(statement);
+  return none;
+}
+
+// For SQL, of a key that may be any value.
+void hash_of_key_in_sql(sqlite3_context* context, int /*count*/, sqlite3_value** values) {
+  const auto* const bytes = static_cast<const char*>(sqlite3_value_blob(values[0]));
+  const auto length = static_cast<std::size_t>(sqlite3_value_bytes(values[0]));
+  sqlite3_result_int64(context, static_cast<std::int64_t>(hash_of_key({bytes, length})));
+}
+
+// The id below which answers are too many to be carried with what they say; rows are not.
+std::int64_t first_carried(sqlite3* from) {
+  constexpr const char* kLengths =
+      "SELECT id, length(answer) FROM main.sqlite_lockstep_keys ORDER BY id DESC";
+  sqlite3_stmt* statement = nullptr;
+  // A failure shows again when the rows themselves are read.
+  if (sqlite3_prepare_v2(from, kLengths, -1, &statement, nullptr) != SQLITE_OK) return 0;
+  std::int64_t first = 0;
+  for (std::int64_t bytes = 0;
+       bytes <= kCarriedBytesMax && sqlite3_step(statement) == SQLITE_ROW;) {
+    first = sqlite3_column_int64(statement, 0);
+    bytes += sqlite3_column_int64(statement, 1);
+  }
+  sqlite3_finalize(statement);
+  return first;
+}
+
+// Calls `into` with the first columns of each row that `read` says of `from`; an error text, or "".
+std::string for_each_row(sqlite3* from, const char* read, sqlite3* to, const char* into,
+                         int columns, std::int64_t parameter = 0) {
+  sqlite3_stmt* statement = nullptr;
+  if (sqlite3_prepare_v2(from, read, -1, &statement, nullptr) != SQLITE_OK)
+    return sqlite3_errmsg(from);
+  const Prepared rows(statement, sqlite3_finalize);
+  if (sqlite3_bind_parameter_count(statement) > 0) sqlite3_bind_int64(statement, 1, parameter);
+  if (sqlite3_prepare_v2(to, into, -1, &statement, nullptr) != SQLITE_OK) return sqlite3_errmsg(to);
+  const Prepared each(statement, sqlite3_finalize);
+  int code = SQLITE_ROW;
+  while ((code = sqlite3_step(rows.get())) == SQLITE_ROW) {
+    for (int i = 0; i < columns; ++i)
+      sqlite3_bind_value(each.get(), i + 1, sqlite3_column_value(rows.get(), i));
+    if (sqlite3_step(each.get()) != SQLITE_DONE) return sqlite3_errmsg(to);
+    sqlite3_reset(each.get());
+  }
+  return code == SQLITE_DONE ? "" : sqlite3_errmsg(from);
+}
+
+// Those that the file brings, as table `own`, while ours come first. Rows will count from 1 again,
+// for what is forgotten goes by their distance. Keys are found by going through all of one hash, of
+// which somebody may have written very many; and a longer answer than is kept may be of so many
+// statements that no node has memory for them. (Of a text, length() counts what is before a zero.)
+std::string set_own_apart(sqlite3* to) {
+  if (sqlite3_create_function(to, "lockstep_hash_of_key", 1, SQLITE_UTF8 | SQLITE_DIRECTONLY,
+                              nullptr, hash_of_key_in_sql, nullptr, nullptr) != SQLITE_OK)
+    return sqlite3_errmsg(to);
+  static_assert(wire::kKeyBytesMax == 255);
+  const std::string sql =
+      "CREATE TEMP TABLE own AS SELECT lockstep_hash_of_key(key) AS hash,key,request,stamp,"
+      "iif(typeof(answer)='blob' AND length(answer)<=" +
+      std::to_string(KeyedAnswers::kAnswerBytesMax) +
+      ",answer,NULL) AS answer FROM main.sqlite_lockstep_keys WHERE id IN (SELECT max(id) FROM "
+      "main.sqlite_lockstep_keys WHERE typeof(key)='blob' AND length(key) BETWEEN 1 AND 255 "
+      "GROUP BY lockstep_hash_of_key(key)) ORDER BY id; DELETE FROM main.sqlite_lockstep_keys; "
+      "CREATE INDEX temp.by_hash ON own(hash)";
+  return sqlite3_exec(to, sql.c_str(), nullptr, nullptr, nullptr) == SQLITE_OK ? ""
+                                                                               : sqlite3_errmsg(to);
+}
+
+// Of the keys that the file brings and that are ours as well, ours count. Of a sender that numbers
+// its commands, whatever number was remembered (wire/joined_command.h).
+std::string drop_carried(sqlite3* from, sqlite3* to) {
+  return for_each_row(
+      from, "SELECT hash,key FROM main.sqlite_lockstep_keys", to,
+      "DELETE FROM temp.own WHERE hash=?1 AND (key=?2 OR (substr(?2,1,1)=x'00' AND "
+      "length(key)=length(?2) AND substr(key,1,length(?2)-8)=substr(?2,1,length(?2)-8)))",
+      2);
+}
+
+std::string carry_rows(sqlite3* from, sqlite3* to) {
+  return for_each_row(from,
+                      "SELECT hash,key,request,stamp,entry,iif(id<? AND "
+                      "substr(key,1,1)<>x'00',NULL,answer) FROM main.sqlite_lockstep_keys "
+                      "ORDER BY id",
+                      to, kInsertKey, 6, first_carried(from));
+}
+
+}  // namespace
+
+std::string carry_answers(sqlite3* from, sqlite3* to, LogIndex at) {
+  if (!is_clean(to)) return "what it calls sqlite_lockstep_keys or _load is not that table";
+  const ReservedNames names(to);
+  const auto run = [to](const char* sql) {
+    return sqlite3_exec(to, sql, nullptr, nullptr, nullptr) == SQLITE_OK;
+  };
+  const auto failure = [to] { return std::string(sqlite3_errmsg(to)); };
+  // Of a file that was on its way when this one was copied.
+  if (has_table(to, kPiecesTable) && !run("DELETE FROM main.sqlite_lockstep_load"))
+    return failure();
+  const bool brings_some = has_table(to, kKeysTable);
+  if (brings_some)
+    if (std::string why = set_own_apart(to); !why.empty()) return why;
+  const bool carries_some = has_table(from, kKeysTable) && !LOCKSTEP_BUG(keys_left_by_load);
+  if (!brings_some && carries_some && !run(kCreateKeys)) return failure();
+  if (!run("BEGIN")) return failure();
+  if (brings_some && carries_some)
+    if (std::string why = drop_carried(from, to); !why.empty()) return why;
+  const std::string moved =
+      "INSERT INTO main.sqlite_lockstep_keys(hash,key,request,stamp,entry,answer) SELECT hash,key,"
+      "request,stamp," +
+      to_string(at) + ",answer FROM temp.own WHERE rowid>(SELECT max(rowid) FROM temp.own)-" +
+      std::to_string(KeyedAnswers::kKeptMax) + " ORDER BY rowid; DROP TABLE temp.own";
+  if (brings_some && !run(moved.c_str())) return failure();
+  if (carries_some)
+    if (std::string why = carry_rows(from, to); !why.empty()) return why;
+  return run("COMMIT") ? "" : failure();
+}
+
+}  // namespace lockstep::sql

@@ -1,0 +1,19 @@
+// What becomes of the answers to requests with a key (sql/idempotency/keyed_answers.h) when another file takes
+// the place of the database.
+#pragma once
+
+#include <sqlite3.h>
+
+#include <string>
+
+#include "base/ids.h"
+
+namespace lockstep::sql {
+
+// Of a database that is to take the place of `from` by the entry `at`: it gets the answers that are
+// kept there, too. Its own stay, for it has their effects; to those who ask again, this entry has
+// carried them out. Of more answers than fit into some memory, only that there were some is
+// carried. Pieces of another load that it has do not stay. An error text, or "".
+std::string carry_answers(sqlite3* from, sqlite3* to, LogIndex at);
+
+}  // namespace lockstep::sql

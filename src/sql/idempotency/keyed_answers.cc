@@ -1,0 +1,251 @@
+#include "sql/idempotency/keyed_answers.h"
+
+#include <sqlite3.h>
+#include <sqlite3_work.h>
+
+#include <string>
+#include <utility>
+
+#include "base/bugs.h"
+#include "base/check.h"
+#include "base/hash.h"
+#include "sql/answer_codec.h"
+#include "sql/exec/own_tables.h"
+#include "sql/util/row_values.h"
+#include "wire/joined_command.h"
+
+namespace lockstep::sql {
+namespace {
+
+constexpr const char* kSql[] = {
+    "SELECT id,hash,stamp FROM sqlite_lockstep_keys ORDER BY id",
+    "SELECT request,entry,answer,key FROM sqlite_lockstep_keys WHERE id=?", kInsertKey,
+    "UPDATE sqlite_lockstep_keys SET hash=?,key=?,request=?,stamp=?,entry=?,answer=? WHERE id=?",
+    "DELETE FROM sqlite_lockstep_keys WHERE id=?"};
+
+// What one answer may take, with the pages of both trees that may have to be split, and the table.
+constexpr std::uint32_t kPagesMax = KeyedAnswers::kAnswerBytesMax / 4096 + 64;
+// More than one, so that they become fewer after many came at once.
+constexpr int kForgottenAtOnce = 3;
+// A sender's row is moved to the end when so many are behind it: before it stands among the oldest,
+// which are forgotten one after the other, and not at each command, as ids count all keys.
+constexpr std::int64_t kMovedBehind = KeyedAnswers::kKeptMin / 2;
+
+constexpr char kKeyTaken[] = "the Idempotency-Key was used for another request before";
+
+std::int64_t as_integer(std::uint64_t word) {
+  return static_cast<std::int64_t>(word);
+}
+
+void bind_blob(sqlite3_stmt* statement, int position, std::string_view bytes) {
+  CHECK(sqlite3_bind_blob64(statement, position, bytes.data(), bytes.size(), SQLITE_STATIC) ==
+        SQLITE_OK);
+}
+
+}  // namespace
+
+std::uint64_t hash_of_key(std::string_view key) {
+  return wire::is_numbered(key) ? hash64(wire::sender_part(key)) : hash64(key);
+}
+
+KeyedAnswers::KeyedAnswers(Connection& connection) : connection_(connection) {
+  sqlite3_rollback_hook(connection.handle(), &on_rollback, this);
+}
+
+KeyedAnswers::~KeyedAnswers() {
+  sqlite3_rollback_hook(connection_.handle(), nullptr, nullptr);
+  for (sqlite3_stmt* statement : statements_) sqlite3_finalize(statement);
+}
+
+void KeyedAnswers::on_rollback(void* self) {
+  auto& answers = *static_cast<KeyedAnswers*>(self);
+  answers.has_table_ = false;
+  if (answers.index_) answers.index_->roll_back();
+}
+
+void KeyedAnswers::begin() {
+  if (index_) index_->commit();
+}
+
+void KeyedAnswers::forget() {
+  has_table_ = false;
+  index_.reset();
+}
+
+void KeyedAnswers::expect(std::string_view key) const {
+  if (index_ && !key.empty()) index_->expect(hash_of_key(key));
+}
+
+Result<KeyIndex*> KeyedAnswers::index() {
+  if (index_) return &*index_;
+  KeyIndex made;
+  TRY_ASSIGN(sqlite3_stmt* const rows, statement(all));
+  for (;;) {
+    TRY_ASSIGN(const int code, step(rows));
+    if (code != SQLITE_ROW) break;
+    made.add(sqlite3_column_int64(rows, 0),
+             static_cast<std::uint64_t>(sqlite3_column_int64(rows, 1)),
+             sqlite3_column_int64(rows, 2));
+  }
+  sqlite3_reset(rows);
+  made.commit();
+  index_ = std::move(made);
+  return &*index_;
+}
+
+bool KeyedAnswers::has_table() {
+  if (!has_table_) has_table_ = sql::has_table(connection_.handle(), kKeysTable);
+  return has_table_;
+}
+
+Status KeyedAnswers::make_table() {
+  CHECK(connection_.in_transaction());
+  const ReservedNames names(connection_.handle());
+  const CountersKept counters(connection_.handle());
+  lockstep_sqlite3_let_grow(connection_.handle(), kPagesMax, 0);
+  return connection_.exec(kCreateKeys);
+}
+
+Result<sqlite3_stmt*> KeyedAnswers::statement(Which which) {
+  sqlite3_stmt*& found = statements_[which];
+  if (found != nullptr) return found;
+  const TrustScope trust(connection_.authorizer(), Trust::host);
+  if (sqlite3_prepare_v3(connection_.handle(), kSql[which], -1, SQLITE_PREPARE_PERSISTENT, &found,
+                         nullptr) != SQLITE_OK)
+    return std::unexpected(connection_.failure());
+  return found;
+}
+
+Result<int> KeyedAnswers::step(sqlite3_stmt* statement) {
+  const TrustScope trust(connection_.authorizer(), Trust::host);
+  const int code = sqlite3_step(statement);
+  if (code == SQLITE_ROW || code == SQLITE_DONE) return code;
+  Error error = connection_.failure();
+  sqlite3_reset(statement);
+  return std::unexpected(std::move(error));
+}
+
+Result<std::optional<CommandResult>> KeyedAnswers::find(const wire::Command& command,
+                                                        std::uint64_t digest) {
+  CHECK(connection_.in_transaction() && !command.key.empty());
+  if (has_table() && !LOCKSTEP_BUG(keys_forgotten)) {
+    TRY_ASSIGN(const std::int64_t id, look_up(command));
+    sqlite3_stmt* const row = statements_[by_id];
+    std::optional<CommandResult> found;
+    // Of a sender there may be an earlier number.
+    if (id != 0 && blob_at(row, 3) >= command.key) {
+      const LogIndex entry{static_cast<std::uint64_t>(sqlite3_column_int64(row, 1))};
+      if (blob_at(row, 3) > command.key) {
+        found = whole_error("late: its sender has gone on");
+      } else if (sqlite3_column_int64(row, 0) != as_integer(digest)) {
+        found = whole_error(kKeyTaken);
+        found->key_taken = true;
+      } else if (sqlite3_column_type(row, 2) == SQLITE_NULL) {
+        found = whole_error("this request was carried out before, by entry " + to_string(entry) +
+                            "; its answer was too long to be kept");
+        found->first_done = entry;
+      } else {
+        // Pages have sums: what cannot be read here has come with a file.
+        auto answer = decode_answer(blob_at(row, 2));
+        found = answer ? std::move(*answer)
+                       : whole_error("this request was carried out before, by entry " +
+                                     to_string(entry) + "; its answer cannot be read");
+        found->first_done = entry;
+      }
+    }
+    sqlite3_reset(row);
+    if (found) return found;
+  }
+  // What the file may have is the same for every replica, and so is what it has.
+  const std::uint64_t pages = lockstep_sqlite3_page_count(connection_.handle());
+  if (command.room.pages_max == 0 || pages + kPagesMax <= command.room.pages_max)
+    return std::nullopt;
+  return whole_error("database or disk is full: no room to remember the Idempotency-Key");
+}
+
+Result<std::int64_t> KeyedAnswers::look_up(const wire::Command& command) {
+  TRY_ASSIGN(const KeyIndex* const known, index());
+  TRY_ASSIGN(sqlite3_stmt* const found, statement(by_id));
+  const bool numbered = wire::is_numbered(command.key);
+  const std::uint64_t hash = hash_of_key(command.key);
+  std::int64_t id = known->find(hash, known->newest() + 1);
+  for (; id != 0; id = known->find(hash, id)) {
+    sqlite3_bind_int64(found, 1, id);
+    TRY_ASSIGN(const int code, step(found));
+    CHECK(code == SQLITE_ROW);
+    const std::string_view key = blob_at(found, 3);
+    const bool same = numbered ? wire::is_numbered(key) &&
+                                     wire::sender_part(key) == wire::sender_part(command.key)
+                               : key == command.key;
+    if (same) break;
+    sqlite3_reset(found);
+  }
+  return id;
+}
+
+Result<std::optional<std::int64_t>> KeyedAnswers::row_to_replace(const wire::Command& command) {
+  if (!wire::is_numbered(command.key)) return std::nullopt;
+  TRY_ASSIGN(const std::int64_t id, look_up(command));
+  sqlite3_reset(statements_[by_id]);
+  if (id == 0) return std::nullopt;
+  if (index_->newest() - id < kMovedBehind) return id;
+  TRY(forget_row(id));
+  return std::nullopt;
+}
+
+Status KeyedAnswers::remember(const wire::Command& command, std::uint64_t digest, LogIndex at,
+                              const CommandResult& answer) {
+  CHECK(connection_.in_transaction());
+  const CountersKept counters(connection_.handle());
+  // There was room when the command began.
+  lockstep_sqlite3_let_grow(connection_.handle(), kPagesMax, 0);
+  // A sender's counters and rows are nobody's.
+  const std::string bytes =
+      wire::is_numbered(command.key) ? encode_errors(answer) : encode_answer(answer);
+  TRY_ASSIGN(const std::optional<std::int64_t> replaced, row_to_replace(command));
+  TRY_ASSIGN(KeyIndex* const known, index());
+  const std::uint64_t hash = hash_of_key(command.key);
+  TRY_ASSIGN(sqlite3_stmt* const row, statement(replaced ? replace : insert));
+  sqlite3_bind_int64(row, 1, as_integer(hash));
+  bind_blob(row, 2, command.key);
+  sqlite3_bind_int64(row, 3, as_integer(digest));
+  sqlite3_bind_int64(row, 4, command.stamp.unix_ms);
+  sqlite3_bind_int64(row, 5, as_integer(at.value));
+  if (bytes.size() <= kAnswerBytesMax)
+    bind_blob(row, 6, bytes);
+  else
+    sqlite3_bind_null(row, 6);
+  if (replaced) sqlite3_bind_int64(row, 7, *replaced);
+  TRY(step(row));
+  sqlite3_reset(row);
+  sqlite3_clear_bindings(row);
+  if (replaced) {
+    known->set_stamp(*replaced, command.stamp.unix_ms);
+    return {};
+  }
+  known->add(sqlite3_last_insert_rowid(connection_.handle()), hash, command.stamp.unix_ms);
+  return forget_oldest(command.stamp);
+}
+
+Status KeyedAnswers::forget_oldest(WallTime now) {
+  for (int i = 0; i < kForgottenAtOnce; ++i) {
+    const auto first = index_->oldest();
+    CHECK(first);
+    const std::int64_t behind = index_->newest() - first->id;
+    const bool is_old = now.unix_ms > kKeptMs && first->stamp < now.unix_ms - kKeptMs;
+    if (behind < kKeptMin || (!is_old && behind < kKeptMax)) return {};
+    TRY(forget_row(first->id));
+  }
+  return {};
+}
+
+Status KeyedAnswers::forget_row(std::int64_t id) {
+  TRY_ASSIGN(sqlite3_stmt* const removal, statement(remove));
+  sqlite3_bind_int64(removal, 1, id);
+  TRY(step(removal));
+  sqlite3_reset(removal);
+  index_->drop(id);
+  return {};
+}
+
+}  // namespace lockstep::sql

@@ -1,0 +1,91 @@
+// KeyedAnswers: what was answered to requests with a key (wire::Command::key), so that one that is
+// sent again is not carried out again. They are a table of the database itself, written in the
+// transaction of the entry that they are the answer to: so images, restarts and replicas have them
+// as they have its effect.
+//
+// The table is made with the first such entry. SQLite keeps its name from users' statements, and
+// the authorizer its rows; anybody may read them. Forgotten is by what the log says alone: the
+// newest kKeptMin are kept, and as long as they are not kKeptMax, those of the last 24 hours.
+// Where the rows of a key are is known in memory (sql/idempotency/key_index.h), from the first key of a life
+// on.
+//
+// A sender that numbers its commands (wire/joined_command.h) has one row, of its newest: it
+// costs nobody else's key its place.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/ids.h"
+#include "base/result.h"
+#include "sql/exec/connection.h"
+#include "sql/idempotency/key_index.h"
+#include "sql/result.h"
+#include "wire/command.h"
+
+namespace lockstep::sql {
+
+// What a key is found by. A sender's keys have one hash, which is no client's.
+std::uint64_t hash_of_key(std::string_view key);
+
+class KeyedAnswers {
+ public:
+  static constexpr std::int64_t kKeptMin = 10'000;
+  static constexpr std::int64_t kKeptMax = 1'000'000;
+  static constexpr std::int64_t kKeptMs = 24 * 3'600'000;
+  // A longer answer is not kept, only that there was one.
+  static constexpr std::size_t kAnswerBytesMax = 1u << 20;
+
+  // The connection is a writer, and outlives it. Preconditions, but for forget(): it is in a
+  // transaction, and no statement of the command's is under way. All failures are final, as
+  // Connection's are.
+  explicit KeyedAnswers(Connection& connection);
+  ~KeyedAnswers();
+  KeyedAnswers(const KeyedAnswers&) = delete;
+  KeyedAnswers& operator=(const KeyedAnswers&) = delete;
+
+  // A transaction is to begin: the one before is committed, or SQLite has rolled it back.
+  void begin();
+  // Another database has taken the place of this one.
+  void forget();
+
+  // A command with this key comes soon; it may be empty. Changes nothing but how long find() takes.
+  void expect(std::string_view key) const;
+  // The answer to a command that is not to be carried out: it was before, its key is another
+  // one's, or there is no room to remember it. `digest`: wire::digest_of() it.
+  Result<std::optional<CommandResult>> find(const wire::Command& command, std::uint64_t digest);
+  // Whether there is a table. It has to be there before a command with a key is carried out, so
+  // that its pages lie in one place everywhere.
+  [[nodiscard]] bool has_table();
+  // The schema has changed.
+  Status make_table();
+  // The command was carried out by the entry at `at`, as find() has let it.
+  Status remember(const wire::Command& command, std::uint64_t digest, LogIndex at,
+                  const CommandResult& answer);
+
+ private:
+  enum Which : std::uint8_t { all, by_id, insert, replace, remove, count_ };
+  // Prepared and reset.
+  Result<sqlite3_stmt*> statement(Which which);
+  // SQLITE_ROW or SQLITE_DONE.
+  Result<int> step(sqlite3_stmt* statement);
+  // Of the table as it is now.
+  Result<KeyIndex*> index();
+  // The row of the command's key, or of its sender: `by_id` stands there, to be reset. 0: none.
+  Result<std::int64_t> look_up(const wire::Command& command);
+  // The row of the command's sender, if it is to be written anew where it stands.
+  Result<std::optional<std::int64_t>> row_to_replace(const wire::Command& command);
+  Status forget_row(std::int64_t id);
+  Status forget_oldest(WallTime now);
+  static void on_rollback(void* self);
+
+  Connection& connection_;
+  std::array<sqlite3_stmt*, count_> statements_{};
+  bool has_table_ = false;  // false: not known to be there
+  std::optional<KeyIndex> index_;
+};
+
+}  // namespace lockstep::sql

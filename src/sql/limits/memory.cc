@@ -1,0 +1,145 @@
+#include "sql/limits/memory.h"
+
+#include <sqlite3.h>
+
+#include <cstdlib>
+
+#include "base/check.h"
+#include "base/no_memory.h"
+#include "sql/limits/meter.h"
+#include "sql/util/vfs_locks.h"
+
+namespace lockstep::sql {
+namespace {
+
+constexpr std::size_t kLongBlockBytes = 1u << 20;
+
+// SQLite has one allocator for the process, and one kind of page cache.
+struct Watch {
+  sqlite3_pcache_methods2 caches{};  // SQLite's own
+  SharedWord<std::uint64_t> refused = 0;
+};
+
+Watch& watch() {
+  static Watch of_process;
+  return of_process;
+}
+
+// Before each piece of memory.
+struct Header {
+  std::uint32_t bytes;
+  std::uint32_t mark;  // the meter's that counts it; 0: nobody's
+};
+
+Header* header_of(void* memory) {
+  return static_cast<Header*>(memory) - 1;
+}
+
+void* memory_of(Header* header) {
+  return header == nullptr ? nullptr : header + 1;
+}
+
+// A query is told that there is none, and tells its client; an entry has nobody to tell.
+Header* ask_machine(Header* old, std::uint32_t bytes) {
+  for (;;) {
+    const std::size_t size = sizeof(Header) + bytes;
+    void* const got = old == nullptr ? std::malloc(size) : std::realloc(old, size);
+    if (got != nullptr && old == nullptr && size >= kLongBlockBytes) will_fill(got, size);
+    if (got != nullptr) return static_cast<Header*>(got);
+    const Meter* const meter = Meter::in_force();
+    if (meter != nullptr && meter->is_of_read()) return nullptr;
+    if (wait_for_memory()) continue;
+    ++watch().refused;
+    return nullptr;
+  }
+}
+
+// The meter that counts this piece now; nullptr: none does.
+Meter* meter_of(const Header& header) {
+  Meter* const meter = Meter::in_force();
+  return meter != nullptr && header.mark == meter->mark() ? meter : nullptr;
+}
+
+void* allocate(int bytes) {
+  if (bytes > kAllocationBytesMax) return nullptr;
+  const auto size = static_cast<std::uint32_t>(bytes);
+  Meter* const meter = Meter::in_force();
+  const bool counts = meter != nullptr && meter->is_armed();
+  if (counts && !meter->take(size)) return nullptr;
+  auto* const header = ask_machine(nullptr, size);
+  if (header != nullptr)
+    *header = {.bytes = size, .mark = counts ? meter->mark() : 0};
+  else if (counts)
+    meter->give_back(size);
+  return memory_of(header);
+}
+
+void release(void* memory) {
+  if (memory == nullptr) return;
+  Header* const header = header_of(memory);
+  if (Meter* const meter = meter_of(*header)) meter->give_back(header->bytes);
+  std::free(header);
+}
+
+// What was counted is counted at its new size; what was not is not.
+void* reallocate(void* memory, int bytes) {
+  if (bytes > kAllocationBytesMax) return nullptr;
+  const auto size = static_cast<std::uint32_t>(bytes);
+  Header* const header = header_of(memory);
+  const std::uint32_t before = header->bytes;
+  Meter* const meter = meter_of(*header);
+  if (meter != nullptr && !meter->resize(before, size)) return nullptr;
+  auto* const moved = ask_machine(header, size);
+  if (moved != nullptr)
+    moved->bytes = size;
+  else if (meter != nullptr)
+    meter->resized_back(size, before);
+  return memory_of(moved);
+}
+
+int size_of(void* memory) {
+  return static_cast<int>(header_of(memory)->bytes);
+}
+
+int round_up(int bytes) {
+  return (bytes + 7) & ~7;
+}
+
+int begin(void*) {
+  return SQLITE_OK;
+}
+
+void end(void*) {}
+
+constexpr sqlite3_mem_methods kMemoryMethods{.xMalloc = &allocate,
+                                             .xFree = &release,
+                                             .xRealloc = &reallocate,
+                                             .xSize = &size_of,
+                                             .xRoundup = &round_up,
+                                             .xInit = &begin,
+                                             .xShutdown = &end,
+                                             .pAppData = nullptr};
+
+sqlite3_pcache_page* fetch_page(sqlite3_pcache* cache, unsigned key, int create) {
+  Meter* const meter = Meter::in_force();
+  if (meter == nullptr || !meter->leaves_out(cache))
+    return watch().caches.xFetch(cache, key, create);
+  const ArmedScope disarmed(*meter, false);
+  return watch().caches.xFetch(cache, key, create);
+}
+
+}  // namespace
+
+void watch_allocations() {
+  CHECK(sqlite3_config(SQLITE_CONFIG_MALLOC, &kMemoryMethods) == SQLITE_OK);
+  CHECK(sqlite3_config(SQLITE_CONFIG_GETPCACHE2, &watch().caches) == SQLITE_OK);
+  sqlite3_pcache_methods2 watched = watch().caches;
+  watched.xFetch = &fetch_page;
+  CHECK(sqlite3_config(SQLITE_CONFIG_PCACHE2, &watched) == SQLITE_OK);
+}
+
+std::uint64_t refused_allocations() {
+  return watch().refused;
+}
+
+}  // namespace lockstep::sql

@@ -1,0 +1,96 @@
+#include "sql/limits/meter.h"
+
+#include <sqlite3_work.h>
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "sql/util/lane_locks.h"
+#include "sql/limits/read_share.h"
+#include "sql/limits/write_share.h"
+
+namespace lockstep::sql {
+namespace {
+
+// Between two looks at the interruption.
+constexpr unsigned kAllocationsPerLook = 1000;
+constexpr std::uint64_t kBytesWorthALook = 1u << 20;
+
+// Marks tell apart what was allocated for whom, and decide nothing else.
+std::uint32_t next_mark() {
+  static SharedWord<std::uint32_t> last = 0;
+  const std::uint32_t mark = ++last;
+  return mark != 0 ? mark : ++last;
+}
+
+}  // namespace
+
+Meter::Meter() {
+  start(~std::uint64_t{0});
+}
+
+void Meter::start(std::uint64_t bytes_max) {
+  mark_ = next_mark();
+  bytes_max_ = bytes_max;
+  held_ = 0;
+}
+
+Meter* Meter::in_force() {
+  return static_cast<Meter*>(*lockstep_sqlite3_counter());
+}
+
+bool Meter::take(std::uint64_t bytes) {
+  CHECK(armed_);
+  if (refuses(bytes, held_)) return false;
+  held_ += bytes;
+  return true;
+}
+
+bool Meter::resize(std::uint64_t before, std::uint64_t after) {
+  const std::uint64_t others = held_ - before;
+  if (armed_ && refuses(after, others)) return false;
+  held_ = others + after;
+  return true;
+}
+
+void Meter::allow(std::uint64_t allocations) {
+  allocations_left_ = allocations;
+  comparisons_ = lockstep_sqlite3_comparisons();
+}
+
+std::uint64_t Meter::allocations_left() {
+  count_comparisons();
+  return allocations_left_;
+}
+
+void Meter::count_comparisons() {
+  const std::uint64_t as_allocations =
+      (lockstep_sqlite3_comparisons() - comparisons_) / kComparisonsPerAllocation;
+  comparisons_ += as_allocations * kComparisonsPerAllocation;
+  allocations_left_ -= std::min(allocations_left_, as_allocations);
+}
+
+bool Meter::refuses(std::uint64_t bytes, std::uint64_t beside) {
+  if (beside > bytes_max_ || bytes > bytes_max_ - beside) return true;
+  if (share_ != nullptr && !share_->covers(beside + bytes)) return true;
+  if (write_share_ != nullptr) write_share_->in_sqlite(beside + bytes);
+  if (allocations_left_ != kAnyNumber) {
+    count_comparisons();
+    if (allocations_left_ == 0) return true;
+    --allocations_left_;
+  }
+  if (interruption_ == nullptr) return false;
+  if (++allocations_to_look_ < kAllocationsPerLook && bytes < kBytesWorthALook) return false;
+  allocations_to_look_ = 0;
+  return interruption_->must_end();
+}
+
+MeterScope::MeterScope(Meter& meter) : before_(Meter::in_force()) {
+  *lockstep_sqlite3_counter() = &meter;
+}
+
+MeterScope::~MeterScope() {
+  *lockstep_sqlite3_counter() = before_;
+}
+
+}  // namespace lockstep::sql

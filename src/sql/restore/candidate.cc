@@ -1,0 +1,154 @@
+#include "sql/restore/candidate.h"
+
+#include <sqlite3.h>
+#include <sqlite3_work.h>
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+#include "base/check.h"
+#include "sql/util/file_header.h"
+
+namespace lockstep::sql {
+namespace {
+
+// Some ten seconds, and more for a long file: 128 MiB of short rows take 254 million steps, with
+// five indexes or without. Computed columns and partial indexes take steps for each row, and no
+// bytes; but a short file has no right to keep all writes waiting as a long one does.
+std::uint64_t steps_for(std::uint64_t bytes) {
+  return std::min(20'000'000 + 32 * bytes, 600'000'000 + 2 * bytes);
+}
+constexpr int kGranularity = 1'000;
+// As much as an entry's statements may hold.
+constexpr std::uint64_t kMemoryBytesMax = 192u << 20;
+
+}  // namespace
+
+CandidateFile::CandidateFile(Vfs& vfs) {
+  is_open_ = vfs.make_candidate(file_) == SQLITE_OK;
+}
+
+CandidateFile::~CandidateFile() {
+  if (is_open_) file_.base.pMethods->xClose(&file_.base);
+}
+
+void CandidateFile::lay_over(env::File& under, std::uint64_t bytes) {
+  if (is_open_) sql::lay_over(&file_.base, under, bytes);
+}
+
+bool CandidateFile::write(std::uint64_t offset, std::string_view bytes) {
+  return is_open_ &&
+         file_.base.pMethods->xWrite(&file_.base, bytes.data(), static_cast<int>(bytes.size()),
+                                     static_cast<sqlite3_int64>(offset)) == SQLITE_OK;
+}
+
+bool CandidateFile::append(std::string_view bytes) {
+  const std::uint64_t offset = std::exchange(end_, end_ + bytes.size());
+  // It has no write-ahead file.
+  return write(offset, bytes) && (offset > 0 || write(kJournalAt, "\1\1"));
+}
+
+bool Candidate::open(const char* name, int flags, Connection& like) {
+  sqlite3* opened = nullptr;
+  const char* const vfs = like.vfs().name();
+  // SQLite reads the first page at once.
+  const int code = sqlite3_open_v2(name, &opened, SQLITE_OPEN_READWRITE | flags, vfs);
+  db_ = Handle(opened, sqlite3_close);
+  if (code != SQLITE_OK) return false;
+  // What comes from memory that a connection has already would not be counted.
+  CHECK(sqlite3_db_config(opened, SQLITE_DBCONFIG_LOOKASIDE, nullptr, 0, 0) == SQLITE_OK);
+  authorizer_ = std::make_unique<Authorizer>(opened);
+  is_open_ = Connection::equip(opened, chance_, budget_);
+  return is_open_;
+}
+
+Candidate::Candidate(std::string_view file, Connection& like, std::uint64_t seed)
+    : in_file_(false), chance_{.rng = Rng(seed)}, db_(nullptr, sqlite3_close) {
+  // Its VFS is asked for nothing but the time.
+  if (!open(":memory:", SQLITE_OPEN_MEMORY, like)) return;
+  budget_.start(steps_for(file.size()), kGranularity);
+  sqlite3_progress_handler(handle(), kGranularity, &StepBudget::on_step, &budget_);
+  auto* const bytes = static_cast<unsigned char*>(sqlite3_malloc64(file.size()));
+  is_open_ = bytes != nullptr;
+  if (!is_open_) return;
+  std::memcpy(bytes, file.data(), file.size());
+  // There is no write-ahead file in memory.
+  bytes[kJournalAt] = bytes[kJournalAt + 1] = 1;
+  const auto size = static_cast<sqlite3_int64>(file.size());
+  constexpr unsigned kMemoryFlags = SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE;
+  // The memory is SQLite's, also where that fails.
+  is_open_ = sqlite3_deserialize(handle(), "main", bytes, size, size, kMemoryFlags) == SQLITE_OK;
+  meter_.start(kMemoryBytesMax);
+}
+
+Candidate::Candidate(FileSize size, Connection& like, std::uint64_t seed)
+    : in_file_(true), chance_{.rng = Rng(seed)}, db_(nullptr, sqlite3_close) {
+  if (!open(kCandidateName, SQLITE_OPEN_PRIVATECACHE, like)) return;
+  budget_.start(steps_for(size.bytes), kGranularity);
+  sqlite3_progress_handler(handle(), kGranularity, &StepBudget::on_step, &budget_);
+  // Whoever finds a mistake gives all of it up: nothing has to be undone.
+  CHECK(sqlite3_db_config(handle(), SQLITE_DBCONFIG_DEFENSIVE, 0, nullptr) == SQLITE_OK);
+  std::string ignored;
+  ask("PRAGMA journal_mode=OFF", ignored);
+  CHECK(sqlite3_db_config(handle(), SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr) == SQLITE_OK);
+  // Looked at by the way, its pages are read in their order; fully, each index in that of its rows.
+  const std::uint32_t pages = (size.bytes > kCheckedFully ? 200 : 2000) * kPageBytes /
+                              std::max(kPageBytes, size.page_bytes);
+  ask(("PRAGMA cache_size=" + std::to_string(pages)).c_str(), ignored);
+  meter_.leave_out(lockstep_sqlite3_main_cache(handle()));
+  meter_.start(kMemoryBytesMax);
+}
+
+std::string Candidate::ask(const char* sql, std::string& problem) {
+  std::string value;
+  if (!problem.empty()) return value;
+  sqlite3_stmt* statement = nullptr;
+  int code = sqlite3_prepare_v2(db_.get(), sql, -1, &statement, nullptr);
+  if (code == SQLITE_OK) code = sqlite3_step(statement);
+  if (code == SQLITE_ROW) {
+    const auto* text = reinterpret_cast<const char*>(sqlite3_column_text(statement, 0));
+    if (text != nullptr) value = text;
+  } else if (code != SQLITE_DONE) {
+    problem = sqlite3_errmsg(db_.get());
+  }
+  sqlite3_finalize(statement);
+  return value;
+}
+
+void Candidate::vacuum(std::string& problem) {
+  if (in_file_) lockstep_sqlite3_begin_copy(handle());
+  ask("VACUUM", problem);
+  if (in_file_) lockstep_sqlite3_end_copy(handle());
+}
+
+std::string Candidate::try_out(const std::function<std::string(sqlite3*, Authorizer&)>& look) {
+  const TrustScope trust(*authorizer_, Trust::alone);
+  authorizer_->begin_statement("pragma");
+  const MeterScope metered(meter_);
+  const ArmedScope armed(meter_, true);
+  budget_.arm(true);
+  std::string said = look(db_.get(), *authorizer_);
+  budget_.arm(false);
+  return budget_.spent() ? "to check it takes too long" : said;
+}
+
+int Candidate::move_into(sqlite3* target) {
+  constexpr int kSteps = 32;
+  sqlite3_file* file = nullptr;
+  CHECK(sqlite3_file_control(handle(), "main", SQLITE_FCNTL_FILE_POINTER, &file) == SQLITE_OK);
+  sqlite3_backup* const copy = sqlite3_backup_init(target, "main", handle(), "main");
+  if (copy == nullptr) return sqlite3_extended_errcode(target);
+  // The first tells how many there are.
+  int code = sqlite3_backup_step(copy, in_file_ ? 1 : -1);
+  while (code == SQLITE_OK) {
+    // The write-ahead file grows into the room, on the disk and in its cache, that this one leaves.
+    const int pages = sqlite3_backup_pagecount(copy);
+    discard_temp_pages(file, static_cast<std::uint64_t>(pages - sqlite3_backup_remaining(copy)));
+    code = sqlite3_backup_step(copy, pages / kSteps + 1);
+  }
+  sqlite3_backup_finish(copy);
+  return code;
+}
+
+}  // namespace lockstep::sql

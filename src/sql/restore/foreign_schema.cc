@@ -1,0 +1,201 @@
+#include "sql/restore/foreign_schema.h"
+
+#include <sqlite3.h>
+
+#include <cstdint>
+#include <optional>
+#include <set>
+
+#include "sql/exec/connection.h"
+#include "sql/backup/module_table.h"
+
+namespace lockstep::sql {
+namespace {
+
+// Every connection of a node has the schema in memory, at some thirty times the length of its text.
+constexpr auto kSchemaBytesMax = static_cast<std::int64_t>(Connection::kSchemaBytesMax);
+constexpr const char* kBytes =
+    "SELECT coalesce(sum(length(CAST(sql AS BLOB))),0) FROM sqlite_schema";
+// What SQLite itself writes begins so, and it fails halfway when it is to change other texts.
+constexpr const char* kOddText =
+    "SELECT name FROM sqlite_schema WHERE NOT coalesce(CASE type "
+    "WHEN 'table' THEN sql GLOB 'CREATE TABLE *' OR sql GLOB 'CREATE VIRTUAL TABLE *' "
+    "WHEN 'index' THEN sql IS NULL OR sql GLOB 'CREATE INDEX *' OR sql GLOB 'CREATE UNIQUE INDEX "
+    "*' WHEN 'view' THEN sql GLOB 'CREATE VIEW *' WHEN 'trigger' THEN sql GLOB 'CREATE TRIGGER *' "
+    "END,0) LIMIT 1";
+// What stands beside the text has to be what SQLite writes, too. On the disk it looks for names to
+// the letter, in memory not: of a table t whose row calls it T, the row outlives DROP TABLE, and
+// its page is another's then. Names that begin with sqlite_ are given without looking who has them:
+// an index of such a name keeps a table from being read into memory. And rows behind the last id
+// there is come anywhere, an index before its table.
+constexpr const char* kOddRow =
+    "WITH said AS (SELECT rowid AS at, *, substr(sql,instr(sql,upper(type)||' ')+length(type)+1) "
+    "AS rest "
+    "FROM sqlite_schema) SELECT coalesce(name,'an object') FROM said WHERE NOT coalesce("
+    "at BETWEEN 1 AND 1000000000 AND typeof(name)='text' AND typeof(tbl_name)='text' AND "
+    "typeof(rootpage)='integer' AND "
+    "CASE type WHEN 'trigger' THEN rootpage=0 WHEN 'index' THEN rootpage>1 AND tbl_name IN "
+    "(SELECT name FROM sqlite_schema WHERE type='table') AND (sql IS NULL OR tbl_name NOT LIKE "
+    "'sqlite!_%' ESCAPE '!') ELSE tbl_name=name AND (rootpage=0)=(type='view' OR sql GLOB "
+    "'CREATE VIRTUAL *') END AND (sql IS NULL OR name NOT LIKE 'sqlite!_%' ESCAPE '!' OR "
+    "type='table' AND "
+    "(name='sqlite_sequence' OR name LIKE 'sqlite!_stat_' ESCAPE '!' OR name LIKE "
+    "'sqlite!_lockstep!_%' ESCAPE '!')) AND (sql IS NULL OR instr(sql,char(0))=0 AND ("
+    "substr(rest,1,length(name))=name OR substr(rest,1,length(name)+2)='['||name||']' OR "
+    "instr(rest,'\"'||replace(name,'\"','\"\"')||'\"')=1 OR "
+    "instr(rest,'`'||replace(name,'`','``')||'`')=1 OR "
+    "instr(rest,''''||replace(name,'''','''''')||'''')=1)),0) LIMIT 1";
+// An index without a text is found by its name, and dropped with the table that its row names.
+constexpr const char* kStrayIndex =
+    "SELECT name FROM sqlite_schema WHERE sql IS NULL AND "
+    "rtrim(name,'0123456789')<>'sqlite_autoindex_'||tbl_name||'_' LIMIT 1";
+// Tables that stand before SQLite's own of that name, which are asked here: full text ones take
+// arguments as those do.
+constexpr const char* kHiding =
+    "SELECT name FROM sqlite_schema WHERE lower(name) IN "
+    "('pragma_foreign_key_list','pragma_module_list') LIMIT 1";
+// SQLite reads all of them whenever it reads the schema, whatever they are of.
+constexpr const char* kOddStatistics =
+    "SELECT name FROM sqlite_schema WHERE name LIKE 'sqlite!_stat1' ESCAPE '!' AND "
+    "sql<>'CREATE TABLE sqlite_stat1(tbl,idx,stat)'";
+constexpr const char* kHasStatistics = "SELECT 1 FROM sqlite_schema WHERE name='sqlite_stat1'";
+constexpr const char* kStatisticsBytes =
+    "SELECT sum(16+coalesce(length(CAST(tbl AS BLOB)),0)+coalesce(length(CAST(idx AS BLOB)),0)+"
+    "coalesce(length(CAST(stat AS BLOB)),0)) FROM sqlite_stat1";
+// No statement can make one (sqlite3CreateForeignKey() in deps/sqlite3.patch).
+constexpr const char* kReferring =
+    "SELECT s.name FROM sqlite_schema s, pragma_foreign_key_list(s.name) f WHERE s.type='table' "
+    "AND "
+    "f.\"table\" LIKE 'sqlite!_lockstep!_%' ESCAPE '!' LIMIT 1";
+
+// The first row's value, if there is a row: what is odd may have no name.
+std::optional<std::string> ask(sqlite3* db, const char* sql, std::string& problem) {
+  std::optional<std::string> value;
+  sqlite3_stmt* statement = nullptr;
+  int code = sqlite3_prepare_v2(db, sql, -1, &statement, nullptr);
+  if (code == SQLITE_OK) code = sqlite3_step(statement);
+  if (code == SQLITE_ROW) {
+    const auto* text = reinterpret_cast<const char*>(sqlite3_column_text(statement, 0));
+    value = text == nullptr ? "" : text;
+  } else if (code != SQLITE_DONE) {
+    problem = sqlite3_errmsg(db);
+  }
+  sqlite3_finalize(statement);
+  return value;
+}
+
+// Calls `see` with each virtual table and its name. SQLITE_DONE, or why not all were seen.
+template <typename See>
+int each_module_table(sqlite3* db, See see) {
+  constexpr const char* kVirtual =
+      "SELECT name, sql FROM sqlite_schema WHERE type='table' AND rootpage=0";
+  sqlite3_stmt* statement = nullptr;
+  int code = sqlite3_prepare_v2(db, kVirtual, -1, &statement, nullptr);
+  while (code == SQLITE_OK || code == SQLITE_ROW) {
+    if ((code = sqlite3_step(statement)) != SQLITE_ROW) break;
+    const auto* const name = reinterpret_cast<const char*>(sqlite3_column_text(statement, 0));
+    const auto* const text = reinterpret_cast<const char*>(sqlite3_column_text(statement, 1));
+    // Both are texts, so there was no memory for one.
+    if (name == nullptr || text == nullptr)
+      code = SQLITE_NOMEM;
+    else
+      see(std::string(name), ModuleTable(text));
+  }
+  sqlite3_finalize(statement);
+  return code;
+}
+
+// A table of a module that SQLite has for other ends: such a one shows what a connection has done,
+// or is there once it was asked for. No statement could make the table.
+std::optional<std::string> table_of_odd_module(sqlite3* db, std::string& problem) {
+  const std::string modules =
+      ',' + ask(db, "SELECT group_concat(name) FROM pragma_module_list", problem).value_or("") +
+      ',';
+  std::optional<std::string> odd;
+  const int code = each_module_table(db, [&](const std::string& name, const ModuleTable& table) {
+    const bool is_known =
+        modules.contains(',' + table.module() + ',') || table.module().starts_with("pragma_");
+    if (!odd && (!table.is_virtual() || (table.is_unknown() && is_known))) odd = name;
+  });
+  if (code != SQLITE_DONE) problem = sqlite3_errstr(code);
+  return odd;
+}
+
+std::string statistics_objection(sqlite3* db, std::string& problem) {
+  if (ask(db, kOddStatistics, problem)) return "its sqlite_stat1 is not that table";
+  if (!ask(db, kHasStatistics, problem)) return "";
+  const std::string bytes = ask(db, kStatisticsBytes, problem).value_or("");
+  if (bytes.empty() || std::stoll(bytes) <= kSchemaBytesMax) return "";
+  return "its statistics have " + bytes + " bytes; the limit is " + std::to_string(kSchemaBytesMax);
+}
+
+}  // namespace
+
+std::string schema_objection(sqlite3* db) {
+  std::string problem;
+  const std::string bytes = ask(db, kBytes, problem).value_or("");
+  if (!problem.empty()) return problem;
+  if (std::stoll(bytes) > kSchemaBytesMax)
+    return "its schema has " + bytes + " bytes of text; the limit is " +
+           std::to_string(kSchemaBytesMax);
+  if (const auto odd = ask(db, kOddText, problem))
+    return "its schema has a text for " + *odd + " that SQLite does not write";
+  for (const char* question : {kOddRow, kStrayIndex})
+    if (const auto odd = ask(db, question, problem))
+      return "its schema has a row for " + *odd + " that SQLite does not write";
+  if (const auto hiding = ask(db, kHiding, problem))
+    return "its table " + *hiding + " hides what SQLite has under that name";
+  if (const auto shows = table_of_odd_module(db, problem))
+    return "its schema has table " + *shows + " of a module that has no tables";
+  if (std::string why = statistics_objection(db, problem); !why.empty()) return why;
+  if (const auto referring = ask(db, kReferring, problem))
+    return "its schema has table " + *referring + " refer to a table of the node's own";
+  return problem;
+}
+
+namespace {
+
+struct FullText {
+  int tables = 0;
+  std::set<std::string> legal;  // what integrity_check may say of them
+};
+
+// Of a database that schema_objection() has nothing against.
+FullText full_text_of(sqlite3* db) {
+  FullText found;
+  each_module_table(db, [&found](const std::string& name, const ModuleTable& table) {
+    if (!table.is_full_text()) return;
+    ++found.tables;
+    if (table.is_index_only())
+      found.legal.insert("malformed inverted index for FTS4 table main." + name);
+  });
+  return found;
+}
+
+}  // namespace
+
+std::string content_objection(sqlite3* db, Authorizer& authorizer, bool quick) {
+  const FullText full_text = full_text_of(db);
+  // Each such table may have its line before the first that counts.
+  const std::string sql = std::string(quick ? "PRAGMA quick_check(" : "PRAGMA integrity_check(") +
+                          std::to_string(full_text.tables + 1) + ")";
+  std::string objection;
+  sqlite3_stmt* statement = nullptr;
+  int code = sqlite3_prepare_v2(db, sql.c_str(), -1, &statement, nullptr);
+  const RunningScope running(authorizer, statement);
+  while (code == SQLITE_OK || code == SQLITE_ROW) {
+    code = sqlite3_step(statement);
+    if (code != SQLITE_ROW) break;
+    const std::string line = reinterpret_cast<const char*>(sqlite3_column_text(statement, 0));
+    if (line == "ok" || full_text.legal.contains(line) ||
+        line.starts_with("unable to validate the inverted index for FTS"))
+      continue;
+    objection = line;
+    break;
+  }
+  if (code != SQLITE_ROW && code != SQLITE_DONE) objection = sqlite3_errmsg(db);
+  sqlite3_finalize(statement);
+  return objection;
+}
+
+}  // namespace lockstep::sql

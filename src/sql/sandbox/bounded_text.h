@@ -1,0 +1,24 @@
+// instr(), replace(), LIKE, GLOB, trim(), unhex(), json_patch() and strftime(), bounded
+// (sql/sandbox/bounded.h).
+#pragma once
+
+#include <cstdint>
+
+#include "sql/sandbox/bounded.h"
+
+struct sqlite3_context;
+struct sqlite3_value;
+
+namespace lockstep::sql {
+
+// Once per process, as bound_functions().
+void bound_text_functions();
+
+// SQLite's own, for tests that compare; null: no such function was replaced.
+using SqlFunction = void (*)(sqlite3_context*, int, sqlite3_value**);
+SqlFunction own_text_function(const char* name, int arguments);
+
+// Up to this product of two lengths SQLite's own function is called: it is soon done.
+inline constexpr std::uint64_t kSoonDoneMax = std::uint64_t{1} << 22;
+
+}  // namespace lockstep::sql

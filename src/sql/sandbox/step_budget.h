@@ -1,0 +1,76 @@
+// How long a command may take: in steps, which every replica counts alike, and, for a query, until
+// it is interrupted (sql/util/lane_locks.h). Belongs to one connection, and its lane.
+#pragma once
+
+#include <cstdint>
+
+#include "sql/sandbox/authorizer.h"
+
+namespace lockstep::sql {
+
+class Interruption;
+
+// A bound on a command's work, in virtual machine steps: the same on every node, unlike time. What
+// is no step is counted as so many: an allocation in preparing, bytes of long values that are
+// moved, and what functions read (sql/sandbox/bounded.h). An exact one is the same on every node to the
+// step, on a loner's connection; a rough one spares caches and is only good to find out that an
+// exact one is needed.
+class StepBudget {
+ public:
+  // About what a core of 2020 does in that time. Every node must count alike, so these are
+  // constants of the format.
+  static constexpr std::uint64_t kStepsPerMicrosecond = 70;
+  static constexpr std::uint64_t kStepsPerAllocation = 4;
+  static constexpr std::uint64_t kBytesPerStep = 16;
+  static constexpr std::uint64_t kComparisonsPerStep = 2;
+  // To read the schema again, for each byte of its text.
+  static constexpr std::uint64_t kStepsPerSchemaByte = 12;
+
+  // How many steps lie between two looks at what is left, and at the interruption.
+  static constexpr int kExact = 1;
+  static constexpr int kRough = 100;
+  static constexpr int kTimed = 100;  // a query, by a clock: a step may be a long one
+  static constexpr int kUntimed = 1000;
+  void start(std::uint64_t steps, int granularity) {
+    left_ = steps;
+    granularity_ = granularity;
+  }
+  [[nodiscard]] bool exact() const { return granularity_ == kExact; }
+  [[nodiscard]] bool spent() const { return left_ == 0; }
+  [[nodiscard]] std::uint64_t left() const { return left_; }
+  void spend(std::uint64_t steps) { left_ -= steps < left_ ? steps : left_; }
+  // Counts work of a function beyond the step that called it, while armed. False: the statement is
+  // to end, as on_step() would say.
+  bool charge(std::uint64_t steps);
+  // Counts, and ends a statement, only between these.
+  void arm(bool armed);
+  // Asks whether the query is to end, too.
+  void watch(Interruption* interruption) { interruption_ = interruption; }
+  // See DatabaseOptions::offer_processor: it is called between steps, and by pause().
+  void offer_processor(void (*offer)()) { offer_ = offer; }
+  void pause() const {
+    if (offer_ != nullptr) offer_();
+  }
+  // The statement under way, which is not ended any more once it has done all it does: that would
+  // be told a failure, and has happened.
+  void mind(const Authorizer* authorizer) { authorizer_ = authorizer; }
+  // SQLite's progress handler, called every granularity() steps.
+  static int on_step(void* self);
+  [[nodiscard]] int granularity() const { return granularity_; }
+
+ private:
+  [[nodiscard]] bool interrupted() const;
+  void count();
+  [[nodiscard]] bool is_over() const;
+
+  std::uint64_t left_ = 1;
+  int granularity_ = kRough;
+  bool armed_ = false;
+  Interruption* interruption_ = nullptr;
+  void (*offer_)() = nullptr;
+  const Authorizer* authorizer_ = nullptr;
+  std::uint64_t moved_ = 0;        // bytes that were counted
+  std::uint64_t comparisons_ = 0;  // that were
+};
+
+}  // namespace lockstep::sql

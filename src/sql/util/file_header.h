@@ -1,0 +1,38 @@
+// The fields of a SQLite file's header that matter for a file from elsewhere ("Database File
+// Format", 1.3). Big-endian.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "sql/util/big_endian.h"
+
+namespace lockstep::sql {
+
+inline constexpr std::string_view kMagic{"SQLite format 3\0", 16};
+inline constexpr std::size_t kHeaderBytes = 100;
+inline constexpr std::size_t kPageBytesAt = 16;
+inline constexpr std::size_t kJournalAt = 18;
+inline constexpr std::size_t kReservedAt = 20;
+inline constexpr std::size_t kPagesAt = 28;
+inline constexpr std::size_t kEncodingAt = 56;
+inline constexpr std::uint32_t kUtf8 = 1;  // 0 is that of an empty database
+
+inline constexpr char kCutShort[] = "it is cut short: it does not end with a whole page";
+inline constexpr char kOnlyUtf8[] =
+    "its text is UTF-16; only UTF-8 is taken (sqlite3 OLD .dump | sqlite3 NEW makes it so)";
+
+inline constexpr std::uint32_t kPageBytesMin = 512;
+// What the header says, of which `file` has all; it may be nonsense.
+inline std::uint32_t page_bytes_of(std::string_view file) {
+  const std::uint32_t said = big16(file.data() + kPageBytesAt);
+  return said == 1 ? 65'536 : said;
+}
+
+struct FileSize {
+  std::uint64_t bytes = 0;
+  std::uint32_t page_bytes = 0;
+};
+
+}  // namespace lockstep::sql

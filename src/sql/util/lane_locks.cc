@@ -1,0 +1,141 @@
+#include "sql/util/lane_locks.h"
+
+#include <utility>
+
+namespace lockstep::sql {
+
+GateHold::GateHold(WriterGate& gate) {
+  // The holder of the turnstile is the next in line; who released the gate queues behind it.
+  const std::lock_guard next(gate.turnstile_);
+  lock_ = std::unique_lock(gate.gate_);
+}
+
+void GateHold::release() {
+  if (lock_.owns_lock()) lock_.unlock();
+}
+
+void StateGuard::open_main(bool open) {
+  const Held held(lock_);
+  main_open_ = open;
+}
+
+bool StateGuard::main_is_open() {
+  const Held held(lock_);
+  return main_open_;
+}
+
+void StateGuard::protect_wal(std::uint64_t frames) {
+  const Held held(lock_);
+  protected_frames_ = frames;
+}
+
+bool StateGuard::wal_is_protected() {
+  const Held held(lock_);
+  return protected_frames_ > 0;
+}
+
+void StateGuard::set_copying(std::uint64_t frames) {
+  const Held held(lock_);
+  copying_ = frames;
+}
+
+std::uint64_t StateGuard::copying() {
+  const Held held(lock_);
+  return copying_;
+}
+
+bool Seats::take() {
+  const Held held(lock_);
+  if (free_ <= 0) return false;
+  --free_;
+  return true;
+}
+
+void Seats::give_back() {
+  add(1);
+}
+
+void Seats::add(std::ptrdiff_t count) {
+  const Held held(lock_);
+  free_ += count;
+}
+
+void Interruption::begin(Duration timeout, Demand* demand) {
+  const Held held(lock_);
+  running_ = true;
+  kept_ = false;
+  waits_ = false;
+  demand_ = demand;
+  timeout_ = timeout;
+  deadline_.reset();
+}
+
+void Interruption::end() {
+  const Held held(lock_);
+  running_ = false;
+  kept_since_.reset();
+  if (asked_ || late_ || put_off_) asked_ = late_ = put_off_ = false;
+  demand_ = nullptr;
+}
+
+void Interruption::ask() {
+  const Held held(lock_);
+  asked_ = asked_ || running_;
+}
+
+bool Interruption::put_off() {
+  const Held held(lock_);
+  put_off_ = running_ && !kept_;
+  return put_off_;
+}
+
+bool Interruption::keep() {
+  const Held held(lock_);
+  kept_ = !put_off_;
+  return kept_;
+}
+
+void Interruption::wait(bool waits) {
+  const Held held(lock_);
+  waits_ = waits;
+}
+
+Duration Interruption::kept_for() {
+  const Held held(lock_);
+  return kept_since_ ? told_ - *kept_since_ : Duration::zero();
+}
+
+void Interruption::ask_for_good() {
+  const Held held(lock_);
+  for_good_ = true;
+}
+
+void Interruption::tell_time(TimePoint now) {
+  const Held held(lock_);
+  const Duration passed = now - std::exchange(told_, now);
+  if (running_ && kept_ && !kept_since_) kept_since_ = now;
+  if (!running_ || timeout_ == Duration::zero()) return;
+  if (!deadline_)
+    deadline_ = now + timeout_;
+  else if (waits_)
+    *deadline_ += passed;
+  late_ = late_ || now >= *deadline_;
+}
+
+std::optional<std::size_t> JobRow::begin_next() {
+  const Held held(lock_);
+  if (begun_ == end_) return std::nullopt;
+  return begun_++;
+}
+
+std::size_t JobRow::begun() {
+  const Held held(lock_);
+  return begun_;
+}
+
+JobRow::Rest JobRow::cut() {
+  const Held held(lock_);
+  return {.first = begun_, .end = std::exchange(end_, begun_)};
+}
+
+}  // namespace lockstep::sql

@@ -1,0 +1,33 @@
+#include "sql/vfs/read_ahead.h"
+
+#include <algorithm>
+
+namespace lockstep::sql {
+
+Result<std::size_t> ReadAhead::read(env::File& file, std::uint64_t offset, std::span<char> into) {
+  constexpr std::uint64_t kAheadMax = 128u << 10;
+  const std::uint64_t end = offset + into.size();
+  const bool goes_back = end == last_begin_;
+  in_row_ = (goes_back || offset == last_end_ ? in_row_ : 0) + into.size();
+  last_begin_ = offset;
+  last_end_ = end;
+  if (offset < begin_ || end > begin_ + bytes_.size()) {
+    // No more than was of use: at worst half is read in vain.
+    const std::uint64_t ahead = std::min(in_row_, kAheadMax);
+    if (ahead <= into.size()) return file.read(offset, into);
+    begin_ = goes_back ? end - std::min(end, ahead) : offset;
+    bytes_.resize(goes_back ? end - begin_ : ahead);
+    auto got = file.read(begin_, bytes_);
+    bytes_.resize(got.value_or(0));
+    if (!got) return got;
+    if (begin_ + *got < offset) return 0;
+  }
+  return bytes_.copy(into.data(), into.size(), offset - begin_);
+}
+
+void ReadAhead::forget() {
+  bytes_.clear();
+  in_row_ = 0;
+}
+
+}  // namespace lockstep::sql

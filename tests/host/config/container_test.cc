@@ -1,0 +1,84 @@
+#include "host/config/container.h"
+
+#include <gtest/gtest.h>
+
+#include <map>
+
+namespace lockstep::host {
+namespace THIS_FILE {
+
+using Variables = std::map<std::string, std::string>;
+
+Result<Container> container_of(const Variables& variables) {
+  return read_container(
+      [&variables](const char* name) {
+        const auto it = variables.find(name);
+        return it == variables.end() ? std::string() : it->second;
+      },
+      "n1", "n1.lockstep.svc");
+}
+
+// As the main does: the container's flags first.
+Result<CommandLine> line_of(const Variables& variables, std::vector<std::string_view> arguments) {
+  const auto container = container_of(variables);
+  if (!container) return std::unexpected(container.error());
+  arguments.insert(arguments.begin(), container->flags.begin(), container->flags.end());
+  return parse_command_line(arguments, container->fallback);
+}
+
+TEST(Container, without_a_word_a_node_is_reached_by_its_machines_name) {
+  const auto line = line_of({}, {});
+  ASSERT_TRUE(line) << line.error().text;
+  EXPECT_EQ(line->config.node_id, "n1");
+  EXPECT_EQ(line->config.http_addr, "0.0.0.0:4001");
+  EXPECT_EQ(line->config.http_adv_addr, "n1.lockstep.svc:4001");
+  EXPECT_EQ(line->config.raft_adv_addr, "n1.lockstep.svc:4002");
+  EXPECT_EQ(line->config.data_folder, "/lockstep/file/data");
+}
+
+TEST(Container, variables_stand_for_flags) {
+  const auto line = line_of({{"NODE_ID", "a"},
+                             {"HTTP_ADDR", "0.0.0.0:80"},
+                             {"HTTP_ADV_ADDR", "a.example:8080"},
+                             {"RAFT_ADDR", "10.0.0.1:81"},
+                             {"DATA_DIR", "/rqlite/file/data"},
+                             {"ENABLE_FK", "true"}},
+                            {});
+  ASSERT_TRUE(line) << line.error().text;
+  EXPECT_EQ(line->config.node_id, "a");
+  EXPECT_EQ(line->config.http_adv_addr, "a.example:8080");
+  EXPECT_EQ(line->config.raft_adv_addr, "") << "an address that others can reach is its own";
+  EXPECT_EQ(line->config.data_folder, "/rqlite/file/data");
+  EXPECT_TRUE(line->config.foreign_keys);
+}
+
+TEST(Container, the_command_line_wins) {
+  const auto line = line_of({{"NODE_ID", "a"}, {"DATA_DIR", "d"}},
+                            {"-node-id", "b", "-http-addr=0.0.0.0:80", "e"});
+  ASSERT_TRUE(line) << line.error().text;
+  EXPECT_EQ(line->config.node_id, "b");
+  EXPECT_EQ(line->config.http_adv_addr, "n1.lockstep.svc:80");
+  EXPECT_EQ(line->config.data_folder, "e");
+}
+
+TEST(Container, a_delay_is_in_seconds_unless_it_says_otherwise) {
+  EXPECT_EQ(container_of({})->start_delay, Duration{});
+  EXPECT_EQ(container_of({{"START_DELAY", "5"}})->start_delay, seconds(5));
+  EXPECT_EQ(container_of({{"START_DELAY", "20ms"}})->start_delay, milliseconds(20));
+  EXPECT_FALSE(container_of({{"START_DELAY", "soon"}}));
+}
+
+TEST(Container, what_has_no_meaning_here_is_refused_by_name) {
+  const auto container = container_of({{"SQLITE_EXTENSIONS", "icu"}});
+  ASSERT_FALSE(container);
+  EXPECT_NE(container.error().text.find("SQLITE_EXTENSIONS"), std::string::npos);
+  EXPECT_NE(line_of({{"ENABLE_FK", "perhaps"}}, {}).error().text.find("-fk"), std::string::npos);
+}
+
+TEST(Container, this_machine_has_names) {
+  EXPECT_FALSE(short_host_name().empty());
+  EXPECT_FALSE(full_host_name().empty());
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::host

@@ -1,0 +1,274 @@
+// A command with a key is carried out once, whatever happens between; its first answer is given
+// again. What is remembered is part of the replica, and forgotten alike everywhere.
+#include "sql/idempotency/keyed_answers.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "sql/answer_codec.h"
+#include "tests/sql/support/support.h"
+#include "wire/joined_command.h"
+
+namespace lockstep::sql {
+namespace THIS_FILE {
+
+constexpr char kAdd[] = "UPDATE n SET v = v + 1";
+
+Options keyed(std::string key, Options options = {}) {
+  options.key = std::move(key);
+  return options;
+}
+
+Options numbered(std::uint64_t number, Options options = {}) {
+  options.key = wire::numbered_key("sender", number);
+  return options;
+}
+
+class KeyedAnswersTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    rig.run({"CREATE TABLE n(v)"});
+    rig.run({"INSERT INTO n VALUES(0)"});
+  }
+  std::string value() { return rig.query({"SELECT v FROM n"}); }
+  std::uint64_t next() { return rig.database->status().applied.value + 1; }
+  CommandResult apply(const std::string& command) {
+    const raft::Entry one = entry(next(), command);
+    return rig.database->apply({&one, 1}).value().front().result;
+  }
+  Rig rig;
+};
+
+TEST_F(KeyedAnswersTest, the_same_request_is_carried_out_once) {
+  const std::string first = rig.run({kAdd}, keyed("a"));
+  EXPECT_EQ(first, "(1,1)");
+  rig.run({"INSERT INTO n VALUES(7)"});
+  EXPECT_EQ(rig.run({kAdd}, keyed("a", {.stamp = 1'700'000'009'000, .seed = 9})), first);
+  EXPECT_EQ(rig.run({kAdd}, keyed("b")), "(2,2)");
+  EXPECT_EQ(rig.query({"SELECT v FROM n"}), "v [] 2 / 8");
+}
+
+TEST_F(KeyedAnswersTest, it_says_which_entry_did_it) {
+  const std::uint64_t index = next();
+  EXPECT_EQ(apply(command({kAdd}, keyed("a"))).first_done, LogIndex{});
+  EXPECT_EQ(apply(command({kAdd}, keyed("a"))).first_done, LogIndex{index});
+}
+
+TEST_F(KeyedAnswersTest, another_request_under_the_key_is_refused) {
+  rig.run({kAdd}, keyed("a"));
+  const CommandResult other = apply(command({"DELETE FROM n"}, keyed("a")));
+  EXPECT_TRUE(other.key_taken);
+  EXPECT_NE(other.error.find("used for another request"), std::string::npos);
+  EXPECT_TRUE(apply(command({kAdd}, keyed("a", {.transaction = true}))).key_taken);
+  EXPECT_EQ(value(), "v [] 1");
+}
+
+TEST_F(KeyedAnswersTest, failures_are_answers_too) {
+  const std::vector<Text> texts = {kAdd, "INSERT INTO nowhere VALUES(1)"};
+  const std::string first = rig.run(texts, keyed("a", {.transaction = true}));
+  EXPECT_NE(first.find("no such table"), std::string::npos);
+  rig.run({"CREATE TABLE nowhere(v)"});
+  EXPECT_EQ(rig.run(texts, keyed("a", {.transaction = true})), first);
+  EXPECT_EQ(value(), "v [] 0");
+}
+
+TEST_F(KeyedAnswersTest, rows_come_back_as_they_were) {
+  const std::vector<Text> texts = {"UPDATE n SET v = 'x' RETURNING v, 1.5 AS r, x'00', NULL"};
+  const std::string first = rig.run(texts, keyed("a"));
+  EXPECT_NE(first.find("'x'"), std::string::npos);
+  EXPECT_EQ(rig.run(texts, keyed("a")), first);
+}
+
+TEST_F(KeyedAnswersTest, last_insert_id_and_changes_are_those_of_clients) {
+  rig.run({"INSERT INTO n VALUES(1)"}, keyed("a"));
+  rig.run({"INSERT INTO n VALUES(1)"}, keyed("b"));
+  EXPECT_EQ(rig.request({"SELECT last_insert_rowid(), changes()"}).substr(0, 60),
+            rig.request({"SELECT last_insert_rowid(), changes()"}).substr(0, 60));
+  EXPECT_NE(rig.request({"SELECT last_insert_rowid() AS i, changes() AS c"}).find("3,1"),
+            std::string::npos);
+}
+
+TEST_F(KeyedAnswersTest, what_runs_alone_is_remembered) {
+  const std::vector<Text> texts = {"BEGIN", kAdd, "COMMIT"};
+  const std::string first = rig.run(texts, keyed("a"));
+  EXPECT_EQ(value(), "v [] 1");
+  EXPECT_EQ(rig.run(texts, keyed("a")), first);
+  EXPECT_EQ(rig.run({"VACUUM"}, keyed("v")), rig.run({"VACUUM"}, keyed("v")));
+  EXPECT_EQ(rig.run(texts, keyed("a")), first);
+  EXPECT_EQ(value(), "v [] 1");
+}
+
+TEST_F(KeyedAnswersTest, restarts_remember) {
+  rig.run({kAdd}, keyed("a"));
+  ASSERT_TRUE(rig.database->checkpoint(Checkpoint::beside_writer));
+  rig.reopen();
+  EXPECT_EQ(rig.run({kAdd}, keyed("a")), "(1,1)");
+  EXPECT_EQ(value(), "v [] 1");
+}
+
+// Batches end anywhere, a table is made in the middle of one, and some entries take all back.
+TEST_F(KeyedAnswersTest, replicas_are_equal_however_entries_are_batched) {
+  const std::vector<std::string> story = {
+      command({kAdd}),
+      command({"BEGIN", kAdd, "ROLLBACK", kAdd}, keyed("alone")),
+      command({kAdd}, keyed("a")),
+      command({"CREATE TABLE u(i UNIQUE ON CONFLICT ROLLBACK)"}, keyed("u")),
+      command({"INSERT INTO u VALUES(1)"}, keyed("u1")),
+      command({"INSERT INTO u VALUES(1)"}, keyed("u2")),
+      command({kAdd}, keyed("a")),
+      command({"CREATE VIRTUAL TABLE f USING fts5(t)", "INSERT INTO f VALUES('x')"}, keyed("f")),
+      command({"INSERT INTO f VALUES('y')"}, keyed("f2")),
+      command({"INSERT INTO u VALUES(1)"}, keyed("u2")),
+      command({kAdd}, numbered(1)),
+      command({"BEGIN", kAdd, "COMMIT"}, numbered(2)),
+      command({kAdd}, numbered(2)),
+      command({"INSERT INTO f VALUES('z')"}, numbered(3)),
+  };
+  const auto live = [&](std::size_t at_once) {
+    Rig replica;
+    replica.run({"CREATE TABLE n(v)"});
+    replica.run({"INSERT INTO n VALUES(0)"});
+    std::string answers;
+    for (std::size_t i = 0; i < story.size(); i += at_once) {
+      const auto end = std::min(i + at_once, story.size());
+      for (const auto& answer : replica.batch({story.begin() + static_cast<std::ptrdiff_t>(i),
+                                               story.begin() + static_cast<std::ptrdiff_t>(end)}))
+        answers += answer + "\n";
+    }
+    return answers + std::to_string(replica.database->status().hash);
+  };
+  const std::string one_by_one = live(1);
+  EXPECT_EQ(live(3), one_by_one);
+  EXPECT_EQ(live(4), one_by_one);
+  EXPECT_EQ(live(story.size()), one_by_one);
+}
+
+TEST_F(KeyedAnswersTest, clients_read_the_table_and_never_change_it) {
+  rig.run({kAdd}, keyed("a"));
+  EXPECT_EQ(rig.query({"SELECT count(*) AS c FROM sqlite_lockstep_keys"}), "c [] 1");
+  for (const char* sql :
+       {"DELETE FROM sqlite_lockstep_keys", "UPDATE sqlite_lockstep_keys SET hash = 1",
+        "INSERT INTO Sqlite_Lockstep_keys(hash) VALUES(1)", "DROP TABLE sqlite_lockstep_keys",
+        "ALTER TABLE sqlite_lockstep_keys RENAME TO mine",
+        "CREATE INDEX i ON sqlite_lockstep_keys(key)",
+        "CREATE TRIGGER t AFTER INSERT ON sqlite_lockstep_keys BEGIN SELECT 1; END",
+        "CREATE TRIGGER t AFTER INSERT ON n BEGIN DELETE FROM sqlite_lockstep_keys; END;"
+        "INSERT INTO n VALUES(1)"})
+    EXPECT_EQ(rig.run({sql}).front(), '!') << sql;
+  EXPECT_EQ(rig.run({kAdd}, keyed("a")), "(1,1)");
+}
+
+TEST_F(KeyedAnswersTest, nobody_takes_its_name_before_it_is_there) {
+  EXPECT_EQ(rig.run({"CREATE TABLE sqlite_lockstep_keys(id)"}).front(), '!');
+}
+
+TEST_F(KeyedAnswersTest, the_oldest_are_forgotten_by_the_time_of_the_log) {
+  constexpr std::int64_t kDay = KeyedAnswers::kKeptMs;
+  constexpr std::int64_t kBegin = 1'700'000'000'000;
+  std::vector<std::string> many;
+  for (std::int64_t i = 0; i < KeyedAnswers::kKeptMin + 5; ++i)
+    many.push_back(command({"SELECT 1"}, keyed(std::to_string(i), {.stamp = kBegin + i})));
+  rig.batch(many);
+  const auto count = [this] {
+    return rig.query({"SELECT count(*) AS c FROM sqlite_lockstep_keys"});
+  };
+  EXPECT_EQ(count(), "c [] 10005");
+  // Nothing is forgotten for its age alone.
+  rig.run({kAdd}, keyed("late", {.stamp = kBegin + 9 * kDay}));
+  EXPECT_EQ(count(), "c [] 10003");
+  rig.run({kAdd}, keyed("later", {.stamp = kBegin + 9 * kDay}));
+  rig.run({kAdd}, keyed("latest", {.stamp = kBegin + 9 * kDay}));
+  rig.run({kAdd}, keyed("last", {.stamp = kBegin + 9 * kDay}));
+  EXPECT_EQ(count(), "c [] 10000");
+  EXPECT_EQ(rig.run({kAdd}, keyed("late", {.stamp = kBegin + 9 * kDay})), "(1,1)");
+  EXPECT_EQ(value(), "v [] 4");
+}
+
+TEST_F(KeyedAnswersTest, of_a_sender_each_number_is_carried_out_once_and_in_order) {
+  const std::uint64_t second = next() + 1;
+  rig.run({kAdd}, numbered(1));
+  rig.run({kAdd}, numbered(2));
+  const CommandResult again = apply(command({kAdd}, numbered(2)));
+  EXPECT_EQ(again.error, "");
+  EXPECT_EQ(again.first_done, LogIndex{second});
+  EXPECT_NE(apply(command({kAdd}, numbered(1))).error.find("late"), std::string::npos);
+  EXPECT_TRUE(apply(command({"DELETE FROM n"}, numbered(2))).key_taken);
+  EXPECT_EQ(value(), "v [] 2");
+  rig.run({kAdd}, numbered(300));
+  EXPECT_EQ(value(), "v [] 3");
+  EXPECT_EQ(rig.query({"SELECT count(*) AS c FROM sqlite_lockstep_keys"}), "c [] 1");
+}
+
+TEST_F(KeyedAnswersTest, a_sender_is_told_again_what_failed) {
+  const std::vector<Text> texts = {kAdd, "INSERT INTO nowhere VALUES(1)"};
+  const auto first = apply(command(texts, numbered(1, {.transaction = true})));
+  const auto again = apply(command(texts, numbered(1, {.transaction = true})));
+  ASSERT_EQ(again.statements.size(), 2u);
+  EXPECT_FALSE(failed(again.statements[0]));
+  ASSERT_TRUE(failed(again.statements[1]));
+  EXPECT_EQ(std::get<SqlError>(again.statements[1].outcome).text,
+            std::get<SqlError>(first.statements[1].outcome).text);
+}
+
+TEST_F(KeyedAnswersTest, senders_are_told_apart) {
+  rig.run({kAdd}, numbered(2));
+  rig.run({kAdd}, keyed(wire::numbered_key("sender 2", 1)));
+  rig.run({kAdd}, keyed(wire::numbered_key("sende", 1)));
+  rig.run({kAdd}, keyed("sender"));
+  EXPECT_EQ(value(), "v [] 4");
+}
+
+// Its row is among the newest as long as it is heard, and takes a place only when it moves.
+TEST_F(KeyedAnswersTest, a_sender_that_goes_on_is_not_among_the_oldest) {
+  rig.run({kAdd}, numbered(1));
+  std::vector<std::string> many;
+  const std::int64_t half = KeyedAnswers::kKeptMin / 2;
+  for (std::int64_t i = 1; i < half; ++i)
+    many.push_back(command({"SELECT 1"}, keyed(std::to_string(i))));
+  rig.batch(many);
+  const auto ids = [this] {
+    return rig.query(
+        {"SELECT min(id) AS a, max(id) AS z, count(*) AS c FROM "
+         "sqlite_lockstep_keys"});
+  };
+  rig.run({kAdd}, numbered(2));
+  EXPECT_EQ(ids(), "a,z,c [,,] 1,5000,5000");
+  rig.run({kAdd}, keyed("one more"));
+  rig.run({kAdd}, numbered(3));
+  EXPECT_EQ(ids(), "a,z,c [,,] 2,5002,5001");
+  rig.run({kAdd}, numbered(3));
+  EXPECT_EQ(value(), "v [] 4");
+}
+
+TEST_F(KeyedAnswersTest, a_long_answer_is_not_kept_but_what_it_did_is_not_done_again) {
+  const std::vector<Text> texts = {"UPDATE n SET v = v + 1 RETURNING zeroblob(2000000)"};
+  rig.run(texts, keyed("a"));
+  EXPECT_NE(rig.run(texts, keyed("a")).find("too long to be kept"), std::string::npos);
+  EXPECT_EQ(value(), "v [] 1");
+}
+
+TEST_F(KeyedAnswersTest, without_room_to_remember_nothing_is_done) {
+  const wire::Room room{.pages_max = 100, .writes_max = 0};
+  EXPECT_NE(rig.run({kAdd}, keyed("a", {.room = room})).find("full"), std::string::npos);
+  EXPECT_EQ(value(), "v [] 0");
+  EXPECT_EQ(rig.run({kAdd}, keyed("a")), "(1,1)");
+}
+
+TEST(AnswerCodec, refuses_what_is_no_answer) {
+  CommandResult answer;
+  answer.statements.push_back({.outcome = Counters{.last_insert_id = 3, .rows_affected = 1}});
+  answer.statements.push_back(
+      {.outcome = Rows{.columns = {{.name = "a", .type = "text", .table = "t"}},
+                       .cells = {std::string("x"), Bytes{"y"}}}});
+  answer.statements.push_back(error_result("no", true));
+  const std::string bytes = encode_answer(answer);
+  const auto again = decode_answer(bytes);
+  ASSERT_TRUE(again);
+  EXPECT_EQ(hash_of(*again), hash_of(answer));
+  for (std::size_t n = 0; n < bytes.size(); ++n) EXPECT_FALSE(decode_answer(bytes.substr(0, n)));
+  EXPECT_FALSE(decode_answer(bytes + '\0'));
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::sql

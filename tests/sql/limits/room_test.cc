@@ -1,0 +1,101 @@
+// An entry says how long the database may become, and how many pages it may change: what needs more
+// fails, the same in a batch, alone, and on a replica that was opened just now.
+#include <gtest/gtest.h>
+
+#include "tests/sql/support/support.h"
+
+namespace lockstep::sql {
+namespace THIS_FILE {
+
+struct Story {
+  const char* name;
+  std::vector<std::vector<Text>> setup;
+  std::vector<Text> probe;
+};
+
+std::vector<Story> stories() {
+  const Text many =
+      "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x+1 FROM c WHERE x<400) "
+      "INSERT INTO t(a,b) SELECT x, hex(randomblob(150)) FROM c";
+  const std::vector<Text> tables{"CREATE TABLE t(a,b)", "CREATE INDEX ta ON t(b)"};
+  return {{"insert", {tables}, {many}},
+          {"update", {tables, {many}}, {"UPDATE t SET b=a||b WHERE a%3=0"}},
+          {"delete", {tables, {many}}, {"DELETE FROM t WHERE a%2=0", "DELETE FROM t WHERE a%5=1"}},
+          {"index", {tables, {many}}, {"CREATE INDEX tb ON t(a,b)", "INSERT INTO t(a) VALUES(1)"}},
+          {"words",
+           {{"CREATE VIRTUAL TABLE f USING fts5(w)"}},
+           {"INSERT INTO f VALUES('some words to find')", "INSERT INTO f VALUES('more')"}},
+          {"large", {tables}, {"INSERT INTO t VALUES(1,zeroblob(300000))", "DELETE FROM t"}}};
+}
+
+class Room : public testing::TestWithParam<Story> {
+ protected:
+  // In a batch with others, and on a replica that is opened anew for each entry and spills.
+  std::string answer(const Options& options) {
+    Rig evolved({.seed = 1});
+    Rig reopened({.seed = 2, .cache_pages = 10}, 2);
+    for (const auto& texts : GetParam().setup) {
+      evolved.run(texts);
+      reopened.run(texts);
+    }
+    const std::vector<std::string> commands{
+        command({"CREATE TABLE o(x)"}), command({"INSERT INTO o VALUES(1)"}),
+        command(GetParam().probe, options), command({"INSERT INTO o VALUES(2)"})};
+    const auto together = evolved.batch(commands);
+    std::vector<std::string> apart;
+    for (const auto& one : commands) {
+      apart.push_back(reopened.batch({one})[0]);
+      EXPECT_TRUE(reopened.database->durable_point());
+      reopened.reopen();
+    }
+    EXPECT_EQ(together, apart);
+    EXPECT_EQ(evolved.content(), reopened.content());
+    return together.at(2);
+  }
+  // From too little to enough.
+  void grow(const std::function<Options(std::uint32_t)>& options_of) {
+    int failures = 0;
+    int trials = 0;
+    for (std::uint32_t pages = 1; pages < 5000; pages += 1 + pages / 5) {
+      const std::string shown = answer(options_of(pages));
+      ++trials;
+      if (shown.contains("database or disk is full")) ++failures;
+      ASSERT_FALSE(HasFailure()) << pages << ": " << shown;
+    }
+    EXPECT_GT(failures, 0);
+    EXPECT_LT(failures, trials);
+  }
+};
+
+TEST_P(Room, for_changes_is_the_same_everywhere) {
+  for (const bool transaction : {false, true}) {
+    grow([&](std::uint32_t pages) {
+      return Options{.transaction = transaction, .room = {.writes_max = pages}};
+    });
+  }
+}
+
+TEST_P(Room, for_pages_is_the_same_everywhere) {
+  const std::string_view name = GetParam().name;
+  if (name == "delete" || name == "words") return;  // They need none.
+  grow([](std::uint32_t pages) { return Options{.room = {.pages_max = pages}}; });
+}
+
+// What a database may become is weighed from what it is, also before anything new was written.
+TEST(RoomAfterRestart, begins_with_the_pages_that_are_there) {
+  Rig rig;
+  rig.run({"CREATE TABLE t(x)",
+           "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 2000) "
+           "INSERT INTO t SELECT randomblob(500) FROM n"});
+  const std::uint32_t pages = rig.database->status().pages;
+  EXPECT_GT(pages, 200U);
+  ASSERT_TRUE(rig.database->checkpoint(Checkpoint::restart_wal));
+  rig.reopen();
+  EXPECT_EQ(rig.database->status().pages, pages);
+}
+
+INSTANTIATE_TEST_SUITE_P(Stories, Room, testing::ValuesIn(stories()),
+                         [](const auto& story) { return std::string(story.param.name); });
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::sql
