@@ -21,9 +21,9 @@
 #include "base/hash.h"
 #include "sim/machine/disk/disk.h"
 #include "storage/log/log_format.h"
-#include "storage/meta/manifest.h"
 #include "storage/log/raft_log.h"
 #include "storage/log/segment.h"
+#include "storage/meta/manifest.h"
 #include "storage/meta/slots.h"
 #include "storage/meta/vote_file.h"
 

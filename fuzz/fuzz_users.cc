@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "api/request/access.h"
 #include "api/auth/users.h"
+#include "api/request/access.h"
 #include "base/check.h"
 
 namespace api = lockstep::api;

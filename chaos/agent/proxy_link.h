@@ -1,6 +1,7 @@
 // ProxyLink: one connection of a node to another's Raft port, taken apart into its frames
-// (host/peer/link.h), each of which is sent on when it is due. What is no such link (a node asks a port
-// whether it speaks HTTP) passes as it is. All on the thread of the MessageProxy; nothing waits.
+// (host/peer/link.h), each of which is sent on when it is due. What is no such link (a node asks a
+// port whether it speaks HTTP) passes as it is. All on the thread of the MessageProxy; nothing
+// waits.
 #pragma once
 
 #include <netinet/in.h>

@@ -1,9 +1,9 @@
 // Faults of disks, and crashes at the moments at which a node relies on its disk.
 #include <thread>
 
-#include "chaos/shim/bend.h"
 #include "chaos/cluster/http_client.h"
 #include "chaos/nemesis/nemesis.h"
+#include "chaos/shim/bend.h"
 
 namespace lockstep::chaos {
 

@@ -8,9 +8,9 @@
 #include <sstream>
 #include <thread>
 
-#include "chaos/workload/finale.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/run/report.h"
+#include "chaos/workload/finale.h"
 #include "sim/check/history_parse.h"
 
 namespace lockstep::chaos {

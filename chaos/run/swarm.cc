@@ -12,8 +12,8 @@
 #include <thread>
 #include <utility>
 
-#include "chaos/run/run.h"
 #include "chaos/nemesis/story_map.h"
+#include "chaos/run/run.h"
 #include "sim/check/history_parse.h"
 
 namespace lockstep::chaos {

@@ -3,9 +3,9 @@
 #include <set>
 #include <utility>
 
-#include "sim/check/txn/isolation.h"
 #include "sim/check/levels/levels.h"
 #include "sim/check/linear/linear.h"
+#include "sim/check/txn/isolation.h"
 
 namespace lockstep::chaos {
 namespace {

@@ -13,11 +13,11 @@
 #include <fmt/format.h>
 
 #include "sim/check/foreign.h"
-#include "sim/check/history_parse.h"
 #include "sim/check/history/history_text.h"
-#include "sim/check/txn/isolation.h"
+#include "sim/check/history_parse.h"
 #include "sim/check/levels/levels.h"
 #include "sim/check/linear/linear.h"
+#include "sim/check/txn/isolation.h"
 
 namespace lockstep::check {
 

@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "sim/check/history_parse.h"
 #include "sim/check/history/history_text.h"
+#include "sim/check/history_parse.h"
 
 namespace lockstep::check {
 

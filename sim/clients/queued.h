@@ -1,6 +1,6 @@
 // Queued writes: rows with numbers of their own that clients leave to a node's write queue
-// (api/request/write_queue.h), in table `queued`. Half of them wait until their row is there; some are
-// wrong, and must harm no other in their batch.
+// (api/request/write_queue.h), in table `queued`. Half of them wait until their row is there; some
+// are wrong, and must harm no other in their batch.
 #pragma once
 
 #include <optional>

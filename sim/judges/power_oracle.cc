@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "sql/vfs/vfs.h"
-#include "storage/meta/at_rest.h"
 #include "storage/log/log_format.h"
+#include "storage/meta/at_rest.h"
 #include "storage/meta/vote_file.h"
 
 namespace lockstep::sim {

@@ -1,6 +1,7 @@
 // Scarcity: what clients that nobody simulates do to those of one machine. Now and then they hold
-// all of the memory for clients (sql/limits/memory_budget.h), whose grain is so fine here that the reads
-// of a seed are heavy; and they make the way to some clients slow, whose reads are then parked.
+// all of the memory for clients (sql/limits/memory_budget.h), whose grain is so fine here that the
+// reads of a seed are heavy; and they make the way to some clients slow, whose reads are then
+// parked.
 #pragma once
 
 #include <memory>

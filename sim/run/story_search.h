@@ -5,8 +5,8 @@
 #include <optional>
 
 #include "sim/run/options.h"
-#include "sim/run/seed/run.h"
 #include "sim/run/scenario/story_cut.h"
+#include "sim/run/seed/run.h"
 
 namespace lockstep::sim {
 

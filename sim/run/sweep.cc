@@ -21,8 +21,8 @@
 
 #include "base/check.h"
 #include "sim/run/histories.h"
-#include "sim/run/seed/marathon.h"
 #include "sim/run/scenario/story_world.h"
+#include "sim/run/seed/marathon.h"
 
 // Writes the profile, in a build that takes one (ci/tune).
 extern "C" [[gnu::weak]] void __gcov_dump();

@@ -193,8 +193,8 @@ void draw_scarcity(Rng rng, Swarm& swarm) {
   swarm.think_max = std::min<Duration>(swarm.think_max, milliseconds(100));
 }
 
-// Three chunks of page sums (sql/checksum/sums_chunk.h), of which the middle one rests while the others
-// change.
+// Three chunks of page sums (sql/checksum/sums_chunk.h), of which the middle one rests while the
+// others change.
 void draw_ballast(Rng rng, Swarm& swarm) {
   if (!rng.chance(1, 80) || swarm.draws(Act::any)) return;
   swarm.ballast_bytes = 4'300'000;

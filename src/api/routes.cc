@@ -2,13 +2,13 @@
 
 #include <iterator>
 
-#include "api/db/backup.h"
 #include "api/admin/cluster.h"
 #include "api/admin/licenses.h"
+#include "api/db/backup.h"
 #include "api/db/load.h"
 #include "api/db/queued_writes.h"
-#include "api/request/replies.h"
 #include "api/db/statements.h"
+#include "api/request/replies.h"
 
 namespace lockstep::api {
 namespace {
@@ -43,7 +43,16 @@ constexpr Route kRoutes[] = {
     {"/status", false, "GET", true, status, serve_status, "num_status"},
     {"/nodes", false, "GET", true, status, serve_nodes},
     {"/settings", true, "GET POST", true, status, serve_settings},
-    {"/leader", true, "GET POST", true, leader_ops, serve_leader, {}, "remote_stepdowns"},
+    {"/leader",
+     true,
+     "GET POST",
+     true,
+     leader_ops,
+     serve_leader,
+     {},
+     "remote_stepdowns",
+     {},
+     observed_stepdown},
     {"/readyz", false, "GET", false, ready, serve_readyz, "num_readyz"},
     {"/licenses", true, "GET", false, status, serve_licenses},
     {"/debug/vars", true, "", true, status, serve_debug_vars},

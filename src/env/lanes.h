@@ -33,8 +33,8 @@ class Lanes {
   virtual void run(LaneId lane, Task work, Task done) = 0;
   // How many read lanes exist, at least 1. Constant.
   [[nodiscard]] virtual unsigned read_lanes() const = 0;
-  // A spare read lane (node/read/read_pool.h) is given work only between these two. False: the machine
-  // has no thread for it at present. Turns.
+  // A spare read lane (node/read/read_pool.h) is given work only between these two. False: the
+  // machine has no thread for it at present. Turns.
   [[nodiscard]] virtual bool hire(LaneId /*lane*/) { return true; }
   virtual void dismiss(LaneId /*lane*/) {}
 };

@@ -5,8 +5,8 @@
 #include "base/check.h"
 #include "migration/snapshots.h"
 #include "migration/tail.h"
-#include "sql/restore/foreign_file.h"
 #include "sql/checksum/wal_fold.h"
+#include "sql/restore/foreign_file.h"
 #include "storage/meta/at_rest.h"
 #include "wire/command.h"
 

@@ -9,9 +9,9 @@
 #include "migration/checksums.h"
 #include "migration/inflate.h"
 #include "migration/snapshots.h"
-#include "sql/util/big_endian.h"
 #include "sql/checksum/wal_fold.h"
 #include "sql/checksum/wal_format.h"
+#include "sql/util/big_endian.h"
 
 namespace lockstep::migration {
 namespace {

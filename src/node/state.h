@@ -7,43 +7,35 @@
 #include <optional>
 #include <string>
 
-#include "node/membership/agreement.h"
-#include "node/write/applier.h"
-#include "node/membership/claims.h"
-#include "node/health/comparison.h"
+#include "node/common/opened_storage.h"
 #include "node/consensus/consensus.h"
-#include "node/membership/directory.h"
-#include "node/transport/doorkeeper.h"
-#include "node/write/forwarder.h"
-#include "node/membership/founding.h"
 #include "node/consensus/handover.h"
-#include "node/snapshot/image_fetcher.h"
-#include "node/snapshot/image_sender.h"
-#include "node/snapshot/installer.h"
-#include "node/membership/joiner.h"
-#include "node/read/lag.h"
+#include "node/health/comparison.h"
 #include "node/health/log_lender.h"
+#include "node/health/room.h"
+#include "node/health/scrubber.h"
+#include "node/health/vigil.h"
+#include "node/membership/agreement.h"
+#include "node/membership/claims.h"
+#include "node/membership/directory.h"
+#include "node/membership/founding.h"
+#include "node/membership/joiner.h"
 #include "node/membership/membership.h"
 #include "node/node.h"
-#include "node/write/proposer.h"
+#include "node/read/lag.h"
 #include "node/read/read_pool.h"
 #include "node/read/reader.h"
 #include "node/read/readiness.h"
-#include "node/health/room.h"
-#include "node/health/scrubber.h"
+#include "node/snapshot/image_fetcher.h"
+#include "node/snapshot/image_sender.h"
+#include "node/snapshot/installer.h"
 #include "node/snapshot/snapshotter.h"
-#include "node/health/vigil.h"
+#include "node/transport/doorkeeper.h"
+#include "node/write/applier.h"
+#include "node/write/forwarder.h"
+#include "node/write/proposer.h"
 
 namespace lockstep::node {
-
-// What open() found on the disk.
-struct Storage {
-  std::unique_ptr<storage::VoteFile> vote;
-  std::unique_ptr<storage::RaftLog> log;
-  std::unique_ptr<sql::Database> database;
-  std::vector<std::unique_ptr<sql::Reader>> readers;
-  raft::Recovered recovered;
-};
 
 struct Node::State {
   State(env::Env env, NodeOptions options, Storage storage);

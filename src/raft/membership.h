@@ -44,8 +44,8 @@ struct Membership {
   // Whose members they are: drawn at the founding, and the same in every entry after it. Nil in
   // clusters that were founded before clusters had names, until a leader gives them one.
   ClusterId cluster = {};
-  // What the state machines must do alike; opaque to the core (node/membership/agreement.h). Empty in clusters
-  // that were founded before there was such a thing, until a leader gives them some.
+  // What the state machines must do alike; opaque to the core (node/membership/agreement.h). Empty
+  // in clusters that were founded before there was such a thing, until a leader gives them some.
   std::string settings = {};
 
   [[nodiscard]] const Member* find(const NodeId& id) const;

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "shell/certs.h"
-#include "shell/options.h"
 #include "shell/commands/shell.h"
+#include "shell/options.h"
 #include "shell/terminal.h"
 
 namespace {

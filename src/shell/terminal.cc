@@ -13,9 +13,9 @@
 #include <filesystem>
 #include <optional>
 
+#include "shell/commands/shell.h"
 #include "shell/editor.h"
 #include "shell/history.h"
-#include "shell/commands/shell.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {

@@ -1,5 +1,5 @@
-// Answers as bytes, so that one can be given a second time (sql/idempotency/keyed_answers.h). All of a
-// CommandResult but how long its statements took.
+// Answers as bytes, so that one can be given a second time (sql/idempotency/keyed_answers.h). All
+// of a CommandResult but how long its statements took.
 //
 // Format: u8 version (1), string error, u32 number of statements, then of each u8 what:
 //   0 nothing

@@ -17,9 +17,9 @@
 #include "env/disk.h"
 #include "raft/messages.h"
 #include "sql/image.h"
-#include "sql/util/lane_locks.h"
 #include "sql/result.h"
 #include "sql/result_stream.h"
+#include "sql/util/lane_locks.h"
 #include "storage/meta/manifest.h"
 
 namespace lockstep::sql {
@@ -76,8 +76,8 @@ struct Asker {
   // it may send, if there is a seat, which is given back in the end.
   ResultStream* stream = nullptr;
   Seats* seats = nullptr;  // null: there is one, and the caller's
-  // It is on trial: it is to end after so many steps (sql/sandbox/step_budget.h), those to prepare it
-  // included, and before anything goes to the stream. 0: it is not.
+  // It is on trial: it is to end after so many steps (sql/sandbox/step_budget.h), those to prepare
+  // it included, and before anything goes to the stream. 0: it is not.
   std::uint64_t trial_steps = 0;
 };
 

@@ -14,13 +14,10 @@
 #include "base/result.h"
 #include "env/disk.h"
 #include "raft/membership.h"
+#include "sql/util/file_layout.h"
 #include "storage/meta/manifest.h"
 
 namespace lockstep::sql {
-
-// The names of a database's two files.
-inline constexpr char kMainName[] = "db.sqlite";
-inline constexpr char kWalName[] = "db.sqlite-wal";
 
 enum class ImagePart : std::uint8_t { main = 0, wal = 1 };
 

@@ -5,9 +5,9 @@
 #include <bit>
 #include <string_view>
 
-#include "storage/meta/at_rest.h"
 #include "storage/log/log_folder.h"
 #include "storage/log/segment.h"
+#include "storage/meta/at_rest.h"
 #include "storage/meta/vote_file.h"
 
 namespace lockstep::storage {

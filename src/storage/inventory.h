@@ -40,8 +40,8 @@ inline constexpr std::string_view kWayOut =
 // is of a newer version. Only reads. `recovers`: raft/peers.json says with whom to go on, so that
 // nobody counts on what this node has voted. Success: what the manifest names, if it names a state
 // and can be read. Errc::refused, Errc::invalid: the start is at an end, for the reason in one
-// line. Errc::corrupt: a file is missing or is none of its kind; node/health/repair.h knows whether others
-// can help.
+// line. Errc::corrupt: a file is missing or is none of its kind; node/health/repair.h knows whether
+// others can help.
 Result<std::optional<DurableState>> check_folder(env::Disk& disk, bool recovers);
 // The refusal of a start for a db.sqlite that is not ours: taken for damage, it would be replaced
 // by an image.

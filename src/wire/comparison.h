@@ -1,6 +1,6 @@
-// How replicas compare themselves (node/health/comparison.h): the leader names an index or two at which it
-// knows its hash, whoever knows its own there answers, and with its next ask the leader tells
-// everybody what all of them said of one index. Every frame may be lost, doubled or late.
+// How replicas compare themselves (node/health/comparison.h): the leader names an index or two at
+// which it knows its hash, whoever knows its own there answers, and with its next ask the leader
+// tells everybody what all of them said of one index. Every frame may be lost, doubled or late.
 #pragma once
 
 #include <cstdint>

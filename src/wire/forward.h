@@ -1,5 +1,5 @@
-// Requests of clients that one node passes on to another (node/write/forwarder.h). Every frame may be
-// lost or late, and none is sent again.
+// Requests of clients that one node passes on to another (node/write/forwarder.h). Every frame may
+// be lost or late, and none is sent again.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // A database file that is too long for one log entry, as many: its pieces, in order, which every
-// replica puts aside, and then one that has the file loaded (sql/restore/staged_pieces.h). Each is a
-// command of kind `stage` with one statement:
+// replica puts aside, and then one that has the file loaded (sql/restore/staged_pieces.h). Each is
+// a command of kind `stage` with one statement:
 //   "piece"  text load, integer offset, integer bytes, blob of those bytes: as they are if it
 //            is that long, else compressed
 //   "load"   text load, integer bytes, integer hash of the whole file

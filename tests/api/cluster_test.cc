@@ -5,9 +5,9 @@
 
 #include <boost/json/parse.hpp>
 
-#include "api/json/json_object.h"
-#include "api/db/statements.h"
 #include "api/admin/status_json.h"
+#include "api/db/statements.h"
+#include "api/json/json_object.h"
 #include "fake_node.h"
 #include "sql/fingerprint.h"
 

@@ -5,9 +5,9 @@
 #include <functional>
 
 #include "base/bugs.h"
-#include "sim/check/txn/isolation.h"
 #include "sim/check/levels/levels.h"
 #include "sim/check/linear/linear.h"
+#include "sim/check/txn/isolation.h"
 #include "tests/check/brute_force.h"
 #include "tests/check/cluster_history.h"
 #include "tests/check/random_history.h"

@@ -1,6 +1,6 @@
 // lockstep-opinions SEED COUNT [BUG]: random histories of all models, legal ones and others, each
-// with the verdict of our checkers, for jepsen/porcupine to contradict (ci/sim/second_opinion). With a
-// bug in a checker it has to.
+// with the verdict of our checkers, for jepsen/porcupine to contradict (ci/sim/second_opinion).
+// With a bug in a checker it has to.
 #include <array>
 #include <cstdlib>
 #include <optional>
@@ -11,8 +11,8 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "sim/check/history_parse.h"
-#include "sim/check/txn/isolation.h"
 #include "sim/check/linear/linear.h"
+#include "sim/check/txn/isolation.h"
 #include "tests/check/random_history.h"
 #include "tests/check/random_lists.h"
 

@@ -8,8 +8,8 @@
 
 #include "base/bugs.h"
 #include "sim/run/scenario/story_chronicle.h"
-#include "sim/run/story_search.h"
 #include "sim/run/scenario/story_world.h"
+#include "sim/run/story_search.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {

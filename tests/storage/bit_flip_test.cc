@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "storage/log/log_format.h"
-#include "storage/meta/manifest.h"
 #include "storage/log/segment.h"
+#include "storage/meta/manifest.h"
 #include "storage/meta/slots.h"
 #include "storage/meta/vote_file.h"
 #include "tests/storage/support.h"

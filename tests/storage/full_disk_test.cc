@@ -4,8 +4,8 @@
 
 #include <functional>
 
-#include "storage/meta/manifest.h"
 #include "storage/log/segment.h"
+#include "storage/meta/manifest.h"
 #include "storage/meta/vote_file.h"
 #include "tests/storage/support.h"
 

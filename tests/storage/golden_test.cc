@@ -8,9 +8,9 @@
 #include <fstream>
 #include <sstream>
 
+#include "storage/log/segment.h"
 #include "storage/meta/at_rest.h"
 #include "storage/meta/manifest.h"
-#include "storage/log/segment.h"
 #include "storage/meta/vote_file.h"
 #include "tests/storage/support.h"
 

@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/meta/manifest.h"
 #include "storage/log/segment.h"
+#include "storage/meta/manifest.h"
 #include "storage/meta/vote_file.h"
 #include "tests/storage/support.h"
 

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "sim/check/txn/anomalies.h"
 #include "sim/check/linear/linear.h"
+#include "sim/check/txn/anomalies.h"
 #include "sim/check/txn/list_rules.h"
 #include "sim/check/txn/lists.h"
 

@@ -1,5 +1,5 @@
-// The names of a simulated disk (sim/machine/disk/disk.h), and the operations on them that no sync of
-// the folder has made durable yet.
+// The names of a simulated disk (sim/machine/disk/disk.h), and the operations on them that no sync
+// of the folder has made durable yet.
 #pragma once
 
 #include <cstdint>

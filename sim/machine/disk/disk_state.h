@@ -1,5 +1,5 @@
-// What a simulated disk (sim/machine/disk/disk.h) knows: its files, the operations that are not durable
-// yet, and what is to fail next. Only disk.cc uses it.
+// What a simulated disk (sim/machine/disk/disk.h) knows: its files, the operations that are not
+// durable yet, and what is to fail next. Only disk.cc uses it.
 #pragma once
 
 #include <deque>

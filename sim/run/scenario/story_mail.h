@@ -1,5 +1,5 @@
-// StoryMail: what a story does to messages in the simulator, as chaos/agent/message_proxy.h does to those
-// of real nodes. It stands between the network and the machines.
+// StoryMail: what a story does to messages in the simulator, as chaos/agent/message_proxy.h does to
+// those of real nodes. It stands between the network and the machines.
 #pragma once
 
 #include <string>

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "sim/clients/client.h"
+#include "sim/run/scenario/story_mail.h"
 #include "sim/run/seed/finale.h"
 #include "sim/run/seed/judge.h"
-#include "sim/run/scenario/story_mail.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {

@@ -3,8 +3,8 @@
 // promise, so that the same can be seen in the real world.
 #pragma once
 
-#include "sim/run/seed/run.h"
 #include "sim/run/scenario/story.h"
+#include "sim/run/seed/run.h"
 
 namespace lockstep::sim {
 

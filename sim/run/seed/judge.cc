@@ -6,9 +6,9 @@
 #include <string>
 #include <utility>
 
-#include "sim/check/txn/isolation.h"
 #include "sim/check/levels/levels.h"
 #include "sim/check/linear/linear.h"
+#include "sim/check/txn/isolation.h"
 #include "sim/judges/committed_log.h"
 #include "sim/machine/excluded.h"
 

@@ -2,11 +2,11 @@
 
 #include <boost/json/parse.hpp>
 
-#include "api/request/forwarding.h"
+#include "api/admin/status_json.h"
 #include "api/json/json_object.h"
 #include "api/json/json_response.h"
+#include "api/request/forwarding.h"
 #include "api/request/replies.h"
-#include "api/admin/status_json.h"
 
 namespace lockstep::api {
 namespace {

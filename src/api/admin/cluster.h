@@ -32,11 +32,9 @@ std::optional<Removal> parse_remove(std::string_view body);
 // To whom a POST /leader request wants to hand leadership; nothing: to whoever is ready. The body
 // counts only if it is labelled application/json. Errc::invalid with the text of a 400 answer.
 Result<std::optional<NodeId>> transfer_target(const Request& request);
-// Whether this node knows of a leader as that request wanted it in the place of `asked`; and the
-// answer if so.
-bool has_stepped_down(const Context& context, const Request& request,
-                      const std::optional<NodeId>& asked);
-Response stepped_down(const Context& context, const Exchange& exchange);
+// The response to a POST /leader request, if the leader has changed from `asked` as it wanted.
+std::optional<Response> observed_stepdown(const Context& context, const Exchange& exchange,
+                                          const std::optional<NodeId>& asked);
 
 // A POST /settings body: an object with a boolean "foreign_keys", and nothing else. Errc::invalid
 // with the text of a 400 answer.

@@ -2,12 +2,18 @@
 #include <boost/json/parse.hpp>
 
 #include "api/admin/cluster.h"
+#include "api/admin/status_json.h"
 #include "api/request/forwarding.h"
 #include "api/request/replies.h"
-#include "api/admin/status_json.h"
 
 namespace lockstep::api {
 namespace {
+
+Response stepped_down(const Context& context, const Exchange& exchange) {
+  Response response = empty_response(200);
+  add_served_by(context, exchange, response);
+  return response;
+}
 
 bool is_member(const node::NodeStatus& status, const NodeId& id) {
   for (const auto& peer : status.members) {
@@ -72,18 +78,14 @@ Result<std::optional<NodeId>> transfer_target(const Request& request) {
   return NodeId{std::string(std::string_view(id->get_string()))};
 }
 
-bool has_stepped_down(const Context& context, const Request& request,
-                      const std::optional<NodeId>& asked) {
+std::optional<Response> observed_stepdown(const Context& context, const Exchange& exchange,
+                                          const std::optional<NodeId>& asked) {
   const auto leader = context.node.core().leader();
-  const auto target = transfer_target(request);
-  return request.method == "POST" && leader && leader != asked && target &&
-         (!*target || *target == leader);
-}
-
-Response stepped_down(const Context& context, const Exchange& exchange) {
-  Response response = empty_response(200);
-  add_served_by(context, exchange, response);
-  return response;
+  const auto target = transfer_target(exchange.request);
+  if (exchange.request.method == "POST" && leader && leader != asked && target &&
+      (!*target || *target == leader))
+    return stepped_down(context, exchange);
+  return std::nullopt;
 }
 
 void serve_leader(Context& context, ExchangePtr exchange) {

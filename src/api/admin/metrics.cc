@@ -1,9 +1,9 @@
 // GET /metrics, for Prometheus and whoever reads its format; GET /debug/vars, for dashboards made
 // for rqlite: of its names those that count something here.
 #include "api/admin/cluster.h"
+#include "api/admin/metrics_text.h"
 #include "api/json/json_object.h"
 #include "api/json/json_response.h"
-#include "api/admin/metrics_text.h"
 #include "api/request/replies.h"
 #include "api/request/routes.h"
 #include "api/request/write_queue.h"

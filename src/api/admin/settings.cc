@@ -2,10 +2,10 @@
 #include <boost/json/parse.hpp>
 
 #include "api/admin/cluster.h"
-#include "api/request/forwarding.h"
-#include "api/json/json_object.h"
-#include "api/request/replies.h"
 #include "api/admin/status_json.h"
+#include "api/json/json_object.h"
+#include "api/request/forwarding.h"
+#include "api/request/replies.h"
 
 namespace lockstep::api {
 namespace {

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include "api/text/go_format.h"
-#include "api/text/go_time.h"
 #include "api/json/json_object.h"
 #include "api/json/json_response.h"
+#include "api/text/go_format.h"
+#include "api/text/go_time.h"
 #include "base/hash.h"
 #include "sql/fingerprint.h"
 #include "sql/pragmas.h"

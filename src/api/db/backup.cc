@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "api/request/forwarding.h"
-#include "api/text/gzip.h"
 #include "api/request/replies.h"
+#include "api/text/gzip.h"
 #include "sql/result_stream.h"
 #include "wire/command.h"
 

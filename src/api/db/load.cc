@@ -2,12 +2,12 @@
 
 #include <utility>
 
-#include "api/request/aside.h"
-#include "api/request/forwarding.h"
-#include "api/json/json_request.h"
-#include "api/request/replies.h"
 #include "api/db/staged_load.h"
 #include "api/db/statements.h"
+#include "api/json/json_request.h"
+#include "api/request/aside.h"
+#include "api/request/forwarding.h"
+#include "api/request/replies.h"
 #include "sql/restore/loader.h"
 
 namespace lockstep::api {

@@ -4,17 +4,17 @@
 #include <utility>
 #include <vector>
 
-#include "api/request/access.h"
-#include "api/request/aside.h"
 #include "api/admin/cluster.h"
-#include "api/text/go_format.h"
+#include "api/db/statements.h"
 #include "api/json/json_indent.h"
 #include "api/json/json_object.h"
 #include "api/json/json_request.h"
 #include "api/json/json_response.h"
+#include "api/request/access.h"
+#include "api/request/aside.h"
 #include "api/request/replies.h"
-#include "api/db/statements.h"
 #include "api/request/write_queue.h"
+#include "api/text/go_format.h"
 #include "base/codec.h"
 #include "base/duration.h"
 #include "sql/answer_codec.h"

@@ -1,13 +1,13 @@
-// GET and POST /db/sql: what rqlite makes of statements before it logs them (api/db/rewriting.h), or
-// why a text is none. Any node answers for itself; nothing is executed.
+// GET and POST /db/sql: what rqlite makes of statements before it logs them (api/db/rewriting.h),
+// or why a text is none. Any node answers for itself; nothing is executed.
 #include <algorithm>
 
 #include "api/admin/cluster.h"
+#include "api/db/rewriting.h"
+#include "api/db/statements.h"
 #include "api/json/json_object.h"
 #include "api/json/json_request.h"
 #include "api/request/replies.h"
-#include "api/db/rewriting.h"
-#include "api/db/statements.h"
 #include "base/check.h"
 
 namespace lockstep::api {

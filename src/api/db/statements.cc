@@ -2,12 +2,12 @@
 // or read; what needs the leader elsewhere is passed on (forwarding.h).
 #include "api/db/statements.h"
 
-#include "api/request/aside.h"
 #include "api/db/dump_text.h"
-#include "api/request/forwarding.h"
-#include "api/json/json_request.h"
-#include "api/request/long_answers.h"
 #include "api/db/queued_writes.h"
+#include "api/json/json_request.h"
+#include "api/request/aside.h"
+#include "api/request/forwarding.h"
+#include "api/request/long_answers.h"
 #include "api/request/replies.h"
 #include "base/bugs.h"
 #include "base/no_memory.h"

@@ -4,8 +4,8 @@
 #include <array>
 #include <initializer_list>
 
-#include "api/text/go_format.h"
 #include "api/http/url.h"
+#include "api/text/go_format.h"
 
 namespace lockstep::api {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "api/text/hex.h"
 #include "api/json/json_response.h"
+#include "api/text/hex.h"
 
 namespace lockstep::api {
 namespace {

@@ -1,9 +1,9 @@
 // The envelope around results.
 #include "api/json/json_response.h"
 
-#include "api/text/go_format.h"
 #include "api/json/json_indent.h"
 #include "api/json/json_results.h"
+#include "api/text/go_format.h"
 
 namespace lockstep::api {
 namespace {

@@ -4,9 +4,9 @@
 #include <charconv>
 #include <cmath>
 
+#include "api/json/json_response.h"
 #include "api/text/go_format.h"
 #include "api/text/go_time.h"
-#include "api/json/json_response.h"
 #include "base/base64.h"
 
 namespace lockstep::api {

@@ -5,9 +5,10 @@
 #include <functional>
 #include <optional>
 
-#include "api/handler.h"
 #include "api/auth/permissions.h"
 #include "api/auth/users.h"
+#include "api/http/message.h"
+#include "node/node.h"
 
 namespace lockstep::api {
 

@@ -4,12 +4,14 @@
 #include <memory>
 #include <optional>
 
-#include "api/request/destination.h"
-#include "api/handler.h"
+#include "api/http/message.h"
+#include "api/http/options.h"
 #include "api/http/params.h"
-#include "api/request/piece_order.h"
 #include "api/http/url.h"
+#include "api/request/destination.h"
+#include "api/request/piece_order.h"
 #include "node/common/lifeline.h"
+#include "node/node.h"
 
 namespace lockstep::api {
 

@@ -1,7 +1,7 @@
 #include "api/request/destination.h"
 
-#include "api/request/routes.h"
 #include "api/http/url.h"
+#include "api/request/routes.h"
 
 namespace lockstep::api {
 namespace {

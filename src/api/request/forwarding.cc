@@ -4,7 +4,6 @@
 
 #include "api/request/access.h"
 #include "api/request/aside.h"
-#include "api/admin/cluster.h"
 #include "api/request/long_answers.h"
 #include "api/request/replies.h"
 #include "api/request/routes.h"
@@ -83,9 +82,10 @@ void on_reply(Context& context, ExchangePtr exchange, const std::optional<NodeId
     case Errc::out_of_service:
       return exchange->responder.answer(text_response(503, reply.error().text));
     default:
-      // That there is another leader may be the very answer.
-      if (exchange->serve == serve_leader && has_stepped_down(context, exchange->request, asked))
-        return exchange->responder.answer(stepped_down(context, *exchange));
+      if (const auto observed_outcome = exchange->destination->route->observed_outcome) {
+        if (auto response = observed_outcome(context, *exchange, asked))
+          return exchange->responder.answer(std::move(*response));
+      }
       return undecided(context, std::move(exchange), reply.error());
   }
 }

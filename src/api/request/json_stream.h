@@ -6,9 +6,9 @@
 #include <optional>
 #include <string>
 
-#include "api/request/context.h"
 #include "api/json/json_indent.h"
 #include "api/json/json_results.h"
+#include "api/request/context.h"
 #include "sql/result_stream.h"
 
 namespace lockstep::api {

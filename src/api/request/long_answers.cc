@@ -1,8 +1,8 @@
 #include "api/request/long_answers.h"
 
 #include "api/request/aside.h"
-#include "api/text/go_format.h"
 #include "api/request/replies.h"
+#include "api/text/go_format.h"
 #include "base/no_memory.h"
 #include "sql/long_result.h"
 

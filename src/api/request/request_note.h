@@ -6,7 +6,8 @@
 #include <memory>
 #include <string>
 
-#include "api/handler.h"
+#include "api/http/message.h"
+#include "api/http/options.h"
 
 namespace lockstep::api {
 

@@ -1,11 +1,12 @@
 // Which endpoint a path and method lead to.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string_view>
 
-#include "api/request/context.h"
 #include "api/auth/permissions.h"
+#include "api/request/context.h"
 
 namespace lockstep::api {
 
@@ -21,6 +22,10 @@ struct Route {
   std::string_view counter = {};
   std::string_view remote_counter = {};
   std::string_view missing = {};
+  // Called when the outcome of a request that was forwarded to the leader `asked` is unknown.
+  // Returns the response if this node's own state shows that the request succeeded. May be null.
+  std::optional<Response> (*observed_outcome)(const Context& context, const Exchange& exchange,
+                                              const std::optional<NodeId>& asked) = nullptr;
 };
 
 // Null: 404.

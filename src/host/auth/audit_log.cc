@@ -13,10 +13,10 @@
 #include <thread>
 #include <utility>
 
-#include "api/text/go_time.h"
 #include "api/json/json_response.h"
-#include "host/runtime/loop.h"
+#include "api/text/go_time.h"
 #include "host/log/quiet_log.h"
+#include "host/runtime/loop.h"
 
 namespace lockstep::host {
 

@@ -1,18 +1,18 @@
 // Authenticator: the users of the file that -auth names. It judges the clients of this node, and
-// reads the file anew on SIGHUP. Users and permissions are api/auth/users.h's; here are the file, the
-// hashes, and what is remembered of them.
+// reads the file anew on SIGHUP. Users and permissions are api/auth/users.h's; here are the file,
+// the hashes, and what is remembered of them.
 #pragma once
 
 #include <memory>
 #include <optional>
 #include <string>
 
-#include "api/request/access.h"
 #include "api/auth/users.h"
+#include "api/request/access.h"
 #include "base/log.h"
-#include "host/runtime/hangups.h"
 #include "host/auth/known_logins.h"
 #include "host/auth/password_queue.h"
+#include "host/runtime/hangups.h"
 
 namespace lockstep::host {
 

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "env/slices.h"
+#include "host/auth/password_hash.h"
 #include "host/runtime/lane.h"
 #include "host/runtime/loop.h"
-#include "host/auth/password_hash.h"
 
 namespace lockstep::host {
 

@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "host/os/address.h"
 #include "host/net/http_probe.h"
 #include "host/net/https_client.h"
+#include "host/os/address.h"
 #include "host/runtime/loop.h"
 
 namespace lockstep::host {

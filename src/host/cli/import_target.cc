@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
-#include "storage/meta/at_rest.h"
 #include "storage/inventory.h"
+#include "storage/meta/at_rest.h"
 
 namespace lockstep::host {
 

@@ -21,16 +21,16 @@
 
 #include "base/bugs.h"
 #include "base/version.h"
+#include "host/cli/health_probe.h"
+#include "host/cli/import_command.h"
 #include "host/config/config_check.h"
 #include "host/config/container.h"
 #include "host/config/flags.h"
 #include "host/runtime/hangups.h"
-#include "host/cli/health_probe.h"
-#include "host/cli/import_command.h"
 #include "host/runtime/memory_reserve.h"
 #include "host/server/server.h"
-#include "sql/sandbox/bounded.h"
 #include "sql/fingerprint.h"
+#include "sql/sandbox/bounded.h"
 
 namespace {
 

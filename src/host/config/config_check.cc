@@ -6,9 +6,9 @@
 #include <set>
 #include <utility>
 
-#include "host/os/address.h"
 #include "host/config/join_target.h"
 #include "host/config/node_keys.h"
+#include "host/os/address.h"
 #include "raft/membership.h"
 
 namespace lockstep::host {

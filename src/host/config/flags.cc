@@ -7,9 +7,9 @@
 #include <iterator>
 #include <optional>
 
-#include "host/os/address.h"
 #include "host/config/config_check.h"
 #include "host/config/flag_kinds.h"
+#include "host/os/address.h"
 
 namespace lockstep::host {
 

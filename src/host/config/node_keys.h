@@ -9,8 +9,8 @@
 
 #include "base/log.h"
 #include "base/result.h"
-#include "host/net/credentials.h"
 #include "host/config/flags.h"
+#include "host/net/credentials.h"
 
 namespace lockstep::host {
 

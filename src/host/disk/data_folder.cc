@@ -9,8 +9,8 @@
 #include <cstring>
 
 #include "host/disk/posix_disk.h"
-#include "storage/meta/at_rest.h"
 #include "storage/inventory.h"
+#include "storage/meta/at_rest.h"
 #include "storage/meta/slots.h"
 
 namespace lockstep::host {

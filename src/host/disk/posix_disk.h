@@ -16,8 +16,8 @@
 #include <string>
 
 #include "env/disk.h"
-#include "host/os/descriptors.h"
 #include "host/disk/file_claims.h"
+#include "host/os/descriptors.h"
 
 namespace lockstep::host {
 

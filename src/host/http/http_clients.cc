@@ -7,8 +7,8 @@
 #include <span>
 #include <utility>
 
-#include "host/os/hardware.h"
 #include "host/http/http_session.h"
+#include "host/os/hardware.h"
 #include "host/runtime/loop.h"
 #include "host/runtime/memory_reserve.h"
 

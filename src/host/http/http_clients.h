@@ -15,8 +15,8 @@
 #include <utility>
 #include <vector>
 
-#include "api/request/audit.h"
 #include "api/handler.h"
+#include "api/request/audit.h"
 #include "base/time.h"
 #include "host/http/http_message.h"
 #include "sql/limits/memory_budget.h"
@@ -99,9 +99,9 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   // Likewise, where the request of this one has grown. That may have to go before all is full; and
   // then so do requests that have waited long, if they hold most of the room.
   void make_room_for(const HttpSession& asking);
-  // The machine is short of memory (host/runtime/memory_reserve.h): nobody is to be accepted, and whoever
-  // is to be read stands in line. Meanwhile half of what is held is ended likewise, again and
-  // again; and if that does not help, so is what has waited long for its answer.
+  // The machine is short of memory (host/runtime/memory_reserve.h): nobody is to be accepted, and
+  // whoever is to be read stands in line. Meanwhile half of what is held is ended likewise, again
+  // and again; and if that does not help, so is what has waited long for its answer.
   [[nodiscard]] bool lacks_memory();
   // The connection that may go for another: which has asked for nothing for the longest time, or
   // has been sending the header of its request, or else has sent the least of a body that takes

@@ -4,8 +4,8 @@
 #include <string_view>
 #include <utility>
 
-#include "host/os/client_memory.h"
 #include "host/http/http_message.h"
+#include "host/os/client_memory.h"
 
 namespace lockstep::host {
 

@@ -9,9 +9,9 @@
 #include <string>
 
 #include "api/http/process_facts.h"
-#include "host/net/credentials.h"
 #include "host/config/flags.h"
 #include "host/http/http_server.h"
+#include "host/net/credentials.h"
 
 namespace lockstep::host {
 

@@ -14,11 +14,11 @@
 
 #include "api/request/audit.h"
 #include "base/host_port.h"
-#include "host/net/handshakes.h"
 #include "host/http/http_session.h"
+#include "host/log/quiet_log.h"
+#include "host/net/handshakes.h"
 #include "host/runtime/loop.h"
 #include "host/runtime/memory_reserve.h"
-#include "host/log/quiet_log.h"
 
 namespace lockstep::host {
 

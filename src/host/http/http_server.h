@@ -17,9 +17,9 @@
 #include <memory>
 
 #include "base/log.h"
-#include "host/os/address.h"
-#include "host/net/credentials.h"
 #include "host/http/http_clients.h"
+#include "host/net/credentials.h"
+#include "host/os/address.h"
 
 namespace lockstep::host {
 

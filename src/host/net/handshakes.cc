@@ -18,8 +18,8 @@
 #include <thread>
 #include <utility>
 
-#include "host/runtime/loop.h"
 #include "host/os/source.h"
+#include "host/runtime/loop.h"
 
 namespace lockstep::host {
 

@@ -13,8 +13,8 @@
 
 #include "api/request/access.h"
 #include "host/net/https_client.h"
-#include "host/runtime/loop.h"
 #include "host/net/stream.h"
+#include "host/runtime/loop.h"
 
 namespace lockstep::host {
 

@@ -9,7 +9,7 @@
 #include <iterator>
 #include <string>
 
-#include "host/server/host_status.h"
+#include "host/os/process_facts.h"
 
 namespace lockstep::host {
 namespace {

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "host/os/address.h"
-#include "host/net/handshakes.h"
-#include "host/runtime/loop.h"
 #include "host/config/node_keys.h"
+#include "host/net/handshakes.h"
+#include "host/os/address.h"
+#include "host/runtime/loop.h"
 
 namespace lockstep::host {
 

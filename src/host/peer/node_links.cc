@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "api/text/go_time.h"
 #include "api/json/json_response.h"
+#include "api/text/go_time.h"
 #include "base/duration.h"
 #include "base/rng.h"
 #include "host/os/address.h"

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "api/request/audit.h"
 #include "api/http/process_facts.h"
+#include "api/request/audit.h"
 #include "host/config/flags.h"
 #include "host/config/node_keys.h"
 #include "host/peer/peer_listener.h"

@@ -15,12 +15,12 @@
 #include <vector>
 
 #include "api/request/audit.h"
+#include "host/config/node_keys.h"
 #include "host/log/complaints.h"
 #include "host/net/handshakes.h"
-#include "host/runtime/loop.h"
-#include "host/config/node_keys.h"
-#include "host/os/source.h"
 #include "host/net/stream.h"
+#include "host/os/source.h"
+#include "host/runtime/loop.h"
 
 namespace lockstep::host {
 

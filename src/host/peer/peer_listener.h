@@ -1,7 +1,7 @@
-// PeerListener: the Raft port. Accepts links of other nodes (host/peer/link.h), within TLS if nodes have
-// keys, and hands each whole frame to a callback, as a turn. It never answers on a link, but for a
-// refusal; who speaks something else is cut off with one log line (an HTTP request with none: that
-// is how a starting node asks what a port is).
+// PeerListener: the Raft port. Accepts links of other nodes (host/peer/link.h), within TLS if nodes
+// have keys, and hands each whole frame to a callback, as a turn. It never answers on a link, but
+// for a refusal; who speaks something else is cut off with one log line (an HTTP request with none:
+// that is how a starting node asks what a port is).
 //
 // Anybody can connect, and say nothing or never finish. So where links or memory run short, those
 // go first on which no member of the cluster has spoken yet. With keys, who has none gets no

@@ -14,12 +14,12 @@
 #include <utility>
 #include <vector>
 
+#include "host/config/node_keys.h"
+#include "host/log/quiet_log.h"
 #include "host/net/handshakes.h"
 #include "host/peer/link.h"
 #include "host/peer/link_dial.h"
 #include "host/runtime/loop.h"
-#include "host/config/node_keys.h"
-#include "host/log/quiet_log.h"
 
 namespace lockstep::host {
 

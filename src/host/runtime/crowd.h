@@ -1,7 +1,7 @@
 // The crowd: threads that compute between two pieces of their answers. There may be hundreds
-// (node/read/read_pool.h), and however low their priority, together they would outweigh everybody else.
-// So each rests for so long that they are as a few. Those that have computed for long without a
-// piece to show are a crowd of their own, which takes nothing from the others.
+// (node/read/read_pool.h), and however low their priority, together they would outweigh everybody
+// else. So each rests for so long that they are as a few. Those that have computed for long without
+// a piece to show are a crowd of their own, which takes nothing from the others.
 //
 // Each function is of the calling thread.
 #pragma once

@@ -1,6 +1,6 @@
 // Lane: one lane's jobs, done by its thread or, one at a time and only while that thread has none,
-// by the strand thread (IdleJob in host/runtime/loop.h). What is finished comes back to the strand through
-// the Completions that all lanes share.
+// by the strand thread (IdleJob in host/runtime/loop.h). What is finished comes back to the strand
+// through the Completions that all lanes share.
 #pragma once
 
 #include <atomic>

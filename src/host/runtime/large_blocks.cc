@@ -14,7 +14,7 @@
 #include <thread>
 
 #include "base/no_memory.h"
-#include "host/server/host_status.h"
+#include "host/os/process_facts.h"
 #include "host/runtime/relay.h"
 
 namespace lockstep::host {

@@ -3,8 +3,9 @@
 // thread is busy share one wake-up.
 //
 // A lane that has nothing else to do and whose jobs were short lately offers its job to the loop
-// (IdleJob in host/runtime/loop.h): when the strand is idle, that saves the two hops. When it is busy they
-// are worth their price, since turns go on meanwhile. Image jobs are long, and never offered.
+// (IdleJob in host/runtime/loop.h): when the strand is idle, that saves the two hops. When it is
+// busy they are worth their price, since turns go on meanwhile. Image jobs are long, and never
+// offered.
 //
 // A read that takes long gives way to all other work of the machine (host/runtime/job_watch.h).
 //

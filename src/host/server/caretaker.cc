@@ -64,7 +64,8 @@ void Caretaker::look_for_changes(const node::NodeStatus& status) {
     if (!members_.contains(id)) note(member, " is no member any more");
 }
 
-// A leader that removed itself has it in its log; to others a leader said so (node/membership/joiner.h).
+// A leader that removed itself has it in its log; to others a leader said so
+// (node/membership/joiner.h).
 void Caretaker::look_for_removal(const node::NodeStatus& status) {
   const bool is_member = std::ranges::any_of(
       status.members, [&](const auto& each) { return each.member.id == status.self; });

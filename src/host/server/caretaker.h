@@ -7,8 +7,8 @@
 #include <functional>
 #include <map>
 
-#include "api/request/audit.h"
 #include "api/http/process_facts.h"
+#include "api/request/audit.h"
 #include "base/log.h"
 #include "host/server/reaper.h"
 #include "node/common/lifeline.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/request/access.h"
 #include "api/json/json_response.h"
+#include "api/request/access.h"
 #include "host/http/http_server.h"
 #include "host/runtime/loop.h"
 

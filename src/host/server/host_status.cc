@@ -12,9 +12,9 @@
 #include <string_view>
 #include <thread>
 
-#include "api/text/go_time.h"
 #include "api/json/json_object.h"
 #include "api/json/json_response.h"
+#include "api/text/go_time.h"
 #include "base/duration.h"
 #include "base/version.h"
 #include "host/server/node_options.h"

@@ -7,9 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "api/http/process_facts.h"
-#include "host/net/credentials.h"
 #include "host/config/flags.h"
+#include "host/net/credentials.h"
 
 namespace lockstep::host {
 
@@ -37,11 +36,6 @@ std::vector<std::pair<std::string, std::string>> host_status(const HostFacts& fa
 // there is no TLS.
 std::string tls_status(const Config& config, const Credentials* credentials,
                        std::uint64_t failed_handshakes);
-
-// What the kernel says of this process; the rest is left out.
-api::ProcessFacts process_facts();
-// One of them; 0 if the system does not tell. Any thread.
-std::uint64_t resident_bytes();
 
 // What the object "store" of that page says of the configuration, as JSON by name.
 std::vector<std::pair<std::string, std::string>> store_status(const Config& config);

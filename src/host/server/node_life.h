@@ -1,7 +1,7 @@
 // NodeLife: the node of this process, through all its lives. It opens the storage, lets peers mend
-// it if it is damaged (node/health/repair.h), finds the cluster to join, and starts the node; when the
-// node ends because an image waits to become its database, or because its database is damaged, it
-// does so again. The ports know nothing of this: between two lives they stay open, requests are
+// it if it is damaged (node/health/repair.h), finds the cluster to join, and starts the node; when
+// the node ends because an image waits to become its database, or because its database is damaged,
+// it does so again. The ports know nothing of this: between two lives they stay open, requests are
 // refused and frames are lost.
 //
 // Strand thread only; everything here is a turn.
@@ -12,16 +12,16 @@
 #include <optional>
 #include <string_view>
 
-#include "api/request/access.h"
-#include "api/handler.h"
 #include "api/auth/users.h"
+#include "api/handler.h"
+#include "api/request/access.h"
 #include "env/disk.h"
 #include "env/peers.h"
 #include "host/config/flags.h"
 #include "host/server/node_options.h"
 #include "node/common/lifeline.h"
-#include "node/node.h"
 #include "node/health/repair_pace.h"
+#include "node/node.h"
 
 namespace lockstep::host {
 

@@ -4,8 +4,8 @@
 
 #include "base/rng.h"
 #include "base/version.h"
-#include "host/server/host_status.h"
 #include "host/runtime/job_watch.h"
+#include "host/server/host_status.h"
 #include "sql/fingerprint.h"
 
 namespace lockstep::host {

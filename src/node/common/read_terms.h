@@ -3,8 +3,8 @@
 
 #include <memory>
 
-#include "sql/util/lane_locks.h"
 #include "sql/result_stream.h"
+#include "sql/util/lane_locks.h"
 
 namespace lockstep::node {
 

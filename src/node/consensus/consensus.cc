@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "node/startup/recovery.h"
 #include "node/common/settings.h"
+#include "node/startup/recovery.h"
 #include "wire/frames.h"
 
 namespace lockstep::node {

@@ -11,11 +11,11 @@
 #include <string>
 
 #include "env/env.h"
-#include "node/transport/addresses.h"
-#include "node/consensus/entry_cache.h"
-#include "node/transport/freight.h"
 #include "node/common/lifeline.h"
+#include "node/consensus/entry_cache.h"
 #include "node/consensus/log_writer.h"
+#include "node/transport/addresses.h"
+#include "node/transport/freight.h"
 #include "raft/core.h"
 #include "wire/frames.h"
 
@@ -132,7 +132,8 @@ class Consensus {
   void end_recovery();
   // The newest membership that is committed as far as this node knows, and where it stands.
   [[nodiscard]] const raft::Membership& committed_membership() const;
-  // Whether the cluster enforces foreign keys (node/common/settings.h); nullopt: it has not settled yet.
+  // Whether the cluster enforces foreign keys (node/common/settings.h); nullopt: it has not settled
+  // yet.
   [[nodiscard]] std::optional<bool> foreign_keys() const;
   // How many bytes this run of the node has added to the log.
   [[nodiscard]] std::uint64_t log_bytes_written() const { return writer_.bytes_written(); }

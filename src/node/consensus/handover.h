@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "env/env.h"
-#include "node/consensus/consensus.h"
 #include "node/common/lifeline.h"
+#include "node/consensus/consensus.h"
 
 namespace lockstep::node {
 

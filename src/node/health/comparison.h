@@ -1,7 +1,7 @@
 // Comparison: whether this replica is what the others are, while they run. Every replica knows the
-// hash of its database (sql/vfs/database_hash.h) at the end of each batch that it applied, and ends one
-// at every so-manieth index, so that there are indexes at which all know it. Every two seconds the
-// leader asks all members for theirs, and tells everybody what the last round said. That alone
+// hash of its database (sql/vfs/database_hash.h) at the end of each batch that it applied, and ends
+// one at every so-manieth index, so that there are indexes at which all know it. Every two seconds
+// the leader asks all members for theirs, and tells everybody what the last round said. That alone
 // condemns nobody: who hears that replicas differ asks all members himself, and counts their
 // answers.
 //
@@ -26,8 +26,8 @@
 #include <vector>
 
 #include "env/env.h"
-#include "node/consensus/consensus.h"
 #include "node/common/ticker.h"
+#include "node/consensus/consensus.h"
 #include "wire/comparison.h"
 
 namespace lockstep::node {

@@ -1,12 +1,12 @@
-// LogLender: gives entries to members that heal their logs (node/health/repair.h). Any copy will do: the
-// asker can tell whether it is the right one. A batch may be as long as any entry, so few are read
-// or under way at a time; who is not answered asks again. Turns.
+// LogLender: gives entries to members that heal their logs (node/health/repair.h). Any copy will
+// do: the asker can tell whether it is the right one. A batch may be as long as any entry, so few
+// are read or under way at a time; who is not answered asks again. Turns.
 #pragma once
 
 #include <map>
 
-#include "node/consensus/consensus.h"
 #include "node/common/lifeline.h"
+#include "node/consensus/consensus.h"
 #include "wire/bulk.h"
 
 namespace lockstep::node {

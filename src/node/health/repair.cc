@@ -6,8 +6,8 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "sql/database.h"
-#include "storage/meta/at_rest.h"
 #include "storage/known_members.h"
+#include "storage/meta/at_rest.h"
 #include "storage/meta/vote_file.h"
 #include "wire/frames.h"
 

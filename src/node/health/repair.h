@@ -16,11 +16,12 @@
 #include <vector>
 
 #include "env/env.h"
-#include "node/transport/freight.h"
-#include "node/snapshot/image_fetcher.h"
-#include "node/node.h"
+#include "node/common/options.h"
 #include "node/common/overdue.h"
 #include "node/common/ticker.h"
+#include "node/common/types.h"
+#include "node/snapshot/image_fetcher.h"
+#include "node/transport/freight.h"
 #include "storage/log/raft_log.h"
 
 namespace lockstep::node {

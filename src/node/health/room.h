@@ -18,10 +18,10 @@
 #include <vector>
 
 #include "env/env.h"
-#include "node/consensus/consensus.h"
-#include "node/membership/directory.h"
 #include "node/common/lifeline.h"
 #include "node/common/ticker.h"
+#include "node/consensus/consensus.h"
+#include "node/membership/directory.h"
 #include "sql/database.h"
 #include "wire/command.h"
 
@@ -39,8 +39,9 @@ class Room {
   // them: an entry that only the rest of the cluster could not carry out is worth carrying out.
   // `others` are on their way to the same room.
   [[nodiscard]] wire::Room for_entry(std::uint64_t others) const;
-  // For a piece of a file, whose `writes_max` says whether it may be loose (sql/restore/staged_pieces.h):
-  // that is what *every* member has room for, and nothing while one of them does not answer.
+  // For a piece of a file, whose `writes_max` says whether it may be loose
+  // (sql/restore/staged_pieces.h): that is what *every* member has room for, and nothing while one
+  // of them does not answer.
   [[nodiscard]] wire::Room for_piece() const;
 
  private:

@@ -5,8 +5,8 @@
 //
 // What it finds is mended as soon as may be: term and vote, manifest and checksums from memory; a
 // batch of the log by a snapshot behind which the log needs it no more; a page of the database as
-// if a read had met it, from another node (node/health/repair.h). But a page that nobody reads can wait
-// until the others can do without this node, and a cluster of one only says what is wrong. So
+// if a read had met it, from another node (node/health/repair.h). But a page that nobody reads can
+// wait until the others can do without this node, and a cluster of one only says what is wrong. So
 // does any node of a file that is gone.
 //
 // Turns.
@@ -19,10 +19,10 @@
 
 #include "base/rng.h"
 #include "env/env.h"
-#include "node/consensus/consensus.h"
 #include "node/common/lifeline.h"
-#include "node/node.h"
 #include "node/common/ticker.h"
+#include "node/common/types.h"
+#include "node/consensus/consensus.h"
 #include "sql/database.h"
 #include "storage/log/log_map.h"
 

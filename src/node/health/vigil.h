@@ -11,11 +11,11 @@
 #include <string>
 
 #include "env/env.h"
-#include "node/write/applier.h"
-#include "node/consensus/consensus.h"
 #include "node/common/overdue.h"
-#include "node/write/proposer.h"
 #include "node/common/ticker.h"
+#include "node/consensus/consensus.h"
+#include "node/write/applier.h"
+#include "node/write/proposer.h"
 
 namespace lockstep::node {
 

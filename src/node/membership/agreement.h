@@ -1,6 +1,6 @@
 // Agreement: whether the members make the same of an entry. What the cluster has settled on is in
-// its log (node/common/settings.h); here a node's own flags and program are compared with that, and with
-// what the other members say of theirs. Who differs says so in its log and status.
+// its log (node/common/settings.h); here a node's own flags and program are compared with that, and
+// with what the other members say of theirs. Who differs says so in its log and status.
 //
 // The leader of a cluster that has settled on nothing yet (it was founded by 0.1.0) settles on what
 // it was told. When all members, and this leader, have come to run another program than the cluster
@@ -13,13 +13,13 @@
 #include <string>
 
 #include "env/env.h"
-#include "node/consensus/consensus.h"
-#include "node/membership/directory.h"
 #include "node/common/lifeline.h"
-#include "node/membership/membership.h"
-#include "node/node.h"
+#include "node/common/options.h"
 #include "node/common/settings.h"
 #include "node/common/ticker.h"
+#include "node/consensus/consensus.h"
+#include "node/membership/directory.h"
+#include "node/membership/membership.h"
 
 namespace lockstep::node {
 

@@ -16,11 +16,11 @@
 #include <optional>
 
 #include "env/env.h"
+#include "node/common/lifeline.h"
+#include "node/common/options.h"
+#include "node/common/ticker.h"
 #include "node/consensus/consensus.h"
 #include "node/transport/doorkeeper.h"
-#include "node/common/lifeline.h"
-#include "node/node.h"
-#include "node/common/ticker.h"
 
 namespace lockstep::node {
 

@@ -12,10 +12,10 @@
 #include <vector>
 
 #include "env/env.h"
-#include "node/consensus/consensus.h"
 #include "node/common/lifeline.h"
-#include "node/node.h"
 #include "node/common/ticker.h"
+#include "node/common/types.h"
+#include "node/consensus/consensus.h"
 #include "wire/frames.h"
 
 namespace lockstep::node {

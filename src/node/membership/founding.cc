@@ -5,9 +5,9 @@
 
 #include "base/bugs.h"
 #include "base/hash.h"
-#include "node/startup/adoption.h"
-#include "node/membership/claims.h"
 #include "node/common/settings.h"
+#include "node/membership/claims.h"
+#include "node/startup/adoption.h"
 
 namespace lockstep::node {
 namespace {

@@ -12,7 +12,8 @@
 //   founded  when the founding entry is durable: entry 1 of term 1, the same bytes everywhere. It
 //            answers consensus from here on, but calls no election before all the others have
 //            founded the same cluster, or one of them calls one.
-// Whoever hears of a cluster that may have begun joins that one instead (node/membership/membership.h).
+// Whoever hears of a cluster that may have begun joins that one instead
+// (node/membership/membership.h).
 //
 // Why there is never a second cluster: an election is called only when every founder has durably
 // founded the same members, and a node founds once. And why a founder that loses its disk does no
@@ -27,10 +28,10 @@
 #include <vector>
 
 #include "env/env.h"
-#include "node/consensus/consensus.h"
 #include "node/common/lifeline.h"
-#include "node/node.h"
+#include "node/common/options.h"
 #include "node/common/ticker.h"
+#include "node/consensus/consensus.h"
 #include "wire/frames.h"
 
 namespace lockstep::node {

@@ -26,10 +26,11 @@
 
 #include "base/rng.h"
 #include "env/env.h"
-#include "node/consensus/consensus.h"
-#include "node/node.h"
-#include "node/write/proposer.h"
+#include "node/common/options.h"
 #include "node/common/ticker.h"
+#include "node/common/types.h"
+#include "node/consensus/consensus.h"
+#include "node/write/proposer.h"
 
 namespace lockstep::node {
 

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "base/bugs.h"
-#include "node/membership/membership.h"
 #include "node/common/settings.h"
+#include "node/membership/membership.h"
 
 namespace lockstep::node {
 namespace {

@@ -30,9 +30,9 @@
 
 #include "env/env.h"
 #include "node/common/lifeline.h"
-#include "node/node.h"
 #include "node/common/read_terms.h"
 #include "node/common/ticker.h"
+#include "node/common/types.h"
 #include "sql/database.h"
 #include "sql/util/lane_locks.h"
 

@@ -10,12 +10,12 @@
 #include <string>
 
 #include "env/env.h"
-#include "node/write/applier.h"
+#include "node/common/types.h"
 #include "node/consensus/consensus.h"
-#include "node/node.h"
-#include "node/write/proposer.h"
 #include "node/read/read_pool.h"
 #include "node/read/remote_reads.h"
+#include "node/write/applier.h"
+#include "node/write/proposer.h"
 
 namespace lockstep::node {
 

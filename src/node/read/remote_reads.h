@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "env/env.h"
-#include "node/consensus/consensus.h"
 #include "node/common/lifeline.h"
 #include "node/common/ticker.h"
+#include "node/consensus/consensus.h"
 
 namespace lockstep::node {
 

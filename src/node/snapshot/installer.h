@@ -8,11 +8,11 @@
 #include <functional>
 
 #include "env/env.h"
-#include "node/write/applier.h"
+#include "node/common/lifeline.h"
 #include "node/snapshot/image_fetcher.h"
 #include "node/snapshot/image_sender.h"
-#include "node/common/lifeline.h"
 #include "node/snapshot/snapshotter.h"
+#include "node/write/applier.h"
 
 namespace lockstep::node {
 

@@ -14,8 +14,8 @@
 #include <optional>
 
 #include "env/env.h"
-#include "node/consensus/consensus.h"
 #include "node/common/overdue.h"
+#include "node/consensus/consensus.h"
 
 namespace lockstep::node {
 

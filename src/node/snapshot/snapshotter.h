@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "env/env.h"
-#include "node/consensus/consensus.h"
 #include "node/common/lifeline.h"
-#include "node/snapshot/log_lengths.h"
 #include "node/common/overdue.h"
 #include "node/common/ticker.h"
+#include "node/consensus/consensus.h"
+#include "node/snapshot/log_lengths.h"
 #include "sql/database.h"
 
 namespace lockstep::node {

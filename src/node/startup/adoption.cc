@@ -1,9 +1,9 @@
 #include "node/startup/adoption.h"
 
-#include "node/node.h"
+#include "node/common/options.h"
 #include "node/common/settings.h"
-#include "storage/meta/at_rest.h"
 #include "storage/log/raft_log.h"
+#include "storage/meta/at_rest.h"
 #include "storage/meta/vote_file.h"
 
 namespace lockstep::node {

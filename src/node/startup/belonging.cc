@@ -6,8 +6,8 @@
 
 #include "node/startup/recovery.h"
 #include "raft/well_formed.h"
-#include "storage/meta/at_rest.h"
 #include "storage/inventory.h"
+#include "storage/meta/at_rest.h"
 
 namespace lockstep::node {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "base/result.h"
 #include "env/disk.h"
-#include "node/node.h"
+#include "node/common/options.h"
 #include "storage/log/log_replay.h"
 #include "storage/meta/manifest.h"
 
@@ -17,7 +17,8 @@ struct OwnLog {
 
 // Only reads, before the first turn. `durable`: what the manifest names. Success: the log, for
 // storage::RaftLog::open(). Errc::refused: they do not, and the text says what to do.
-// Errc::corrupt: the log is damaged (node/health/repair.h). Errc::invalid: it is of a newer version.
+// Errc::corrupt: the log is damaged (node/health/repair.h). Errc::invalid: it is of a newer
+// version.
 Result<OwnLog> read_log_that_belongs(env::Disk& disk, const NodeOptions& options,
                                      const storage::DurableState& durable);
 

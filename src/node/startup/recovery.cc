@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/hash.h"
-#include "node/state.h"
+#include "node/common/opened_storage.h"
 
 namespace lockstep::node {
 namespace {

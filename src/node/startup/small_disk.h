@@ -1,12 +1,12 @@
 // What a node keeps on its disk beside the database, fitted to a small one: the log and the
-// write-ahead file have their place in what the database leaves free (node/health/room.h), and must not
-// need more than that. On a disk of some gigabytes nothing changes.
+// write-ahead file have their place in what the database leaves free (node/health/room.h), and must
+// not need more than that. On a disk of some gigabytes nothing changes.
 //
 // Pure.
 #pragma once
 
 #include "env/disk.h"
-#include "node/node.h"
+#include "node/common/options.h"
 
 namespace lockstep::node {
 

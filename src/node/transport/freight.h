@@ -13,10 +13,10 @@
 #include <vector>
 
 #include "env/env.h"
-#include "node/transport/freight_receiver.h"
-#include "node/transport/freight_sender.h"
 #include "node/common/lifeline.h"
 #include "node/common/ticker.h"
+#include "node/transport/freight_receiver.h"
+#include "node/transport/freight_sender.h"
 #include "wire/frames.h"
 
 namespace lockstep::node {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "node/node.h"
+#include "node/common/types.h"
 
 namespace lockstep::node {
 

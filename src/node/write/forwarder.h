@@ -11,11 +11,11 @@
 #include <string>
 
 #include "env/env.h"
-#include "node/consensus/consensus.h"
 #include "node/common/lifeline.h"
-#include "node/node.h"
-#include "node/write/seen_requests.h"
 #include "node/common/ticker.h"
+#include "node/common/types.h"
+#include "node/consensus/consensus.h"
+#include "node/write/seen_requests.h"
 
 namespace lockstep::node {
 

@@ -14,11 +14,11 @@
 
 #include "base/rng.h"
 #include "env/env.h"
-#include "node/write/backlog.h"
-#include "node/consensus/consensus.h"
 #include "node/common/lifeline.h"
-#include "node/node.h"
 #include "node/common/ticker.h"
+#include "node/common/types.h"
+#include "node/consensus/consensus.h"
+#include "node/write/backlog.h"
 #include "wire/command.h"
 
 namespace lockstep::node {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "shell/commands/commands.h"
-#include "shell/output/outline.h"
 #include "shell/commands/shell.h"
+#include "shell/output/outline.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {

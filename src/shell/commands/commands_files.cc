@@ -8,11 +8,11 @@
 #include <memory>
 
 #include "shell/commands/commands.h"
+#include "shell/commands/shell.h"
+#include "shell/output/progress.h"
 #include "shell/session/dump.h"
 #include "shell/session/import.h"
 #include "shell/util/new_file.h"
-#include "shell/output/progress.h"
-#include "shell/commands/shell.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {

@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "shell/util/json.h"
 #include "shell/output/output.h"
+#include "shell/util/json.h"
 
 namespace lockstep::shell {
 

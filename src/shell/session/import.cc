@@ -10,10 +10,10 @@
 #include <utility>
 
 #include "base/utf8.h"
-#include "shell/util/csv.h"
-#include "shell/util/kind.h"
 #include "shell/output/progress.h"
 #include "shell/session/session.h"
+#include "shell/util/csv.h"
+#include "shell/util/kind.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {

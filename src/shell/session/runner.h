@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "shell/util/kind.h"
 #include "shell/session/session.h"
+#include "shell/util/kind.h"
 #include "shell/util/splitter.h"
 
 namespace lockstep::shell {

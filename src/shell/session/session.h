@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "client/nodes.h"
-#include "shell/util/json.h"
 #include "shell/output/output.h"
 #include "shell/output/results.h"
 #include "shell/output/rows.h"
+#include "shell/util/json.h"
 
 namespace lockstep::shell {
 

@@ -8,8 +8,8 @@
 
 #include "base/check.h"
 #include "sql/backup/dump.h"
-#include "sql/util/file_header.h"
 #include "sql/limits/meter.h"
+#include "sql/util/file_header.h"
 
 namespace lockstep::sql {
 namespace {

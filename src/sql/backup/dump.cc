@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "sql/backup/dump_queries.h"
-#include "sql/util/literals.h"
 #include "sql/backup/module_table.h"
+#include "sql/util/literals.h"
 #include "sql/util/row_values.h"
 #include "sql/util/schema_text.h"
 #include "sql/util/sql_text.h"

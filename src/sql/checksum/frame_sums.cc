@@ -8,8 +8,8 @@
 
 #include "base/bugs.h"
 #include "base/hash.h"
-#include "sql/vfs/vfs.h"
 #include "sql/checksum/wal_format.h"
+#include "sql/util/file_layout.h"
 
 namespace lockstep::sql {
 

@@ -7,7 +7,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
-#include "sql/vfs/vfs.h"
+#include "sql/util/file_layout.h"
 
 namespace lockstep::sql {
 namespace {

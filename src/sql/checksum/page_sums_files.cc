@@ -5,9 +5,9 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
-#include "sql/util/file_header.h"
 #include "sql/checksum/page_sums.h"
-#include "sql/vfs/vfs.h"
+#include "sql/util/file_header.h"
+#include "sql/util/file_layout.h"
 #include "storage/inventory.h"
 
 namespace lockstep::sql {

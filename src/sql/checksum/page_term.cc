@@ -4,7 +4,7 @@
 
 #include "base/hash.h"
 #include "sql/util/big_endian.h"
-#include "sql/vfs/vfs.h"
+#include "sql/util/file_layout.h"
 
 namespace lockstep::sql {
 namespace {

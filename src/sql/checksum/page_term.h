@@ -1,5 +1,5 @@
-// What one page adds to the hash of a database (sql/vfs/database_hash.h): a 64-bit mix of its number
-// and of those of its bytes that are the same on every replica.
+// What one page adds to the hash of a database (sql/vfs/database_hash.h): a 64-bit mix of its
+// number and of those of its bytes that are the same on every replica.
 //
 // SQLite gives no such promise for all of them, and replicas put entries into transactions as they
 // arrive. Equal are the pages' content and where it lies. Not equal, and left out here:

@@ -2,9 +2,9 @@
 
 #include <string>
 
-#include "sql/util/big_endian.h"
 #include "sql/checksum/wal_format.h"
 #include "sql/checksum/wal_sum.h"
+#include "sql/util/big_endian.h"
 
 namespace lockstep::sql {
 namespace {

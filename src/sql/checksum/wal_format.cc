@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "sql/util/big_endian.h"
 #include "sql/checksum/frame_sums.h"
 #include "sql/checksum/page_term.h"
 #include "sql/checksum/wal_sum.h"
+#include "sql/util/big_endian.h"
 
 namespace lockstep::sql {
 namespace {

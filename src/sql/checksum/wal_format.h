@@ -7,11 +7,9 @@
 
 #include "base/result.h"
 #include "env/disk.h"
+#include "sql/util/file_layout.h"
 
 namespace lockstep::sql {
-
-inline constexpr std::uint64_t kWalHeaderBytes = 32;
-inline constexpr std::uint64_t kWalFrameHeaderBytes = 24;
 
 struct WalExpectation {
   std::uint32_t page_bytes = 0;
@@ -22,9 +20,10 @@ struct WalExpectation {
 
 // What the frames of a WAL hold.
 struct WalContents {
-  std::vector<std::uint32_t> pages;    // the page of each frame
-  std::vector<std::uint64_t> terms{};  // what it adds to the database's hash (sql/checksum/page_term.h)
-  std::uint32_t database_pages = 0;    // size of the database after them; 0 without frames
+  std::vector<std::uint32_t> pages;  // the page of each frame
+  std::vector<std::uint64_t>
+      terms{};  // what it adds to the database's hash (sql/checksum/page_term.h)
+  std::uint32_t database_pages = 0;  // size of the database after them; 0 without frames
 };
 
 class FrameSums;

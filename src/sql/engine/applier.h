@@ -30,8 +30,8 @@ class Applier {
   // one. What has a result is committed. Errc::no_space: nothing is, and all is as before; the same
   // may be tried again. Any other failure is final.
   Result<std::vector<Applied>> apply(std::span<const raft::Entry> entries);
-  // The last entries have left something that is not in the database (sql/restore/loose_pieces.h). Those
-  // did nothing else.
+  // The last entries have left something that is not in the database (sql/restore/loose_pieces.h).
+  // Those did nothing else.
   [[nodiscard]] bool holds_loose_pieces() { return !staged_.loose().empty(); }
 
  private:

@@ -10,10 +10,10 @@
 
 #include "base/result.h"
 #include "env/disk.h"
-#include "sql/engine/ballast.h"
-#include "sql/exec/connection.h"
 #include "sql/database.h"
+#include "sql/engine/ballast.h"
 #include "sql/engine/shared.h"
+#include "sql/exec/connection.h"
 #include "sql/vfs/vfs.h"
 #include "storage/meta/manifest.h"
 

@@ -9,12 +9,12 @@
 #include "base/hash.h"
 #include "sql/engine/applier.h"
 #include "sql/engine/checkpointer.h"
-#include "sql/exec/connection.h"
-#include "sql/exec/content_hash.h"
-#include "sql/exec/counters.h"
 #include "sql/engine/reader.h"
 #include "sql/engine/recovery.h"
 #include "sql/engine/shared.h"
+#include "sql/exec/connection.h"
+#include "sql/exec/content_hash.h"
+#include "sql/exec/counters.h"
 
 namespace lockstep::sql {
 namespace {

@@ -7,13 +7,13 @@
 #include <utility>
 
 #include "base/bugs.h"
-#include "sql/util/file_header.h"
-#include "sql/engine/image_files.h"
 #include "sql/checksum/page_sums.h"
-#include "sql/vfs/vfs.h"
 #include "sql/checksum/wal_format.h"
-#include "storage/meta/at_rest.h"
+#include "sql/engine/image_files.h"
+#include "sql/util/file_header.h"
+#include "sql/vfs/vfs.h"
 #include "storage/inventory.h"
+#include "storage/meta/at_rest.h"
 
 namespace lockstep::sql {
 namespace {

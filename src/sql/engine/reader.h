@@ -5,9 +5,9 @@
 #include <memory>
 
 #include "sql/exec/connection.h"
-#include "sql/util/lane_locks.h"
-#include "sql/limits/read_share.h"
 #include "sql/exec/statement.h"
+#include "sql/limits/read_share.h"
+#include "sql/util/lane_locks.h"
 
 namespace lockstep::sql {
 

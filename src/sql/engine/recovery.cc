@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <memory>
 
-#include "sql/exec/connection.h"
+#include "sql/checksum/wal_format.h"
 #include "sql/engine/image_files.h"
 #include "sql/engine/sums_recovery.h"
-#include "sql/checksum/wal_format.h"
-#include "storage/meta/at_rest.h"
+#include "sql/exec/connection.h"
 #include "storage/inventory.h"
+#include "storage/meta/at_rest.h"
 
 namespace lockstep::sql {
 namespace {

@@ -1,7 +1,7 @@
 #include "sql/engine/shared.h"
 
-#include "sql/vfs/vfs.h"
 #include "sql/checksum/wal_format.h"
+#include "sql/vfs/vfs.h"
 
 namespace lockstep::sql {
 

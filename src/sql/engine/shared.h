@@ -7,8 +7,8 @@
 #include <optional>
 
 #include "raft/messages.h"
-#include "sql/exec/counters.h"
 #include "sql/database.h"
+#include "sql/exec/counters.h"
 #include "sql/util/lane_locks.h"
 
 namespace lockstep::sql {

@@ -8,10 +8,10 @@
 #include <ctime>
 
 #include "base/check.h"
-#include "sql/sandbox/bounded.h"
 #include "sql/exec/counters.h"
 #include "sql/limits/memory.h"
 #include "sql/pragmas.h"
+#include "sql/sandbox/bounded.h"
 
 namespace lockstep::sql {
 namespace {

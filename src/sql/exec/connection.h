@@ -11,10 +11,10 @@
 #include <string>
 
 #include "base/result.h"
-#include "sql/sandbox/authorizer.h"
 #include "sql/database.h"
-#include "sql/sandbox/functions.h"
 #include "sql/limits/meter.h"
+#include "sql/sandbox/authorizer.h"
+#include "sql/sandbox/functions.h"
 #include "sql/sandbox/step_budget.h"
 #include "sql/vfs/vfs.h"
 #include "wire/command.h"

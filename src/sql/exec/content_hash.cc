@@ -8,9 +8,9 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "sql/exec/counters.h"
+#include "sql/exec/statement.h"
 #include "sql/result.h"
 #include "sql/util/row_values.h"
-#include "sql/exec/statement.h"
 
 namespace lockstep::sql {
 namespace {

@@ -9,9 +9,9 @@
 
 #include "sql/exec/connection.h"
 #include "sql/exec/counters.h"
-#include "sql/result.h"
 #include "sql/exec/statement.h"
 #include "sql/limits/write_share.h"
+#include "sql/result.h"
 #include "wire/command.h"
 
 namespace lockstep::sql {

@@ -5,8 +5,8 @@
 #include <memory>
 
 #include "base/bugs.h"
-#include "sql/idempotency/keyed_answers.h"
 #include "sql/exec/own_tables.h"
+#include "sql/idempotency/keyed_answers.h"
 
 namespace lockstep::sql {
 namespace {

@@ -1,5 +1,5 @@
-// What becomes of the answers to requests with a key (sql/idempotency/keyed_answers.h) when another file takes
-// the place of the database.
+// What becomes of the answers to requests with a key (sql/idempotency/keyed_answers.h) when another
+// file takes the place of the database.
 #pragma once
 
 #include <sqlite3.h>

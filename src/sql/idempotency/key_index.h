@@ -1,6 +1,6 @@
-// KeyIndex: in memory, where the table of keyed answers (sql/idempotency/keyed_answers.h) has the rows of a
-// key. An index in the database would have to change a page for almost each key, for their hashes
-// are scattered, while the rows themselves follow one another.
+// KeyIndex: in memory, where the table of keyed answers (sql/idempotency/keyed_answers.h) has the
+// rows of a key. An index in the database would have to change a page for almost each key, for
+// their hashes are scattered, while the rows themselves follow one another.
 //
 // It goes along with a transaction: what was done since the last commit() can be undone. 32 bytes a
 // row.

@@ -6,8 +6,8 @@
 // The table is made with the first such entry. SQLite keeps its name from users' statements, and
 // the authorizer its rows; anybody may read them. Forgotten is by what the log says alone: the
 // newest kKeptMin are kept, and as long as they are not kKeptMax, those of the last 24 hours.
-// Where the rows of a key are is known in memory (sql/idempotency/key_index.h), from the first key of a life
-// on.
+// Where the rows of a key are is known in memory (sql/idempotency/key_index.h), from the first key
+// of a life on.
 //
 // A sender that numbers its commands (wire/joined_command.h) has one row, of its newest: it
 // costs nobody else's key its place.

@@ -1,6 +1,6 @@
 // MemoryBudget: what the clients of one process may make it hold, all together (-max-memory). Three
-// draw on it: connections, for requests and answers; heavy reads (sql/limits/read_share.h); and the writes
-// that are being applied (sql/limits/write_share.h).
+// draw on it: connections, for requests and answers; heavy reads (sql/limits/read_share.h); and the
+// writes that are being applied (sql/limits/write_share.h).
 #pragma once
 
 #include <cstdint>

@@ -5,9 +5,9 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "sql/util/lane_locks.h"
 #include "sql/limits/read_share.h"
 #include "sql/limits/write_share.h"
+#include "sql/util/lane_locks.h"
 
 namespace lockstep::sql {
 namespace {

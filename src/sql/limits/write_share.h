@@ -1,7 +1,7 @@
 // WriteShare: what the writes that are being applied have of the memory for clients
-// (sql/limits/memory_budget.h), in SQLite and in the rows that they return. Every replica has to do the
-// same with an entry, so they are refused nothing within their limits (sql::RequestLimits): it is
-// for long requests and heavy reads to wait meanwhile.
+// (sql/limits/memory_budget.h), in SQLite and in the rows that they return. Every replica has to do
+// the same with an entry, so they are refused nothing within their limits (sql::RequestLimits): it
+// is for long requests and heavy reads to wait meanwhile.
 #pragma once
 
 #include <cstdint>

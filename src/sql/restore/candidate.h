@@ -11,12 +11,12 @@
 #include <string>
 #include <string_view>
 
-#include "sql/sandbox/authorizer.h"
 #include "sql/exec/connection.h"
-#include "sql/util/file_header.h"
-#include "sql/sandbox/functions.h"
 #include "sql/limits/meter.h"
+#include "sql/sandbox/authorizer.h"
+#include "sql/sandbox/functions.h"
 #include "sql/sandbox/step_budget.h"
+#include "sql/util/file_header.h"
 
 namespace lockstep::sql {
 

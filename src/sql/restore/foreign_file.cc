@@ -9,11 +9,11 @@
 
 #include "base/check.h"
 #include "sql/backup/backup.h"
-#include "sql/util/big_endian.h"
-#include "sql/idempotency/carried_answers.h"
 #include "sql/exec/connection.h"
-#include "sql/util/file_header.h"
+#include "sql/idempotency/carried_answers.h"
 #include "sql/restore/foreign_schema.h"
+#include "sql/util/big_endian.h"
+#include "sql/util/file_header.h"
 #include "sql/vfs/vfs.h"
 
 namespace lockstep::sql {

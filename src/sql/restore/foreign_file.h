@@ -1,6 +1,7 @@
 // A database file that came from elsewhere, made the database of a data folder that has none yet.
-// It is checked as one that clients load (sql/restore/loader.h), but stays on the disk all the time, and so
-// may have any size; and what our databases are not, other page sizes for one, is changed.
+// It is checked as one that clients load (sql/restore/loader.h), but stays on the disk all the
+// time, and so may have any size; and what our databases are not, other page sizes for one, is
+// changed.
 #pragma once
 
 #include "base/result.h"

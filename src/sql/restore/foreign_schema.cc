@@ -6,8 +6,8 @@
 #include <optional>
 #include <set>
 
-#include "sql/exec/connection.h"
 #include "sql/backup/module_table.h"
+#include "sql/exec/connection.h"
 
 namespace lockstep::sql {
 namespace {

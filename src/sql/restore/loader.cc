@@ -7,14 +7,14 @@
 #include <bit>
 
 #include "base/check.h"
-#include "sql/util/big_endian.h"
-#include "sql/restore/candidate.h"
-#include "sql/idempotency/carried_answers.h"
 #include "sql/exec/counters.h"
-#include "sql/util/file_header.h"
-#include "sql/restore/foreign_schema.h"
+#include "sql/idempotency/carried_answers.h"
 #include "sql/limits/memory.h"
+#include "sql/restore/candidate.h"
+#include "sql/restore/foreign_schema.h"
 #include "sql/restore/staged_pieces.h"
+#include "sql/util/big_endian.h"
+#include "sql/util/file_header.h"
 
 namespace lockstep::sql {
 namespace {

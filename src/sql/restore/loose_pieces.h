@@ -1,7 +1,8 @@
-// LoosePieces: pieces of a file to load that are applied and are no rows yet (sql/restore/staged_pieces.h
-// says when). They stand in a temporary file, each where it belongs, so that the last entry finds
-// the file put together. Nothing of them is durable but the log: while there are some, no durable
-// point names an entry beyond the one before them, and a restart comes by them again.
+// LoosePieces: pieces of a file to load that are applied and are no rows yet
+// (sql/restore/staged_pieces.h says when). They stand in a temporary file, each where it belongs,
+// so that the last entry finds the file put together. Nothing of them is durable but the log: while
+// there are some, no durable point names an entry beyond the one before them, and a restart comes
+// by them again.
 //
 // Apply lane.
 #pragma once

@@ -10,9 +10,9 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "sql/exec/own_tables.h"
 #include "sql/restore/candidate.h"
 #include "sql/restore/loader.h"
-#include "sql/exec/own_tables.h"
 #include "sql/util/row_values.h"
 
 namespace lockstep::sql {

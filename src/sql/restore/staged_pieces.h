@@ -8,8 +8,9 @@
 //
 // As rows they are written to the disk twice more, which is in vain where nothing else happens
 // before the file is loaded. So a piece that continues the file is only put aside, *loose*
-// (sql/restore/loose_pieces.h), and the database stays as it is; the next entry of any other kind makes
-// rows of all loose ones, unless it loads or ends the file. That, too, follows from the log alone.
+// (sql/restore/loose_pieces.h), and the database stays as it is; the next entry of any other kind
+// makes rows of all loose ones, unless it loads or ends the file. That, too, follows from the log
+// alone.
 #pragma once
 
 #include <cstdint>
@@ -19,9 +20,9 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "sql/exec/connection.h"
-#include "sql/util/file_header.h"
 #include "sql/restore/loose_pieces.h"
 #include "sql/result.h"
+#include "sql/util/file_header.h"
 #include "sql/vfs/vfs.h"
 #include "wire/staged_file.h"
 

@@ -1,4 +1,5 @@
-// Full text and Geopoly, bounded (sql/sandbox/bounded.h): their functions, and what may be asked of them.
+// Full text and Geopoly, bounded (sql/sandbox/bounded.h): their functions, and what may be asked of
+// them.
 #pragma once
 
 struct sqlite3;

@@ -1,6 +1,6 @@
-// highlight(), snippet() and bm25() of FTS5, bounded (sql/sandbox/bounded.h). SQLite's own highlight()
-// copies all that it has written so far with each piece it adds, and its snippet() looks at each
-// place where something was found for each of them.
+// highlight(), snippet() and bm25() of FTS5, bounded (sql/sandbox/bounded.h). SQLite's own
+// highlight() copies all that it has written so far with each piece it adds, and its snippet()
+// looks at each place where something was found for each of them.
 #pragma once
 
 struct sqlite3;

@@ -12,8 +12,8 @@ class Interruption;
 
 // A bound on a command's work, in virtual machine steps: the same on every node, unlike time. What
 // is no step is counted as so many: an allocation in preparing, bytes of long values that are
-// moved, and what functions read (sql/sandbox/bounded.h). An exact one is the same on every node to the
-// step, on a loner's connection; a rough one spares caches and is only good to find out that an
+// moved, and what functions read (sql/sandbox/bounded.h). An exact one is the same on every node to
+// the step, on a loner's connection; a rough one spares caches and is only good to find out that an
 // exact one is needed.
 class StepBudget {
  public:

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "sql/util/big_endian.h"
 #include "sql/checksum/page_term.h"
+#include "sql/util/big_endian.h"
 #include "sql/vfs/vfs.h"
 
 namespace lockstep::sql {

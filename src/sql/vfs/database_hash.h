@@ -1,5 +1,5 @@
-// The hash of a database: a sum over its pages (sql/checksum/page_term.h), kept up to date by what a
-// transaction writes, so that it costs what was changed. It is the same on every replica at the
+// The hash of a database: a sum over its pages (sql/checksum/page_term.h), kept up to date by what
+// a transaction writes, so that it costs what was changed. It is the same on every replica at the
 // same applied index, whatever the replica went through: how entries were put into transactions,
 // restarts, checkpoints, an image. So replicas are compared by it while they run
 // (node/health/comparison.h).

@@ -17,8 +17,8 @@
 
 #include "base/result.h"
 #include "env/disk.h"
-#include "sql/vfs/held_blocks.h"
 #include "sql/util/vfs_locks.h"
+#include "sql/vfs/held_blocks.h"
 
 namespace lockstep::sql {
 

@@ -20,22 +20,20 @@
 #include "base/rng.h"
 #include "base/time.h"
 #include "env/disk.h"
-#include "sql/vfs/database_hash.h"
 #include "sql/checksum/frame_sums.h"
-#include "sql/image.h"
-#include "sql/util/lane_locks.h"
 #include "sql/checksum/page_sums.h"
+#include "sql/checksum/wal_format.h"
+#include "sql/image.h"
+#include "sql/util/file_layout.h"
+#include "sql/util/lane_locks.h"
+#include "sql/util/vfs_locks.h"
+#include "sql/vfs/database_hash.h"
 #include "sql/vfs/read_ahead.h"
 #include "sql/vfs/temp_files.h"
-#include "sql/util/vfs_locks.h"
-#include "sql/checksum/wal_format.h"
 #include "sql/vfs/wal_gather.h"
 #include "sql/vfs/wal_tail.h"
 
 namespace lockstep::sql {
-
-inline constexpr std::uint32_t kPageBytes = 4096;
-inline constexpr std::uint64_t kFrameBytes = kWalFrameHeaderBytes + kPageBytes;
 
 // The WAL-index header, as far as durability needs it (SQLite, "WAL-mode file format", 2.1).
 struct WalIndex {

@@ -1,7 +1,7 @@
 #include "sql/vfs/wal_gather.h"
 
-#include "sql/util/big_endian.h"
 #include "sql/checksum/wal_format.h"
+#include "sql/util/big_endian.h"
 
 namespace lockstep::sql {
 namespace {

@@ -1,5 +1,5 @@
-// BatchWriter: puts a batch (storage/log/log_format.h) into a file without a copy of it in memory: a
-// node that has the entries can write them. A short batch is one write. A long one goes in
+// BatchWriter: puts a batch (storage/log/log_format.h) into a file without a copy of it in memory:
+// a node that has the entries can write them. A short batch is one write. A long one goes in
 // portions, the first of them last, as the header there has the checksum of all.
 //
 // Log lane.

@@ -19,9 +19,9 @@
 #include "base/result.h"
 #include "env/disk.h"
 #include "raft/core.h"
+#include "storage/log/spares.h"
 #include "storage/meta/covered.h"
 #include "storage/meta/segment_mark.h"
-#include "storage/log/spares.h"
 
 namespace lockstep::storage {
 

@@ -29,7 +29,8 @@ Result<VoteAtRest> look_at_vote(env::Disk& disk);
 // Errc::refused unless they are one.
 Status check_owner(const NodeId& owner, const NodeId& self);
 
-// A database that no node has yet: it belongs to the one that opens it first (node/startup/adoption.h).
+// A database that no node has yet: it belongs to the one that opens it first
+// (node/startup/adoption.h).
 bool is_ownerless(const DurableState& state);
 
 // Makes a manifest that says `state`, in place of a damaged or missing one. A crash leaves that or

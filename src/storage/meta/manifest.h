@@ -34,7 +34,8 @@ struct DurableState {
   // The image's files are complete and durable under their staging names, and take the places of
   // the old ones now: a restart finishes what a crash cut short.
   bool installing = false;
-  // Which of the two files of page checksums belongs to this state (sql/checksum/page_sums.h): 0 or 1.
+  // Which of the two files of page checksums belongs to this state (sql/checksum/page_sums.h): 0
+  // or 1.
   std::uint8_t sums_file = 0;
   // And what that file was stamped with: it has the same name at every other checkpoint.
   std::uint32_t sums_stamp = 0;

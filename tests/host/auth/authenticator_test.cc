@@ -11,8 +11,8 @@
 #include <fstream>
 #include <vector>
 
-#include "host/runtime/hangups.h"
 #include "host/auth/password_hash.h"
+#include "host/runtime/hangups.h"
 #include "tests/host/support/world.h"
 
 namespace lockstep::host {

@@ -6,8 +6,8 @@
 #include <initializer_list>
 
 #include "base/duration.h"
-#include "host/os/address.h"
 #include "host/config/join_target.h"
+#include "host/os/address.h"
 #include "host/server/node_options.h"
 
 namespace lockstep::host {

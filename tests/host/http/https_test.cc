@@ -17,8 +17,8 @@
 #include "client/nodes.h"
 #include "host/net/http_probe.h"
 #include "host/net/https_client.h"
-#include "tests/host/support/http_fixture.h"
 #include "tests/certificates.h"
+#include "tests/host/support/http_fixture.h"
 
 namespace lockstep::host {
 namespace THIS_FILE {

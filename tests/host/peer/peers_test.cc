@@ -3,8 +3,8 @@
 
 #include <memory>
 
-#include "host/peer/link.h"
 #include "host/net/name_lookups.h"
+#include "host/peer/link.h"
 #include "host/peer/peer_listener.h"
 #include "host/peer/tcp_peers.h"
 #include "tests/host/support/world.h"

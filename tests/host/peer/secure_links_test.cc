@@ -8,12 +8,12 @@
 #include <memory>
 #include <vector>
 
-#include "host/peer/link.h"
 #include "host/config/node_keys.h"
+#include "host/peer/link.h"
 #include "host/peer/peer_listener.h"
 #include "host/peer/tcp_peers.h"
-#include "tls/issue.h"
 #include "tests/host/support/world.h"
+#include "tls/issue.h"
 
 namespace lockstep::host {
 namespace THIS_FILE {

@@ -5,12 +5,12 @@
 #include <memory>
 #include <string>
 
+#include "host/log/quiet_log.h"
 #include "host/peer/link.h"
 #include "host/peer/peer_listener.h"
-#include "host/log/quiet_log.h"
 #include "host/peer/tcp_peers.h"
-#include "tests/manual_turns.h"
 #include "tests/host/support/world.h"
+#include "tests/manual_turns.h"
 
 namespace lockstep::host {
 namespace THIS_FILE {

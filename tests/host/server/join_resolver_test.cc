@@ -6,8 +6,8 @@
 
 #include "api/request/access.h"
 #include "host/http/http_message.h"
-#include "host/net/http_probe.h"
 #include "host/http/http_server.h"
+#include "host/net/http_probe.h"
 #include "host/peer/peer_listener.h"
 #include "tests/host/support/world.h"
 

@@ -9,11 +9,11 @@
 #include <filesystem>
 #include <fstream>
 
-#include "host/server/graceful_stop.h"
+#include "host/disk/posix_disk.h"
 #include "host/http/http_server.h"
 #include "host/peer/peer_listener.h"
-#include "host/disk/posix_disk.h"
 #include "host/peer/tcp_peers.h"
+#include "host/server/graceful_stop.h"
 #include "tests/host/support/fillable_disk.h"
 #include "tests/host/support/world.h"
 

@@ -4,8 +4,8 @@
 
 #include "base/bugs.h"
 #include "sim/machine/disk/disk.h"
-#include "sql/vfs/vfs.h"
 #include "sql/checksum/wal_format.h"
+#include "sql/vfs/vfs.h"
 
 namespace lockstep::sql {
 namespace THIS_FILE {

@@ -7,8 +7,8 @@
 #include "base/codec.h"
 #include "base/hash.h"
 #include "sim/machine/disk/disk.h"
-#include "sql/util/file_header.h"
 #include "sql/checksum/frame_sums.h"
+#include "sql/util/file_header.h"
 #include "sql/vfs/vfs.h"
 
 namespace lockstep::sql {

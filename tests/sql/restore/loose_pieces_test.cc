@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "sql/vfs/overlay_file.h"
 #include "sql/restore/staged_pieces.h"
+#include "sql/vfs/overlay_file.h"
 #include "tests/sql/support/staged_entries.h"
 #include "tests/sql/support/support.h"
 

@@ -7,8 +7,8 @@
 #include <string>
 
 #include "base/rng.h"
-#include "sql/sandbox/bounded.h"
 #include "sql/exec/connection.h"
+#include "sql/sandbox/bounded.h"
 #include "tests/sql/support/support.h"
 
 namespace lockstep::sql {

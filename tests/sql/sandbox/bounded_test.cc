@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "sql/sandbox/bounded_text.h"
 #include "sql/exec/connection.h"
+#include "sql/sandbox/bounded_text.h"
 #include "sql/sandbox/text_match.h"
 #include "tests/sql/support/same_answer.h"
 #include "tests/sql/support/support.h"

@@ -5,8 +5,8 @@
 
 #include <gtest/gtest.h>
 
-#include "sql/util/big_endian.h"
 #include "sql/checksum/page_term.h"
+#include "sql/util/big_endian.h"
 #include "tests/sql/support/generate.h"
 #include "tests/sql/support/image_source.h"
 #include "tests/sql/support/support.h"

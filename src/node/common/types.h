@@ -1,0 +1,135 @@
+// Results, callbacks and status structures that Node and its components share.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "env/env.h"
+#include "node/common/read_terms.h"
+#include "node/common/settings.h"
+#include "raft/core.h"
+#include "sql/database.h"
+#include "wire/frames.h"
+
+namespace lockstep::node {
+
+enum class ReadLevel { none, weak, linearizable, strong };
+
+struct Answer {
+  sql::CommandResult result;
+  // Of the entry that did it, an earlier one where the command's key was known; {0} for reads that
+  // are not in the log.
+  LogIndex raft_index;
+};
+using AnswerFn = std::move_only_function<void(Result<Answer>)>;
+using ClassifiedFn = std::move_only_function<void(std::string command, Result<bool> read_only)>;
+using ForwardFn = std::move_only_function<void(Result<wire::ForwardReply>)>;
+// Serves a forwarded request, whose answer is wanted as long as there is a demand: called on the
+// node that received it; must call the function exactly once.
+using ServeForwardFn = std::function<void(wire::Forward, std::shared_ptr<sql::Demand>,
+                                          std::move_only_function<void(wire::ForwardReply)>)>;
+
+struct PeerStatus {
+  raft::Member member;
+  std::string api_addr;  // "" until it is known
+  bool reachable = false;
+  std::string version = {};  // of its program; "" until it is known
+};
+// Which members answered just now, and after how long.
+using Answered = std::map<NodeId, Duration>;
+
+// Who asked this node to be a member; each life of an asker counts once. The kinds of them are
+// counted while it leads.
+struct JoinCounts {
+  std::uint64_t asked = 0;  // all
+  std::uint64_t known = 0;  // it was one already, under this address
+  std::uint64_t moved = 0;  // it was one already, under another
+};
+
+// What came to this node and was not for it (node/transport/doorkeeper.h).
+struct FramesTurnedAway {
+  std::uint64_t malformed = 0;
+  std::uint64_t misdirected = 0;
+  std::uint64_t foreign = 0;
+  std::uint64_t copies = 0;
+  std::uint64_t former = 0;
+  std::uint64_t disbelieved = 0;
+};
+
+struct ComparisonStatus {
+  wire::HashPoint newest;  // what is applied, and the database's hash there
+  wire::HashPoint mark;    // the newest index at which every node knows its own
+  LogIndex compared;       // the newest index at which votes were counted; {0}: none yet
+  // "equal": a majority agrees, with this node. "undecided": no majority agrees. "damaged": one
+  // does, without this node. Empty: none yet.
+  std::string result;
+  std::uint64_t rounds = 0;  // that ended with "equal", in this life
+};
+
+struct ScrubStatus {
+  std::uint64_t passes = 0;      // in this life
+  std::uint64_t bytes_read = 0;  // of the pass that is under way; 0: none is
+  std::uint64_t bytes = 0;       // that it is about to read
+  std::uint64_t findings = 0;    // in this life
+  std::string last_finding;      // empty: there was none
+};
+
+struct NodeStatus {
+  NodeId self;
+  std::string raft_addr;
+  std::string api_addr;
+  raft::Role role = raft::Role::follower;
+  bool voter = false;
+  Term term;
+  std::optional<NodeId> leader;
+  std::string leader_addr;      // Raft address, "" if unknown
+  std::string leader_api_addr;  // "" if unknown
+  LogIndex first_index, last_index, commit, applied, durable;
+  Term last_term, applied_term, durable_term;  // of those entries; 0: the log has them no more
+  LogIndex members_index;                      // of the entry that names `members`
+  std::optional<Duration> applied_age;         // of the last entry that was applied in this life
+  std::uint32_t pages = 0;                     // of the database
+  std::uint64_t snapshots = 0;                 // made since it was opened
+  std::uint64_t wal_bytes = 0;
+  std::uint64_t temp_bytes = 0;       // of SQLite's temporary files
+  std::uint64_t temp_bytes_most = 0;  // at one time, since the start
+  bool disk_full = false;             // it takes no writes, and does not lead if it can help it
+  bool ready =
+      false;  // a leader is known and this node has applied what was committed when it started
+  ClusterId cluster;        // nil: none
+  bool holds_data = false;  // it belonged to a cluster when it was opened, or does now
+  bool removed = false;     // a leader said, in this life, that it is no member any more
+  bool was_member = false;  // it is known to have been one, in this life
+  bool recovering = false;  // what recover_members asks for is not committed yet
+  // Why it serves nothing; empty if it does.
+  std::string out_of_service;
+  // How it compares with the others (node/health/comparison.h).
+  ComparisonStatus comparison;
+  ScrubStatus scrub;
+  // What it waits for, in one line; empty if for nothing.
+  std::string waits_for;
+  FramesTurnedAway turned_away;
+  std::optional<ClusterSettings> settings;  // that the cluster has settled on
+  std::string differs;                      // see Agreement::differs()
+  std::optional<Duration> leader_contact_age;
+  std::vector<PeerStatus> members;
+  JoinCounts joins;
+};
+
+// How a node ends by itself.
+struct End {
+  enum class Kind : std::uint8_t {
+    failed,   // it cannot go on: its storage failed, or it could not join or form a cluster
+    reopen,   // to be destroyed and opened again at once: an image waits to become its database
+    repair,   // likewise, but its database is damaged: node/health/repair.h comes first
+    removed,  // it was removed from its cluster before it was opened, and was not told to join
+  } kind = Kind::failed;
+  Error error;
+};
+
+}  // namespace lockstep::node
