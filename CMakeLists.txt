@@ -1,5 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
-project(lockstep VERSION 0.1.0 LANGUAGES C CXX)
+project(lockstep VERSION 0.2.0 LANGUAGES C CXX)
+# The version that the programs report. A release drops the suffix.
+set(LOCKSTEP_VERSION ${PROJECT_VERSION}-dev)
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -97,7 +99,15 @@ function(lockstep_room name)
   endforeach()
 endfunction()
 
-lockstep_room(base LINK ${XXHASH} fmt::fmt)
+# The commit is looked up at each build. It has a library of its own, so a new commit recompiles one small file.
+set(version_values ${CMAKE_BINARY_DIR}/version_values.cc)
+add_custom_target(lockstep_version_values BYPRODUCTS ${version_values} VERBATIM
+  COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DVERSION=${LOCKSTEP_VERSION} -DOUTPUT=${version_values}
+          -P ${CMAKE_SOURCE_DIR}/ci/lib/write_version.cmake)
+add_library(lockstep_version STATIC ${version_values})
+add_dependencies(lockstep_version lockstep_version_values)
+
+lockstep_room(base LINK ${XXHASH} fmt::fmt lockstep_version)
 lockstep_room(env BELOW base)
 lockstep_room(raft BELOW base)
 lockstep_room(wire BELOW raft base LINK ${ZSTD})

@@ -8,6 +8,7 @@
 #include <sstream>
 #include <utility>
 
+#include "base/version.h"
 #include "chaos/cluster/cluster.h"
 #include "chaos/run/doctor.h"
 #include "chaos/run/options.h"
@@ -86,6 +87,10 @@ int run(const std::vector<std::string_view>& arguments) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (lockstep::asks_for_version(argc, argv)) {
+    std::fputs(lockstep::version_text("lockstep-chaos").c_str(), stdout);
+    return 0;
+  }
   try {
     return run({argv + 1, argv + argc});
   } catch (const std::exception& error) {

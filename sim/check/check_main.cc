@@ -12,6 +12,7 @@
 
 #include <fmt/format.h>
 
+#include "base/version.h"
 #include "sim/check/foreign.h"
 #include "sim/check/history/history_text.h"
 #include "sim/check/history_parse.h"
@@ -320,5 +321,9 @@ int run(int argc, char** argv) {
 }  // namespace lockstep::check
 
 int main(int argc, char** argv) {
+  if (lockstep::asks_for_version(argc, argv)) {
+    std::fputs(lockstep::version_text("lockstep-check").c_str(), stdout);
+    return 0;
+  }
   return lockstep::check::run(argc, argv);
 }

@@ -14,6 +14,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/version.h"
 #include "sim/run/histories.h"
 #include "sim/run/options.h"
 #include "sim/run/report.h"
@@ -139,6 +140,10 @@ int run_with_folder(sim::SimOptions options) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (lockstep::asks_for_version(argc, argv)) {
+    std::fputs(lockstep::version_text("lockstep-sim").c_str(), stdout);
+    return 0;
+  }
   const auto options = sim::parse_sim_options(std::vector<std::string>(argv + 1, argv + argc));
   if (!options) {
     fmt::print(stderr, "lockstep-sim: {}\n{}", options.error().text, sim::sim_usage());

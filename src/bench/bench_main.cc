@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "base/version.h"
 #include "bench/disk.h"
 #include "bench/load.h"
 #include "bench/options.h"
@@ -60,6 +61,10 @@ bool write_log(const std::string& path, const std::vector<Sample>& log) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (lockstep::asks_for_version(argc, argv)) {
+    std::fputs(lockstep::version_text("lockstep-bench").c_str(), stdout);
+    return 0;
+  }
   const auto options = parse_options(std::vector<std::string>(argv + 1, argv + argc));
   if (!options) {
     std::fprintf(stderr, "lockstep-bench: %s\n", options.error().text.c_str());

@@ -269,8 +269,9 @@ anything failed; 2 for a wrong flag.
 
 std::string version_line(std::string_view program) {
   if (program == "rqlite")
-    return std::string("Version ") + kVersion + ", commit unknown, built on unknown (Lockstep)\n";
-  return std::string("lockstep ") + kVersion + '\n';
+    return std::string("Version ") + kVersion + ", commit " + kCommit +
+           ", built on unknown (Lockstep)\n";
+  return version_text("lockstep");
 }
 
 }  // namespace lockstep::shell

@@ -89,8 +89,9 @@ void prepare_process() {
 void print_version() {
   const lockstep::sql::SqliteBuild build = lockstep::sql::sqlite_build();
   const bool is_rqlited = std::string_view(program_invocation_short_name) == "rqlited";
-  std::printf("%s %s linux sqlite%s (%s)\n", is_rqlited ? "rqlited" : "lockstepd",
-              lockstep::kVersion, build.version.c_str(), __VERSION__);
+  std::printf("%s %s linux sqlite%s (commit %s, compiler %s)\n",
+              is_rqlited ? "rqlited" : "lockstepd", lockstep::kVersion, build.version.c_str(),
+              lockstep::kCommit, __VERSION__);
   std::printf("sqlite3 %s of Debian, source %s\n", build.package.c_str(), build.source_id.c_str());
   std::printf("mathematical functions of musl %s of Debian\n", build.math_package.c_str());
   std::printf("fingerprint %s\n", to_string(lockstep::sql::fingerprint()).c_str());
