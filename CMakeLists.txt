@@ -172,7 +172,7 @@ file(GLOB_RECURSE shell_sources CONFIGURE_DEPENDS src/shell/*.cc)
 list(FILTER shell_sources EXCLUDE REGEX "_main\\.cc$")
 add_library(lockstep_shell STATIC ${shell_sources})
 lockstep_batch_by_folder(lockstep_shell)
-target_link_libraries(lockstep_shell PUBLIC lockstep_client Boost::json ${EDIT})
+target_link_libraries(lockstep_shell PUBLIC lockstep_client Boost::json ${EDIT} ${ZLIB})
 add_executable(lockstep src/shell/shell_main.cc)
 target_link_libraries(lockstep PRIVATE lockstep_shell)
 # What ci/measure compares a node with.
