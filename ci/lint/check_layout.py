@@ -1,0 +1,80 @@
+#!/usr/bin/env python3
+"""Checks the include order of sub-folders (ci/lint/layers.txt) and the size of source folders.
+
+Prints one line for each violation. The exit code is 1 if there is one.
+"""
+import argparse
+import re
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+FILES_PER_FOLDER = 30
+SOURCE_ROOTS = ["chaos", "ci", "fuzz", "sim", "src", "tests"]
+DATA_FOLDERS = ["fuzz/corpus", "tests/data"]
+INCLUDE = re.compile(r'\s*#\s*include\s+"([^"]+)"')
+
+
+def read_layers(root: Path) -> dict[Path, list[str]]:
+    lines = (root / "ci/lint/layers.txt").read_text().splitlines()
+    pairs = (line.split(":") for line in lines if line and not line.startswith("#"))
+    return {Path(module): order.split() for module, order in pairs}
+
+
+def source_folders(root: Path) -> Iterator[Path]:
+    for top in SOURCE_ROOTS:
+        for path in sorted([root / top, *(root / top).rglob("*")]):
+            folder = path.relative_to(root)
+            if path.is_dir() and not any(folder.is_relative_to(data) for data in DATA_FOLDERS):
+                yield folder
+
+
+def size_violations(root: Path) -> Iterator[str]:
+    for folder in source_folders(root):
+        count = sum(path.is_file() for path in (root / folder).iterdir())
+        if count > FILES_PER_FOLDER:
+            yield (f"{folder}: the folder holds {count} files, and the limit is "
+                   f"{FILES_PER_FOLDER}. Split it into sub-folders.")
+
+
+def order_violations(root: Path, module: Path, order: list[str]) -> Iterator[str]:
+    for path in sorted((root / module).rglob("*")):
+        if path.suffix not in (".cc", ".h"):
+            continue
+        file = path.relative_to(root)
+        layer = str(file.parent.relative_to(module))
+        if layer not in order:
+            yield f"{file}: its folder has no place in the order. Add it to ci/lint/layers.txt."
+            continue
+        for number, line in enumerate(path.read_text().splitlines(), start=1):
+            if not (match := INCLUDE.match(line)):
+                continue
+            # Headers are named relative to the root of the tree, or to src/.
+            for header in (Path(match[1]), Path("src", match[1])):
+                if (header.is_relative_to(module) and str(header.parent.relative_to(module))
+                        in order[order.index(layer) + 1:]):
+                    yield (f"{file}:{number}: {match[1]} is in a higher layer. Move the shared "
+                           "code down (the order is in ci/lint/layers.txt).")
+
+
+def violations(root: Path) -> Iterator[str]:
+    yield from size_violations(root)
+    layers = read_layers(root)
+    for folder in source_folders(root):
+        if (folder.parts[0] in ("src", "sim") and len(folder.parts) == 3
+                and folder.parent not in layers):
+            yield f"{folder}: {folder.parent} has sub-folders but no line in ci/lint/layers.txt."
+    for module, order in layers.items():
+        yield from order_violations(root, module, order)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("root", nargs="?", type=Path, default=Path(__file__).resolve().parents[2])
+    found = list(violations(parser.parse_args().root))
+    print("\n".join(found) if found else "check_layout: include order and folder sizes are valid")
+    return 1 if found else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,95 @@
+#!/usr/bin/env python3
+"""Runs clang-tidy, shellcheck, go vet, flake8 and mypy on the files that are not exempt.
+
+Files that existed in release 0.1.0 are exempt, and ci/lint/exempt.txt lists them. mypy skips
+tests. The exit code is 1 if a linter reports a problem.
+"""
+import argparse
+import os
+import subprocess
+import sys
+from collections import defaultdict
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+SOURCE_ROOTS = [".ci", "chaos", "ci", "deps", "docs", "fuzz", "jepsen", "sim", "src", "tests"]
+DATA_FOLDERS = ["fuzz/corpus", "tests/data"]
+LANGUAGES = {".c": "C++", ".cc": "C++", ".h": "C++", ".go": "Go", ".py": "Python", ".sh": "shell"}
+EXEMPT_LIST = "ci/lint/exempt.txt"
+# The preset compiles each file alone, so its compilation database has an entry for each.
+CONFIGURE = ["cmake", "--preset", "clang", "-Wno-dev"]
+DATABASE = "build/clang"
+
+
+def language_of(file: Path) -> str | None:
+    if file.suffix:
+        return LANGUAGES.get(file.suffix)
+    with file.open("rb") as stream:
+        first_line = stream.readline()
+    if not first_line.startswith(b"#!"):
+        return None
+    return "Python" if b"python" in first_line else "shell"
+
+
+def new_files() -> list[Path]:
+    lines = Path(EXEMPT_LIST).read_text().splitlines()
+    exempt = {Path(line) for line in lines if not line.startswith("#")}
+    if gone := sorted(str(file) for file in exempt if not file.is_file()):
+        sys.exit(f"{EXEMPT_LIST} lists files that do not exist: {' '.join(gone)}\n"
+                 "Update the line of a moved file, and remove the line of a deleted one.")
+    return [file for top in SOURCE_ROOTS for file in sorted(Path(top).rglob("*"))
+            if file.is_file() and not file.is_symlink() and file not in exempt
+            and not any(file.is_relative_to(data) for data in DATA_FOLDERS)]
+
+
+def is_test(file: Path) -> bool:
+    return file.parts[0] == "tests" or file.stem.endswith("_test")
+
+
+def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
+    names = [str(file) for file in files]
+    if language == "C++":
+        subprocess.run(CONFIGURE, check=True, stdout=subprocess.DEVNULL)
+        for name in names:
+            yield ["clang-tidy-19", "--quiet", "--config-file=.clang-tidy", "-p", DATABASE,
+                   f"--extra-arg=-I{ROOT}", name]
+    elif language == "shell":
+        yield ["shellcheck", "--external-sources", *names]
+    elif language == "Go":
+        for package in sorted({file.parent for file in files}):
+            yield ["env", f"--chdir={package}", "go", "vet", "."]
+    else:
+        yield ["flake8", "--config=.flake8", *names]
+        for file in files:
+            if not is_test(file):
+                yield ["mypy", "--strict", "--cache-dir=build/mypy", str(file)]
+
+
+def passes(command: list[str]) -> bool:
+    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    if done.returncode != 0:
+        print(f"FAILED: {' '.join(command)}\n{done.stdout}", flush=True)
+    return done.returncode == 0
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("file", nargs="*", type=Path, help="check only these, exempt or not")
+    chosen = [Path(os.path.relpath(file, ROOT)) for file in parser.parse_args().file]
+    os.chdir(ROOT)
+    by_language: dict[str, list[Path]] = defaultdict(list)
+    for file in chosen or new_files():
+        if language := language_of(file):
+            by_language[language].append(file)
+    jobs = [command for item in by_language.items() for command in commands(*item)]
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        failures = list(pool.map(passes, jobs)).count(False)
+    counts = ", ".join(f"{len(files)} {name}" for name, files in sorted(by_language.items()))
+    print(f"run_linters: checked {counts} files; {failures} of {len(jobs)} linter runs failed")
+    return 1 if failures else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
