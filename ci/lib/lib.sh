@@ -109,7 +109,7 @@ stop_all() {
 make_scratch() {
   scratch=$(mktemp -d "${TMPDIR:-/tmp}/lockstep-ci.XXXXXX")
   trap 'rc=$?; stop_all; if [[ $rc == 0 ]]; then rm -rf "$scratch"; else
-    echo "kept for a look: $scratch" >&2; fi; exit $rc' EXIT
+    echo "the files of this failed test are kept in $scratch" >&2; fi; exit $rc' EXIT
   trap 'exit 130' INT TERM
 }
 
