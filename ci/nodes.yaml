@@ -1,5 +1,6 @@
 # Three nodes in a Kubernetes cluster, each with a disk of its own: kubectl apply -f ci/nodes.yaml
 # Clients go to the service lockstep-http, port 4001; any node takes any request.
+# Load the image into the cluster first, or push it to your own registry and change `image` (docs/operations/deploy.md).
 apiVersion: v1
 kind: Service
 metadata:
@@ -41,7 +42,7 @@ spec:
       securityContext: {runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000}
       containers:
         - name: lockstep
-          image: lockstep/lockstep:latest
+          image: localhost/lockstep/lockstep:latest
           imagePullPolicy: IfNotPresent
           args:
             - -bootstrap-expect=3

@@ -1,5 +1,6 @@
 # The simulator's seeds, spread over the machines of a Kubernetes cluster: each pod takes its part of them.
-#   ci/images sim, push lockstep/sim where the cluster finds it, then: kubectl apply -f ci/sweep.yaml
+# Run `ci/images sim`, load the image into the cluster (or push it to your own registry and change `image`), then:
+#   kubectl apply -f ci/sweep.yaml
 # A pod that fails has found something: kubectl logs -l job-name=lockstep-sweep --tail=5 tells the seed.
 # Anywhere else: lockstep-sim --seeds 1..1000000 --shard I/16 on machine I = 0 to 15.
 apiVersion: batch/v1
@@ -18,7 +19,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: sim
-          image: lockstep/sim:latest
+          image: localhost/lockstep/sim:latest
           imagePullPolicy: IfNotPresent
           args: ["--seeds=1..1000000", "--shard=$(JOB_COMPLETION_INDEX)/16", "--jobs=2"]
           resources:

@@ -9,8 +9,8 @@ command -v docker-compose >/dev/null || composer=(docker compose)
 # Without an engine there is nothing to test: says so and ends the script; an automatic run must have one.
 need_engine() {
   docker info >/dev/null 2>&1 && "${composer[@]}" version >/dev/null 2>&1 && return
-  [[ ${CI:-} != true ]] || die "no container engine answers, or Compose is missing"
-  say "SKIPPED: no container engine answers (docker info), or Compose is missing"
+  [[ ${CI:-} != true ]] || die "cannot reach the Docker daemon (see 'docker info'), or Compose is not installed"
+  say "SKIPPED: cannot reach the Docker daemon (see 'docker info'), or Compose is not installed"
   exit 0
 }
 

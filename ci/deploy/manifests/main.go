@@ -46,7 +46,7 @@ func main() {
 			if size, err = documents.Read(buffer); errors.Is(err, io.EOF) {
 				err = nil
 				if count == 0 {
-					err = errors.New("nothing in it")
+					err = errors.New("the file contains no manifest")
 				}
 				break
 			}
@@ -55,7 +55,7 @@ func main() {
 				name, err = check(buffer[:size])
 			}
 			if err == nil {
-				fmt.Printf("%s: %s is in order\n", path, name)
+				fmt.Printf("%s: %s is valid\n", path, name)
 			} else {
 				err = fmt.Errorf("%s: %w", name, err)
 			}
