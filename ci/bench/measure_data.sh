@@ -23,7 +23,7 @@ row_backup() {
   unset 'pid_of[loop]'
   local rate
   rate=$(calc "$(stat -c %s "$work/a/db.sqlite") / 1e6 / $took" 0)
-  figure backup "$megabytes MB in $took s, $rate MB/s; the bare disk writes $disk MB/s" "0.5 x" \
+  figure backup "$megabytes MB in $took s, $rate MB/s; the raw disk writes $disk MB/s" "0.5 x" \
     "$(verdict "$rate >= 0.5 * $disk")"
   figure backup "200 writes/s beside backups: p99 $beside us, without $alone us" "3 x" \
     "$(verdict "$beside <= 3 * $alone")"

@@ -44,7 +44,7 @@ beside() {
     longest+=("$(field max_us)")
   done
   read_p99=$(median_of reads) write_p99=$(median_of writes) longest_write=$(median_of longest)
-  [[ $(status_of a store.raft.term) == "$term" ]] || what+=", WHICH MOVED THE TERM,"
+  [[ $(status_of a store.raft.term) == "$term" ]] || what+=", WHICH CHANGED THE TERM,"
   told=$what
 }
 rows_of_text() {  # N rows of 100 kB
@@ -106,9 +106,9 @@ row_isolation() {
   alone_read=$read_p99 alone_write=$write_p99
   figure isolation "three nodes, 200 requests/s to the leader: p99 of reads $alone_read us, of writes $alone_write us"
   beside "programs that only compute" again_and_again compute
-  figure isolation "beside $told, one for each processor: p99 of reads $read_p99 us, of writes $write_p99 us"
+  figure isolation "beside $told, one for each CPU: p99 of reads $read_p99 us, of writes $write_p99 us"
   beside "results of 240 MB" again_and_again long_result && isolation_figure
-  beside "50 long reads that are left" again_and_again abandoned && isolation_figure
+  beside "50 abandoned long reads" again_and_again abandoned && isolation_figure
   open_idle 5000
   beside "5,000 idle connections" && isolation_figure
   close_idle
@@ -128,11 +128,11 @@ row_isolation() {
     pace=(--connections 1)
     beside nobody
     alone_read=$read_p99 alone_write=$write_p99
-    beside "the same, for a client that asks when it has its answer" once large_write && isolation_figure
+    beside "the same, with a closed-loop client" once large_write && isolation_figure
   )
   beside "writes of 60 MB" again_and_again large_write && isolation_figure
 
-  figure isolation "the leader's longest turn: $(status_of a runtime.longest_turn); the most that one computed: \
+  figure isolation "the leader's longest event loop stall: $(status_of a runtime.longest_turn); longest by CPU time: \
 $(status_of a runtime.longest_turn_cpu)"
 }
 

@@ -38,11 +38,11 @@ row_join() {
   serve b -join "127.0.0.1:${raft[a]}"
   wait_for 300 caught_up || die "the new node does not catch up: $(tail -n 3 "$work/b.log")"
   took=$(calc "($(now_us) - $began) / 1e6" 2)
-  grep -q 'opening again, with the image' "$work/b.log" || die "it caught up without an image"
+  grep -q 'opening again, with the image' "$work/b.log" || die "it caught up without a snapshot"
   local leader_more=$(($(peak a) - before)) joiner_more=$(($(peak b) - new))
   figure join "$(calc "$bytes / 1e6" 0) MB under 200 writes/s: $took s, $(calc "$bytes / 1e6 / $took" 0) MB/s \
-in $(grep -c 'fetching an image of' "$work/b.log") attempts, $(status_of a peers.frames_dropped) frames dropped; the \
-bare disk writes $disk MB/s"
+in $(grep -c 'fetching an image of' "$work/b.log") attempts, $(status_of a peers.frames_dropped) messages dropped; the \
+raw disk writes $disk MB/s"
   figure join "memory: leader $(mib "$before") MiB before, at most $(mib "$leader_more") MiB more; new \
 node at most $(mib "$joiner_more") MiB more than an empty one" "64 MiB each" \
     "$(verdict "$leader_more <= 65536 && $joiner_more <= 65536")"

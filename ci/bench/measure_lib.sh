@@ -16,7 +16,7 @@ make_work_folder() {
 # figure ROW TEXT [BAR met|missed|-]
 figure() {
   if (($# > 2)); then
-    printf '%-9s %s | bar: %s | %s\n' "$1" "$2" "$3" "$4"
+    printf '%-9s %s | target: %s | %s\n' "$1" "$2" "$3" "$4"
   else
     printf '%-9s %s\n' "$1" "$2"
   fi
@@ -43,7 +43,7 @@ serve() {
     pick_port && http[$name]=$port
     pick_port && raft[$name]=$port
   fi
-  "$bin/lockstepd" -node-id "$name" -http-addr "127.0.0.1:${http[$name]}" \
+  "${server:-$bin/lockstepd}" -node-id "$name" -http-addr "127.0.0.1:${http[$name]}" \
     -raft-addr "127.0.0.1:${raft[$name]}" "$@" "$work/$name" >>"$work/$name.log" 2>&1 &
   pid_of[$name]=$!
 }
@@ -60,7 +60,7 @@ await_ready() {
   local name deadline=$(($(now_ms) + ${2:-120} * 1000))
   name=$1
   until ready "$name"; do
-    ! has_ended "${pid_of[$name]}" || die "node $name has ended: $(tail -n 3 "$work/$name.log")"
+    ! has_ended "${pid_of[$name]}" || die "node $name exited: $(tail -n 3 "$work/$name.log")"
     (($(now_ms) < deadline)) || die "node $name is not ready: $(tail -n 3 "$work/$name.log")"
   done
 }
@@ -144,7 +144,7 @@ database() {
     mv "$work/$name" "$base/data"
     printf '%s %s\n' "${http[$name]}" "${raft[$name]}" >"$base/ports"
     : >"$base/complete"
-    figure database "$size MB made in $((($(now_ms) - began) / 1000)) s ($base)"
+    figure database "$size MB created in $((($(now_ms) - began) / 1000)) s ($base)"
   fi
   # The addresses that its log holds.
   read -r "http[$name]" "raft[$name]" <"$base/ports"

@@ -47,7 +47,7 @@ row_syncs() {
   rm -rf "${work:?}/a"
   serve a && await_ready a
   traced a bench a --requests "$((10 * sync_requests))" --connections 64 >"$work/bench.json"
-  figure syncs "one node, snapshots as they are by default: $(field requests) writes in $batches batches, \
+  figure syncs "one node, default snapshot settings: $(field requests) writes in $batches batches, \
 $log_syncs syncs of the log, $database_syncs of snapshots, $other_syncs of new segments"
 }
 syncs_figure() {
@@ -61,7 +61,7 @@ $database_syncs of the database, $other_syncs of new segments" "one per batch, n
 snapshot_us() {
   local answer
   answer=$(curl -s -m 60 -o /dev/null -w '%{http_code} %{time_total}' -XPOST "127.0.0.1:${http[a]}/snapshot")
-  [[ $answer == '200 '* ]] || die "/snapshot answers $answer"
+  [[ $answer == '200 '* ]] || die "/snapshot returned $answer"
   awk -v s="${answer#* }" 'BEGIN { printf "%.0f\n", s * 1e6 }'
 }
 # change N: a thousand pages, for each N others.
@@ -117,8 +117,8 @@ $(calc "$large / $small" 2)" "ratio <= 3" "$(verdict "$large <= 3 * $small")"
     during "$work/log" "$work/spans" >>"$work/beside"
   done
   plain=$(quantile 990 <"$work/plain") beside=$(quantile 990 <"$work/beside")
-  figure snapshot "1,000 writes/s into $megabytes MB: p99 $plain us without, $beside us while one is \
-made ($(wc -l <"$work/beside") writes; p50 $(median <"$work/plain") and $(median <"$work/beside") us), \
+  figure snapshot "1,000 writes/s into $megabytes MB: p99 $plain us without, $beside us during a \
+snapshot ($(wc -l <"$work/beside") writes; p50 $(median <"$work/plain") and $(median <"$work/beside") us), \
 ratio $(calc "$beside / $plain" 2)" "ratio <= 3" "$(verdict "$beside <= 3 * $plain")"
 }
 
@@ -139,14 +139,14 @@ restart_killed() {
     --connections 64 >/dev/null
   last=$(status_of a store.raft.applied_index)
   behind=$((last - $(status_of a store.raft.durable_index)))
-  ((behind >= entries)) || die "only $behind entries behind the durable point"
+  ((behind >= entries)) || die "only $behind entries follow the last snapshot"
   stop a KILL
   [[ $1 == warm ]] || forget_cache
   began=$(now_us)
   serve a && await_ready a
   restart_ms=$((($(now_us) - began) / 1000))
   ((restart_entries = behind, $(status_of a store.raft.applied_index) >= last)) ||
-    die "ready before what was acknowledged is applied"
+    die "the node was ready before it had applied all acknowledged writes"
   [[ $(value_of a 'SELECT sum(n) FROM big') == "$entries" ]] || die "writes are lost"
 }
 row_restart() {
@@ -181,10 +181,10 @@ after $restart_ms ms (median of ${times[*]})" "${bar[@]}"
   stop_figure "follower of three nodes"
   serve b && await_ready b
   stop a TERM
-  stop_figure "leader of three nodes, which hands leadership on"
+  stop_figure "leader of three nodes, with a leadership transfer"
 }
 stop_figure() {
-  figure restart "SIGTERM, $1: ended after $stop_ms ms" "300 ms" "$(verdict "$stop_ms <= 300")"
+  figure restart "SIGTERM, $1: exited after $stop_ms ms" "300 ms" "$(verdict "$stop_ms <= 300")"
 }
 
 # --- reader
@@ -233,21 +233,21 @@ row_reader() {
     [[ $(verdict "$rate > ${best[$kind]:-0}") == missed ]] || best[$kind]=$rate longest[$kind]=$wal_mib
   done
   figure reader "16 writers, $slice s, best of 3: alone ${best[alone]}/s, beside a read of no table, which \
-takes one core of $(nproc), ${best[of_no_table]}/s (write-ahead file at most ${longest[alone]} and \
+takes one core of $(nproc), ${best[of_no_table]}/s (WAL at most ${longest[alone]} and \
 ${longest[of_no_table]} MiB)"
-  figure reader "beside a read that holds a state, one core, too: ${best[of_a_table]}/s = \
+  figure reader "beside a read that also holds a read transaction open: ${best[of_a_table]}/s = \
 $(calc "${best[of_a_table]} / ${best[alone]}" 2) of alone, \
-$(calc "${best[of_a_table]} / ${best[of_no_table]}" 2) of beside the other read; write-ahead file at most \
+$(calc "${best[of_a_table]} / ${best[of_no_table]}" 2) of beside the other read; WAL at most \
 ${longest[of_a_table]} MiB" ">= 0.9 of alone" "$(verdict "${best[of_a_table]} >= 0.9 * ${best[alone]}")"
 
   begin_reader
   long_read "${select[of_a_table]}"
   writes_for "$read_seconds"
-  figure reader "-db-wal-max-size as it is, 256 MiB, $read_seconds s: $rate/s, write-ahead file at most \
+  figure reader "-db-wal-max-size at its default of 256 MiB, $read_seconds s: $rate/s, WAL at most \
 $wal_mib MiB; the read $(end_of_read)" "<= 512 MiB" "$(verdict "$wal_mib <= 512")"
 }
 end_of_read() {
-  has_ended "${pid_of[read]}" || { printf 'was let live' && return; }
+  has_ended "${pid_of[read]}" || { printf 'was not interrupted' && return; }
   printf 'ended after %.0f s with %s' "$(tail -n 1 "$work/read")" "$(head -c 120 "$work/read" | head -n 1)"
 }
 

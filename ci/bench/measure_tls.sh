@@ -5,7 +5,7 @@
 row_tls() {
   local round name keys=$work/keys
   local plain_one=() tls_one=() plain_many=() tls_many=() plain_cpu=() tls_cpu=()
-  "$bin/lockstep" certs "$keys" >/dev/null || die "cannot make certificates"
+  "$bin/lockstep" certs "$keys" >/dev/null || die "cannot create certificates"
   local flags=(-http-cert "$keys/node.pem" -http-key "$keys/node.key" -http-ca-cert "$keys/ca.pem"
     -cluster-secret-file "$keys/cluster.secret")
   serve_three

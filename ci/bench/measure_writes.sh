@@ -35,7 +35,7 @@ begin_floor() {
   mkdir -p "$work/floor"
   "$bin/lockstep-floor" "${http[floor]}" "$work/floor" &
   pid_of[floor]=$!
-  wait_for 20 floor_answers || die "lockstep-floor does not answer"
+  wait_for 20 floor_answers || die "the baseline server lockstep-floor does not respond"
 }
 
 row_writes() {
@@ -57,16 +57,16 @@ row_writes() {
     p99+=("$(field p99_us)")
   done
   sum=$(calc "$(median_of disk) + $(median_of ready)")
-  figure writes "one writer, one node: p50 $(median_of one) us = $(calc "$(median_of one) / $sum" 2) of the bare \
+  figure writes "one writer, one node: p50 $(median_of one) us = $(calc "$(median_of one) / $sum" 2) of the raw \
 disk ($(median_of disk) us) and /readyz ($(median_of ready) us)" "1.5" "$(verdict "$(median_of one) <= 1.5 * $sum")"
   rate=$(median_of floor)
-  figure writes "64 writers, one node: $(median_of many)/s = $(calc "$(median_of many) / $rate" 2) of the floor's \
+  figure writes "64 writers, one node: $(median_of many)/s = $(calc "$(median_of many) / $rate" 2) of the baseline's \
 $rate/s" "0.65" "$(verdict "$(median_of many) >= 0.65 * $rate")"
   figure writes "64 writers, one node: $(median_of cpu) us of CPU a write = \
-$(calc "$(median_of cpu) / $(median_of floors_cpu)" 2) of the floor's $(median_of floors_cpu) us" \
+$(calc "$(median_of cpu) / $(median_of floors_cpu)" 2) of the baseline's $(median_of floors_cpu) us" \
     "1.9" "$(verdict "$(median_of cpu) <= 1.9 * $(median_of floors_cpu)")"
   figure writes "64 writers, one node: p99 $(median_of p99) us = $(calc "$(median_of p99) / $(median_of floors_p99)" 2) \
-of the floor's $(median_of floors_p99) us" "2.86" "$(verdict "$(median_of p99) <= 2.86 * $(median_of floors_p99)")"
+of the baseline's $(median_of floors_p99) us" "2.86" "$(verdict "$(median_of p99) <= 2.86 * $(median_of floors_p99)")"
   stop_all
   rm -rf "${work:?}"/{a,floor}
 
