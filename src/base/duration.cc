@@ -55,7 +55,8 @@ std::int64_t eat_unit(std::string_view& text) {
 
 Result<Duration> parse_duration(std::string_view text) {
   const auto bad = [&] {
-    return fail(Errc::invalid, "\"" + std::string(text) + "\" is not a valid duration");
+    return fail(Errc::invalid, "\"" + std::string(text) +
+                                   "\" is not a valid duration (examples: 300ms, 1.5s, 1h30m)");
   };
   std::string_view rest = text;
   if (rest == "0") return Duration{};

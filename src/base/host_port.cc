@@ -5,9 +5,16 @@
 namespace lockstep {
 
 Result<HostPort> parse_host_port(std::string_view text) {
+  // Everything up to the last @ may be a password, which must not reach a log or a terminal.
+  const std::size_t at = text.rfind('@');
+  const bool has_login = at != std::string_view::npos;
   const auto bad = [&](std::string_view why) {
-    return fail(Errc::invalid, "address \"" + std::string(text) + "\": " + std::string(why));
+    const std::string shown = has_login ? "***" + std::string(text.substr(at)) : std::string(text);
+    return fail(Errc::invalid, "address \"" + shown + "\": " + std::string(why));
   };
+  if (has_login) return bad("must be host:port, without a user name or password");
+  if (text.contains("://"))
+    return bad("must be host:port, not a URL: leave out the scheme (such as http://) and any path");
   const std::size_t colon = text.rfind(':');
   if (colon == std::string_view::npos) return bad("must be host:port");
   std::string_view host = text.substr(0, colon);
@@ -15,7 +22,7 @@ Result<HostPort> parse_host_port(std::string_view text) {
   if (host.size() >= 2 && host.front() == '[' && host.back() == ']') {
     host = host.substr(1, host.size() - 2);
   } else if (host.find(':') != std::string_view::npos) {
-    return bad("an IPv6 host must stand in brackets, [host]:port");
+    return bad("an IPv6 host must be in brackets, as in [::1]:4001");
   }
   if (host.find_first_of("/[]@ ") != std::string_view::npos) return bad("must be host:port");
   unsigned port = 0;
