@@ -19,6 +19,11 @@ class Peers {
   virtual void send_to_stranger(const std::string& address, std::string frame) {
     send(address, std::move(frame));
   }
+  // Why the connection to `address` last failed, for error messages. Empty if the connection works
+  // or the transport does not know. Event-loop thread only.
+  [[nodiscard]] virtual std::string connection_error(const std::string& /*address*/) const {
+    return {};
+  }
 };
 
 }  // namespace lockstep::env

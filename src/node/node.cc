@@ -116,9 +116,10 @@ Status check_cluster(Storage& storage) {
       fence.index > storage.recovered.base.index && !log_holds(storage.recovered, fence);
   if (behind) return {};
   if (!is_name_by_recovery(kept.recovery, logged))
-    return fail(Errc::refused, "this data folder is of two clusters: its log of " +
-                                   to_string(logged) + ", its vote file of " + to_string(kept.id) +
-                                   std::string(storage::kWayOut));
+    return fail(Errc::refused,
+                "the data directory has files from two clusters: the Raft log is from cluster " +
+                    to_string(logged) + " and the vote file from cluster " + to_string(kept.id) +
+                    std::string(storage::kWayOut));
   // The same file was given a second time, and this node went through the first recovery by its log
   // only.
   kept.id = logged;
@@ -168,8 +169,8 @@ void Node::write(std::string command, AnswerFn done) {
   if (wire::is_of_new_form(command) && state_->consensus.core().role() == raft::Role::leader &&
       !state_->agreement.is_settled())
     return done(fail(Errc::refused,
-                     "an Idempotency-Key, or a file to load, is taken once all members run the "
-                     "same version"));
+                     "Idempotency-Key and database file loads are unavailable until all members "
+                     "run the same version"));
   state_->proposer.write(std::move(command), std::move(done));
 }
 

@@ -85,7 +85,8 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
                  .raft_addr = options.raft_addr,
                  .cluster = vote->cluster(),
                  .since = vote->since(),
-                 .recover_members = options.recover_members.value_or(raft::Membership{})},
+                 .recover_members = options.recover_members.value_or(raft::Membership{}),
+                 .leader_changes = options.leader_changes},
                 *log, *vote, storage.recovered, consensus_listener()),
       proposer(env, proposer_options(options), rng.derive("stamps"), consensus,
                [this](std::string_view command) {
@@ -98,7 +99,9 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
                       [this] {
                         const auto error = out_of_service();
                         env.log.write(error ? LogLevel::error : LogLevel::info, "node",
-                                      error ? error->text : "a majority agrees again: it serves");
+                                      error ? error->text
+                                            : "a majority of replicas has the same database hash "
+                                              "again; serving requests");
                       }}),
       applier(env, applier_options(options), consensus, *database, applier_listener()),
       read_pool(env, std::move(storage.readers), read_pool_options(options, env, *database),
@@ -164,7 +167,7 @@ void Node::State::start(ServeForwardFn serve_in, std::function<void(End)> ended_
   if (!founding.is_looking()) joiner.start();
   const bool may_join = options.may_join || !options.join.empty();
   if (is_new && !founding.is_looking() && !may_join)
-    fail({Errc::refused, "a new read replica needs a cluster to follow: start it with -join"});
+    fail({Errc::refused, "a new read replica cannot bootstrap a cluster: start it with -join"});
   directory.start();
   room.start();
   if (const auto at = database->status(); at.applied > LogIndex{})
@@ -222,10 +225,7 @@ std::function<void(Error)> Node::State::on_failure() {
 void Node::State::status_changed() {
   const bool leads = consensus.core().role() == raft::Role::leader;
   if (was_leader && !leads) proposer.leadership_lost();
-  if (was_leader != leads)
-    env.log.write(LogLevel::info, "raft",
-                  (leads ? "leader in term " : "no longer leader; term ") +
-                      to_string(consensus.core().term()));
+
   was_leader = leads;
   if (leads) joiner.elected();
   membership.status_changed();
@@ -255,9 +255,10 @@ void Node::State::space_changed(bool& full, bool space) {
   full = !space;
   const bool any = log_full || database_full;
   admit_writes();
-  env.log.write(
-      LogLevel::warning, "node",
-      any ? "the disk is full: no writes until there is space" : "the disk has space again");
+  env.log.write(LogLevel::warning, "node",
+                any ? "the disk is full: writes are refused until space is freed in the data "
+                      "directory's file system"
+                    : "the disk has space again; accepting writes");
   if (any && consensus.core().membership().voter_count() > 1) consensus.resign();
 }
 
@@ -266,8 +267,8 @@ void Node::State::admit_writes() {
   std::optional<Error> reason;
   if (snapshotter.wal_is_full())
     reason = {Errc::busy,
-              "the write-ahead file is full: writes are taken again once a checkpoint has "
-              "copied it, which long reads can hold back"};
+              "the WAL is full (twice -db-wal-max-size): writes are refused until a checkpoint "
+              "empties it, which long-running reads can delay; try again later"};
   if (log_full || database_full) reason = {Errc::no_space, "the disk is full"};
   proposer.close(std::move(reason));
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/duration.h"
 #include "node/state.h"
 
 namespace lockstep::node {
@@ -60,6 +61,7 @@ NodeStatus Node::State::status() const {
     status.leader_contact_age = env.clock.now() - *contact;
   status.members = members();
   status.joins = membership.joins();
+  status.leader_changes = consensus.leader_changes();
   for (const auto& peer : status.members)
     if (status.leader == peer.member.id) status.leader_api_addr = peer.api_addr;
   return status;
@@ -120,17 +122,19 @@ void Node::State::hash_at(std::optional<LogIndex> index, Duration wait,
       *index, env.clock.now() + wait,
       life.guard([this, index = *index, done = std::move(done)](bool applied) mutable {
         if (!applied)
-          return done(
-              lockstep::fail(Errc::timeout, "index " + to_string(index) +
-                                                " is not applied in time; this node is at " +
-                                                to_string(applier.applied())));
+          return done(lockstep::fail(
+              Errc::timeout,
+              "index " + to_string(index) +
+                  " was not applied before the timeout; this node has applied up to index " +
+                  to_string(applier.applied())));
         if (const auto hash = comparison.at(index)) return done(wire::HashPoint{index, *hash});
-        done(lockstep::fail(Errc::not_found,
-                            "the hash at index " + to_string(index) +
-                                " is not known: no batch ended there lately. All nodes know "
-                                "theirs at the newest multiples of " +
-                                std::to_string(options.hash_mark) + ", up to " +
-                                to_string(comparison.newest_mark().index)));
+        done(lockstep::fail(
+            Errc::not_found,
+            "the hash at index " + to_string(index) +
+                " is not available: a node keeps hashes only for recent indexes at which an apply "
+                "batch ended. Every node has them for recent multiples of " +
+                std::to_string(options.hash_mark) + ", up to " +
+                to_string(comparison.newest_mark().index)));
       }));
 }
 
@@ -139,96 +143,98 @@ std::optional<Error> Node::State::out_of_service() const {
   if (!is_cast_out() && !doubted) return std::nullopt;  // Asked with every frame and request.
   const std::string node = "node " + options.self.value;
   if (contradicted)
-    return Error{Errc::out_of_service,
-                 node +
-                     " holds committed entries that the leader's log contradicts: a majority has "
-                     "lost what it had acknowledged (disks that were put back?), and this node "
-                     "serves nothing beside it. Choose the history that counts: on the nodes that "
-                     "hold it go on by raft/peers.json with these alone, then start the others "
-                     "with empty data folders and -join"};
+    return Error{
+        Errc::out_of_service,
+        node +
+            " is out of service: the leader's log conflicts with entries that are committed here, "
+            "so a majority has lost acknowledged writes (were disks restored from older copies?). "
+            "Decide which history to keep, force a recovery with raft/peers.json on only the nodes "
+            "that have it, then start the others with empty data directories and -join"};
   if (!claims.by())
-    return Error{Errc::out_of_service,
-                 condemned_why.empty() ? node + " serves nothing: " + comparison.in_doubt()
-                                       : condemned_why +
-                                             ": it serves nothing, and takes an image of another "
-                                             "node's database"};
+    return Error{Errc::out_of_service, condemned_why.empty()
+                                           ? node + " is out of service: " + comparison.in_doubt()
+                                           : condemned_why +
+                                                 ". The node is out of service until it has "
+                                                 "installed a snapshot from another node"};
   return Error{
       Errc::out_of_service,
-      node + " holds none of the data of cluster " + to_string(*claims.by()) +
-          ", which knows it as a member: its data was lost, and it serves nothing. Remove "
-          "it from that cluster (DELETE /remove on another node; by raft/peers.json there if no "
-          "majority is left), then start it with an empty data folder and -join. (If what it has "
-          "taken since is what counts, go on "
-          "with it by raft/peers.json)"};
+      node + " is out of service: it has lost its data. Cluster " + to_string(*claims.by()) +
+          " lists it as a member, but its data directory has none of that cluster's data. Remove "
+          "it from that cluster (DELETE /remove on another node, or raft/peers.json there if "
+          "quorum is lost), then start it with an empty data directory and -join. To keep it as a "
+          "separate cluster instead, give it a raft/peers.json that lists only itself"};
 }
 
 std::string Node::State::waits_for() const {
-  if (!condemned_why.empty()) return "its database to be closed, for an image to replace it";
-  if (out_of_service()) return "an operator to do what out_of_service says";
+  if (!condemned_why.empty()) return "the database to close, so that a snapshot can replace it";
+  if (out_of_service()) return "an operator: see store.out_of_service in /status";
   if (database_full)
-    return "space on the disk: entry " + to_string(applier.applied().next()) +
-           " and what follows cannot be applied";
-  if (log_full) return "space on the disk for its log";
+    return "free disk space: entry " + to_string(applier.applied().next()) +
+           " and later entries cannot be applied";
+  if (log_full) return "free disk space for the Raft log";
   if (auto text = founding.waits_for(); !text.empty()) return text;
-  if (claims.is_listening()) return "a cluster that knows this node, before it leads its own";
+  if (claims.is_listening())
+    return "the start-up check that no other cluster lists this node as a member";
   const auto& core = consensus.core();
   const bool leaderless_member =
       !core.leader() && core.membership().find(options.self) != nullptr && !joiner.was_removed();
   // Nobody is let in, or gets a vote, without the data.
   const std::string no_image = fetcher.trouble();
   if (auto text = joiner.waits_for(); !text.empty() && !leaderless_member)
-    return no_image.empty() ? text : "an image of the database: " + no_image;
+    return no_image.empty() ? text : "a snapshot: " + no_image;
   if (core.membership().members.empty())
-    return options.may_join || !options.join.empty() ? "the leader of the cluster that let it in"
-           : is_new ? "a -join list: a read replica founds no cluster"
-                    : "a -join list: it was let into a cluster and stopped before it held anything";
+    return options.may_join || !options.join.empty()
+               ? "contact from the leader of the cluster that accepted this node"
+           : is_new ? "a -join list: a read replica cannot bootstrap a cluster"
+                    : "a -join list: this node was added to a cluster but stopped before it "
+                      "received any data";
   if (!core.leader()) {
     std::string silent;
     for (const auto& peer : members()) {
       if ((peer.member.voter || core.is_recovering()) && !peer.reachable)
         silent += (!silent.empty()        ? ", node "
-                   : core.is_recovering() ? " (not there as such: node "
-                                          : " (silent: node ") +
+                   : core.is_recovering() ? " (not taking part: node "
+                                          : " (unreachable: node ") +
                   peer.member.id.value + " at " + consensus.address_of(peer.member.id);
     }
     std::string lost;
     for (const auto& id : membership.lost()) lost += (lost.empty() ? "" : ", ") + id.value;
     if (!lost.empty())
-      return "a leader; but node " + lost +
-             " is there without its data. If the voters that are left are no majority, go on "
-             "without it by raft/peers.json";
+      return "a leader; node " + lost +
+             " is running but has lost its data. If the remaining voters are not a majority, force "
+             "a recovery without it (raft/peers.json)";
     const std::string why =
-        core.is_fenced() ? "; it may not vote itself before its log holds what it was let in with"
-                         : "";
+        core.is_fenced()
+            ? "; this node cannot vote until its log reaches the entry that added it to the cluster"
+            : "";
     if (const auto& told = joiner.left_alone_because(); !told.empty())
-      return "a leader; but " + told + why;
+      return "a leader; " + told + why;
     // Who was given no such file, or another one, speaks as a stranger, if at all.
     if (core.is_recovering() && core.membership().members.size() > 1)
-      return "the votes of all that raft/peers.json names; each of them needs the same file, and "
-             "who "
-             "was removed is to be left out of it" +
+      return "the votes of all nodes listed in raft/peers.json; each needs the same file, which "
+             "must not list removed nodes" +
              (silent.empty() ? "" : silent + ")");
     if (silent.empty() && core.membership().voter_count() > 1)
-      return "a leader: the other voters answer, but elect none; what they wait for is in their "
-             "/status" +
+      return "a leader: the other voters are reachable but have not elected one; see "
+             "store.waits_for in their /status" +
              why;
     return "a leader" + silent + (silent.empty() ? "" : ")") + why;
   }
   if (consensus.disk_waits() >= kTouchLost)
-    return "its log, which completes nothing: the disk, or memory";
-  if (!is_in_touch()) return "word from the leader, node " + core.leader()->value;
+    return "a Raft log write that has been pending for at least " + to_string(kTouchLost) +
+           " (stalled disk or out of memory)";
+  if (!is_in_touch()) return "contact from the leader, node " + core.leader()->value;
   if (consensus.is_recovering())
-    return "the recovery that raft/peers.json asks for; if the cluster went on without one, take "
-           "the "
-           "file away and start this node again";
-  if (fetcher.busy()) return "an image of the database" + (no_image.empty() ? "" : ": " + no_image);
+    return "the forced recovery in raft/peers.json to commit; if the cluster is running without a "
+           "recovery, delete the file and restart this node";
+  if (fetcher.busy()) return "a snapshot" + (no_image.empty() ? "" : ": " + no_image);
   if (!readiness.caught_up())
     return readiness.target() == LogIndex{}
-               ? "the leader to say what is committed"
-               : "entry " + to_string(readiness.target()) + " to be applied; it is at " +
-                     to_string(applier.applied());
+               ? "the leader's commit index"
+               : "entry " + to_string(readiness.target()) +
+                     " to be applied; the applied index is " + to_string(applier.applied());
   if (const auto rivals = joiner.rivals(); !rivals.empty())
-    return "an operator to say which cluster counts: " + rivals;
+    return "an operator to decide which of two clusters to keep: " + rivals;
   return "";
 }
 

@@ -121,7 +121,7 @@ Result<Membership> decode_membership(std::string_view bytes) {
   }
   if (!in.complete()) return fail(Errc::corrupt, "membership: wrong length");
   if (version != version_of(membership))
-    return fail(Errc::corrupt, "membership: not in its shortest form");
+    return fail(Errc::corrupt, "membership: non-canonical encoding");
   return membership;
 }
 

@@ -58,19 +58,17 @@ Status check_promises(const Names& names, const DurableState& state, bool untouc
   const bool has_entries = has_log || state.index > LogIndex{};
   if (!has_vote && has_entries && !recovers)
     return fail(Errc::refused,
-                "the data folder has no file \"vote\": put it back if it is "
-                "somewhere. What this node promised others stood there" +
+                "the data directory has no file \"vote\", which held this node's Raft term and "
+                "vote: restore it if you can" +
                     std::string(kWayOut) +
-                    ". If no other node has the data, go on with it by "
-                    "raft/peers.json");
+                    ". If no other node has the data, force a recovery with raft/peers.json");
   if (!has_log && (state.index > LogIndex{} || !untouched_vote))
-    return fail(
-        Errc::refused,
-        "the data folder has no files \"log-...\": put them back if they are somewhere. "
-        "What this node acknowledged stood there" +
-            std::string(kWayOut) +
-            ". If no other node has the data, `lockstep import FOLDER/db.sqlite NEW_FOLDER` "
-            "makes a data folder with its rows");
+    return fail(Errc::refused,
+                "the data directory has no files \"log-...\", which held the entries that this "
+                "node acknowledged: restore them if you can" +
+                    std::string(kWayOut) +
+                    ". If no other node has the data, `lockstep import DIR/db.sqlite NEW_DIR` "
+                    "creates a new data directory from the database");
   return {};
 }
 
@@ -79,10 +77,11 @@ Status check_database(const Names& names, const DurableState& state) {
   for (const std::string_view name : {"db.sqlite", "db.sqlite-wal"}) {
     if (has(names, name)) continue;
     if (name == "db.sqlite-wal" && state.wal_frames == 0) continue;  // Held nothing.
-    return fail(Errc::corrupt,
-                "the data folder has no file \"" + std::string(name) +
-                    "\", though its manifest names a database of index " + to_string(state.index) +
-                    ": put it back. (Did another program open db.sqlite while no node ran?)");
+    return fail(
+        Errc::corrupt,
+        "the data directory has no file \"" + std::string(name) +
+            "\", but the manifest records a database at index " + to_string(state.index) +
+            ": restore the file. (Did another program open db.sqlite while the node was stopped?)");
   }
   return {};
 }
@@ -126,11 +125,11 @@ std::uint32_t number_at(const std::string& header, std::size_t at, std::size_t b
 }  // namespace
 
 std::unexpected<Error> foreign_database() {
-  return fail(
-      Errc::refused,
-      "the file db.sqlite is another program's, or damaged throughout: not the database "
-      "that the manifest names. Nothing was changed: put the right one back; or move this "
-      "one away, and the node takes its data from the others. (POST /db/load loads a file)");
+  return fail(Errc::refused,
+              "db.sqlite is not the database that the manifest records: another program wrote it, "
+              "or it is damaged throughout. Nothing was changed. Restore the right file, or move "
+              "this one away so that the node fetches the database from the other nodes. (To load "
+              "a SQLite file, use POST /db/load)");
 }
 
 bool is_lost(env::Disk& disk, std::string_view name, std::uint64_t bytes) {
@@ -160,7 +159,7 @@ Result<std::optional<DurableState>> check_folder(env::Disk& disk, bool recovers)
   if (!has(names, kManifestName)) {
     auto is_new = check_new_folder(names);
     if (is_new) return std::nullopt;
-    return fail(is_new.error().code, "the data folder " + is_new.error().text);
+    return fail(is_new.error().code, "the data directory " + is_new.error().text);
   }
   const auto manifest = look_at_manifest(disk);
   TRY(unless_newer(manifest));
@@ -171,15 +170,15 @@ Result<std::optional<DurableState>> check_folder(env::Disk& disk, bool recovers)
   if (!vote)
     return fail(Errc::corrupt, "vote file: " + vote.error().text + std::string(kWayOut) +
                                    ". If no other node has the data, delete the file \"vote\" and "
-                                   "go on with this one by raft/peers.json");
+                                   "force a recovery with raft/peers.json");
   if (!manifest) return std::nullopt;
   // A first start that was cut short; then nothing else can be there.
   if (!*manifest) {
     const std::string ours = found_of_ours(names);
     if (ours.empty() || ours.starts_with("sums-")) return std::nullopt;
-    return fail(Errc::refused, "the data folder has a manifest that names no database, though " +
-                                   ours + " is there: put the right one back" +
-                                   std::string(kWayOut));
+    return fail(Errc::refused,
+                "the manifest records no database, but the data directory contains " + ours +
+                    ": restore the right manifest if you can" + std::string(kWayOut));
   }
   // Where no node was yet, none has promised anything.
   if (!is_ownerless(**manifest)) TRY(check_promises(names, **manifest, vote->untouched, recovers));
@@ -207,32 +206,31 @@ Status check_damaged_database(env::Disk& disk, std::uint32_t sqlite_version) {
 Status check_new_folder(const Names& names, std::string_view path) {
   const std::string command = "`lockstep import " + std::string(path);
   if (has(names, kUnfinishedImport))
-    return fail(Errc::refused,
-                "holds an import that was cut short (" + std::string(kUnfinishedImport) +
-                    "). Nothing was changed: run the same `lockstep import` again, or empty the "
-                    "folder");
+    return fail(
+        Errc::refused,
+        "contains an interrupted import (" + std::string(kUnfinishedImport) +
+            "). Nothing was changed: run the same `lockstep import` again, or empty the directory");
   if (const std::string ours = found_of_ours(names); !ours.empty())
-    return fail(Errc::refused,
-                "has lost its file \"manifest\", though " + ours +
-                    " is there. Nothing was changed: put the file back; or, if other nodes have "
-                    "the data, remove this node from the cluster and start it with an empty data "
-                    "folder and -join");
+    return fail(
+        Errc::refused,
+        "has no file \"manifest\" but contains " + ours +
+            ". Nothing was changed. Restore the manifest, or, if other nodes have the data, remove "
+            "this node from the cluster and start it with an empty data directory and -join");
   if (has(names, "raft.db")) {
     const auto mark =
         std::ranges::find_if(kRqliteMarks, [&](const auto& each) { return has(names, each.name); });
-    return fail(Errc::refused,
-                "is that of an rqlite" + std::string(mark->versions) +
-                    " node (it has raft.db), and cannot be used as it is. Nothing was changed: "
-                    "with that node stopped, " +
-                    command + " NEW_FOLDER` makes a data folder with its rows");
+    return fail(Errc::refused, "belongs to an rqlite" + std::string(mark->versions) +
+                                   " node (it contains raft.db) and cannot be used directly. "
+                                   "Nothing was changed. Stop that node, then run " +
+                                   command + " NEW_DIR` to create a data directory from it");
   }
   for (const std::string_view name : kDatabaseFiles)
     if (has(names, name))
-      return fail(Errc::refused,
-                  "has a file " + std::string(name) +
-                      " that no node of this program made, for there is no \"manifest\" beside it. "
-                      "Nothing was changed: " +
-                      command + "/db.sqlite NEW_FOLDER` makes a data folder with its rows");
+      return fail(Errc::refused, "contains a file " + std::string(name) +
+                                     " that Lockstep did not create (there is no \"manifest\"). "
+                                     "Nothing was changed. Run " +
+                                     command +
+                                     "/db.sqlite NEW_DIR` to create a data directory from it");
   return {};
 }
 

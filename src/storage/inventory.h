@@ -28,13 +28,13 @@ std::string found_of_ours(const std::vector<std::string>& names);
 // of a kind that a new node would touch, or that says that data is there already; what else the
 // folder holds is nobody's business. Errc::refused: one line that begins with a verb, to follow
 // "data folder X "; `path` is how the folder goes into the command that it advises.
-Status check_new_folder(const std::vector<std::string>& names, std::string_view path = "FOLDER");
+Status check_new_folder(const std::vector<std::string>& names, std::string_view path = "DIR");
 
 // For a node that does not know any more what it promised others.
 inline constexpr std::string_view kWayOut =
-    ". So this node must not go on as it is: remove it from the cluster (DELETE /remove on another "
-    "node; by raft/peers.json there if no majority is left), then start it with an empty data "
-    "folder and -join";
+    ". This node cannot safely continue with this data: remove it from the cluster (DELETE /remove "
+    "on another node, or raft/peers.json there if quorum is lost), then start it with an empty "
+    "data directory and -join";
 
 // Before a node opens its folder: every file is there that the others say was there once, and none
 // is of a newer version. Only reads. `recovers`: raft/peers.json says with whom to go on, so that

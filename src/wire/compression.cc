@@ -61,7 +61,7 @@ Result<std::string> decompress(std::string_view packed, std::size_t size) {
   const std::size_t got = with_memory(
       [&] { return ZSTD_decompress(plain.data(), size, packed.data(), packed.size()); });
   if (ZSTD_isError(got) != 0 || got != size)
-    return fail(Errc::corrupt, "a compressed piece does not unpack to its size");
+    return fail(Errc::corrupt, "a compressed chunk does not decompress to its declared size");
   return plain;
 }
 

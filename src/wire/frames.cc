@@ -274,11 +274,13 @@ Result<Frame> frame_from(Decoder in) {
   frame.since = raft::decode_position(in);
   frame.to_since = raft::decode_position(in);
   if (version != kFrameVersion)
-    return fail(Errc::invalid, "frame: of format version " + std::to_string(version));
+    return fail(Errc::invalid, "the sender uses peer protocol version " + std::to_string(version) +
+                                   " and this node version " + std::to_string(kFrameVersion) +
+                                   ": run the same Lockstep version on all nodes");
   if (!in.ok()) return fail(Errc::corrupt, "frame: bad header");
   // Looked at before anything is copied.
   if (!are_names(from, to, reply_to))
-    return fail(Errc::corrupt, "frame: ids or addresses that are too long");
+    return fail(Errc::corrupt, "frame: node ID or address too long");
   frame.from.value = from;
   frame.to.value = to;
   frame.reply_to = reply_to;

@@ -78,7 +78,7 @@ TEST_F(ImageFetcherTest, impossible_label_is_refused_once_and_its_sender_left_al
 TEST_F(ImageFetcherTest, piece_that_never_unpacks_ends_the_attempt) {
   EXPECT_EQ(heads_asked_in_a_second("b", head(), "spoiled"), 1);
   EXPECT_FALSE(fetcher_->busy());
-  EXPECT_EQ(world_.log.count("never what it should be"), 1);
+  EXPECT_EQ(world_.log.count("failed verification"), 1);
 }
 
 TEST_F(ImageFetcherTest, files_that_are_no_database_are_refused) {

@@ -131,7 +131,10 @@ TEST_F(LongReads, one_that_nobody_wants_any_more_does_not_wait_for_a_lane) {
     finish_when_there(3);  // Its second trial.
     demand->end();
     ASSERT_TRUE(turns_.run_next());
-    EXPECT_EQ(answered_, (Answers{"given up: its client has left, or others needed its place"}));
+    EXPECT_EQ(
+        answered_,
+        (Answers{
+            "query cancelled: the client disconnected, or the request was evicted under load"}));
   };
   ask("long");
   lanes_.finish(0);
@@ -266,7 +269,9 @@ TEST_F(Trials, a_lengthy_read_that_nobody_wants_gets_no_lane) {
   lanes_.finish(0);
   demand->end();
   ASSERT_TRUE(turns_.run_next());
-  EXPECT_EQ(answered_, (Answers{"given up: its client has left, or others needed its place"}));
+  EXPECT_EQ(
+      answered_,
+      (Answers{"query cancelled: the client disconnected, or the request was evicted under load"}));
 }
 
 TEST_F(Trials, nothing_runs_twice_where_no_long_read_was_seen) {

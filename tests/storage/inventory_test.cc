@@ -31,7 +31,7 @@ TEST(Inventory, a_folder_without_databases_is_new) {
 
 TEST(Inventory, folders_of_rqlite_are_known_by_name) {
   const auto is_of = [](const Names& names, const std::string& who) {
-    EXPECT_TRUE(refusal(names).starts_with("is that of an " + who + " node")) << refusal(names);
+    EXPECT_TRUE(refusal(names).starts_with("belongs to an " + who + " node")) << refusal(names);
   };
   is_of({"raft.db", "snapshots"}, "rqlite 7 or older");
   is_of({"db.sqlite", "raft.db", "rsnapshots"}, "rqlite 8 or 9");
@@ -41,7 +41,8 @@ TEST(Inventory, folders_of_rqlite_are_known_by_name) {
 
 TEST(Inventory, a_database_of_somebody_else_is_not_touched) {
   for (const char* name : {"db.sqlite", "db.sqlite-wal", "db.sqlite-journal", "db.sqlite-shm"})
-    EXPECT_TRUE(refusal({name}).starts_with("has a file " + std::string(name) + " that no node"));
+    EXPECT_TRUE(refusal({name}).starts_with("contains a file " + std::string(name) +
+                                            " that Lockstep did not create"));
 }
 
 TEST(Inventory, a_database_that_another_program_wrote_is_no_damage) {
@@ -73,7 +74,7 @@ TEST(Inventory, names_that_are_only_like_those_of_the_log_are_not_of_it) {
 TEST(Inventory, what_is_left_of_ours_is_no_new_folder) {
   for (const char* name : {"vote", "sums-0", "sums-1", "log-0000000000000001"})
     EXPECT_TRUE(refusal({"db.sqlite", "db.sqlite-wal", name})
-                    .starts_with("has lost its file \"manifest\", though " + std::string(name)));
+                    .starts_with("has no file \"manifest\" but contains " + std::string(name)));
 }
 
 // A folder in use, of a node that has voted.

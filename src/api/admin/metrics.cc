@@ -22,18 +22,18 @@ void write_requests(MetricsText& out, const Counters& counters) {
       write(i < routes.size() ? routes[i].path : kNowhere, counters.at(i));
   };
   out.family("lockstep_http_requests_total", "counter",
-             "Requests answered, by endpoint and status.");
+             "HTTP requests completed, by endpoint and status code.");
   each_endpoint([&](std::string_view path, const Counters::Endpoint& endpoint) {
     for (const auto& [status, count] : endpoint.by_status)
       out.sample(count, {{"endpoint", path}, {"code", std::to_string(status)}});
   });
   out.family("lockstep_http_request_seconds", "histogram",
-             "Time from a whole request to its whole answer.");
+             "Latency from the end of the request to the complete response, by endpoint.");
   each_endpoint([&](std::string_view path, const Counters::Endpoint& endpoint) {
     if (endpoint.took.count() > 0) out.sample(endpoint.took, {{"endpoint", path}});
   });
   out.family("lockstep_http_requests_passed_on_total", "counter",
-             "Requests sent to the leader for an answer, tries included.");
+             "Requests forwarded to the leader, including retries, by endpoint.");
   each_endpoint([&](std::string_view path, const Counters::Endpoint& endpoint) {
     if (endpoint.passed_on > 0) out.sample(endpoint.passed_on, {{"endpoint", path}});
   });
@@ -41,25 +41,39 @@ void write_requests(MetricsText& out, const Counters& counters) {
 
 void write_node(MetricsText& out, const node::NodeStatus& status) {
   const auto flag = [](bool value) { return std::uint64_t{value ? 1u : 0u}; };
-  out.gauge("lockstep_ready", "1 if this node serves, as GET /readyz says.", flag(status.ready));
-  out.gauge("lockstep_raft_leader", "1 if this node leads.",
+  out.gauge("lockstep_ready",
+            "1 if this node is ready to serve requests (see GET /readyz), otherwise 0.",
+            flag(status.ready));
+  out.gauge("lockstep_raft_leader", "1 if this node is the Raft leader, otherwise 0.",
             flag(status.role == raft::Role::leader));
-  out.gauge("lockstep_raft_has_leader", "1 if this node knows a leader.", flag(!!status.leader));
-  out.gauge("lockstep_raft_voter", "1 if this node has a vote.", flag(status.voter));
-  out.gauge("lockstep_raft_term", "Term of the consensus.", status.term.value);
-  out.gauge("lockstep_raft_last_index", "Newest entry of this node's log.",
+  out.gauge("lockstep_raft_has_leader", "1 if this node knows the current leader, otherwise 0.",
+            flag(!!status.leader));
+  out.gauge("lockstep_raft_voter", "1 if this node is a voter, otherwise 0.", flag(status.voter));
+  out.gauge("lockstep_raft_term",
+            "Current Raft term. A node's first election after it starts skips up to 65535 terms, "
+            "so count elections with lockstep_leader_changes_total.",
+            status.term.value);
+  out.counter("lockstep_leader_changes_total",
+              "Leader changes seen since the process started: one for each term in which this node "
+              "knew a leader, including the first.",
+              status.leader_changes.count);
+  out.gauge("lockstep_raft_last_index", "Index of the last entry in this node's Raft log.",
             status.last_index.value);
-  out.gauge("lockstep_raft_commit_index", "Newest entry known to be committed.",
+  out.gauge("lockstep_raft_commit_index", "Highest log index known to be committed.",
             status.commit.value);
-  out.gauge("lockstep_raft_applied_index", "Newest entry applied to the database.",
+  out.gauge("lockstep_raft_applied_index", "Highest log index applied to the database.",
             status.applied.value);
-  out.gauge("lockstep_raft_durable_index", "Newest entry that the database file itself holds.",
+  out.gauge("lockstep_raft_durable_index",
+            "Log index of the newest snapshot. Later entries are applied again after a restart.",
             status.durable.value);
   out.family("lockstep_raft_leader_contact_seconds", "gauge",
-             "Time since the leader was heard; absent if it never was, or is this node.");
+             "Time since the last contact from the leader. Absent on the leader and before the "
+             "first contact.");
   if (status.leader_contact_age && status.role != raft::Role::leader)
     out.sample(*status.leader_contact_age);
-  out.family("lockstep_member_reachable", "gauge", "1 for members that this node hears.");
+  out.family("lockstep_member_reachable", "gauge",
+             "1 if this node can reach the member, otherwise 0, by member id and suffrage (voter "
+             "or nonvoter).");
   for (const auto& peer : status.members) {
     const bool here = peer.reachable || peer.member.id == status.self;
     out.sample(flag(here), {{"id", peer.member.id.value},
@@ -68,58 +82,70 @@ void write_node(MetricsText& out, const node::NodeStatus& status) {
 }
 
 void write_storage(MetricsText& out, const node::NodeStatus& status) {
-  out.counter("lockstep_snapshots_total", "Snapshots since the node was opened.", status.snapshots);
-  out.gauge("lockstep_disk_full", "1 while the disk has no room for writes.",
+  out.counter(
+      "lockstep_snapshots_total",
+      "Snapshots since the node last opened its storage, counted as rqlite does: requested ones, "
+      "and one for each -raft-snap-int that ends with at least -raft-snap new entries.",
+      status.snapshots);
+  out.gauge("lockstep_disk_full",
+            "1 while writes are refused because the disk is full, otherwise 0.",
             std::uint64_t{status.disk_full ? 1u : 0u});
-  out.gauge("lockstep_wal_bytes", "Length of the database's write-ahead file.", status.wal_bytes);
-  out.gauge("lockstep_temp_bytes", "Length of the temporary files of running statements.",
+  out.gauge("lockstep_wal_bytes", "Size of the SQLite WAL.", status.wal_bytes);
+  out.gauge("lockstep_temp_bytes", "Size of the temporary files of running statements.",
             status.temp_bytes);
-  out.counter("lockstep_scrub_passes_total", "How often all files were read to look for damage.",
+  out.counter("lockstep_scrub_passes_total", "Completed scrub passes over the data directory.",
               status.scrub.passes);
-  out.counter("lockstep_scrub_findings_total", "Damage found by that.", status.scrub.findings);
-  out.family("lockstep_comparison", "gauge",
-             "1 for what the last comparison with the other replicas said.");
+  out.counter("lockstep_scrub_findings_total", "Cases of corruption found by scrubbing.",
+              status.scrub.findings);
+  out.family(
+      "lockstep_comparison", "gauge",
+      "1 for the result of the last replica consistency check: equal, undecided (no majority "
+      "agrees) or damaged (this node differs from the majority). Absent before the first check.");
   if (!status.comparison.result.empty())
     out.sample(std::uint64_t{1}, {{"result", status.comparison.result}});
 }
 
 void write_queue(MetricsText& out, const WriteQueue::Status& status) {
-  out.gauge("lockstep_queue_requests", "Queued writes that are not in the database yet.",
+  out.gauge("lockstep_queue_requests", "Queued write requests that have not been applied yet.",
             status.requests);
-  out.gauge("lockstep_queue_bytes", "Length of their statements and values.", status.bytes);
-  out.counter("lockstep_queue_written_total", "Queued writes that were carried out.",
+  out.gauge("lockstep_queue_bytes", "Size of the statements and parameters in the write queue.",
+            status.bytes);
+  out.counter("lockstep_queue_written_total", "Queued write requests that have been applied.",
               status.written);
-  out.counter("lockstep_queue_failed_total", "Of these, those with a statement that failed.",
-              status.failed);
-  out.counter("lockstep_queue_retries_total", "Batches of them that were sent once more.",
+  out.counter("lockstep_queue_failed_total",
+              "Applied queued write requests in which a statement failed.", status.failed);
+  out.counter("lockstep_queue_retries_total", "Retries of batches of queued writes.",
               status.retries);
 }
 
 void write_process(MetricsText& out, const ProcessFacts& facts) {
-  out.counter("lockstep_images_taken_total", "Databases that came whole from another node.",
+  out.counter("lockstep_images_taken_total", "Snapshots received from the leader and installed.",
               facts.images_taken);
-  out.gauge("lockstep_longest_turn_seconds",
-            "The longest that one request or event kept all others waiting.", facts.longest_turn);
-  out.gauge("lockstep_http_connections", "Open connections of clients.", facts.http_connections);
-  out.gauge("lockstep_http_held_bytes", "Memory held for requests and answers.",
+  out.gauge("lockstep_longest_turn_seconds", "Longest event loop stall since the process started.",
+            facts.longest_turn);
+  out.gauge("lockstep_http_connections", "Open HTTP client connections.", facts.http_connections);
+  out.gauge("lockstep_http_held_bytes", "Memory in use for HTTP requests and responses.",
             facts.http_held_bytes);
-  out.gauge("lockstep_http_held_bytes_max", "As much may be held (-max-memory).",
+  out.gauge("lockstep_http_held_bytes_max",
+            "Limit on the memory for HTTP requests and responses (-max-memory).",
             facts.http_held_bytes_max);
-  out.counter("lockstep_http_handshakes_failed_total",
-              "Connections of clients that came to nothing for want of TLS.",
+  out.counter("lockstep_http_handshakes_failed_total", "Failed TLS handshakes on the HTTP port.",
               facts.failed_handshakes);
   out.family("lockstep_certificate_expires_seconds", "gauge",
-             "When a TLS certificate ends, in seconds since 1970.");
+             "Expiry time of a TLS certificate in seconds since the Unix epoch, by use (label "
+             "for). Absent without certificates.");
   for (const auto& [use, expires] : facts.certificates)
     out.sample(static_cast<std::uint64_t>(expires.unix_ms / 1000), {{"for", use}});
-  out.gauge("lockstep_peer_links", "Connections from other nodes.", facts.peer_links);
-  out.counter("lockstep_frames_dropped_total", "Messages to other nodes that were given up.",
+  out.gauge("lockstep_peer_links", "Open incoming connections from other nodes.", facts.peer_links);
+  out.counter("lockstep_frames_dropped_total",
+              "Messages to other nodes that were dropped because the peer was unreachable or its "
+              "send queue was full.",
               facts.frames_dropped);
-  out.counter("process_cpu_seconds_total", "User and system time of the process.", facts.cpu);
+  out.counter("process_cpu_seconds_total", "User and system CPU time of the process.", facts.cpu);
   out.gauge("process_resident_memory_bytes", "Resident memory of the process.",
             facts.resident_bytes);
-  out.gauge("process_open_fds", "Open files and sockets.", facts.open_files);
-  out.gauge("process_max_fds", "As many may be open.", facts.open_files_max);
+  out.gauge("process_open_fds", "Open file descriptors.", facts.open_files);
+  out.gauge("process_max_fds", "Limit on open file descriptors.", facts.open_files_max);
 }
 
 std::string command_line(const ProcessFacts& facts) {
@@ -175,9 +201,12 @@ std::uint64_t succeeded(const Counters& counters, std::string_view path) {
 void serve_metrics(Context& context, ExchangePtr exchange) {
   MetricsText out;
   const sql::SqliteBuild build = sql::sqlite_build();
-  out.family("lockstep_info", "gauge", "What runs.");
+  out.family("lockstep_info", "gauge",
+             "Always 1. The labels version and sqlite give the Lockstep and SQLite versions.");
   out.sample(std::uint64_t{1}, {{"version", context.options.version}, {"sqlite", build.version}});
-  out.gauge("lockstep_uptime_seconds", "Time since the node was opened.",
+  out.gauge("lockstep_uptime_seconds",
+            "Time since the node last opened its storage: at start, or after a snapshot "
+            "installation or repair.",
             context.clock.now() - context.started);
   const node::NodeStatus status = context.node.status();
   write_node(out, status);

@@ -118,6 +118,7 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
     return queue_.empty() && writing_.empty() && state_ != State::connecting;
   }
   [[nodiscard]] TimePoint last_used() const { return last_used_; }
+  [[nodiscard]] const std::string& error() const { return error_; }
 
   void close() {
     state_ = State::closed;
@@ -178,6 +179,7 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
       shared_->log.write(LogLevel::info, "peers", "connected to " + address_ + " again");
     failures_ = 0;
     is_refused_ = false;
+    error_.clear();
   }
 
   // The other side never writes but to refuse: whatever is read here is the end of the link.
@@ -247,6 +249,7 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
   void broken(const std::string& what, bool refused) {
     drop_stream();
     ++failures_;
+    error_ = what;
     const bool is_news = failures_ == 1 || (refused && !is_refused_);
     is_refused_ = is_refused_ || refused;
     if (is_news) shared_->log.write(LogLevel::warning, "peers", what);
@@ -304,6 +307,7 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
   error_code write_error_;
   unsigned failures_ = 0;
   bool is_refused_ = false;
+  std::string error_;  // Why the link last broke. Empty while it works.
   std::optional<LinkDial::Place> known_place_;
   std::deque<OutFrame> queue_;
   std::uint64_t queued_bytes_ = 0;  // queue_ and writing_
@@ -332,6 +336,11 @@ void TcpPeers::send(const std::string& address, std::string frame) {
 
 void TcpPeers::send_to_stranger(const std::string& address, std::string frame) {
   if (Link* const link = link_to(address, false)) link->send(std::move(frame));
+}
+
+std::string TcpPeers::connection_error(const std::string& address) const {
+  const auto found = links_.find(address);
+  return found == links_.end() ? std::string() : found->second->error();
 }
 
 TcpPeers::Link* TcpPeers::link_to(const std::string& address, bool of_member) {

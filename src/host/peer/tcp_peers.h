@@ -47,6 +47,7 @@ class TcpPeers final : public env::Peers {
 
   void send(const std::string& address, std::string frame) override;
   void send_to_stranger(const std::string& address, std::string frame) override;
+  [[nodiscard]] std::string connection_error(const std::string& address) const override;
 
   // Closes all connections; send() does nothing afterwards.
   void stop();

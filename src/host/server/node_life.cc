@@ -123,6 +123,7 @@ node::NodeOptions NodeLife::options_of_this_life() const {
     options.join_as = [login = options_.login] { return login().value_or(Login{}); };
   if (options_.access != nullptr) options.judge_join = api::judge_of_joins(*options_.access);
   options.was_member = was_member_;
+  options.leader_changes = leader_changes_;
   options.reads_at_once = reads_at_once();
   options.spare_read_lanes = spare_lanes(options_.config);
   options.expect.patience = time_to_form();
@@ -311,6 +312,7 @@ void NodeLife::ended(const node::End& end) {
       break;
   }
   was_member_ = was_member_ || life_->node->status().was_member;
+  leader_changes_ = life_->node->status().leader_changes;
   events_.closing();
   open_again();
 }

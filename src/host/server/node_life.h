@@ -109,6 +109,7 @@ class NodeLife {
   std::uint64_t lives_ = 0;
   std::uint64_t images_taken_ = 0;
   bool was_member_ = false;  // in one of them
+  node::LeaderChanges leader_changes_;
   TimePoint began_{};
   std::optional<Error> damage_;  // that the last node found in its database
   std::string repairs_;          // what is being repaired

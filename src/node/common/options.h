@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "env/env.h"
+#include "node/common/leader_changes.h"
 #include "node/common/settings.h"
 #include "raft/core.h"
 #include "sql/database.h"
@@ -30,6 +31,8 @@ struct NodeOptions {
   // An earlier life of the same process knew that it was a member (NodeStatus::was_member): if this
   // one is none any more, it was removed while the process ran.
   bool was_member = false;
+  // NodeStatus::leader_changes of the previous incarnation in this process.
+  LeaderChanges leader_changes = {};
   // As whom this node asks to be let in; empty: as nobody. Turns.
   std::function<Login()> join_as = {};
   // Whether that user may join as a voter, or else as a read replica; empty: everybody may. It is

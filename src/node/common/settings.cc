@@ -1,5 +1,7 @@
 #include "node/common/settings.h"
 
+#include <fmt/format.h>
+
 #include "base/codec.h"
 
 namespace lockstep::node {
@@ -25,6 +27,10 @@ std::optional<ClusterSettings> settings_of(const raft::Membership& membership) {
   settings.foreign_keys = in.boolean();
   if (!in.ok() || version < kVersion) return std::nullopt;
   return settings;
+}
+
+std::string fingerprint_text(std::uint64_t fingerprint) {
+  return fmt::format("{:016x}", fingerprint);
 }
 
 }  // namespace lockstep::node

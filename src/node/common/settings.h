@@ -25,4 +25,7 @@ std::string encode(const ClusterSettings& settings);
 // Nullopt: the cluster has settled on nothing yet.
 std::optional<ClusterSettings> settings_of(const raft::Membership& membership);
 
+// An SQL engine fingerprint as 16 hexadecimal digits, for messages.
+std::string fingerprint_text(std::uint64_t fingerprint);
+
 }  // namespace lockstep::node

@@ -10,6 +10,7 @@
 
 #include "base/result.h"
 #include "env/env.h"
+#include "node/common/leader_changes.h"
 #include "node/common/read_terms.h"
 #include "node/common/settings.h"
 #include "raft/core.h"
@@ -119,6 +120,7 @@ struct NodeStatus {
   std::optional<Duration> leader_contact_age;
   std::vector<PeerStatus> members;
   JoinCounts joins;
+  LeaderChanges leader_changes;
 };
 
 // How a node ends by itself.

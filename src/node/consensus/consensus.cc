@@ -54,6 +54,7 @@ Consensus::Consensus(env::Env env, Options options, storage::RaftLog& log, stora
       recover_members_(std::move(options.recover_members)),
       log_(log),
       core_(options.raft, options.seed, std::move(recovered), env.clock.now()),
+      events_(env.log, self_, core_, options.leader_changes),
       cache_(options.cache_bytes_max),
       writer_(env, log, vote, options.log_batch_bytes_max,
               {.persisted = [this](Ticket ticket) { persisted(ticket); },
@@ -79,6 +80,7 @@ void Consensus::step(Step step) {
 }
 
 void Consensus::start() {
+  events_.started();
   step([this](TimePoint now, raft::Effects& out) { core_.start(now, out); });
 }
 
@@ -268,7 +270,9 @@ Duration Consensus::disk_waits() const {
 }
 
 void Consensus::resign() {
+  events_.set_resigning(true);
   step([this](TimePoint now, raft::Effects& out) { core_.resign(now, out); });
+  events_.set_resigning(false);
 }
 
 void Consensus::compact(LogIndex index) {
@@ -308,6 +312,8 @@ void Consensus::carry_out(raft::Effects& effects) {
   // Entries of a leader that was deposed are the next one's to send.
   if (effects.status_changed && core_.role() != raft::Role::leader)
     freight_.drop(wire::Track::entries);
+  if (effects.apply_more) events_.commit_advanced();
+  if (effects.status_changed) events_.status_changed();
   if (effects.status_changed) listener_.status_changed();
   for (const auto& accepted : effects.accepted) listener_.accepted(accepted);
   for (const auto& refused : effects.refused) listener_.refused(refused);

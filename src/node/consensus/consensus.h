@@ -11,9 +11,11 @@
 #include <string>
 
 #include "env/env.h"
+#include "node/common/leader_changes.h"
 #include "node/common/lifeline.h"
 #include "node/consensus/entry_cache.h"
 #include "node/consensus/log_writer.h"
+#include "node/consensus/raft_event_log.h"
 #include "node/transport/addresses.h"
 #include "node/transport/freight.h"
 #include "raft/core.h"
@@ -68,6 +70,7 @@ class Consensus {
     raft::Position since = {};                // see raft::Member
     // The members of the recovery that is asked for, if one is.
     raft::Membership recover_members = {};
+    LeaderChanges leader_changes = {};  // Counted by earlier incarnations.
   };
 
   Consensus(env::Env env, Options options, storage::RaftLog& log, storage::VoteFile& vote,
@@ -99,6 +102,7 @@ class Consensus {
   void applied(LogIndex index);
 
   [[nodiscard]] const raft::Core& core() const { return core_; }
+  [[nodiscard]] LeaderChanges leader_changes() const { return events_.leader_changes(); }
   [[nodiscard]] const EntryCache& cache() const { return cache_; }
   // For what came of long frames.
   [[nodiscard]] Freight& freight() { return freight_; }
@@ -190,6 +194,7 @@ class Consensus {
   std::set<NodeId> mending_;
   storage::RaftLog& log_;
   raft::Core core_;
+  RaftEventLog events_;
   EntryCache cache_;
   LogWriter writer_;
   Listener listener_;

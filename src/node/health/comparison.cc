@@ -193,17 +193,15 @@ void Comparison::conclude(LogIndex index, const Votes& votes) {
     case Verdict::damaged:
       damaged_ = true;
       return listener_.damaged("the database of node " + self_.value + " at index " +
-                               to_string(index) + " is not what a majority has (" +
-                               votes_text(votes) + ")");
+                               to_string(index) +
+                               " differs from the majority's (hashes: " + votes_text(votes) + ")");
     case Verdict::undecided:
       if (undecided_ < kUndecidedMax) return;
-      return set_doubt(
-          "the replicas' databases at index " + to_string(index) +
-          " differ, and no majority agrees (" + votes_text(votes) +
-          "): nobody can tell which is right, so none serves. If a voter is away, "
-          "bring it back. Else decide which node's data counts, hand leadership to it, "
-          "remove the others there (DELETE /remove), and let them join it again with "
-          "empty data folders");
+      return set_doubt("the replicas' databases at index " + to_string(index) +
+                       " differ and no hash has a majority (" + votes_text(votes) +
+                       "), so no node serves requests. If a voter is down, start it. Otherwise "
+                       "decide which node's data to keep, transfer leadership to it, remove the "
+                       "others (DELETE /remove), and join them again with empty data directories");
   }
 }
 

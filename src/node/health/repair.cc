@@ -119,9 +119,10 @@ Result<std::unique_ptr<Repair>> Repair::plan(env::Env env, const NodeOptions& op
 
 void Repair::start(DoneFn done, Duration pause) {
   done_ = std::move(done);
-  env_.log.write(LogLevel::warning, "repair",
-                 damage_ ? "asking other nodes for what the log lost: " + damage_->text
-                         : std::string("asking other nodes for an image of the database"));
+  env_.log.write(
+      LogLevel::warning, "repair",
+      damage_ ? "requesting the damaged Raft log entries from other nodes: " + damage_->text
+              : std::string("requesting a snapshot from other nodes to replace the database"));
   if (pause == Duration::zero()) return ticker_.poke();
   env_.turns.at(env_.clock.now() + pause, life_.guard([this] { ticker_.poke(); }));
 }
@@ -209,8 +210,8 @@ void Repair::go_on() {
   const bool nobody_has_them = damage_ && (damage_->count == 0 || without_ >= 2 * peers_.size());
   // What an image says of the log has been looked at already, and more than that no other can say.
   if (nobody_has_them && damage_->image_from <= durable_.index && !durable_.membership.empty())
-    return finish(
-        fail(Errc::corrupt, "an image does not make up for what the log lost: " + damage_->text));
+    return finish(fail(Errc::corrupt,
+                       "a snapshot cannot replace the damaged Raft log entries: " + damage_->text));
   if (damage_ && !nobody_has_them) {
     ask_for_entries();
   } else {
@@ -222,10 +223,10 @@ void Repair::go_on() {
 void Repair::say_what_is_missing() {
   std::string from;
   for (const Peer& peer : peers_) from += (from.empty() ? "" : ", ") + peer.id.value;
-  if (!damage_) return overdue_.waits("still without an image of the database from " + from);
-  overdue_.waits("still without what the log lost (entries from " + to_string(damage_->first) +
-                 ", or an image of index " + to_string(damage_->image_from) + " or later) from " +
-                 from);
+  if (!damage_) return overdue_.waits("still waiting for a snapshot from one of the nodes " + from);
+  overdue_.waits("still waiting for the damaged Raft log entries (from index " +
+                 to_string(damage_->first) + ", or a snapshot at index " +
+                 to_string(damage_->image_from) + " or later) from one of the nodes " + from);
 }
 
 const Repair::Peer& Repair::next_peer() {
@@ -256,14 +257,15 @@ void Repair::on_entries(wire::LogReply reply) {
         // They are asked for again.
         if (!status && status.error().code == Errc::no_space)
           return env_.log.write(LogLevel::error, "repair",
-                                "the log is not mended: " + status.error().text);
+                                "could not repair the Raft log: " + status.error().text);
         // Refused: that peer's entries are others.
         if (!status && status.error().code != Errc::refused) return finish(std::move(status));
         if (!status) {
           ++without_;
           return;
         }
-        env_.log.write(LogLevel::info, "repair", "a batch of the log is whole again");
+        env_.log.write(LogLevel::info, "repair",
+                       "repaired a batch of the Raft log with entries from another node");
         look();
       }));
 }
@@ -286,7 +288,8 @@ void Repair::image_fetched(Result<ImageFetcher::Fetched> fetched) {
         const bool again = !status && (status.error().code == Errc::corrupt ||
                                        status.error().code == Errc::no_space);
         if (again)
-          return env_.log.write(LogLevel::error, "image", "not installed: " + status.error().text);
+          return env_.log.write(LogLevel::error, "snapshot",
+                                "could not install the snapshot: " + status.error().text);
         if (!status) return finish(std::move(status));
         database_damaged_ = false;
         look();

@@ -127,9 +127,9 @@ void Scrubber::find_files() {
       },
       life_.guard([this](const std::string& names) {
         if (!names.empty())
-          found("somebody has removed or cut " + names +
-                " in the data folder. This node works with what it has open, and may not start "
-                "again: take a backup now (GET /db/backup)");
+          found("files in the data directory were deleted or truncated: " + names +
+                ". This node still has them open but may fail to restart: take a backup now (GET "
+                "/db/backup)");
         done(0, true);
       }));
 }
@@ -141,7 +141,7 @@ void Scrubber::mend_vote() {
         if (!mended && mended.error().code != Errc::no_space)
           return listener_.failed(std::move(mended).error());
         if (mended.value_or(false))
-          found("vote: one of its two copies was damaged, and is whole again");
+          found("vote file: one of its two copies was damaged and has been rewritten");
         done(2 * kPageBytes, true);
       }));
 }
@@ -155,8 +155,8 @@ void Scrubber::mend_sums() {
         if (!mended && mended.error().code != Errc::no_space)
           return listener_.failed(std::move(mended).error());
         if (mended.value_or(0) > 0)
-          found("manifest or checksums of pages: " + std::to_string(*mended) +
-                " damaged blocks are whole again");
+          found("manifest or page checksums: " + std::to_string(*mended) +
+                " damaged blocks have been rewritten");
         at_ += kBlocksPerStep;
         done(kBlocksPerStep * kPageBytes, at_ >= blocks);
       }));
@@ -226,7 +226,8 @@ void Scrubber::recheck(const storage::BatchPlace& place) {
         if (!last) return listener_.failed(std::move(last).error());
         if (!*last) return;  // Legal: dropped meanwhile.
         found("raft log: the batch with entries " + to_string(place.first) + " to " +
-              to_string(**last) + " is damaged; a snapshot takes its place");
+              to_string(**last) +
+              " is damaged; creating a snapshot so that the batch is no longer needed");
         listener_.forget_log();
       }));
 }

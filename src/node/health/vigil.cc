@@ -47,8 +47,8 @@ bool Vigil::is_alone() const {
 void Vigil::look_at_disk() {
   if (LOCKSTEP_BUG(hung_disk_leads) || is_alone()) return;
   if (consensus_.disk_waits() < kDiskPatience) return;
-  hand_over("the disk of the log has completed nothing for " +
-            std::to_string(kDiskPatience / seconds(1)) + " s");
+  hand_over("no Raft log write has completed for " + std::to_string(kDiskPatience / seconds(1)) +
+            " s (stalled disk or out of memory)");
 }
 
 void Vigil::look_at_applier() {
@@ -69,19 +69,19 @@ void Vigil::look_at_applier() {
 void Vigil::look_at_clock() {
   const Duration ahead = proposer_.stamps_ahead();
   if (ahead < kClockAheadMax) return;
-  hand_over("the clock was set back: writes were stamped with a time that is still " +
-            std::to_string(ahead / seconds(1)) + " s away");
+  hand_over("the clock was set back: the newest write has a timestamp " +
+            std::to_string(ahead / seconds(1)) + " s in the future");
 }
 
 void Vigil::hand_over(const std::string& why) {
   if (consensus_.core().role() != raft::Role::leader) return;
-  env_.log.write(LogLevel::warning, "node", "leads no longer: " + why);
+  env_.log.write(LogLevel::warning, "node", "stepping down as leader: " + why);
   consensus_.resign();
 }
 
 void Vigil::look_at_waiting() {
   const std::string text = waits_for_();
-  text.empty() ? overdue_.over() : overdue_.waits("still waits: " + text);
+  text.empty() ? overdue_.over() : overdue_.waits("still waiting for " + text);
 }
 
 }  // namespace lockstep::node

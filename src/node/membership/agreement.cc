@@ -31,7 +31,7 @@ std::optional<ClusterSettings> Agreement::in_force() const {
 
 void Agreement::look() {
   std::string now = differs();
-  if (now != said_ && !now.empty()) env_.log.write(LogLevel::warning, "agreement", now);
+  if (now != said_ && !now.empty()) env_.log.write(LogLevel::warning, "settings", now);
   said_ = std::move(now);
   if (consensus_.core().role() != raft::Role::leader) return;
   const ClusterSettings own = own_settings(options_);
@@ -59,7 +59,7 @@ bool Agreement::all_have(std::uint64_t fingerprint) const {
 void Agreement::enforce_foreign_keys(bool on, std::move_only_function<void(Status)> done) {
   auto settings = in_force();
   if (!settings)
-    return done(fail(Errc::refused, "the cluster has settled on nothing yet; try again"));
+    return done(fail(Errc::refused, "the cluster settings are not initialized yet; try again"));
   settings->foreign_keys = on;
   desk_.change_settings(encode(*settings), std::move(done));
 }
@@ -76,10 +76,11 @@ std::string Agreement::differs() const {
   const auto add = [&text](const std::string& more) { text += (text.empty() ? "" : "; ") + more; };
   if (settings->foreign_keys != options_.database.foreign_keys)
     add(std::string("the cluster ") + (settings->foreign_keys ? "enforces" : "does not enforce") +
-        " foreign keys, whatever -fk says here (POST /settings changes that)");
+        " foreign keys, so -fk on this node is ignored (change the setting with POST /settings)");
   if (settings->fingerprint != options_.fingerprint)
-    add("this node's program makes other bytes of an entry than the cluster settled on: install "
-        "the same version on all members");
+    add("this node's SQL engine fingerprint " + fingerprint_text(options_.fingerprint) +
+        " differs from the cluster's " + fingerprint_text(settings->fingerprint) +
+        ", so replicas may diverge: install the same version on all members");
   std::string others;
   for (const auto& member : consensus_.core().membership().members) {
     const auto* entry = directory_.find(member.id);
@@ -88,7 +89,8 @@ std::string Agreement::differs() const {
       others += (others.empty() ? "" : ", ") + member.id.value + " (" + entry->version + ")";
   }
   if (!others.empty())
-    add("the program makes other bytes of an entry than the cluster settled on at: " + others);
+    add("these members have a different SQL engine fingerprint than the cluster and may diverge: " +
+        others);
   return text;
 }
 

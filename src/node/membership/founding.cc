@@ -106,7 +106,8 @@ void Founding::tick() {
         {Errc::timeout, "boot timeout: no cluster has formed: " + what_is_missing()});
   if (now >= say_at_) {
     say_at_ = now + kSayInterval;
-    env_.log.write(LogLevel::warning, "founding", "still waiting: " + what_is_missing());
+    env_.log.write(LogLevel::warning, "bootstrap",
+                   "still waiting to form a cluster: " + what_is_missing());
   }
   if (mode_ != Mode::electing) ask_all();
   // One that is to be a cluster by itself hears from nobody.
@@ -179,8 +180,9 @@ void Founding::look() {
   for (const Target& target : targets_) {
     if (!target.heard || target.heard->stage != Stage::member) continue;
     mode_ = Mode::idle;
-    env_.log.write(LogLevel::info, "founding",
-                   "node " + target.heard->member.id.value + " belongs to a cluster: joining it");
+    env_.log.write(LogLevel::info, "bootstrap",
+                   "node " + target.heard->member.id.value +
+                       " already belongs to a cluster; joining that cluster");
     return listener_.join(give_up_);
   }
   const raft::Membership mine = proposal();
@@ -248,12 +250,14 @@ std::optional<ClusterId> Founding::name_of(const raft::Membership& founders) con
 void Founding::found_alone() {
   if (mode_ != Mode::listening) return;
   mode_ = Mode::idle;
+  env_.log.write(LogLevel::info, "bootstrap", "bootstrapping a new single-node cluster");
   listener_.founded(true);
   consensus_.bootstrap(cluster_of_one(options_));
 }
 
 void Founding::found(const raft::Membership& founders) {
-  env_.log.write(LogLevel::info, "founding", "founding a cluster of " + names_of(founders));
+  env_.log.write(LogLevel::info, "bootstrap",
+                 "bootstrapping a cluster with the members " + names_of(founders));
   mode_ = Mode::held;
   for (Target& target : targets_)
     if (!target.self) target.founder = target.heard->member.id;
@@ -296,15 +300,17 @@ void Founding::heard_consensus(const NodeId& from) {
 void Founding::release() {
   if (!hold_) return;
   mode_ = Mode::electing;
-  env_.log.write(LogLevel::info, "founding", "all founders are there");
+  env_.log.write(LogLevel::info, "bootstrap",
+                 "all initial members are present; elections can start");
   hold_->release();
   hold_.reset();
 }
 
 std::string Founding::waits_for() const {
-  if (mode_ == Mode::listening) return "a cluster that knows this node, before it founds its own";
+  if (mode_ == Mode::listening)
+    return "the start-up check that no existing cluster lists this node as a member";
   if (mode_ == Mode::looking || mode_ == Mode::held)
-    return "the other founders: " + what_is_missing();
+    return "the other initial members: " + what_is_missing();
   return "";
 }
 
@@ -319,9 +325,9 @@ std::string Founding::what_is_missing() const {
       if (member.id == options_.self) continue;
       const Target* target = heard_from(member.id);
       add(target != nullptr ? what_is_missing_at(*target)
-                            : "node " + member.id.value + " does not answer at " + member.address);
+                            : "node " + member.id.value + " does not respond at " + member.address);
     }
-    return text.empty() ? "the other nodes do not agree yet" : text;
+    return text.empty() ? "the nodes do not agree on the initial members yet" : text;
   }
   std::size_t others = 0;
   for (const Target& target : targets_) {
@@ -330,26 +336,33 @@ std::string Founding::what_is_missing() const {
     add(what_is_missing_at(target));
   }
   if (mode_ == Mode::looking && others == options_.expect.members)
-    add("this node is none of the " + std::to_string(others) +
-        " to be joined through, so it waits for their cluster");
-  return text.empty() ? "the other nodes do not agree yet" : text;
+    add("this node is not one of the " + std::to_string(others) +
+        " nodes in -join, so it will join their cluster once that has formed");
+  return text.empty() ? "the nodes do not agree on the initial members yet" : text;
 }
 
 std::string Founding::what_is_missing_at(const Target& target) const {
-  if (!is_current(target)) return target.address + " does not answer";
+  if (!is_current(target)) {
+    const std::string error = env_.peers.connection_error(target.address);
+    return target.address + " does not respond" + (error.empty() ? "" : " (" + error + ")");
+  }
   const Heard& heard = *target.heard;
   const std::string who = "node " + heard.member.id.value + " at " + target.address;
   const auto& core = consensus_.core();
   const raft::Membership mine = mode_ == Mode::held ? core.membership() : proposal();
-  if (heard.stage == Stage::joining) return who + " waits to join a cluster, and founds none";
+  if (heard.stage == Stage::joining)
+    return who +
+           " is waiting to join an existing cluster and does not take part in the bootstrap (check "
+           "its -bootstrap-expect)";
   const bool other =
       !heard.founders.members.empty() && !mine.members.empty() && heard.founders != mine;
   if (other && heard.founders.members == mine.members && heard.founders.settings != mine.settings)
-    return who + " was started with other settings (-fk), or is of another version";
+    return who + " has different settings (-fk) or runs a different version";
   if (other) return who + " expects a cluster of " + names_of(heard.founders);
   if (heard.stage == Stage::ready && heard.founders.members.empty())
-    return who + " does not see all others";
-  if (mode_ == Mode::held && heard.stage != Stage::founded) return who + " has not founded it yet";
+    return who + " has not reached all the other nodes yet";
+  if (mode_ == Mode::held && heard.stage != Stage::founded)
+    return who + " has not stored the initial membership yet";
   return "";
 }
 

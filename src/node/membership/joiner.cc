@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "node/membership/join_failure.h"
 #include "raft/well_formed.h"
 
 namespace lockstep::node {
@@ -130,9 +131,7 @@ void Joiner::ask() {
   const bool is_member = in_force() != nullptr;
   if (!is_member && !member_once_ && !leader && env_.clock.now() >= give_up_) {
     const std::string& said = refused_because_.empty() ? foreign_because_ : refused_because_;
-    const std::string why = !said.empty()  ? said
-                            : answers_ > 0 ? "those who answer know of no leader"
-                                           : "no member answered";
+    const std::string why = said.empty() ? why_unanswered() : said;
     give_up_ = kNever;
     return listener_.failed({Errc::timeout, "could not join the cluster: " + why});
   }
@@ -147,14 +146,21 @@ void Joiner::ask() {
   asks_leader_ ? ask_leader(*leader) : ask_around();
 }
 
+std::string Joiner::why_unanswered() const {
+  if (answers_ > 0 && named_leader_.empty())
+    return "the members that responded have no leader. Check that a majority of the voters is "
+           "running";
+  const auto asked = named_leader_.empty() ? addresses_ : std::vector{named_leader_};
+  return explain_missing_reply(env_.peers, asked, options_.raft_addr);
+}
+
 void Joiner::say_that_it_moved() {
   const auto* now = in_force();
   if (now == nullptr || now->address == options_.raft_addr || std::exchange(said_moved_, true))
     return;
   env_.log.write(LogLevel::info, "join",
-                 "the cluster knows this node at the address " + now->address +
-                     "; it is reached at " + options_.raft_addr +
-                     " now, and asks the leader to say so");
+                 "this node's Raft address changed from " + now->address + " to " +
+                     options_.raft_addr + "; asking the leader to update the membership");
 }
 
 void Joiner::ask_leader(const NodeId& leader) {
@@ -210,8 +216,8 @@ void Joiner::look_for_strangers() {
       now - began_ <= options_.join_interval * options_.join_attempts || !rivals().empty();
   if (!looks_for_strangers_ && answers_ == 0 && foreign_because_.empty())
     env_.log.write(LogLevel::warning, "join",
-                   "none of the -join addresses answers: this node goes on as the member of the "
-                   "cluster that it is");
+                   "no -join address responded; this node continues as a member of the cluster "
+                   "recorded in its data directory");
   if (!looks_for_strangers_) return;
   for (const std::string& address : addresses_) {
     if (address != options_.raft_addr) post_ask(address, {}, true);
@@ -226,9 +232,10 @@ void Joiner::on_foreign(const Sender& from, const std::string& reason) {
     if (!std::exchange(said_lost_, true))
       env_.log.write(LogLevel::warning, "join",
                      "node " + from.id.value + " at " + from.address +
-                         ", a member of this cluster, belongs to cluster " +
+                         " is a member of this cluster but now reports cluster ID " +
                          to_string(from.cluster) +
-                         " now: it has lost its data, or went on in another one");
+                         ": it has lost its data or was recovered into another cluster. Remove it "
+                         "(DELETE /remove) and join it again with an empty data directory");
     return;
   }
   if (!from.cluster.is_nil() && from.cluster == consensus_.recovered_from()) return;
@@ -273,6 +280,9 @@ void Joiner::on_reply(const Sender& from, const wire::JoinReply& reply) {
   const bool strange = !consensus_.cluster().is_nil() && !consensus_.is_own(from.cluster);
   if (strange && !from.cluster.is_nil()) return;
   ++answers_;
+  const bool names_leader =
+      reply.answer == Answer::redirect && reply.leader_address != options_.raft_addr;
+  named_leader_ = names_leader ? reply.leader_address : "";
   switch (reply.answer) {
     case Answer::joined:
       // Else the log says so itself, soon; or its place was made for an earlier ask of this life,
@@ -311,9 +321,10 @@ void Joiner::elected() {
 
 void Joiner::on_refusal(const std::string& reason) {
   const auto* now = in_force();
-  const std::string what = now == nullptr || consensus_.is_replaced() ? "not let in yet: "
-                           : now->voter && !wanted().voter            ? "no read replica yet: "
-                                                           : "not what it asks to be yet: ";
+  const std::string what = now == nullptr || consensus_.is_replaced() ? "cannot join yet: "
+                           : now->voter && !wanted().voter
+                               ? "cannot become a read replica yet: "
+                               : "the leader has not yet changed this node's role or address: ";
   if (refused_because_ != reason) env_.log.write(LogLevel::warning, "join", what + reason);
   refused_because_ = reason;
 }
@@ -341,34 +352,33 @@ void Joiner::on_removed() {
   if (in_force() == nullptr && may_join() && !member_once_) return;  // It is joining already.
   if (member_once_) {
     removed_ = true;
-    env_.log.write(
-        LogLevel::warning, "join",
-        "this node was removed from the cluster: it takes no part any more. To let it in "
-        "again, start it with -join");
+    env_.log.write(LogLevel::warning, "join",
+                   "this node was removed from the cluster and no longer receives writes. To add "
+                   "it again, restart it with -join");
     return;
   }
   if (may_join()) {
     rejoins_ = true;
     env_.log.write(LogLevel::info, "join",
-                   "this node was removed from the cluster: it asks to be let in again");
+                   "this node was removed from the cluster; asking to join again");
     return;
   }
   listener_.removed({Errc::refused,
-                     "this node was removed from the cluster: to let it in again, start it with "
-                     "-join; or give it an empty data folder"});
+                     "this node was removed from the cluster: to add it again, start it with "
+                     "-join; to bootstrap a new cluster, give it an empty data directory"});
 }
 
 std::string Joiner::waits_for() const {
-  if (removed_) return "this node was removed from the cluster";
+  if (removed_) return "a restart with -join: this node was removed from the cluster";
   const std::string why = refused_because_.empty() ? "" : " (" + refused_because_ + ")";
-  if (fresh_) return "to be let into the cluster" + why;
-  if (rejoins_) return "to be let into the cluster again" + why;
+  if (fresh_) return "the leader to add this node to the cluster" + why;
+  if (rejoins_) return "the leader to add this node to the cluster again" + why;
   const auto* now = in_force();
-  if (now == nullptr) return may_join() ? "to be let into the cluster" + why : "";
-  if (!is_as_wanted() && !now->voter && wanted().voter) return "to become a voter" + why;
-  if (!is_as_wanted() && now->voter && !wanted().voter) return "to become a read replica" + why;
+  if (now == nullptr) return may_join() ? "the leader to add this node to the cluster" + why : "";
+  if (!is_as_wanted() && !now->voter && wanted().voter) return "promotion to voter" + why;
+  if (!is_as_wanted() && now->voter && !wanted().voter) return "demotion to read replica" + why;
   if (!is_as_wanted() && now->address != options_.raft_addr)
-    return "the log to know its new address " + options_.raft_addr + why;
+    return "the leader to record this node's new address " + options_.raft_addr + why;
   return "";
 }
 

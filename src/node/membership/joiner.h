@@ -93,6 +93,8 @@ class Joiner {
   void ask();
   void ask_leader(const NodeId& leader);
   void ask_around();
+  // Why no leader has answered the join request, for the error with which the node exits.
+  [[nodiscard]] std::string why_unanswered() const;
   void say_that_it_moved();
   void look_for_strangers();
   void post_ask(const std::string& address, const NodeId& to, bool as_member,
@@ -117,6 +119,7 @@ class Joiner {
   bool follows_hint_ = false;  // one was, at once, since the last look
   std::uint64_t echoed_ = 0;   // last, since then
   bool asks_leader_ = false;   // whom it asked last
+  std::string named_leader_;   // The leader's address, if the last reply was a redirect to it.
   std::string refused_because_;
   std::string left_out_because_;  // the others went on without this node
   std::string rivals_;            // the same, whether there is a leader or not

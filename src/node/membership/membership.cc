@@ -33,7 +33,8 @@ MembershipDesk::MembershipDesk(env::Env env, const NodeOptions& options, Consens
 // --- proving leadership, and changes as such
 
 void MembershipDesk::after_round(Done done) {
-  if (rounds_.size() >= kRoundsMax) return done(fail(Errc::busy, "too many questions at a time"));
+  if (rounds_.size() >= kRoundsMax)
+    return done(fail(Errc::busy, "too many membership requests are in progress; try again"));
   const raft::RequestId id = ++last_id_;
   rounds_.emplace(id, std::move(done));
   consensus_.read(id);
@@ -51,7 +52,9 @@ void MembershipDesk::submit(Change change) {
     const auto* now = consensus_.core().membership().find(change.id);
     if (now == nullptr || *now != *change.of)
       return change.done(
-          fail(Errc::refused, "node " + change.id.value + " is not what it was any more"));
+          fail(Errc::refused,
+               "node " + change.id.value +
+                   " was changed or removed by a concurrent membership change; try again"));
   }
   // Or somebody was let in under that id, who would be nobody in an older place.
   const auto given = given_.find(change.id);
@@ -60,7 +63,8 @@ void MembershipDesk::submit(Change change) {
        (given != given_.end() &&
         !raft::at_least_as_up_to_date(change.member->since, given->second))))
     return change.done(
-        fail(Errc::refused, "node " + change.id.value + " was let in otherwise meanwhile"));
+        fail(Errc::refused, "node " + change.id.value +
+                                " was added again by a concurrent membership change; try again"));
   // And others may have gone.
   if (change.majority_since && !LOCKSTEP_BUG(removal_not_judged_again)) {
     const TimePoint lately = env_.clock.now() - time_to_answer();
@@ -97,13 +101,12 @@ void MembershipDesk::refused(const raft::Refused& refused) {
     case raft::Refusal::change_in_progress:
       return retry_later(std::move(change));
     case raft::Refusal::invalid_change:
-      return change.done(fail(Errc::invalid, "the change would leave no voter"));
+      return change.done(fail(Errc::invalid, "the change would leave the cluster without a voter"));
     case raft::Refusal::too_long:
-      return change.done(
-          fail(Errc::invalid,
-               "too many members, or too long ids and addresses: the list of members "
-               "may take " +
-                   std::to_string(raft::kMembershipBytesMax) + " bytes"));
+      return change.done(fail(Errc::invalid,
+                              "too many members, or their IDs and addresses are too long: the "
+                              "member list is limited to " +
+                                  std::to_string(raft::kMembershipBytesMax) + " bytes"));
     default:
       return change.done(fail(Errc::not_leader, "not leader"));
   }
@@ -169,7 +172,8 @@ void MembershipDesk::change_itself(raft::Member member, Done done) {
     // It takes its own vote away, and must be sure of the others.
     const TimePoint since = doubted_since(options_.self);
     if (env_.clock.now() - since < time_to_answer() && loss_of_majority(options_.self, since))
-      return change.done(fail(Errc::busy, "the others are asked first"));
+      return change.done(
+          fail(Errc::busy, "checking that the other voters form a quorum; try again"));
     change.majority_since = since;
   }
   submit(std::move(change));
@@ -199,7 +203,8 @@ void MembershipDesk::remove_when_safe(const NodeId& id, TimePoint began, Done do
     if (!why)
       return submit({.id = id, .member = {}, .done = std::move(done), .majority_since = began});
     if (env_.clock.now() - began >= time_to_answer())
-      return done(fail(Errc::refused, *why + "; \"force\": true removes it all the same"));
+      return done(fail(Errc::refused,
+                       *why + ", or add \"force\": true to the request to remove it anyway"));
   } else if (core.membership_index() <= core.commit()) {
     return done({});
   }
@@ -247,8 +252,9 @@ std::optional<std::string> MembershipDesk::loss_of_majority(const NodeId& remove
   }
   if (there >= left.quorum() || left.voter_count() == 0) return std::nullopt;
   return "without node " + removed.value + " there would be " + std::to_string(left.voter_count()) +
-         " voters of which " + std::to_string(there) + " answer: no majority (silent: " + silent +
-         "). Bring them back or remove them first";
+         " voters, of which " + std::to_string(there) +
+         " respond: no majority (unreachable: " + silent +
+         "). Restart or remove the unreachable voters first";
 }
 
 // Voters whose disks have gone back become learners; a quorum that does not count on them agrees to
@@ -264,8 +270,8 @@ void MembershipDesk::set_aside_fallen() {
       env_.log.write(LogLevel::error, "members",
                      "node " + id.value + " at " + consensus_.address_of(id) + " has lost entry " +
                          to_string(last.index) +
-                         ", which it had acknowledged: its disk is older than it was. It does not "
-                         "count until it holds everything again");
+                         ", which it had acknowledged: its disk was rolled back. It does not count "
+                         "toward a quorum until it has caught up");
     // It gets what it lacks all the same; but a majority must be left that can agree on more.
     if (loss_of_majority(id, doubted_since(id))) continue;
     raft::Member learner = *member;

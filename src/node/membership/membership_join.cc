@@ -24,9 +24,9 @@ bool is_in(const raft::Membership& members, const wire::JoinAsk& ask) {
 }
 
 std::string unauthorized(const wire::JoinAsk& ask) {
-  return std::string("unauthorized: -join-as has to name a user with the permission ") +
+  return std::string("unauthorized: -join-as must name a user with the permission ") +
          (ask.member.voter ? "join" : "join-read-only or join-read-replica") +
-         ", whose password in the file of -auth is the one that the leader knows";
+         ", with the same password in this node's -auth file as in the leader's";
 }
 
 }  // namespace
@@ -45,22 +45,22 @@ void MembershipDesk::heed(ClusterId theirs, const wire::JoinAsk& ask, bool may_j
     if (mine.is_nil()) return;  // It cannot tell yet.
     if (theirs == consensus_.recovered_from() && is_in(consensus_.core().membership(), ask))
       return reply_to_join(ask, Answer::left_out,
-                           "node " + options_.self.value + " goes on in cluster " +
-                               to_string(mine) + " with node " + ask.member.id.value +
-                               " (raft/peers.json): start node " + ask.member.id.value +
-                               " with the same file; or remove it there, and start it with an "
-                               "empty data folder and -join");
+                           "node " + options_.self.value + " was recovered into cluster " +
+                               to_string(mine) + " by a raft/peers.json that lists node " +
+                               ask.member.id.value + ": start node " + ask.member.id.value +
+                               " with the same file, or remove it from that cluster and start it "
+                               "with an empty data directory and -join");
     if (theirs == consensus_.recovered_from())
       return reply_to_join(ask, Answer::left_out,
-                           "node " + options_.self.value + " went on in cluster " +
+                           "node " + options_.self.value + " was recovered into cluster " +
                                to_string(mine) + " without node " + ask.member.id.value +
-                               " (raft/peers.json): if that is what counts, start node " +
-                               ask.member.id.value + " with an empty data folder and -join");
-    return reply_to_join(ask, Answer::foreign,
-                         "node " + ask.member.id.value + " belongs to cluster " +
-                             to_string(theirs) + " and cannot join cluster " + to_string(mine) +
-                             " with the data it has: start it with an empty data folder, or "
-                             "without -join");
+                               " (raft/peers.json): to keep that cluster, start node " +
+                               ask.member.id.value + " with an empty data directory and -join");
+    return reply_to_join(
+        ask, Answer::foreign,
+        "node " + ask.member.id.value + " belongs to cluster " + to_string(theirs) +
+            " and cannot join cluster " + to_string(mine) +
+            " with its existing data: start it with an empty data directory, or without -join");
   }
   count(ask);
   if (!leads()) {
@@ -88,15 +88,15 @@ void MembershipDesk::note_loss(const wire::JoinAsk& ask) {
   if (lost_.insert(ask.member.id).second)
     env_.log.write(LogLevel::error, "members",
                    "node " + ask.member.id.value + " at " + ask.member.address +
-                       " has lost its data, and nobody leads. If the voters that are left are no "
-                       "majority, go on without it by raft/peers.json");
+                       " has lost its data and the cluster has no leader. If the remaining voters "
+                       "are not a majority, force a recovery without it (raft/peers.json)");
 }
 
 void MembershipDesk::answer_copy(const wire::JoinAsk& ask) {
   reply_to_join(ask, Answer::taken,
-                "node id " + options_.self.value + " is in use by a node at " + options_.raft_addr +
-                    ", which answers: two nodes run under one name, perhaps with a data folder "
-                    "that was copied. Give this one an empty data folder and an id of its own");
+                "node ID " + options_.self.value + " is in use by a node at " + options_.raft_addr +
+                    ", which is running (was the data directory copied?). Start this node with an "
+                    "empty data directory and a different -node-id");
 }
 
 // The same machine, it seems, in a state of before it was let in again. Only who knew of its place
@@ -106,9 +106,9 @@ std::optional<std::string> MembershipDesk::went_back(const wire::JoinAsk& ask) c
   const bool former = known != nullptr && !is_in(consensus_.core().membership(), ask);
   if (!former || !known->voter || known->address != ask.member.address) return std::nullopt;
   return "node " + known->id.value + " at " + known->address +
-         " was removed and let in again, and this disk is older than that: its data went back. "
-         "Remove it from the cluster (DELETE /remove on another node), then start it with an empty "
-         "data folder and -join";
+         " was removed and added again, but its data directory dates from before that (restored "
+         "from an old copy?). Remove it from the cluster (DELETE /remove on another node), then "
+         "start it with an empty data directory and -join";
 }
 
 void MembershipDesk::tell_standing(const wire::JoinAsk& ask) {
@@ -126,39 +126,41 @@ std::optional<std::string> MembershipDesk::objection(const wire::JoinAsk& ask) c
   const auto& core = consensus_.core();
   const NodeId& id = ask.member.id;
   if (id == options_.self)
-    return "node id " + id.value + " is taken by the leader, at " + options_.raft_addr;
+    return "node ID " + id.value + " is in use by the leader at " + options_.raft_addr +
+           ": give this node a different -node-id";
   for (const auto& other : core.membership().members) {
     // Legal: that one has moved away, and the log does not say so yet.
     const bool there = consensus_.address_of(other.id) == other.address;
     if (other.id != id && other.address == ask.member.address && there)
-      return "address " + other.address + " belongs to node " + other.id.value;
+      return "address " + other.address + " belongs to node " + other.id.value +
+             ": use another address, or remove that node first (DELETE /remove)";
   }
   const auto* known = core.membership().find(id);
   const TimePoint lately = env_.clock.now() - 2 * options_.raft.election_timeout;
   const bool moves = known != nullptr && known->address != ask.member.address;
   const bool taken = moves && has_answered(id, lately) && !LOCKSTEP_BUG(copies_believed);
   if (taken && !ask.fresh && consensus_.address_of(id) != ask.member.address)
-    return "node " + id.value + " answers at " + consensus_.address_of(id) +
-           ": if it has not moved from there, two nodes run under one name";
+    return "node " + id.value + " is still responding at " + consensus_.address_of(id) +
+           ": unless it has just moved from there, two nodes have the same node ID";
   const auto settings = settings_of(core.membership());
   const bool new_here = known == nullptr || ask.fresh;
   if (new_here && settings && settings->fingerprint != ask.fingerprint && !ask.mixed &&
       !LOCKSTEP_BUG(fingerprint_ignored))
-    return "node " + id.value +
-           " runs a program that makes other bytes of an entry than the cluster settled on: "
-           "install the version that the members have, or, while they are upgraded, start it with "
-           "-allow-mixed-sql";
+    return "node " + id.value + " has SQL engine fingerprint " + fingerprint_text(ask.fingerprint) +
+           " but the cluster has " + fingerprint_text(settings->fingerprint) +
+           ", so their replicas could diverge: install the version that the members run "
+           "(-allow-mixed-sql skips this check)";
   if (!new_here || known == nullptr) return std::nullopt;
   // Its admission may have been lost on the way; but who is known to hold something, and does not
   // any more, has broken what it promised under this name.
   const bool new_learner = !known->voter && core.match_index(id).value_or(LogIndex{}) == LogIndex{};
   if (new_learner) return std::nullopt;
   if (taken)
-    return "node id " + id.value + " is in use by the member at " + known->address +
-           ", which answers: give the new node another id";
-  return "node id " + id.value +
-         " is a member that has lost its data: remove it from the cluster first (DELETE /remove; "
-         "by raft/peers.json if no majority is left)";
+    return "node ID " + id.value + " is in use by the member at " + known->address +
+           ", which is running: give the new node a different -node-id";
+  return "node ID " + id.value +
+         " belongs to a member that has lost its data: remove it from the cluster first (DELETE "
+         "/remove, or raft/peers.json if quorum is lost)";
 }
 
 void MembershipDesk::decide(const wire::JoinAsk& ask, bool may_join) {
@@ -177,9 +179,9 @@ void MembershipDesk::decide(const wire::JoinAsk& ask, bool may_join) {
     return reply_to_join(ask, Answer::refused, std::move(*went_back(ask)));
   if (former && !is_vacant(*known))
     return reply_to_join(ask, Answer::refused,
-                         "node id " + id.value + " is that of the node at " + known->address +
-                             " now, which was let in after this one had been removed: give this "
-                             "one an empty data folder and an id of its own");
+                         "node ID " + id.value + " now belongs to the node at " + known->address +
+                             ", which joined after this node was removed: start this node with an "
+                             "empty data directory and a different -node-id");
   const bool as_wished =
       known != nullptr && raft::same_but_since(*known, ask.member) && !ask.fresh && !former;
   if (as_wished && core.membership_index() <= core.commit())
@@ -319,8 +321,8 @@ void MembershipDesk::finish_join(raft::Member member, Done done, TimePoint give_
   if (env_.clock.now() >= give_up) {
     const bool there = has_answered(member.id, env_.clock.now() - kJoinPatience / 2);
     return done(fail(Errc::timeout, "node " + member.id.value +
-                                        (there ? " does not hold everything yet"
-                                               : " does not answer at " + member.address)));
+                                        (there ? " has not caught up with the log yet"
+                                               : " does not respond at " + member.address)));
   }
   env_.turns.at(
       env_.clock.now() + kAdmitRetryInterval,

@@ -151,7 +151,8 @@ void ReadPool::drop_unwanted() {
     for (std::unique_ptr<Job>& job : *jobs) {
       Query& query = std::get<Query>(job->task);
       if (query.terms.demand && query.terms.demand->has_ended()) {
-        constexpr char kUnwanted[] = "given up: its client has left, or others needed its place";
+        constexpr char kUnwanted[] =
+            "query cancelled: the client disconnected, or the request was evicted under load";
         query.result = sql::whole_error(kUnwanted);
         if (query.classified) query.result = fail(Errc::out_of_service, kUnwanted);
       } else if (query.deadline <= env_.clock.now()) {

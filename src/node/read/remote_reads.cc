@@ -85,7 +85,7 @@ void RemoteReads::expire() {
     });
   }
   fail_all(env_.turns, life_, std::move(late),
-           {Errc::timeout, "timed out waiting for the leader's answer"});
+           {Errc::timeout, "timed out waiting for the leader's response"});
 }
 
 }  // namespace lockstep::node

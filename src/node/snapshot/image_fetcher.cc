@@ -70,7 +70,7 @@ ImageFetcher::ImageFetcher(env::Env env, Options options, PostFn post, DoneFn do
       done_(std::move(done)),
       last_id_(std::uint64_t{options.run} << 32),
       watcher_(env, kWatchInterval, [this] { watch(); }),
-      overdue_(env, "image") {
+      overdue_(env, "snapshot") {
   CHECK(options_.piece_bytes > 0);
   CHECK(options_.piece_bytes <= kImagePieceBytes);
 }
@@ -128,10 +128,12 @@ void ImageFetcher::on_head(const wire::ImageReply& reply) {
     return give_up(std::move(possible).error());
   auto membership = raft::decode_membership(reply.head.membership);
   if (!membership) return give_up(std::move(membership).error());
-  if (label->state.index < attempt_->least) return give_up({Errc::stale, "the image is too old"});
-  env_.log.write(LogLevel::info, "image",
-                 "fetching an image of index " + to_string(label->state.index) + " from node " +
-                     attempt_->from.value);
+  if (label->state.index < attempt_->least)
+    return give_up(
+        {Errc::stale, "the offered snapshot is older than the index that this node needs"});
+  env_.log.write(LogLevel::info, "snapshot",
+                 "receiving the snapshot at index " + to_string(label->state.index) +
+                     " from node " + attempt_->from.value);
   attempt_->session = reply.session;
   attempt_->image = Fetched{*label, std::move(*membership)};
   attempt_->staging = std::make_shared<Staging>(env_.disk);
@@ -239,8 +241,9 @@ void ImageFetcher::stored(std::uint64_t id, bool again, Status status) {
 void ImageFetcher::ask_again(std::uint64_t id) {
   Piece& piece = attempt_->pieces.at(id);
   if (++piece.tries == kTriesMax)
-    return give_up({Errc::corrupt, "image: the piece at " + std::to_string(piece.offset) +
-                                       " is never what it should be"});
+    return give_up({Errc::corrupt, "the snapshot chunk at offset " + std::to_string(piece.offset) +
+                                       " failed verification " + std::to_string(kTriesMax) +
+                                       " times"});
   piece.have = 0;
   ask(id);
 }
@@ -251,7 +254,7 @@ void ImageFetcher::watch() {
   const bool waits =
       !a.image || std::ranges::any_of(a.pieces, [](const auto& each) { return each.second.asked; });
   if (waits && ++a.silent_looks >= kSilentLooksMax)
-    return give_up({Errc::timeout, "node " + a.from.value + " does not answer"});
+    return give_up({Errc::timeout, "node " + a.from.value + " does not respond"});
   if (!a.image && now - a.asked_at >= kFetchAgainAfter) ask_for_head();
   ask_for_the_lost();
   if (!a.image || !waits || now - a.asked_at < kRemindAfter) return;
@@ -284,12 +287,12 @@ void ImageFetcher::give_up(Error error) {
   pause.until = env_.clock.now() + kPause;
   if (refused) pause.until += kRefusedPauseMin * (1 << std::min(pause.refused++, kDoublingsMax));
   const std::string line =
-      "fetching an image from node " + attempt_->from.value + " failed: " + error.text;
+      "the snapshot transfer from node " + attempt_->from.value + " failed: " + error.text;
   // Not anew for each of the many asks that meet the same answer.
   if (refused || std::exchange(pause.why, error.text) != error.text)
-    env_.log.write(LogLevel::warning, "image", line);
+    env_.log.write(LogLevel::warning, "snapshot", line);
   else
-    overdue_.waits("still without an image: " + line);
+    overdue_.waits("still waiting for a snapshot: " + line);
   trouble_ = line;
   failed_at_ = env_.clock.now();
   attempt_.reset();

@@ -22,7 +22,7 @@ Result<sql::ImageLabel> label_of(const wire::ImageHead& head) {
                         (head.wal_frames > 0) == (head.wal_bytes > 0) &&
                         head.membership.size() <= raft::kMembershipBytesMax &&
                         raft::decode_membership(head.membership).has_value();
-  if (!possible) return fail(Errc::corrupt, "the image's head is malformed");
+  if (!possible) return fail(Errc::corrupt, "the snapshot metadata is malformed");
   sql::ImageLabel label;
   label.state.index = head.at.index;
   label.state.term = head.at.term;

@@ -51,7 +51,7 @@ void ImageSender::on_ask(const NodeId& from, const wire::ImageAsk& ask) {
   if (halted_) return;
   if (ask.session == 0) return begin(from, ask);
   if (state_ != State::pinned || ask.session != session_)
-    return refuse(from, ask, "that image is gone");
+    return refuse(from, ask, "the snapshot is no longer available");
   asked_at_ = env_.clock.now();
   holds_.heard_of(from);
   send_piece(from, ask);
@@ -60,12 +60,13 @@ void ImageSender::on_ask(const NodeId& from, const wire::ImageAsk& ask) {
 void ImageSender::begin(const NodeId& from, const wire::ImageAsk& ask) {
   if (state_ == State::pinned) {
     // Such an ask must not keep it: who needs a newer one gets it when nobody takes this any more.
-    if (head_.at.index < ask.least) return refuse(from, ask, "the image at hand is older");
+    if (head_.at.index < ask.least)
+      return refuse(from, ask, "the snapshot being sent is older than the requested index");
     asked_at_ = env_.clock.now();
     return send_head({from, ask});
   }
   if (state_ == State::none && snapshotter_.wal_is_full())
-    return refuse(from, ask, "the write-ahead file is too long to hold an image");
+    return refuse(from, ask, "its WAL is full, so it cannot send a snapshot now");
   // Asked again before the pin stands: one answer is enough.
   std::erase_if(waiting_, [&](const Waiting& each) { return each.from == from; });
   if (waiting_.size() < kAsksWaitingMax) waiting_.push_back({from, ask});
@@ -91,13 +92,14 @@ void ImageSender::pinned(Result<sql::ImageLabel> label) {
   state_ = State::pinned;
   asked_at_ = env_.clock.now();
   ++session_;
+  receivers_.clear();
   const LogIndex at = label->state.index;
   const auto& core = consensus_.core();
   head_ = head_of(
       *label, LOCKSTEP_BUG(image_of_newest_members) ? core.membership() : core.membership_at(at));
   for (const auto& each : waiting) {
     if (at < each.ask.least) {
-      refuse(each.from, each.ask, "this node's durable state is older");
+      refuse(each.from, each.ask, "its newest snapshot is older than the requested index");
     } else {
       send_head(each);
     }
@@ -108,6 +110,11 @@ void ImageSender::pinned(Result<sql::ImageLabel> label) {
 }
 
 void ImageSender::send_head(const Waiting& to) {
+  if (receivers_.size() < kAsksWaitingMax && receivers_.insert(to.from).second)
+    env_.log.write(LogLevel::info, "snapshot",
+                   "sending the snapshot at index " + to_string(head_.at.index) + " (" +
+                       std::to_string(head_.main_bytes + head_.wal_bytes) + " bytes) to node " +
+                       to.from.value);
   holds_.hold(to.from, head_.at.index, head_.main_bytes + head_.wal_bytes);
   consensus_.post(to.from, wire::ImageReply{.id = to.ask.id,
                                             .session = session_,
@@ -130,9 +137,19 @@ void ImageSender::send_piece(const NodeId& from, const wire::ImageAsk& ask) {
           reply.hash = piece->hash;
           reply.data = std::move(piece->data);
           consensus_.post(from, std::move(reply));
+          log_if_last(from, ask);
         }
         job_done();
       }));
+}
+
+void ImageSender::log_if_last(const NodeId& to, const wire::ImageAsk& ask) {
+  const std::uint64_t end = (ask.part == 0 ? 0 : head_.main_bytes) + ask.offset + ask.bytes;
+  const bool last_part = ask.part != 0 || head_.wal_bytes == 0;
+  if (!last_part || end < head_.main_bytes + head_.wal_bytes || receivers_.erase(to) == 0) return;
+  env_.log.write(LogLevel::info, "snapshot",
+                 "sent the last chunk of the snapshot at index " + to_string(head_.at.index) +
+                     " to node " + to.value);
 }
 
 void ImageSender::refuse(const NodeId& from, const wire::ImageAsk& ask, std::string why) {

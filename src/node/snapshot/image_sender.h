@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "env/env.h"
@@ -45,6 +46,7 @@ class ImageSender {
   void hold_log();
   void send_piece(const NodeId& from, const wire::ImageAsk& ask);
   void refuse(const NodeId& from, const wire::ImageAsk& ask, std::string why);
+  void log_if_last(const NodeId& to, const wire::ImageAsk& ask);
   void watch();
   void job_done();
 
@@ -57,6 +59,7 @@ class ImageSender {
   std::uint64_t session_;
   wire::ImageHead head_;
   std::vector<Waiting> waiting_;  // for the pin
+  std::set<NodeId> receivers_;    // Nodes whose transfer was logged as begun and not yet as sent.
   TimePoint asked_at_;
   unsigned jobs_ = 0;
   bool halted_ = false;

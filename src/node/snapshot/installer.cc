@@ -26,19 +26,24 @@ void Installer::fetched(Result<ImageFetcher::Fetched> fetched) {
 
 // The database is not touched any more; the next opening finds the image in its place.
 void Installer::install(ImageFetcher::Fetched fetched) {
-  env_.log.write(LogLevel::info, "image",
-                 "installing an image of index " + to_string(fetched.label.state.index));
+  env_.log.write(LogLevel::info, "snapshot",
+                 "installing the snapshot at index " + to_string(fetched.label.state.index));
+  const LogIndex index = fetched.label.state.index;
   env::run_on(
       env_.lanes, {env::LaneKind::image, 0},
       [this, fetched = std::move(fetched)] {
         return sql::install_image(env_.disk, fetched.label, fetched.membership);
       },
-      life_.guard([this](Status status) {
+      life_.guard([this, index](Status status) {
+        if (status)
+          env_.log.write(LogLevel::info, "snapshot",
+                         "installed the snapshot at index " + to_string(index));
         // Whatever went wrong, the old database is not in use any more: open it again.
         const bool again =
             status || status.error().code == Errc::corrupt || status.error().code == Errc::no_space;
         if (again && !status)
-          env_.log.write(LogLevel::error, "image", "not installed: " + status.error().text);
+          env_.log.write(LogLevel::error, "snapshot",
+                         "could not install the snapshot: " + status.error().text);
         if (again) return listener_.reopen();
         listener_.failed(std::move(status).error());
       }));

@@ -13,7 +13,7 @@ constexpr std::size_t kHoldsMax = 64;
 }  // namespace
 
 LogHolds::LogHolds(env::Env env, std::uint64_t log_bytes_min, const Consensus& consensus)
-    : env_(env), log_bytes_min_(log_bytes_min), consensus_(consensus), overdue_(env, "image") {}
+    : env_(env), log_bytes_min_(log_bytes_min), consensus_(consensus), overdue_(env, "snapshot") {}
 
 void LogHolds::hold(const NodeId& node, LogIndex at, std::uint64_t image_bytes) {
   if (holds_.size() >= kHoldsMax && !holds_.contains(node))
@@ -40,8 +40,8 @@ void LogHolds::look() {
   }
   if (holds_.empty()) return overdue_.over();
   const auto& [node, hold] = *holds_.begin();
-  overdue_.waits("the log above index " + to_string(hold.above) + " is kept for node " +
-                 node.value + ", which takes an image");
+  overdue_.waits("retaining the Raft log after index " + to_string(hold.above) + " for node " +
+                 node.value + ", which is catching up from a snapshot");
 }
 
 bool LogHolds::is_over(const NodeId& node, Hold& hold) const {

@@ -1,6 +1,7 @@
 #include "node/snapshot/snapshotter.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "base/bugs.h"
@@ -11,6 +12,7 @@ namespace lockstep::node {
 namespace {
 
 constexpr Duration kRetryPause = milliseconds(200);
+constexpr Duration kSnapshotLogInterval = seconds(60);
 // A checkpoint beside a busy writer never sees the end of the WAL. When this much has gathered, the
 // writer is held for a moment.
 constexpr std::uint64_t kRestartFactor = 4;
@@ -84,7 +86,8 @@ void Snapshotter::finish(Job job, Outcome outcome) {
     return listener_.failed(std::move(outcome.status).error());
   if (!outcome.status) {
     answer(std::unexpected(outcome.status.error()));
-    overdue_.waits("still without room on the disk for a snapshot: " + outcome.status.error().text);
+    overdue_.waits("still waiting for free disk space to create a snapshot: " +
+                   outcome.status.error().text);
     retry_.start();
     // It may have copied all frames nevertheless, and then no other one is due before a write.
     wal_bytes_ = outcome.database.wal_bytes;
@@ -103,7 +106,9 @@ void Snapshotter::finish(Job job, Outcome outcome) {
       if (wal_bytes_ >= options_.wal_bytes_max) press();
     }
     if (wal_bytes_ < options_.wal_bytes_max) overdue_.over();
+    const LogIndex first = consensus_.core().first_index();
     compact();
+    if (news || consensus_.core().first_index() > first) log_snapshot(news, is_awaited);
     answer(news);
     listener_.job_done();
   }
@@ -120,6 +125,24 @@ void Snapshotter::count(bool is_awaited) {
   ++made_;
 }
 
+// A busy node creates several snapshots a second, so automatic ones share one line a minute.
+void Snapshotter::log_snapshot(bool created, bool requested) {
+  const TimePoint now = env_.clock.now();
+  if (!requested && logged_at_ && now - *logged_at_ < kSnapshotLogInterval) {
+    if (created) ++unlogged_;
+    return;
+  }
+  logged_at_ = now;
+  std::string line =
+      (created ? "created a snapshot at index " : "the newest snapshot is at index ") +
+      to_string(durable_);
+  if (const std::uint64_t more = std::exchange(unlogged_, 0); more > 0)
+    line += " (" + std::to_string(more) + " more since the last message)";
+  if (const LogIndex first = consensus_.core().first_index(); first > LogIndex{1})
+    line += "; the Raft log is compacted through index " + to_string(first.prev());
+  env_.log.write(LogLevel::info, "snapshot", line);
+}
+
 void Snapshotter::answer(const Result<bool>& result) {
   env::in_slices(env_.turns, std::exchange(running_, {}), life_.guard([result](auto done) {
     if (done) done(result);
@@ -129,8 +152,9 @@ void Snapshotter::answer(const Result<bool>& result) {
 // No write may come any more that would make the WAL long enough for the next try.
 void Snapshotter::press() {
   listener_.relieve();
-  overdue_.waits("the write-ahead file is " + std::to_string(wal_bytes_) +
-                 " bytes long and still waits for reads and images to end");
+  overdue_.waits(
+      "the WAL has grown to " + std::to_string(wal_bytes_) +
+      " bytes and cannot be checkpointed until long-running reads and snapshot transfers end");
   checkpoint_at_ = wal_bytes_;
   retry_.start();
 }
@@ -141,7 +165,8 @@ void Snapshotter::try_now() {
 }
 
 void Snapshotter::snapshot(std::optional<std::uint64_t> keep, Done done) {
-  if (halted_ && done) done(fail(Errc::busy, "an image is being installed"));
+  if (halted_ && done)
+    done(fail(Errc::busy, "a snapshot from another node is being installed; try again later"));
   if (halted_) return;
   if (!done && !keep && database_.status().applied <= durable_) return count(false);
   if (keep) keep_asked_ = keep;
@@ -173,7 +198,8 @@ void Snapshotter::compact() {
 void Snapshotter::halt(std::move_only_function<void()> done) {
   halted_ = true;
   for (auto& waiting : std::exchange(asked_, {}))
-    if (waiting) waiting(fail(Errc::busy, "an image is being installed"));
+    if (waiting)
+      waiting(fail(Errc::busy, "a snapshot from another node is being installed; try again later"));
   if (!busy_) return done();
   on_halted_ = std::move(done);
 }

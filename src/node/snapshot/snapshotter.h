@@ -75,6 +75,7 @@ class Snapshotter {
   void count(bool is_awaited);
   void answer(const Result<bool>& result);
   void compact();
+  void log_snapshot(bool created, bool requested);
 
   env::Env env_;
   const Options options_;
@@ -97,7 +98,9 @@ class Snapshotter {
   std::optional<std::uint64_t> keep_asked_;
   bool busy_ = false;
   bool halted_ = false;
-  Ticker retry_;  // while the next try has to wait
+  std::optional<TimePoint> logged_at_;  // When a snapshot was last logged.
+  std::uint64_t unlogged_ = 0;          // Snapshots created since then.
+  Ticker retry_;                        // while the next try has to wait
   Overdue overdue_;
   std::move_only_function<void()> on_halted_;
   Lifeline life_;

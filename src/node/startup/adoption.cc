@@ -15,10 +15,11 @@ Status check_vacant(env::Disk& disk, Term term) {
   if (!vote && vote.error().code != Errc::not_found) return std::unexpected(vote.error());
   if (!vote || (vote->term <= term && vote->newest.sequence == 0 && vote->cluster.id.is_nil()))
     return {};
-  return fail(Errc::refused,
-              "the database (db.sqlite, manifest) is one that `lockstep import` has made, and the "
-              "other files are of a node that had another: put the right files back, or start "
-              "with the imported folder alone. Into a cluster a file comes by POST /db/load");
+  return fail(
+      Errc::refused,
+      "the database (db.sqlite, manifest) was created by `lockstep import`, but the other files "
+      "belong to a node that had a different database: restore the original files, or start from "
+      "the imported directory alone. To load a file into an existing cluster, use POST /db/load");
 }
 
 }  // namespace

@@ -15,27 +15,27 @@ namespace {
 std::unexpected<Error> cannot_go_on(std::string why) {
   return fail(Errc::refused,
               std::move(why) + std::string(storage::kWayOut) +
-                  ". If no other node has the data, go on with it by raft/peers.json, or make a "
-                  "new folder of db.sqlite by `lockstep import`");
+                  ". If no other node has the data, force a recovery with raft/peers.json, or "
+                  "create a new data directory from db.sqlite with `lockstep import`");
 }
 
 Status check_newest(const storage::Replayed& log, storage::SegmentMark newest) {
   const std::string name = storage::segment_name(newest.sequence);
   if (log.segments.back().header.sequence < newest.sequence)
-    return cannot_go_on("the data folder has no file \"" + name +
-                        "\": put it back if it is somewhere. The last that this node acknowledged "
-                        "stood there");
+    return cannot_go_on(
+        "the data directory has no file \"" + name +
+        "\", which held the newest entries that this node acknowledged: restore it if you can");
   for (const storage::Segment& segment : log.segments)
     if (segment.header.sequence == newest.sequence && segment.header.salt != newest.salt)
-      return cannot_go_on("the files \"" + name +
-                          "\" and \"vote\" are of two data folders: put "
-                          "the right one back if it is somewhere");
+      return cannot_go_on(
+          "the files \"" + name +
+          "\" and \"vote\" come from different data directories: restore the right one if you can");
   const storage::Segment& last = log.segments.back();
   if (last.header.sequence == newest.sequence && last.file_bytes < newest.file_bytes)
-    return cannot_go_on("the file \"" + name + "\" has only " + std::to_string(last.file_bytes) +
-                        " of its " + std::to_string(newest.file_bytes) +
-                        " bytes: put the whole one back if it is somewhere. The last that this "
-                        "node acknowledged may have stood in the rest");
+    return cannot_go_on(
+        "the file \"" + name + "\" has only " + std::to_string(last.file_bytes) + " of its " +
+        std::to_string(newest.file_bytes) +
+        " bytes, so acknowledged entries may be missing: restore the complete file if you can");
   return {};
 }
 
@@ -43,9 +43,9 @@ Status check_terms(const raft::Recovered& log) {
   if (log.terms.empty()) return {};
   // A single frame could take a node of 0.1.0 to the last term of all.
   if (log.terms.back() > raft::kTermMax)
-    return fail(Errc::refused, "the log is of term " + to_string(log.terms.back()) +
-                                   ", which no election comes to: somebody has told this cluster "
-                                   "so, and it can elect no leader any more" +
+    return fail(Errc::refused, "the Raft log has term " + to_string(log.terms.back()) +
+                                   ", above the maximum of 2^62, probably from a forged or corrupt "
+                                   "peer message. No leader can be elected" +
                                    std::string(storage::kWayOut));
   return {};
 }
@@ -54,19 +54,21 @@ Status check_terms(const raft::Recovered& log) {
 Status check_memory(const storage::Replayed& log, const storage::VoteAtRest& vote) {
   if (!vote.untouched) TRY(check_newest(log, vote.newest));
   if (!log.recovered.terms.empty() && log.recovered.terms.back() > vote.term)
-    return cannot_go_on("the log is of later terms than the file \"vote\"");
+    return cannot_go_on("the Raft log has term " + to_string(log.recovered.terms.back()) +
+                        " but the file \"vote\" only term " + to_string(vote.term) +
+                        ", so that file is an older copy");
   if (vote.forgot_in == newest_membership(log.recovered).cluster)
     return cannot_go_on(
-        "this node had lost a part of its log or its vote when it was started with "
-        "raft/peers.json, and nothing has come of that file");
+        "this node had lost part of its Raft log or its vote when it was started with "
+        "raft/peers.json, and that recovery never took effect");
   return {};
 }
 
 std::unexpected<Error> database_of_another_cluster(const std::string& because) {
   return fail(Errc::refused,
-              "the database (db.sqlite, manifest) is not the one that this log has made: it is of "
-              "another cluster, " +
-                  because + ". Put the right files back if they are somewhere" +
+              "the database (db.sqlite, manifest) does not match the Raft log: it comes from "
+              "another cluster (" +
+                  because + "). Restore the right files if you can" +
                   std::string(storage::kWayOut));
 }
 
@@ -77,7 +79,7 @@ Status check_database(const raft::Recovered& log, const storage::DurableState& d
   if (!grew_here) return {};
   TRY(check_reach(log, durable.index));
   if (log_holds(log, {durable.index, durable.term})) return {};
-  return database_of_another_cluster("as its entry " + to_string(durable.index) + " is of term " +
+  return database_of_another_cluster("its entry " + to_string(durable.index) + " has term " +
                                      to_string(durable.term));
 }
 
@@ -110,7 +112,7 @@ Status check_reach(const raft::Recovered& log, LogIndex durable) {
                   (durable > last
                        ? " but the raft log (log-...) ends at " + to_string(last)
                        : " but the raft log (log-...) begins after " + to_string(log.base.index)) +
-                  ": one of them is an older copy; put the right one back if it is somewhere" +
+                  ": one of them is an older copy; restore the right one if you can" +
                   std::string(storage::kWayOut));
 }
 
@@ -132,10 +134,10 @@ Result<OwnLog> read_log_that_belongs(env::Disk& disk, const NodeOptions& options
   if (!remembers && took_effect(vote->cluster, newest_membership(log->recovered).cluster) &&
       vote->cluster.recovery == name_among(*options.recover_members))
     return fail(Errc::refused,
-                "this node has lost a part of its log since raft/peers.json took effect" +
+                "this node has lost part of its Raft log since raft/peers.json took effect" +
                     std::string(storage::kWayOut) +
-                    ". If no other node has the data, delete the file \"vote\" and go on by "
-                    "raft/peers.json anew");
+                    ". If no other node has the data, delete the file \"vote\" and repeat the "
+                    "recovery with raft/peers.json");
   TRY(check_database(log->recovered, durable));
   TRY(check_image(log->recovered, *vote, durable));
   return OwnLog{std::move(*log), !remembers};

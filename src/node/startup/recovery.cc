@@ -1,5 +1,6 @@
 #include "node/startup/recovery.h"
 
+#include <string>
 #include <utility>
 
 #include "base/hash.h"
@@ -11,20 +12,21 @@ namespace {
 Status check_recovery(const raft::Membership& members, const Storage& storage) {
   const auto& recovered = storage.recovered;
   if (newest_membership(recovered).members.empty())
-    return fail(
-        Errc::refused,
-        "raft/peers.json: this node holds nothing to go on with. Leave it out of the file on "
-        "the others, remove it here, and let this node join them");
+    return fail(Errc::refused,
+                "raft/peers.json: this node has no data to recover from. Remove this node from the "
+                "file on the other nodes, delete the file here, and start this node with -join");
   const raft::Position fence = recovered.fence;
   if (fence.index > recovered.base.index && !log_holds(recovered, fence))
-    return fail(
-        Errc::refused,
-        "raft/peers.json: this node was being let into the cluster and does not hold all of "
-        "it yet. Leave it out of the file on the others, and let it join them with an empty "
-        "data folder");
+    return fail(Errc::refused,
+                "raft/peers.json: this node was still joining the cluster and has incomplete data. "
+                "Remove it from the file on the other nodes, then start it with an empty data "
+                "directory and -join");
   // With room for API addresses, name and settings.
   if (raft::encode(members).size() > raft::kMembershipBytesMax / 2)
-    return fail(Errc::refused, "raft/peers.json: too many members, or too long ids and addresses");
+    return fail(Errc::refused,
+                "raft/peers.json: too many members, or their IDs and addresses are too long: the "
+                "list is limited to " +
+                    std::to_string(raft::kMembershipBytesMax / 2) + " bytes");
   return {};
 }
 

@@ -35,16 +35,17 @@ std::optional<wire::Frame> Doorkeeper::admit(Result<wire::Frame> decoded, const 
   claim_.reset();
   if (!decoded) {
     ++counts_.malformed;
-    say("malformed", "a frame was dropped: " + decoded.error().text);
+    say("malformed", "dropped a malformed peer message: " + decoded.error().text);
     return std::nullopt;
   }
   wire::Frame& frame = *decoded;
   const bool for_whoever_listens = frame.to.value.empty();
   if (for_whoever_listens ? !is_open_question(frame.body) : frame.to != self.id) {
     ++counts_.misdirected;
-    say("to " + frame.to.value, sender_of(frame) + " takes this node, " + self.id.value +
-                                    ", for node " + frame.to.value +
-                                    ": it is asked at an address that is not its own any more");
+    say("to " + frame.to.value,
+        sender_of(frame) + " sent a message for node " + frame.to.value + " to this node, " +
+            self.id.value +
+            "; the message was dropped. The sender has an outdated address for that node");
     return std::nullopt;
   }
   if (frame.from == self.id || looks_for_a_cluster(frame.body)) return std::move(*decoded);
@@ -53,8 +54,9 @@ std::optional<wire::Frame> Doorkeeper::admit(Result<wire::Frame> decoded, const 
     const bool means_this = raft::at_least_as_up_to_date(self.since, frame.to_since);
     if (means_this || LOCKSTEP_BUG(former_member_believed)) return std::move(*decoded);
     ++counts_.misdirected;
-    say("since", sender_of(frame) + " means the node that was let in under the id " +
-                     self.id.value + " after this one had been removed");
+    say("since", sender_of(frame) + " sent a message for a newer member with node ID " +
+                     self.id.value +
+                     ", which joined after this node was removed; the message was dropped");
     return std::nullopt;
   }
   ++counts_.foreign;
@@ -65,33 +67,35 @@ std::optional<wire::Frame> Doorkeeper::admit(Result<wire::Frame> decoded, const 
       frame.cluster.is_nil() ? "no cluster" : "cluster " + to_string(frame.cluster);
   if (!self.cluster.is_nil())
     say("from " + frame.from.value + to_string(frame.cluster),
-        sender_of(frame) + " belongs to " + theirs + ", not to this node's, " +
-            to_string(self.cluster) + ": nothing that it says counts here");
+        "cluster ID mismatch: " + sender_of(frame) + " belongs to " + theirs +
+            ", but this node belongs to cluster " + to_string(self.cluster) +
+            "; its messages are ignored");
   return std::nullopt;
 }
 
 void Doorkeeper::turn_away_copy(const wire::Frame& frame, const std::string& kept) {
   ++counts_.copies;
   say("copy of " + frame.from.value + frame.reply_to,
-      sender_of(frame) + " speaks while node " + frame.from.value + " is heard from " + kept +
-          ": either it has just moved, or two nodes run under one name, as with a data folder that "
-          "was copied. Only the one at " +
-          kept + " counts");
+      "ignoring messages from " + sender_of(frame) + " because node " + frame.from.value +
+          " is active at " + kept +
+          ": either it has just moved, or two nodes have the same node ID (was a data directory "
+          "copied?)");
 }
 
 void Doorkeeper::turn_away_former(const wire::Frame& frame, const raft::Member& now) {
   ++counts_.former;
   say("former " + frame.from.value + frame.reply_to,
-      sender_of(frame) + " was removed, and its id is that of the node at " + now.address +
-          " now, which was let in later: nothing that the former one says counts here");
+      "ignoring messages from " + sender_of(frame) +
+          ": it was removed, and its node ID now belongs to the node at " + now.address +
+          ". Stop the old node");
 }
 
 void Doorkeeper::turn_away_lie(const NodeId& from, const std::string& address) {
   ++counts_.disbelieved;
   say("disbelieved " + from.value,
       "node " + from.value + " at " + address +
-          " says what no member of this cluster can: its log would contradict itself, or its term "
-          "is one that nobody has reached. It was ignored");
+          " sent an invalid Raft message (inconsistent log, second leader in a term, or "
+          "implausible term); the message was ignored");
 }
 
 bool Doorkeeper::is_own(const wire::Frame& frame, const Self& self) const {
@@ -115,7 +119,7 @@ void Doorkeeper::say(const std::string& about, const std::string& text) {
     if (said_.size() >= kSaidMax) return;
   }
   said_[about] = now;
-  env_.log.write(LogLevel::warning, "frames", text);
+  env_.log.write(LogLevel::warning, "peers", text);
 }
 
 }  // namespace lockstep::node

@@ -30,7 +30,7 @@ void Forwarder::forward(wire::Forward request, Duration timeout,
   const auto leader = consensus_.core().leader();
   if (!leader || consensus_.address_of(*leader).empty())
     return done(fail(Errc::no_leader, "leader not found"));
-  if (*leader == self_) return done(fail(Errc::not_leader, "this node leads"));
+  if (*leader == self_) return done(fail(Errc::not_leader, "this node is the leader"));
   if (pending_.size() >= kPendingMax) return done(fail(Errc::busy, "too many forwarded requests"));
   const bool is_long =
       consensus_.freight().takes(*leader, wire::Track::requests, request.body.size());
@@ -106,7 +106,7 @@ void Forwarder::sweep() {
   }
   if (pending_.empty()) sweeper_.stop();
   fail_all(env_.turns, life_, std::move(late),
-           {Errc::timeout, "timed out waiting for the leader's answer"});
+           {Errc::timeout, "timed out waiting for the leader's response"});
 }
 
 }  // namespace lockstep::node

@@ -26,8 +26,8 @@ Result<bool> Replayer::pass_over() {
   if (overridden_) return false;
   auto broken = broken_batch();
   if (begin_later_in_segment()) return true;
-  const auto why = corrupt("damaged, but written completely: " +
-                           (stop_reason_.empty() ? "nothing is there" : stop_reason_));
+  const auto why = corrupt("damaged after it was completely written: " +
+                           (stop_reason_.empty() ? "the batch is missing" : stop_reason_));
   out_.broken_batch = std::move(broken);
   TRY(begin_later(why.error()));
   out_.broken_batch.reset();

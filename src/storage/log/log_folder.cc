@@ -35,9 +35,9 @@ Result<SegmentFile> read_segment_start(env::Disk& disk, std::uint64_t sequence) 
   if (!start && start.error().code != Errc::corrupt) return std::unexpected(start.error());
   at.header = start ? decode_segment_header(*start) : std::unexpected(start.error());
   if (at.header && at.header->sequence != sequence)
-    at.header = fail(Errc::corrupt, "header of another segment");
+    at.header = fail(Errc::corrupt, "the header belongs to another segment");
   if (at.header && segment_header_bytes(*at.header) > at.bytes)
-    at.header = fail(Errc::corrupt, "file ends in its header");
+    at.header = fail(Errc::corrupt, "the file ends inside the segment header");
   return at;
 }
 

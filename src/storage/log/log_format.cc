@@ -68,10 +68,11 @@ Result<SegmentHeader> decode_segment_header(std::string_view file) {
   const auto checked = file.substr(
       kSegmentChecked, kSegmentHeaderFixed - kSegmentChecked + header.membership.size());
   if (hash64(checked) != checksum) return fail(Errc::corrupt, "segment header checksum mismatch");
-  if (version > kLogVersion) return fail(Errc::invalid, "written by a newer version");
+  if (version > kLogVersion)
+    return fail(Errc::invalid, "written by a newer version of Lockstep; run that version");
   if (version < kLogVersion || header.previous.index.value > kLogCounterMax ||
       header.chain.number > kLogCounterMax || header.sequence > kLogCounterMax)
-    return fail(Errc::corrupt, "impossible segment header");
+    return fail(Errc::corrupt, "invalid segment header");
   return header;
 }
 
@@ -144,12 +145,13 @@ Result<BatchHeader> decode_batch_header(std::string_view bytes) {
   header.checksum = in.u64();
   if (!in.ok() || hash64(bytes.substr(0, kBatchChecked)) != header.checksum)
     return fail(Errc::corrupt, "batch header checksum mismatch");
-  if (version > kLogVersion) return fail(Errc::invalid, "written by a newer version");
+  if (version > kLogVersion)
+    return fail(Errc::invalid, "written by a newer version of Lockstep; run that version");
   if (version < kLogVersion || header.count == 0 || header.first.value == 0 ||
       header.first.value > kLogCounterMax ||
       (header.first + (header.count - 1)).value > kLogCounterMax || header.number == 0 ||
       header.number > kLogCounterMax || header.context.membership >= header.first)
-    return fail(Errc::corrupt, "impossible batch header");
+    return fail(Errc::corrupt, "invalid batch header");
   return header;
 }
 
@@ -167,7 +169,7 @@ Result<std::vector<EntryView>> decode_body(const BatchHeader& header, std::strin
     return fail(Errc::corrupt, "batch ends early");
   Decoder in(bytes.substr(kBatchHeaderBytes, header.body_bytes));
   if (header.count > header.body_bytes / kEntryFixed)
-    return fail(Errc::corrupt, "batch counts more entries than it holds");
+    return fail(Errc::corrupt, "the batch's entry count exceeds its size");
   std::vector<EntryView> entries;
   entries.reserve(header.count);
   for (std::uint32_t i = 0; i < header.count; ++i) {
@@ -181,7 +183,7 @@ Result<std::vector<EntryView>> decode_body(const BatchHeader& header, std::strin
     entry.kind = static_cast<raft::EntryKind>(kind);
     entries.push_back(entry);
   }
-  if (!in.complete()) return fail(Errc::corrupt, "bytes after the last entry");
+  if (!in.complete()) return fail(Errc::corrupt, "unexpected bytes after the last entry");
   return entries;
 }
 

@@ -25,13 +25,16 @@ bool are_named_by(const BrokenBatch& broken, const std::vector<raft::Entry>& ent
 // The batch as it stood there; Errc::refused: the entries give another one.
 Result<std::string> rebuild(const BrokenBatch& broken, const std::vector<raft::Entry>& entries) {
   if (!are_named_by(broken, entries))
-    return fail(Errc::refused, "raft log: these are not the entries that are missing");
+    return fail(Errc::refused, "raft log: the received entries are not the missing ones");
   std::string bytes = encode_batch(broken.before, broken.salt, entries, broken.context);
   const auto header = decode_batch_header(bytes);
   // The header's checksum covers the body's: equal headers, equal batches.
   if (!header || header->checksum != broken.checksum ||
       (broken.bytes && bytes.size() != *broken.bytes))
-    return fail(Errc::refused, "raft log: other entries stood at " + to_string(broken.first));
+    return fail(
+        Errc::refused,
+        "raft log: the received entries do not match the checksum of the damaged batch at index " +
+            to_string(broken.first));
   return bytes;
 }
 

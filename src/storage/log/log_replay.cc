@@ -61,8 +61,8 @@ Status Replayer::check_tail() const {
                                                       : recovered.memberships.back().second;
   if (members.voter_count() > 1) return {};
   return corrupt(
-      "the disk cannot read what stands there, which may be the newest writes. To go on "
-      "without them: dd if=/dev/zero bs=4096 count=1 conv=notrunc seek=" +
+      "the disk cannot read this block, which may hold the newest writes. To discard them and "
+      "start anyway, run: dd if=/dev/zero bs=4096 count=1 conv=notrunc seek=" +
       std::to_string(out_.tail->offset / kBlockBytes) + " of=THIS_FILE");
 }
 
@@ -117,8 +117,8 @@ Status Replayer::join(const SegmentHeader& header) {
   const bool follows = std::exchange(overridden_, false) ? header.chain.number > chain.number
                                                          : header.chain == chain;
   if (!follows || header.previous.index > out_.map.last().index)
-    return fail(Errc::corrupt,
-                segment_name(header.sequence) + ": offset 0: does not follow the segment before");
+    return fail(Errc::corrupt, segment_name(header.sequence) +
+                                   ": offset 0: does not continue the previous segment");
   out_.tail.reset();
   TRY(cut_recovered(header.previous));
   out_.map.continue_with(header);
@@ -138,7 +138,8 @@ std::optional<Term> Replayer::term_at(LogIndex index) const {
 Status Replayer::cut_recovered(raft::Position previous) {
   auto& recovered = out_.recovered;
   if (term_at(previous.index).value_or(previous.term) != previous.term)
-    return corrupt("the next segment names another term for entry " + to_string(previous.index));
+    return corrupt("the next segment records a different term for entry " +
+                   to_string(previous.index));
   const raft::Position& base = out_.map.base();
   const std::uint64_t kept = previous.index > base.index ? previous.index - base.index : 0;
   recovered.terms.resize(kept);
@@ -190,7 +191,7 @@ Result<Replayer::Found> Replayer::take_batch() {
   const BatchContext context{last_term_, segment().membership};
   if (header->number != out_.map.chain().number + 1 || header->chain != out_.map.chain().checksum ||
       header->first != out_.map.last().index.next() || header->context != context) {
-    stop_reason_ = "another batch stands here";
+    stop_reason_ = "found a batch that is out of sequence";
     return Found::stranger;
   }
   const bool whole = offset + batch_bytes(*header) <= bytes_.size();
@@ -198,7 +199,7 @@ Result<Replayer::Found> Replayer::take_batch() {
   const bool accepted_torn = LOCKSTEP_BUG(torn_tail_accepted) && whole && !intact &&
                              !any_batch(bytes_, offset + kBlockBytes, header->salt);
   if (!intact && !accepted_torn) {
-    stop_reason_ = whole ? "body checksum mismatch" : "the file ends in its body";
+    stop_reason_ = whole ? "body checksum mismatch" : "the file ends inside the batch";
     broken_ = *header;
     return Found::damage;
   }
@@ -215,7 +216,9 @@ Result<Replayer::Found> Replayer::take_batch() {
 Status Replayer::take_entries(const BatchHeader& header, const std::vector<EntryView>& entries) {
   auto& recovered = out_.recovered;
   for (const EntryView& entry : entries) {
-    if (entry.term < last_term_) return corrupt("terms go back");
+    if (entry.term < last_term_)
+      return corrupt("entry " + to_string(entry.index) +
+                     " has a lower term than the entry before it");
     last_term_ = entry.term;
     recovered.terms.push_back(entry.term);
     recovered.sizes.push_back(static_cast<std::uint32_t>(entry.payload.size()));

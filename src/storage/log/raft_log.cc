@@ -131,7 +131,7 @@ Status RaftLog::State::check_room(LogIndex last) {
   if (last.value <= kLogCounterMax && map.chain().number < kLogCounterMax &&
       segments.back().header.sequence < kLogCounterMax)
     return {};
-  return final_failure({Errc::invalid, "its indexes or batch numbers are used up"});
+  return final_failure({Errc::invalid, "the maximum log index or batch number has been reached"});
 }
 
 Status RaftLog::append(const raft::Write& write) {
@@ -365,7 +365,8 @@ Status RaftLog::State::begin_anew(raft::Position at, std::string membership,
                                   const raft::Write& write) {
   TRY(check_room(at.index + write.entries.size()));
   if (encoded_batch_bytes(write.entries) > std::numeric_limits<std::uint32_t>::max())
-    return fail(Errc::corrupt, "raft log: too much of it follows the image");
+    return fail(Errc::corrupt,
+                "raft log: the entries after the snapshot exceed the batch limit of 4 GiB");
   SegmentHeader header;
   header.sequence = segments.back().header.sequence + 1;
   header.previous = at;

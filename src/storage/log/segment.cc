@@ -113,7 +113,7 @@ Result<Segment> create_segment(env::Disk& disk, SegmentRequest request, bool& re
   }
   // A segment that this log does not know of holds what somebody was promised.
   const auto there = disk.open(name, env::OpenMode::existing);
-  if (there) return fail(Errc::exists, name + " is there already");
+  if (there) return fail(Errc::exists, name + " already exists");
   if (there.error().code != Errc::not_found) return std::unexpected(there.error());
   const auto renamed = disk.rename(unfinished, name);
   // Without room for the new name, all is as before.

@@ -32,12 +32,13 @@ Result<Slot> decode_slot(std::string_view bytes, std::string_view magic,
   const std::uint32_t length = in.u32();
   slot.sequence = in.u64();
   slot.payload = in.bytes(length);
-  if (!in.ok() || found_magic != magic) return fail(Errc::corrupt, "no slot");
+  if (!in.ok() || found_magic != magic) return fail(Errc::corrupt, "no slot header");
   if (hash64(bytes.substr(kCheckedFrom, kPayloadFrom - kCheckedFrom + length)) != checksum)
     return fail(Errc::corrupt, "slot checksum mismatch");
-  if (slot.version > version_max) return fail(Errc::invalid, "written by a newer version");
+  if (slot.version > version_max)
+    return fail(Errc::invalid, "written by a newer version of Lockstep; run that version");
   if (slot.version < 1 || slot.sequence > kSequenceMax)
-    return fail(Errc::corrupt, "impossible slot");
+    return fail(Errc::corrupt, "invalid slot header");
   return slot;
 }
 
@@ -117,7 +118,7 @@ Status Slots::read() {
     payload_ = slot->payload;
     older_ = 1 - i;
   }
-  if (!found) return fail(Errc::corrupt, name_ + ": both slots are damaged");
+  if (!found) return fail(Errc::corrupt, name_ + ": both copies are damaged");
   return {};
 }
 

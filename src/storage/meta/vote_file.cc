@@ -124,8 +124,8 @@ Result<std::unique_ptr<VoteFile>> VoteFile::open(env::Disk& disk, const NodeId& 
 
 Status check_owner(const NodeId& owner, const NodeId& self) {
   if (owner == self) return {};
-  return fail(Errc::refused, "this data folder belongs to node '" + owner.value + "', not to '" +
-                                 self.value + "' (-node-id)");
+  return fail(Errc::refused, "this data directory belongs to node '" + owner.value + "', not to '" +
+                                 self.value + "': check -node-id and the directory");
 }
 
 Result<VoteAtRest> look_at_vote(env::Disk& disk) {

@@ -129,7 +129,7 @@ TEST_F(BelongingDrama, the_log_of_another_cluster_is_known) {
   live(1, 5);
   for (const auto& [name, bytes] : theirs)
     if (name.starts_with("log-")) disk().put(name, bytes);
-  expect_refusal("are of two data folders");
+  expect_refusal("come from different data directories");
 }
 
 TEST_F(BelongingDrama, so_is_its_database) {
@@ -138,7 +138,7 @@ TEST_F(BelongingDrama, so_is_its_database) {
   live(1, 5);
   for (const char* name : {"manifest", "db.sqlite", "db.sqlite-wal", "sums-0", "sums-1"})
     disk().put(name, theirs.at(name));
-  expect_refusal("is not the one that this log has made");
+  expect_refusal("does not match the Raft log");
 }
 
 TEST_F(BelongingDrama, and_one_that_came_as_an_image) {
@@ -150,7 +150,7 @@ TEST_F(BelongingDrama, and_one_that_came_as_an_image) {
   state.image_membership = raft::encode(theirs);
   state.index = state.index + 1'000;
   ASSERT_TRUE(storage::replace_manifest(disk(), state));
-  expect_refusal("it is of another cluster, " + to_string(theirs.cluster));
+  expect_refusal("it comes from another cluster (" + to_string(theirs.cluster));
 }
 
 TEST_F(BelongingDrama, an_imported_database_is_not_adopted_beside_a_log) {
@@ -158,20 +158,20 @@ TEST_F(BelongingDrama, an_imported_database_is_not_adopted_beside_a_log) {
   storage::DurableState state = *storage::look_at_manifest(disk()).value();
   state.image_membership = raft::encode(raft::Membership{});
   ASSERT_TRUE(storage::replace_manifest(disk(), state));
-  expect_refusal("`lockstep import` has made");
+  expect_refusal("was created by `lockstep import`");
 }
 
 TEST_F(BelongingDrama, somebodys_database_is_not_taken_for_damage) {
   live(1, 5);
   disk().put("db.sqlite", disk().contents("db.sqlite")->replace(18, 2, "\1\1"));
-  expect_refusal("is another program's");
+  expect_refusal("another program wrote it");
 }
 
 TEST_F(BelongingDrama, nor_is_a_file_that_is_no_database) {
   for (const std::size_t bytes : {11u, 10'000u}) {
     live(1, 5);
     disk().put("db.sqlite", std::string(bytes, 'x'));
-    expect_refusal("is another program's");
+    expect_refusal("another program wrote it");
   }
 }
 
@@ -182,7 +182,7 @@ TEST_F(BelongingDrama, nor_a_database_that_is_written_as_ours_are) {
   constexpr char kLeafOfTable = 13;
   for (std::size_t at = 4096; at < theirs.size(); at += 4096) theirs[at] = kLeafOfTable;
   disk().put("db.sqlite", theirs);
-  expect_refusal("is another program's");
+  expect_refusal("another program wrote it");
 }
 
 TEST_F(BelongingDrama, but_half_a_page_and_a_spoilt_first_sector_are_of_a_checkpoint) {
@@ -220,7 +220,7 @@ TEST_F(BelongingDrama, a_recovery_that_came_to_nothing_makes_no_loss_good) {
     ASSERT_TRUE(world->machine(0).start());
     world->crash(0, {}, std::nullopt);
     world->recover_with(0, std::nullopt);
-    expect_refusal("nothing has come of that file");
+    expect_refusal("that recovery never took effect");
   }
 }
 

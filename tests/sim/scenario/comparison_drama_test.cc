@@ -118,7 +118,7 @@ TEST_F(ComparisonDrama, follower_that_differs_takes_an_image) {
         return !said.empty();
       },
       seconds(20));
-  EXPECT_NE(said.find("is not what a majority has"), std::string::npos) << said;
+  EXPECT_NE(said.find("differs from the majority's"), std::string::npos) << said;
   ASSERT_TRUE(repaired(1)) << violation() << world->progress_text();
   expect_equal();
 }
@@ -180,7 +180,7 @@ TEST_F(ComparisonDrama, without_a_majority_all_stop_until_there_is_one) {
   };
   ASSERT_TRUE(
       world->run_until([&] { return !said(odd).empty() && !said(leader).empty(); }, seconds(30)));
-  EXPECT_NE(said(leader).find("no majority agrees"), std::string::npos) << said(leader);
+  EXPECT_NE(said(leader).find("no hash has a majority"), std::string::npos) << said(leader);
   for (const std::size_t i : {odd, leader}) {
     EXPECT_FALSE(world->machine(i).node().status().ready);
     EXPECT_EQ(read(i, 1, check::Level::none), "");

@@ -370,13 +370,13 @@ TEST_F(FoundingDrama, a_cluster_that_does_not_form_in_time_ends_the_nodes) {
   world->run_for(seconds(8));
   EXPECT_EQ(violation(),
             "node stopped without a fault: n1: boot timeout: no cluster has formed: n2:4002 does "
-            "not answer; n3:4002 does not answer");
+            "not respond; n3:4002 does not respond");
   prepare(3, 9, seconds(5));
   list(2, {1, 2});
   world->start();
   world->run_for(seconds(8));
   EXPECT_TRUE(violation().contains(" expects a cluster of n") ||
-              violation().contains("does not see all others"))
+              violation().contains("has not reached all the other nodes"))
       << violation();
 }
 

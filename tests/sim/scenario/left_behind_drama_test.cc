@@ -106,7 +106,8 @@ TEST_F(LeftBehind, removal_under_way_when_another_voter_loses_its_disk) {
   for (const std::size_t each : {0u, 1u}) {
     SCOPED_TRACE(each);
     EXPECT_TRUE(until([&] {
-      return runs(each) && status(each).waits_for.contains("node n3 is there without its data") &&
+      return runs(each) &&
+             status(each).waits_for.contains("node n3 is running but has lost its data") &&
              status(each).waits_for.contains("raft/peers.json");
     })) << status(each).waits_for;
   }
@@ -183,8 +184,8 @@ TEST_F(LeftBehind, file_that_names_who_is_not_let_in_again_yet) {
   for (const std::size_t each : {0u, 1u}) {
     SCOPED_TRACE(each);
     ASSERT_TRUE(until([&] {
-      return runs(each) && status(each).waits_for.contains("who was removed is to be left out") &&
-             status(each).waits_for.contains("(not there as such: node n3 at n3:4002)");
+      return runs(each) && status(each).waits_for.contains("must not list removed nodes") &&
+             status(each).waits_for.contains("(not taking part: node n3 at n3:4002)");
     })) << status(each).waits_for;
   }
   world->run_for(seconds(10));

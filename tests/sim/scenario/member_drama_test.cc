@@ -205,7 +205,7 @@ TEST_F(MembersDrama, majority_is_not_removed) {
   ASSERT_TRUE(until([&] { return removals_.size() == 1; }));
   ASSERT_FALSE(removals_[0]);
   EXPECT_EQ(removals_[0].error().code, Errc::refused);
-  EXPECT_TRUE(removals_[0].error().text.contains("silent: n3")) << removals_[0].error().text;
+  EXPECT_TRUE(removals_[0].error().text.contains("unreachable: n3")) << removals_[0].error().text;
   EXPECT_TRUE(write(0, 1, 1));
   // The one that is down may go, and a stranger is gone.
   remove(0, 2, false);
@@ -275,7 +275,7 @@ TEST_F(MembersDrama, node_of_another_program_is_let_in_only_if_it_is_told_so) {
   };
   world->start_machine(0);
   world->start_machine(1);
-  ASSERT_TRUE(until([&] { return status(1).waits_for.contains("other bytes of an entry"); }))
+  ASSERT_TRUE(until([&] { return status(1).waits_for.contains("has SQL engine fingerprint"); }))
       << status(1).waits_for;
   EXPECT_EQ(core(0).membership().members.size(), 1u);
   world->on_start = [](std::size_t machine, node::NodeOptions& options) {
@@ -285,8 +285,9 @@ TEST_F(MembersDrama, node_of_another_program_is_let_in_only_if_it_is_told_so) {
   world->crash(1, {}, milliseconds(10));
   ASSERT_TRUE(until([&] { return runs(1) && status(1).ready && is_voter(1); }));
   world->run_for(seconds(5));
-  EXPECT_TRUE(status(0).differs.contains("at: n2")) << status(0).differs;
-  EXPECT_TRUE(status(1).differs.contains("this node's program")) << status(1).differs;
+  EXPECT_TRUE(status(0).differs.contains("may diverge: n2")) << status(0).differs;
+  EXPECT_TRUE(status(1).differs.contains("this node's SQL engine fingerprint"))
+      << status(1).differs;
   // The other one follows: that was the upgrade.
   world->on_start = [](std::size_t, node::NodeOptions& options) { options.fingerprint = 2; };
   world->crash(0, {}, milliseconds(10));
@@ -318,7 +319,7 @@ TEST_F(MembersDrama, new_read_replica_that_is_told_nothing_ends_and_says_why) {
   };
   world->start_machine(1);
   world->run_for(seconds(1));
-  EXPECT_TRUE(violation().contains("n2: a new read replica needs a cluster")) << violation();
+  EXPECT_TRUE(violation().contains("n2: a new read replica cannot bootstrap")) << violation();
 }
 
 TEST_F(MembersDrama, removed_member_that_was_told_nothing_ends_and_says_why) {
@@ -354,8 +355,8 @@ TEST_F(MembersDrama, id_of_a_member_that_answers_is_taken) {
     return text;
   }();
   EXPECT_EQ(answer,
-            "node id n2 is in use by the member at n2:4002, which answers: give the new node "
-            "another id");
+            "node ID n2 is in use by the member at n2:4002, which is running: give the new node a "
+            "different -node-id");
 }
 
 TEST_F(MemberDrama, who_waits_for_a_handover_finds_the_next_leader_known) {

@@ -156,7 +156,7 @@ TEST_F(RecoveryDrama, one_that_is_named_and_late_is_waited_for) {
   for (const std::size_t i : {0u, 1u}) start(i, file);
   world->run_for(seconds(10));
   EXPECT_TRUE(status(0).recovering);
-  EXPECT_TRUE(status(0).waits_for.contains("(not there as such: node n3")) << status(0).waits_for;
+  EXPECT_TRUE(status(0).waits_for.contains("(not taking part: node n3")) << status(0).waits_for;
   start(2, file);
   for (const std::size_t i : {0u, 1u, 2u}) ASSERT_TRUE(finishes(i)) << world->progress_text();
   ASSERT_TRUE(writes(1));
@@ -345,10 +345,10 @@ TEST_F(RecoveryDrama, one_that_was_left_out_is_told_so) {
   for (const std::size_t i : {0u, 1u}) start(i, members({0, 1}));
   for (const std::size_t i : {0u, 1u}) ASSERT_TRUE(finishes(i)) << violation();
   world->start_machine(2);
-  ASSERT_TRUE(
-      until([&] { return status(2).waits_for.contains("went on in cluster"); }, seconds(20)))
+  ASSERT_TRUE(until([&] { return status(2).waits_for.contains("was recovered into cluster"); },
+                    seconds(20)))
       << status(2).waits_for;
-  EXPECT_TRUE(status(2).waits_for.contains("empty data folder")) << status(2).waits_for;
+  EXPECT_TRUE(status(2).waits_for.contains("empty data directory")) << status(2).waits_for;
   // Which helps.
   world->lose_disk(2, milliseconds(10), false);
   ASSERT_TRUE(until([&] { return runs(2) && is_voter(2) && status(2).ready; }, seconds(20)))

@@ -60,8 +60,9 @@ TEST_F(RemovalDrama, removed_machine_never_counts_for_the_one_that_has_its_id) {
   ASSERT_TRUE(until([&] { return world->leader() == 0 || world->leader() == 1; }));
   EXPECT_TRUE(until([&] { return read(1, 1, Level::linearizable) == "20"; }));
   // It is told what to do, and is no voter for as long as that is not done.
-  ASSERT_TRUE(until([&] { return status(2).waits_for.contains("this disk is older than that"); }))
-      << status(2).waits_for;
+  ASSERT_TRUE(until([&] {
+    return status(2).waits_for.contains("its data directory dates from before that");
+  })) << status(2).waits_for;
   EXPECT_FALSE(status(2).ready);
   EXPECT_EQ(violation(), "");
 }
@@ -100,7 +101,7 @@ TEST_F(RemovalDrama, leader_that_is_to_be_a_replica_keeps_its_vote_while_it_is_n
   world->run_for(seconds(10));
   ASSERT_TRUE(world->leader().has_value()) << world->progress_text();
   EXPECT_TRUE(is_voter(0));
-  EXPECT_TRUE(status(0).waits_for.contains("to become a read replica")) << status(0).waits_for;
+  EXPECT_TRUE(status(0).waits_for.contains("demotion to read replica")) << status(0).waits_for;
   world->start_machine(2);
   ASSERT_TRUE(until([&] { return world->leader() && !is_voter(0); }, seconds(20)))
       << world->progress_text();

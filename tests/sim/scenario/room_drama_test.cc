@@ -72,9 +72,9 @@ TEST_F(RoomDrama, new_node_whose_disk_is_too_small_for_the_image_says_so) {
   for (int second = 0; second < 25; ++second) {
     world->run_for(seconds(1));
     if (second < 5) continue;
-    EXPECT_TRUE(status(small).waits_for.contains("an image of the database: "))
+    EXPECT_TRUE(status(small).waits_for.contains("a snapshot: "))
         << second << ": " << status(small).waits_for;
-    EXPECT_FALSE(status(small).waits_for.contains("does not answer")) << status(small).waits_for;
+    EXPECT_FALSE(status(small).waits_for.contains("does not respond")) << status(small).waits_for;
   }
   world->machine(small).disk().set_capacity(1u << 30);
   ASSERT_TRUE(converge(*world, seconds(30))) << violation();

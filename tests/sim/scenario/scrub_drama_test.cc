@@ -157,7 +157,7 @@ TEST_F(ScrubDrama, a_file_that_is_gone_is_named) {
     const std::string name = is_log ? batches(0).back().file : "db.sqlite";
     ASSERT_TRUE(world->machine(0).disk().remove(name));
     ASSERT_TRUE(until([&] { return findings(0) > 0; }, seconds(70)));
-    EXPECT_TRUE(status(0).scrub.last_finding.contains("removed or cut " + name));
+    EXPECT_TRUE(status(0).scrub.last_finding.contains("deleted or truncated: " + name));
   }
 }
 

@@ -86,7 +86,7 @@ TEST_F(SettingsDrama, founders_with_other_settings_do_not_agree) {
   world->start();
   world->run_for(seconds(5));
   EXPECT_FALSE(world->leader());
-  EXPECT_TRUE(status(0).waits_for.contains("other settings (-fk)")) << status(0).waits_for;
+  EXPECT_TRUE(status(0).waits_for.contains("different settings (-fk)")) << status(0).waits_for;
 }
 
 }  // namespace THIS_FILE

@@ -106,7 +106,7 @@ TEST_F(WayOut, lone_node_without_room_for_its_log_serves_reads) {
     if (write(0, 1, value)) last = value;
   world->run_for(seconds(10));
   ASSERT_TRUE(status(0).disk_full);
-  EXPECT_TRUE(status(0).waits_for.contains("space on the disk")) << status(0).waits_for;
+  EXPECT_TRUE(status(0).waits_for.contains("free disk space")) << status(0).waits_for;
   for (const Level level : {Level::none, Level::weak, Level::linearizable})
     EXPECT_EQ(read(0, 1, level), std::to_string(last));
   world->set_full(0, false);
@@ -140,7 +140,7 @@ TEST_F(WayOut, recovery_names_no_node_without_data) {
   for (const char* each : {"n2", "n3"}) left.put({NodeId{each}, std::string(each) + ":4002"});
   world->recover_with(2, left);
   world->start_machine(2);
-  EXPECT_TRUE(violation().contains("peers.json: this node holds nothing to go on with"))
+  EXPECT_TRUE(violation().contains("peers.json: this node has no data to recover from"))
       << violation();
 }
 
@@ -160,7 +160,7 @@ TEST_F(WayOut, recovery_names_no_node_that_was_being_let_in) {
   for (const char* each : {"n2", "n3"}) left.put({NodeId{each}, std::string(each) + ":4002"});
   world->recover_with(2, left);
   world->start_machine(2);
-  EXPECT_TRUE(violation().contains("peers.json: this node was being let into the cluster"))
+  EXPECT_TRUE(violation().contains("peers.json: this node was still joining the cluster"))
       << violation();
 }
 
