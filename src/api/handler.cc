@@ -93,9 +93,10 @@ void admit(Context& context, const Route& route, ExchangePtr exchange) {
       [&context, &route](ExchangePtr asked, std::uint64_t bytes) {
         asked->memory = context.options.take_memory(bytes, MemoryFor::request);
         if (asked->memory) return enter(context, route, std::move(asked));
-        asked->responder.answer(text_response(
-            503, "server busy: the leader has no " + std::to_string((bytes >> 20) + 1) +
-                     " MiB left of the memory that is meant for requests (-max-memory)"));
+        asked->responder.answer(text_response(503, "server busy: the request needs " +
+                                                       std::to_string((bytes >> 20) + 1) +
+                                                       " MiB, more than is free in the leader's "
+                                                       "memory budget (-max-memory); retry later"));
       });
 }
 
@@ -210,13 +211,15 @@ Result<std::string> key_of(const Request& request) {
   const std::string* key = nullptr;
   for (const auto& [name, value] : request.headers) {
     if (name != "idempotency-key"sv) continue;
-    if (key != nullptr) return fail(Errc::invalid, "more than one Idempotency-Key");
+    if (key != nullptr)
+      return fail(Errc::invalid, "the request has more than one Idempotency-Key header");
     key = &value;
   }
   if (key == nullptr) return std::string();
   if (key->empty() || key->size() > wire::kKeyBytesMax)
-    return fail(Errc::invalid, "an Idempotency-Key has 1 to 255 bytes");
-  if (wire::is_numbered(*key)) return fail(Errc::invalid, "an Idempotency-Key has no zero byte");
+    return fail(Errc::invalid, "an Idempotency-Key must be 1 to 255 bytes long");
+  if (wire::is_numbered(*key))
+    return fail(Errc::invalid, "an Idempotency-Key must not contain a zero byte");
   return *key;
 }
 

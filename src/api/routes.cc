@@ -65,7 +65,7 @@ constexpr Route kRoutes[] = {
      nullptr,
      {},
      {},
-     "profiles of Go programs; Linux has perf: perf record -g -p PID"},
+     "Go pprof profiles; use perf record -g -p PID instead"},
 };
 
 }  // namespace

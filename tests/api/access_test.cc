@@ -120,7 +120,7 @@ TEST_F(AccessTest, who_cannot_be_checked_now_may_come_again) {
   guard(Standing::leader);
   access_.refuses = Access::Verdict::busy;
   EXPECT_EQ(get("/status").status, 503u);
-  EXPECT_EQ(get("/status").body, "too many passwords wait to be checked\n");
+  EXPECT_EQ(get("/status").body, "too many password checks are queued; retry later\n");
 }
 
 TEST_F(AccessTest, the_node_that_is_asked_judges_and_keeps_the_password) {

@@ -32,9 +32,10 @@ TEST_F(Idempotency, bad_keys_are_refused) {
   for (const char* target : {"/db/execute", "/db/request"}) {
     EXPECT_EQ(post_with_key(target, "").status, 400u);
     EXPECT_EQ(post_with_key(target, std::string(256, 'k')).body,
-              "an Idempotency-Key has 1 to 255 bytes\n");
+              "an Idempotency-Key must be 1 to 255 bytes long\n");
     const Headers two = {{"idempotency-key", "a"}, {"idempotency-key", "a"}};
-    EXPECT_EQ(send("POST", target, R"(["A"])", two)->body, "more than one Idempotency-Key\n");
+    EXPECT_EQ(send("POST", target, R"(["A"])", two)->body,
+              "the request has more than one Idempotency-Key header\n");
   }
   EXPECT_TRUE(script_.calls.empty());
   EXPECT_EQ(post_with_key("/db/execute", std::string(255, 'k')).status, 200u);

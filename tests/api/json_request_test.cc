@@ -87,10 +87,12 @@ TEST(JsonRequest, bad_bodies) {
       {"   ", "invalid JSON body"},
       {"hello", "invalid JSON body"},
       {R"(["a")", "invalid JSON body"},
-      {R"(["a" "b"])", "invalid JSON body"},
-      {R"(["a",])", "invalid JSON body"},
+      {R"(["a" "b"])",
+       "invalid JSON body: line 1, column 6: a comma or colon is missing before this value"},
+      {R"(["a",])", "invalid JSON body: line 1, column 5: JSON does not allow a trailing comma"},
       {R"([["a",{"x":{}})", "invalid JSON body"},
-      {"[\"a\n\"]", "invalid JSON body"},
+      {"[\"a\n\"]",
+       R"(invalid JSON body: line 1, column 4: line break or tab inside a string; close the string, or write \n or \t)"},
       {"{}", "invalid request"},
       {"{", "invalid request"},
       {"\"a\"", "invalid request"},
@@ -122,7 +124,8 @@ TEST(JsonRequest, bad_bodies) {
       {R"([["a",[300],{"x":{}}]])", "unsupported type 300"},
   };
   for (const auto& [body, text] : table) {
-    EXPECT_EQ(parsed(body), std::string("error: ") + text) << body;
+    const std::string error = parsed(body);
+    EXPECT_EQ(error.substr(0, error.find(" in statement ")), std::string("error: ") + text) << body;
   }
 }
 
@@ -131,8 +134,25 @@ TEST(JsonRequest, deep_nesting_is_refused) {
   EXPECT_EQ(parsed(deep), "error: invalid JSON body");
 }
 
-TEST(JsonRequest, bad_unicode_is_replaced_as_go_does) {
-  EXPECT_EQ(parsed("[\"a\xff\"]"), "a\xef\xbf\xbd");
+TEST(JsonRequest, an_unsupported_parameter_is_reported_with_its_statement) {
+  EXPECT_TRUE(parsed(R"(["a",["b",{"x":{}}]])").contains("{} in statement 2: a parameter must be"));
+}
+
+TEST(JsonRequest, a_byte_order_mark_and_crlf_are_accepted) {
+  EXPECT_EQ(parsed("\xef\xbb\xbf[\r\n\"A\"\r\n]\r\n"), "A");
+  EXPECT_EQ(printed(plain_statement("\xef\xbb\xbfSELECT 1", {})), "SELECT 1");
+}
+
+TEST(JsonRequest, a_body_that_is_not_utf8_is_refused) {
+  EXPECT_TRUE(
+      parsed("[\n[\"A\",\"Zo\xeb\"]]")
+          .starts_with("error: invalid JSON body: line 2, column 9: byte 0xEB is not valid UTF-8"));
+  EXPECT_TRUE(printed(plain_statement("SELECT 'Zo\xeb'", {}))
+                  .starts_with("error: invalid SQL text: line 1, column 11: byte 0xEB"));
+  EXPECT_TRUE(printed(plain_statement(std::string_view("S\0E\0", 4), {})).contains("UTF-16"));
+}
+
+TEST(JsonRequest, escapes_of_lone_surrogates_are_replaced_as_go_does) {
   EXPECT_EQ(parsed(R"(["\ud800"])"), "\xef\xbf\xbd");
   EXPECT_EQ(parsed(R"(["\ud800\u0041\udc00"])"),
             "\xef\xbf\xbd"

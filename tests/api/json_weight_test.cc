@@ -30,5 +30,9 @@ TEST(JsonWeight, plain_sql_weighs_nothing) {
   EXPECT_EQ(JsonWeight().of("INSERT INTO [a,b] VALUES(:c, 1)"), 0u);
 }
 
+TEST(JsonWeight, a_byte_order_mark_does_not_hide_the_statements) {
+  EXPECT_EQ(JsonWeight().of("\xef\xbb\xbf[\"a\",\"b\"]"), JsonWeight::kStatementBytes);
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::api

@@ -85,7 +85,7 @@ TEST_F(LongAnswers, of_a_write_count_in_the_memory_for_clients) {
     script_.answers.push_back(node::Answer{rows(10'000), {7}});
     const std::string body = post("/db/execute", R"(["A"])").body;
     EXPECT_EQ(body.contains("values"), fits);
-    EXPECT_EQ(body.contains("was carried out, but there is no memory"), !fits);
+    EXPECT_EQ(body.contains("was executed, but the results do not fit"), !fits);
   }
 }
 
@@ -100,7 +100,7 @@ TEST_F(LongAnswers, that_cannot_be_sent_tell_of_a_statement_that_failed) {
     const std::string body = post("/db/execute?transaction", R"(["A"])").body;
     EXPECT_TRUE(body.contains(std::to_string(before + 1) + " of the request failed (UNIQUE"))
         << body;
-    EXPECT_TRUE(body.contains("took back all of it")) << body;
+    EXPECT_TRUE(body.contains("the transaction was rolled back")) << body;
   }
 }
 
@@ -111,7 +111,7 @@ TEST_F(LongAnswers, that_cannot_be_written_say_what_stands) {
   result.statements.push_back(sql::error_result("no such table", false));
   script_.answers.push_back(node::Answer{std::move(result), {7}});
   const std::string body = post("/db/execute", R"(["A","B"])").body;
-  EXPECT_TRUE(body.contains("the others were carried out, and a value that it returns")) << body;
+  EXPECT_TRUE(body.contains("the other statements were executed, and a result value")) << body;
 }
 
 TEST_F(LongAnswers, go_out_in_pieces_where_a_row_is_wide) {

@@ -106,7 +106,9 @@ TEST_F(QueuedWrites, who_finds_no_room_waits_for_it) {
   queued("");
   let_go();
   queued("");
-  EXPECT_EQ(queued("&timeout=100ms"), "503 the write queue is full: 1 requests wait\n");
+  EXPECT_EQ(
+      queued("&timeout=100ms"),
+      "503 the write queue is full: 1 requests are queued (-write-queue-capacity); retry later\n");
   turns_.at(clock_.now() + milliseconds(20), [this] {
     auto done = std::move(script_.held.front());
     script_.held.erase(script_.held.begin());
@@ -173,7 +175,7 @@ TEST_F(QueuedWrites, are_shown_with_what_failed) {
 TEST_F(QueuedWrites, are_refused_when_the_node_is_about_to_stop) {
   begin(Standing::leader);
   queue_->close([] {});
-  EXPECT_EQ(queued(""), "503 this node is about to stop\n");
+  EXPECT_EQ(queued(""), "503 this node is shutting down; send the request to another node\n");
 }
 
 TEST_F(QueuedWrites, who_waits_is_answered_when_the_node_goes) {

@@ -53,8 +53,10 @@ TEST_F(RequestNoteTest, reports_sql_that_took_long) {
   answer_after(milliseconds(499), "/db/execute", R"(["quick"])");
   EXPECT_EQ(lines_.all, Strings{});
   answer_after(milliseconds(500), "/db/execute?pretty", R"(["slow one"])", {{"x-request-id", "7"}});
-  EXPECT_EQ(lines_.all,
-            Strings{R"(slow: 500ms, status 200, id 7: POST /db/execute?pretty ["slow one"])"});
+  EXPECT_EQ(
+      lines_.all,
+      Strings{
+          R"(slow: request took 500ms, status 200, id 7: POST /db/execute?pretty ["slow one"])"});
 }
 
 TEST_F(RequestNoteTest, shows_the_beginning_of_long_sql) {
@@ -62,7 +64,7 @@ TEST_F(RequestNoteTest, shows_the_beginning_of_long_sql) {
   answer_after(seconds(1), "/db/execute", "[\"" + std::string(2000, 'x') + "\"]");
   ASSERT_EQ(lines_.all.size(), 1u);
   EXPECT_LT(lines_.all[0].size(), 600u);
-  EXPECT_TRUE(lines_.all[0].ends_with("(2004 bytes in all)")) << lines_.all[0];
+  EXPECT_TRUE(lines_.all[0].ends_with("(2004 bytes in total)")) << lines_.all[0];
 }
 
 }  // namespace THIS_FILE

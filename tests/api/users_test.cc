@@ -174,38 +174,39 @@ TEST(Users, hashes_of_all_good_kinds_are_known) {
 
 TEST(Users, mistakes_are_named_in_one_line) {
   const std::pair<std::string, const char*> kMistakes[] = {
-      {"", "not JSON: "},
-      {"[", "not JSON: "},
-      {"[] []", "not JSON: "},
+      {"", "invalid JSON: "},
+      {"[", "invalid JSON: "},
+      {"[] []", "invalid JSON: "},
       {"{}", "must be an array of users"},
       {"[1]", "entry 1: must be an object"},
-      {R"([{"password":"x"}])", "entry 1: has no username"},
-      {R"([{"username":"","password":"x"}])", "entry 1: has no username"},
-      {R"([{"username":5}])", "entry 1: unexpected \"username\""},
+      {R"([{"password":"x"}])", "entry 1: \"username\" is missing or empty"},
+      {R"([{"username":"","password":"x"}])", "entry 1: \"username\" is missing or empty"},
+      {R"([{"username":5}])", "entry 1: \"username\" must be a string"},
       {R"([{"username":"a\nb","password":"x"}])", "entry 1: the username has control characters"},
       {R"([{"username":"a:b","password":"x"}])", "entry 1: the username has a colon"},
-      {R"([{"username":"a","password":"x"},{"username":"b"}])", "user \"b\": has no password"},
-      {R"([{"username":"a","password":""}])", "user \"a\": has no password"},
-      {R"([{"username":"a","password":null}])", "entry 1: unexpected \"password\""},
+      {R"([{"username":"a","password":"x"},{"username":"b"}])",
+       "user \"b\": \"password\" is missing or empty"},
+      {R"([{"username":"a","password":""}])", "user \"a\": \"password\" is missing or empty"},
+      {R"([{"username":"a","password":null}])", "entry 1: \"password\" must be a string"},
       {R"([{"username":"a","password":"x\u0000y"}])", "user \"a\": the password has a zero byte"},
       {R"([{"username":"a","password":"x"},{"username":"a","password":"y"}])",
-       "user \"a\": is there twice"},
-      {R"([{"username":"*"},{"username":"*"}])", "user \"*\": is there twice"},
+       "user \"a\": is listed twice"},
+      {R"([{"username":"*"},{"username":"*"}])", "user \"*\": is listed twice"},
       {R"([{"username":"a","password":"x","perms":"all"}])", "entry 1: \"perms\" must be an array"},
       {R"([{"username":"a","password":"x","perms":[["all"]]}])",
        "entry 1: \"perms\" must be an array"},
       {R"([{"username":"a","password":"x","perms":["exceute"]}])",
-       "entry 1: there is no permission \"exceute\""},
+       "entry 1: unknown permission \"exceute\""},
       {R"([{"username":"a","password":"x","permissions":[]}])",
-       "entry 1: unexpected \"permissions\""},
+       "entry 1: unknown key \"permissions\""},
       {R"([{"username":"a","password":"$apr1$salt$abcdefghijklmnopqrstuv"}])",
-       "user \"a\": the password looks like a hash of a kind that is not supported"},
+       "user \"a\": the password looks like an unsupported kind of hash"},
       {R"([{"username":"a","password":"$2y$05$short"}])",
-       "user \"a\": the hash of the password is cut short"},
+       "user \"a\": the password hash has the wrong length"},
       {R"([{"username":"a","password":"$2b$31$)" + std::string(53, 'a') + R"("}])",
-       "user \"a\": the cost of the password's hash is not from 04 to 16"},
+       "user \"a\": the bcrypt cost of the password hash must be from 04 to 16"},
       {R"([{"username":"a","password":"$2b$1"}])",
-       "user \"a\": the cost of the password's hash is not from 04 to 16"},
+       "user \"a\": the bcrypt cost of the password hash must be from 04 to 16"},
   };
   for (const auto& [json, expected] : kMistakes) {
     const std::string trouble = trouble_of(json);
@@ -215,16 +216,17 @@ TEST(Users, mistakes_are_named_in_one_line) {
 }
 
 TEST(Users, deep_and_large_files_are_bounded_work) {
-  EXPECT_TRUE(trouble_of(std::string(100'000, '[')).starts_with("not JSON: "));
+  EXPECT_TRUE(trouble_of(std::string(100'000, '[')).starts_with("invalid JSON: "));
   const std::string long_text(100'000, 'x');
   EXPECT_LT(trouble_of(R"([{")" + long_text + R"(":1}])").size(), 300u);
   EXPECT_LT(
       trouble_of(R"([{"username":"a","password":"x","perms":[")" + long_text + R"("]}])").size(),
       300u);
   EXPECT_EQ(trouble_of(R"([{"username":")" + long_text + R"("}])"),
-            "entry 1: the username is too long");
-  EXPECT_EQ(trouble_of(R"([{"username":"a","password":")" + long_text + R"("}])"),
-            "user \"a\": the password is too long");
+            "entry 1: the username is longer than 256 bytes");
+  EXPECT_EQ(
+      trouble_of(R"([{"username":"a","password":")" + long_text + R"("}])"),
+      "user \"a\": the password is longer than " + std::to_string(kPasswordBytesMax) + " bytes");
   std::string many = "[";
   for (int i = 0; i < 10'000; ++i)
     many += (i > 0 ? "," : "") + (R"({"username":"u)" + std::to_string(i)) + R"(","password":"x"})";

@@ -270,7 +270,8 @@ TEST_F(WriteQueueTest, a_full_queue_says_so) {
   EXPECT_EQ(queue_->refuses(5'000)->code, Errc::busy);
   EXPECT_FALSE(queue_->refuses(10));
   put({"b"});
-  EXPECT_EQ(queue_->refuses(10)->text, "the write queue is full: 2 requests wait");
+  EXPECT_EQ(queue_->refuses(10)->text,
+            "the write queue is full: 2 requests are queued (-write-queue-capacity); retry later");
   // It goes at once, though a batch may be longer.
   turns_.run_for(Duration::zero());
   EXPECT_FALSE(queue_->refuses(10));

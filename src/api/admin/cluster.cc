@@ -7,6 +7,7 @@
 #include "api/json/json_response.h"
 #include "api/request/forwarding.h"
 #include "api/request/replies.h"
+#include "api/text/user_text.h"
 
 namespace lockstep::api {
 namespace {
@@ -67,6 +68,7 @@ void serve_nodes(Context& context, ExchangePtr exchange) {
 }
 
 std::optional<Removal> parse_remove(std::string_view body) {
+  body = without_bom(body);
   boost::json::error_code problem;
   const auto parsed = boost::json::parse({body.data(), body.size()}, problem);
   if (problem || !parsed.is_object()) return std::nullopt;

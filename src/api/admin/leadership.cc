@@ -3,6 +3,7 @@
 
 #include "api/admin/cluster.h"
 #include "api/admin/status_json.h"
+#include "api/json/json_syntax.h"
 #include "api/request/forwarding.h"
 #include "api/request/replies.h"
 
@@ -66,9 +67,8 @@ bool is_json(const Request& request) {
 
 Result<std::optional<NodeId>> transfer_target(const Request& request) {
   if (request.body.empty() || !is_json(request)) return std::nullopt;
-  boost::json::error_code problem;
-  const auto parsed = boost::json::parse({request.body.data(), request.body.size()}, problem);
-  if (problem) return fail(Errc::invalid, "invalid JSON: " + problem.message());
+  TRY_ASSIGN(const std::string_view json, checked_json(request.body));
+  const auto parsed = boost::json::parse({json.data(), json.size()});
   const auto* object = parsed.if_object();
   const auto* id = object != nullptr ? object->if_contains("id") : nullptr;
   if (id != nullptr && id->is_null()) id = nullptr;

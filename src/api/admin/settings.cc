@@ -4,6 +4,7 @@
 #include "api/admin/cluster.h"
 #include "api/admin/status_json.h"
 #include "api/json/json_object.h"
+#include "api/json/json_syntax.h"
 #include "api/request/forwarding.h"
 #include "api/request/replies.h"
 
@@ -26,13 +27,13 @@ void on_changed(Context& context, ExchangePtr exchange, const Status& status) {
 }  // namespace
 
 Result<bool> parse_settings(std::string_view body) {
-  boost::json::error_code problem;
-  const auto parsed = boost::json::parse({body.data(), body.size()}, problem);
-  if (problem) return fail(Errc::invalid, "invalid JSON: " + problem.message());
+  TRY_ASSIGN(const std::string_view json, checked_json(body));
+  const auto parsed = boost::json::parse({json.data(), json.size()});
   const auto* object = parsed.if_object();
   const auto* value = object != nullptr ? object->if_contains("foreign_keys") : nullptr;
   if (value == nullptr || !value->is_bool() || object->size() != 1)
-    return fail(Errc::invalid, "must be an object with a boolean \"foreign_keys\" and no more");
+    return fail(Errc::invalid,
+                R"(the body must be {"foreign_keys": true} or {"foreign_keys": false})");
   return value->get_bool();
 }
 

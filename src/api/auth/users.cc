@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/json/json_response.h"
+#include "api/json/json_syntax.h"
 
 namespace lockstep::api {
 namespace {
@@ -62,12 +63,14 @@ Status check_hash(std::string_view hash) {
   for (const auto& [beginning, length] : kHashKinds) {
     if (!hash.starts_with(beginning)) continue;
     if (hash.starts_with("$2") && !has_good_cost(hash))
-      return bad("the cost of the password's hash is not from 04 to 16");
+      return bad("the bcrypt cost of the password hash must be from 04 to 16");
     const std::string_view last = hash.substr(hash.rfind('$') + 1);
     if (last.size() == length && std::ranges::all_of(last, is_of_hash)) return {};
-    return bad("the hash of the password is cut short, or longer than one");
+    return bad("the password hash has the wrong length or invalid characters; copy it again");
   }
-  return bad("the password looks like a hash of a kind that is not supported");
+  return bad(
+      "the password looks like an unsupported kind of hash; use bcrypt (htpasswd -B), yescrypt, "
+      "scrypt or SHA-crypt");
 }
 
 struct Entry {
@@ -84,7 +87,9 @@ Result<Permissions> parse_permissions(const boost::json::value& value) {
     const auto* name = each.if_string();
     if (name == nullptr) return bad(R"("perms" must be an array of names)");
     const auto permissions = permissions_named(*name);
-    if (!permissions) return bad("there is no permission " + excerpt(*name));
+    if (!permissions)
+      return bad("unknown permission " + excerpt(*name) +
+                 "; docs/operations/security.md lists the permissions");
     all = all | *permissions;
   }
   return all;
@@ -102,26 +107,30 @@ Result<Entry> parse_entry(const boost::json::value& value) {
       entry.password = std::string(member.get_string());
     } else if (key == "perms") {
       TRY_ASSIGN(entry.permissions, parse_permissions(member));
+    } else if (key == "username" || key == "password") {
+      return bad(excerpt(key) + " must be a string: put the value in double quotes");
     } else {
-      return bad("unexpected " + excerpt(key) +
-                 R"(: there are "username" and "password", both texts, and "perms")");
+      return bad("unknown key " + excerpt(key) +
+                 R"(; the keys are "username", "password" and "perms")");
     }
   }
   return entry;
 }
 
 Status check_name(const std::optional<std::string>& name) {
-  if (!name || name->empty()) return bad("has no username");
-  if (name->size() > kNameBytesMax) return bad("the username is too long");
+  if (!name || name->empty()) return bad(R"("username" is missing or empty)");
+  if (name->size() > kNameBytesMax)
+    return bad("the username is longer than " + std::to_string(kNameBytesMax) + " bytes");
   if (std::ranges::any_of(*name, is_control)) return bad("the username has control characters");
   if (name->find(':') != std::string::npos)
-    return bad("the username has a colon, behind which HTTP has the password");
+    return bad("the username has a colon, which HTTP Basic authentication does not allow");
   return {};
 }
 
 Status check_password(const std::optional<std::string>& password) {
-  if (!password || password->empty()) return bad("has no password");
-  if (password->size() > kPasswordBytesMax) return bad("the password is too long");
+  if (!password || password->empty()) return bad(R"("password" is missing or empty)");
+  if (password->size() > kPasswordBytesMax)
+    return bad("the password is longer than " + std::to_string(kPasswordBytesMax) + " bytes");
   if (password->find('\0') != std::string::npos) return bad("the password has a zero byte");
   return looks_hashed(*password) ? check_hash(*password) : Status();
 }
@@ -137,11 +146,12 @@ bool same_secret(std::string_view secret, std::string_view given) {
 }  // namespace
 
 Result<Users> Users::parse(std::string_view json) {
-  boost::json::error_code problem;
-  const auto parsed = boost::json::parse({json.data(), json.size()}, problem);
-  if (problem) return bad("not JSON: " + problem.message());
+  TRY_ASSIGN(json, checked_json(json));
+  const auto parsed = boost::json::parse({json.data(), json.size()});
   const auto* list = parsed.if_array();
-  if (list == nullptr) return bad("must be an array of users");
+  if (list == nullptr)
+    return bad(
+        R"(must be an array of users: [{"username": ..., "password": ..., "perms": [...]}])");
   Users users;
   bool has_everybody = false;
   std::size_t number = 0;
@@ -153,7 +163,7 @@ Result<Users> Users::parse(std::string_view json) {
       return bad(unnamed + named.error().text);
     const std::string named = "user " + excerpt(*entry->name) + ": ";
     if (*entry->name == kEverybody) {
-      if (std::exchange(has_everybody, true)) return bad(named + "is there twice");
+      if (std::exchange(has_everybody, true)) return bad(named + "is listed twice");
       users.everybody_ = entry->permissions;
       continue;
     }
@@ -163,7 +173,7 @@ Result<Users> Users::parse(std::string_view json) {
     user.hashed = looks_hashed(user.password);
     if (user.hashed) users.any_hash_ = user.password;
     if (!users.by_name_.emplace(std::move(*entry->name), std::move(user)).second)
-      return bad(named + "is there twice");
+      return bad(named + "is listed twice");
   }
   return users;
 }

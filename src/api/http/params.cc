@@ -87,7 +87,8 @@ Status check_values(const Values& values) {
       return fail(Errc::invalid, std::string(kNames[name.at]) + " is not a valid duration");
     }
   }
-  if (values["min_index"].starts_with('-')) return fail(Errc::invalid, "min_index is negative");
+  if (values["min_index"].starts_with('-'))
+    return fail(Errc::invalid, "min_index must not be negative");
   for (const Name name : std::initializer_list<Name>{"retries", "trailing_logs", "min_index"}) {
     if (values.contains(name) && !parse_integer(values[name])) {
       return fail(Errc::invalid, std::string(kNames[name.at]) + " is not a valid integer");
@@ -109,7 +110,8 @@ std::string lower_case(std::string_view text) {
 
 // "a, b" as two names; what is empty is none.
 Result<std::vector<std::string>> names_in(std::string_view list) {
-  if (std::ranges::count(list, ',') >= 1'000) return fail(Errc::invalid, "more than 1000 tables");
+  if (std::ranges::count(list, ',') >= 1'000)
+    return fail(Errc::invalid, "the tables parameter lists more than 1000 tables");
   std::vector<std::string> names;
   while (!list.empty()) {
     const std::size_t comma = std::min(list.find(','), list.size());

@@ -11,8 +11,9 @@
 #include <utility>
 
 #include "api/json/json_number.h"
+#include "api/json/json_syntax.h"
 #include "api/json/json_text.h"
-#include "base/utf8.h"
+#include "api/text/user_text.h"
 
 namespace lockstep::api {
 namespace {
@@ -23,6 +24,8 @@ using Ec = json::error_code;
 constexpr std::string_view kInvalidBody = "invalid JSON body";
 constexpr std::string_view kInvalidRequest = "invalid request";
 constexpr std::string_view kUnsupported = "unsupported type ";
+constexpr std::string_view kParameterTypes =
+    ": a parameter must be a string, a number, a boolean, null or an array of bytes (0 to 255)";
 
 // More nesting than any legal body has; bounds the parser's stack.
 constexpr std::size_t kDepthMax = 64;
@@ -183,7 +186,11 @@ class StatementsHandler {
     return false;
   }
   bool bad_element(std::string_view why) {
-    if (element_error_.empty()) element_error_ = why;
+    if (!element_error_.empty()) return true;
+    element_error_ = why;
+    if (why.starts_with(kUnsupported))
+      element_error_ +=
+          " in statement " + std::to_string(elements + 1) + std::string(kParameterTypes);
     return true;
   }
   bool skip_bad_element(std::string_view why) {
@@ -202,12 +209,7 @@ class StatementsHandler {
   }
 
   // Most come in one part, and are used where they stand. Valid until the next one.
-  std::string_view take_text(json::string_view last_part) {
-    const std::string_view text = take_whole(text_, last_part);
-    if (is_valid_utf8(text)) return text;
-    whole_ = to_valid_utf8(text);
-    return whole_;
-  }
+  std::string_view take_text(json::string_view last_part) { return take_whole(text_, last_part); }
 
   // `parts`: those before the last; taken.
   std::string_view take_whole(std::string& parts, json::string_view last_part) {
@@ -291,14 +293,27 @@ std::unexpected<Error> invalid(std::string_view text) {
   return fail(Errc::invalid, std::string(text.substr(0, kTextMax)));
 }
 
+// rqlite's text, followed by the position if the mistake is inside the array. A body that is empty,
+// cut short or no array at all gets rqlite's text alone.
+std::string syntax_error(std::string_view body, std::size_t at, const Ec& ec) {
+  const std::size_t first = body.find_first_not_of(" \t\r\n");
+  const bool has_position = ec != json::error::incomplete && ec != json::error::too_deep &&
+                            first != std::string_view::npos &&
+                            (body[first] == '[' || body[first] == '/');
+  return std::string(kInvalidBody) + (has_position ? ": " + explain_json_error(body, at) : "");
+}
+
 }  // namespace
 
 Result<std::string> parse_statements(std::string_view body, const ParseOptions& options) {
+  body = without_bom(body);
+  if (const auto encoding = check_utf8(body); !encoding)
+    return invalid(std::string(kInvalidBody) + ": " + encoding.error().text);
   const auto repaired = repair_surrogates(body);
   if (repaired) body = *repaired;
   json::parse_options parse_options;
   parse_options.max_depth = kDepthMax;
-  parse_options.allow_invalid_utf8 = true;  // replaced by U+FFFD, as Go does
+  parse_options.allow_invalid_utf8 = true;  // The whole body was checked above.
   json::basic_parser<StatementsHandler> parser(parse_options, options);
   Ec ec;
   const std::size_t used = parser.write_some(false, body.data(), body.size(), ec);
@@ -306,10 +321,7 @@ Result<std::string> parse_statements(std::string_view body, const ParseOptions& 
   if (ec == json::error::exponent_overflow) {
     return invalid("invalid number " + number_around(body, used));
   }
-  if (ec) {
-    const bool syntax = handler.error.empty();
-    return invalid(syntax ? std::string(kInvalidBody) : handler.error);
-  }
+  if (ec) return invalid(handler.error.empty() ? syntax_error(body, used, ec) : handler.error);
   if (handler.elements == 0) return fail(Errc::invalid, std::string(kNoStatements));
   return parser.handler().writer.take();
 }
@@ -318,6 +330,13 @@ std::string single_statement(std::string_view sql, const ParseOptions& options) 
   wire::CommandWriter writer = writer_for(options);
   if (!sql.empty()) writer.statement(sql);
   return writer.take();
+}
+
+Result<std::string> plain_statement(std::string_view body, const ParseOptions& options) {
+  body = without_bom(body);
+  if (const auto encoding = check_utf8(body); !encoding)
+    return invalid("invalid SQL text: " + encoding.error().text);
+  return single_statement(body, options);
 }
 
 }  // namespace lockstep::api

@@ -23,11 +23,14 @@ inline constexpr std::string_view kNoStatements = "no statements";
 
 // The command for a JSON body. Errc::invalid with the contract's text: "invalid JSON body",
 // "invalid request", kNoStatements, "unsupported type ...", "invalid number ...". Pure; bounded
-// depth; linear in the body.
+// depth; linear in the body. A byte order mark is skipped; a body that is not UTF-8 is refused.
 Result<std::string> parse_statements(std::string_view body, const ParseOptions& options);
 
-// The command for one bare SQL text (GET ?q=, text/plain bodies). Empty text: a command without
-// statements.
+// The command for one bare SQL text (GET ?q=). Empty text: a command without statements.
 std::string single_statement(std::string_view sql, const ParseOptions& options);
+
+// The command for a text/plain body. A byte order mark is skipped. Errc::invalid, with the
+// position, if the body is not UTF-8.
+Result<std::string> plain_statement(std::string_view body, const ParseOptions& options);
 
 }  // namespace lockstep::api

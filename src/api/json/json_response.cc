@@ -13,7 +13,7 @@ constexpr std::size_t kIndentedAtOnce = 1u << 20;
 constexpr std::size_t kUsualBytes = 240;
 
 Status refuse_more(std::string&) {
-  return fail(Errc::refused, "the answer is too long");
+  return fail(Errc::refused, "the response is too large");
 }
 
 // Gives `take` the body of results piece by piece; Errc::refused if that says no.
@@ -28,7 +28,7 @@ Status render_in_pieces(const Envelope& envelope, const RenderOptions& options, 
     is_taken = take(options.pretty ? indented : written);
     indented.clear();
     written.clear();
-    return is_taken ? Status() : fail(Errc::unknown, "no more");
+    return is_taken ? Status() : fail(Errc::unknown, "the client stopped reading the response");
   };
   std::string out(kResultsBegin);
   Status done = ResultsWriter(out, options, kPieceBytes, drain)

@@ -89,7 +89,9 @@ Status ResultsWriter::append_error(const sql::SqlError& error) {
 
 Status ResultsWriter::fail_table(const sql::SqlError& error, bool goes_on) {
   table_.reset();
-  if (!begin_) return fail(Errc::unknown, "rows were sent before their error: " + error.text);
+  if (!begin_)
+    return fail(Errc::unknown,
+                "the statement failed after some of its rows were sent: " + error.text);
   out_.resize(*begin_);
   out_ += '{';
   first_member_ = true;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "api/text/user_text.h"
+
 namespace lockstep::api {
 
 std::uint64_t JsonWeight::of(std::string_view body) {
@@ -29,7 +31,7 @@ void JsonWeight::pass_string(std::string_view body) {
 // Deeper commas part the bytes of one blob.
 void JsonWeight::outside_string(char c) {
   if (depth_ == 0 && c != '[') {
-    is_over_ = c != ' ' && c != '\t' && c != '\r' && c != '\n';
+    is_over_ = c != ' ' && c != '\t' && c != '\r' && c != '\n' && !kUtf8Bom.contains(c);
   } else if (c == '"') {
     in_string_ = true;
   } else if (c == '[' || c == '{') {

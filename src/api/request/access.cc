@@ -58,7 +58,7 @@ decltype(node::NodeOptions::judge_join) judge_of_joins(Access& access) {
 Response refusal(Access::Verdict verdict, bool json) {
   CHECK(verdict != Access::Verdict::allowed);
   if (verdict == Access::Verdict::busy)
-    return text_response(503, "too many passwords wait to be checked");
+    return text_response(503, "too many password checks are queued; retry later");
   return bare_response(401, json);
 }
 

@@ -45,12 +45,12 @@ Status JsonStream::send(std::string& written) {
   if (!may_send_) return {};
   if (!outlet_) {
     is_too_long_ = true;
-    return fail(Errc::refused, "the answer is too long");
+    return fail(Errc::refused, "the response is too large");
   }
   if (!std::exchange(has_sent_, true)) outlet_->begin(results_head(context_));
   std::string piece = std::exchange(written, {});
   if (options_.pretty ? put_indented(piece) : outlet_->put(std::move(piece))) return {};
-  return fail(Errc::unknown, "nobody takes the answer");
+  return fail(Errc::unknown, "the client stopped reading the response");
 }
 
 // Little at a time: an array of bytes becomes ten times as long.

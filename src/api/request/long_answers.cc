@@ -12,8 +12,8 @@ namespace {
 constexpr std::string_view kAppliedHeader = "x-lockstep-applied";
 constexpr std::string_view kEntryHeader = "x-lockstep-entry";
 constexpr std::uint64_t kCountedFrom = 256u << 10;
-constexpr char kNoMemory[] = "there is no memory for what it returns (-max-memory)";
-constexpr char kTooLong[] = "what it returns is too long to be sent";
+constexpr char kNoMemory[] = "the results do not fit in the memory budget (-max-memory)";
+constexpr char kTooLong[] = "the results are too large to send";
 
 // For a client that gets no results. A transaction ends with its failure, so the last statement is
 // looked at however many they are.
@@ -25,11 +25,11 @@ std::string what_came_of(const sql::CommandResult& result, bool is_transaction) 
     if (const auto* error = std::get_if<sql::SqlError>(&all[i].outcome))
       return "statement " + std::to_string(i + 1) + " of the request failed (" +
              error->text.substr(0, kErrorTextBytesMax) +
-             (is_transaction ? "), which took back all of it, and "
-                             : "), the others were carried out, and ");
+             (is_transaction ? "), so the transaction was rolled back, and "
+                             : "), the other statements were executed, and ");
   return all.size() <= kLookedAt
-             ? "the request was carried out, but "
-             : "the request was carried out, and statements of it may have failed, but ";
+             ? "the request was executed, but "
+             : "the request was executed (some statements may have failed), but ";
 }
 
 // An answer on its way through lanes.
@@ -73,10 +73,9 @@ void answer_with(Exchange& exchange, const Aside& aside, Result<std::string> bod
     return exchange.responder.answer(
         results_response(exchange.context, exchange, std::move(*body)));
   const Errc code = body.error().code;
-  const std::string why = code == Errc::busy ? kNoMemory
-                          : code == Errc::refused
-                              ? kTooLong
-                              : "a value that it returns cannot be written as JSON";
+  const std::string why = code == Errc::busy      ? kNoMemory
+                          : code == Errc::refused ? kTooLong
+                                                  : "a result value cannot be encoded as JSON";
   exchange.responder.answer(
       results_response(exchange.context, exchange, nullptr, aside.outcome + why));
 }

@@ -21,7 +21,7 @@ std::string describe(const Request& request) {
   if (request.body.empty()) return what;
   what += " " + request.body.substr(0, kShownBytes);
   if (request.body.size() > kShownBytes)
-    what += " (" + std::to_string(request.body.size()) + " bytes in all)";
+    what += " (" + std::to_string(request.body.size()) + " bytes in total)";
   return what;
 }
 
@@ -65,8 +65,9 @@ void RequestNote::finish(Response& response, Duration took) const {
   if (!id_.empty()) response.headers.emplace_back("X-Request-Id", id_);
   if (slow_ == Duration{} || took < slow_) return;
   log_->write(LogLevel::warning, "slow",
-              format_duration(took) + ", status " + std::to_string(response.status) +
-                  (id_.empty() ? "" : ", id " + id_) + ": " + what_);
+              "request took " + format_duration(took) + ", status " +
+                  std::to_string(response.status) + (id_.empty() ? "" : ", id " + id_) + ": " +
+                  what_);
 }
 
 std::shared_ptr<Outlet> RequestNote::tag(std::shared_ptr<Outlet> outlet) const {

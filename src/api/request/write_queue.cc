@@ -83,13 +83,15 @@ void WriteQueue::detach() {
 }
 
 std::optional<Error> WriteQueue::refuses(std::size_t bytes) const {
-  if (closed_) return Error{Errc::out_of_service, "this node is about to stop"};
+  if (closed_)
+    return Error{Errc::out_of_service,
+                 "this node is shutting down; send the request to another node"};
   if (waiting_.size() >= options_.capacity)
-    return Error{Errc::busy,
-                 "the write queue is full: " + std::to_string(waiting_.size()) + " requests wait"};
+    return Error{Errc::busy, "the write queue is full: " + std::to_string(waiting_.size()) +
+                                 " requests are queued (-write-queue-capacity); retry later"};
   if (status_.bytes > 0 && status_.bytes + bytes > options_.bytes_max)
-    return Error{Errc::busy,
-                 "the write queue is full: " + std::to_string(status_.bytes) + " bytes wait"};
+    return Error{Errc::busy, "the write queue is full: " + std::to_string(status_.bytes) +
+                                 " bytes are queued; retry later"};
   return std::nullopt;
 }
 
