@@ -109,14 +109,15 @@ Channel::Progress Channel::handshake() {
   ERR_clear_error();
   const Progress progress = judge(SSL_do_handshake(ssl_), 0);
   if (idle_records_ > kHandshakeRecordsMax) {
-    trouble_ = "its handshake comes in crumbs";
+    trouble_ =
+        "the handshake has more than " + std::to_string(kHandshakeRecordsMax) + " TLS records";
     return {State::failed};
   }
   if (progress.state == State::done) idle_records_ = 0;
   // A secret counts as a session that goes on.
   if (progress.state == State::done && !context_->settings().secrets.empty() &&
       SSL_session_reused(ssl_) != 1) {
-    trouble_ = "the other side has not shown that it knows the secret";
+    trouble_ = "the peer did not prove that it has the cluster secret";
     return {State::failed};
   }
   return progress;
@@ -132,7 +133,7 @@ Channel::Progress Channel::read(std::span<char> room) {
     if (heard_bytes_ >= kBytesPerIdleRecords) heard_bytes_ = idle_records_ = 0;
   }
   if (idle_records_ > kIdleRecordsMax) {
-    trouble_ = "the other side sends little but changes of keys, or the like";
+    trouble_ = "the peer sent too many TLS records without data, such as key updates";
     return {State::failed};
   }
   return judge(size, static_cast<std::size_t>(std::max(size, 0)));
@@ -158,7 +159,8 @@ bool Channel::has_heard() const {
 std::string Channel::what_is_wrong(long verdict) const {
   if (verdict == X509_V_ERR_APPLICATION_VERIFICATION)
     return "its Common Name is not " + context_->settings().common_name;
-  if (verdict == X509_V_ERR_CERT_REJECTED) return "it is for clients alone";
+  if (verdict == X509_V_ERR_CERT_REJECTED)
+    return "its extended key usage does not allow server authentication";
   return X509_verify_cert_error_string(verdict);
 }
 
@@ -173,7 +175,7 @@ Channel::Progress Channel::judge(int result, std::size_t bytes) {
     case SSL_ERROR_ZERO_RETURN:
       return {State::ended};
     case SSL_ERROR_SYSCALL:
-      trouble_ = result == 0 || system_error == 0 ? "the other side closed the connection"
+      trouble_ = result == 0 || system_error == 0 ? "the peer closed the connection"
                                                   : std::strerror(system_error);
       break;
     default: {
@@ -185,9 +187,14 @@ Channel::Progress Channel::judge(int result, std::size_t bytes) {
       const std::string reason = latest_trouble();
       const bool of_certificate =
           ERR_GET_REASON(cause) == SSL_R_CERTIFICATE_VERIFY_FAILED && verdict != X509_V_OK;
-      trouble_ = of_certificate ? "its certificate: " + what_is_wrong(verdict) : reason;
+      trouble_ =
+          of_certificate ? "its certificate was rejected: " + what_is_wrong(verdict) : reason;
       if (ERR_GET_REASON(cause) == SSL_R_CALLBACK_FAILED)  // Context's, who bounds that message.
-        trouble_ = "its ClientHello is longer than any honest one";
+        trouble_ = "the ClientHello exceeds the size limit";
+      if (ERR_GET_REASON(cause) == SSL_R_WRONG_VERSION_NUMBER)
+        trouble_ = "the peer does not use TLS on this port (" + reason + ")";
+      if (ERR_GET_REASON(cause) == SSL_R_HTTP_REQUEST)
+        trouble_ = "the peer sent plain HTTP to a TLS port (" + reason + ")";
     }
   }
   return {State::failed};

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <utility>
 
+#include "tls/pem_file.h"
 #include "tls/secret.h"
 #include "tls/trouble.h"
 
@@ -90,8 +91,9 @@ int check_own_certificate(int is_right, X509_STORE_CTX* chain) {
   return objection == X509_V_OK ? 1 : 0;
 }
 
-std::unexpected<Error> unusable(const std::string& what, const std::string& file) {
-  return fail(Errc::invalid, what + " " + file + ": " + latest_trouble());
+std::unexpected<Error> unusable(const std::string& what, const std::string& file, PemKind kind) {
+  return fail(Errc::invalid,
+              what + " " + file + ": " + explain_pem_failure(file, kind, latest_trouble()));
 }
 
 }  // namespace
@@ -150,28 +152,29 @@ Status Context::use_files() {
     return -1;
   });
   if (!cert.empty() && SSL_CTX_use_certificate_chain_file(context_, cert.c_str()) != 1)
-    return unusable("certificate", cert);
+    return unusable("certificate", cert, PemKind::certificate);
   const bool has_key =
       key.empty() || SSL_CTX_use_PrivateKey_file(context_, key.c_str(), SSL_FILETYPE_PEM) == 1;
   SSL_CTX_set_default_passwd_cb_userdata(context_, nullptr);
   if (is_encrypted)
-    return fail(Errc::invalid, "key " + key + " is encrypted, and a node has no password for it");
+    return fail(Errc::invalid,
+                "key " + key + " is encrypted; remove its passphrase with `openssl pkey`");
   const bool mismatch = ERR_GET_REASON(ERR_peek_last_error()) == X509_R_KEY_VALUES_MISMATCH;
-  if (!has_key && !mismatch) return unusable("key", key);
+  if (!has_key && !mismatch) return unusable("key", key, PemKind::private_key);
   if (!has_key || (!cert.empty() && SSL_CTX_check_private_key(context_) != 1))
-    return fail(Errc::invalid, "key " + key + " is not that of certificate " + cert);
+    return fail(Errc::invalid, "key " + key + " does not match certificate " + cert);
   if (!secrets.empty()) {
     use_secrets(context_);
   } else if (!ca.empty()) {
     if (SSL_CTX_load_verify_locations(context_, ca.c_str(), nullptr) != 1)
-      return unusable("CA certificate", ca);
+      return unusable("CA certificate", ca, PemKind::certificate);
     // Whoever stands in the file is believed, also if somebody else has signed him.
     X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context_), X509_V_FLAG_PARTIAL_CHAIN);
     // Clients with several certificates are told whose are wanted.
     if (side == Side::server)
       SSL_CTX_set_client_CA_list(context_, SSL_load_client_CA_file(ca.c_str()));
   } else if (verify && SSL_CTX_set_default_verify_paths(context_) != 1) {
-    return fail(Errc::invalid, "the machine's CA certificates: " + latest_trouble());
+    return fail(Errc::invalid, "cannot load the system CA certificates: " + latest_trouble());
   }
   return {};
 }

@@ -56,7 +56,7 @@ Result<std::string> alternative_names(const std::vector<std::string>& names) {
   for (const std::string& name : names) {
     const bool address = is_address(name);
     if (!address && !is_host_name(name))
-      return fail(Errc::invalid, "\"" + name + "\" is neither a host's name nor an IP address");
+      return fail(Errc::invalid, "\"" + name + "\" is neither a host name nor an IP address");
     list += (list.empty() ? "" : ",") + std::string(address ? "IP:" : "DNS:") + name;
   }
   return list;
@@ -108,7 +108,7 @@ std::string pem_of(EVP_PKEY* key) {
 Result<Identity> issue(const Wish& wish, const Identity* signer) {
   TRY_ASSIGN(const std::string names, alternative_names(wish.names));
   if (wish.common_name.empty() || wish.common_name.size() > kCommonNameCharsMax)
-    return fail(Errc::invalid, "a Common Name has 1 to 64 characters");
+    return fail(Errc::invalid, "a Common Name must have 1 to 64 characters");
   const Key key(EVP_EC_gen("P-256"));
   const Certificate own(X509_new());
   CHECK(key != nullptr && own != nullptr);
@@ -120,7 +120,8 @@ Result<Identity> issue(const Wish& wish, const Identity* signer) {
         PEM_read_bio_X509(reader_of(signer->certificate).get(), nullptr, nullptr, nullptr));
     signing_key.reset(
         PEM_read_bio_PrivateKey(reader_of(signer->key).get(), nullptr, nullptr, nullptr));
-    if (!signing || !signing_key) return fail(Errc::invalid, "the signer: " + latest_trouble());
+    if (!signing || !signing_key)
+      return fail(Errc::invalid, "cannot read the CA certificate or key: " + latest_trouble());
   }
   X509* const issuer = signing ? signing.get() : own.get();
 
@@ -133,7 +134,7 @@ Result<Identity> issue(const Wish& wish, const Identity* signer) {
   if (X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
                                  reinterpret_cast<const unsigned char*>(wish.common_name.c_str()),
                                  -1, -1, 0) != 1)
-    return fail(Errc::invalid, "the Common Name: " + latest_trouble());
+    return fail(Errc::invalid, "invalid Common Name: " + latest_trouble());
   CHECK(X509_set_issuer_name(own.get(), X509_get_subject_name(issuer)) == 1);
   add(own.get(), issuer, NID_basic_constraints,
       wish.signs_others ? "critical,CA:TRUE" : "critical,CA:FALSE");

@@ -109,8 +109,12 @@ int show_key(SSL* ssl, const EVP_MD* digest, const unsigned char** name, std::si
 }  // namespace
 
 Result<std::vector<std::string>> parse_secrets(std::string_view text) {
+  if ((text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) && text.contains('\0'))
+    return fail(Errc::invalid, "the file is encoded as UTF-16; save it as ASCII or UTF-8");
+  if (constexpr std::string_view kBom = "\xef\xbb\xbf"; text.starts_with(kBom))
+    text.remove_prefix(kBom.size());
   std::vector<std::string> secrets;
-  while (!text.empty()) {
+  for (std::size_t number = 1; !text.empty(); ++number) {
     const std::size_t end = std::min(text.find('\n'), text.size());
     std::string_view line = text.substr(0, end);
     text.remove_prefix(std::min(end + 1, text.size()));
@@ -120,12 +124,15 @@ Result<std::vector<std::string>> parse_secrets(std::string_view text) {
     if (line.empty() || line.starts_with('#')) continue;
     if (line.size() < kSecretCharsMin)
       return fail(Errc::invalid,
-                  "a secret must have at least " + std::to_string(kSecretCharsMin) + " characters");
+                  "line " + std::to_string(number) + ": a secret must have at least " +
+                      std::to_string(kSecretCharsMin) +
+                      " characters; generate one with `head -c 32 /dev/urandom | base64`");
     secrets.emplace_back(line);
   }
-  if (secrets.empty()) return fail(Errc::invalid, "there is no secret in it");
+  if (secrets.empty()) return fail(Errc::invalid, "the file holds no secret");
   if (secrets.size() > kSecretsMax)
-    return fail(Errc::invalid, "there are more than two secrets in it");
+    return fail(Errc::invalid,
+                "the file holds more than two secrets; comment lines must begin with #");
   return secrets;
 }
 

@@ -134,16 +134,16 @@ TEST_F(ChannelTest, a_server_must_be_who_it_is_taken_for) {
   EXPECT_EQ(meet("127.0.0.1"), "");
 }
 TEST_F(ChannelTest, another_name_is_refused) {
-  EXPECT_EQ(meet("example.com"), "client: its certificate: hostname mismatch");
+  EXPECT_EQ(meet("example.com"), "client: its certificate was rejected: hostname mismatch");
 }
 TEST_F(ChannelTest, another_address_is_refused) {
-  EXPECT_EQ(meet("127.0.0.2"), "client: its certificate: IP address mismatch");
+  EXPECT_EQ(meet("127.0.0.2"), "client: its certificate was rejected: IP address mismatch");
 }
 
 TEST_F(ChannelTest, an_unknown_signer_is_refused) {
   const Certificates others;
   client_.ca_file = others.ca();
-  EXPECT_TRUE(meet().starts_with("client: its certificate: ")) << far_->trouble();
+  EXPECT_TRUE(meet().starts_with("client: its certificate was rejected: ")) << far_->trouble();
 }
 TEST_F(ChannelTest, whoever_does_not_care_is_let_in) {
   const Certificates others;
@@ -153,7 +153,7 @@ TEST_F(ChannelTest, whoever_does_not_care_is_let_in) {
 }
 TEST_F(ChannelTest, an_expired_certificate_is_refused) {
   certificates_.make("node", -1);
-  EXPECT_EQ(meet(), "client: its certificate: certificate has expired");
+  EXPECT_EQ(meet(), "client: its certificate was rejected: certificate has expired");
 }
 TEST_F(ChannelTest, a_certificate_may_be_believed_by_itself) {
   client_.ca_file = certificates_.cert("node");
@@ -182,7 +182,7 @@ TEST_F(ChannelTest, clients_with_a_strangers_one_are_refused) {
   others.make("client");
   client_.cert_file = others.cert("client");
   client_.key_file = others.key("client");
-  EXPECT_TRUE(meet().starts_with("server: its certificate: ")) << near_->trouble();
+  EXPECT_TRUE(meet().starts_with("server: its certificate was rejected: ")) << near_->trouble();
 }
 TEST_F(ChannelTest, clients_with_a_hundred_are_not_listened_to) {
   server_.verify = true;
@@ -206,7 +206,9 @@ TEST_F(ChannelTest, a_clients_certificate_does_not_make_a_server) {
   server_.verify = server_.for_servers = true;
   certificates_.make("client", 5, false);
   show("client");
-  EXPECT_EQ(meet(), "server: its certificate: it is for clients alone");
+  EXPECT_EQ(meet(),
+            "server: its certificate was rejected: its extended key usage does not allow server "
+            "authentication");
 }
 
 TEST_F(ChannelTest, a_servers_certificate_may_be_shown_by_a_client) {
@@ -219,7 +221,7 @@ TEST_F(ChannelTest, another_common_name_is_refused) {
   server_.verify = true;
   server_.common_name = "clien";
   show("client");
-  EXPECT_EQ(meet(), "server: its certificate: its Common Name is not clien");
+  EXPECT_EQ(meet(), "server: its certificate was rejected: its Common Name is not clien");
 }
 
 // A client that answers to no Channel.
@@ -298,7 +300,7 @@ TEST_F(ChannelTest, a_handshake_in_crumbs_is_not_read_to_its_end) {
   ASSERT_EQ(::send(sockets_[1], crumbs.data(), crumbs.size(), MSG_NOSIGNAL),
             static_cast<ssize_t>(crumbs.size()));
   EXPECT_EQ(near_->handshake().state, State::failed);
-  EXPECT_EQ(near_->trouble(), "its handshake comes in crumbs");
+  EXPECT_EQ(near_->trouble(), "the handshake has more than 256 TLS records");
 }
 
 TEST_F(ChannelTest, plain_http_is_recognised) {
@@ -349,11 +351,11 @@ TEST(Secrets, are_read_from_a_file) {
   const std::string one(32, 'a');
   const std::string two(40, 'b');
   EXPECT_EQ(*parse_secrets("# new\n " + one + " \r\n\n" + two), (std::vector{one, two}));
-  EXPECT_EQ(parse_secrets("# none\n\n").error().text, "there is no secret in it");
-  EXPECT_EQ(parse_secrets(std::string(31, 'a')).error().text,
-            "a secret must have at least 32 characters");
+  EXPECT_EQ(parse_secrets("# none\n\n").error().text, "the file holds no secret");
+  EXPECT_TRUE(
+      parse_secrets("\n" + one.substr(1)).error().text.starts_with("line 2: a secret must"));
   EXPECT_EQ(parse_secrets(one + "\n" + two + "\n" + one).error().text,
-            "there are more than two secrets in it");
+            "the file holds more than two secrets; comment lines must begin with #");
   EXPECT_TRUE(parse_secrets(draw_secret()));
   EXPECT_NE(draw_secret(), draw_secret());
 }
@@ -361,12 +363,13 @@ TEST(Secrets, are_read_from_a_file) {
 TEST_F(ChannelTest, files_that_are_no_good_are_named) {
   Settings settings = server_;
   settings.cert_file = "/nowhere.pem";
-  EXPECT_EQ(text_of(Context::open(settings)),
-            "certificate /nowhere.pem: No such file or directory");
+  EXPECT_EQ(
+      text_of(Context::open(settings)),
+      "certificate /nowhere.pem: cannot read a PEM file at this path (No such file or directory)");
   settings = server_;
   settings.key_file = certificates_.key("client");
   EXPECT_EQ(text_of(Context::open(settings)),
-            "key " + settings.key_file + " is not that of certificate " + settings.cert_file);
+            "key " + settings.key_file + " does not match certificate " + settings.cert_file);
   settings = server_;
   settings.ca_file = certificates_.key("node");
   EXPECT_TRUE(text_of(Context::open(settings)).starts_with("CA certificate " + settings.ca_file));
@@ -382,7 +385,7 @@ TEST_F(ChannelTest, nobody_is_asked_for_the_password_of_a_key) {
   EVP_PKEY_free(key);
   std::fclose(file);
   EXPECT_EQ(text_of(Context::open(server_)),
-            "key " + server_.key_file + " is encrypted, and a node has no password for it");
+            "key " + server_.key_file + " is encrypted; remove its passphrase with `openssl pkey`");
 }
 
 TEST_F(ChannelTest, the_end_of_a_certificate_is_known) {
