@@ -26,9 +26,8 @@ constexpr std::size_t kBlockBytes = 4096;
 constexpr std::size_t kLogBytes = 64u << 20;
 constexpr std::string_view kUsage =
     "usage: lockstep-floor PORT FOLDER\n"
-    "Serves POST /db/execute on 127.0.0.1:PORT: each request is one INSERT, whatever it says. "
-    "Data\n"
-    "in FOLDER, which exists. For lockstep-bench --work write; see docs/bench.md.\n";
+    "A baseline server for lockstep-bench --work write. It serves POST /db/execute on\n"
+    "127.0.0.1:PORT and runs one fixed INSERT for each request. FOLDER must exist.\n";
 
 [[noreturn]] void die(const std::string& what) {
   std::fprintf(stderr, "lockstep-floor: %s: %s\n", what.c_str(), std::strerror(errno));

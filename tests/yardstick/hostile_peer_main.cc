@@ -21,16 +21,13 @@ namespace lockstep {
 namespace {
 
 constexpr const char* kUsage =
-    "usage: lockstep-hostile-peer garbage PORT COUNT         so many connections of random bytes\n"
-    "       lockstep-hostile-peer hold PORT COUNT BYTES      so many frames that never end, each "
-    "of\n"
-    "                                                        so many bytes, until standard input "
-    "ends\n"
+    "usage: lockstep-hostile-peer garbage PORT COUNT\n"
+    "         Open COUNT connections that send random bytes.\n"
+    "       lockstep-hostile-peer hold PORT COUNT BYTES\n"
+    "         Send COUNT incomplete messages of BYTES bytes; hold them until standard input ends.\n"
     "       lockstep-hostile-peer frames PORT SELF CLUSTER TERM [ID ADDRESS]...\n"
-    "                                                        one frame of each kind to node SELF, "
-    "in\n"
-    "                                                        the names of these members, and of "
-    "none\n";
+    "         Send one message of each kind to node SELF, as each listed member and as a "
+    "non-member.\n";
 constexpr std::uint64_t kLast = std::numeric_limits<std::uint64_t>::max();
 
 [[noreturn]] void usage() {

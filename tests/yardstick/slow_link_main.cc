@@ -25,8 +25,8 @@ using Clock = std::chrono::steady_clock;
 
 constexpr const char* kUsage =
     "usage: lockstep-slow-link BYTES_PER_SECOND DELAY_MS FROM TO [FROM TO]...\n"
-    "Each connection to 127.0.0.1:FROM goes on to 127.0.0.1:TO, in both directions so fast, and so "
-    "much later.\n";
+    "Forwards connections from 127.0.0.1:FROM to 127.0.0.1:TO, with the given bandwidth and\n"
+    "delay in each direction.\n";
 constexpr std::size_t kChunkBytes = 16u << 10;
 // What a router would hold back before the sender has to wait.
 constexpr auto kHeldMax = std::chrono::milliseconds(50);

@@ -15,6 +15,7 @@
 
 #include "api/json/json_response.h"
 #include "api/text/go_time.h"
+#include "api/text/user_text.h"
 #include "host/log/quiet_log.h"
 #include "host/runtime/loop.h"
 
@@ -26,7 +27,7 @@ Result<int> open_file(const std::string& path) {
   // A pipe without a reader would make the start wait for one.
   const int fd = ::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0640);
   if (fd >= 0) return fd;
-  return fail(Errc::io, "audit log " + path + ": " + std::strerror(errno));
+  return fail(Errc::io, "cannot open the audit log " + path + ": " + std::strerror(errno));
 }
 
 std::string time_of(WallTime time) {
@@ -44,7 +45,8 @@ std::string line_of(WallTime time, const api::AuditEvent& event) {
     line += ",\"" + std::string(name) + "\":";
     api::append_json_string(line, value);
   }
-  return line + (event.allowed ? ",\"allowed\":true}\n" : ",\"allowed\":false}\n");
+  return api::escape_controls(line) +
+         (event.allowed ? ",\"allowed\":true}\n" : ",\"allowed\":false}\n");
 }
 
 }  // namespace
@@ -138,7 +140,9 @@ bool AuditLog::State::write(const std::string& line) {
     has_complained = !whole;
   } else {
     log.write(LogLevel::error, "audit",
-              "audit log " + options.path + ": " + (size < 0 ? std::strerror(errno) : "disk full"));
+              "cannot write to the audit log " + options.path + ": " +
+                  (size < 0 ? std::strerror(errno)
+                            : "the disk is full or the file size limit is reached"));
   }
   is_torn = size > 0 && !whole;
   return whole;
@@ -156,7 +160,9 @@ bool AuditLog::State::has_room_for_refusal() {
 AuditLog::State::Line AuditLog::State::count_missing(WallTime now) {
   const std::uint64_t events = std::exchange(missing, 0);
   std::string what = std::to_string(events) + " lines before this one";
-  quiet.write(LogLevel::warning, "audit", "audit log " + options.path + " lacks " + what);
+  quiet.write(LogLevel::warning, "audit",
+              "audit log " + options.path + ": " + std::to_string(events) +
+                  " events were dropped (rate limit on refused logins, slow disk or write error)");
   return {
       .text = line_of(now, {.kind = "missing", .user = {}, .from = {}, .what = std::move(what)}),
       .events = events};

@@ -16,10 +16,12 @@ constexpr std::size_t kFileBytesMax = 1u << 20;
 Status check_own(const api::Users& users, const std::string& join_as) {
   if (join_as.empty()) return {};
   const api::Users::User* const self = users.find(join_as);
-  if (self == nullptr) return fail(Errc::invalid, "there is no user " + join_as + " (-join-as)");
+  if (self == nullptr)
+    return fail(Errc::invalid, "-join-as names user " + join_as + ", who is not in this file");
   if (self->hashed)
     return fail(Errc::invalid,
-                "of user " + join_as + " (-join-as) there must be the password itself, not a hash");
+                "the password of user " + join_as +
+                    " must be plain text, not a hash, because -join-as sends it to other nodes");
   return {};
 }
 
@@ -34,7 +36,7 @@ Result<api::Users> read_users(const std::string& path, const std::string& join_a
 
 std::string summary(const std::string& path, const api::Users& users) {
   return path + ": " + std::to_string(users.by_name().size()) +
-         " users; allowed without a name: " + api::names_of(users.everybody());
+         " users; allowed without credentials: " + api::names_of(users.everybody());
 }
 
 Verdict verdict(bool allowed) {
@@ -118,7 +120,7 @@ void Authenticator::reload() {
 void Authenticator::take(Result<api::Users> users) {
   if (!users)
     return log_.write(LogLevel::error, "auth",
-                      "the users stay as they were: " + users.error().text);
+                      "reload failed, so the previous users stay in effect: " + users.error().text);
   // Whose hash is the same stays known: else he would have to stand in line again, behind whoever
   // guesses at his password.
   known_.forget([&](const std::string& name) {
@@ -128,7 +130,7 @@ void Authenticator::take(Result<api::Users> users) {
   });
   users_ = std::move(*users);
   ++readings_;
-  log_.write(LogLevel::info, "auth", "read again: " + summary(path_, users_));
+  log_.write(LogLevel::info, "auth", "reloaded " + summary(path_, users_));
 }
 
 std::optional<api::Login> Authenticator::own_login() const {

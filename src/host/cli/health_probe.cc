@@ -1,11 +1,13 @@
 #include "host/cli/health_probe.h"
 
+#include <unistd.h>
 #include <algorithm>
 #include <cstdio>
 #include <iterator>
 #include <utility>
 #include <vector>
 
+#include "api/text/user_text.h"
 #include "host/net/http_probe.h"
 #include "host/net/https_client.h"
 #include "host/os/address.h"
@@ -17,7 +19,7 @@ namespace {
 constexpr Duration kProbePatience = seconds(2);
 
 int complain(const std::string& text, int code) {
-  std::fprintf(stderr, "probe: %s\n", text.c_str());
+  std::fprintf(stderr, "probe: %s\n", api::escape_controls(text).c_str());
   return code;
 }
 
@@ -42,8 +44,11 @@ Result<tls::Settings> take_flags(std::vector<std::string_view>& arguments) {
         std::ranges::find(files, *it, [](const auto& each) { return each.first; });
     if (*it == "-insecure") {
       settings.verify = false;
-    } else if (file == std::end(files) || it + 1 == arguments.end()) {
-      return fail(Errc::invalid, "unknown flag " + std::string(*it) + ", or its file is missing");
+    } else if (file == std::end(files)) {
+      return fail(Errc::invalid,
+                  "unknown flag " + without_credentials(*it) + " (lockstepd -h shows the usage)");
+    } else if (it + 1 == arguments.end()) {
+      return fail(Errc::invalid, "flag " + std::string(*it) + " needs a file name");
     } else {
       file->second = *(it + 1);
       it = arguments.erase(it);
@@ -66,6 +71,16 @@ ProbeResult ask(const HostPort& target, ProbeQuestion question, bool secure,
   loop.run();
   return result;
 }
+
+// A terminal gets control characters escaped; a pipe or a file gets the body as it is.
+void print_body(std::string_view body) {
+  const bool terminal = ::isatty(STDOUT_FILENO) == 1;
+  do {
+    const std::string_view line = body.substr(0, body.find('\n'));
+    std::puts((terminal ? api::escape_controls(line) : std::string(line)).c_str());
+    body.remove_prefix(std::min(line.size() + 1, body.size()));
+  } while (!body.empty());
+}
 }  // namespace
 
 int run_health_probe(std::span<const std::string_view> given, const std::string& address) {
@@ -78,10 +93,15 @@ int run_health_probe(std::span<const std::string_view> given, const std::string&
   for (const std::string_view each : arguments)
     (each.starts_with('/') ? question.path : place) = each;
   const bool secure = place.starts_with(kHttps);
-  if (secure) place.erase(0, kHttps.size());
+  if (secure || place.starts_with("http://")) place.erase(0, place.find("//") + 2);
   if (const std::size_t at = place.rfind('@'); at != std::string::npos) {
     question.login = parse_login(place.substr(0, at));
     place = at + 1 < place.size() ? place.substr(at + 1) : address;
+  }
+  if (const std::size_t slash = place.find('/');
+      slash != std::string::npos && !place.contains("://")) {
+    if (slash + 1 < place.size()) question.path = place.substr(slash);
+    place.resize(slash);
   }
   auto target = parse_host_port(place);
   if (!target) return complain(target.error().text, 2);
@@ -95,11 +115,13 @@ int run_health_probe(std::span<const std::string_view> given, const std::string&
   }
   if (result.kind != ProbeResult::Kind::http)
     return complain(to_string(*target) + ": " + result.why, 1);
-  std::fputs(result.body.c_str(), stdout);
-  if (!result.body.ends_with('\n')) std::fputc('\n', stdout);
-  if (wants_https(result)) return complain("it speaks HTTPS: https://" + to_string(*target), 1);
+  print_body(result.body);
+  if (wants_https(result))
+    return complain("the node uses HTTPS; write https://" + to_string(*target), 1);
   if (result.status == 401)
-    return complain("the node wants to know who asks: USER:PASSWORD@" + to_string(*target), 1);
+    return complain("unauthorized; give a user with the needed permission as USER:PASSWORD@" +
+                        to_string(*target),
+                    1);
   return result.status / 100 == 2 ? 0 : complain(result.why, 1);
 }
 

@@ -23,7 +23,8 @@
 #include "base/version.h"
 #include "host/cli/health_probe.h"
 #include "host/cli/import_command.h"
-#include "host/config/config_check.h"
+
+#include "api/text/user_text.h"
 #include "host/config/container.h"
 #include "host/config/flags.h"
 #include "host/runtime/hangups.h"
@@ -47,7 +48,7 @@ constexpr std::size_t kStackBytes = 8 << 20;
 constexpr rlim_t kDescriptorsAhead = 65'536;
 
 int fatal(const char* text) {
-  std::fprintf(stderr, "fatal: %s\n", text);
+  std::fprintf(stderr, "fatal: %s\n", lockstep::api::escape_controls(text).c_str());
   return 1;
 }
 
@@ -60,6 +61,8 @@ void prepare_process() {
   lockstep::sql::hash_words_by(std::uint64_t{chance()} << 32 | chance());
   // A connection that breaks is an error of its write, not the end of the process.
   (void)std::signal(SIGPIPE, SIG_IGN);
+  // A write beyond `ulimit -f` then fails with EFBIG instead of killing the process.
+  (void)std::signal(SIGXFSZ, SIG_IGN);
   (void)::mallopt(M_TRIM_THRESHOLD, kKeptMemoryBytes);
   // Said, because to set any of these stops the C library from raising it by itself: each piece of
   // an image, 256 KiB, would be pages mapped, faulted in and unmapped again, several times over.
@@ -92,8 +95,9 @@ void print_version() {
   std::printf("%s %s linux sqlite%s (commit %s, compiler %s)\n",
               is_rqlited ? "rqlited" : "lockstepd", lockstep::kVersion, build.version.c_str(),
               lockstep::kCommit, __VERSION__);
-  std::printf("sqlite3 %s of Debian, source %s\n", build.package.c_str(), build.source_id.c_str());
-  std::printf("mathematical functions of musl %s of Debian\n", build.math_package.c_str());
+  std::printf("Debian package sqlite3 %s, source %s\n", build.package.c_str(),
+              build.source_id.c_str());
+  std::printf("math functions from Debian package musl %s\n", build.math_package.c_str());
   std::printf("fingerprint %s\n", to_string(lockstep::sql::fingerprint()).c_str());
 }
 
@@ -117,8 +121,6 @@ int run(const std::vector<std::string_view>& arguments, const lockstep::host::Fa
       break;
   }
   keep_memory_reserve();
-  // Otherwise whoever reads them does it.
-  if (!reads_again(line->config)) release_hangups();
   return Server(std::move(line->config)).run();
 }
 
@@ -140,7 +142,7 @@ int switch_a_bug_on() {
   const std::string name = from_environment("LOCKSTEP_BUG");
   if (name.empty()) return 0;
   const auto bug = lockstep::bug_from_name(name);
-  if (!bug) return fatal(("there is no bug " + name).c_str());
+  if (!bug) return fatal(("LOCKSTEP_BUG: unknown injected bug " + name).c_str());
   lockstep::switch_bug_on(*bug);
   return 0;
 }

@@ -21,7 +21,8 @@ Status check_address(std::string_view flag, const std::string& text, bool advert
     return fail(Errc::invalid, "flag -" + std::string(flag) + ": " + parsed.error().text);
   if (advertised && is_wildcard(*parsed))
     return fail(Errc::invalid, "flag -" + std::string(flag) + ": " + text +
-                                   " is not an address others can reach this node at");
+                                   " is a wildcard address; set this flag to an address at which "
+                                   "other hosts can reach this node");
   return {};
 }
 
@@ -80,8 +81,9 @@ constexpr std::uint64_t kFoundersMax = 32;
 Status check_expected(const Config& config, std::size_t others, bool lists_itself) {
   const std::uint64_t expected = config.bootstrap_expect;
   if (config.non_voter)
-    return fail(Errc::invalid,
-                "flag -bootstrap-expect: a read replica (-raft-non-voter) founds no cluster");
+    return fail(
+        Errc::invalid,
+        "flag -bootstrap-expect: a read replica (-raft-non-voter) cannot bootstrap a cluster");
   if (expected > kFoundersMax)
     return fail(Errc::invalid,
                 "flag -bootstrap-expect: must be at most " + std::to_string(kFoundersMax));
@@ -103,16 +105,21 @@ Status check_join(const Config& config) {
     const std::string address = to_string(target->address);
     const bool itself = address == raft || address == http;
     if (itself && config.bootstrap_expect == 0)
-      return fail(Errc::invalid, "flag -join: " + each + " is this node itself");
+      return fail(Errc::invalid, "flag -join: " + each +
+                                     " is this node itself; give the address of an existing "
+                                     "member, or set -bootstrap-expect");
     if (itself)
       lists_itself = true;
     else
       others.insert(address);
   }
   if (config.bootstrap_expect > 0) TRY(check_expected(config, others.size(), lists_itself));
+  if (config.join_as.contains(':'))
+    return fail(Errc::invalid,
+                "flag -join-as: give only the user name; the password is read from the -auth file");
   if (!config.join_as.empty() && config.auth.empty())
     return fail(Errc::invalid,
-                "flag -join-as: its password is in the file of -auth, which is missing");
+                "flag -join-as requires -auth, the file that holds the user's password");
   if (config.join_attempts == 0 || config.join_attempts > 1'000'000)
     return fail(Errc::invalid, "flag -join-attempts: must be from 1 to 1000000");
   return {};
@@ -160,11 +167,6 @@ Status check_config(const Config& config) {
   if (config.write_queue_timeout > std::chrono::hours(1))
     return fail(Errc::invalid, "flag -write-queue-timeout: must be at most 1h");
   return {};
-}
-
-bool reads_again(const Config& config) {
-  return !config.auth.empty() || !config.audit_log.empty() || !config.http_cert.empty() ||
-         !config.node_cert.empty() || !config.cluster_secret_file.empty();
 }
 
 }  // namespace lockstep::host

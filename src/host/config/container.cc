@@ -29,8 +29,7 @@ Result<Container> read_container(const Lookup& lookup, const std::string& short_
                                  const std::string& full_name) {
   for (const char* name : {"SQLITE_EXTENSIONS", "CUSTOM_SQLITE_EXTENSIONS_PATH"}) {
     if (!lookup(name).empty())
-      return fail(Errc::invalid,
-                  std::string(name) + ": extensions of SQLite are not supported yet");
+      return fail(Errc::invalid, std::string(name) + ": SQLite extensions are not supported yet");
   }
   const auto or_else = [&lookup](const char* name, const std::string& otherwise) {
     std::string value = lookup(name);

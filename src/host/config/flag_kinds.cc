@@ -11,7 +11,7 @@
 namespace lockstep::host::flag_kinds {
 
 Flag text(Text name, Text argument, Text meaning, std::string Config::* member) {
-  return {name, argument, meaning,
+  return {name, argument, std::string(meaning),
           [member](Config& config, Text value) -> Trouble {
             config.*member = value;
             return {};
@@ -26,11 +26,11 @@ std::optional<std::uint64_t> parse_number(Text value) {
   return n;
 }
 std::string not_a_number(Text value) {
-  return fmt::format("\"{}\" is not a valid number", value);
+  return fmt::format("\"{}\" is not a valid number; write digits only, without a unit", value);
 }
 
 Flag number(Text name, Text meaning, std::uint64_t Config::* member) {
-  return {name, "n", meaning,
+  return {name, "n", std::string(meaning),
           [member](Config& config, Text value) -> Trouble {
             const auto n = parse_number(value);
             if (!n) return not_a_number(value);
@@ -41,7 +41,7 @@ Flag number(Text name, Text meaning, std::uint64_t Config::* member) {
 }
 
 Flag duration(Text name, Text meaning, Duration Config::* member) {
-  return {name, "duration", meaning,
+  return {name, "duration", std::string(meaning),
           [member](Config& config, Text value) -> Trouble {
             const auto parsed = parse_duration(value);
             if (!parsed) return parsed.error().text;
@@ -63,7 +63,7 @@ std::string not_boolean(Text value) {
 }
 
 Flag boolean(Text name, Text meaning, bool Config::* member) {
-  return {name, "", meaning,
+  return {name, "", std::string(meaning),
           [member](Config& config, Text value) -> Trouble {
             const auto parsed = parse_boolean(value);
             if (!parsed) return not_boolean(value);
@@ -84,12 +84,12 @@ Flag positive(Flag flag, Duration Config::* member) {
 
 Flag patience(Text name, Text meaning, Duration Config::* member) {
   Flag flag = positive(duration(name, meaning, member), member);
-  flag.show = [](const Config&) { return std::string("never"); };
+  flag.show = [](const Config&) { return std::string("not set"); };
   return flag;
 }
 
 Flag idle(Text name, Text argument, Text why) {
-  return {name, argument, "accepted for rqlite's sake, without effect",
+  return {name, argument, "Accepted for compatibility with rqlite; has no effect.",
           [name, why](Config& config, Text) -> Trouble {
             config.notes.push_back(fmt::format("-{} has no effect: {}", name, why));
             return {};
@@ -98,7 +98,7 @@ Flag idle(Text name, Text argument, Text why) {
 }
 
 Flag switched_off(Text name) {
-  return {name, "0s", "accepted for rqlite's sake, if it is 0",
+  return {name, "0s", "Accepted for compatibility with rqlite; only 0 is supported.",
           [](Config&, Text value) -> Trouble {
             if (parse_duration(value) == Duration::zero()) return {};
             return "only 0 is supported";
@@ -106,12 +106,18 @@ Flag switched_off(Text name) {
           [](const Config&) { return std::string(); }};
 }
 
+Flag with_default(Flag flag, Text description) {
+  flag.show = [description](const Config&) { return std::string(description); };
+  return flag;
+}
+
 Flag alias(Text name, const Flag& flag) {
   Flag other = flag;
   other.name = name;
-  other.meaning = "the older name of the flag before";
+  other.meaning = "Older name of -" + std::string(flag.name) + ".";
+  other.show = [](const Config&) { return std::string(); };
   other.set = [name, set = flag.set, now = flag.name](Config& config, Text value) {
-    config.notes.push_back(fmt::format("-{} is called -{} now", name, now));
+    config.notes.push_back(fmt::format("-{} is the older name of -{}", name, now));
     return set(config, value);
   };
   return other;

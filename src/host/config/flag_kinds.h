@@ -19,7 +19,7 @@ using Trouble = std::optional<std::string>;
 struct Flag {
   Text name;
   Text argument;  // "" for booleans
-  Text meaning;
+  std::string meaning;
   std::function<Trouble(Config&, Text)> set;
   std::function<std::string(const Config&)> show;  // the default; "" is not shown
 };
@@ -36,6 +36,8 @@ Flag idle(Text name, Text argument, Text why);
 Flag switched_off(Text name);
 // As `duration`, but 0 can only be had by leaving the flag out.
 Flag patience(Text name, Text meaning, Duration Config::* member);
+// The same flag, whose default the help shows as `description` (a string literal).
+Flag with_default(Flag flag, Text description);
 // The flag's older name.
 Flag alias(Text name, const Flag& flag);
 

@@ -16,7 +16,8 @@ Result<JoinTarget> parse_join_target(std::string_view text) {
   auto parsed = parse_host_port(address);
   if (!parsed) return std::unexpected(std::move(parsed).error());
   if (is_wildcard(*parsed) || parsed->port == 0)
-    return fail(Errc::invalid, std::string(given) + " is not an address of another node");
+    return fail(Errc::invalid,
+                std::string(given) + " is not an address that this node can connect to");
   return JoinTarget{.address = *parsed, .http = http, .https = https};
 }
 

@@ -35,7 +35,7 @@ std::string_view flag_for_certificates(const Config& config) {
 std::string_view who_else_is_let_in(const Config& config) {
   if (!config.node_verify_common_name.empty()) return {};
   return config.node_ca_cert.empty()
-             ? "whoever has a certificate of any authority that this machine trusts"
+             ? "any holder of a certificate from a CA in the system trust store"
              : "";
 }
 
@@ -46,27 +46,33 @@ struct Meaning {
 };
 
 constexpr std::string_view kOtherSecret =
-    "it does not know this node's secret (-cluster-secret-file), or has certificates";
+    "the cluster secrets differ, or the peer uses certificates; give all nodes the same "
+    "-cluster-secret-file";
 constexpr std::string_view kOtherAuthority =
-    "it does not believe who signed this node's certificate (-node-ca-cert), or has a secret";
+    "the peer does not trust the CA of this node's certificate (check its -node-ca-cert), or uses "
+    "a cluster secret";
 
-constexpr std::string_view kItsCertificate = "its certificate: ";  // tls::Channel
+constexpr std::string_view kItsCertificate = "its certificate was rejected: ";  // tls::Channel
 
 // "": what OpenSSL says will do.
 constexpr std::array<Meaning, 9> kMeanings{{
     {"alert protocol version", kOnlyWeHaveTls, kOnlyWeHaveTls},
     {"alert handshake failure", kOtherSecret,
-     "it does not take this node's certificate (its Common Name may be the wrong one), or has a "
-     "secret"},
+     "the peer rejected this node's certificate (check its -node-verify-common-name), or uses a "
+     "cluster secret"},
     {"no suitable signature algorithm", kOtherSecret, ""},
     {"no shared cipher", kOtherSecret, ""},
-    {kItsCertificate, "it has certificates, and this node a secret (-cluster-secret-file)", ""},
+    {kItsCertificate,
+     "the peer uses certificates and this node uses -cluster-secret-file; configure all nodes the "
+     "same way",
+     ""},
     {"alert unknown ca", kOtherSecret, kOtherAuthority},
     {"alert certificate required", kOtherSecret,
-     "it wants to see a certificate (-node-verify-client), and this node shows none"},
+     "the peer requires a certificate (-node-verify-client), and this node presented none"},
     {"did not return a certificate", "",
-     "it shows no certificate, which this node wants to see (-node-verify-client)"},
-    {"alert bad certificate", kOtherSecret, "it does not accept this node's certificate"},
+     "the peer presented no certificate, and -node-verify-client requires one"},
+    {"alert bad certificate", kOtherSecret,
+     "the peer rejected this node's certificate; its log gives the reason"},
 }};
 
 }  // namespace
@@ -83,10 +89,9 @@ Status check_node_keys(const Config& config) {
     TRY(check_file(path));
   if (const std::string_view flag = flag_for_certificates(config);
       !flag.empty() && !config.cluster_secret_file.empty())
-    return fail(Errc::invalid,
-                "flag -cluster-secret-file: the secret takes the place of "
-                "certificates between nodes, so " +
-                    std::string(flag) + " cannot be set beside it");
+    return fail(Errc::invalid, "flag -cluster-secret-file cannot be combined with " +
+                                   std::string(flag) +
+                                   ": nodes use either a shared secret or certificates");
   if (config.node_cert.empty() != config.node_key.empty())
     return fail(Errc::invalid, "either both -node-cert and -node-key must be set, or neither");
   if (!config.node_verify_common_name.empty() && !config.node_verify_client)
@@ -120,17 +125,17 @@ Result<std::shared_ptr<const NodeKeys>> open_node_keys(const Config& config, Log
   TRY_ASSIGN(keys->outgoing, Credentials::open(log, files));
   if (config.node_cert.empty()) {
     log.write(LogLevel::info, "tls",
-              "nodes know each other by the secret in " + config.cluster_secret_file);
+              "connections between nodes are authenticated and encrypted with the secret in " +
+                  config.cluster_secret_file);
   } else if (!config.node_verify_client) {
     log.write(LogLevel::warning, "tls",
-              "links between nodes are encrypted, but whoever reaches the Raft port may open one: "
-              "-node-verify-client lets in only who has a certificate");
+              "connections between nodes are encrypted, but the Raft port accepts any peer; set "
+              "-node-verify-client to require a certificate");
   } else if (const std::string_view others = who_else_is_let_in(config); !others.empty()) {
-    log.write(
-        LogLevel::warning, "tls",
-        std::string(others) +
-            " may speak as a node on the Raft port: let an authority of their own sign nodes' "
-            "certificates (-node-ca-cert), or name them by -node-verify-common-name");
+    log.write(LogLevel::warning, "tls",
+              std::string(others) +
+                  " can connect to the Raft port as a node; use a dedicated CA (-node-ca-cert) or "
+                  "set -node-verify-common-name");
   }
   return keys;
 }

@@ -40,10 +40,10 @@ bool is_refusal(std::string_view trouble);
 
 // The same of links where only one side has TLS.
 inline constexpr std::string_view kOnlyTheyHaveTls =
-    "it has TLS between nodes, and this node has not: all of a cluster need -node-cert or "
-    "-cluster-secret-file, or none";
+    "the peer uses TLS between nodes and this node does not; set -cluster-secret-file or "
+    "-node-cert on all nodes or on none";
 inline constexpr std::string_view kOnlyWeHaveTls =
-    "it has no TLS between nodes, and this node has: all of a cluster need -node-cert or "
-    "-cluster-secret-file, or none";
+    "this node uses TLS between nodes and the peer does not; set -cluster-secret-file or "
+    "-node-cert on all nodes or on none";
 
 }  // namespace lockstep::host

@@ -19,7 +19,7 @@ namespace {
 
 std::unexpected<Error> trouble(const std::string& path, std::string_view what, int error) {
   return fail(Errc::io,
-              "data folder " + path + " " + std::string(what) + ": " + std::strerror(error));
+              "data directory " + path + " " + std::string(what) + ": " + std::strerror(error));
 }
 
 // A folder that was just made must survive a power loss together with what is put into it.
@@ -75,11 +75,11 @@ Status check_whose(const std::string& path, int dir) {
   if (is_there && (has_length || !storage::found_of_ours(names).empty())) return {};
   auto is_new = storage::check_new_folder(names, path);
   if (is_new && is_there)
-    return fail(Errc::refused, "data folder " + path +
-                                   " has a file \"manifest\" that no node of "
-                                   "this program made. Nothing was changed: choose another folder");
+    return fail(Errc::refused, "data directory " + path +
+                                   " has a file \"manifest\" that Lockstep did not create. Nothing "
+                                   "was changed; choose another directory");
   if (is_new) return {};
-  return fail(is_new.error().code, "data folder " + path + " " + is_new.error().text);
+  return fail(is_new.error().code, "data directory " + path + " " + is_new.error().text);
 }
 
 }  // namespace
@@ -87,7 +87,7 @@ Status check_whose(const std::string& path, int dir) {
 Result<std::unique_ptr<PosixDisk>> open_data_folder(const std::string& given) {
   std::string path = given;
   while (path.size() > 1 && path.back() == '/') path.pop_back();
-  if (path.empty()) return fail(Errc::invalid, "data folder: the path is empty");
+  if (path.empty()) return fail(Errc::invalid, "the data directory path is empty");
   TRY(make_folders(path));
   const int dir = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (dir < 0) return trouble(path, "cannot be opened", errno);
@@ -111,7 +111,7 @@ Result<std::unique_ptr<PosixDisk>> open_data_folder(const std::string& given) {
   auto disk = std::make_unique<PosixDisk>(path, dir, lock);
   if (::flock(lock, LOCK_EX | LOCK_NB) != 0) {
     if (errno == EWOULDBLOCK)
-      return fail(Errc::busy, "data folder " + path + " is in use by another process");
+      return fail(Errc::busy, "data directory " + path + " is in use by another process");
     return trouble(path, "cannot be locked", errno);
   }
   if (::faccessat(dir, ".", W_OK | X_OK, AT_EACCESS) != 0)

@@ -55,13 +55,14 @@ bool is_damage(int error) {
 }
 
 Errc code_of(int error) {
-  if (error == ENOSPC || error == EDQUOT) return Errc::no_space;
+  if (error == ENOSPC || error == EDQUOT || error == EFBIG) return Errc::no_space;
   if (error == ENOENT) return Errc::not_found;
   return Errc::io;
 }
 
 std::unexpected<Error> failed(std::string_view what, const std::string& path, int error) {
-  return fail(code_of(error), std::string(what) + " " + path + ": " + std::strerror(error));
+  const char* const hint = error == EFBIG ? " (raise ulimit -f, or LimitFSIZE under systemd)" : "";
+  return fail(code_of(error), std::string(what) + " " + path + ": " + std::strerror(error) + hint);
 }
 
 template <class Call>
@@ -231,12 +232,13 @@ Result<std::unique_ptr<env::File>> PosixDisk::open(std::string_view name, env::O
       [&] { return restarting([&] { return ::openat(dir_fd_, file.c_str(), flags, 0644); }); });
   // Who wants such a file can do without, as on a full disk.
   if (fd < 0 && (errno == EMFILE || errno == ENFILE) && name.starts_with(sql::kTempPrefix))
-    return fail(Errc::no_space, "no descriptor is left for a temporary file");
+    return fail(Errc::no_space, "cannot create a temporary file: too many open files (ulimit -n)");
   const int error = errno;
   const std::string path = folder_ + "/" + file;
   if (is_no_file(dir_fd_, file, fd, error)) {
     if (fd >= 0) ::close(fd);
-    return fail(Errc::refused, path + " is no file, nor a link to one: put the right one there");
+    return fail(Errc::refused,
+                path + " is not a regular file or a link to one; restore the original file");
   }
   if (fd < 0) return failed("open", path, error);
   return std::make_unique<PosixFile>(path, fd);
@@ -264,7 +266,7 @@ Status PosixDisk::rename(std::string_view from, std::string_view to) {
 
 Status PosixDisk::sync_dir() {
   if (restarting([&] { return ::fsync(dir_fd_); }) == 0) return {};
-  return fail(Errc::io, "sync folder " + folder_ + ": " + std::strerror(errno));
+  return fail(Errc::io, "sync directory " + folder_ + ": " + std::strerror(errno));
 }
 
 Status PosixDisk::claim(std::string_view name, env::ByteRange range) {

@@ -137,9 +137,9 @@ class RequestParser final : public http::basic_parser<true> {
   }
   void on_header_impl(error_code& error) override {
     if (hosts_ > 1) return refuse(400, "more than one Host header", error);
-    if (hosts_ == 0 && http_version >= 11) return refuse(400, "no Host header", error);
+    if (hosts_ == 0 && http_version >= 11) return refuse(400, "missing Host header", error);
     if (codings_ > 0 && http_version < 11)
-      return refuse(400, "a transfer encoding in HTTP/1.0", error);
+      return refuse(400, "HTTP/1.0 does not support Transfer-Encoding", error);
     if (codings_ != (chunked() ? 1u : 0u)) refuse(501, "unsupported transfer encoding", error);
   }
   void on_chunk_header_impl(std::uint64_t, View, error_code&) override {}

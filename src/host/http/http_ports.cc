@@ -50,7 +50,8 @@ HttpServer::Handle readiness_alone(HttpServer::Handle handle) {
   return [handle = std::move(handle)](api::Request request, api::Responder responder) {
     const std::string_view target = request.target;
     if (target.substr(0, target.find('?')) != "/readyz")
-      return responder.answer(text_response(404, "this port answers GET /readyz alone"));
+      return responder.answer(
+          text_response(404, "this port (-http-probe-addr) serves only GET /readyz"));
     // Its answer goes out without the body.
     if (request.method == "HEAD") request.method = "GET";
     if (request.method != "GET")
@@ -65,8 +66,8 @@ Result<std::unique_ptr<HttpPorts>> HttpPorts::open(Loop& loop, LogSink& log, con
                                                    std::size_t connections_max, api::Audit* audit,
                                                    HttpServer::Handle handle) {
   std::unique_ptr<HttpPorts> ports(new HttpPorts);
-  if (const std::string doubt = doubt_about_limits(); !doubt.empty())
-    log.write(LogLevel::warning, "node", doubt);
+  for (const std::string& warning : {doubt_about_limits(), file_size_limit_warning()})
+    if (!warning.empty()) log.write(LogLevel::warning, "node", warning);
   ports->budget_ = std::make_shared<sql::MemoryBudget>(config.max_memory);
   TRY_ASSIGN(ports->credentials_, open_credentials(log, config));
   TRY_ASSIGN(const HostPort address, parse_host_port(config.http_addr));

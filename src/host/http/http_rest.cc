@@ -6,7 +6,7 @@ namespace lockstep::host {
 namespace {
 
 std::unexpected<Error> gone() {
-  return fail(Errc::io, "the client is gone");
+  return fail(Errc::io, "the client disconnected");
 }
 
 }  // namespace

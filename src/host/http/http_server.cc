@@ -161,7 +161,8 @@ void HttpServer::State::accept(Door& door) {
     if (errno == EAGAIN || errno == EWOULDBLOCK) break;
     if (!lacks_resources(errno)) continue;  // That connection is gone; there may be others.
     if (!std::exchange(complained, true))
-      log.write(LogLevel::warning, "http", std::string("cannot accept: ") + std::strerror(errno));
+      log.write(LogLevel::warning, "http",
+                std::string("cannot accept a connection: ") + std::strerror(errno));
     HttpSession* const holder = clients->dispensable();
     if (holder == nullptr) return pause(door);
     holder->close();
@@ -188,8 +189,9 @@ void HttpServer::State::begin_secure(const tcp::endpoint& client, Handshakes::Ou
 
 void HttpServer::State::refuse(const tcp::endpoint& client, const std::string& why) {
   const std::string host = client.address().to_string();
-  secure->log.write(LogLevel::info, "http",
-                    "no TLS with " + host + " port " + std::to_string(client.port()) + ": " + why);
+  secure->log.write(
+      LogLevel::info, "http",
+      "TLS handshake with " + to_string(HostPort{host, client.port()}) + " failed: " + why);
   if (clients->options.audit != nullptr)
     clients->options.audit->note({.kind = "login",
                                   .user = {},
@@ -211,9 +213,9 @@ void HttpServer::State::sweep() {
     self->clients->loop.begin_turn();
     self->clients->close_silent();
     if (self->clients->lacks_memory())
-      self->log.write(
-          LogLevel::warning, "http",
-          "the machine refuses memory: clients wait, and those that hold the most are sent away");
+      self->log.write(LogLevel::warning, "http",
+                      "memory allocation failed: pausing requests and closing the connections that "
+                      "hold the most memory; add memory or lower -max-memory");
     else if (self->clients->options.memory)
       (void)look_at_memory();
     self->sweep();

@@ -247,7 +247,7 @@ void HttpSession::dismiss() {
 
 void HttpSession::refuse_for_room() {
   turned_away_ = false;
-  refuse(503, "server busy: requests fill the memory that is meant for them");
+  refuse(503, "server busy: the memory budget for requests (-max-memory) is used up; retry later");
 }
 
 void HttpSession::dispatch() {

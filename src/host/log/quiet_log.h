@@ -20,7 +20,8 @@ class QuietLog final : public LogSink {
     if (clock_.now() >= minute_end_) {
       if (left_out_ > 0)
         log_.write(LogLevel::warning, module,
-                   std::to_string(left_out_) + " more lines of this kind were left out");
+                   std::to_string(left_out_) + " similar log lines were suppressed (the limit is " +
+                       std::to_string(kLinesMax) + " a minute)");
       left_out_ = 0;
       written_ = 0;
       minute_end_ = clock_.now() + seconds(60);

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "api/json/json_object.h"
+#include "api/text/user_text.h"
 
 namespace lockstep::host {
 
@@ -65,17 +66,18 @@ std::string StderrLog::print(LogLevel level, std::string_view module,
 void StderrLog::write(LogLevel level, std::string_view module, std::string_view line) {
   const bool raft = module == "raft" || module.starts_with("raft/");
   if (level < (raft ? levels_.raft : levels_.general)) return;
-  std::string message(line.substr(0, kLineBytesMax));
-  for (char& c : message)
-    if (static_cast<unsigned char>(c) < 0x20 || c == 0x7f) c = '?';
-  std::string text = print(level, module, message);
+  std::string_view message = line.substr(0, kLineBytesMax);
+  std::string text = print(level, module, api::escape_controls(message));
   while (text.size() > kLineBytesMax && !message.empty()) {
-    message.resize(message.size() / 2);
-    text = print(level, module, message + " ...");
+    message = message.substr(0, message.size() / 2);
+    text = print(level, module, api::escape_controls(message) + " ...");
   }
   const std::scoped_lock lock(mutex_);
-  if (lost_ > 0 && put(print(LogLevel::warning, "log",
-                             std::to_string(lost_) + " lines before this one found no reader")))
+  if (lost_ > 0 &&
+      put(print(
+          LogLevel::warning, "log",
+          std::to_string(lost_) +
+              " lines before this one were dropped because standard error was not being read")))
     lost_ = 0;
   if (lost_ > 0 || !put(text)) ++lost_;
 }

@@ -24,7 +24,7 @@ class StderrLog final : public LogSink {
   explicit StderrLog(LogLevels levels, LogFormat format = LogFormat::text)
       : levels_(levels), format_(format) {}
   // One write(2) per line, so that lines of several processes on one terminal stay whole; one that
-  // is too long for that is cut. Control characters are replaced: what a peer sends must not forge
+  // is too long for that is cut. Control characters are escaped: what a peer sends must not forge
   // lines. Where there is no room, as when nobody reads the pipe any more, lines are lost and
   // counted: no turn waits for that. Any thread.
   void write(LogLevel level, std::string_view module, std::string_view line) override;

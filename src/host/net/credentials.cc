@@ -45,11 +45,12 @@ void Credentials::refresh(bool in_any_case) {
   if (context) {
     now_ = std::move(*context);
     trouble_.clear();
-    return log_.write(LogLevel::info, "tls", files_.name + ": new files are in use");
+    return log_.write(LogLevel::info, "tls",
+                      files_.name + ": reloaded the files; new connections use them");
   }
   trouble_ = context.error().text;
   log_.write(LogLevel::error, "tls",
-             files_.name + ": the files of before stay in use, since " + trouble_);
+             files_.name + ": reload failed, so the previous files stay in use: " + trouble_);
 }
 
 // To open a pipe would wait for its writer, and newer files with it.

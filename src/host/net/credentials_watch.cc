@@ -96,7 +96,8 @@ std::optional<std::string> expiry_warning(const std::string& name, std::optional
   if (!expires) return std::nullopt;
   const std::int64_t days = (expires->unix_ms - now.unix_ms) / kDayMs;
   if (expires->unix_ms <= now.unix_ms)
-    return name + ": the certificate has expired: nobody will trust it until there is a new one";
+    return name +
+           ": the certificate has expired, so clients and peers will reject it; replace the file";
   if (days >= kWarnedDays) return std::nullopt;
   return name + ": the certificate expires in " +
          (days == 0 ? "less than a day" : std::to_string(days) + (days == 1 ? " day" : " days"));

@@ -90,11 +90,11 @@ class Handshakes::State::Handshake : public std::enable_shared_from_this<Handsha
   void begin(std::list<std::shared_ptr<Handshake>>::iterator place,
              std::shared_ptr<const tls::Context> context, const std::string& server) {
     place_ = place;
-    if (!socket_.is_open()) return fail("out of resources");
+    if (!socket_.is_open()) return fail("out of file descriptors or memory");
     channel_ = std::make_unique<tls::Channel>(std::move(context), socket_.native_handle(), server);
     timer_.expires_after(state_.timeout);
     timer_.async_wait([self = shared_from_this()](const error_code& cancelled) {
-      if (!cancelled) self->fail("no TLS handshake in time");
+      if (!cancelled) self->fail("the TLS handshake timed out");
     });
     go_on();
   }
@@ -130,7 +130,7 @@ class Handshakes::State::Handshake : public std::enable_shared_from_this<Handsha
       case wants_write:
         return wait(tcp::socket::wait_write);
       case ended:
-        return fail("the other side ended it");
+        return fail("the peer closed the connection during the TLS handshake");
       case failed:
         if (channel_->heard_http()) answer_plainly();
         return fail(channel_->trouble(), !channel_->has_heard());
@@ -183,8 +183,7 @@ Handshakes::State::Handshake& Handshakes::State::dispensable() const {
 
 void Handshakes::State::add(int fd, std::shared_ptr<const tls::Context> context,
                             const std::string& server, Done done) {
-  if (pending.size() >= pending_max)
-    dispensable().fail("too many other TLS handshakes are under way");
+  if (pending.size() >= pending_max) dispensable().fail("too many TLS handshakes are in progress");
   const auto handshake = std::make_shared<Handshake>(*this, fd, std::move(done));
   handshake->begin(pending.insert(pending.end(), handshake), std::move(context), server);
 }

@@ -41,7 +41,7 @@ class Probe : public std::enable_shared_from_this<Probe> {
     server_ = address.host;
     timer_.expires_after(timeout);
     timer_.async_wait([self = shared_from_this()](error_code error) {
-      if (!error) self->finish({.why = "no answer in time"});
+      if (!error) self->finish({.why = "the request timed out"});
     });
     resolver_.async_resolve(
         address.host, std::to_string(address.port), tcp::resolver::numeric_service,
@@ -73,7 +73,7 @@ class Probe : public std::enable_shared_from_this<Probe> {
     const int fd = stream_.socket().release(error);
     if (error) return finish({.why = error.message()});
     https_->begin(fd, server_, [self = shared_from_this(), v6](Handshakes::Outcome outcome) {
-      if (outcome.fd < 0) return self->finish({.why = "no TLS: " + outcome.trouble});
+      if (outcome.fd < 0) return self->finish({.why = "TLS handshake failed: " + outcome.trouble});
       self->stream_.assign(outcome.fd, v6, std::move(outcome.channel));
       self->ask();
     });
@@ -93,7 +93,7 @@ class Probe : public std::enable_shared_from_this<Probe> {
         asio::buffer(chunk_), [self = shared_from_this()](error_code error, std::size_t size) {
           self->answer_.append(self->chunk_.data(), size);
           if (error && self->answer_.empty() && !self->stream_.trouble().empty())
-            return self->finish({.why = "no TLS: " + self->stream_.trouble()});
+            return self->finish({.why = "TLS handshake failed: " + self->stream_.trouble()});
           if (error || self->answer_.size() > kAnswerBytesMax)
             return self->finish(parse_http_answer(self->answer_));
           self->read();
@@ -134,7 +134,8 @@ bool wants_https(const ProbeResult& answer) {
 }
 
 ProbeResult parse_http_answer(std::string_view bytes) {
-  const ProbeResult not_http{.kind = ProbeResult::Kind::not_http, .why = "it does not speak HTTP"};
+  const ProbeResult not_http{.kind = ProbeResult::Kind::not_http,
+                             .why = "the response is not HTTP (this may be a Raft port)"};
   if (!bytes.starts_with("HTTP/1.") || bytes.size() < 12) return not_http;
   unsigned status = 0;
   const auto [end, error] = std::from_chars(bytes.data() + 9, bytes.data() + 12, status);

@@ -65,7 +65,7 @@ void NameLookups::find(std::string host, Done done) {
     // The machine has no thread for it.
   }
   --state_->under_way;
-  state_->tell(number, fail(Errc::busy, "too many names are being looked up"));
+  state_->tell(number, fail(Errc::busy, "too many DNS lookups are in progress"));
 }
 
 }  // namespace lockstep::host

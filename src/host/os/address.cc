@@ -70,6 +70,14 @@ bool is_wildcard(const HostPort& address) {
   return address.host.empty() || address.host == "0.0.0.0" || address.host == "::";
 }
 
+std::string without_credentials(std::string_view text) {
+  const std::size_t at = text.rfind('@');
+  if (at == std::string_view::npos) return std::string(text);
+  const bool is_url = text.starts_with("http://") || text.starts_with("https://");
+  const std::size_t begin = is_url ? text.find("//") + 2 : 0;
+  return std::string(text.substr(0, begin)) + "***" + std::string(text.substr(at));
+}
+
 Result<Listening> listen_on(const HostPort& address) {
   if (address.host.empty()) return listen_everywhere(address);
   addrinfo hints{};
@@ -129,7 +137,8 @@ Result<std::unique_ptr<SocketFile>> SocketFile::listen_at(std::string path) {
     const int error = errno;
     ::close(fd);
     if (bound) (void)::unlink(place.sun_path);
-    if (error == EADDRINUSE) return failure(Errc::busy, "something is there already");
+    if (error == EADDRINUSE)
+      return failure(Errc::busy, "the path is in use by another process or another kind of file");
     return failure(Errc::io, std::strerror(error));
   }
   return std::unique_ptr<SocketFile>(new SocketFile(std::move(path), {.fd = fd}));

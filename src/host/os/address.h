@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/host_port.h"
@@ -13,6 +14,9 @@ namespace lockstep::host {
 
 // True for "", "0.0.0.0" and "::": good to bind, useless to tell others.
 bool is_wildcard(const HostPort& address);
+
+// `text` with the "user:password" before an @ replaced by ***, for use in a message.
+std::string without_credentials(std::string_view text);
 
 // A bound, listening, non-blocking socket; the caller owns `fd`.
 struct Listening {

@@ -54,8 +54,17 @@ std::string doubt_about_limits() {
   // Stacks and heaps that are hardly used, what one entry may hold, and entries on their way.
   constexpr std::uint64_t kNeededBytes = 1u << 30;
   if (address_limit() >= kNeededBytes) return "";
-  return "ulimit allows " + std::to_string(address_limit() >> 20) +
-         " MiB of addresses: with less than 1024 a heavy write may end this node, at each start";
+  return "ulimit -v or -d limits this process to " + std::to_string(address_limit() >> 20) +
+         " MiB. Below 1024 MiB a large write can crash the node, and crash it again on replay at "
+         "every restart";
+}
+
+std::string file_size_limit_warning() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_FSIZE, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) return "";
+  return "ulimit -f (LimitFSIZE under systemd) limits files to " + std::to_string(limit.rlim_cur) +
+         " bytes. When a data file reaches that size, the node refuses writes as if the disk were "
+         "full";
 }
 
 std::uint64_t memory_for_clients(std::uint64_t machine) {

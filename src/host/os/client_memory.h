@@ -20,6 +20,9 @@ std::uint64_t spare_threads_by_limits();
 // What to tell the operator if `ulimit` leaves less than a node needs at its worst; else "".
 std::string doubt_about_limits();
 
+// The warning for the log if this process has a file size limit, or "".
+std::string file_size_limit_warning();
+
 // A quarter of that, at least 256 MiB.
 std::uint64_t memory_for_clients(std::uint64_t machine);
 

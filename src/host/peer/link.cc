@@ -76,8 +76,9 @@ Status LinkReader::eat(std::string_view& bytes,
     if (bytes.substr(0, shared) != wanted.substr(0, shared)) {
       if (looks_like_http(bytes)) return fail(Errc::invalid, "HTTP request on the Raft port");
       const bool magic = bytes.starts_with(kMagic);
-      return fail(Errc::corrupt,
-                  magic ? "peer speaks another version of the link format" : "not a Lockstep peer");
+      return fail(Errc::corrupt, magic ? "the peer uses another version of the peer protocol; "
+                                         "install the same version on all nodes"
+                                       : "not a Lockstep peer");
     }
     more = bytes.size() >= wanted.size();
     if (!more) return {};
@@ -91,13 +92,15 @@ Status LinkReader::eat(std::string_view& bytes,
   const std::uint64_t length = header.u32();
   const std::uint32_t checksum = header.u32();
   if (header.u32() != checksum_of(bytes.substr(0, kLinkHeaderBytes - sizeof(std::uint32_t))))
-    return fail(Errc::corrupt, "frame with a wrong header");
+    return fail(Errc::corrupt, "checksum mismatch in a message header");
   if (length > frame_bytes_max_)
-    return fail(Errc::corrupt, "frame of " + std::to_string(length) + " bytes exceeds the limit");
+    return fail(Errc::corrupt, "message of " + std::to_string(length) +
+                                   " bytes exceeds the limit of " +
+                                   std::to_string(frame_bytes_max_));
   more = bytes.size() - kLinkHeaderBytes >= length;
   if (!more) return {};
   const std::string_view frame = bytes.substr(kLinkHeaderBytes, length);
-  if (checksum_of(frame) != checksum) return fail(Errc::corrupt, "frame with a wrong checksum");
+  if (checksum_of(frame) != checksum) return fail(Errc::corrupt, "checksum mismatch in a message");
   bytes.remove_prefix(kLinkHeaderBytes + length);
   more = on_frame(frame);
   return {};

@@ -61,7 +61,7 @@ class LinkDial::Attempt : public std::enable_shared_from_this<Attempt> {
 
  private:
   void resolved(std::uint16_t port, const NameLookups::Found& found) {
-    if (!found) return fail("cannot resolve: " + found.error().text);
+    if (!found) return fail("cannot resolve the host name: " + found.error().text);
     std::vector<Place> places;
     // Servers bind names in their IPv4 meaning (listen_on), so that is tried first.
     for (const bool v4 : {true, false}) {
@@ -108,7 +108,7 @@ class LinkDial::Attempt : public std::enable_shared_from_this<Attempt> {
       return;
     }
     stream_->assign(outcome.fd, place_.address().is_v6(), std::move(outcome.channel));
-    if (!stream_->socket().is_open()) return fail("out of resources");
+    if (!stream_->socket().is_open()) return fail("out of file descriptors or memory");
     finish({.stream = stream_, .place = place_});
   }
 

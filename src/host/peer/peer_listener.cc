@@ -234,7 +234,7 @@ class PeerListener::Link : public std::enable_shared_from_this<Link> {
   void complain(const Error& error) {
     const bool probe = error.code == Errc::invalid;
     listener_->complaints.write(probe ? LogLevel::debug : LogLevel::warning, host_,
-                                "closed link from " + remote_, error.text);
+                                "closed the peer connection from " + remote_, error.text);
   }
 
   std::shared_ptr<State> listener_;
@@ -283,8 +283,8 @@ void PeerListener::State::hold(std::uint64_t bytes, std::uint64_t before) {
     if (link && (!longest || rank(*link) > rank(*longest))) longest = std::move(link);
   }
   if (!longest) return;
-  complaints.write(LogLevel::warning, "", "closed a link",
-                   "too much is held of frames that never end");
+  complaints.write(LogLevel::warning, "", "closed a peer connection",
+                   "incomplete messages from peers use too much memory");
   longest->close();
 }
 

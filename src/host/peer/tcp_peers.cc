@@ -175,8 +175,7 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
   }
 
   void believe() {
-    if (failures_ > 0)
-      shared_->log.write(LogLevel::info, "peers", "connected to " + address_ + " again");
+    if (failures_ > 0) shared_->log.write(LogLevel::info, "peers", "reconnected to " + address_);
     failures_ = 0;
     is_refused_ = false;
     error_.clear();
@@ -200,13 +199,13 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
     if (answer_ == no_common_tls().front()) {
       why = kOnlyTheyHaveTls;
     } else if (refused) {
-      why = "it does not speak our link protocol";
+      why = "the address is not a Lockstep Raft port (it may be an HTTP port)";
     } else if (!stream_->trouble().empty()) {
       refused = is_refusal(stream_->trouble());
       why =
           explain_handshake(shared_->options.keys->outgoing->now()->settings(), stream_->trouble());
     }
-    broken("lost " + address_ + ": " + why, refused);
+    broken("lost the connection to " + address_ + ": " + why, refused);
   }
 
   void write() {

@@ -67,7 +67,9 @@ void on_no_memory() {
     return;
   }
   if (now - since > kMemoryPatience) {
-    std::fputs("fatal: the machine has given this node no more memory for half a minute\n", stderr);
+    std::fputs(
+        "fatal: out of memory: allocations have failed for 30 s; add memory or lower -max-memory\n",
+        stderr);
     ::_exit(1);
   }
   std::this_thread::sleep_for(kMemoryPause);

@@ -54,14 +54,14 @@ void Caretaker::look_for_changes(const node::NodeStatus& status) {
   for (const auto& [id, member] : members_) {
     const auto old = before.find(id);
     if (old == before.end())
-      note(member, member.voter ? " is a member" : " is a member without a vote");
+      note(member, member.voter ? " joined as a voter" : " joined as a non-voter");
     else if (old->second.voter != member.voter)
-      note(member, member.voter ? " has a vote now" : " has no vote any more");
+      note(member, member.voter ? " was promoted to voter" : " was demoted to non-voter");
     else if (old->second.address != member.address)
-      note(member, " is at this address now");
+      note(member, " changed its address");
   }
   for (const auto& [id, member] : before)
-    if (!members_.contains(id)) note(member, " is no member any more");
+    if (!members_.contains(id)) note(member, " was removed");
 }
 
 // A leader that removed itself has it in its log; to others a leader said so
@@ -77,11 +77,14 @@ void Caretaker::look_for_removal(const node::NodeStatus& status) {
 
 void Caretaker::remove(const NodeId& id) {
   removing_ = true;
-  log_.write(LogLevel::warning, "reap", "removing node " + id.value + ": silent for too long");
+  log_.write(LogLevel::warning, "reap",
+             "removing node " + id.value +
+                 ": no contact within -raft-reap-node-timeout (-raft-reap-read-only-node-timeout "
+                 "for a read replica)");
   node_.remove_member(id, /*force=*/false, life_.guard([this, id](const Status& status) {
     removing_ = false;
     if (status)
-      log_.write(LogLevel::warning, "reap", "node " + id.value + " is removed");
+      log_.write(LogLevel::warning, "reap", "node " + id.value + " was removed");
     else
       log_.write(LogLevel::warning, "reap",
                  "node " + id.value + " could not be removed: " + status.error().text);

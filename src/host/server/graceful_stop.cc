@@ -1,12 +1,16 @@
 #include "host/server/graceful_stop.h"
 
 #include <algorithm>
+#include <cstdio>
+#include <cstdlib>
+#include <thread>
 #include <utility>
 
 #include "api/json/json_response.h"
 #include "api/request/access.h"
 #include "host/http/http_server.h"
 #include "host/runtime/loop.h"
+#include "host/runtime/memory_reserve.h"
 
 namespace lockstep::host {
 
@@ -94,7 +98,7 @@ void GracefulStop::step_down() {
   node::Node* node = node_();
   if (!options_.step_down || node == nullptr || !can_hand_over(node->status()))
     return empty_queue();
-  log_.write(LogLevel::info, "node", "handing leadership on");
+  log_.write(LogLevel::info, "node", "transferring leadership before shutdown");
   go_on_ = next(options_.step_down_limit, &GracefulStop::empty_queue);
   try_to_step_down();
 }
@@ -105,7 +109,7 @@ void GracefulStop::try_to_step_down() {
   node->transfer_leadership({}, life_.guard([this, step = step_](const Status& status) {
     if (over(step)) return;
     if (status || status.error().code == Errc::not_leader) return await_leader();
-    log_.write(LogLevel::info, "node", "leadership stays here: " + status.error().text);
+    log_.write(LogLevel::info, "node", "leadership transfer failed: " + status.error().text);
     if (status.error().code == Errc::invalid) return go_on_();
     loop_.at(loop_.now() + kTransferPause, life_.guard([this, step] {
       if (!over(step)) try_to_step_down();
@@ -137,7 +141,8 @@ void GracefulStop::leave() {
   if (lost > 0)
     log_.write(LogLevel::warning, "queue",
                std::to_string(lost) +
-                   " queued writes are lost with this process; the first waits: " +
+                   " queued writes were not applied and are lost at shutdown; the oldest was "
+                   "delayed by: " +
                    options_.write_queue->status().waits_for);
   if (!options_.leave_cluster || node_() == nullptr) return drain();
   log_.write(LogLevel::info, "node", "leaving the cluster");
@@ -189,13 +194,28 @@ void GracefulStop::snapshot() {
   go_on_ = next(options_.snapshot_limit, &GracefulStop::finish);
   node->snapshot({}, life_.guard([this, step = step_](const Result<bool>& made) {
     if (over(step)) return;
-    if (!made) log_.write(LogLevel::warning, "node", "no snapshot: " + made.error().text);
+    if (!made)
+      log_.write(LogLevel::warning, "node",
+                 "cannot take a snapshot before shutdown: " + made.error().text);
     go_on_();
   }));
 }
 
 void GracefulStop::finish() {
   done_(outcome_);
+}
+
+void end_soon(int exit_code) {
+  // How long the end of the process waits for jobs that are under way.
+  static constexpr Duration kLastJobs = seconds(5);
+  start_thread_when_possible([exit_code] {
+    std::this_thread::sleep_for(kLastJobs);
+    std::fputs(
+        "shutdown timed out after 5 s with a worker still busy; exiting now. Committed entries are "
+        "replayed from the Raft log at the next start\n",
+        stderr);
+    std::_Exit(exit_code);
+  }).detach();
 }
 
 }  // namespace lockstep::host

@@ -76,4 +76,9 @@ class GracefulStop {
   node::Lifeline life_;
 };
 
+// Exits the process with this code if it is still running after 5 s. A worker's job cannot be
+// cancelled, and a write of minutes would delay a restart; exiting during one is as safe as a
+// crash.
+void end_soon(int exit_code);
+
 }  // namespace lockstep::host

@@ -47,13 +47,13 @@ struct JoinResolver::State : std::enable_shared_from_this<State> {
       if (usable && !status.raft_addr.empty()) entry.resolved = status.raft_addr;
       entry.has_leader = status.has_leader;
       answer.why =
-          answer.status != 401 ? "it is not ready"
+          answer.status != 401 ? "the node is not ready"
           : options.login && !entry.target.https && !entry.in_clear
-              ? "it wants a password, which only goes over HTTPS, or where http:// is written"
-              : "it does not let this node in: see -join-as";
+              ? "the node requires a password; write https://, or http:// to send it unencrypted"
+              : "unauthorized; check -join-as and the join permission of that user";
       if (wants_https(answer)) {
         entry.target.https = options.https != nullptr;
-        answer.why = "it speaks HTTPS";
+        answer.why = "the node uses HTTPS";
       }
     }
     entry.why = answer.why;
@@ -98,10 +98,12 @@ struct JoinResolver::State : std::enable_shared_from_this<State> {
       if (std::ranges::find(addresses, address) == addresses.end()) addresses.push_back(address);
     }
     if (options.expects_all && !silent.empty() && !cluster)
-      return callback(
-          fail(Errc::timeout, "boot timeout: no cluster has formed: no answer from " + silent));
+      return callback(fail(Errc::timeout,
+                           "boot timeout: no cluster has formed within -bootstrap-expect-timeout: "
+                           "no response from " +
+                               silent));
     if (addresses.empty())
-      return callback(fail(Errc::no_leader, "none of the -join addresses answers: " + silent));
+      return callback(fail(Errc::no_leader, "cannot reach any of the -join addresses: " + silent));
     callback(std::move(addresses));
   }
 
@@ -118,8 +120,10 @@ JoinResolver::JoinResolver(Loop& loop, LogSink& log, std::vector<JoinTarget> tar
     : state_(std::make_shared<State>(loop, log, options, std::move(done))) {
   for (JoinTarget& each : targets) {
     const bool in_clear = each.http && !each.https;
-    state_->entries.push_back(
-        {.target = std::move(each), .in_clear = in_clear, .resolved = {}, .why = "no answer yet"});
+    state_->entries.push_back({.target = std::move(each),
+                               .in_clear = in_clear,
+                               .resolved = {},
+                               .why = "no response yet"});
   }
   state_->finish_at(loop.now() + options.give_up_after);
   if (options.expects_all)

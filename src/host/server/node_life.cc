@@ -220,7 +220,8 @@ void NodeLife::cannot_open(const Error& error) {
   // without the image or the repair.
   const bool waits = error.code == Errc::no_space && (lives_ > 1 || life_->resolver != nullptr);
   if (!waits) return events_.failed(error);
-  log_.write(LogLevel::error, "node", "waits for room on the disk to open again: " + error.text);
+  log_.write(LogLevel::error, "node",
+             "waiting for free disk space to reopen the database: " + error.text);
   loop_.at(loop_.now() + kFullDiskPause, alive_.guard([this] {
     if (life_ != nullptr) open_again();
   }));
@@ -231,8 +232,8 @@ namespace {
 // Where the log can be read no more, neither can whether there are others.
 std::string advice(env::Disk& disk, const Error& damage) {
   const std::string alone =
-      "no other node has this data: restore a backup, or save what can still be read "
-      "(docs/operations.md, \"When a lone disk has lost something\")";
+      "no other node has this data: restore a backup, or salvage what can still be read (see "
+      "docs/operations/backup.md)";
   const auto known = storage::known_members(disk);
   if (known && known->members.size() == 1) return "; " + alone;
   if (damage.text.contains(storage::kWayOut)) return "";
@@ -255,10 +256,10 @@ void NodeLife::repair(const Error& damage) {
   repairs_ = damage.text;
   const Duration pause = repair_pace_.pause_before(loop_.now());
   if (pause > Duration::zero())
-    log_.write(
-        LogLevel::error, "repair",
-        "damaged again so soon: this disk may have to be replaced. The next repair begins in " +
-            std::to_string(pause / seconds(1)) + " s");
+    log_.write(LogLevel::error, "repair",
+               "storage is corrupt again soon after a repair; the disk may need replacing. The "
+               "next repair begins in " +
+                   std::to_string(pause / seconds(1)) + " s");
   life_->repair->start(
       [this](const Status& status) {
         // Not inside the call, which belongs to what is destroyed now.
@@ -271,7 +272,7 @@ void NodeLife::repair(const Error& damage) {
 void NodeLife::repaired(const Status& status) {
   if (life_ == nullptr) return;  // Stopped meanwhile.
   if (!status) return events_.failed(status.error());
-  log_.write(LogLevel::info, "repair", "the storage is whole again; opening it");
+  log_.write(LogLevel::info, "repair", "repair finished; reopening the database");
   damage_.reset();
   repair_pace_.ended(loop_.now());
   open_again();
@@ -304,7 +305,8 @@ void NodeLife::ended(const node::End& end) {
       return events_.failed(end.error);
     case node::End::Kind::reopen:
       ++images_taken_;
-      log_.write(LogLevel::info, "node", "opening again, with the image that came");
+      log_.write(LogLevel::info, "node",
+                 "reopening the database with the snapshot received from another node");
       break;
     case node::End::Kind::repair:
       log_.write(LogLevel::error, "node", "closing the damaged database to repair it");

@@ -11,6 +11,7 @@
 #include <cstring>
 #include <utility>
 
+#include "api/json/json_syntax.h"
 #include "host/os/address.h"
 #include "host/os/small_file.h"
 
@@ -35,7 +36,7 @@ std::unexpected<Error> bad_peers_file(const std::string& path, std::string_view 
 Result<raft::Member> parse_member(const boost::json::value& value) {
   const auto bad = [](std::string what) { return fail(Errc::invalid, std::move(what)); };
   const auto* object = value.if_object();
-  if (object == nullptr) return bad("every member must be an object");
+  if (object == nullptr) return bad(R"(must be an object with "id" and "address")");
   raft::Member member;
   for (const auto& [key, field] : *object) {
     if (key == "id" && field.is_string()) {
@@ -44,18 +45,24 @@ Result<raft::Member> parse_member(const boost::json::value& value) {
       member.address = field.get_string();
     } else if (key == "non_voter" && field.is_bool()) {
       member.voter = !field.get_bool();
+    } else if (key == "id" || key == "address") {
+      return bad('"' + std::string(key) + "\" must be a string: put the value in double quotes");
+    } else if (key == "non_voter") {
+      return bad(R"("non_voter" must be true or false, without quotes)");
     } else {
-      return bad("unexpected \"" + std::string(key) +
-                 R"(": a member has an "id", an "address" and maybe "non_voter": true)");
+      return bad("unknown key \"" + std::string(key) +
+                 R"("; the keys are "id", "address" and "non_voter")");
     }
   }
-  if (member.id.value.empty()) return bad("a member has no id");
+  if (member.id.value.empty()) return bad(R"("id" is missing or empty)");
+  if (member.address.empty()) return bad(R"("address" is missing or empty)");
   if (!raft::is_name(member.id.value) || !raft::is_name(member.address))
-    return bad("a member's id or address is too long");
-  const auto address = parse_host_port(member.address);
-  if (!address) return bad("member " + member.id.value + ": " + address.error().text);
-  if (is_wildcard(*address) || address->port == 0)
-    return bad("member " + member.id.value + ": nobody can be reached at " + member.address);
+    return bad("the id or address is longer than " + std::to_string(raft::kNameBytesMax) +
+               " bytes");
+  TRY_ASSIGN(const HostPort address, parse_host_port(member.address));
+  if (is_wildcard(address) || address.port == 0)
+    return bad("other nodes cannot connect to " + member.address +
+               "; give the node's advertised Raft address");
   return member;
 }
 
@@ -63,35 +70,39 @@ Status check_self(const raft::Membership& members, const NodeId& self,
                   const std::string& raft_addr) {
   const auto* member = members.find(self);
   if (member == nullptr)
-    return fail(Errc::invalid, "this node, " + self.value + ", is not among the members");
+    return fail(Errc::invalid, "this node, " + self.value +
+                                   ", is not among the members; add it, or check -node-id");
   if (member->address != raft_addr)
-    return fail(Errc::invalid, "this node, " + self.value + ", is reached at " + raft_addr +
-                                   ", not at " + member->address);
+    return fail(Errc::invalid, "this node, " + self.value + ", is listed at " + member->address +
+                                   " but advertises " + raft_addr +
+                                   "; correct the file or -raft-adv-addr");
   return {};
 }
 
 }  // namespace
 
 Result<raft::Membership> parse_recovery_members(std::string_view text) {
-  boost::json::error_code problem;
-  const auto parsed = boost::json::parse({text.data(), text.size()}, problem);
-  if (problem) return fail(Errc::invalid, "not JSON: " + problem.message());
+  TRY_ASSIGN(text, api::checked_json(text));
+  const auto parsed = boost::json::parse({text.data(), text.size()});
   const auto* list = parsed.if_array();
   if (list == nullptr || list->empty())
     return fail(Errc::invalid, "must be an array with at least one member");
   raft::Membership members;
   for (const auto& each : *list) {
-    TRY_ASSIGN(raft::Member member, parse_member(each));
+    auto entry = parse_member(each);
+    if (!entry)
+      return fail(Errc::invalid, "entry " + std::to_string(members.members.size() + 1) + ": " +
+                                     entry.error().text);
+    raft::Member& member = *entry;
     for (const auto& other : members.members) {
       if (other.id == member.id)
-        return fail(Errc::invalid, "id " + member.id.value + " is there twice");
+        return fail(Errc::invalid, "id " + member.id.value + " is listed twice");
       if (other.address == member.address)
-        return fail(Errc::invalid, "address " + member.address + " is there twice");
+        return fail(Errc::invalid, "address " + member.address + " is listed twice");
     }
     members.put(std::move(member));
   }
-  if (members.voter_count() == 0)
-    return fail(Errc::invalid, "at least one member must have a vote");
+  if (members.voter_count() == 0) return fail(Errc::invalid, "at least one member must be a voter");
   return members;
 }
 

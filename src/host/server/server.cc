@@ -10,12 +10,12 @@
 #include <cstdlib>
 #include <optional>
 #include <random>
-#include <thread>
 #include <utility>
 
 #include "api/db/queued_writes.h"
 #include "api/handler.h"
 #include "api/request/write_queue.h"
+#include "api/text/user_text.h"
 #include "base/rng.h"
 #include "host/auth/audit_log.h"
 #include "host/auth/authenticator.h"
@@ -29,8 +29,8 @@
 #include "host/os/descriptors.h"
 #include "host/os/process_facts.h"
 #include "host/peer/node_links.h"
+#include "host/runtime/hangups.h"
 #include "host/runtime/loop.h"
-#include "host/runtime/memory_reserve.h"
 #include "host/server/caretaker.h"
 #include "host/server/closed_node.h"
 #include "host/server/graceful_stop.h"
@@ -45,18 +45,6 @@ namespace {
 
 constexpr Duration kReadyPollInterval = milliseconds(20);
 constexpr Duration kRecoveryPollInterval = milliseconds(100);
-// How long the end of the process waits for jobs that are under way.
-constexpr Duration kLastJobs = seconds(5);
-
-// A job cannot be ended half way, and a write of minutes would keep a node that has failed, or was
-// told to stop, from starting again. To end in the middle of one is as good as a crash.
-void end_soon(int exit_code) {
-  start_thread_when_possible([exit_code] {
-    std::this_thread::sleep_for(kLastJobs);
-    std::fputs("ending in the middle of a long job, which the log still has\n", stderr);
-    std::_Exit(exit_code);
-  }).detach();
-}
 
 std::uint64_t draw_seed() {
   std::random_device device;
@@ -122,6 +110,8 @@ struct Server::State {
   Loop loop;
   StderrLog log;
   boost::asio::signal_set signals;
+  // Outlives the handlers that reload files, so that SIGHUP is harmless during shutdown too.
+  std::optional<Hangups> hangups;
   std::uint64_t seed = draw_seed();
   Advertised advertised;
   std::optional<raft::Membership> recovery;  // not done yet
@@ -155,6 +145,13 @@ Status Server::State::set_up() {
   watch_credentials();
   TRY(read_recovery());
   make_life();
+  // Registered last, so that a SIGHUP sent during start-up first reaches the files to reload.
+  hangups.emplace(loop, [this] {
+    log.write(LogLevel::info, "node",
+              users || audit || watch
+                  ? "received SIGHUP: reloading the users, TLS and audit files in use"
+                  : "received SIGHUP: there are no files to reload");
+  });
   return {};
 }
 
@@ -185,8 +182,8 @@ Status Server::State::read_recovery() {
   TRY_ASSIGN(recovery, read_recovery_file(config.data_folder, self, advertised.raft_addr));
   if (recovery)
     log.write(LogLevel::warning, "recovery",
-              "raft/peers.json: going on with " + std::to_string(recovery->members.size()) +
-                  " members, whatever the log says");
+              "forced recovery: replacing the cluster membership with the " +
+                  std::to_string(recovery->members.size()) + " member(s) in raft/peers.json");
   return {};
 }
 
@@ -307,7 +304,8 @@ void Server::State::finish_recovery() {
     return;
   }
   if (const auto done = finish_recovery_file(config.data_folder); !done) return fatal(done.error());
-  log.write(LogLevel::info, "recovery", "done; raft/peers.json is now raft/peers.info");
+  log.write(LogLevel::info, "recovery",
+            "forced recovery finished; raft/peers.json is now raft/peers.info");
   recovery.reset();
   life->forget_recovery();
   life->node()->recovery_finished();
@@ -351,7 +349,7 @@ void Server::State::end_loop() {
 // Whoever reports it may not be destroyed inside the call, so only the loop is told.
 void Server::State::fatal(const Error& error) {
   if (std::exchange(exit_code, 1) != 0) return;
-  std::fprintf(stderr, "fatal: %s\n", error.text.c_str());
+  std::fprintf(stderr, "fatal: %s\n", api::escape_controls(error.text).c_str());
   end_loop();
 }
 

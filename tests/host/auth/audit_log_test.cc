@@ -80,7 +80,7 @@ TEST_F(AuditLogTest, counts_refusals_that_are_too_many) {
   EXPECT_EQ(lines_of(text), 7u);
   EXPECT_NE(text.find("\"kind\":\"missing\""), std::string::npos);
   EXPECT_NE(text.find("95 lines before this one"), std::string::npos);
-  EXPECT_TRUE(log_.contains("lacks 95 lines"));
+  EXPECT_TRUE(log_.contains("95 events were dropped"));
 }
 
 TEST_F(AuditLogTest, holds_up_nobody_when_it_cannot_be_written) {
@@ -90,7 +90,8 @@ TEST_F(AuditLogTest, holds_up_nobody_when_it_cannot_be_written) {
   const auto audit = open({.path = path_, .waiting_max = 10});
   EXPECT_TRUE(run_until(loop_, [&] {
     for (int i = 0; i < 100; ++i) audit->note(event("ops", true));
-    return log_.contains(path_ + ": ") && log_.contains(path_ + " lacks ");
+    return log_.contains("cannot write to the audit log " + path_) &&
+           log_.contains(" events were dropped");
   }));
 }
 
@@ -152,6 +153,11 @@ TEST_F(AuditLogTest, must_be_writable_at_the_start) {
   const auto audit = AuditLog::open(loop_, log_, {.path = folder_.path() + "/no/such"});
   ASSERT_FALSE(audit);
   EXPECT_NE(audit.error().text.find("/no/such: No such file"), std::string::npos);
+}
+
+TEST_F(AuditLogTest, a_user_name_cannot_carry_control_characters) {
+  open({.path = path_})->note(event("a\n\x7f\xc2\x9b", false));
+  EXPECT_TRUE(text_of(path_).contains(R"("user":"a\n\u007f\u009b")")) << text_of(path_);
 }
 
 }  // namespace THIS_FILE

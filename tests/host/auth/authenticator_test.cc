@@ -148,7 +148,7 @@ TEST_F(AuthenticatorTest, a_file_that_changes_is_read_again_on_sighup) {
   write("[" + user("bob", "new") + "]");
   const std::size_t before = ask("bob", "guess");
   ASSERT_EQ(std::raise(SIGHUP), 0);
-  ASSERT_TRUE(run_until(loop_, [&] { return log_.contains("read again"); }));
+  ASSERT_TRUE(run_until(loop_, [&] { return log_.contains("reloaded "); }));
   EXPECT_EQ(verdict_on("bob", "secret"), Verdict::denied);
   EXPECT_EQ(verdict_on("bob", "new"), Verdict::allowed);
   EXPECT_EQ(verdict_on("eve", "old"), Verdict::denied);
@@ -162,7 +162,7 @@ TEST_F(AuthenticatorTest, a_broken_file_changes_nothing) {
   users_->reload();
   users_->reload();
   ASSERT_TRUE(run_until(loop_, [&] { return log_.count(LogLevel::error) == 2; }));
-  EXPECT_TRUE(log_.contains("the users stay as they were: " + path_ + ": not JSON: "));
+  EXPECT_TRUE(log_.contains("the previous users stay in effect: " + path_ + ": invalid JSON: "));
   std::filesystem::remove(path_);
   users_->reload();
   ASSERT_TRUE(run_until(loop_, [&] { return log_.count(LogLevel::error) == 3; }));
@@ -179,7 +179,8 @@ TEST_F(AuthenticatorTest, a_pipe_in_place_of_the_file_holds_up_nobody) {
   // Whoever waits for a writer gets one, so that a failure ends.
   if (!said) std::ofstream(path_) << "[]";
   ASSERT_TRUE(said);
-  EXPECT_TRUE(log_.contains("the users stay as they were: " + path_ + " is not a regular file"));
+  EXPECT_TRUE(
+      log_.contains("the previous users stay in effect: " + path_ + " is not a regular file"));
   EXPECT_EQ(verdict_on("bob", "secret"), Verdict::allowed);
 }
 
@@ -192,7 +193,7 @@ TEST_F(AuthenticatorTest, who_stays_as_he_was_stays_known) {
     ASSERT_EQ(verdict_on(name, "secret"), Verdict::allowed);
   write("[" + bob + "," + user("eve", kHashes[2]) + "," + user("ann", kHashes[0], "status") + "]");
   users_->reload();
-  ASSERT_TRUE(run_until(loop_, [&] { return log_.contains("read again"); }));
+  ASSERT_TRUE(run_until(loop_, [&] { return log_.contains("reloaded "); }));
   for (int i = 0; i < 100; ++i) ask("bob", std::to_string(i));
   const std::size_t known = ask("bob", "secret");
   EXPECT_EQ(verdicts_[known], Verdict::allowed);
@@ -206,15 +207,18 @@ TEST_F(AuthenticatorTest, a_sighup_that_comes_early_is_heeded) {
   hold_hangups();
   ASSERT_EQ(std::raise(SIGHUP), 0);
   open("[" + user("bob", "secret") + "]");
-  EXPECT_TRUE(run_until(loop_, [&] { return log_.contains("read again"); }));
+  EXPECT_TRUE(run_until(loop_, [&] { return log_.contains("reloaded "); }));
 }
 
 TEST_F(AuthenticatorTest, mistakes_name_the_file) {
-  EXPECT_TRUE(trouble_of("[").starts_with(path_ + ": not JSON: "));
+  EXPECT_TRUE(trouble_of("[").starts_with(path_ + ": invalid JSON: "));
   EXPECT_EQ(trouble_of(std::string(2u << 20, ' ')), path_ + " is longer than 1048576 bytes");
-  EXPECT_EQ(trouble_of("[]", "joiner"), path_ + ": there is no user joiner (-join-as)");
+  EXPECT_EQ(trouble_of("[]", "joiner"),
+            path_ + ": -join-as names user joiner, who is not in this file");
   EXPECT_EQ(trouble_of("[" + user("joiner", kHashes[0]) + "]", "joiner"),
-            path_ + ": of user joiner (-join-as) there must be the password itself, not a hash");
+            path_ +
+                ": the password of user joiner must be plain text, not a hash, because -join-as "
+                "sends it to other nodes");
   const auto folder = Authenticator::open(loop_, log_, folder_.path(), {});
   ASSERT_FALSE(folder);
   EXPECT_EQ(folder.error().text, folder_.path() + " is not a regular file");

@@ -101,20 +101,22 @@ TEST(Flags, values_reach_the_configuration) {
 TEST(Flags, mistakes_are_named_in_one_line) {
   EXPECT_EQ(trouble_of({}), "data directory path is required");
   EXPECT_EQ(trouble_of({"-fk"}), "data directory path is required");
-  EXPECT_EQ(trouble_of({"a", "b"}), "more than one data directory: b");
+  EXPECT_EQ(trouble_of({"a", "b"}),
+            "more than one data directory: \"a\" and \"b\"; flags come first, and a -join list has "
+            "no spaces");
   EXPECT_EQ(trouble_of({"a", "-fk"}), "flags must come before the data directory: -fk");
   EXPECT_EQ(trouble_of({"-nonsense", "d"}), "unknown flag -nonsense (-h lists all flags)");
   EXPECT_EQ(trouble_of({"-auto-backup", "x", "d"}), "flag -auto-backup is not supported yet");
   EXPECT_EQ(trouble_of({"-join-as", "x", "d"}),
-            "flag -join-as: its password is in the file of -auth, which is missing");
+            "flag -join-as requires -auth, the file that holds the user's password");
   EXPECT_EQ(trouble_of({"-disco-mode=dns", "d"}), "flag -disco-mode is not supported yet");
   EXPECT_EQ(trouble_of({"-node-id"}), "flag -node-id needs a value");
   EXPECT_EQ(trouble_of({"-join-attempts", "x", "d"}),
-            "flag -join-attempts: \"x\" is not a valid number");
+            "flag -join-attempts: \"x\" is not a valid number; write digits only, without a unit");
   EXPECT_EQ(trouble_of({"-join-interval", "3", "d"}),
-            "flag -join-interval: \"3\" is not a valid duration");
+            "flag -join-interval: \"3\" is not a valid duration (examples: 300ms, 1.5s, 1h30m)");
   EXPECT_EQ(trouble_of({"-raft-log-level", "loud", "d"}),
-            "flag -raft-log-level: \"loud\" is none of DEBUG, INFO, WARN, ERROR");
+            "flag -raft-log-level: \"loud\" is not one of DEBUG, INFO, WARN, ERROR");
 }
 
 TEST(Flags, what_can_be_switched_off_says_so) {
@@ -134,7 +136,7 @@ TEST(Flags, what_can_be_switched_off_says_so) {
             "flag -db-wal-max-size: must be above -raft-snap-wal-size");
   EXPECT_EQ(config_of({"-max-memory", "100000000", "d"}).max_memory, 100'000'000u);
   EXPECT_EQ(trouble_of({"-max-memory", "1G", "d"}),
-            "flag -max-memory: \"1G\" is not a valid number");
+            "flag -max-memory: \"1G\" is not a valid number; write digits only, without a unit");
   EXPECT_EQ(trouble_of({"-max-memory", "1000", "d"}),
             "flag -max-memory: must be at least 16777216 (16 MiB)");
   EXPECT_EQ(trouble_of({"-raft-snap-wal-size", "0", "-db-wal-max-size", "0", "d"}),
@@ -166,14 +168,15 @@ TEST(Flags, reaping_is_asked_for_with_a_time_or_not_at_all) {
   EXPECT_EQ(trouble_of({"-raft-reap-read-only-node-timeout=0h", "d"}),
             "flag -raft-reap-read-only-node-timeout: must be greater than 0");
   EXPECT_EQ(trouble_of({"-raft-reap-node-timeout", "-1s", "d"}),
-            "flag -raft-reap-node-timeout: \"-1s\" is not a valid duration");
+            "flag -raft-reap-node-timeout: \"-1s\" is not a valid duration (examples: 300ms, 1.5s, "
+            "1h30m)");
 }
 
 TEST(Flags, names_of_old_and_settings_without_effect_are_noted) {
   const Config config = config_of({"-raft-timeout", "2s", "-compress-snap-transport=false", "d"});
   EXPECT_EQ(config.raft_heartbeat_timeout, seconds(2));
   ASSERT_EQ(config.notes.size(), 2u);
-  EXPECT_EQ(config.notes[0], "-raft-timeout is called -raft-heartbeat-timeout now");
+  EXPECT_EQ(config.notes[0], "-raft-timeout is the older name of -raft-heartbeat-timeout");
   EXPECT_TRUE(config.notes[1].starts_with("-compress-snap-transport=false has no effect"));
   EXPECT_TRUE(config_of({"-compress-snap-transport", "d"}).notes.empty());
   EXPECT_EQ(trouble_of({"-compress-snap-transport=zstd", "d"}),
@@ -214,7 +217,7 @@ TEST(Flags, founders_that_cannot_be_all_are_refused) {
   EXPECT_EQ(trouble_of({"-bootstrap-expect", "33", "d"}),
             "flag -bootstrap-expect: must be at most 32");
   EXPECT_EQ(trouble_of({"-bootstrap-expect", "2", "-raft-non-voter", "-join", "a:1", "d"}),
-            "flag -bootstrap-expect: a read replica (-raft-non-voter) founds no cluster");
+            "flag -bootstrap-expect: a read replica (-raft-non-voter) cannot bootstrap a cluster");
   EXPECT_EQ(trouble_of({"-bootstrap-expect-timeout", "0", "d"}),
             "flag -bootstrap-expect-timeout: must be longer than 0 and at most 24h");
 }
@@ -222,9 +225,7 @@ TEST(Flags, founders_that_cannot_be_all_are_refused) {
 TEST(Flags, addresses_are_checked) {
   EXPECT_EQ(trouble_of({"-http-addr", "localhost", "d"}),
             "flag -http-addr: address \"localhost\": must be host:port");
-  EXPECT_EQ(trouble_of({"-http-addr", "http://localhost:1", "d"}),
-            "flag -http-addr: address \"http://localhost:1\": an IPv6 host must stand in brackets, "
-            "[host]:port");
+  EXPECT_TRUE(trouble_of({"-http-addr", "http://localhost:1", "d"}).contains("not a URL"));
   EXPECT_EQ(trouble_of({"-raft-addr", "a:70000", "d"}),
             "flag -raft-addr: address \"a:70000\": the port must be a number from 0 to 65535");
   EXPECT_EQ(trouble_of({"-http-addr", "a:1", "-raft-addr", "a:1", "d"}),
@@ -232,16 +233,20 @@ TEST(Flags, addresses_are_checked) {
   EXPECT_EQ(trouble_of({"-http-adv-addr", "a:1", "-raft-adv-addr", "a:1", "d"}),
             "HTTP and Raft advertised addresses must differ: a:1");
   EXPECT_EQ(trouble_of({"-raft-addr", "0.0.0.0:4002", "d"}),
-            "flag -raft-adv-addr: 0.0.0.0:4002 is not an address others can reach this node at");
+            "flag -raft-adv-addr: 0.0.0.0:4002 is a wildcard address; set this flag to an address "
+            "at which other hosts can reach this node");
 }
 
 TEST(Flags, joining_oneself_is_refused) {
   EXPECT_EQ(trouble_of({"-join", "localhost:4002", "d"}),
-            "flag -join: localhost:4002 is this node itself");
+            "flag -join: localhost:4002 is this node itself; give the address of an existing "
+            "member, or set -bootstrap-expect");
   EXPECT_EQ(trouble_of({"-join", "http://localhost:4001/", "d"}),
-            "flag -join: http://localhost:4001/ is this node itself");
+            "flag -join: http://localhost:4001/ is this node itself; give the address of an "
+            "existing member, or set -bootstrap-expect");
   EXPECT_EQ(trouble_of({"-join", "https://localhost:4001", "d"}),
-            "flag -join: https://localhost:4001 is this node itself");
+            "flag -join: https://localhost:4001 is this node itself; give the address of an "
+            "existing member, or set -bootstrap-expect");
   EXPECT_EQ(trouble_of({"-join", "https://a:1", "d"}), "");
 }
 

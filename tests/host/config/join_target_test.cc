@@ -19,7 +19,7 @@ TEST(JoinTarget, is_an_address_or_a_url) {
   EXPECT_EQ(read("http://a"), "a:80 http");
   EXPECT_EQ(read("https://[::1]/"), "[::1]:443 https");
   EXPECT_EQ(read("a"), "address \"a\": must be host:port");
-  EXPECT_EQ(read("http://"), "http:// is not an address of another node");
+  EXPECT_EQ(read("http://"), "http:// is not an address that this node can connect to");
 }
 
 }  // namespace THIS_FILE

@@ -132,7 +132,7 @@ TEST_F(PosixDiskTest, one_folder_serves_one_owner) {
   ASSERT_FALSE(second);
   EXPECT_EQ(second.error().code, Errc::busy);
   EXPECT_EQ(second.error().text,
-            "data folder " + folder_.path() + "/data is in use by another process");
+            "data directory " + folder_.path() + "/data is in use by another process");
   first.reset();
   EXPECT_TRUE(open_data_folder(folder_.path() + "/data"));
 }
@@ -142,7 +142,7 @@ TEST_F(PosixDiskTest, a_file_in_the_way_is_a_clear_error) {
   std::fclose(std::fopen(path.c_str(), "w"));
   const auto at_file = open_data_folder(path);
   ASSERT_FALSE(at_file);
-  EXPECT_EQ(at_file.error().text, "data folder " + path + " cannot be opened: Not a directory");
+  EXPECT_EQ(at_file.error().text, "data directory " + path + " cannot be opened: Not a directory");
   EXPECT_FALSE(open_data_folder(path + "/below"));
 }
 
@@ -169,7 +169,7 @@ TEST_F(PosixDiskTest, a_folder_of_another_program_is_left_as_it_is) {
   const auto disk = open_data_folder(path);
   ASSERT_FALSE(disk);
   EXPECT_EQ(disk.error().code, Errc::refused);
-  EXPECT_TRUE(disk.error().text.starts_with("data folder " + path + " is that of an rqlite 10"))
+  EXPECT_TRUE(disk.error().text.starts_with("data directory " + path + " belongs to an rqlite 10"))
       << disk.error().text;
   for (const char* name : {"/LOCK", "/raft"}) EXPECT_FALSE(exists(path + name)) << name;
 }
@@ -181,7 +181,7 @@ TEST_F(PosixDiskTest, an_unwritable_folder_is_a_clear_error) {
   ASSERT_EQ(::chmod(path.c_str(), 0500), 0);
   const auto disk = open_data_folder(path);
   ASSERT_FALSE(disk);
-  EXPECT_EQ(disk.error().text, "data folder " + path + " is not writable: Permission denied");
+  EXPECT_EQ(disk.error().text, "data directory " + path + " is not writable: Permission denied");
   ASSERT_EQ(::chmod(path.c_str(), 0700), 0);
 }
 

@@ -44,7 +44,8 @@ TEST_F(HttpServerTest, a_file_may_be_refused_before_it_is_there_and_its_client_m
     client.send(loop_, head + file_of(6u << 20));
     ASSERT_TRUE(until([&] { return requests_.size() == 2; }));
   }
-  EXPECT_TRUE(until([&] { return broken_ == std::vector<std::string>{"the client is gone"}; }));
+  EXPECT_TRUE(
+      until([&] { return broken_ == std::vector<std::string>{"the client disconnected"}; }));
 }
 
 }  // namespace THIS_FILE

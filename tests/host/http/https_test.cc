@@ -157,7 +157,7 @@ TEST_F(HttpsTest, who_stops_in_the_middle_of_a_handshake_costs_nobody_else_anyth
   }
   for (int i = 0; i < 3; ++i) EXPECT_EQ(ask_once(context), "hello");
   EXPECT_TRUE(until([&] { return silent.front()->closed(); }));
-  EXPECT_TRUE(comes_to_log("too many other TLS handshakes are under way"));
+  EXPECT_TRUE(comes_to_log("too many TLS handshakes are in progress"));
   EXPECT_TRUE(until([&] { return server_->connections() == 0; }));
 }
 
@@ -197,7 +197,7 @@ TEST_F(HttpsTest, whoever_only_looks_is_no_news) {
   TcpClient(port_).close();
   EXPECT_EQ(ask_once(client(certificates_.ca())), "hello");
   EXPECT_EQ(server_->failed_handshakes(), 0u);
-  EXPECT_FALSE(log_.contains("no TLS with"));
+  EXPECT_FALSE(log_.contains("TLS handshake with"));
 }
 
 // To an old client the end of the connection is the end of the answer, unless it is a cut.
@@ -237,7 +237,7 @@ TEST_F(HttpsTest, a_plain_request_is_told_so) {
   EXPECT_EQ(ask("GET /status HTTP/1.1\r\nHost: a\r\n\r\n"),
             "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n");
   EXPECT_EQ(server_->failed_handshakes(), 1u);
-  EXPECT_TRUE(comes_to_log("no TLS with 127.0.0.1 port "));
+  EXPECT_TRUE(comes_to_log("TLS handshake with 127.0.0.1:"));
   EXPECT_TRUE(requests_.empty());
 }
 
@@ -249,7 +249,7 @@ TEST_F(HttpsTest, only_clients_with_the_right_certificate_are_let_in) {
   EXPECT_NE(ask_once(client(certificates_.ca(), "node")), "hello");
   EXPECT_NE(ask_once(client(certificates_.ca())), "hello");
   EXPECT_EQ(requests_.size(), 1u);
-  EXPECT_TRUE(comes_to_log("its certificate: its Common Name is not client"));
+  EXPECT_TRUE(comes_to_log("its certificate was rejected: its Common Name is not client"));
   EXPECT_TRUE(comes_to_log("peer did not return a certificate"));
 }
 
@@ -291,7 +291,7 @@ TEST_F(HttpsTest, broken_files_leave_the_old_ones_in_use) {
   std::ofstream(certificates_.cert("node"), std::ios::trunc) << "nonsense";
   credentials_->refresh(true);
   EXPECT_NE(credentials_->state().trouble, "");
-  EXPECT_TRUE(log_.contains("the files of before stay in use"));
+  EXPECT_TRUE(log_.contains("the previous files stay in use"));
   EXPECT_EQ(ask_once(context), "hello");
   certificates_.make("node");
   credentials_->refresh(true);
@@ -318,7 +318,7 @@ TEST_F(HttpsTest, a_redirection_into_the_clear_is_not_followed) {
       return answer ? answer->body : answer.error().text;
     });
   };
-  EXPECT_EQ(asked(), "the node sends to " + place + ", which is not encrypted");
+  EXPECT_EQ(asked(), "the node redirects to " + place + ", which is not encrypted");
   place = "https://" + to_string(address()) + "/there";
   EXPECT_EQ(asked(), "good");
 }
@@ -328,9 +328,11 @@ TEST_F(HttpsTest, nodes_ask_others_over_tls) {
   EXPECT_EQ(probe({.ca_file = certificates_.ca()}).status, 200u);
   const ProbeResult stranger = probe({.ca_file = certificates_.cert("client")});
   EXPECT_EQ(stranger.kind, ProbeResult::Kind::silent);
-  EXPECT_TRUE(stranger.why.starts_with("no TLS: its certificate: ")) << stranger.why;
+  EXPECT_TRUE(stranger.why.starts_with("TLS handshake failed: its certificate was rejected: "))
+      << stranger.why;
   EXPECT_EQ(probe({.ca_file = "/nowhere"}).why,
-            "no TLS: CA certificate /nowhere: No such file or directory");
+            "TLS handshake failed: CA certificate /nowhere: cannot read a PEM file at this path "
+            "(No such file or directory)");
   EXPECT_EQ(requests_.size(), 1u);
 }
 

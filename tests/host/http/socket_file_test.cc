@@ -32,7 +32,8 @@ TEST_F(SocketFileTest, is_there_as_long_as_somebody_listens) {
     const auto socket = SocketFile::listen_at(path_);
     ASSERT_TRUE(socket) << socket.error().text;
     EXPECT_TRUE(std::filesystem::is_socket(path_));
-    EXPECT_EQ(trouble(), "cannot listen on " + path_ + ": something is there already");
+    EXPECT_EQ(trouble(), "cannot listen on " + path_ +
+                             ": the path is in use by another process or another kind of file");
     ::close((*socket)->socket().fd);
     // As after a crash: the file is there, and nobody answers.
     EXPECT_EQ(trouble(), "");
@@ -42,7 +43,8 @@ TEST_F(SocketFileTest, is_there_as_long_as_somebody_listens) {
 
 TEST_F(SocketFileTest, takes_nobody_elses_place) {
   std::ofstream(path_) << "mine";
-  EXPECT_EQ(trouble(), "cannot listen on " + path_ + ": something is there already");
+  EXPECT_EQ(trouble(), "cannot listen on " + path_ +
+                           ": the path is in use by another process or another kind of file");
   EXPECT_EQ(std::filesystem::file_size(path_), 4u);
   EXPECT_EQ(SocketFile::listen_at("http.sock").error().code, Errc::invalid);
   EXPECT_EQ(SocketFile::listen_at("/" + std::string(200, 'a')).error().code, Errc::invalid);

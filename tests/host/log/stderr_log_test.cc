@@ -70,5 +70,14 @@ TEST(StderrLog, cuts_a_line_that_is_too_long_for_one_write) {
   EXPECT_TRUE(text.ends_with(" ...\"}\n")) << text;
 }
 
+TEST(StderrLog, escapes_control_characters_in_both_formats) {
+  const ErrorPipe pipe;
+  const std::string message = "a\nb\x1b[2J\xc2\x9b\xe2\x80\xa8\xff";
+  StderrLog({}).write(LogLevel::info, "x", message);
+  EXPECT_TRUE(pipe.read().ends_with("[x] a\\nb\\u001b[2J\\u009b\\u2028\\xff\n"));
+  StderrLog({}, LogFormat::json).write(LogLevel::info, "x", message);
+  EXPECT_TRUE(pipe.read().contains(R"("a\\nb\\u001b[2J\\u009b\\u2028\\xff")"));
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -98,7 +98,7 @@ TEST_F(CredentialsWatchTest, sighup_reads_them_in_any_case) {
   open(100);
   const CredentialsWatch watch(loop_, log_, {credentials_}, seconds(1000));
   ASSERT_EQ(std::raise(SIGHUP), 0);
-  EXPECT_TRUE(until_logged("new files are in use"));
+  EXPECT_TRUE(until_logged("reloaded the files"));
 }
 
 TEST_F(CredentialsWatchTest, a_pipe_in_place_of_a_file_is_not_waited_for) {
@@ -109,7 +109,7 @@ TEST_F(CredentialsWatchTest, a_pipe_in_place_of_a_file_is_not_waited_for) {
   ASSERT_EQ(::mkfifo(cert.c_str(), 0600), 0);
   EXPECT_TRUE(until_logged(cert + " is not a regular file"));
   certificates_.make("node", 200);
-  EXPECT_TRUE(until_logged("new files are in use"));
+  EXPECT_TRUE(until_logged("reloaded the files"));
 }
 
 TEST_F(CredentialsWatchTest, an_end_that_is_near_is_announced) {

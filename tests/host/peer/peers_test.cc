@@ -63,7 +63,7 @@ TEST(Link, a_claimed_length_costs_nothing) {
   ASSERT_TRUE(read);
   EXPECT_TRUE(read->empty());
   EXPECT_EQ(read_all(preamble() + framed("12345"), 99, 4).error().text,
-            "frame of 5 bytes exceeds the limit");
+            "message of 5 bytes exceeds the limit of 4");
 }
 
 TEST(Link, strangers_are_told_apart) {
@@ -71,7 +71,9 @@ TEST(Link, strangers_are_told_apart) {
   EXPECT_EQ(read_all("SSH-2.0", 99).error().text, "not a Lockstep peer");
   std::string newer = preamble();
   newer[8] = 3;
-  EXPECT_EQ(read_all(newer, 99).error().text, "peer speaks another version of the link format");
+  EXPECT_EQ(
+      read_all(newer, 99).error().text,
+      "the peer uses another version of the peer protocol; install the same version on all nodes");
 }
 
 class PeersTest : public testing::Test {
@@ -128,7 +130,7 @@ TEST_F(PeersTest, a_peer_that_comes_back_is_heard_soon) {
   const auto beat = [&] { peers.send(address(), "beat"); };
   ASSERT_TRUE(run_until(loop_, [&] {
     beat();
-    return log_.contains("lost " + address());
+    return log_.contains("lost the connection to " + address());
   }));
   run_for(loop_, milliseconds(30));
   frames_.clear();
@@ -254,7 +256,7 @@ TEST_F(PeersTest, a_wrong_checksum_closes_the_link_with_one_line) {
   EXPECT_TRUE(run_until(loop_, [&] { return client.closed(); }));
   EXPECT_EQ(frames_, std::vector<std::string>{"good"});
   EXPECT_EQ(log_.count(LogLevel::warning), 1u);
-  EXPECT_TRUE(log_.contains("frame with a wrong checksum"));
+  EXPECT_TRUE(log_.contains("checksum mismatch in a message"));
   EXPECT_TRUE(run_until(loop_, [&] { return listener_->links() == 0; }));
 }
 

@@ -156,7 +156,7 @@ TEST_F(SecureLinks, are_made_again_soon) {
   listener_.reset();
   ASSERT_TRUE(run_until(loop_, [&] {
     beat();
-    return peers_log_.contains("lost " + address());
+    return peers_log_.contains("lost the connection to " + address());
   }));
   frames_.clear();
   listen(config, port_);
@@ -172,17 +172,19 @@ TEST_F(SecureLinks, are_not_made_with_who_is_signed_by_another) {
   const tls::Identity theirs = authority("theirs");
   listen(node("ours", ours, "127.0.0.1"));
   Config stranger = node("theirs", theirs, "127.0.0.1");
-  expect_nothing(stranger, "it does not believe who signed this node's certificate",
-                 "its certificate: ");
+  expect_nothing(stranger, "the peer does not trust the CA of this node's certificate",
+                 "its certificate was rejected: ");
   // Nor if it takes whoever is there.
   stranger.node_no_verify = true;
-  expect_nothing(stranger, "its certificate: ", "it does not believe who signed this node's");
+  expect_nothing(stranger,
+                 "its certificate was rejected: ", "the peer does not trust the CA of this node's");
 }
 
 TEST_F(SecureLinks, are_not_made_with_an_expired_certificate) {
   const tls::Identity ca = authority("ca");
   listen(node("ca", ca, "127.0.0.1"));
-  expect_nothing(node("ca", ca, "127.0.0.1", -1), "its certificate: certificate has expired",
+  expect_nothing(node("ca", ca, "127.0.0.1", -1),
+                 "its certificate was rejected: certificate has expired",
                  "alert certificate expired");
 }
 
@@ -190,7 +192,8 @@ TEST_F(SecureLinks, are_not_made_with_who_is_called_otherwise) {
   const tls::Identity ca = authority("ca");
   listen(node("ca", ca, "other.example"));
   Config config = node("ca", ca, "127.0.0.1");
-  expect_nothing(config, "closed link from 127.0.0.1", "its certificate: ");
+  expect_nothing(config, "closed the peer connection from 127.0.0.1",
+                 "its certificate was rejected: ");
   // All nodes may have one certificate, for one name that none of them is reached at.
   config.node_verify_server_name = "other.example";
   const auto peers = connect(config);
@@ -206,17 +209,18 @@ TEST_F(SecureLinks, are_made_with_a_certain_common_name_only) {
   Config config = node("ca", ca, "127.0.0.1");
   config.node_verify_common_name = "somebody";
   listen(config);
-  expect_nothing(node("ca", ca, "127.0.0.1"), "its certificate: its Common Name is not somebody",
-                 "lost " + address());
+  expect_nothing(node("ca", ca, "127.0.0.1"),
+                 "its certificate was rejected: its Common Name is not somebody",
+                 "lost the connection to " + address());
 }
 
 TEST_F(SecureLinks, are_not_made_without_the_secret) {
   const tls::Identity ca = authority("ca");
   listen(node_with_secrets(secret('a')));
-  expect_nothing(node_with_secrets(secret('b')), "it does not know this node's secret",
-                 "it does not know this node's secret");
-  expect_nothing(node("ca", ca, "127.0.0.1"), "it does not know this node's secret",
-                 "or has a secret");
+  expect_nothing(node_with_secrets(secret('b')), "the cluster secrets differ",
+                 "the cluster secrets differ");
+  expect_nothing(node("ca", ca, "127.0.0.1"), "the cluster secrets differ",
+                 "or uses a cluster secret");
 }
 
 TEST_F(SecureLinks, say_that_one_side_has_a_secret_and_the_other_certificates) {
@@ -224,20 +228,21 @@ TEST_F(SecureLinks, say_that_one_side_has_a_secret_and_the_other_certificates) {
   Config config = node("ca", ca, "127.0.0.1");
   config.node_verify_client = false;
   listen(config);
-  expect_nothing(node_with_secrets(secret('a')), "or has a secret",
-                 "it has certificates, and this node a secret");
+  expect_nothing(node_with_secrets(secret('a')), "or uses a cluster secret",
+                 "the peer uses certificates and this node uses -cluster-secret-file");
 }
 
 TEST_F(SecureLinks, say_that_only_one_side_has_tls) {
   listen(node_with_secrets(secret('a')));
-  expect_nothing({}, "it has no TLS between nodes, and this node has",
-                 "it has TLS between nodes, and this node has not");
+  expect_nothing({}, "this node uses TLS between nodes and the peer does not",
+                 "the peer uses TLS between nodes and this node does not");
 }
 
 TEST_F(SecureLinks, say_that_only_the_other_side_has_tls) {
   listen({});
-  expect_nothing(node_with_secrets(secret('a')), "it has TLS between nodes, and this node has not",
-                 "it has no TLS between nodes, and this node has");
+  expect_nothing(node_with_secrets(secret('a')),
+                 "the peer uses TLS between nodes and this node does not",
+                 "this node uses TLS between nodes and the peer does not");
 }
 
 TEST_F(SecureLinks, take_a_second_secret_while_the_first_is_changed) {
@@ -264,8 +269,8 @@ TEST_F(SecureLinks, use_new_files_for_new_links_alone) {
   ASSERT_TRUE(run_until(loop_, [&] { return frames_.size() == 1; }));
   std::ofstream(config.cluster_secret_file, std::ios::trunc) << secret('b');
   listener_keys_->incoming->refresh(true);
-  expect_nothing(node_with_secrets(secret('a')), "it does not know this node's secret",
-                 "it does not know this node's secret");
+  expect_nothing(node_with_secrets(secret('a')), "the cluster secrets differ",
+                 "the cluster secrets differ");
   const auto fresh = connect(config);
   fresh->send(address(), "two");
   EXPECT_TRUE(run_until(loop_, [&] { return frames_.size() == 2; }));
@@ -301,9 +306,9 @@ TEST_F(SecureLinks, warn_where_others_than_nodes_are_let_in) {
   const auto warning = [&](const Config& config) {
     RecordingLog log;
     keys(config, log);
-    return log.contains("of any authority that this machine trusts may speak") ? "anybody"
-           : log.count(LogLevel::warning) > 0                                  ? "something else"
-                                                                               : "";
+    return log.contains("from a CA in the system trust store can connect") ? "anybody"
+           : log.count(LogLevel::warning) > 0                              ? "something else"
+                                                                           : "";
   };
   Config config = node("ca", signer, "127.0.0.1");
   EXPECT_STREQ(warning(config), "");
@@ -334,8 +339,8 @@ TEST(NodeKeys, are_refused_in_words_that_name_the_flags) {
   EXPECT_EQ(says(config), "");
   config.cluster_secret_file = file;
   EXPECT_EQ(says(config),
-            "flag -cluster-secret-file: the secret takes the place of certificates between nodes, "
-            "so -node-cert cannot be set beside it");
+            "flag -cluster-secret-file cannot be combined with -node-cert: "
+            "nodes use either a shared secret or certificates");
   config = {};
   config.node_verify_client = true;
   EXPECT_EQ(says(config), "-node-verify-client requires -node-cert and -node-key");

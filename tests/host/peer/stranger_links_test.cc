@@ -106,7 +106,7 @@ TEST(QuietLog, says_how_much_it_left_out) {
   EXPECT_EQ(lines.count(LogLevel::info), 30u);
   clock.advance(seconds(60));
   log.write(LogLevel::info, "peers", "another one");
-  EXPECT_TRUE(lines.contains("70 more lines of this kind were left out"));
+  EXPECT_TRUE(lines.contains("70 similar log lines were suppressed"));
   EXPECT_TRUE(lines.contains("another one"));
 }
 

@@ -122,7 +122,7 @@ TEST_F(JoinResolverTest, giving_up_on_http_addresses_is_an_error) {
   ASSERT_TRUE(until_found());
   ASSERT_FALSE(*found_);
   EXPECT_EQ(found_->error().text,
-            "none of the -join addresses answers: " + at(silent) + " (Connection refused)");
+            "cannot reach any of the -join addresses: " + at(silent) + " (Connection refused)");
 }
 
 TEST_F(JoinResolverTest, nodes_that_judge_their_clients_are_told_who_asks) {
@@ -140,14 +140,15 @@ TEST_F(JoinResolverTest, nodes_that_judge_their_clients_are_told_who_asks) {
   resolve({at(socket->port)});
   ASSERT_TRUE(until_found());
   ASSERT_FALSE(*found_);
-  EXPECT_EQ(found_->error().text, "none of the -join addresses answers: " + at(socket->port) +
-                                      " (it does not let this node in: see -join-as)");
+  EXPECT_EQ(found_->error().text,
+            "cannot reach any of the -join addresses: " + at(socket->port) +
+                " (unauthorized; check -join-as and the join permission of that user)");
   found_.reset();
   options_.login = api::Login{"joiner", "secret"};
   resolve({at(socket->port)});
   ASSERT_TRUE(until_found());
   ASSERT_FALSE(*found_);
-  EXPECT_NE(found_->error().text.find("it wants a password, which only goes over HTTPS"),
+  EXPECT_NE(found_->error().text.find("the node requires a password; write https://"),
             std::string::npos);
   found_.reset();
   resolve({"http://" + at(socket->port)});
@@ -170,7 +171,7 @@ TEST_F(JoinResolverTest, a_node_that_is_starting_helps_only_founders) {
   resolve({"http://" + at(starting)});
   ASSERT_TRUE(until_found());
   ASSERT_FALSE(*found_);
-  EXPECT_TRUE(found_->error().text.ends_with(at(starting) + " (it is not ready)"));
+  EXPECT_TRUE(found_->error().text.ends_with(at(starting) + " (the node is not ready)"));
   found_.reset();
   options_.expects_all = true;
   resolve({"http://" + at(starting)});
@@ -211,8 +212,10 @@ TEST_F(JoinResolverTest, founders_that_stay_silent_are_named) {
   resolve({"http://" + at(http), "http://" + at(silent)});
   ASSERT_TRUE(until_found());
   ASSERT_FALSE(*found_);
-  EXPECT_EQ(found_->error().text, "boot timeout: no cluster has formed: no answer from " +
-                                      at(silent) + " (Connection refused)");
+  EXPECT_EQ(
+      found_->error().text,
+      "boot timeout: no cluster has formed within -bootstrap-expect-timeout: no response from " +
+          at(silent) + " (Connection refused)");
 }
 
 TEST_F(JoinResolverTest, founders_believe_that_a_silent_entry_is_a_raft_address) {

@@ -200,7 +200,7 @@ TEST_F(NodeLifeTest, a_node_that_is_sent_an_image_opens_again_by_itself_once_the
   member(2).start();
   member(2).disk->full = true;
   ASSERT_TRUE(run_until(loop_, [&] {
-    return member(2).log.contains("waits for room on the disk");
+    return member(2).log.contains("waiting for free disk space");
   })) << member(2).failure;
   member(2).disk->full = false;
   EXPECT_TRUE(run_until(loop_, [&] {
@@ -209,7 +209,7 @@ TEST_F(NodeLifeTest, a_node_that_is_sent_an_image_opens_again_by_itself_once_the
   EXPECT_EQ(member(2).opened, 2);
   EXPECT_EQ(member(2).closed, 1);
   EXPECT_EQ(rows(member(2)), counted(300));
-  EXPECT_TRUE(member(2).log.contains("opening again, with the image that came"));
+  EXPECT_TRUE(member(2).log.contains("reopening the database with the snapshot"));
 }
 
 TEST_F(NodeLifeTest, a_node_whose_database_is_damaged_gets_it_from_its_peers) {

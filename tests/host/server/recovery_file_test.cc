@@ -29,29 +29,32 @@ TEST(RecoveryFile, members_are_read) {
 
 TEST(RecoveryFile, mistakes_are_named) {
   const std::string form = "must be an array with at least one member";
-  EXPECT_TRUE(trouble_of("").starts_with("not JSON: "));
-  EXPECT_TRUE(trouble_of(std::string(kTwo) + "]").starts_with("not JSON: "));
+  EXPECT_TRUE(trouble_of("").starts_with("invalid JSON: "));
+  EXPECT_TRUE(trouble_of(std::string(kTwo) + "]").starts_with("invalid JSON: "));
   EXPECT_EQ(trouble_of("[]"), form);
   EXPECT_EQ(trouble_of(R"({"id":"1","address":"a:2"})"), form);
-  EXPECT_EQ(trouble_of(R"(["a:2"])"), "every member must be an object");
-  EXPECT_EQ(trouble_of(R"([{"address":"a:2"}])"), "a member has no id");
-  EXPECT_EQ(trouble_of(R"([{"id":"","address":"a:2"}])"), "a member has no id");
-  EXPECT_EQ(trouble_of(R"([{"id":"1"}])"), "member 1: address \"\": must be host:port");
-  EXPECT_NE(trouble_of(R"([{"id":"1","address":"http://a:2"}])"), "");
-  EXPECT_EQ(trouble_of(R"([{"id":"1","address":"0.0.0.0:2"}])"),
-            "member 1: nobody can be reached at 0.0.0.0:2");
-  EXPECT_EQ(trouble_of(R"([{"id":"1","address":"a:0"}])"),
-            "member 1: nobody can be reached at a:0");
-  const std::string names = R"(: a member has an "id", an "address" and maybe "non_voter": true)";
-  EXPECT_EQ(trouble_of(R"([{"id":"1","address":"a:2","nonvoter":true}])"),
-            "unexpected \"nonvoter\"" + names);
-  EXPECT_EQ(trouble_of(R"([{"id":1,"address":"a:2"}])"), "unexpected \"id\"" + names);
+  const std::pair<const char*, const char*> entries[] = {
+      {R"("a:2")", "must be an object"},
+      {R"({"address":"a:2"})", R"("id" is missing)"},
+      {R"({"id":"","address":"a:2"})", R"("id" is missing)"},
+      {R"({"id":"1"})", R"("address" is missing)"},
+      {R"({"id":"1","address":"http://a:2"})", R"(address "http://a:2": )"},
+      {R"({"id":"1","address":"0.0.0.0:2"})", "other nodes cannot connect to 0.0.0.0:2"},
+      {R"({"id":"1","address":"a:0"})", "other nodes cannot connect to a:0"},
+      {R"({"id":"1","address":"a:2","nonvoter":true})", R"(unknown key "nonvoter")"},
+      {R"({"id":"1","address":"a:2","non_voter":"true"})", R"("non_voter" must be true or false)"},
+      {R"({"id":1,"address":"a:2"})", R"("id" must be a string)"}};
+  for (const auto& [entry, expected] : entries) {
+    const std::string trouble =
+        trouble_of(R"([{"id":"9","address":"z:9"},)" + std::string(entry) + "]");
+    EXPECT_TRUE(trouble.starts_with("entry 2: " + std::string(expected))) << trouble;
+  }
   EXPECT_EQ(trouble_of(R"([{"id":"1","address":"a:2"},{"id":"1","address":"b:2"}])"),
-            "id 1 is there twice");
+            "id 1 is listed twice");
   EXPECT_EQ(trouble_of(R"([{"id":"1","address":"a:2"},{"id":"2","address":"a:2"}])"),
-            "address a:2 is there twice");
+            "address a:2 is listed twice");
   EXPECT_EQ(trouble_of(R"([{"id":"1","address":"a:2","non_voter":true}])"),
-            "at least one member must have a vote");
+            "at least one member must be a voter");
 }
 
 class RecoveryFolder : public testing::Test {
@@ -83,9 +86,11 @@ TEST_F(RecoveryFolder, this_node_must_be_among_the_members_at_its_address) {
   ASSERT_TRUE(members);
   ASSERT_TRUE(*members);
   EXPECT_EQ((*members)->members.size(), 2u);
-  EXPECT_EQ(read("3", "a:2").error().text, file() + ": this node, 3, is not among the members");
-  EXPECT_EQ(read("1", "x:2").error().text,
-            file() + ": this node, 1, is reached at x:2, not at a:2");
+  EXPECT_EQ(read("3", "a:2").error().text,
+            file() + ": this node, 3, is not among the members; add it, or check -node-id");
+  EXPECT_EQ(read("1", "x:2").error().text, file() +
+                                               ": this node, 1, is listed at a:2 but advertises "
+                                               "x:2; correct the file or -raft-adv-addr");
 }
 
 TEST_F(RecoveryFolder, errors_name_the_file) {
