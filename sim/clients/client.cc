@@ -41,6 +41,20 @@ std::size_t draw_weighted(Rng& rng, const std::array<unsigned, n>& weights) {
 
 }  // namespace
 
+void add_unanswered(const Task& task, std::uint64_t client, std::int64_t called, Record& record) {
+  if (task.act != Act::write && task.act != Act::cas && task.act != Act::transaction) return;
+  const Exchange exchange;
+  const Answer answer;
+  add_to_record({.task = task,
+                 .exchange = exchange,
+                 .answer = answer,
+                 .client = client,
+                 .called = called,
+                 .returned = check::kOpen,
+                 .node = {}},
+                record);
+}
+
 Client::Client(World& world, Record& record, std::uint64_t number)
     : world_(world),
       record_(record),
@@ -131,7 +145,12 @@ void Client::act() {
   send(std::move(call));
 }
 
+void Client::add_request_in_flight(Record& record) const {
+  if (in_flight_) add_unanswered(in_flight_->task, process_, in_flight_->called, record);
+}
+
 void Client::send(Call call) {
+  in_flight_ = InFlight{call.task, call.called};
   const std::size_t machine = call.task.machine;
   if (is_read(call.task.act))
     call.asked = world_.standing().ask(
@@ -270,7 +289,9 @@ void Client::take_down(const Call& call, const Exchange& exchange, const Answer&
   world_.violations().judged("impossible answer");
   if (exchange.fate == Fate::answered && exchange.response.status == 422)
     world_.violations().report(world_.now(), "impossible answer", exchange.response.body);
+  in_flight_.reset();
   if (const auto wrong = add_to_record(seen, record_)) {
+    in_flight_ = InFlight{task, call.called};  // It was not recorded, and may have taken effect.
     world_.violations().report(world_.now(), "impossible answer",
                                fmt::format("{} at {}: {}", act_name(task.act), seen.node, *wrong));
   }

@@ -6,12 +6,16 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "base/rng.h"
 #include "sim/clients/workload.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
+
+// Adds a write or transaction whose response never came, as indeterminate. Ignores other requests.
+void add_unanswered(const Task& task, std::uint64_t client, std::int64_t called, Record& record);
 
 class Client {
  public:
@@ -21,6 +25,8 @@ class Client {
   // Asks until `until`; then becomes idle.
   void start(TimePoint until);
   [[nodiscard]] bool is_idle() const { return idle_; }
+  // Adds the request that has no recorded outcome yet, if there is one, as indeterminate.
+  void add_request_in_flight(Record& record) const;
 
  private:
   void think();
@@ -53,6 +59,11 @@ class Client {
   std::uint64_t process_;
   TimePoint until_{};
   bool idle_ = true;
+  struct InFlight {
+    Task task;
+    std::int64_t called = 0;
+  };
+  std::optional<InFlight> in_flight_;
   const bool in_step_;              // with all other clients
   std::size_t home_;                // a node it likes, so that sessions meet one node often
   std::uint64_t newest_index_ = 0;  // of its writes that were answered

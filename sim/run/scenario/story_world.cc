@@ -9,6 +9,7 @@
 
 #include "sim/clients/client.h"
 #include "sim/run/scenario/story_mail.h"
+#include "sim/run/seed/final_record.h"
 #include "sim/run/seed/finale.h"
 #include "sim/run/seed/judge.h"
 #include "sim/world/world.h"
@@ -162,7 +163,7 @@ SeedReport tell_story(const Story& story, std::uint64_t seed, const RunOptions& 
   if (!world.violations().any()) world.run_until(all_idle, length + world.swarm().client_timeout);
   if (!world.violations().any()) run_finale(world, record, true);
   if (!world.violations().any()) judge_histories(world, record, &report.staleness);
-  if (options.record) options.record(record);
+  if (options.record) options.record(final_record(world, record, clients));
   report.hash = world.trace().hash();
   report.events = world.queue().events_run();
   report.strikes = story.steps.size();

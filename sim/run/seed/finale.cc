@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "sim/clients/answer.h"
+#include "sim/clients/client.h"
 #include "sim/run/seed/replay.h"
 
 namespace lockstep::sim {
@@ -31,7 +32,10 @@ bool insist(World& world, Record& record, Task task) {
     const auto called = world.now().time_since_epoch().count();
     auto response =
         world.ask(task.machine, make_request(task, world.swarm().keys, kAttempt, false), kAttempt);
-    if (world.violations().any()) return false;
+    if (world.violations().any()) {
+      add_unanswered(task, kFinalClient + task.machine + attempt * 1'000, called, record);
+      return false;
+    }
     Exchange exchange{.fate = response ? Fate::answered : Fate::timed_out,
                       .response = response ? std::move(*response) : api::Response{},
                       .start = world.machine(task.machine).starts()};

@@ -7,6 +7,7 @@
 
 #include "sim/clients/client.h"
 #include "sim/clients/loader.h"
+#include "sim/run/seed/final_record.h"
 #include "sim/run/seed/finale.h"
 #include "sim/run/seed/last_load.h"
 #include "sim/run/seed/nemesis.h"
@@ -91,7 +92,7 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
   }
   if (!world.violations().any()) judge_histories(world, record, &report.staleness);
   if (world.swarm().loads && !world.violations().any()) run_last_load(world);
-  if (options.record) options.record(record);
+  if (options.record) options.record(final_record(world, record, clients));
   report.counts = record.counts;
   complete_report(world, nemesis, report);
   return report;
