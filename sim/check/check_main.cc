@@ -1,20 +1,26 @@
 // lockstep-check: judges recorded histories. Exit 0 valid, 1 invalid, 2 unknown, 3 bad input; with
 // several files the worst (3, then 1, then 2). The only part of the checkers that reads a clock.
 #include <algorithm>
+#include <array>
+#include <cerrno>
 #include <chrono>
 #include <cstdio>
+#include <cstring>
 #include <fstream>
 #include <optional>
-#include <sstream>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <fmt/format.h>
 
+#include "base/utf8.h"
 #include "base/version.h"
+#include "sim/check/evidence.h"
 #include "sim/check/foreign.h"
+#include "sim/check/history/encoding.h"
 #include "sim/check/history/history_text.h"
+#include "sim/check/history/printable.h"
 #include "sim/check/history_parse.h"
 #include "sim/check/levels/levels.h"
 #include "sim/check/linear/linear.h"
@@ -24,25 +30,27 @@ namespace lockstep::check {
 
 namespace {
 
-constexpr std::string_view kUsage = R"(lockstep-check [options] FILE...
-Judges histories of operations recorded from clients.
-  --model M         register, cas-register (default), mutex, kv, multi-register: linearizability;
-                    levels: reads at each level against the log (jsonl with commit lines);
-                    list-append: isolation of transactions (Jepsen's EDN)
-  --isolation I     list-append: what must hold: strict-serializable (default), serializable,
-                    strong-session-serializable, snapshot-isolation, repeatable-read,
-                    read-committed, read-uncommitted; all are told
-  --porcupine       ask Porcupine instead, a judge that we did not write
-  --knossos         ask Knossos, or Elle for list-append: the same
-  --format F        edn, etcdlog, kvtxt, jsonl (default: by the first characters)
-  --init V          value of every key at the beginning (default nil)
-  --failed-cas W    edn: what a failed cas says: nothing (default), or missed: the value differed
-  --time-limit S    seconds for each file, then the verdict is unknown (default 60)
-  --steps-max N     the same as a number of steps of each object's search, repeatable
-  --no-minimise     print the failure without looking for a smaller example
-  --json            one JSON object for each file
-  -h, --help        this text
-Exit: 0 valid, 1 invalid, 2 unknown, 3 bad input or usage, or no such judge here.
+constexpr std::string_view kUsage = R"(Usage: lockstep-check [options] FILE...
+Checks recorded client histories for linearizability, read consistency or transaction isolation.
+  --model M         linearizability: register, cas-register (default), mutex, kv, multi-register
+                    read levels against the committed log: levels (jsonl with commit lines)
+                    transaction isolation: list-append (Jepsen events)
+  --isolation I     the level that decides the list-append verdict: strict-serializable (default),
+                    strong-session-serializable, serializable, snapshot-isolation,
+                    repeatable-read, read-committed or read-uncommitted; all are reported
+  --porcupine       use the external checker Porcupine instead of the built-in one
+  --knossos         use the external checker Knossos, or Elle for list-append
+  --format F        edn, etcdlog, kvtxt or jsonl (default: detected from the first event)
+  --init V          initial value of every key (default nil)
+  --failed-cas W    what a failed cas means in edn: nothing (default), or missed: the value differed
+  --time-limit S    seconds per file, after which the verdict is unknown (default 60)
+  --steps-max N     search steps per key, after which the verdict is unknown; reproducible
+  --no-minimise     do not shrink the counterexample
+  --json            print one JSON object per file
+  --version         print the version and commit
+  -h, --help        print this help
+Exit status: 0 valid, 1 invalid, 2 unknown (a limit was reached, or there is nothing to check),
+3 bad input, bad usage, or the external checker could not be run.
 )";
 
 constexpr int kBadInput = 3;
@@ -99,25 +107,27 @@ std::optional<std::string> take_option(std::string_view name, std::string_view v
     options.question = value == "levels"        ? Question::levels
                        : value == "list-append" ? Question::isolation
                                                 : Question::linearizable;
-    if (options.question == Question::linearizable && !model) return "no such model: " + text;
+    if (options.question == Question::linearizable && !model) return "unknown model: " + text;
     if (model) options.model = *model;
   } else if (name == "--isolation") {
     const auto isolation = isolation_from_name(value);
-    if (!isolation) return "no such isolation level: " + text;
+    if (!isolation) return "unknown isolation level: " + text;
     options.isolation = *isolation;
   } else if (name == "--format") {
     options.format = format_of(value);
-    if (!options.format) return "no such format: " + text;
+    if (!options.format) return "unknown format: " + text;
   } else if (name == "--init") {
     options.initial = value == "nil" ? Value() : Value(text);
   } else if (name == "--failed-cas") {
-    if (value != "nothing" && value != "missed") return "--failed-cas takes nothing or missed";
+    if (value != "nothing" && value != "missed") {
+      return "--failed-cas takes \"nothing\" or \"missed\", not \"" + text + "\"";
+    }
     options.parse.failed_cas_missed = value == "missed";
   } else if (name == "--time-limit" || name == "--steps-max") {
     char* end = nullptr;
     const double number = std::strtod(text.c_str(), &end);
     if (text.empty() || *end != '\0' || !(number >= 0) || number > 1e18) {
-      return fmt::format("{} takes a number, not {}", name, text);
+      return fmt::format("{} takes a non-negative number, not \"{}\"", name, text);
     }
     if (name == "--time-limit") {
       options.time_limit = number;
@@ -125,7 +135,7 @@ std::optional<std::string> take_option(std::string_view name, std::string_view v
       options.limits.steps_max = static_cast<std::uint64_t>(number);
     }
   } else {
-    return fmt::format("no such option: {}", name);
+    return fmt::format("unknown option: {}", name);
   }
   return std::nullopt;
 }
@@ -148,6 +158,16 @@ Report bad_input(std::string text) {
           .fields = {}};
 }
 
+Report nothing_to_check(const std::string& reason) {
+  Report out;
+  out.exit = static_cast<int>(Verdict::unknown);
+  out.verdict = verdict_name(Verdict::unknown);
+  out.words = reason + "\n";
+  out.fields =
+      fmt::format(R"(,"reason":{},"words":{})", json_string(reason), json_string(out.words));
+  return out;
+}
+
 Report judge_linear(const History& history, const Options& options, const Limits& limits) {
   const History part = exact_part(history, options.model != Model::multi_register);
   const auto result = check_linear(part, options.model, options.initial, limits);
@@ -165,7 +185,7 @@ Report judge_linear(const History& history, const Options& options, const Limits
     out.words = result->failure->words;
     out.fields +=
         fmt::format(R"(,"key":{},"failed_operation":{},"core":[{}],"words":{})",
-                    json_string(result->failure->object), result->failure->failed,
+                    json_string(to_valid_utf8(result->failure->object)), result->failure->failed,
                     fmt::join(result->failure->core, ","), json_string(result->failure->words));
   }
   return out;
@@ -198,12 +218,14 @@ Report judge_isolation(std::string_view text, const Options& options,
   const auto history = parse_lists(text);
   if (!history) return bad_input(history.error().text);
   if (options.foreign) {
+    if (const auto reason = lacks_evidence(*history)) return nothing_to_check(*reason);
     return foreign_report(ask(*options.foreign, {*history}, seconds_of(options)));
   }
   Report out;
   out.parse_ms = elapsed_ms(start);
   const auto begin = std::chrono::steady_clock::now();
-  const IsolationResult result = check_isolation(*history);
+  IsolationResult result = check_isolation(*history);
+  if (const auto reason = lacks_evidence(*history)) result = {.levels = {}, .reason = *reason};
   out.check_ms = elapsed_ms(begin);
   const Verdict verdict = result.at(options.isolation).verdict;
   out.exit = static_cast<int>(verdict);
@@ -223,19 +245,35 @@ Report judge_isolation(std::string_view text, const Options& options,
   return out;
 }
 
+Result<std::string> read_history(const std::string& file) {
+  std::ifstream in(file, std::ios::binary);
+  std::string bytes;
+  std::array<char, 65536> buffer;
+  while (in.read(buffer.data(), buffer.size()), in.gcount() > 0) {
+    bytes.append(buffer.data(), static_cast<std::size_t>(in.gcount()));
+  }
+  if (!in.eof()) {
+    return fail(Errc::io, fmt::format("cannot read the file: {}", std::strerror(errno)));
+  }
+  return decode_history_file(bytes);
+}
+
 Report judge_file(const std::string& file, const Options& options) {
   const auto start = std::chrono::steady_clock::now();
-  std::ifstream in(file, std::ios::binary);
-  std::stringstream bytes;
-  bytes << in.rdbuf();
-  if (!in) return bad_input("cannot read the file");
-  const std::string text = bytes.str();
+  const auto contents = read_history(file);
+  if (!contents) return bad_input(contents.error().text);
+  const std::string& text = *contents;
   if (options.question == Question::isolation) return judge_isolation(text, options, start);
   ParseOptions parse = options.parse;
   // Where the object never is nil, a read of nil is one whose result was not recorded.
   parse.nil_reads_unknown = options.initial.has_value();
   const auto history = parse_history(text, options.format.value_or(guess_format(text)), parse);
   if (!history) return bad_input(history.error().text);
+  const bool of_levels = options.question == Question::levels;
+  if (const auto reason = lacks_evidence(*history, of_levels)) return nothing_to_check(*reason);
+  if (const auto note = of_levels ? std::nullopt : unchecked_reads(*history)) {
+    fmt::print(stderr, "lockstep-check: {}: {}\n", printable(file), *note);
+  }
   if (options.foreign) {
     return foreign_report(
         ask(*options.foreign, options.model, options.initial, {*history}, seconds_of(options)));
@@ -280,7 +318,7 @@ int run(int argc, char** argv) {
         value = argv[++i];
       }
       if (const auto error = take_option(argument, value, options)) {
-        fmt::print(stderr, "lockstep-check: {}\n{}", *error, kUsage);
+        fmt::print(stderr, "lockstep-check: {}\n{}", printable(*error), kUsage);
         return kBadInput;
       }
     } else {
@@ -294,8 +332,8 @@ int run(int argc, char** argv) {
   if (options.foreign && (options.question == Question::levels ||
                           options.isolation != Isolation::strict_serializable)) {
     fmt::print(stderr,
-               "lockstep-check: other judges know linearizability and strict "
-               "serializability alone\n");
+               "lockstep-check: --porcupine and --knossos support neither --model levels nor an "
+               "--isolation other than strict-serializable\n");
     return kBadInput;
   }
   int worst = 0;
@@ -305,12 +343,12 @@ int run(int argc, char** argv) {
     if (severity(report.exit) > severity(worst)) worst = report.exit;
     if (options.json) {
       fmt::print(R"({{"file":{},"verdict":"{}","parse_ms":{:.3f},"check_ms":{:.3f}{})",
-                 json_string(file), report.verdict, report.parse_ms, report.check_ms,
+                 json_string(to_valid_utf8(file)), report.verdict, report.parse_ms, report.check_ms,
                  report.fields);
       if (report.exit == kBadInput) fmt::print(R"(,"error":{})", json_string(report.words));
       fmt::print("}}\n");
     } else {
-      fmt::print("{}: {}\n{}", file, report.verdict, report.words);
+      fmt::print("{}: {}\n{}", printable(file), report.verdict, report.words);
     }
   }
   return worst;

@@ -21,6 +21,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "sim/check/history/printable.h"
 #include "sim/check/history_parse.h"
 
 namespace lockstep::check {
@@ -40,15 +41,14 @@ struct Program {
 constexpr Program kPorcupine{
     .variable = "LOCKSTEP_PORCUPINE",
     .missing =
-        "no Porcupine here. ci/porcupine builds it (it needs Go, and its module once from "
-        "the network); or name a command in LOCKSTEP_PORCUPINE",
+        "lockstep-porcupine was not found next to this program. Build it with ci/sim/porcupine "
+        "(needs Go), or set LOCKSTEP_PORCUPINE to a command that runs it.",
     .verdicts = {": valid", ": invalid", ": unknown"}};
 constexpr Program kKnossos{
     .variable = "LOCKSTEP_KNOSSOS",
     .missing =
-        "no Knossos here. It needs Java and Leiningen (https://leiningen.org), which "
-        "fetches Knossos and Elle: cd jepsen/knossos && lein deps; or name a command in "
-        "LOCKSTEP_KNOSSOS",
+        "Knossos was not found. Install Java and Leiningen (https://leiningen.org) and run "
+        "'cd jepsen/knossos && lein deps', or set LOCKSTEP_KNOSSOS to a command that runs it.",
     .verdicts = {":valid? true", ":valid? false", ":valid? :unknown"}};
 
 const Program& program_of(Foreign judge) {
@@ -178,27 +178,35 @@ Opinion run(const std::string& command, const Program& program,
   while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) {
   }
   if (!in_time) {
-    return {.exit = kUnknown, .words = fmt::format("no answer within {} s\n", seconds)};
+    return {.exit = kUnknown,
+            .words = fmt::format("the external checker gave no verdict within {} s\n", seconds)};
   }
+  opinion.words = printable_lines(opinion.words);
   const int exit = WIFEXITED(status) ? WEXITSTATUS(status) : kNone;
   if (exit < kNone && opinion.words.contains(program.verdicts[static_cast<std::size_t>(exit)])) {
     opinion.exit = exit;
   } else {
-    opinion.words += "it ended without a verdict\n";
+    opinion.words +=
+        WIFEXITED(status)
+            ? fmt::format("the external checker exited with status {} and no verdict\n", exit)
+            : fmt::format("the external checker was killed by signal {}\n", WTERMSIG(status));
   }
   return opinion;
 }
 
 Opinion ask(Foreign judge, std::vector<std::string> arguments,
             const std::vector<std::string>& texts, const char* ending, unsigned seconds) {
-  if (texts.empty()) return {.exit = kUnknown, .words = "no history\n"};
+  if (texts.empty()) return {.exit = kUnknown, .words = "there is no history to check\n"};
   const auto command = command_of(judge);
   if (!command) return {.exit = kNone, .words = std::string(program_of(judge).missing) + "\n"};
   Scratch scratch;
   for (std::size_t i = 0; i < texts.size(); ++i) {
     arguments.push_back(scratch.put(fmt::format("{}.{}", i + 1, ending), texts[i]));
   }
-  return run(*command, program_of(judge), arguments, seconds);
+  // The limit for one file. A quarter of the time is left for starting the checker.
+  const double each = 0.75 * seconds / static_cast<double>(texts.size());
+  return run(fmt::format("export LOCKSTEP_TIME_LIMIT={:.3f}; {}", each, *command),
+             program_of(judge), arguments, seconds);
 }
 
 const char* name_of(Model model) {

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "sim/check/history/events.h"
 #include "sim/check/history/history_text.h"
 #include "sim/check/history_parse.h"
 
@@ -44,35 +45,39 @@ std::string line_of(const Operation& o) {
   return out + "}\n";
 }
 
+constexpr std::string_view kMembers[] = {
+    "kind",  "client",   "node", "start",  "key",     "value", "expected", "matched",
+    "known", "accesses", "call", "return", "outcome", "level", "index",    "min_index"};
+
 // The fields of one line, with one place to remember what is wrong.
 class Fields {
  public:
   explicit Fields(const Datum& map) : map_(map) {}
 
-  std::string text(std::string_view name) {
-    const Datum* d = map_.find(name);
-    return d == nullptr ? "" : std::string(d->name());
-  }
+  std::string text(std::string_view name) { return value(name).value_or(""); }
   Value value(std::string_view name) {
-    const Datum* d = map_.find(name);
-    return d == nullptr ? std::nullopt : d->value();
+    const Datum* d = given(name);
+    if (d == nullptr) return std::nullopt;
+    if (!is_scalar(*d)) reject(name, "a string, a number or null");
+    return d->value();
   }
   std::uint64_t number(std::string_view name, std::uint64_t otherwise) {
-    const Datum* d = map_.find(name);
+    const Datum* d = given(name);
     if (d == nullptr) return otherwise;
     const auto n = to_unsigned(d->text);
-    if (!n) wrong_ = name;
+    if (!n) reject(name, "a non-negative integer");
     return n.value_or(0);
   }
   std::int64_t moment(std::string_view name, std::int64_t otherwise) {
-    const Datum* d = map_.find(name);
+    const Datum* d = given(name);
     if (d == nullptr) return otherwise;
     const auto n = to_signed(d->text);
-    if (!n) wrong_ = name;
+    if (!n) reject(name, "an integer");
     return n.value_or(0);
   }
   bool flag(std::string_view name) {
-    const Datum* d = map_.find(name);
+    const Datum* d = given(name);
+    if (d != nullptr && d->text != "true" && d->text != "false") reject(name, "true or false");
     return d == nullptr || d->text != "false";
   }
   // The enumerator of that name; `otherwise` if absent.
@@ -84,31 +89,56 @@ class Fields {
     for (const E e : all) {
       if (d->name() == name_of(e)) return e;
     }
-    wrong_ = name;
+    std::string names;
+    for (const E e : all) names += fmt::format("{}{}", names.empty() ? "" : ", ", name_of(e));
+    reject(name, "one of " + names);
     return otherwise;
   }
   void accesses(std::vector<Access>& out) {
-    const Datum* d = map_.find("accesses");
+    const Datum* d = given("accesses");
     if (d == nullptr) return;
+    const auto malformed = [this] {
+      note(R"("accesses" must be a list of ["read" or "write" or "skip", key, value])");
+    };
+    if (d->kind != Datum::Kind::list) return malformed();
     for (const Datum& a : d->items) {
-      if (a.kind != Datum::Kind::list || a.items.size() != 3) {
-        wrong_ = "accesses";
-        return;
-      }
+      if (a.kind != Datum::Kind::list || a.items.size() != 3) return malformed();
+      if (!std::ranges::all_of(a.items, is_scalar)) return malformed();
       const auto what = a.items[0].name();
-      if (what != "read" && what != "write" && what != "skip") wrong_ = "accesses";
+      if (what != "read" && what != "write" && what != "skip") return malformed();
       out.push_back({.writes = what == "write",
                      .key = std::string(a.items[1].name()),
                      .value = a.items[2].value(),
                      .known = what != "skip"});
     }
   }
+  [[nodiscard]] bool has(std::string_view name) const { return given(name) != nullptr; }
   void must_have(std::string_view name) {
-    if (map_.find(name) == nullptr) wrong_ = name;
+    if (!has(name)) note(fmt::format("\"{}\" is missing", name));
+  }
+  // A member with a default may be left out, unless an unknown member could be meant in its place.
+  void must_not_guess(std::string_view name) {
+    if (map_.find(name) != nullptr) return;
+    for (std::size_t i = 0; i < map_.items.size(); i += 2) {
+      if (std::ranges::count(kMembers, map_.items[i].name()) > 0) continue;
+      note(fmt::format(R"("{0}" is missing and {1} is unknown; rename {1} or add "{0}")", name,
+                       excerpt(map_.items[i])));
+    }
+  }
+  void note(std::string problem) {
+    if (wrong_.empty()) wrong_ = std::move(problem);
   }
   [[nodiscard]] const std::string& wrong() const { return wrong_; }
 
  private:
+  [[nodiscard]] const Datum* given(std::string_view name) const {
+    const Datum* d = map_.find(name);
+    return d == nullptr || d->kind == Datum::Kind::nothing ? nullptr : d;
+  }
+  void reject(std::string_view name, std::string_view wanted) {
+    note(fmt::format("\"{}\" must be {}, found {}", name, wanted, excerpt(*map_.find(name))));
+  }
+
   const Datum& map_;
   std::string wrong_;
 };
@@ -141,6 +171,29 @@ Operation operation_of(Fields& f) {
   return o;
 }
 
+// Rejects what the checkers would ignore or misread.
+void check_members(const Operation& o, Fields& f) {
+  f.must_not_guess("outcome");
+  const bool has_result = o.kind == Kind::read && o.outcome == Outcome::ok && o.known;
+  if (has_result || o.kind == Kind::write || o.kind == Kind::cas || o.kind == Kind::append) {
+    f.must_not_guess("value");
+  }
+  if (o.kind == Kind::cas) f.must_not_guess("expected");
+  if (o.kind == Kind::txn) f.must_have("accesses");
+  if (o.kind != Kind::txn && !o.accesses.empty()) f.note(R"(only a txn can have "accesses")");
+  if (o.kind != Kind::cas && f.has("expected")) f.note(R"(only a cas can have "expected")");
+  if (o.kind != Kind::cas && !o.matched && o.outcome == Outcome::ok) {
+    f.note(R"(only a cas can have "matched": false; record this operation as "outcome": "fail")");
+  }
+  if (f.has("return") && !f.has("outcome")) {
+    f.note(R"(the operation has "return" but no "outcome"; add "ok", "fail" or "info")");
+  }
+  if (o.outcome == Outcome::ok) f.must_have("return");
+  if (o.returned < o.called) {
+    f.note(fmt::format(R"("return" ({}) is before "call" ({}))", o.returned, o.called));
+  }
+}
+
 }  // namespace
 
 std::string to_jsonl(const History& history) {
@@ -156,30 +209,28 @@ std::string to_jsonl(const History& history) {
 
 Result<History> parse_jsonl(std::string_view text) {
   History out;
-  DatumReader reader(text);
-  for (std::size_t item = 1; !reader.at_end(); ++item) {
-    TRY_ASSIGN(const Datum datum, reader.next());
-    if (datum.kind != Datum::Kind::map) {
-      return fail(Errc::invalid, fmt::format("item {} is not an object", item));
-    }
+  TRY(for_each_map(text, [&out](const Datum& datum) -> Status {
+    TRY(check_keys(datum, kMembers));
     Fields f(datum);
     const std::string kind = f.text("kind");
     if (kind == "unit") {
       out.unit = f.text("value") == "nanosecond" ? TimeUnit::nanosecond : TimeUnit::event;
     } else if (kind == "commit") {
       f.must_have("index");
+      f.must_not_guess("value");
       const std::uint64_t index = f.number("index", 0);
       if (!out.log.empty() && index < out.log.back().index) {
-        return fail(Errc::invalid, fmt::format("item {}: log entries must ascend", item));
+        f.note(fmt::format("commit index {} follows index {}; commits must be in log order", index,
+                           out.log.back().index));
       }
       out.log.push_back({.index = index, .key = f.text("key"), .value = f.value("value")});
     } else {
       out.operations.push_back(operation_of(f));
+      check_members(out.operations.back(), f);
     }
-    if (!f.wrong().empty()) {
-      return fail(Errc::invalid, fmt::format("item {}: bad or missing \"{}\"", item, f.wrong()));
-    }
-  }
+    if (!f.wrong().empty()) return fail(Errc::invalid, f.wrong());
+    return {};
+  }));
   return out;
 }
 

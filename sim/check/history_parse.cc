@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "sim/check/history/events.h"
 #include "sim/check/history/history_text.h"
 
 namespace lockstep::check {
@@ -39,6 +40,7 @@ bool take_value(const Datum* value, Operation& o) {
   switch (o.kind) {
     case Kind::cas:
       if (!present || value->kind != Datum::Kind::list || value->items.size() != 2) return false;
+      if (!std::ranges::all_of(value->items, is_scalar)) return false;
       o.expected = value->items[0].value();
       o.value = value->items[1].value();
       return true;
@@ -46,6 +48,7 @@ bool take_value(const Datum* value, Operation& o) {
       if (!present || value->kind != Datum::Kind::list) return false;
       for (const Datum& access : value->items) {
         if (access.kind != Datum::Kind::list || access.items.size() != 3) return false;
+        if (!std::ranges::all_of(access.items, is_scalar)) return false;
         const auto what = access.items[0].name();
         if (what != "read" && what != "write") return false;
         o.accesses.push_back(
@@ -59,38 +62,111 @@ bool take_value(const Datum* value, Operation& o) {
     case Kind::release:
       return true;
     default:
-      if (value != nullptr && !value->items.empty()) return false;
+      if (value != nullptr && !is_scalar(*value)) return false;
       o.value = value == nullptr ? std::nullopt : value->value();
       return true;
   }
 }
 
-Status add_edn_event(const Datum& map, const ParseOptions& options, EventPairs& pairs) {
-  const Datum* process = map.find("process");
-  const Datum* type = map.find("type");
-  const Datum* f = map.find("f");
-  const Datum* value = map.find("value");
-  if (process == nullptr || type == nullptr || f == nullptr) {
-    return fail(Errc::invalid, "an event lacks :process, :type or :f");
+std::unexpected<Error> wrong_value(Kind kind) {
+  const char* form = kind == Kind::cas   ? "[old new]"
+                     : kind == Kind::txn ? "a list of [:read key value] and [:write key value]"
+                                         : "a string, a number, a keyword or nil";
+  return fail(Errc::invalid, fmt::format("the value of :{} must be {}", kind_name(kind), form));
+}
+
+std::unexpected<Error> unknown_type(const Datum& type) {
+  return fail(Errc::invalid,
+              fmt::format(":type must be :invoke, :ok, :fail or :info, found {}", excerpt(type)));
+}
+
+std::unexpected<Error> unknown_function(const Datum& f) {
+  return fail(Errc::invalid, fmt::format(":f must be :read, :get, :write, :put, :cas, :append, "
+                                         ":acquire, :release or :txn, found {}",
+                                         excerpt(f)));
+}
+
+// Whether a line of a Jepsen log is meant as a client's event. Other lines are free text.
+bool is_logged_event(std::string_view line) {
+  std::vector<std::string_view> words;
+  for (std::size_t at = line.find_first_not_of(" \t\r"); at != std::string_view::npos;) {
+    const std::size_t end = line.find_first_of(" \t\r", at);
+    words.push_back(line.substr(at, end - at));
+    at = line.find_first_not_of(" \t\r", end);
   }
-  if (process->kind != Datum::Kind::integer) return {};  // The nemesis, not a client.
-  const auto event = type_of(type->name());
-  const auto kind = kind_of(f->name());
-  const auto client = to_unsigned(process->text);
-  if (!event || !kind || !client) {
-    return fail(Errc::invalid, fmt::format("no such event: {} {}", type->text, f->text));
+  for (std::size_t i = 1; i < words.size(); ++i) {
+    const bool by_util = i >= 3 && words[i - 3] == "jepsen.util";
+    const bool by_number = to_unsigned(words[i - 1]).has_value();
+    const bool has_type = type_of(words[i].substr(words[i].starts_with(':') ? 1 : 0)).has_value();
+    if (by_util && (by_number || has_type)) return !words[i - 1].contains("nemesis");
+    if (by_number && has_type && words[i].starts_with(':')) return true;
   }
+  return false;
+}
+
+Status add_logged_event(std::string_view line, EventPairs& pairs) {
+  const auto malformed = [] {
+    return fail(Errc::invalid,
+                "expected INFO jepsen.util - PROCESS TYPE F VALUE, with a number "
+                "for PROCESS");
+  };
+  DatumReader reader(line);
+  std::vector<Datum> words;
+  while (!reader.at_end()) {
+    auto word = reader.next();
+    if (!word) return malformed();
+    words.push_back(std::move(*word));
+  }
+  if (words.size() != 7 || words[1].text != "jepsen.util") return malformed();
+  const auto type = type_of(words[4].name());
+  const auto kind = kind_of(words[5].name());
+  const auto client = to_unsigned(words[3].text);
+  if (!client) return malformed();
+  if (!type) return unknown_type(words[4]);
+  if (!kind) return unknown_function(words[5]);
   Operation o;
   o.client = *client;
   o.kind = *kind;
-  if (const Datum* key = map.find("key")) o.key = std::string(key->name());
+  const bool timed_out = words[6].text == ":timed-out";
+  const bool keep = *type == EventPairs::Type::info || timed_out;
+  if (!keep && !take_value(&words[6], o)) return wrong_value(*kind);
+  if (*kind == Kind::cas && *type == EventPairs::Type::fail && !timed_out) o.matched = false;
+  return pairs.add(*type, std::move(o), keep);
+}
+
+Status add_edn_event(const Datum& map, const ParseOptions& options, EventPairs& pairs) {
+  constexpr std::string_view kKeys[] = {"process", "type", "f", "value", "key"};
+  TRY_ASSIGN(const bool nemesis, is_nemesis_event(map));
+  if (nemesis) return {};
+  TRY(check_keys(map, kKeys));
+  for (const std::string_view name : {"process", "type", "f"}) {
+    if (map.find(name) == nullptr) {
+      return fail(Errc::invalid, fmt::format("the event has no :{}", name));
+    }
+  }
+  const Datum* value = map.find("value");
+  const auto event = type_of(map.find("type")->name());
+  const auto kind = kind_of(map.find("f")->name());
+  if (!event) return unknown_type(*map.find("type"));
+  if (!kind) return unknown_function(*map.find("f"));
+  Operation o;
+  o.client = to_unsigned(map.find("process")->text).value_or(0);
+  o.kind = *kind;
+  if (const Datum* key = map.find("key")) {
+    if (!is_scalar(*key))
+      return fail(Errc::invalid, ":key must be a string, a number or a keyword");
+    o.key = std::string(key->name());
+  }
+  const bool needs_value =
+      *event == EventPairs::Type::ok
+          ? o.kind == Kind::read || o.kind == Kind::txn
+          : *event == EventPairs::Type::invoke && (o.kind == Kind::write || o.kind == Kind::append);
+  if (needs_value && value == nullptr) return fail(Errc::invalid, "the event has no :value");
   // Arguments may be missing from an end; then those of the invocation hold.
   bool keep = *event != EventPairs::Type::invoke &&
               (value == nullptr || value->kind == Datum::Kind::nothing) && o.kind != Kind::read;
   keep |= *event == EventPairs::Type::info || *event == EventPairs::Type::fail;
-  if (!keep && !take_value(value, o)) {
-    return fail(Errc::invalid, fmt::format("the value does not fit {}", f->text));
-  }
+  if (!keep && !take_value(value, o)) return wrong_value(o.kind);
   if (o.kind == Kind::read && !o.value && options.nil_reads_unknown) o.known = false;
   if (o.kind == Kind::cas && *event == EventPairs::Type::fail && options.failed_cas_missed) {
     o.matched = false;
@@ -107,7 +183,7 @@ Status EventPairs::add(Type type, Operation operation, bool keep_arguments) {
   if (type == Type::invoke) {
     if (open != open_.end()) {
       return fail(Errc::invalid,
-                  fmt::format("event {}: process {} invokes while its last operation is open", now,
+                  fmt::format("process {} invokes an operation before its previous one completed",
                               operation.client));
     }
     operation.called = now;
@@ -116,15 +192,16 @@ Status EventPairs::add(Type type, Operation operation, bool keep_arguments) {
     return {};
   }
   if (open == open_.end()) {
-    return fail(Errc::invalid,
-                fmt::format("event {}: process {} ends an operation it did not begin", now,
-                            operation.client));
+    return fail(
+        Errc::invalid,
+        fmt::format("process {} completes an operation that it did not invoke", operation.client));
   }
   Operation& o = history_.operations[open->second];
   open_.erase(open);
   if (operation.kind != o.kind || operation.key != o.key) {
     return fail(Errc::invalid,
-                fmt::format("event {}: process {} ends another operation than it began", now,
+                fmt::format("the completion of process {} has a different :f or :key than its "
+                            "invocation",
                             operation.client));
   }
   if (!keep_arguments) {
@@ -147,69 +224,49 @@ History EventPairs::take() {
 }
 
 Result<History> parse_edn(std::string_view text, const ParseOptions& options) {
-  DatumReader reader(text);
   EventPairs pairs;
-  while (!reader.at_end()) {
-    TRY_ASSIGN(const Datum datum, reader.next());
-    if (datum.kind == Datum::Kind::map) {
-      TRY(add_edn_event(datum, options, pairs));
-      continue;
-    }
-    if (datum.kind != Datum::Kind::list) return fail(Errc::invalid, "an event is not a map");
-    for (const Datum& event : datum.items) TRY(add_edn_event(event, options, pairs));
-  }
+  TRY(for_each_map(text, [&](const Datum& map) { return add_edn_event(map, options, pairs); }));
   return pairs.take();
 }
 
-Result<History> parse_kvtxt(std::string_view text) {
+Result<History> parse_kvtxt(std::string_view text, const ParseOptions& options) {
   // The lines are EDN, except that strings have no escapes; and none needs one.
-  if (text.contains('\\')) return fail(Errc::invalid, "a string with a backslash");
-  return parse_edn(text, {});
+  if (const std::size_t at = text.find('\\'); at != std::string_view::npos) {
+    return fail(Errc::invalid,
+                fmt::format("line {}: the kvtxt format has no backslash escapes; use --format edn",
+                            std::ranges::count(text.substr(0, at), '\n') + 1));
+  }
+  return parse_edn(text, {.failed_cas_missed = options.failed_cas_missed});
 }
 
 Result<History> parse_etcdlog(std::string_view text) {
   EventPairs pairs;
-  std::size_t line_number = 0;
-  while (!text.empty()) {
+  for (std::size_t line_number = 1; !text.empty(); ++line_number) {
     const std::size_t end = std::min(text.find('\n'), text.size());
     const std::string_view line = text.substr(0, end);
     text.remove_prefix(std::min(end + 1, text.size()));
-    ++line_number;
-    DatumReader reader(line);
-    std::vector<Datum> words;
-    while (!reader.at_end()) {
-      TRY_ASSIGN(words.emplace_back(), reader.next());
+    if (!is_logged_event(line)) continue;
+    if (const Status added = add_logged_event(line, pairs); !added) {
+      return fail(Errc::invalid, fmt::format("line {}: {}", line_number, added.error().text));
     }
-    // INFO jepsen.util - PROCESS TYPE F VALUE; anything else is another program's line.
-    if (words.size() != 7 || words[1].text != "jepsen.util") continue;
-    if (words[3].kind != Datum::Kind::integer) continue;  // The nemesis.
-    const auto type = type_of(words[4].name());
-    const auto kind = kind_of(words[5].name());
-    const auto client = to_unsigned(words[3].text);
-    if (!type || !kind || !client) {
-      return fail(Errc::invalid, fmt::format("line {}: no such event", line_number));
-    }
-    Operation o;
-    o.client = *client;
-    o.kind = *kind;
-    const bool timed_out = words[6].text == ":timed-out";
-    const bool keep = *type == EventPairs::Type::info || timed_out;
-    if (!keep && !take_value(&words[6], o)) {
-      return fail(Errc::invalid, fmt::format("line {}: the value does not fit", line_number));
-    }
-    if (*kind == Kind::cas && *type == EventPairs::Type::fail && !timed_out) o.matched = false;
-    TRY(pairs.add(*type, std::move(o), keep));
   }
   return pairs.take();
 }
 
 Format guess_format(std::string_view text) {
-  if (text.starts_with("INFO")) return Format::etcdlog;
-  if (text.starts_with("{\"")) return Format::jsonl;
+  text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
   if (text.starts_with("{:process") && text.substr(0, 200).contains(":key \"")) {
     return Format::kvtxt;
   }
-  return Format::edn;
+  text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n[("), text.size()));
+  const auto first = DatumReader(text).next();
+  if (first && first->kind == Datum::Kind::map) {
+    const bool is_event = first->find("process") != nullptr && first->find("kind") == nullptr;
+    const bool is_json = !first->items.empty() && first->items[0].kind == Datum::Kind::text;
+    return is_json && !is_event ? Format::jsonl : Format::edn;
+  }
+  if (text.starts_with("INFO") || text.contains("jepsen.util -")) return Format::etcdlog;
+  return text.starts_with("{\"") ? Format::jsonl : Format::edn;
 }
 
 Result<History> parse_history(std::string_view text, Format format, const ParseOptions& options) {
@@ -219,11 +276,11 @@ Result<History> parse_history(std::string_view text, Format format, const ParseO
     case Format::etcdlog:
       return parse_etcdlog(text);
     case Format::kvtxt:
-      return parse_kvtxt(text);
+      return parse_kvtxt(text, options);
     case Format::jsonl:
       return parse_jsonl(text);
   }
-  return fail(Errc::invalid, "no such format");
+  return fail(Errc::invalid, "unknown history format");
 }
 
 }  // namespace lockstep::check

@@ -1,5 +1,6 @@
-// History files. docs/checker.md describes each format. In the event formats (edn, etcdlog, kvtxt)
-// the order of lines is real time; in ours (jsonl) each line is a whole operation with its moments.
+// History files. docs/testing/checker.md describes each format. In the event formats (edn, etcdlog,
+// kvtxt) the order of lines is real time; in ours (jsonl) each line is a whole operation with its
+// moments.
 #pragma once
 
 #include <string>
@@ -23,7 +24,7 @@ struct ParseOptions {
 
 // invalid: the first thing that is wrong, with its line.
 Result<History> parse_history(std::string_view text, Format format, const ParseOptions& options);
-// By the first characters.
+// By the first event.
 Format guess_format(std::string_view text);
 
 // One operation or log entry a line; parse_history() reads it back to an equal history.
@@ -47,7 +48,7 @@ class EventPairs {
 
 Result<History> parse_edn(std::string_view text, const ParseOptions& options);
 Result<History> parse_etcdlog(std::string_view text);
-Result<History> parse_kvtxt(std::string_view text);
+Result<History> parse_kvtxt(std::string_view text, const ParseOptions& options);
 Result<History> parse_jsonl(std::string_view text);
 
 }  // namespace lockstep::check

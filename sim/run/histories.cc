@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -30,7 +32,8 @@ void write(const std::string& name, const std::string& text) {
   file << text;
   file.close();
   if (file.good()) return;
-  fmt::print(stderr, "lockstep-sim: cannot write {}\n", name);
+  fmt::print(stderr, "lockstep-sim: cannot write the history file {}: {}\n", name,
+             std::strerror(errno));
   CHECK(file.good());
 }
 
@@ -57,30 +60,53 @@ void write_histories(const std::string& folder, std::uint64_t seed, const Record
 int ask_about_histories(const SimOptions& options) {
   std::vector<check::History> registers;
   std::vector<check::ListHistory> lists;
+  std::vector<std::uint64_t> register_seeds;
+  std::vector<std::uint64_t> list_seeds;
   for (std::uint64_t seed = options.first_seed; seed <= options.last_seed; ++seed) {
     auto history = check::parse_jsonl(read(file_of(options.histories, seed, "jsonl")));
     auto transactions = check::parse_lists(read(file_of(options.histories, seed, "edn")));
-    CHECK(history && transactions);  // We wrote them.
-    if (!history->operations.empty()) registers.push_back(std::move(*history));
-    if (!transactions->transactions.empty()) lists.push_back(std::move(*transactions));
+    if (!history || !transactions) {
+      fmt::print(stderr, "lockstep-sim: {}: {}\n",
+                 file_of(options.histories, seed, history ? "edn" : "jsonl"),
+                 history ? transactions.error().text : history.error().text);
+      return 3;
+    }
+    const auto is_ok = [](const auto& each) { return each.outcome == check::Outcome::ok; };
+    if (std::ranges::any_of(check::exact_part(*history, true).operations, is_ok)) {
+      registers.push_back(std::move(*history));
+      register_seeds.push_back(seed);
+    }
+    if (std::ranges::any_of(transactions->transactions, is_ok)) {
+      lists.push_back(std::move(*transactions));
+      list_seeds.push_back(seed);
+    }
   }
   const auto seconds =
       kSecondsToBegin +
       kSecondsEach * static_cast<unsigned>(options.last_seed - options.first_seed + 1);
-  const std::array opinions = {
-      check::ask(*options.foreign, check::Model::cas_register, std::nullopt, registers, seconds),
-      check::ask(*options.foreign, lists, seconds)};
-  int worst = 0;
-  for (const check::Opinion& opinion : opinions) {
-    worst = opinion.exit == 1 || worst == 1 ? 1 : std::max(worst, opinion.exit);
-  }
   const char* name = *options.foreign == check::Foreign::knossos ? "Knossos" : "Porcupine";
-  constexpr std::array kWords = {"valid", "invalid", "unknown", "no opinion"};
-  for (std::size_t i = 0; i < opinions.size(); ++i) {
-    fmt::print("{} on {}: {}\n", name, i == 0 ? "registers" : "transactions",
-               kWords[static_cast<std::size_t>(opinions[i].exit)]);
-    if (opinions[i].exit != 0) fmt::print("{}", opinions[i].words);
-  }
+  int worst = registers.empty() && lists.empty() ? 2 : 0;
+  const auto report = [&](const char* what, const std::vector<std::uint64_t>& seeds,
+                          const auto& ask) {
+    if (seeds.empty()) {
+      fmt::print("{} on {}: nothing to check\n", name, what);
+      return;
+    }
+    const check::Opinion opinion = ask();
+    worst = opinion.exit == 1 || worst == 1 ? 1 : std::max(worst, opinion.exit);
+    constexpr std::array kWords = {"valid", "invalid", "unknown", "could not be run"};
+    fmt::print("{} on {}: {}\n", name, what, kWords[static_cast<std::size_t>(opinion.exit)]);
+    if (opinion.exit == 0) return;
+    fmt::print("{}", opinion.words);
+    if (seeds.size() > 1 && opinion.exit != 3) {
+      fmt::print("The results are in the order of these seeds: {}\n", fmt::join(seeds, " "));
+    }
+  };
+  report("registers", register_seeds, [&] {
+    return check::ask(*options.foreign, check::Model::cas_register, std::nullopt, registers,
+                      seconds);
+  });
+  report("transactions", list_seeds, [&] { return check::ask(*options.foreign, lists, seconds); });
   return worst;
 }
 

@@ -1,4 +1,6 @@
 // Recorded histories with known verdicts (tests/data/histories/README.md), and the formats.
+#include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
@@ -38,7 +40,26 @@ TEST(Files, recorded_histories_get_their_known_verdicts) {
     EXPECT_EQ(verdict_name(result->verdict), expected) << file;
     ++files;
   }
-  EXPECT_EQ(files, 18);
+  EXPECT_EQ(files, 17);
+}
+
+TEST(Files, porcupine_histories_get_their_known_verdicts) {
+  const char* root = std::getenv("LOCKSTEP_EXTERNAL_DATA");
+  const auto folder = std::filesystem::path(root == nullptr ? "" : root) / "histories" / "kv";
+  if (root == nullptr || !std::filesystem::is_directory(folder)) {
+    GTEST_SKIP() << "needs Porcupine's test_data/kv in $LOCKSTEP_EXTERNAL_DATA/histories/kv";
+  }
+  for (const auto& [file, verdict] : {std::pair{"c01-bad.txt", Verdict::invalid},
+                                      {"c10-bad.txt", Verdict::invalid},
+                                      {"c10-ok.txt", Verdict::valid}}) {
+    std::stringstream bytes;
+    ASSERT_TRUE(bytes << std::ifstream(folder / file).rdbuf()) << file;
+    const auto history = parse_history(bytes.str(), guess_format(bytes.str()), {});
+    ASSERT_TRUE(history) << file << ": " << history.error().text;
+    const auto result = check_linear(*history, Model::kv, std::nullopt);
+    ASSERT_TRUE(result) << result.error().text;
+    EXPECT_EQ(result->verdict, verdict) << file;
+  }
 }
 
 TEST(Files, failed_cas_taken_as_a_miss_gives_the_same_verdict) {
@@ -102,24 +123,24 @@ TEST(Files, bad_input_is_an_error_with_its_place) {
     return history ? std::string("no error") : history.error().text;
   };
   EXPECT_EQ(error("{:process 1\n:type :invoke", Format::edn),
-            "line 2: the text ends in the middle of a value");
-  EXPECT_EQ(error("}", Format::edn), "line 1: a bracket closes that was not opened");
-  EXPECT_EQ(error("{:process 1, :type :ok, :f :read, :value 1}", Format::edn),
-            "event 0: process 1 ends an operation it did not begin");
-  EXPECT_EQ(error("{:process 1, :type :invoke, :f :swim, :value 1}", Format::edn),
-            "no such event: :invoke :swim");
-  EXPECT_EQ(error("{\"kind\":\"read\"}", Format::jsonl), "item 1: bad or missing \"call\"");
+            "line 1: the closing '}' is missing; the file may be truncated");
+  EXPECT_EQ(error("}", Format::edn), "line 1: unexpected '}'");
+  EXPECT_EQ(error("\n{:process 1, :type :ok, :f :read, :value 1}", Format::edn),
+            "line 2: process 1 completes an operation that it did not invoke");
+  EXPECT_TRUE(error("{:process 1, :type :invoke, :f :swim, :value 1}", Format::edn)
+                  .starts_with("line 1: :f must be :read,"));
+  EXPECT_EQ(error("{\"kind\":\"read\"}", Format::jsonl), "line 1: \"call\" is missing");
   EXPECT_EQ(error("{\"kind\":\"read\",\"call\":1,\"level\":\"strange\"}", Format::jsonl),
-            "item 1: bad or missing \"level\"");
+            "line 1: \"level\" must be one of none, weak, linearizable, strong, found \"strange\"");
   EXPECT_EQ(error(std::string(100'000, '[').c_str(), Format::edn),
-            "line 1: values are nested too deep");
+            "line 1: values are nested more than 32 levels deep");
 }
 
 TEST(Files, mangled_input_never_does_harm) {
   Rng rng(7);
   const std::vector<std::pair<std::string, Format>> seeds{
       {read("cas-register-n100-c5-a.edn").substr(0, 2000), Format::edn},
-      {read("porcupine-c01-bad.txt").substr(0, 2000), Format::kvtxt},
+      {read("kv-n300-c10-k10-c.txt").substr(0, 2000), Format::kvtxt},
       {kEtcdLog, Format::etcdlog},
       {to_jsonl(random_history(rng, {.model = Model::multi_register})), Format::jsonl}};
   int accepted = 0;

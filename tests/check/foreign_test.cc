@@ -41,10 +41,19 @@ TEST_F(ForeignJudge, has_a_verdict_only_if_status_and_words_agree) {
   EXPECT_EQ(opinion_of("/no/such/program").exit, 3);
 }
 
+TEST_F(ForeignJudge, gets_a_time_limit_for_each_file) {
+  EXPECT_EQ(opinion_of("echo $LOCKSTEP_TIME_LIMIT ':valid? true'", 40).words,
+            "15.000 :valid? true\n");
+}
+
+TEST_F(ForeignJudge, cannot_print_control_characters) {
+  EXPECT_EQ(opinion_of(R"(printf '\033[2J :valid? true\n')").words, "\\u001b[2J :valid? true\n");
+}
+
 TEST_F(ForeignJudge, that_takes_too_long_is_ended) {
   const Opinion opinion = opinion_of("sleep 600 & sleep 600; echo ':valid? true'", 1);
   EXPECT_EQ(opinion.exit, 2);
-  EXPECT_EQ(opinion.words, "no answer within 1 s\n");
+  EXPECT_EQ(opinion.words, "the external checker gave no verdict within 1 s\n");
 }
 
 TEST_F(ForeignJudge, that_is_not_there_is_told_how_to_get) {

@@ -88,9 +88,9 @@ TEST(Isolation, says_why_each_came_before_itself) {
   EXPECT_EQ(result.at(Isolation::serializable).findings.front().words,
             "  T1: append x 2, read y = [], by process 1, event 0 to event 1\n"
             "  T2: append x 1, append y 1, by process 0, event 0 to event 1\n"
-            "  T1 came before T2: T1 saw y without 1, which T2 appended (rw)\n"
-            "  T2 came before T1: T1 appended 2 to x behind what T2 had appended (ww)\n"
-            "  So each came before itself.\n");
+            "  T1 precedes T2: T1 read y without 1, which T2 appended (rw)\n"
+            "  T2 precedes T1: T1 appended 2 to x after an element of T2 (ww)\n"
+            "  These dependencies form a cycle.\n");
 }
 
 TEST(Isolation, claims_nothing_where_nothing_can_be_known) {
@@ -98,7 +98,8 @@ TEST(Isolation, claims_nothing_where_nothing_can_be_known) {
   EXPECT_EQ(alone.at(Isolation::strict_serializable).verdict, Verdict::unknown);
   const auto twice = check_isolation(lists_of("ax1; ax1; rx1"));
   EXPECT_EQ(twice.at(Isolation::read_uncommitted).verdict, Verdict::unknown);
-  EXPECT_EQ(twice.reason, "1 is appended to x twice: no list can say which");
+  EXPECT_EQ(twice.reason,
+            "1 is appended to x twice, but the list-append model needs unique elements");
 }
 
 std::string print(const ListHistory& history) {

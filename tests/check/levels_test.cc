@@ -167,7 +167,7 @@ TEST(Levels, the_words_say_where_the_value_was_at_home) {
   ASSERT_EQ(result.violations.size(), 1u);
   EXPECT_EQ(result.violations[0].words,
             "txn(read x = 2, read y = 1) by client 2, level none, event 50 to event 51: no "
-            "committed state up to index 8 has what it saw\n"
+            "committed state up to index 8 matches the result\n"
             "    x = 2: index 6 to before 7\n"
             "    y = 1: index 8 to the end");
 }

@@ -79,9 +79,9 @@ TEST(Linear, the_explanation_names_the_read_and_what_it_could_have_been) {
   EXPECT_EQ(result.failure->core, (std::vector<std::uint32_t>{80, 81, 82}));
   EXPECT_EQ(result.failure->words,
             "Key x: read(x) = 3 by client 7, level linearizable, event 1020 to event 1030\n"
-            "fits in no order of the operations before it.\n"
-            "When it returned the state could only be: one that no later operation looks for\n"
-            "Operations that show it (3):\n"
+            "cannot be linearized.\n"
+            "Possible states when it returned: a value that no later operation reads\n"
+            "Counterexample (3 operations, * marks the failing one):\n"
             "    write(x, 3) by client 1, event 1000 to event 1001\n"
             "    write(x, 4) by client 2, event 1010 to event 1011\n"
             "  * read(x) = 3 by client 7, level linearizable, event 1020 to event 1030\n");
@@ -90,7 +90,7 @@ TEST(Linear, the_explanation_names_the_read_and_what_it_could_have_been) {
 TEST(Linear, a_value_out_of_nowhere_is_said_to_be_one) {
   const LinearResult result = check({write(1, "1", 0, 1), read(2, "9", 2, 3)});
   ASSERT_TRUE(result.failure);
-  EXPECT_NE(result.failure->words.find("Nobody can have written"), std::string::npos);
+  EXPECT_NE(result.failure->words.find("could have written"), std::string::npos);
   EXPECT_EQ(result.failure->core, std::vector<std::uint32_t>{1});
 }
 

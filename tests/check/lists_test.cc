@@ -96,14 +96,23 @@ TEST(Lists, bad_input_is_an_error_with_its_place) {
     const auto history = parse_lists(text);
     return history ? std::string("no error") : history.error().text;
   };
-  EXPECT_EQ(error("7"), "an event is not a map");
-  EXPECT_EQ(error("{:process 1}"), "event 0: no :type");
-  EXPECT_EQ(error("{:process 1 :type :swim :value []}"), "event 0: no such :type :swim");
-  EXPECT_EQ(error("{:process 1 :type :ok :f :read :value 3}"), "event 0: :read is no transaction");
-  EXPECT_EQ(error("{:process 1 :type :invoke :value [[:w 1 1]]}"),
-            "event 0: :value is not made of [:append key element] and [:r key list]");
+  EXPECT_EQ(error("7"), "line 1: expected an EDN map or a JSON object, found 7");
+  EXPECT_EQ(error("\n{:process 1}"),
+            "line 2: the event has no :type; the list-append model needs Jepsen events");
+  EXPECT_EQ(error("{:process 1 :type :swim :value []}"),
+            "line 1: :type must be :invoke, :ok, :fail or :info, found :swim");
+  EXPECT_EQ(error("{:process 1 :type :ok :f :read :value 3}"),
+            "line 1: :f must be :txn for the list-append model, found :read");
+  const std::string bad_value = ":value must be a list of [:append key element] and [:r key list]";
+  EXPECT_EQ(error("{:process 1 :type :invoke :value [[:w 1 1]]}"), "line 1: " + bad_value);
+  EXPECT_EQ(error("{:process 1 :type :invoke :value [[:r 1 [1] 2]]}"), "line 1: " + bad_value);
+  EXPECT_EQ(error("{:process 1 :type :invoke :value [[:r 1 nil]]}\n"
+                  "{:process 1 :type :ok :result [[:r 1 [9]]]}"),
+            "line 2: " + bad_value);
+  EXPECT_EQ(error("{:process c1 :type :invoke :value []}"),
+            "line 1: :process must be a non-negative integer or :nemesis, found c1");
   EXPECT_EQ(error("{:process 1 :type :invoke :value []}{:process 1 :type :invoke :value []}"),
-            "event 1: process 1 begins while its last transaction is open");
+            "line 1: process 1 invokes a transaction before its previous one completed");
 }
 
 TEST(Lists, what_is_written_is_read_back) {

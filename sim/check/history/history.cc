@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "sim/check/history/printable.h"
+
 namespace lockstep::check {
 
 const char* kind_name(Kind kind) {
@@ -86,9 +88,9 @@ std::string describe_value(const Value& value) {
   if (!value) return "nil";
   constexpr std::size_t kShown = 48;
   if (value->empty()) return "\"\"";
-  if (value->size() <= kShown) return *value;
-  return fmt::format("{}...{} ({} bytes)", value->substr(0, kShown / 2),
-                     value->substr(value->size() - kShown / 2), value->size());
+  if (value->size() <= kShown) return printable(*value);
+  return fmt::format("{}...{} ({} bytes)", printable(value->substr(0, kShown / 2)),
+                     printable(value->substr(value->size() - kShown / 2)), value->size());
 }
 
 std::string describe_time(std::int64_t time, TimeUnit unit) {
@@ -104,7 +106,7 @@ std::string describe_accesses(const std::vector<Access>& accesses) {
   for (const Access& a : accesses) {
     if (!out.empty()) out += ", ";
     const std::string value = a.known ? describe_value(a.value) : "?";
-    out += fmt::format("{} {} = {}", a.writes ? "write" : "read", a.key, value);
+    out += fmt::format("{} {} = {}", a.writes ? "write" : "read", printable(a.key), value);
   }
   return out;
 }
@@ -113,11 +115,12 @@ std::string describe_accesses(const std::vector<Access>& accesses) {
 
 std::string describe_call(const Operation& operation) {
   const std::string value = describe_value(operation.value);
-  const std::string on = operation.key.empty() ? "" : operation.key + ", ";
+  const std::string key = printable(operation.key);
+  const std::string on = key.empty() ? "" : key + ", ";
   switch (operation.kind) {
     case Kind::read: {
       const bool known = operation.outcome == Outcome::ok && operation.known;
-      return fmt::format("read({}) = {}", operation.key, known ? value : "?");
+      return fmt::format("read({}) = {}", key, known ? value : "?");
     }
     case Kind::write:
     case Kind::append:
@@ -127,7 +130,7 @@ std::string describe_call(const Operation& operation) {
                          operation.matched ? "" : " = no match");
     case Kind::acquire:
     case Kind::release:
-      return fmt::format("{}({})", kind_name(operation.kind), operation.key);
+      return fmt::format("{}({})", kind_name(operation.kind), key);
     case Kind::txn:
       return fmt::format("txn({})", describe_accesses(operation.accesses));
   }
@@ -137,7 +140,7 @@ std::string describe_call(const Operation& operation) {
 std::string describe(const Operation& operation, TimeUnit unit) {
   std::string out = fmt::format("{} by client {}", describe_call(operation), operation.client);
   if (!operation.node.empty()) {
-    out += fmt::format(" on node {} (start {})", operation.node, operation.start);
+    out += fmt::format(" on node {} (incarnation {})", printable(operation.node), operation.start);
   }
   if (is_pure_read(operation)) out += fmt::format(", level {}", level_name(operation.level));
   out += fmt::format(", {} to {}", describe_time(operation.called, unit),

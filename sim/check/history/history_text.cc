@@ -6,6 +6,10 @@
 
 #include <fmt/format.h>
 
+#include "base/utf8.h"
+#include "sim/check/history/encoding.h"
+#include "sim/check/history/printable.h"
+
 namespace lockstep::check {
 
 namespace {
@@ -23,18 +27,13 @@ bool is_integer(std::string_view text) {
   return !text.empty() && std::ranges::all_of(text, [](char c) { return c >= '0' && c <= '9'; });
 }
 
-void append_utf8(std::string& out, std::uint32_t code) {
-  const auto put = [&](std::uint32_t byte) { out.push_back(static_cast<char>(byte)); };
-  if (code < 0x80) {
-    put(code);
-  } else if (code < 0x800) {
-    put(0xc0 | code >> 6);
-    put(0x80 | (code & 0x3f));
-  } else {
-    put(0xe0 | code >> 12);
-    put(0x80 | (code >> 6 & 0x3f));
-    put(0x80 | (code & 0x3f));
-  }
+// The value of the escape \uXXXX at the start of `text`, if there is one.
+std::optional<std::uint32_t> unicode_escape(std::string_view text) {
+  if (text.size() < 6 || !text.starts_with("\\u")) return std::nullopt;
+  std::uint32_t code = 0;
+  const char* end = text.data() + 6;
+  if (std::from_chars(text.data() + 2, end, code, 16).ptr != end) return std::nullopt;
+  return code;
 }
 
 }  // namespace
@@ -62,6 +61,8 @@ void DatumReader::skip_space() {
   while (at_ < text_.size()) {
     if (is_space(text_[at_])) {
       ++at_;
+    } else if (text_[at_] == kByteOrderMark[0] && text_.substr(at_).starts_with(kByteOrderMark)) {
+      at_ += kByteOrderMark.size();  // Concatenated files have one at the start of each part.
     } else if (text_[at_] == ';') {
       at_ = std::min(text_.find('\n', at_), text_.size());
     } else {
@@ -87,8 +88,18 @@ Result<Datum> DatumReader::next() {
 
 Result<Datum> DatumReader::read(unsigned depth) {
   skip_space();
-  if (at_ == text_.size()) return wrong("the text ends in the middle of a value");
-  if (depth > kDepthMax) return wrong("values are nested too deep");
+  for (; counted_ < at_; ++counted_) line_ += text_[counted_] == '\n' ? 1 : 0;
+  const std::size_t line = line_;
+  Result<Datum> datum = read_here(depth);
+  if (datum) datum->line = line;
+  return datum;
+}
+
+Result<Datum> DatumReader::read_here(unsigned depth) {
+  if (at_ == text_.size()) return wrong("unexpected end of input; the file may be truncated");
+  if (depth > kDepthMax) {
+    return wrong(fmt::format("values are nested more than {} levels deep", kDepthMax));
+  }
   switch (text_[at_]) {
     case '{':
       return sequence('}', Datum::Kind::map, depth);
@@ -103,12 +114,15 @@ Result<Datum> DatumReader::read(unsigned depth) {
       if (at_ < text_.size() && text_[at_] == '{') {
         return sequence('}', Datum::Kind::list, depth);
       }
+      if (text_.substr(at_).starts_with('_')) {
+        return wrong("the discard marker #_ is not supported; remove the value");
+      }
       atom();  // The tag of a tagged literal.
       return read(depth + 1);
     case ')':
     case ']':
     case '}':
-      return wrong("a bracket closes that was not opened");
+      return wrong(fmt::format("unexpected '{}'", text_[at_]));
     default:
       return atom();
   }
@@ -116,9 +130,15 @@ Result<Datum> DatumReader::read(unsigned depth) {
 
 Result<Datum> DatumReader::sequence(char close, Datum::Kind kind, unsigned depth) {
   Datum out{.kind = kind, .text = {}, .items = {}};
+  const std::size_t line = line_;
   ++at_;
   for (;;) {
     skip_space();
+    if (at_ == text_.size()) {
+      return fail(Errc::invalid,
+                  fmt::format("line {}: the closing '{}' is missing; the file may be truncated",
+                              line, close));
+    }
     if (at_ < text_.size() && text_[at_] == close) break;
     TRY_ASSIGN(out.items.emplace_back(), read(depth + 1));
     // JSON's colon between a key and its value.
@@ -149,19 +169,19 @@ Result<Datum> DatumReader::string() {
     if (const auto i = kNames.find(text_[at_]); i != std::string_view::npos) {
       out.text.push_back(kMeans[i]);
     } else if (text_[at_] == 'u') {
-      std::uint32_t code = 0;
-      const auto digits = text_.substr(at_ + 1, 4);
-      const auto end = digits.data() + digits.size();
-      if (digits.size() < 4 || std::from_chars(digits.data(), end, code, 16).ptr != end) {
-        return wrong("\\u needs four hexadecimal digits");
-      }
-      append_utf8(out.text, code);
+      const auto code = unicode_escape(text_.substr(at_ - 1));
+      if (!code) return wrong("\\u needs four hexadecimal digits");
       at_ += 4;
+      const auto joined = join_surrogates(*code, unicode_escape(text_.substr(at_ + 1)).value_or(0));
+      append_utf8(out.text, joined != 0 ? joined : *code);
+      if (joined != 0) at_ += 6;
     } else {
       out.text.push_back(text_[at_]);
     }
   }
-  if (at_ >= text_.size()) return wrong("a string does not end");
+  if (at_ >= text_.size()) {
+    return fail(Errc::invalid, fmt::format("line {}: the string has no closing quote", line_));
+  }
   ++at_;
   return out;
 }
@@ -179,16 +199,16 @@ Datum DatumReader::atom() {
 
 std::string json_string(std::string_view text) {
   std::string out = "\"";
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
-      out.push_back('\\');
-      out.push_back(c);
-    } else if (byte < 0x20) {
-      out += fmt::format("\\u{:04x}", byte);
+  for (std::size_t at = 0; at < text.size();) {
+    const std::size_t length = utf8_length(text, at);
+    const std::string_view sequence = text.substr(at, std::max<std::size_t>(length, 1));
+    if (sequence == "\"" || sequence == "\\") out.push_back('\\');
+    if (length > 0 && is_control(code_point_of(sequence))) {
+      out += fmt::format("\\u{:04x}", code_point_of(sequence));
     } else {
-      out.push_back(c);
+      out += sequence;
     }
+    at += sequence.size();
   }
   out.push_back('"');
   return out;

@@ -18,6 +18,7 @@ struct Datum {
   Kind kind = Kind::nothing;
   std::string text;          // integer, text, word (keywords keep their colon)
   std::vector<Datum> items;  // list: members; map: key, value, key, value ...
+  std::size_t line = 0;      // where it begins, from 1
 
   // The value of a map's key, written "type" for both :type and "type"; nullptr if absent.
   [[nodiscard]] const Datum* find(std::string_view key) const;
@@ -38,6 +39,7 @@ class DatumReader {
  private:
   void skip_space();
   Result<Datum> read(unsigned depth);
+  Result<Datum> read_here(unsigned depth);
   Result<Datum> sequence(char close, Datum::Kind kind, unsigned depth);
   Result<Datum> string();
   Datum atom();
@@ -45,9 +47,11 @@ class DatumReader {
 
   std::string_view text_;
   std::size_t at_ = 0;
+  std::size_t line_ = 1;  // of position counted_
+  std::size_t counted_ = 0;
 };
 
-// In quotes, as JSON has it.
+// In quotes, as JSON has it. Every control character is escaped.
 std::string json_string(std::string_view text);
 // Decimal without sign; nothing if it is none or too large.
 std::optional<std::uint64_t> to_unsigned(std::string_view text);

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "base/bugs.h"
+#include "sim/check/history/printable.h"
 #include "sim/check/levels/log.h"
 
 namespace lockstep::check {
@@ -18,21 +19,21 @@ namespace lockstep::check {
 const char* fault_name(Fault fault) {
   switch (fault) {
     case Fault::not_a_state:
-      return "not a state";
+      return "uncommitted value";
     case Fault::torn:
-      return "torn";
+      return "torn read";
     case Fault::from_future:
-      return "from the future";
+      return "read from the future";
     case Fault::went_back:
-      return "went back";
+      return "non-monotonic read";
     case Fault::too_old:
-      return "too old";
+      return "stale read";
     case Fault::lost:
       return "lost";
     case Fault::resurrected:
-      return "resurrected";
+      return "applied after failure";
     case Fault::twice:
-      return "twice";
+      return "duplicated";
     case Fault::out_of_order:
       return "out of order";
   }
@@ -155,8 +156,8 @@ class Levels {
     for (const Access& row : rows) {
       if (!row.known) continue;
       const auto where = log_.where(row.key, row.value);
-      words +=
-          fmt::format("\n    {} = {}: {}", row.key, describe_value(row.value), where_words(where));
+      words += fmt::format("\n    {} = {}: {}", printable(row.key), describe_value(row.value),
+                           where_words(where));
       if (where.empty()) {
         fault = Fault::not_a_state;
       } else if (where.front().from > hi && fault != Fault::not_a_state) {
@@ -164,7 +165,7 @@ class Levels {
       }
     }
     accuse(operation, fault,
-           fmt::format("no committed state up to index {} has what it saw{}", log_.index_at(hi),
+           fmt::format("no committed state up to index {} matches the result{}", log_.index_at(hi),
                        words));
   }
 
@@ -182,16 +183,19 @@ class Levels {
   void accuse_old(std::uint32_t operation, Place newest, Place needed, const Floor& floor) {
     if (newest < needed) {
       accuse(operation, Fault::too_old,
-             fmt::format("saw index {} at most, but index {} had been acknowledged before it was "
-                         "called",
-                         log_.index_at(newest), log_.index_at(needed)));
+             fmt::format(
+                 "the result is from index {} or earlier, but the read had to see index {} (an "
+                 "acknowledged write, or min_index)",
+                 log_.index_at(newest), log_.index_at(needed)));
       return;
     }
     std::string earlier = "an earlier write";
     if (floor.set_by) earlier = describe(history_.operations[*floor.set_by], history_.unit);
-    accuse(operation, Fault::went_back,
-           fmt::format("saw index {} at most, but index {} had been seen before by\n    {}",
-                       log_.index_at(newest), log_.index_at(floor.place), earlier));
+    accuse(
+        operation, Fault::went_back,
+        fmt::format(
+            "the result is from index {} or earlier, but index {} had already been read by\n    {}",
+            log_.index_at(newest), log_.index_at(floor.place), earlier));
   }
 
   // What a write saw, it must have seen in the state just before its own entry.
@@ -206,8 +210,9 @@ class Levels {
           where, [&](const Interval& i) { return i.from < *place && *place <= i.end; });
       if (held) return;
       accuse(operation, Fault::not_a_state,
-             fmt::format("took effect at index {}, where {} was not {} but: {}",
-                         log_.index_at(*place), key, describe_value(value), where_words(where)));
+             fmt::format("took effect at index {}, but {} did not hold {} there (that value: {})",
+                         log_.index_at(*place), printable(key), describe_value(value),
+                         where_words(where)));
     };
     if (o.kind == Kind::cas && o.matched) judge_row(o.key, o.expected);
     std::map<std::string, bool> own;
@@ -262,16 +267,18 @@ Result<LevelsResult> check_levels(const History& history, const Value& initial) 
     const bool fits =
         o.kind == Kind::read || o.kind == Kind::write || o.kind == Kind::cas || o.kind == Kind::txn;
     if (!fits) {
-      return fail(Errc::invalid, fmt::format("levels are not judged for {}", kind_name(o.kind)));
+      return fail(Errc::invalid, fmt::format("the levels model does not support {} operations",
+                                             kind_name(o.kind)));
     }
     if (o.returned < o.called || (o.outcome == Outcome::ok && o.returned == kOpen)) {
-      return fail(Errc::invalid, "an operation ends before it begins, or is ok without an end: " +
-                                     describe(o, history.unit));
+      return fail(Errc::invalid,
+                  "an operation returns before its call, or is ok without a return time: " +
+                      describe(o, history.unit));
     }
   }
   for (std::size_t i = 1; i < history.log.size(); ++i) {
     if (history.log[i].index < history.log[i - 1].index) {
-      return fail(Errc::invalid, "log entries must ascend");
+      return fail(Errc::invalid, "commits must be in ascending order of index");
     }
   }
   return Levels(history, initial).run();

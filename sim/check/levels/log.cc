@@ -105,8 +105,8 @@ void LogView::match_write(const History& history, std::uint32_t operation,
     }
     const std::vector<Place>& places = at->second;
     if (o.outcome == Outcome::fail) {
-      accuse(Fault::resurrected,
-             fmt::format("refused, but in the log at index {}", indexes_[places.front()]));
+      accuse(Fault::resurrected, fmt::format("reported as failed, but in the log at index {}",
+                                             indexes_[places.front()]));
       return;
     }
     if (places.size() > 1) {
@@ -169,10 +169,9 @@ void LogView::check_order(const History& history) {
     violations_.push_back(
         {.fault = Fault::out_of_order,
          .operation = operation,
-         .words =
-             fmt::format("{}: logged at index {}, before index {}, which had been acknowledged "
-                         "when it was called",
-                         describe(o, history.unit), indexes_[place], indexes_[before])});
+         .words = fmt::format("{}: logged at index {}, but the later index {} was acknowledged "
+                              "before this write was called",
+                              describe(o, history.unit), indexes_[place], indexes_[before])});
   }
 }
 

@@ -8,6 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "sim/check/history/printable.h"
+
 namespace lockstep::check {
 
 namespace {
@@ -15,7 +17,8 @@ namespace {
 constexpr std::size_t kLinesMax = 12;
 
 std::string subject(const Complaint& complaint) {
-  return complaint.part.object.empty() ? "" : fmt::format("Key {}: ", complaint.part.object);
+  return complaint.part.object.empty() ? ""
+                                       : fmt::format("Key {}: ", printable(complaint.part.object));
 }
 
 std::string possible_states(const Problem& problem, const std::vector<Stuck>& stuck) {
@@ -44,7 +47,7 @@ std::string open_operations(const Complaint& complaint, const Problem& problem,
     const Operation& o = complaint.history.operations[problem.operations[c.step]];
     std::string need;
     if (c.code == Code::cas) need = ": needs " + problem.describe_state(c.a);
-    out += fmt::format("  open then: {}{}\n", describe(o, complaint.history.unit), need);
+    out += fmt::format("  concurrent: {}{}\n", describe(o, complaint.history.unit), need);
   };
   for (std::uint32_t i = p.writers_begin; i < p.writers_end; ++i) line(problem.writers[i]);
   for (std::uint32_t i = p.readers_begin; i < p.readers_end; ++i) line(problem.readers[i]);
@@ -58,9 +61,9 @@ std::string list_core(const Complaint& complaint, const Counterexample& example)
   std::ranges::sort(order, {}, [&](std::uint32_t i) {
     return std::pair(complaint.history.operations[i].called, i);
   });
-  out += fmt::format("Operations that show it ({}):\n", order.size());
+  out += fmt::format("Counterexample ({} operations, * marks the failing one):\n", order.size());
   const std::size_t skipped = order.size() > 2 * kLinesMax ? order.size() - 2 * kLinesMax : 0;
-  if (skipped > 0) out += fmt::format("  ... {} earlier ones\n", skipped);
+  if (skipped > 0) out += fmt::format("  ... {} earlier operations\n", skipped);
   for (std::size_t i = skipped; i < order.size(); ++i) {
     const Operation& o = complaint.history.operations[order[i]];
     out += fmt::format("  {} {}\n", order[i] == example.failed ? '*' : ' ',
@@ -75,8 +78,10 @@ Counterexample explain_made_up(const Complaint& complaint, std::uint32_t operati
   Counterexample out{.object = complaint.part.object, .failed = operation, .core = {}, .words = {}};
   out.core.push_back(operation);
   const Operation& seen = complaint.history.operations[operation];
-  out.words = fmt::format("{}{}.\nNobody can have written what it saw: no write of it had begun.\n",
-                          subject(complaint), describe(seen, complaint.history.unit));
+  out.words = fmt::format(
+      "{}{}.\nIt observed a value that no operation invoked before its return could have "
+      "written.\n",
+      subject(complaint), describe(seen, complaint.history.unit));
   return out;
 }
 
@@ -89,10 +94,10 @@ Counterexample explain(const Complaint& complaint, const Problem& problem, const
   std::uint64_t spent = 0;
   out.core = minimise(complaint, out.failed, spent);
   const Operation& failed = complaint.history.operations[out.failed];
-  out.words = fmt::format("{}{}\nfits in no order of the operations before it.\n",
-                          subject(complaint), describe(failed, complaint.history.unit));
-  out.words += fmt::format("When it returned the state could only be: {}\n",
-                           possible_states(problem, stuck));
+  out.words = fmt::format("{}{}\ncannot be linearized.\n", subject(complaint),
+                          describe(failed, complaint.history.unit));
+  out.words +=
+      fmt::format("Possible states when it returned: {}\n", possible_states(problem, stuck));
   out.words += open_operations(complaint, problem, judged);
   out.words += list_core(complaint, out);
   return out;

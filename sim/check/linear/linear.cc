@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "sim/check/history/printable.h"
 #include "sim/check/linear/explain.h"
 #include "sim/check/linear/search.h"
 
@@ -28,7 +29,7 @@ Judged judge(const Problem& problem, const Limits& limits, std::vector<Stuck>* s
   Judged out;
   if (problem.slots.all > kSlotsMax) {
     out.verdict = Verdict::unknown;
-    out.reason = fmt::format("{} operations are open at once, at most {} are searched",
+    out.reason = fmt::format("{} operations are concurrent, but the search supports at most {}",
                              problem.slots.all, kSlotsMax);
     return out;
   }
@@ -51,13 +52,15 @@ Judged judge(const Problem& problem, const Limits& limits, std::vector<Stuck>* s
     }
     if (out.steps >= limits.steps_max || (limits.stop && limits.stop())) {
       out.verdict = Verdict::unknown;
-      out.reason = fmt::format("no answer after {} steps", out.steps);
+      out.reason =
+          fmt::format("the search reached its time or step limit after {} steps", out.steps);
       return out;
     }
     const bool out_of_room = search.steps < budget.steps;
     if (out_of_room && !depth) {
       out.verdict = Verdict::unknown;
-      out.reason = fmt::format("more than {} configurations", limits.configurations_max);
+      out.reason = fmt::format("the search reached its memory limit of {} configurations",
+                               limits.configurations_max);
       return out;
     }
     budget.steps *= 4;
@@ -92,8 +95,9 @@ void judge_part(const Complaint& complaint, const Problem& problem, LinearResult
   }
   if (!made_up && judged.verdict == Verdict::unknown) {
     out.verdict = Verdict::unknown;
-    out.reason =
-        part.object.empty() ? judged.reason : fmt::format("{}: {}", part.object, judged.reason);
+    out.reason = part.object.empty()
+                     ? judged.reason
+                     : fmt::format("key {}: {}", printable(part.object), judged.reason);
     return;
   }
   out.verdict = Verdict::invalid;
@@ -110,8 +114,9 @@ Result<LinearResult> check_linear(const History& history, Model model, const Val
                                   const Limits& limits) {
   for (const Operation& o : history.operations) {
     if (o.returned < o.called || (o.outcome == Outcome::ok && o.returned == kOpen)) {
-      return fail(Errc::invalid, "an operation ends before it begins, or is ok without an end: " +
-                                     describe(o, history.unit));
+      return fail(Errc::invalid,
+                  "an operation returns before its call, or is ok without a return time: " +
+                      describe(o, history.unit));
     }
   }
   LinearResult out;

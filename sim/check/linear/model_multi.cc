@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "sim/check/history/printable.h"
 #include "sim/check/linear/layout.h"
 #include "sim/check/linear/models.h"
 
@@ -53,7 +54,7 @@ class Registers final : public StateTable {
   std::string describe(State state) override {
     std::string out;
     for (std::size_t i = 0; i < names_.size(); ++i) {
-      out += fmt::format("{}{} = {}", i ? ", " : "", names_[i],
+      out += fmt::format("{}{} = {}", i ? ", " : "", printable(names_[i]),
                          describe_value(values_[states_[state][i]]));
     }
     return out;

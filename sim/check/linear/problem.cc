@@ -125,7 +125,7 @@ Problem compile_register(const History& history, const Part& part, Model model,
 }
 
 std::string Problem::describe_state(State state) const {
-  if (state == kDead) return "one that no later operation looks for";
+  if (state == kDead) return "a value that no later operation reads";
   return table ? table->describe(state) : describe_value(values[state]);
 }
 
@@ -152,7 +152,9 @@ Result<Problem> compile(const History& history, const Part& part, Model model,
         break;
     }
     if (!fits) {
-      return fail(Errc::invalid, fmt::format("this model has no operation {}", kind_name(kind)));
+      return fail(Errc::invalid, fmt::format("the history has {} operations, which this model does "
+                                             "not support; choose another with --model",
+                                             kind_name(kind)));
     }
   }
   Problem problem;

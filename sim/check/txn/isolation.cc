@@ -57,10 +57,14 @@ std::string describe(const IsolationResult& result, Isolation isolation) {
     }
     out += "\n";
   }
+  if (result.at(isolation).verdict == Verdict::unknown) {
+    out += "No transaction depends on another, so the history does not test isolation.\n";
+  }
   for (const Finding& finding : result.at(isolation).findings) {
-    out += fmt::format("{} ({}):\n  {}", anomaly_name(finding.anomaly),
-                       finding.cases == 1 ? "once" : fmt::format("{} times; one", finding.cases),
-                       finding.words);
+    out += fmt::format(
+        "{} ({}):\n  {}", anomaly_name(finding.anomaly),
+        finding.cases == 1 ? "1 case" : fmt::format("{} cases, one shown", finding.cases),
+        finding.words);
   }
   return out;
 }

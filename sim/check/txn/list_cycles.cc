@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "sim/check/history/printable.h"
 #include "sim/check/txn/paths.h"
 
 namespace lockstep::check {
@@ -86,6 +87,8 @@ class CycleSearch {
     std::vector<Finding> out;
     if (!has_circle(groups, all.back().within)) return out;
     for (std::size_t k = 0; k < all.size(); ++k) {
+      // A kind that uses up its budget must not hide the cycles of the next kind.
+      steps_ = kStepsMax;
       const auto components = find_components(graph_, all[k].within);
       std::optional<Circle> shortest;
       std::uint64_t cases = 0;
@@ -184,29 +187,29 @@ class CycleSearch {
     for (const Edge& edge : circle.edges) introduce(edge.to);
     std::uint32_t from = circle.start;
     for (const Edge& edge : circle.edges) {
-      out += fmt::format("  T{} came before T{}: {}\n", numbers[from], numbers[edge.to],
+      out += fmt::format("  T{} precedes T{}: {}\n", numbers[from], numbers[edge.to],
                          reason(edge, numbers[from], numbers[edge.to]));
       from = edge.to;
     }
-    return out + "  So each came before itself.\n";
+    return out + "  These dependencies form a cycle.\n";
   }
 
   [[nodiscard]] std::string reason(const Edge& edge, std::size_t from, std::size_t to) const {
-    const auto text = [this](Name name) { return history_.names.text(name); };
+    const auto text = [this](Name name) { return printable(history_.names.text(name)); };
     switch (edge.link) {
       case Link::ww:
-        return fmt::format("T{} appended {} to {} behind what T{} had appended (ww)", to,
+        return fmt::format("T{} appended {} to {} after an element of T{} (ww)", to,
                            text(edge.element), text(edge.key), from);
       case Link::wr:
-        return fmt::format("T{} saw {}, which T{} had appended to {} (wr)", to, text(edge.element),
+        return fmt::format("T{} read {}, which T{} had appended to {} (wr)", to, text(edge.element),
                            from, text(edge.key));
       case Link::rw:
-        return fmt::format("T{} saw {} without {}, which T{} appended (rw)", from, text(edge.key),
+        return fmt::format("T{} read {} without {}, which T{} appended (rw)", from, text(edge.key),
                            text(edge.element), to);
       case Link::process:
-        return "their process had it so (process)";
+        return "one process ran them in this order (process)";
       default:
-        return fmt::format("it had returned when T{} was called (realtime)", to);
+        return fmt::format("T{} returned before T{} was called (realtime)", from, to);
     }
   }
 

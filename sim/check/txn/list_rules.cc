@@ -11,6 +11,8 @@
 
 #include <fmt/format.h>
 
+#include "sim/check/history/printable.h"
+
 namespace lockstep::check {
 
 namespace {
@@ -56,7 +58,7 @@ class Rules {
   [[nodiscard]] std::string tell(std::uint32_t transaction) const {
     return describe(history_.transactions[transaction], history_);
   }
-  [[nodiscard]] const std::string& text(Name name) const { return history_.names.text(name); }
+  [[nodiscard]] std::string text(Name name) const { return printable(history_.names.text(name)); }
 
   [[nodiscard]] Blemishes look_at(Name key, const std::vector<Name>& list) const {
     Blemishes out;
@@ -97,31 +99,32 @@ class Rules {
     const auto has = [&](std::uint32_t place) { return place < step.seen.size(); };
     const auto about = [&](Anomaly anomaly, std::uint32_t place, const char* what) {
       add(anomaly, [&] {
-        return fmt::format("{} of key {}: {}\n  seen by: {}\n", text(step.seen[place]),
+        return fmt::format("element {} of key {}: {}\n  read by: {}\n", text(step.seen[place]),
                            text(step.key), what, tell(i));
       });
     };
-    if (has(all.garbage)) about(Anomaly::garbage_read, all.garbage, "nobody appended it");
-    if (has(all.repeated)) about(Anomaly::duplicate_elements, all.repeated, "it is there twice");
+    if (has(all.garbage)) about(Anomaly::garbage_read, all.garbage, "no transaction appended it");
+    if (has(all.repeated))
+      about(Anomaly::duplicate_elements, all.repeated, "it occurs twice in the list");
     if (!agrees) {
       add(Anomaly::incompatible_order, [&] {
         return fmt::format(
-            "key {}: no order of appends gives both this list and a longer one\n"
-            "  seen by: {}\n",
+            "key {}: this list is not a prefix of the longest list that was read\n"
+            "  read by: {}\n",
             text(step.key), tell(i));
       });
     }
     if (history_.transactions[i].outcome != Outcome::ok) return;
     if (has(all.aborted)) {
-      about(Anomaly::aborted_read, all.aborted, "its transaction had failed");
+      about(Anomaly::aborted_read, all.aborted, "it was appended by a failed transaction");
     }
     if (step.seen.empty()) return;
     const Append* last = versions_.find(step.key, step.seen.back());
     if (last == nullptr || last->is_last || last->by == i) return;
     add(Anomaly::intermediate_read, [&] {
       return fmt::format(
-          "{} of key {}: seen without what the same transaction appended next\n"
-          "  appended by: {}\n  seen by: {}\n",
+          "element {} of key {}: read without the next element that the same transaction appended\n"
+          "  appended by: {}\n  read by: {}\n",
           text(step.seen.back()), text(step.key), tell(last->by), tell(i));
     });
   }
@@ -138,9 +141,10 @@ class Rules {
         // An unseen one counts as later than all.
         if (versions_.find(steps[a].key, steps[a].element)->place < place) break;
         add(Anomaly::incompatible_order, [&] {
-          return fmt::format("key {}: {} is there, but {} is not before it\n  appended by: {}\n",
-                             text(steps[b].key), text(steps[b].element), text(steps[a].element),
-                             tell(i));
+          return fmt::format(
+              "key {}: {} is in the list, but {}, appended earlier by the same transaction, does "
+              "not precede it\n  appended by: {}\n",
+              text(steps[b].key), text(steps[b].element), text(steps[a].element), tell(i));
         });
         return;
       }
@@ -171,7 +175,7 @@ class Rules {
       if (!fits) {
         add(Anomaly::internal, [&] {
           return fmt::format(
-              "key {}: a step sees something else than the steps before it imply\n"
+              "key {}: a read contradicts earlier reads or appends of its own transaction\n"
               "  in: {}\n",
               text(step.key), tell(i));
         });
@@ -191,7 +195,7 @@ class Rules {
         if (std::ranges::count(steps[r].seen, steps[a].element) == 0) continue;
         add(Anomaly::future_read, [&] {
           return fmt::format(
-              "{} of key {}: seen before its own transaction appended it\n  in: {}\n",
+              "element {} of key {}: read before its own transaction appended it\n  in: {}\n",
               text(steps[a].element), text(steps[a].key), tell(i));
         });
         return;
@@ -211,7 +215,7 @@ class Rules {
       if (failed != kNobody) {
         add(Anomaly::dirty_update, [&] {
           return fmt::format(
-              "key {}: {} was appended to what a failed transaction had written\n"
+              "key {}: {} was appended after an element of a failed transaction\n"
               "  failed: {}\n  then: {}\n",
               text(key), text(element), tell(failed), tell(append->by));
         });
@@ -254,8 +258,8 @@ class Rules {
       if (a.key != b.key || *a.seen != *b.seen) continue;
       add(Anomaly::lost_update, [&] {
         return fmt::format(
-            "key {}: two transactions saw the same list and both appended to it\n"
-            "  one: {}\n  other: {}\n",
+            "key {}: two transactions read the same list and both appended to it\n"
+            "  first: {}\n  second: {}\n",
             text(a.key), tell(a.by), tell(b.by));
       });
     }

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "sim/check/history/printable.h"
+
 namespace lockstep::check {
 
 namespace {
@@ -17,7 +19,7 @@ std::string describe_list(const std::vector<Name>& list, const Names& names) {
       out += "... ";
       i = list.size() - kShownMax / 2;
     }
-    out += names.text(list[i]);
+    out += printable(names.text(list[i]));
   }
   return out + "]";
 }
@@ -33,9 +35,9 @@ Name Names::of(const std::string& text) {
 std::string describe(const Transaction& transaction, const ListHistory& history) {
   std::string out;
   for (const ListStep& step : transaction.steps) {
-    const std::string& key = history.names.text(step.key);
+    const std::string key = printable(history.names.text(step.key));
     if (step.appends) {
-      out += fmt::format("append {} {}, ", key, history.names.text(step.element));
+      out += fmt::format("append {} {}, ", key, printable(history.names.text(step.element)));
     } else {
       const std::string seen = step.known ? describe_list(step.seen, history.names) : "?";
       out += fmt::format("read {} = {}, ", key, seen);

@@ -65,8 +65,8 @@ struct ListHistory {
 // "append x 3, read y = [1 2], by process 7, 0.100000 s to 0.200000 s".
 std::string describe(const Transaction& transaction, const ListHistory& history);
 
-// Jepsen's format (docs/checker.md): events in the order of real time, `:value` a vector of
-// [:append key element] and [:r key list]. Events of processes without a number are skipped.
+// Jepsen's format (docs/testing/checker.md): events in the order of real time, `:value` a vector of
+// [:append key element] and [:r key list]. Events of the nemesis are skipped.
 // invalid: the first thing that is wrong.
 Result<ListHistory> parse_lists(std::string_view text);
 // The same format; parse_lists() reads it back, with moments counted in events.

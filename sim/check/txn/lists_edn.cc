@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "sim/check/history/events.h"
 #include "sim/check/history/history_text.h"
 #include "sim/check/txn/lists.h"
 
@@ -28,22 +29,29 @@ class Reader {
  public:
   // `where` is the number of the event: its moment, too.
   Status add(const Datum& event, std::int64_t where) {
+    constexpr std::string_view kKeys[] = {"process", "type", "f", "value"};
+    TRY_ASSIGN(const bool nemesis, is_nemesis_event(event));
+    if (nemesis) return {};
+    TRY(check_keys(event, kKeys));
     const Datum* process = event.find("process");
     const Datum* type = event.find("type");
     const Datum* f = event.find("f");
-    if (type == nullptr) return fail(Errc::invalid, fmt::format("event {}: no :type", where));
-    if (process != nullptr && process->kind != Datum::Kind::integer) return {};  // The nemesis.
+    if (type == nullptr) {
+      return fail(Errc::invalid,
+                  "the event has no :type; the list-append model needs Jepsen events");
+    }
     if (f != nullptr && f->kind != Datum::Kind::nothing && f->name() != "txn") {
-      return fail(Errc::invalid, fmt::format("event {}: {} is no transaction", where, f->text));
+      return fail(Errc::invalid,
+                  fmt::format(":f must be :txn for the list-append model, found {}", excerpt(*f)));
     }
     const auto client = process == nullptr ? kNameless : to_unsigned(process->text);
-    if (!client) return fail(Errc::invalid, fmt::format("event {}: bad :process", where));
     const auto kind = type->name();
     if (kind == "invoke") return begin(event, where, *client);
     if (kind == "ok") return end(event, where, *client, Outcome::ok);
     if (kind == "fail") return end(event, where, *client, Outcome::fail);
     if (kind == "info") return end(event, where, *client, Outcome::info);
-    return fail(Errc::invalid, fmt::format("event {}: no such :type {}", where, type->text));
+    return fail(Errc::invalid, fmt::format(":type must be :invoke, :ok, :fail or :info, found {}",
+                                           excerpt(*type)));
   }
 
   ListHistory take() { return std::move(history_); }
@@ -55,14 +63,14 @@ class Reader {
   Status begin(const Datum& event, std::int64_t where, std::uint64_t client) {
     if (open_.contains(client)) {
       return fail(Errc::invalid,
-                  fmt::format("event {}: process {} begins while its last transaction is open",
-                              where, client));
+                  fmt::format("process {} invokes a transaction before its previous one completed",
+                              client));
     }
     open_[client] = history_.transactions.size();
     Transaction& t = history_.transactions.emplace_back();
     t.process = client == kNameless ? client + history_.transactions.size() : client;
     t.called = where;
-    return read_steps(event, where, t);
+    return read_steps(event, t);
   }
 
   Status end(const Datum& event, std::int64_t where, std::uint64_t client, Outcome outcome) {
@@ -81,22 +89,25 @@ class Reader {
     if (outcome != Outcome::info) t.returned = where;
     const Datum* value = event.find("value");
     // What failed, or ended without a word, is what it was at the beginning.
-    if (value == nullptr || value->kind != Datum::Kind::list) return {};
+    // A transaction that is ok needs the results of its reads.
+    const bool needs_value = outcome == Outcome::ok &&
+                             (t.steps.empty() || !std::ranges::all_of(t.steps, &ListStep::appends));
+    if (!needs_value && (value == nullptr || value->kind != Datum::Kind::list)) return {};
     t.steps.clear();
-    return read_steps(event, where, t);
+    return read_steps(event, t);
   }
 
-  Status read_steps(const Datum& event, std::int64_t where, Transaction& t) {
-    const auto bad = [where] {
+  Status read_steps(const Datum& event, Transaction& t) {
+    const auto bad = [] {
       return fail(Errc::invalid,
-                  fmt::format("event {}: :value is not made of [:append key element] and "
-                              "[:r key list]",
-                              where));
+                  ":value must be a list of [:append key element] and [:r key list]");
     };
     const Datum* value = event.find("value");
     if (value == nullptr || value->kind != Datum::Kind::list) return bad();
     for (const Datum& item : value->items) {
-      if (item.kind != Datum::Kind::list || item.items.size() < 2) return bad();
+      if (item.kind != Datum::Kind::list || item.items.size() < 2 || item.items.size() > 3) {
+        return bad();
+      }
       const auto what = item.items[0].name();
       const bool has_value = item.items.size() == 3;
       ListStep& step = t.steps.emplace_back();
@@ -162,18 +173,9 @@ std::string steps_of(const Transaction& t, const Names& names, bool at_end) {
 }  // namespace
 
 Result<ListHistory> parse_lists(std::string_view text) {
-  DatumReader reader(text);
   Reader events;
   std::int64_t where = 0;
-  while (!reader.at_end()) {
-    TRY_ASSIGN(const Datum datum, reader.next());
-    if (datum.kind == Datum::Kind::map) {
-      TRY(events.add(datum, where++));
-      continue;
-    }
-    if (datum.kind != Datum::Kind::list) return fail(Errc::invalid, "an event is not a map");
-    for (const Datum& event : datum.items) TRY(events.add(event, where++));
-  }
+  TRY(for_each_map(text, [&](const Datum& event) { return events.add(event, where++); }));
   return events.take();
 }
 

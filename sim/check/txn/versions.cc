@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "sim/check/history/printable.h"
+
 namespace lockstep::check {
 
 namespace {
@@ -19,9 +21,12 @@ Result<Versions> Versions::of(const ListHistory& history) {
     for (const ListStep& step : t.steps) {
       if (step.appends) {
         if (!out.appends_.try_emplace(id(step.key, step.element), Append{.by = i}).second) {
-          return fail(Errc::invalid,
-                      fmt::format("{} is appended to {} twice: no list can say which",
-                                  history.names.text(step.element), history.names.text(step.key)));
+          return fail(
+              Errc::invalid,
+              fmt::format(
+                  "{} is appended to {} twice, but the list-append model needs unique elements",
+                  printable(history.names.text(step.element)),
+                  printable(history.names.text(step.key))));
         }
       } else if (t.outcome != Outcome::fail && step.seen.size() > out.longest_[step.key]->size()) {
         out.longest_[step.key] = &step.seen;
