@@ -1,4 +1,4 @@
-// What lockstep-check writes (docs/checker.md, jsonl): one JSON object a line, whole operations.
+// What lockstep-check writes (docs/testing/checker.md, jsonl): one JSON object a line, whole operations.
 package main
 
 import (
@@ -26,7 +26,7 @@ func (a *access) UnmarshalJSON(bytes []byte) error {
 		return err
 	}
 	if len(parts) != 3 {
-		return fmt.Errorf("an access has %d parts", len(parts))
+		return fmt.Errorf("an access has %d elements instead of 3", len(parts))
 	}
 	if err := json.Unmarshal(parts[0], &a.what); err != nil {
 		return err
@@ -83,7 +83,7 @@ func (o *operation) check() error {
 	case "read", "write", "cas", "acquire", "release":
 	case "append":
 		if o.Value == nil {
-			return fmt.Errorf("an append of nothing")
+			return fmt.Errorf("an append has no value")
 		}
 	case "txn":
 		for _, a := range o.Accesses {
@@ -91,14 +91,14 @@ func (o *operation) check() error {
 			case "read", "write", "skip", "list":
 			case "append":
 				if a.value == nil {
-					return fmt.Errorf("an append of nothing")
+					return fmt.Errorf("an append has no value")
 				}
 			default:
-				return fmt.Errorf("no such access: %q", a.what)
+				return fmt.Errorf("unknown access type: %q", a.what)
 			}
 		}
 	default:
-		return fmt.Errorf("no such kind: %q", o.Kind)
+		return fmt.Errorf("unknown operation kind: %q", o.Kind)
 	}
 	return nil
 }

@@ -71,14 +71,14 @@ func (t *tally) readFile(name string, initial value, timeout time.Duration) erro
 		t.compared++
 		if verdict != "unknown" && verdict != end.Verdict {
 			t.contradictions++
-			fmt.Printf("history %d: %s, but Porcupine says %s\n", number, end.Verdict, verdict)
+			fmt.Printf("history %d: expected %s, but Porcupine says %s\n", number, end.Verdict, verdict)
 		}
 	}
 }
 
 func run() int {
-	initial := flag.String("init", "nil", "the value of every key at the beginning")
-	timeout := flag.Duration("timeout", time.Minute, "for each history")
+	initial := flag.String("init", "nil", "initial value of every key")
+	timeout := flag.Duration("timeout", time.Minute, "time limit for each history")
 	flag.Parse()
 	var start value
 	if *initial != "nil" {
@@ -99,7 +99,7 @@ func run() int {
 	}
 	switch {
 	case len(all.verdicts) == 0:
-		fmt.Fprintln(os.Stderr, "no history")
+		fmt.Fprintln(os.Stderr, "no history file was given")
 		return badInput
 	case bad > 0:
 		return 1

@@ -1,5 +1,5 @@
 (ns lockstep.history
-  "Histories of registers as lockstep-check writes them (docs/checker.md, jsonl), made into what
+  "Histories of registers as lockstep-check writes them (docs/testing/checker.md, jsonl), made into what
   Knossos takes: a vector of events for each object.
 
   To Knossos, nil means that nobody knows; so a key that is not there holds :nothing. A process has one
@@ -27,7 +27,9 @@
 (defn- action
   "[:f :value] of an operation; nil: it says nothing."
   [{:strs [kind value expected matched known outcome] steps "accesses"}]
-  (let [happened? (= outcome "ok")]
+  (let [happened? (= outcome "ok")
+        ;; Without a response the client cannot know that the comparison failed.
+        matched   (when happened? matched)]
     (case kind
       "read" (when (and happened? (not (false? known))) [:read (held value)])
       "write" [:write (held value)]
@@ -70,6 +72,29 @@
        (sort-by first)
        (map-indexed (fn [i [_ event]] (assoc event :index i)))
        vec))
+
+(defn without-unobserved
+  "The events of one register without the indeterminate writes whose value no operation read or
+  expected. Such a write may never have happened, so if the rest is linearizable, the whole is. Each
+  of them doubles the search space of Knossos."
+  [events]
+  (let [observed (set (keep (fn [{:keys [f value]}]
+                              (case f :read value, :cas (first value), nil))
+                            events))
+        dropped  (set (for [{:keys [type f value process]} events
+                            :when (and (= type :info)
+                                       (#{:write :cas} f)
+                                       (not (observed (if (= f :cas) (second value) value))))]
+                        process))
+        ;; An indeterminate operation is the last one of its process.
+        invoked  (into {} (for [{:keys [type process index]} events
+                                :when (= type :invoke)]
+                            [process index]))]
+    (->> events
+         (remove (fn [{:keys [process index]}]
+                   (and (dropped process) (>= index (invoked process)))))
+         (map-indexed (fn [i event] (assoc event :index i)))
+         vec)))
 
 (defn objects
   "Events by key; where there are transactions, all are one object, by the key :all."

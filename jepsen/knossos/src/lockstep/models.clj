@@ -15,7 +15,7 @@
     :missed (when-not (= now value) now)))
 
 (defn- refuse [now f value]
-  (model/inconsistent (str f " " (pr-str value) ", but " (pr-str now) " was there")))
+  (model/inconsistent (str f " " (pr-str value) " is not possible when the value is " (pr-str now))))
 
 (defrecord Register [now]
   Model

@@ -15,4 +15,4 @@
             this
             value)))
 
-(defn check [_options history] (competition/analysis (Lists. {}) history))
+(defn check [_options history] (competition/analysis (Lists. {}) history {}))

@@ -32,7 +32,7 @@
           fresh (set/difference next all)]
       (if (empty? fresh) all (recur (into all fresh) fresh)))))
 
-(defn analysis [model history]
+(defn analysis [model history _options]
   (loop [open {}, configurations #{[model #{}]}, [event & more] (completed history)]
     (let [{:keys [process type]} event]
       (case type

@@ -47,6 +47,24 @@
       (is (= 1 status))
       (is (= [false true] (map :valid? results))))))
 
+(deftest an-indeterminate-cas-may-have-succeeded
+  (is (= 0 (first (verdict (golden "indeterminate_cas.jsonl"))))))
+
+(deftest an-unobserved-write-can-explain-a-failed-cas
+  (is (= 0 (first (verdict (golden "unobserved_write.jsonl"))))))
+
+(deftest a-history-without-a-completed-operation-is-unknown
+  (let [[status [result]] (verdict (golden "incomplete.jsonl"))]
+    (is (= [2 :no-completed-operation] [status (:cause result)]))))
+
+(deftest the-time-limit-gives-unknown
+  (let [[status [result]] (verdict "--time-limit" "0" (golden "stale.jsonl"))]
+    (is (= [2 :timeout] [status (:cause result)]))))
+
+(deftest an-aborted-read-is-found-without-a-deadlock
+  (is (= 1 (first (verdict "--model" "list-append" "--time-limit" "60"
+                           "../../tests/data/histories/list-append/la-n100-c5-e.edn")))))
+
 (deftest bad-input-is-no-verdict
   (is (thrown? Exception (judge/run [])))
   (is (thrown? Exception (judge/run ["test/golden/no such file"])))
