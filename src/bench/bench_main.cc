@@ -1,5 +1,8 @@
-// lockstep-bench: see usage() in options.cc and docs/bench.md.
+// lockstep-bench: see usage() in options.cc and docs/testing/benchmarks.md.
+#include <cerrno>
+#include <csignal>
 #include <cstdio>
+#include <cstring>
 #include <string>
 #include <vector>
 
@@ -17,6 +20,20 @@ double in_us(Nanos t) {
   return static_cast<double>(t.count()) / 1000.0;
 }
 
+// A node's response may quote stored text, which must not reach the terminal as control codes.
+std::string printable(const std::string& text) {
+  std::string out;
+  for (const char c : text.substr(0, text.find_last_not_of('\n') + 1)) {
+    constexpr char kHex[] = "0123456789abcdef";
+    if (c >= ' ' && c <= '~') {
+      out += c;
+    } else {
+      out += {'\\', 'x', kHex[c >> 4 & 15], kHex[c & 15]};
+    }
+  }
+  return out;
+}
+
 void print_lines(Measured& m) {
   const double seconds = in_us(m.elapsed) / 1e6;
   const auto count = m.latencies.count();
@@ -30,7 +47,7 @@ void print_lines(Measured& m) {
   if (m.server_cpu.count() > 0 && count > 0)
     std::printf("server    %.1f us CPU per request\n",
                 in_us(m.server_cpu) / static_cast<double>(count));
-  if (!m.first_error.empty()) std::printf("first error: %s\n", m.first_error.c_str());
+  if (!m.first_error.empty()) std::printf("first error: %s\n", printable(m.first_error).c_str());
 }
 
 void print_json(Measured& m) {
@@ -65,6 +82,8 @@ int main(int argc, char** argv) {
     std::fputs(lockstep::version_text("lockstep-bench").c_str(), stdout);
     return 0;
   }
+  // A write beyond `ulimit -f` then fails with EFBIG, which is reported.
+  (void)std::signal(SIGXFSZ, SIG_IGN);
   const auto options = parse_options(std::vector<std::string>(argv + 1, argv + argc));
   if (!options) {
     std::fprintf(stderr, "lockstep-bench: %s\n", options.error().text.c_str());
@@ -76,17 +95,19 @@ int main(int argc, char** argv) {
   }
   auto measured = options->disk.empty() ? run_load(*options) : run_disk(*options);
   if (!measured) {
-    std::fprintf(stderr, "lockstep-bench: %s\n", measured.error().text.c_str());
+    std::fprintf(stderr, "lockstep-bench: %s\n", printable(measured.error().text).c_str());
     return 1;
   }
   if (!options->log.empty() && !write_log(options->log, measured->log)) {
-    std::fprintf(stderr, "lockstep-bench: cannot write %s\n", options->log.c_str());
+    std::fprintf(stderr, "lockstep-bench: cannot write %s: %s\n", options->log.c_str(),
+                 std::strerror(errno));
     return 1;
   }
   if (options->json) {
     print_json(*measured);
     if (!measured->first_error.empty())
-      std::fprintf(stderr, "lockstep-bench: first error: %s\n", measured->first_error.c_str());
+      std::fprintf(stderr, "lockstep-bench: first error: %s\n",
+                   printable(measured->first_error).c_str());
   } else {
     print_lines(*measured);
   }

@@ -81,7 +81,7 @@ Result<Reply> Connection::exchange(std::string_view request) {
   TRY(send(request));
   while (true) {
     pollfd entry{descriptor(), static_cast<short>(POLLIN | (wants_write() ? POLLOUT : 0)), 0};
-    if (::poll(&entry, 1, 30'000) == 0) return fail(Errc::timeout, "no answer within 30 s");
+    if (::poll(&entry, 1, 30'000) == 0) return fail(Errc::timeout, "no response within 30 s");
     TRY(on_writable());
     TRY_ASSIGN(const bool done, on_readable());
     if (done) return reply();

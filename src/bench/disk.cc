@@ -22,7 +22,7 @@ Result<Measured> overwrite(int file, const Options& options) {
   std::string block(kBlock, 'x');
   for (off_t at = 0; at < kFileBytes; at += kBlock)
     if (::pwrite(file, block.data(), kBlock, at) != static_cast<ssize_t>(kBlock))
-      return system_failure("write");
+      return system_failure("cannot write to " + options.disk);
   if (::fsync(file) != 0) return system_failure("fsync");
   Measured measured;
   const auto begin = Clock::now();
@@ -34,7 +34,7 @@ Result<Measured> overwrite(int file, const Options& options) {
   for (auto now = begin; !is_over(now);) {
     ++block[0];
     if (::pwrite(file, block.data(), kBlock, at) != static_cast<ssize_t>(kBlock))
-      return system_failure("write");
+      return system_failure("cannot write to " + options.disk);
     if (::fdatasync(file) != 0) return system_failure("fdatasync");
     at = (at + static_cast<off_t>(kBlock)) % kFileBytes;
     const auto then = Clock::now();
@@ -50,7 +50,7 @@ Result<Measured> overwrite(int file, const Options& options) {
 Result<Measured> run_disk(const Options& options) {
   const std::string path = options.disk + "/lockstep-bench." + std::to_string(::getpid());
   const int file = ::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (file < 0) return system_failure(path);
+  if (file < 0) return system_failure("cannot create " + path);
   ::unlink(path.c_str());
   auto measured = overwrite(file, options);
   ::close(file);

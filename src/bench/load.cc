@@ -180,8 +180,8 @@ Result<Measured> run_load(const Options& options) {
   for (const auto& request : preparation(options)) {
     TRY_ASSIGN(const Reply reply, slots.front().connection.exchange(request));
     if (reply.status != 200)
-      return fail(Errc::refused,
-                  "preparing: " + std::to_string(reply.status) + " " + std::string(reply.body));
+      return fail(Errc::refused, "cannot create the benchmark table: HTTP " +
+                                     std::to_string(reply.status) + " " + std::string(reply.body));
   }
   return Runner(options, std::move(slots)).run();
 }

@@ -4,6 +4,8 @@
 #include <functional>
 #include <map>
 
+#include "client/url.h"
+
 namespace lockstep::bench {
 namespace {
 
@@ -18,22 +20,20 @@ Status read_number(const std::string& name, const std::string& text, Number min,
 }
 
 Status read_targets(const std::string& text, Options& into) {
-  constexpr std::string_view kHttps = "https://";
   into.targets.clear();
-  for (std::size_t begin = 0; begin <= text.size();) {
-    const std::size_t end = std::min(text.find(',', begin), text.size());
-    std::string_view target = std::string_view(text).substr(begin, end - begin);
-    const bool https = target.starts_with(kHttps);
+  for (const std::string_view target : client::split_node_list(text)) {
+    auto url = client::parse_node_url(target, "4001");
+    if (!url) return fail(Errc::invalid, "--target: " + url.error().text);
+    if (!url->path.empty() || !url->query.empty())
+      return fail(Errc::invalid, "--target: a URL must not have a path or parameters");
+    const bool https = url->https.value_or(false);
     if (!into.targets.empty() && https != into.https)
-      return fail(Errc::invalid, "--target: all nodes or none are asked over https");
+      return fail(Errc::invalid, "--target: all nodes must use the same scheme, http or https");
     into.https = https;
-    if (https) target.remove_prefix(kHttps.size());
-    auto one = parse_host_port(target);
-    if (!one || one->host.empty())
-      return fail(Errc::invalid, "--target needs [https://]HOST:PORT[,HOST:PORT...]");
-    into.targets.push_back(*std::move(one));
-    begin = end + 1;
+    if (into.user.empty()) into.user = url->credentials;
+    into.targets.push_back(std::move(url->address));
   }
+  if (into.targets.empty()) return fail(Errc::invalid, "--target needs a value");
   return {};
 }
 
@@ -41,7 +41,7 @@ Status read_work(const std::string& text, Work& into) {
   static const std::map<std::string, Work> kWorks = {
       {"write", Work::write}, {"read", Work::read}, {"ready", Work::ready}};
   const auto it = kWorks.find(text);
-  if (it == kWorks.end()) return fail(Errc::invalid, "--work is write, read or ready");
+  if (it == kWorks.end()) return fail(Errc::invalid, "--work must be write, read or ready");
   into = it->second;
   return {};
 }
@@ -58,41 +58,42 @@ Status read_level(const std::string& text, std::string& into) {
     into = text;
     return {};
   }
-  return fail(Errc::invalid, "--level is none, weak, linearizable or strong");
+  return fail(Errc::invalid, "--level must be none, weak, linearizable or strong");
 }
 
 }  // namespace
 
 std::string usage() {
-  return R"(lockstep-bench: load for a Lockstep (or rqlite) node over HTTP, and the bare disk beside it
+  return R"(lockstep-bench: an HTTP load generator for Lockstep and rqlite, and a disk baseline
 
 usage: lockstep-bench [options]
-  --target H:P[,H:P...]  nodes; connections are spread over them      (127.0.0.1:4001)
-                         https://H:P[,https://...]: over TLS
-  --ca FILE              who signs their certificates                 (whom this machine trusts)
-  --work write|read|ready  one INSERT, one point SELECT, GET /readyz  (write)
-  --level L              read: none, weak, linearizable, strong       (weak)
-  --connections N        kept-alive connections, one request each     (1)
-  --statements N         statements per request                       (1)
-  --user USER:PASSWORD   for nodes that ask who you are
-  --seconds N            how long                                     (5)
-  --requests N           so many requests, however long they take     (0: until the time is up)
-  --rate N               open loop: N requests/s; latency counts from when a request was due
-                         (0: closed loop, each connection sends when it was answered)
-  --rows N               read: rows in the table                      (1000)
-  --sql SQL              write, read: this statement in place of ours, on tables that exist; its ?
-                         is bound to the numbers 1 to N of --rows, each once in N statements
-  --keys TEXT            write: each request has a key of its own, TEXT and a number, so that it
-                         happens once however often it is sent; another TEXT for each run
-  --log FILE             a line per request: when it began (microseconds since 1970), its latency
-                         in microseconds
-  --server-pid PID       also report that process's CPU time per request
-  --disk FOLDER          no server: 4 KiB overwrite + fdatasync, one after another
-  --json                 one JSON object instead of lines
-  -h, --help             this text
+  --target NODE,...     nodes, as HOST:PORT or URLs; connections are spread over them
+                        (default 127.0.0.1:4001)
+  --ca FILE             PEM certificate of the nodes' CA (default: the system's CAs)
+  --user USER:PASSWORD  credentials for HTTP basic authentication
+  --work KIND           write: an INSERT; read: a point SELECT; ready: GET /readyz (default write)
+  --level LEVEL         read consistency: none, weak, linearizable or strong (default weak)
+  --connections N       keep-alive connections, each with one request in flight (default 1)
+  --statements N        statements per request (default 1)
+  --seconds N           duration of the run (default 5)
+  --requests N          stop after N requests instead of after --seconds
+  --rate N              open loop at N requests/s; latency counts from when a request was due
+                        (default 0: closed loop, where a connection sends after each response)
+  --rows N              rows in the table for reads (default 1000)
+  --sql SQL             run this statement instead, on existing tables; its ? is bound to each
+                        number from 1 to --rows before any number repeats
+  --keys PREFIX         send each write with the Idempotency-Key PREFIX-N; use a new PREFIX for
+                        each run
+  --log FILE            write one line per request: its start (Unix time) and its latency, both
+                        in microseconds
+  --server-pid PID      also report this process's CPU time per request
+  --disk DIR            measure the disk instead: sequential 4 KiB overwrites, each with fdatasync
+  --json                print the results as one JSON object
+  --version             print the version and exit
+  -h, --help            print this help and exit
 
-Writes go to the table lockstep_bench, which is made if absent and left behind.
-Exit code: 0 measured without errors, 1 some requests failed or the target is not there, 2 bad usage.
+Writes go to the table lockstep_bench, which is created if necessary and is not dropped.
+Exit code: 0 on success, 1 if a request failed or a node is unreachable, 2 for a usage error.
 )";
 }
 
@@ -144,7 +145,8 @@ Result<Options> parse_options(const std::vector<std::string>& arguments) {
       name.resize(equals);
     }
     const auto it = with_value.find(name);
-    if (it == with_value.end()) return fail(Errc::invalid, "unknown option " + name + " (see -h)");
+    if (it == with_value.end())
+      return fail(Errc::invalid, "unknown option " + client::without_password(name) + " (see -h)");
     if (!inline_value) {
       if (++i == arguments.size()) return fail(Errc::invalid, name + " needs a value");
       value = arguments[i];
@@ -152,11 +154,11 @@ Result<Options> parse_options(const std::vector<std::string>& arguments) {
     TRY(it->second(value));
   }
   if (!options.log.empty() && !options.disk.empty())
-    return fail(Errc::invalid, "--log is of requests: not with --disk");
+    return fail(Errc::invalid, "--log cannot be used with --disk");
   if (!options.keys.empty() && options.work != Work::write)
-    return fail(Errc::invalid, "--keys goes with --work write");
+    return fail(Errc::invalid, "--keys requires --work write");
   if (!options.sql.empty() && options.work == Work::ready)
-    return fail(Errc::invalid, "--sql goes with --work write or read");
+    return fail(Errc::invalid, "--sql requires --work write or read");
   return options;
 }
 

@@ -68,7 +68,7 @@ class Parser final : public http::basic_parser<false> {
     if (receiver_ && answer.status == 200) {
       taken = receiver_(answer, piece);
     } else if (piece.size() > kKeptBytesMax - answer.body.size()) {
-      taken = fail(Errc::unknown, "the answer is too long");
+      taken = fail(Errc::unknown, "the response is too large");
     } else {
       answer.body += piece;
     }

@@ -26,14 +26,15 @@ Result<Link> Link::open(const HostPort& address, const Patience& patience,
   link.channel_ =
       std::make_unique<tls::Channel>(std::move(context), link.descriptor(), address.host);
   if (const Status done = link.shake_hands(patience); !done)
-    return fail(Errc::refused, "no TLS with " + to_string(address) + ": " + done.error().text);
+    return fail(Errc::refused,
+                "TLS handshake with " + to_string(address) + " failed: " + done.error().text);
   return link;
 }
 
 Status Link::shake_hands(const Patience& patience) {
   while (true) {
     TRY_ASSIGN(const Moved moved, judge(channel_->handshake()));
-    if (moved.ended) return fail(Errc::io, "the other side ended it");
+    if (moved.ended) return fail(Errc::io, "the server closed the connection");
     if (moved.wants == 0) return {};
     TRY(wait_for(descriptor(), moved.wants, patience));
   }

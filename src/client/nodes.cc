@@ -36,7 +36,7 @@ struct Location {
 Result<Location> parse_location(const std::string& url) {
   const bool https = url.starts_with("https://");
   if (!https && !url.starts_with("http://"))
-    return fail(Errc::invalid, "the node redirects to " + url + ", which is no http address");
+    return fail(Errc::invalid, "the node redirects to " + url + ", which is not an HTTP URL");
   const std::size_t begin = url.find("//") + 2;
   const std::size_t slash = std::min(url.find('/', begin), url.size());
   std::string authority = url.substr(begin, slash - begin);
@@ -105,7 +105,9 @@ Result<Answer> Nodes::ask_present(const Request& request, const Patience& patien
   auto answer = connection_->exchange(request, patience, receiver);
   if (!answer || !connection_->usable()) connection_.reset();
   if (answer && wants_https(*answer))
-    return fail(Errc::refused, to_string(present()) + " speaks https, and was asked over http");
+    return fail(Errc::refused, to_string(present()) +
+                                   " speaks https, but the request used http; use https://" +
+                                   to_string(present()));
   if (answer && is_redirection(*answer))
     return follow(request, *std::move(answer), patience, receiver);
   return answer;
@@ -126,16 +128,17 @@ Result<Answer> Nodes::follow(const Request& original, Answer answer, const Patie
     const std::string* location = answer.header("location");
     if (location == nullptr || !is_redirection(answer)) return answer;
     if (request.upload.next)
-      return fail(Errc::refused, "the node sends to " + *location + ": ask there");
+      return fail(Errc::refused,
+                  "the node redirects the upload to " + *location + "; connect to that node");
     TRY_ASSIGN(Location where, parse_location(*location));
     // What was meant for one who proved who he is does not go out in the clear.
     if (options_.https && !where.https)
-      return fail(Errc::refused, "the node sends to " + *location + ", which is not encrypted");
+      return fail(Errc::refused, "the node redirects to " + *location + ", which is not encrypted");
     request.target = std::move(where.target);
     TRY_ASSIGN(HttpConnection there, connect(where.address, where.https, patience));
     TRY_ASSIGN(answer, there.exchange(request, patience, receiver));
   }
-  return fail(Errc::refused, "the nodes redirect in a circle");
+  return fail(Errc::refused, "gave up after " + std::to_string(kRedirectionsMax) + " redirects");
 }
 
 void Nodes::move_on(const std::string& why) {

@@ -49,7 +49,9 @@ Result<short> wait_for(int descriptor, short events, const Patience& patience) {
     found = ::poll(entries.data(), entries.size(), poll_limit(patience.silence));
   } while (found < 0 && errno == EINTR);
   if (found < 0) return fail(Errc::io, std::string("poll: ") + std::strerror(errno));
-  if (found == 0) return fail(Errc::timeout, "no answer in time");
+  if (found == 0)
+    return fail(Errc::timeout,
+                "timed out after " + std::to_string(poll_limit(patience.silence)) + " ms");
   if (entries[1].revents != 0) return fail(Errc::refused, "interrupted");
   return entries[0].revents;
 }

@@ -37,8 +37,9 @@ TEST(Nodes, who_speaks_https_is_not_asked_over_http) {
   const auto answer = nodes_at({secure.address()}).ask({}, kPatience, Repeat::never);
   ASSERT_FALSE(answer);
   EXPECT_EQ(answer.error().code, Errc::refused);
-  EXPECT_EQ(answer.error().text,
-            to_string(secure.address()) + " speaks https, and was asked over http");
+  EXPECT_EQ(answer.error().text, to_string(secure.address()) +
+                                     " speaks https, but the request used http; use https://" +
+                                     to_string(secure.address()));
 }
 
 TEST(Nodes, who_is_not_there_is_left_for_the_next) {
@@ -159,7 +160,7 @@ TEST(Nodes, waiting_ends_when_nobody_wants_the_answer_and_when_time_is_up) {
   Nodes nodes = nodes_at({server.address()});
   const auto late = nodes.ask({}, {.silence = milliseconds(50), .stop = stop}, Repeat::never);
   ASSERT_FALSE(late);
-  EXPECT_EQ(late.error().text, "no answer in time");
+  EXPECT_EQ(late.error().text, "timed out after 50 ms");
   const auto stopped =
       nodes.ask({.target = "/stop"}, {.silence = {}, .stop = stop}, Repeat::safely);
   ASSERT_FALSE(stopped);
