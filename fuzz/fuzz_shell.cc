@@ -41,7 +41,11 @@ std::string records(std::string_view text, std::size_t step) {
   for (std::size_t at = 0; at <= text.size(); at += step) {
     const bool last = at + step > text.size();
     reader.add(text.substr(at, step));
-    while (const auto record = reader.next(last)) {
+    while (true) {
+      const auto next = reader.next(last);
+      if (!next) return all + next.error().text;
+      const auto& record = *next;
+      if (!record) break;
       all += std::to_string(record->line);
       for (const auto& field : record->fields) all += (field.quoted ? 'q' : 'f') + field.text;
     }
@@ -72,6 +76,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     (void)shell::kind_of(whole[i].sql);
   }
   CHECK(records(text, text.size() + 1) == records(text, step));
+  (void)shell::detect_dialect(text, true, {});
   (void)shell::split_arguments(text);
   const shell::Names names = {{"foo", {"id", "na me"}}};
   CHECK(shell::complete(text, names).begin <= text.size());

@@ -28,12 +28,12 @@ constexpr std::int64_t kDays = 825;
 constexpr std::int64_t kBefore = 1;
 
 constexpr const char* kUsage =
-    R"(makes what TLS needs: a CA, certificates for nodes and for clients, and a secret among nodes
+    R"(Creates a CA, a node certificate, a client certificate and a cluster secret for TLS.
 
-usage: %s certs [--ca FOLDER] FOLDER [NAME...]
-  FOLDER       where they go; what is there is never overwritten
-  NAME         what nodes are called by their clients, names or IP addresses, besides localhost
-  --ca FOLDER  new certificates by the CA that an earlier call made there
+usage: %s certs [--ca DIR] DIR [NAME...]
+  DIR       directory for the files; existing files are never overwritten
+  NAME      host name or IP address that clients use for the nodes, in addition to localhost
+  --ca DIR  sign with the CA that an earlier run created in DIR
 )";
 
 struct Wishes {
@@ -55,7 +55,8 @@ Result<std::string> read(const std::string& path) {
   std::ifstream file(path);
   std::string text(std::istreambuf_iterator<char>(file), {});
   if (!file || text.empty())
-    return fail(Errc::io, "cannot read " + path + ": " + std::strerror(errno));
+    return fail(Errc::io,
+                "cannot read " + path + ": " + (file ? "the file is empty" : std::strerror(errno)));
   return text;
 }
 
@@ -83,7 +84,8 @@ Status prepare(const Wishes& wishes) {
        {"ca.pem", "ca.key", "node.pem", "node.key", "client.pem", "client.key", "cluster.secret"}) {
     const std::string path = wishes.folder + '/' + name;
     if (::access(path.c_str(), F_OK) == 0)
-      return fail(Errc::exists, path + " is there already: nothing was changed");
+      return fail(Errc::exists,
+                  path + " already exists; nothing was changed. Choose another directory");
   }
   return {};
 }
@@ -122,17 +124,17 @@ void explain(const Wishes& wishes) {
   std::string names;
   for (const std::string& name : wishes.names) names += (names.empty() ? "" : ", ") + name;
   std::printf(
-      "Made in %s, for nodes called %s.\n\n"
-      "Each node:\n"
+      "Created certificates in %s, valid for %s.\n\n"
+      "Start each node with:\n"
       "  -http-cert %snode.pem -http-key %snode.key -http-ca-cert %sca.pem "
       "-cluster-secret-file %scluster.secret\n"
-      "and, to let in nobody without a certificate:\n"
+      "To require client certificates, add:\n"
       "  -http-verify-client\n\n"
-      "Clients:\n"
+      "Connect with:\n"
       "  lockstep -c %sca.pem -d %sclient.pem -k %sclient.key https://localhost:4001\n"
       "  curl --cacert %sca.pem --cert %sclient.pem --key %sclient.key "
       "https://localhost:4001/status\n\n"
-      "%sca.key can sign more of them: keep it where no node is.\n",
+      "%sca.key can sign more certificates. Do not keep it on a node.\n",
       own.c_str(), names.c_str(), own.c_str(), own.c_str(), ca.c_str(), ca.c_str(), ca.c_str(),
       own.c_str(), own.c_str(), ca.c_str(), own.c_str(), own.c_str(), ca.c_str());
 }

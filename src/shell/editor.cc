@@ -8,6 +8,8 @@
 #include <cerrno>
 #include <cstdio>
 #include <cwchar>
+#include <optional>
+#include <utility>
 
 #include "shell/util/text.h"
 
@@ -24,6 +26,8 @@ struct Editor::Impl {
   std::function<Completion(std::string_view)> complete;
   std::string prompt = {};
   bool interrupted = false;
+  bool mistyped = false;       // The line got a byte that is not UTF-8, shown as U+FFFD.
+  std::optional<char> held{};  // The byte that showed the previous ones to be invalid.
   EditLine* line = nullptr;
   ::History* history = nullptr;
 
@@ -38,27 +42,37 @@ struct Editor::Impl {
   static int read_character(EditLine* line, wchar_t* into) {
     Impl& self = of(line);
     std::mbstate_t state{};
+    for (bool first = true;; first = false) {
+      char byte = 0;
+      if (const int got = self.read_byte(byte); got <= 0) return got;
+      const std::size_t size = std::mbrtowc(into, &byte, 1, &state);
+      if (size == static_cast<std::size_t>(-2)) continue;  // The character has more bytes.
+      if (size == static_cast<std::size_t>(-1)) {
+        if (!first) self.held = byte;
+        self.mistyped = true;
+        *into = L'\uFFFD';
+      }
+      return 1;
+    }
+  }
+
+  int read_byte(char& byte) {
+    if (held) {
+      byte = *std::exchange(held, std::nullopt);
+      return 1;
+    }
     while (true) {
-      std::array<pollfd, 2> entries{{{STDIN_FILENO, POLLIN, 0}, {self.stop, POLLIN, 0}}};
+      std::array<pollfd, 2> entries{{{STDIN_FILENO, POLLIN, 0}, {stop, POLLIN, 0}}};
       if (::poll(entries.data(), entries.size(), -1) < 0) {
         if (errno == EINTR) continue;  // The window changed; libedit's handler has seen to it.
         return -1;
       }
       if (entries[1].revents != 0) {
-        self.interrupted = true;
+        interrupted = true;
         return -1;
       }
-      char byte = 0;
       const ssize_t got = ::read(STDIN_FILENO, &byte, 1);
-      if (got < 0 && errno == EINTR) continue;
-      if (got <= 0) return static_cast<int>(got);
-      const std::size_t size = std::mbrtowc(into, &byte, 1, &state);
-      if (size == static_cast<std::size_t>(-2)) continue;  // The character has more bytes.
-      if (size == static_cast<std::size_t>(-1)) {
-        state = {};
-        continue;
-      }
-      return 1;
+      if (got >= 0 || errno != EINTR) return static_cast<int>(got);
     }
   }
 
@@ -144,13 +158,17 @@ Editor::~Editor() {
 Editor::Input Editor::read(const std::string& prompt, std::string& line) {
   Impl& self = *impl_;
   self.prompt = prompt;
-  self.interrupted = false;
+  self.interrupted = self.mistyped = false;
   int size = 0;
   const char* text = ::el_gets(self.line, &size);
   if (self.interrupted) return Input::interrupted;
   if (text == nullptr || size <= 0) return Input::over;
   line.assign(text, static_cast<std::size_t>(size));
   if (line.ends_with('\n')) line.pop_back();
+  // An invalid byte takes the place of each U+FFFD, so the statement is refused, not stored
+  // garbled.
+  for (std::size_t at = 0; self.mistyped && (at = line.find("\uFFFD", at)) != std::string::npos;)
+    line.replace(at, 3, "\xFF");
   return Input::line;
 }
 

@@ -7,6 +7,8 @@
 
 #include "base/duration.h"
 #include "base/version.h"
+#include "client/url.h"
+#include "shell/util/input_file.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {
@@ -35,13 +37,13 @@ struct Flag {
 // Also of an address. All nodes are asked over the same.
 Status use_scheme(Line& line, bool https) {
   if (line.https.value_or(https) != https)
-    return fail(Errc::invalid, "nodes are asked over http or over https, not over both");
+    return fail(Errc::invalid, "all nodes must use the same scheme, http or https");
   line.https = line.options.nodes.https = https;
   return {};
 }
 Status set_scheme(Line& line, const std::string& value) {
   line.names_scheme = true;
-  if (value != "http" && value != "https") return fail(Errc::invalid, "it is http or https");
+  if (value != "http" && value != "https") return fail(Errc::invalid, "must be http or https");
   return use_scheme(line, value == "https");
 }
 Status set_host(Line& line, const std::string& value) {
@@ -61,7 +63,7 @@ Status set_prefix(Line& line, const std::string& value) {
   return {};
 }
 Status set_user(Line& line, const std::string& value) {
-  if (value.find(':') == std::string::npos) return fail(Errc::invalid, "it is USER:PASSWORD");
+  if (value.find(':') == std::string::npos) return fail(Errc::invalid, "must be USER:PASSWORD");
   line.options.nodes.credentials = value;
   return {};
 }
@@ -75,100 +77,93 @@ Status set_level(Line& line, const std::string& value) {
     line.options.settings.level = known;
     return {};
   }
-  return fail(Errc::invalid, "it is none, weak, linearizable, strong or auto");
+  return fail(Errc::invalid, "must be none, weak, linearizable, strong or auto");
 }
 Status set_mode(Line& line, const std::string& value) {
   const auto mode = parse_mode(value);
-  if (!mode) return fail(Errc::invalid, "it is one of " + all_modes());
+  if (!mode) return fail(Errc::invalid, "must be one of " + all_modes());
   line.options.settings.look.mode = *mode;
   return {};
 }
 
 constexpr Flag kFlags[] = {
-    {"a", "alternatives", "HOST:PORT,...", "nodes to ask when the first one is not there",
+    {"a", "alternatives", "HOST:PORT,...", "nodes to fail over to",
      [](Line& line, const std::string& value) -> Status {
        line.others = value;
        return {};
      }},
-    {"s", "scheme", "SCHEME", "http or https (http)", set_scheme},
-    {"H", "host", "HOST", "address of a node (127.0.0.1)", set_host},
-    {"p", "port", "PORT", "its HTTP port (4001)", set_port},
-    {"P", "prefix", "PATH", "what every path at the node begins with", set_prefix},
-    {"i", "insecure", "", "https: believe any certificate",
+    {"s", "scheme", "SCHEME", "http or https (default http)", set_scheme},
+    {"H", "host", "HOST", "host or URL of a node (default 127.0.0.1)", set_host},
+    {"p", "port", "PORT", "HTTP port of the node (default 4001)", set_port},
+    {"P", "prefix", "PATH", "prefix of every URL path", set_prefix},
+    {"i", "insecure", "", "do not verify the node's TLS certificate",
      [](Line& line, const std::string&) -> Status {
        line.options.nodes.tls.verify = false;
        return {};
      }},
-    {"c", "ca-cert", "FILE", "https: who signs the nodes' certificates (whom this machine trusts)",
+    {"c", "ca-cert", "FILE", "PEM certificate of the nodes' CA (default: the system's CAs)",
      [](Line& line, const std::string& value) -> Status {
-       line.options.nodes.tls.ca_file = value;
+       line.options.nodes.tls.ca_file = expand_home(value);
        return {};
      }},
-    {"d", "client-cert", "FILE", "https: the certificate to show",
+    {"d", "client-cert", "FILE", "PEM client certificate for mutual TLS",
      [](Line& line, const std::string& value) -> Status {
-       line.options.nodes.tls.cert_file = value;
+       line.options.nodes.tls.cert_file = expand_home(value);
        return {};
      }},
-    {"k", "client-key", "FILE", "https: its key",
+    {"k", "client-key", "FILE", "PEM private key of the client certificate",
      [](Line& line, const std::string& value) -> Status {
-       line.options.nodes.tls.key_file = value;
+       line.options.nodes.tls.key_file = expand_home(value);
        return {};
      }},
-    {"u", "user", "USER:PASSWORD", "for nodes that ask who you are", set_user},
+    {"u", "user", "USER:PASSWORD", "credentials for HTTP basic authentication", set_user},
     {"t", "http-timeout", "DURATION",
-     "how long a node may be silent over a statement; 0: for ever (30s)", set_timeout},
-    {"e", "execute", "SQL", "run this, dot-commands too, stop at an error and end; may come again",
+     "how long to wait for data from a node; 0 waits forever (default 30s)", set_timeout},
+    {"e", "execute", "SQL", "run SQL or a dot-command and exit; repeatable; implies -b",
      [](Line& line, const std::string& value) -> Status {
        line.options.execute.push_back(value);
        line.options.settings.bail = true;
        return {};
      }},
-    {"m", "mode", "MODE", "how rows look: column, box, markdown, csv, tabs, list, line, json",
+    {"m", "mode", "MODE", "output format: column, box, markdown, csv, tabs, list, line, json",
      set_mode},
-    {"l", "level", "LEVEL", "read consistency: none, weak, linearizable, strong, auto (weak)",
-     set_level},
+    {"l", "level", "LEVEL",
+     "read consistency: none, weak, linearizable, strong, auto (default weak)", set_level},
     {"b", "bail", "", "stop at the first error, with exit code 1",
      [](Line& line, const std::string&) -> Status {
        line.options.settings.bail = true;
        return {};
      }},
-    {"v", "version", "", "print the version and end",
+    {"v", "version", "", "print the version and exit",
      [](Line& line, const std::string&) -> Status {
        line.options.version = true;
        return {};
      }},
-    {"h", "help", "", "print this and end",
+    {"h", "help", "", "print this help and exit",
      [](Line& line, const std::string&) -> Status {
        line.options.help = true;
        return {};
      }},
 };
 
-// "http://host:port" or "host:port" or "host", or https.
-Result<HostPort> parse_node(std::string_view text, Line& line) {
-  for (const std::string_view scheme : {"http://", "https://"}) {
-    if (!text.starts_with(scheme)) continue;
-    TRY(use_scheme(line, scheme.starts_with("https")));
-    text.remove_prefix(scheme.size());
-    break;
-  }
-  while (text.ends_with('/')) text.remove_suffix(1);
-  std::string address(text);
-  if (address.find(':') == std::string::npos || address.ends_with(']')) address += ":4001";
-  TRY_ASSIGN(HostPort node, parse_host_port(address));
-  if (node.host.empty()) return fail(Errc::invalid, "address \"" + address + "\" names no host");
-  return node;
+// A URL, "host:port" or "host".
+Result<HostPort> parse_node(std::string_view text, Line& line, const std::string& port = "4001") {
+  TRY_ASSIGN(client::NodeUrl url, client::parse_node_url(text, port));
+  if (url.https) TRY(use_scheme(line, *url.https));
+  client::NodesOptions& nodes = line.options.nodes;
+  if (nodes.credentials.empty()) nodes.credentials = url.credentials;
+  if (nodes.prefix.empty()) nodes.prefix = url.path;
+  if (url.query.empty()) return std::move(url.address);
+  if (!url.query.starts_with("level=") || !set_level(line, url.query.substr(6)))
+    return fail(Errc::invalid, "the only parameter that a node's URL may have is level=LEVEL");
+  return std::move(url.address);
 }
 
-Status add_nodes(std::string_view list, Line& line) {
+Status add_nodes(std::string_view list, Line& line, const std::string& port = "4001") {
   std::vector<HostPort>& into = line.options.nodes.hosts;
-  while (!list.empty()) {
-    const std::size_t comma = std::min(list.find(','), list.size());
-    if (const auto one = trimmed(list.substr(0, comma)); !one.empty()) {
-      TRY_ASSIGN(HostPort node, parse_node(one, line));
-      if (std::ranges::find(into, node) == into.end()) into.push_back(std::move(node));
-    }
-    list.remove_prefix(std::min(comma + 1, list.size()));
+  for (const std::string_view one : client::split_node_list(list)) {
+    TRY_ASSIGN(HostPort node, parse_node(one, line, port));
+    if (std::ranges::find(into, node) == into.end()) into.push_back(std::move(node));
   }
   return {};
 }
@@ -189,7 +184,7 @@ Status use_host_variable(Line& line, std::string_view value) {
 Status check_tls(const client::NodesOptions& nodes) {
   const tls::Settings& tls = nodes.tls;
   if (tls.cert_file.empty() != tls.key_file.empty())
-    return fail(Errc::invalid, "-d and -k go together: a certificate and its key");
+    return fail(Errc::invalid, "a client certificate needs both -d CERTIFICATE and -k KEY");
   if (nodes.https && !(tls.cert_file + tls.ca_file).empty()) TRY(tls::Context::open(tls));
   return {};
 }
@@ -204,7 +199,8 @@ Status take_flag(std::span<const std::string> arguments, std::size_t& at, Line& 
   name = name.substr(0, equals);
   const auto flag = std::ranges::find_if(
       kFlags, [&](const Flag& each) { return each.letter == name || each.name == name; });
-  const std::string shown = '-' + std::string(name);
+  // What follows a colon may be a password, as in -ubob:secret.
+  const std::string shown = '-' + std::string(name.substr(0, name.find(':')));
   if (flag == std::end(kFlags))
     return fail(Errc::invalid, "unknown flag " + shown + " (-h lists all flags)");
   if (flag->argument.empty() && value)
@@ -232,28 +228,31 @@ Result<Options> parse_options(std::string_view program, const std::vector<std::s
     } else if (list.empty()) {
       list = arguments[at++];
     } else {
-      return fail(Errc::invalid, "more than one list of nodes: " + arguments[at]);
+      return fail(Errc::invalid, "unexpected argument \"" +
+                                     client::without_password(arguments[at]) +
+                                     "\"; separate nodes with commas, and give SQL with -e");
     }
   }
   if (!line.names_host && !line.names_scheme && list.empty() && !host_variable.empty())
     TRY(use_host_variable(line, host_variable));
   TRY(add_nodes(list, line));
-  const bool v6 = line.host.find(':') != std::string::npos && !line.host.starts_with('[');
+  const bool v6 =
+      std::ranges::count(line.host, ':') > 1 && line.host.find_first_of("[/@") == std::string::npos;
   if (list.empty() || line.names_host)
-    TRY(add_nodes((v6 ? '[' + line.host + ']' : line.host) + ':' + line.port, line));
+    TRY(add_nodes(v6 ? '[' + line.host + ']' : line.host, line, line.port));
   TRY(add_nodes(line.others, line));
+  if (line.options.nodes.hosts.empty()) return fail(Errc::invalid, "the list of nodes is empty");
   TRY(check_tls(line.options.nodes));
   return std::move(line.options);
 }
 
 std::string usage(std::string_view program) {
-  std::string text = std::string(program) +
-                     ": a shell for Lockstep and rqlite\n\nusage: " + std::string(program) +
-                     " [flags] [HOST:PORT,HOST:PORT...]\n       " + std::string(program) +
-                     " import FOLDER|FILE DATA   makes a data folder of rqlite's, or of a SQLite "
-                     "file\n       " +
-                     std::string(program) +
-                     " certs FOLDER [NAME...]    makes what nodes and clients need for https\n\n";
+  std::string text =
+      std::string(program) + ": a shell for Lockstep and rqlite\n\nusage: " + std::string(program) +
+      " [flags] [NODE,NODE...]    NODE is HOST[:PORT] or a URL\n       " + std::string(program) +
+      " import SOURCE DATA_DIR    create a data directory from an rqlite data directory or a "
+      "SQLite file\n       " +
+      std::string(program) + " certs DIR [NAME...]       create certificates for TLS\n\n";
   for (const Flag& each : kFlags) {
     std::string flag = "  -" + std::string(each.letter) + ", --" + std::string(each.name) + ' ' +
                        std::string(each.argument);
@@ -261,9 +260,9 @@ std::string usage(std::string_view program) {
     text += flag + std::string(each.meaning) + '\n';
   }
   return text + R"(
-Without -e, statements and dot-commands are read from standard input. RQLITE_HOST=[https:]//HOST:PORT names
-the node if no flag does. Exit code: 0; 1 after an error that was to end it, or with a script in which
-anything failed; 2 for a wrong flag.
+Without -e, statements and dot-commands are read from standard input; .help lists the commands.
+RQLITE_HOST=[https:]//HOST:PORT selects the node if the command line does not.
+Exit code: 0 on success, 1 if a script or -e had an error or no node is reachable, 2 for a usage error.
 )";
 }
 

@@ -1,8 +1,9 @@
-// lockstep: the shell. See usage() in options.cc and docs/shell.md. `lockstep import` is the
+// lockstep: the shell. See usage() in options.cc and docs/guide/shell.md. `lockstep import` is the
 // node's; `lockstep certs` makes certificates.
 #include <unistd.h>
 
 #include <clocale>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <span>
@@ -14,6 +15,7 @@
 #include "shell/commands/shell.h"
 #include "shell/options.h"
 #include "shell/terminal.h"
+#include "shell/util/text.h"
 
 namespace {
 
@@ -24,7 +26,9 @@ using namespace lockstep::shell;
 void run_input(Shell& shell) {
   const bool rqlite = shell.session().settings.rqlite;
   if (rqlite && !welcome(shell.session())) return shell.quit(1);
-  const Status read = shell.read_stream(stdin, "standard input");
+  auto input = InputFile::adopt(STDIN_FILENO, "standard input");
+  const Status read =
+      input ? shell.read_stream(*input, "standard input") : std::unexpected(input.error());
   if (!read) shell.session().report_failure(read.error());
   shell.runner().finish();
   if (rqlite) shell.session().output.write("bye~\n");
@@ -47,7 +51,7 @@ int run(const std::string& program, const std::vector<std::string>& arguments) {
   const char* host = std::getenv("RQLITE_HOST");
   auto options = parse_options(program, arguments, host == nullptr ? "" : host);
   if (!options) {
-    std::fprintf(stderr, "%s: %s\n", program.c_str(), options.error().text.c_str());
+    std::fprintf(stderr, "%s: %s\n", program.c_str(), harmless_line(options.error().text).c_str());
     return 2;
   }
   if (options->help || options->version) {
@@ -57,7 +61,8 @@ int run(const std::string& program, const std::vector<std::string>& arguments) {
   Settings& settings = options->settings;
   settings.interactive = options->execute.empty() && ::isatty(STDIN_FILENO) == 1;
   options->nodes.moved = [](const HostPort& now, const std::string& why) {
-    std::fprintf(stderr, "%s; now asking %s\n", why.c_str(), to_string(now).c_str());
+    std::fprintf(stderr, "%s; switching to %s\n", harmless_line(trimmed(why)).c_str(),
+                 to_string(now).c_str());
   };
   const char* no_colour = std::getenv("NO_COLOR");
   Session session(std::move(options->nodes), settings, no_colour == nullptr || *no_colour == '\0');
@@ -71,7 +76,7 @@ int run(const std::string& program, const std::vector<std::string>& arguments) {
   }
   const Status written = session.output.flush();
   if (written) return shell.exit_code();
-  std::fprintf(stderr, "%s: %s\n", program.c_str(), written.error().text.c_str());
+  std::fprintf(stderr, "%s: %s\n", program.c_str(), harmless_line(written.error().text).c_str());
   return 1;
 }
 
@@ -85,8 +90,7 @@ int make_data_folder(const std::string& program, char** arguments) {
   ::execv(beside.c_str(), arguments);
   ::execvp("lockstepd", arguments);
   std::fprintf(stderr,
-               "%s: import needs the program lockstepd, which is neither beside this one nor "
-               "in the PATH\n",
+               "%s: import needs lockstepd; install it in the same directory or in the PATH\n",
                program.c_str());
   return 1;
 }
@@ -96,6 +100,8 @@ int make_data_folder(const std::string& program, char** arguments) {
 int main(int argc, char** argv) {
   // Nodes speak UTF-8, whatever the user's locale is.
   (void)std::setlocale(LC_CTYPE, "C.UTF-8");
+  // A write beyond `ulimit -f` then fails with EFBIG, which is reported.
+  (void)std::signal(SIGXFSZ, SIG_IGN);
   const std::string path = argc > 0 ? argv[0] : "lockstep";
   const std::string program = path.substr(path.rfind('/') + 1);
   if (argc > 1 && std::string_view(argv[1]) == "import") return make_data_folder(program, argv);

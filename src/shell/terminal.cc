@@ -92,7 +92,7 @@ std::vector<std::string> files_like(const std::string& typed) {
   const std::string folder = slash == std::string::npos ? "" : typed.substr(0, slash + 1);
   const std::string begin = typed.substr(folder.size());
   std::error_code error;
-  std::filesystem::directory_iterator each(folder.empty() ? "." : folder, error);
+  std::filesystem::directory_iterator each(folder.empty() ? "." : expand_home(folder), error);
   for (; !error && each != std::filesystem::directory_iterator(); each.increment(error)) {
     const std::string name = each->path().filename().string();
     if (!name.starts_with(begin) || (begin.empty() && name.starts_with('.'))) continue;
@@ -124,10 +124,10 @@ bool welcome(Session& session) {
     return false;
   }
   const std::string* version = answer->header("x-rqlite-version");
-  session.output.write("Welcome to the " +
-                       std::string(session.settings.rqlite ? "rqlite" : "lockstep") +
-                       " CLI.\nEnter \".help\" for usage hints.\nConnected to " + url +
-                       " running version " + (version ? *version : "unknown") + '\n');
+  session.output.write(
+      "Welcome to the " + std::string(session.settings.rqlite ? "rqlite" : "lockstep") +
+      " CLI.\nEnter \".help\" for usage hints.\nConnected to " + url + " running version " +
+      (version ? harmless_line(*version) : "unknown") + '\n');
   return true;
 }
 
@@ -149,7 +149,8 @@ void run_terminal(Shell& shell) {
   Shell::Source source;
   std::string entry;  // the lines since a statement began
   while (!shell.is_over()) {
-    (void)session.output.flush();
+    if (const Status written = session.output.flush(); !written)
+      session.report_failure(written.error());
     std::string line;
     const auto input = editor.read(prompt(shell, source.splitter.is_inside()), line);
     if (input == Editor::Input::over) break;

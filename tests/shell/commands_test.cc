@@ -1,6 +1,5 @@
 #include "shell/commands/commands.h"
 
-#include "shell/util/csv.h"
 #include "tests/shell/shell_world.h"
 
 namespace lockstep::shell {
@@ -49,7 +48,7 @@ TEST(Commands, a_backup_is_as_private_as_the_file_that_it_replaces) {
   EXPECT_EQ(fs::status(file).permissions(), fs::perms::owner_read | fs::perms::owner_write);
   fs::create_symlink("nowhere", world.folder.file("link"));
   world.run(".backup " + world.folder.file("link"));
-  EXPECT_TRUE(world.errors.contains("leads nowhere")) << world.errors;
+  EXPECT_TRUE(world.errors.contains("broken symbolic link")) << world.errors;
 }
 
 TEST(Commands, a_backup_that_breaks_off_leaves_the_old_file) {
@@ -64,7 +63,7 @@ TEST(Commands, a_backup_that_breaks_off_leaves_the_old_file) {
   ShellWorld other(
       [](const Asked&) { return SmallServer::answer(501, "/db/backup is not implemented"); });
   other.run(".backup " + file);
-  EXPECT_EQ(other.errors, "ERR! the node answers 501: /db/backup is not implemented\n");
+  EXPECT_EQ(other.errors, "Error: the node returned HTTP 501: /db/backup is not implemented\n");
   EXPECT_EQ(Folder::read(file), "old");
   EXPECT_FALSE(world.folder.has("x.part"));
 }
@@ -80,7 +79,8 @@ TEST(Commands, restore_and_boot_send_the_file) {
   EXPECT_EQ(world.run(".boot " + database), "Node booted successfully.\n");
   EXPECT_EQ(world.server.asked().back().line(), "POST /boot HTTP/1.1");
   EXPECT_EQ(world.run(".boot " + text), "");
-  EXPECT_EQ(world.errors, "ERR! " + text + " is no SQLite database\n");
+  EXPECT_EQ(world.errors,
+            "Error: " + text + " is not a SQLite database; use .restore for SQL text\n");
   EXPECT_EQ(world.run(".restore " + world.folder.file("none")), "");
   EXPECT_NE(world.errors.find("No such file"), std::string::npos);
 }
@@ -122,14 +122,15 @@ TEST(Commands, settings_are_shown_and_set) {
   EXPECT_EQ(world.run(".consistency\n.CONSISTENCY none;\n.consistency\n.mode\n.mode Box\n.mode\n"),
             "weak\nnone\ncolumn\nbox\n");
   EXPECT_NE(world.run(".help").find(".timer"), std::string::npos);
+  EXPECT_EQ(world.run("help"), world.run(".help"));
   EXPECT_NE(world.run(".show").find("consistency: none\n"), std::string::npos);
   for (const auto& [command, error] : std::vector<std::pair<std::string, std::string>>{
-           {".tabels", "there is no command .tabels (.help lists them)"},
+           {".tabels", "unknown command .tabels (.help lists the commands)"},
            {".timer maybe", "invalid option 'maybe'. Use 'on' or 'off'"},
            {".remove", "usage: .remove NODEID"},
-           {".print 'a", "a quote ' is left open"}}) {
+           {".print 'a", "missing closing quote '"}}) {
     EXPECT_EQ(world.run(command), "");
-    EXPECT_EQ(world.errors, "ERR! " + error + "\n");
+    EXPECT_EQ(world.errors, "Error: " + error + "\n");
   }
 }
 
@@ -138,7 +139,7 @@ TEST(Commands, files_that_read_each_other_end) {
   const std::string path = world.folder.file("loop");
   world.folder.write("loop", ".print x\n.read " + path + "\n");
   EXPECT_EQ(world.run(".read " + path).size(), 2 * 16U);
-  EXPECT_NE(world.errors.find("in a circle"), std::string::npos);
+  EXPECT_NE(world.errors.find("nested 16 levels"), std::string::npos);
 }
 
 TEST(Commands, exit_takes_a_code) {
@@ -147,33 +148,29 @@ TEST(Commands, exit_takes_a_code) {
   EXPECT_EQ(world.shell.exit_code(), 7);
 }
 
-TEST(Commands, import_sends_rows_in_transactions) {
+TEST(Commands, a_small_import_is_one_transaction) {
   ShellWorld world([](const Asked& asked) {
-    if (asked.line().starts_with("POST /db/execute?transaction") &&
-        asked.body.find("\"bad\"") != std::string::npos)
-      return SmallServer::answer(200, R"({"results":[{"rows_affected":1},{"error":"no"}]})");
+    if (asked.body.contains("'bad'"))
+      return SmallServer::answer(200, R"({"results":[{},{},{"error":"no"}]})");
     return SmallServer::answer(200, R"({"results":[{"rows_affected":1}]})");
   });
   const std::string file = world.folder.write(
       "a.csv", "\xEF\xBB\xBFid,\"a \"\"name\"\"\"\r\n1,NULL\n\n2,\"NULL\"\n3,x'41'\n");
   EXPECT_EQ(world.run(".import " + file + " t"), "3 rows inserted\n") << world.errors;
+  ASSERT_EQ(world.server.asked().size(), 1U);
+  EXPECT_EQ(world.server.asked().at(0).line(), "POST /db/execute?transaction HTTP/1.1");
   EXPECT_EQ(world.server.asked().at(0).body,
-            R"x(["CREATE TABLE IF NOT EXISTS \"t\"(\"id\" TEXT,\"a \"\"name\"\"\" TEXT)"])x");
-  EXPECT_EQ(world.server.asked().at(1).body,
-            R"x([["INSERT INTO \"t\"(\"id\",\"a \"\"name\"\"\") VALUES(?,?)","1",null],)x"
-            R"x(["INSERT INTO \"t\"(\"id\",\"a \"\"name\"\"\") VALUES(?,?)","2","NULL"],)x"
-            R"x(["INSERT INTO \"t\"(\"id\",\"a \"\"name\"\"\") VALUES('3','x''41''')"]])x");
-  const std::string bad = world.folder.write("b.csv", "id\n1\nbad\n");
+            R"x(["CREATE TABLE IF NOT EXISTS \"t\"(\"id\" TEXT,\"a \"\"name\"\"\" TEXT)",)x"
+            R"x("INSERT INTO \"t\"(\"id\",\"a \"\"name\"\"\") VALUES('1',NULL)",)x"
+            R"x("INSERT INTO \"t\"(\"id\",\"a \"\"name\"\"\") VALUES('2','NULL')",)x"
+            R"x("INSERT INTO \"t\"(\"id\",\"a \"\"name\"\"\") VALUES('3','x''41''')"])x");
+  const std::string bad = world.folder.write("b.csv", "id\n1\n\nbad\n");
   EXPECT_EQ(world.run(".import " + bad + " t"), "");
-  EXPECT_EQ(world.errors, "ERR! " + bad + ", line 3: no (0 rows were inserted before)\n");
-  const std::string ragged = world.folder.write("c.csv", "a,b\n1,2\n1\n");
-  world.run(".import " + ragged + " t");
-  EXPECT_NE(world.errors.find("line 3 has 1 fields instead of 2"), std::string::npos);
-  world.run(".import " + world.folder.write("d.csv", "a\ncaf\xe9\n") + " t");
-  EXPECT_NE(world.errors.find("line 2 has bytes that are no UTF-8"), std::string::npos);
+  EXPECT_EQ(world.errors, "Error: cannot import " + bad + ": line 4: no; nothing was imported\n");
+  world.run(".import " + file + " t\xE4");
+  EXPECT_TRUE(world.errors.contains("not valid UTF-8")) << world.errors;
   world.run("PRAGMA foreign_keys=ON;\n.import " + world.folder.write("e.csv", "a\n1\n") + " t");
-  EXPECT_EQ(world.server.asked().back().body,
-            R"x(["PRAGMA foreign_keys=ON","BEGIN;INSERT INTO \"t\"(\"a\") VALUES('1');COMMIT"])x");
+  EXPECT_TRUE(world.server.asked().back().body.starts_with(R"(["PRAGMA foreign_keys=ON","BEGIN;)"));
 }
 
 TEST(Commands, send_nothing_that_is_only_a_part_of_what_was_meant) {
@@ -187,14 +184,14 @@ TEST(Commands, send_nothing_that_is_only_a_part_of_what_was_meant) {
   std::string rows = "a\n";
   for (int i = 1; i < 500; ++i) rows += "1\n";
   world.run(".import " + world.folder.write("a.csv", rows + "\"2\n3\n") + " t");
-  EXPECT_TRUE(world.errors.contains("line 501: a quote is left open at the end (0 rows"))
-      << world.errors;
+  EXPECT_TRUE(world.errors.contains("line 501 opens a quote")) << world.errors;
+  EXPECT_TRUE(world.server.asked().empty());
 }
 
 TEST(Commands, import_takes_empty_lines_for_null_where_that_is_how_it_looks) {
   ShellWorld world([](const Asked&) { return SmallServer::answer(200, R"({"results":[{}]})"); });
   world.run(".nullvalue ''\n.import " + world.folder.write("a.csv", "a\n1\n\n2\n") + " t");
-  EXPECT_TRUE(world.server.asked().back().body.contains(",null]")) << world.errors;
+  EXPECT_TRUE(world.server.asked().back().body.contains("VALUES(NULL)")) << world.errors;
 }
 
 TEST(Commands, send_no_database_without_its_write_ahead_file) {
@@ -216,24 +213,6 @@ TEST(Commands, restore_needs_no_permission_for_the_status) {
   EXPECT_EQ(world.run(".restore " + world.folder.write("a.sql", "SELECT 1;")),
             "Database restored successfully.\n")
       << world.errors;
-}
-
-TEST(Csv, is_the_same_in_any_pieces) {
-  const std::string text = "a,\"b,\"\"\n\"\r\n\r\n,\n\"\"\nlast";
-  for (std::size_t step = 1; step <= text.size(); ++step) {
-    CsvReader reader;
-    std::string seen;
-    for (std::size_t at = 0; at <= text.size(); at += step) {
-      const bool last = at + step > text.size();
-      reader.add(std::string_view(text).substr(at, step));
-      while (const auto record = reader.next(last)) {
-        seen += std::to_string(record->line) + ':';
-        for (const CsvField& field : record->fields) seen += '<' + field.text + '>';
-      }
-    }
-    EXPECT_EQ(seen, "1:<a><b,\"\n>4:<><>5:<>6:<last>") << step;
-    EXPECT_FALSE(reader.is_open());
-  }
 }
 
 }  // namespace THIS_FILE

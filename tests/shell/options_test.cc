@@ -63,17 +63,39 @@ TEST(Options, what_is_wrong_is_said) {
   EXPECT_EQ(hosts_of({"-x"}), "unknown flag -x (-h lists all flags)");
   EXPECT_EQ(hosts_of({"-p"}), "flag -p needs a value");
   EXPECT_EQ(hosts_of({"-b=1"}), "flag -b takes no value");
-  EXPECT_EQ(hosts_of({"-s", "ftp"}), "flag -s: it is http or https");
-  EXPECT_EQ(hosts_of({"https://a,http://b"}),
-            "nodes are asked over http or over https, not over both");
-  EXPECT_EQ(hosts_of({"-d", "a"}), "-d and -k go together: a certificate and its key");
-  EXPECT_EQ(hosts_of({"-s", "https", "-c", "/nowhere"}),
-            "CA certificate /nowhere: No such file or directory");
-  EXPECT_EQ(hosts_of({"-t", "5"}), "flag -t: \"5\" is not a valid duration");
-  EXPECT_EQ(hosts_of({"a", "b"}), "more than one list of nodes: b");
+  EXPECT_EQ(hosts_of({"-s", "ftp"}), "flag -s: must be http or https");
+  EXPECT_EQ(hosts_of({"https://a,http://b"}), "all nodes must use the same scheme, http or https");
+  EXPECT_EQ(hosts_of({"-d", "a"}), "a client certificate needs both -d CERTIFICATE and -k KEY");
+  EXPECT_TRUE(hosts_of({"-s", "https", "-c", "/nowhere"}).contains("/nowhere: No such file"));
+  EXPECT_TRUE(hosts_of({"-t", "5"}).starts_with("flag -t: \"5\" is not a valid duration"));
+  EXPECT_EQ(hosts_of({"a", "b"}),
+            "unexpected argument \"b\"; separate nodes with commas, and give SQL with -e");
   EXPECT_EQ(hosts_of({"-p", "high"}),
             "address \"127.0.0.1:high\": the port must be a number from 0 to 65535");
   EXPECT_EQ(hosts_of({}, "a:5"), "RQLITE_HOST must be [http:|https:]//HOST[:PORT]");
+}
+
+TEST(Options, a_url_gives_scheme_credentials_prefix_and_level) {
+  const auto options = parse_options("lockstep", {"HTTPS://bob:p,/@%23@a:5/db1/?level=none,b"}, "");
+  ASSERT_TRUE(options) << options.error().text;
+  EXPECT_TRUE(options->nodes.https);
+  EXPECT_EQ(options->nodes.credentials, "bob:p,/@#");
+  EXPECT_EQ(options->nodes.prefix, "/db1");
+  EXPECT_EQ(options->settings.level, "none");
+  EXPECT_EQ(options->nodes.hosts.size(), 2U);
+  EXPECT_EQ(hosts_of({"-H", "http://a:5/"}), "a:5 ");
+  EXPECT_EQ(hosts_of({"-H", "http://a", "-p", "6"}), "a:6 ");
+  EXPECT_EQ(hosts_of({}, "http://bob:x@a:5"), "a:5 ");
+}
+
+TEST(Options, no_error_shows_a_password) {
+  for (const Words& words :
+       {Words{"http://bob:tulip@a:x"}, Words{"ftp://bob:tulip@a"}, Words{"a", "http://bob:tulip@b"},
+        Words{"-ubob:tulip"}, Words{"-H", "http://bob:tulip,7@"}, Words{"http://tulip@a"}}) {
+    const auto options = parse_options("lockstep", words, "");
+    ASSERT_FALSE(options) << words.back();
+    EXPECT_FALSE(options.error().text.contains("tulip")) << options.error().text;
+  }
 }
 
 TEST(Options, the_name_decides_the_manner) {

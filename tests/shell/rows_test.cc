@@ -75,6 +75,18 @@ TEST(Rows, a_long_result_is_shown_as_several_tables) {
             "+-----+\n| a   |\n+-----+\n| 333 |\n| 4   |\n+-----+\n");
 }
 
+TEST(Rows, markdown_shows_markup_as_text) {
+  const std::string table =
+      shown(Mode::markdown, R"(["a_b"])", R"j([["<b>&[x](y) *z* _w_ `\\|"]])j");
+  EXPECT_TRUE(table.starts_with("| a_b ")) << table;
+  EXPECT_TRUE(table.contains(R"(&lt;b&gt;&amp;\[x\](y) \*z\* \_w\_ \`\\\|)")) << table;
+}
+
+TEST(Rows, a_value_cannot_shift_or_hide_a_row) {
+  EXPECT_EQ(shown(Mode::tabs, kColumns, R"([["a\tb","c\nd"]])", false), "\"a\tb\"\t\"c\nd\"\n");
+  EXPECT_EQ(shown(Mode::csv, kColumns, R"([["",""]])", false), ",\"\"\n");
+}
+
 TEST(Rows, csv_can_be_read_back) {
   EXPECT_EQ(shown(Mode::csv, kColumns, kRows),
             "id,naïve\n1,漢字\n-2.5e-7,NULL\ntrue,\"a|b,\"\"c\"\"\"\n");

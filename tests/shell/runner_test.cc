@@ -34,7 +34,30 @@ TEST(Runner, writes_tell_what_they_changed) {
   EXPECT_EQ(world.run(".timer on\n.changes on\nINSERT INTO foo VALUES(1);"),
             "2 rows affected (0.000242 sec)\nlast insert ID: 3\n");
   ShellWorld nothing(says(R"({"results":[{}]})"));
-  EXPECT_EQ(nothing.run(".changes on\nCREATE TABLE a(b);"), "0 row affected\nlast insert ID: 0\n");
+  EXPECT_EQ(nothing.run(".changes on\nDELETE FROM a;"), "0 rows affected\nlast insert ID: 0\n");
+  nothing.session.settings.rqlite = true;
+  EXPECT_EQ(nothing.run("CREATE TABLE a(b);"), "0 row affected\nlast insert ID: 0\n");
+}
+
+TEST(Runner, a_schema_change_does_not_repeat_the_previous_row_count) {
+  ShellWorld world(says(kWrite));
+  EXPECT_EQ(world.run("CREATE TABLE a(b); drop table a;"), "OK\nOK\n");
+}
+
+TEST(Runner, an_error_is_one_line_without_control_codes) {
+  ShellWorld world(says(R"({"results":[{"error":"a\nError: b\u001b[2J"}]})"));
+  world.run("DELETE FROM a;");
+  EXPECT_EQ(world.errors, "Error: a^JError: b^[[2J\n");
+}
+
+TEST(Runner, a_read_needs_only_the_query_permission) {
+  ShellWorld world([](const SmallServer::Asked& asked) {
+    return asked.line().contains("/db/query") ? SmallServer::answer(200, kRows)
+                                              : SmallServer::answer(401, "");
+  });
+  EXPECT_TRUE(world.run("SELECT 1;").contains("fiona")) << world.errors;
+  world.run("DELETE FROM a;");
+  EXPECT_EQ(world.errors, "Error: unauthorized: the node requires a login; use -u USER:PASSWORD\n");
 }
 
 TEST(Runner, settings_go_along) {
@@ -63,8 +86,8 @@ TEST(Runner, a_script_may_begin_with_a_mark_and_must_be_utf8) {
                                                 "\xEF\xBB\xBF.print hello\nDELETE FROM \"na\xEF"
                                                 "ve\";\n");
   EXPECT_EQ(world.run(".read " + script), "hello\n");
-  EXPECT_EQ(world.errors,
-            "Error: the statement has bytes that are no UTF-8 (line 2 of " + script + ")\n");
+  EXPECT_TRUE(world.errors.starts_with("Error: the statement is not valid UTF-8")) << world.errors;
+  EXPECT_TRUE(world.errors.ends_with("(line 2 of " + script + ")\n")) << world.errors;
   EXPECT_TRUE(world.server.asked().empty());
 }
 
@@ -103,11 +126,11 @@ TEST(Runner, foreign_keys_are_switched_before_the_transaction) {
   ShellWorld world(says(R"({"results":[{},{"rows_affected":1}]})"));
   EXPECT_EQ(world.run("PRAGMA foreign_keys=OFF;\nBEGIN;DELETE FROM a;DELETE FROM b -- b\n;COMMIT;\n"
                       "DELETE FROM c;"),
-            "2 statements carried out\n1 row affected\n");
+            "2 statements executed\n1 row affected\n");
   ASSERT_EQ(world.server.asked().size(), 2U);
   EXPECT_EQ(world.server.asked().at(0).body,
             R"(["PRAGMA foreign_keys=OFF","BEGIN;\nDELETE FROM a;\nDELETE FROM b -- b\n;COMMIT"])");
-  EXPECT_EQ(world.server.asked().at(0).line(), "POST /db/request?level=weak HTTP/1.1");
+  EXPECT_EQ(world.server.asked().at(0).line(), "POST /db/execute HTTP/1.1");
   EXPECT_EQ(world.server.asked().at(1).body, R"(["PRAGMA foreign_keys=OFF","DELETE FROM c"])");
 }
 
@@ -149,24 +172,24 @@ TEST(Runner, a_savepoint_that_begins_a_transaction_ends_it) {
 TEST(Runner, what_makes_no_transaction_is_an_error) {
   ShellWorld world(says(kWrite));
   world.run("COMMIT;");
-  EXPECT_EQ(world.errors, "Error: there is no transaction: begin one with BEGIN\n");
+  EXPECT_EQ(world.errors, "Error: no transaction is active; start one with BEGIN\n");
   world.run("BEGIN; BEGIN;");
   EXPECT_EQ(world.errors,
             "Error: cannot start a transaction within a transaction\n"
-            "Error: the transaction was not committed: nothing was changed\n");
+            "Error: the input ended before COMMIT; nothing was changed by the open transaction\n");
   EXPECT_TRUE(world.server.asked().empty());
 }
 
 TEST(Runner, what_the_node_refuses_is_said) {
   ShellWorld plain(says("the body is longer than 256 MiB\n", 413));
   plain.run("SELECT 1");
-  EXPECT_EQ(plain.errors, "ERR! the node answers 413: the body is longer than 256 MiB\n");
+  EXPECT_EQ(plain.errors, "Error: the node returned HTTP 413: the body is longer than 256 MiB\n");
   ShellWorld whole(says(R"({"results":[],"error":"disallowed pragma"})"));
   whole.run("PRAGMA journal_mode=DELETE");
-  EXPECT_EQ(whole.errors, "ERR! disallowed pragma\n");
+  EXPECT_EQ(whole.errors, "Error: disallowed pragma\n");
   ShellWorld odd(says("<html>"));
   odd.run("SELECT 1");
-  EXPECT_NE(odd.errors.find("ERR! this is not JSON"), std::string::npos);
+  EXPECT_NE(odd.errors.find("Error: the response is not valid JSON"), std::string::npos);
   ShellWorld gone([](const SmallServer::Asked&) { return std::string(); });
   gone.run("DELETE FROM a");
   EXPECT_NE(gone.errors.find("it may or may not take effect"), std::string::npos);

@@ -84,7 +84,7 @@ Status quit(Shell& shell, const Arguments& arguments) {
   const std::string& text = arguments[0];
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), code);
   if (error != std::errc() || end != text.data() + text.size() || code > 255)
-    return fail(Errc::invalid, "an exit code is a number from 0 to 255");
+    return fail(Errc::invalid, "invalid exit code '" + text + "'. Use a number from 0 to 255");
   shell.quit(static_cast<int>(code));
   return {};
 }
@@ -125,9 +125,11 @@ Status help(Shell& shell, const Arguments& arguments) {
         each.meaning.find(arguments[0]) == std::string_view::npos)
       continue;
     line.resize(std::max<std::size_t>(line.size() + 1, 34), ' ');
-    text += line + std::string(each.meaning) + '\n';
+    for (const char c : each.meaning)
+      line += c == '\n' ? '\n' + std::string(34, ' ') : std::string(1, c);
+    text += line + '\n';
   }
-  if (text.empty()) return fail(Errc::not_found, "no command has '" + arguments[0] + "' in it");
+  if (text.empty()) return fail(Errc::not_found, "no command matches '" + arguments[0] + "'");
   shell.session().output.write(text);
   return {};
 }
@@ -137,7 +139,7 @@ constexpr Command kCommands[] = {
      set_member<&Settings::bail>},
     {".blobarray", "[on|off]", "Show or set whether BLOBs are arrays of numbers", 0, 1,
      set_member<&Settings::blob_array>},
-    {".changes", "[on|off]", "Show or set whether writes tell their last insert ID", 0, 1,
+    {".changes", "[on|off]", "Show or set whether writes print the last insert ID", 0, 1,
      set_member<&Settings::changes>},
     {".consistency", "[LEVEL]",
      "Show or set the read consistency: none, weak, linearizable, strong, auto", 0, 1, set_level},
@@ -145,15 +147,16 @@ constexpr Command kCommands[] = {
     {".forcewrites", "[on|off]", "Show or set whether every statement is sent as a write", 0, 1,
      set_member<&Settings::force_writes>},
     {".headers", "[on|off]", "Show or set whether column names are printed", 0, 1, set_headers},
-    {".help", "[WORD]", "Show this message, or the lines with the word in it", 0, 1, help},
+    {".help", "[WORD]", "List the commands, or those that match WORD", 0, 1, help},
     {".mode", "[MODE]",
-     "Show or set how rows look: column, box, markdown, csv, tabs, list, line, json", 0, 1,
+     "Show or set the output format: column, box, markdown, csv, tabs, list, line, json", 0, 1,
      set_mode},
-    {".nullvalue", "TEXT", "Show NULL as the text", 1, 1, set_null},
+    {".nullvalue", "TEXT", "Set the text that stands for NULL in output and in .import", 1, 1,
+     set_null},
     {".print", "TEXT...", "Print the text", 0, 999, print},
     {".quit", "[CODE]", "Exit this program", 0, 1, quit},
     {".show", "", "Show the settings", 0, 0, show},
-    {".timer", "[on|off]", "Show or set whether statements tell how long they took", 0, 1,
+    {".timer", "[on|off]", "Show or set whether statements print their run time", 0, 1,
      set_member<&Settings::timer>},
 };
 
@@ -180,7 +183,7 @@ Result<Arguments> split_arguments(std::string_view text) {
     if (quote) text.remove_prefix(1);
     const std::size_t end = quote ? text.find(first) : text.find_first_of(" \t");
     if (quote && end == std::string_view::npos)
-      return fail(Errc::invalid, std::string("a quote ") + first + " is left open");
+      return fail(Errc::invalid, std::string("missing closing quote ") + first);
     words.emplace_back(text.substr(0, end));
     text.remove_prefix(std::min(end, text.size() - (quote ? 1 : 0)) + (quote ? 1 : 0));
   }
@@ -195,8 +198,11 @@ Status run_command(Shell& shell, std::string_view line) {
   const auto found =
       std::ranges::find_if(all, [&](auto& each) { return same_word(name, each.name); });
   if (found == all.end())
-    return fail(Errc::invalid, "there is no command " + std::string(name) + " (.help lists them)");
-  TRY_ASSIGN(const Arguments arguments, split_arguments(line.substr(name.size())));
+    return fail(Errc::invalid,
+                "unknown command " + std::string(name) + " (.help lists the commands)");
+  TRY_ASSIGN(Arguments arguments, split_arguments(line.substr(name.size())));
+  if (!arguments.empty() && (found->usage.starts_with("FILE") || found->usage.starts_with("[FILE")))
+    arguments[0] = expand_home(arguments[0]);
   if (arguments.size() < found->least || arguments.size() > found->most)
     return fail(Errc::invalid,
                 "usage: " + std::string(found->name) + ' ' + std::string(found->usage));

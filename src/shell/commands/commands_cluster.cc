@@ -60,7 +60,7 @@ Status leader(Shell& shell, const Arguments&) {
 Status extensions(Shell& shell, const Arguments&) {
   TRY_ASSIGN(const Json found, shell.session().get_json("/status?key=extensions"));
   if (const Json* names = found.find("names"))
-    for (const Json& name : names->items) print(shell, name.text + '\n');
+    for (const Json& name : names->items) print(shell, harmless_line(name.text) + '\n');
   return {};
 }
 
@@ -96,7 +96,8 @@ Status snapshot(Shell& shell, const Arguments& arguments) {
   Session& session = shell.session();
   TRY_ASSIGN(const client::Answer answer,
              session.nodes.ask(request, session.long_patience(), Repeat::here));
-  if (answer.status != 200 && answer.status != 204) return fail(Errc::refused, answered(answer));
+  if (answer.status != 200 && answer.status != 204)
+    return fail(Errc::refused, session.refusal(answer));
   print(shell, answer.status == 200 ? "snapshot taken\n" : "nothing new to snapshot\n");
   return {};
 }
@@ -138,10 +139,10 @@ Status dump_system(Shell& shell, const Arguments& arguments) {
     text += dump_of(shell, std::string(node.text_of("api_addr")));
   Output file(false);
   TRY(file.redirect(arguments[0]));
-  file.write(text);
+  file.write(file.is_terminal() ? harmless(text) : text);
   TRY(file.flush());
-  print(shell, "system information of " + std::to_string(found.items.size()) +
-                   " nodes written to " + arguments[0] + '\n');
+  print(shell, "system information of " + counted(found.items.size(), "node") + " written to " +
+                   arguments[0] + '\n');
   return {};
 }
 
@@ -149,14 +150,15 @@ constexpr Command kClusterCommands[] = {
     {".expvar", "[KEY]", "Show the counters of the connected node", 0, 1, expvar},
     {".extensions", "", "Show the names of loaded SQLite extensions", 0, 0, extensions},
     {".leader", "", "Show the leader", 0, 0, leader},
-    {".nodes", "[all]", "Show the voting nodes, or all, and whether they are reached", 0, 1, nodes},
+    {".nodes", "[all]", "Show the voters, or all nodes, and whether they are reachable", 0, 1,
+     nodes},
     {".ready", "", "Show whether the connected node is ready", 0, 0, ready},
-    {".reap", "", "Tidy up the snapshots of the connected node", 0, 0, reap},
+    {".reap", "", "Reap old snapshots on the connected node", 0, 0, reap},
     {".remove", "NODEID", "Remove a node from the cluster", 1, 1, remove_node},
-    {".snapshot", "[TRAILING]", "Make a snapshot at the connected node; keep so many log entries",
-     0, 1, snapshot},
+    {".snapshot", "[TRAILING]",
+     "Take a snapshot on the connected node, keeping TRAILING log entries", 0, 1, snapshot},
     {".status", "[KEY]", "Show the status of the connected node, or a part of it", 0, 1, status},
-    {".stepdown", "[NODEID]", "Hand leadership on, to the node if one is named", 0, 1, step_down},
+    {".stepdown", "[NODEID]", "Transfer leadership, to NODEID if it is given", 0, 1, step_down},
     {".sysdump", "FILE", "Write status, nodes, readiness and counters of all nodes to a file", 1, 1,
      dump_system},
 };

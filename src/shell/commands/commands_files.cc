@@ -1,17 +1,21 @@
 // Dot-commands that read and write files: results, scripts, whole databases.
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <cstdio>
 #include <cstring>
 #include <memory>
+#include <utility>
 
 #include "shell/commands/commands.h"
 #include "shell/commands/shell.h"
 #include "shell/output/progress.h"
 #include "shell/session/dump.h"
 #include "shell/session/import.h"
+#include "shell/session/restore.h"
+#include "shell/util/input_file.h"
 #include "shell/util/new_file.h"
 #include "shell/util/text.h"
 
@@ -19,9 +23,6 @@ namespace lockstep::shell {
 namespace {
 
 using client::Answer;
-using client::Request;
-
-constexpr std::string_view kSqliteHeader{"SQLite format 3\0", 16};
 
 // The node has no such endpoint, or not yet.
 bool is_missing(const Answer& answer) {
@@ -41,113 +42,26 @@ Status backup(Shell& shell, const Arguments& arguments) {
     TRY_ASSIGN(const Answer answer,
                session.nodes.ask({.target = "/db/backup"}, session.long_patience(),
                                  client::Repeat::never, receiver));
-    if (answer.status != 200) return fail(Errc::refused, answered(answer));
+    if (answer.status != 200) return fail(Errc::refused, session.refusal(answer, "backup"));
   }
   TRY(file.complete());
   session.output.write("backup file written successfully\n");
   return {};
 }
 
-// A file as the body of a request.
-struct Sent {
-  std::unique_ptr<std::FILE, int (*)(std::FILE*)> file{nullptr, std::fclose};
-  std::uint64_t bytes = 0;
-  bool is_database = false;
-};
-
-Result<Sent> open_file(const std::string& path) {
-  Sent sent;
-  sent.file.reset(std::fopen(path.c_str(), "re"));
-  struct stat about{};
-  if (!sent.file || ::fstat(::fileno(sent.file.get()), &about) != 0)
-    return fail(Errc::io, "cannot read " + path + ": " + std::strerror(errno));
-  if (!S_ISREG(about.st_mode)) return fail(Errc::invalid, path + " is no file");
-  sent.bytes = static_cast<std::uint64_t>(about.st_size);
-  std::string head(kSqliteHeader.size(), '\0');
-  head.resize(std::fread(head.data(), 1, head.size(), sent.file.get()));
-  sent.is_database = head == kSqliteHeader;
-  if (sent.is_database && ::stat((path + "-wal").c_str(), &about) == 0 && about.st_size > 0)
-    return fail(Errc::invalid,
-                path + " is not all of its database, as " + path +
-                    "-wal is not empty: send a copy (sqlite3 FILE \".backup COPY\")");
-  std::rewind(sent.file.get());
-  return sent;
-}
-
-// Sends the file, and `suffix` behind it.
-Result<Answer> upload(Session& session, const std::string& target, const std::string& path,
-                      Sent& sent, const std::string& suffix) {
-  Progress progress(target, sent.bytes);
-  std::string piece;
-  bool suffixed = false;
-  Request request{.method = "POST", .target = target};
-  request.headers.emplace_back("Content-Type",
-                               sent.is_database ? "application/octet-stream" : "text/plain");
-  request.upload.bytes = sent.bytes + suffix.size();
-  request.upload.next = [&]() -> Result<std::string_view> {
-    piece.resize(1u << 18);
-    piece.resize(std::fread(piece.data(), 1, piece.size(), sent.file.get()));
-    if (std::ferror(sent.file.get()) != 0)
-      return fail(Errc::io, "cannot read " + path + ": " + std::strerror(errno));
-    if (piece.empty() && !std::exchange(suffixed, true)) piece = suffix;
-    progress.add(piece.size());
-    return std::string_view(piece);
-  };
-  TRY_ASSIGN(Answer answer,
-             session.nodes.ask(request, session.long_patience(), client::Repeat::never));
-  if (answer.status != 200) return fail(Errc::refused, answered(answer));
-  return answer;
-}
-
-// A dump switches foreign keys off, and on an rqlite node that outlives it. A Lockstep node, which
-// is known by its settings, forgets it by itself. A user may load and yet not ask.
-Result<std::string> pragma_after(Session& session) {
-  constexpr unsigned kUnauthorized = 401;
-  TRY_ASSIGN(const Answer status, session.nodes.ask({.target = "/status?key=store"},
-                                                    session.patience(), client::Repeat::safely));
-  if (status.status == kUnauthorized) return std::string();
-  if (status.status != 200) return fail(Errc::refused, answered(status));
-  TRY_ASSIGN(const Json store, parse_json(status.body));
-  if (store.find("settings") != nullptr) return std::string();
-  const Json* database = store.find("db_conf");
-  const bool on = database != nullptr && database->text_of("fk_constraints") == "enabled";
-  return std::string(on ? "\nPRAGMA foreign_keys=ON;\n" : "\nPRAGMA foreign_keys=OFF;\n");
-}
-
-// The answer of a load is that of /db/execute.
-class FirstError final : public Results {
- public:
-  void begin_rows(const Json&) override {}
-  void row(const Json&) override {}
-  Status statement(const Json& result) override {
-    const auto error = result.text_of("error");
-    if (!error.empty()) return fail(Errc::refused, std::string(error));
-    return {};
-  }
-};
-
 Status restore(Shell& shell, const Arguments& arguments) {
   TRY(shell.runner().check_outside());
-  Session& session = shell.session();
-  TRY_ASSIGN(Sent sent, open_file(arguments[0]));
-  std::string suffix;
-  if (!sent.is_database) {
-    TRY_ASSIGN(suffix, pragma_after(session));
-  }
-  TRY_ASSIGN(const Answer answer, upload(session, "/db/load", arguments[0], sent, suffix));
-  FirstError errors;
-  ResultsReader reader(errors);
-  TRY(reader.put(answer.body));
-  TRY(reader.finish());
-  session.output.write("Database restored successfully.\n");
+  Arguments files = arguments;
+  const bool replace = std::erase(files, "--replace") > 0;
+  if (files.size() != 1) return fail(Errc::invalid, "usage: .restore FILE [--replace]");
+  TRY(restore_file(shell.session(), expand_home(files[0]), replace));
+  shell.session().output.write("Database restored successfully.\n");
   return {};
 }
 
 Status boot(Shell& shell, const Arguments& arguments) {
   TRY(shell.runner().check_outside());
-  TRY_ASSIGN(Sent sent, open_file(arguments[0]));
-  if (!sent.is_database) return fail(Errc::invalid, arguments[0] + " is no SQLite database");
-  TRY(upload(shell.session(), "/boot", arguments[0], sent, {}));
+  TRY(boot_file(shell.session(), arguments[0]));
   shell.session().output.write("Node booted successfully.\n");
   return {};
 }
@@ -175,7 +89,7 @@ Status dump_into(Session& session, const std::vector<std::string>& tables, const
   TRY_ASSIGN(const Answer answer, session.nodes.ask({.target = target}, session.long_patience(),
                                                     client::Repeat::never, receiver));
   if (answer.status == 200) return {};
-  if (!is_missing(answer)) return fail(Errc::refused, answered(answer));
+  if (!is_missing(answer)) return fail(Errc::refused, session.refusal(answer, "backup"));
   return dump(session, tables, into);
 }
 
@@ -199,8 +113,19 @@ Status dump_to_output(Session& session) {
   if (std::fflush(file.get()) != 0) return failure();
   std::rewind(file.get());
   std::string piece(1u << 16, '\0');
-  while (const std::size_t size = std::fread(piece.data(), 1, piece.size(), file.get()))
-    session.output.write(std::string_view(piece).substr(0, size));
+  std::string lines;  // Whole lines are escaped, because a piece may end inside a character.
+  while (const std::size_t size = std::fread(piece.data(), 1, piece.size(), file.get())) {
+    const std::string_view text(piece.data(), size);
+    if (!session.output.is_terminal()) {
+      session.output.write(text);
+      continue;
+    }
+    const std::size_t whole = text.rfind('\n') + 1;
+    if (whole > 0)
+      session.output.write(harmless(std::exchange(lines, {}).append(text.substr(0, whole))));
+    lines += text.substr(whole);
+  }
+  session.output.write(harmless(lines));
   return {};
 }
 
@@ -233,21 +158,69 @@ Status read(Shell& shell, const Arguments& arguments) {
   return done;
 }
 
+Status set_import_option(CsvOptions& csv, const std::string& name, const std::string& value) {
+  if (name == "--skip") {
+    const char* const end = value.data() + value.size();
+    const auto [stop, error] = std::from_chars(value.data(), end, csv.skip_lines);
+    if (error == std::errc() && stop == end) return {};
+    return fail(Errc::invalid, "--skip needs a number of lines, not '" + value + "'");
+  }
+  const bool is_tab = value == "\\t" || same_word(value, "tab");
+  if (!is_tab && (value.size() != 1 || value == "\""))
+    return fail(Errc::invalid, "--separator needs one character, such as ';', or the word tab");
+  csv.separator = is_tab ? '\t' : value.front();
+  return {};
+}
+
 Status import(Shell& shell, const Arguments& arguments) {
   TRY(shell.runner().check_outside());
-  return import_csv(shell.session(), arguments[0], arguments[1], shell.runner().foreign_keys());
+  ImportOptions options;
+  options.foreign_keys = shell.runner().foreign_keys();
+  const Mode mode = shell.session().settings.look.mode;
+  if (mode == Mode::tabs || mode == Mode::csv)
+    options.csv.preferred = mode == Mode::csv ? ',' : '\t';
+  Arguments names;
+  for (std::size_t at = 0; at < arguments.size(); ++at) {
+    const std::string& each = arguments[at];
+    if (each == "--skip" || each == "--separator") {
+      TRY(set_import_option(options.csv, each, ++at < arguments.size() ? arguments[at] : ""));
+    } else if (each == "--no-quotes") {
+      options.csv.quotes = false;
+    } else if (each == "--batches") {
+      options.commits_batches = true;
+    } else if (each == "--csv") {  // The sqlite3 shell needs this option.
+      options.csv.preferred = ',';
+    } else {
+      names.push_back(each);
+    }
+  }
+  if (names.size() != 2)
+    return fail(Errc::invalid,
+                "usage: .import FILE TABLE [--separator C] [--skip N] [--no-quotes] [--batches]");
+  options.path = expand_home(names[0]);
+  options.table = names[1];
+  return import_csv(shell.session(), options);
 }
 
 constexpr Command kFileCommands[] = {
     {".backup", "FILE", "Write the database to a SQLite file", 1, 1, backup},
-    {".boot", "FILE", "Make a SQLite file the database of a cluster of one node", 1, 1, boot},
+    {".boot", "FILE", "Replace the database of a single-node cluster with a SQLite file", 1, 1,
+     boot},
     {".dump", "[FILE [TABLE,...]]", "Write the database, or the tables, as SQL text", 0, 99,
      dump_database},
-    {".import", "FILE TABLE", "Insert the lines of a CSV file, whose first line names the columns",
-     2, 2, import},
-    {".output", "[FILE]", "Send results to a file, or to the terminal again", 0, 1, redirect},
+    {".import", "FILE TABLE [OPTION...]",
+     "Insert all rows of a CSV file, or none; its header names the columns\n"
+     "--separator C  use C, or tab (default: detect , ; | or tab)\n"
+     "--skip N       ignore N lines above the header\n"
+     "--no-quotes    treat quotes as ordinary characters\n"
+     "--batches      commit in batches, which stay after an error",
+     2, 9, import},
+    {".output", "[FILE]", "Send results to FILE, or back to standard output", 0, 1, redirect},
     {".read", "FILE", "Run the statements and commands in a file", 1, 1, read},
-    {".restore", "FILE", "Load a SQLite file or SQL text, in place of the database", 1, 1, restore},
+    {".restore", "FILE [--replace]",
+     "Replace the database with a SQLite file, or add a SQL dump to it\n"
+     "--replace      make a SQL dump replace the database too",
+     1, 2, restore},
 };
 
 }  // namespace

@@ -45,10 +45,10 @@ Status schema(Shell& shell, const Arguments& arguments) {
 }
 
 constexpr Command kSchemaCommands[] = {
-    {".indexes", "[TABLE]", "Show the indexes, or those of tables like the name", 0, 1, indexes},
-    {".schema", "[TABLE]", "Show the CREATE statements, or those of tables like the name", 0, 1,
+    {".indexes", "[TABLE]", "Show the indexes, or those of matching tables (LIKE)", 0, 1, indexes},
+    {".schema", "[TABLE]", "Show the CREATE statements, or those of matching tables (LIKE)", 0, 1,
      schema},
-    {".tables", "[NAME]", "Show the names of tables and views, or of those like the name", 0, 1,
+    {".tables", "[NAME]", "List the tables and views, or those that match NAME (LIKE)", 0, 1,
      tables},
 };
 

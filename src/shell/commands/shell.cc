@@ -1,12 +1,11 @@
 #include "shell/commands/shell.h"
 
-#include <cerrno>
-#include <cstdlib>
-#include <cstring>
-#include <memory>
+#include <algorithm>
 #include <utility>
 
 #include "shell/commands/commands.h"
+#include "shell/session/restore.h"
+#include "shell/util/side_files.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {
@@ -19,21 +18,33 @@ std::string place_of(const std::string& source, std::uint64_t line) {
   return " (line " + std::to_string(line) + " of " + source + ")";
 }
 
-bool is_farewell(std::string_view line) {
-  return same_word(line, "exit") || same_word(line, "quit");
+// The dot-command that the line stands for, or "". These words need no dot and no semicolon.
+std::string command_in(std::string_view line) {
+  if (line.starts_with('.')) return std::string(line);
+  if (line.ends_with(';')) line.remove_suffix(1);
+  for (const char* word : {"exit", "quit", "help"})
+    if (same_word(line, word)) return std::string(".") + word;
+  return {};
 }
 
 }  // namespace
 
 void Shell::line(Source& source, std::string_view text) {
   if (!source.splitter.is_inside()) {
-    const std::string_view word = trimmed(text);
-    if (word.starts_with('.')) command(source, word);
-    if (is_farewell(word)) quit(std::nullopt);
-    if (word.starts_with('.') || is_farewell(word)) {
+    // Files that were concatenated have a byte order mark in the middle.
+    if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+    if (const std::string found = command_in(trimmed(text)); !found.empty()) {
+      command(source, found);
       source.splitter.add("\n");
       (void)source.splitter.next();
       return;
+    }
+    if (runner_.in_transaction() && trimmed(text) == "ROLLBACK; -- due to errors") {
+      session_.place = place_of(source.name, source.splitter.line());
+      session_.report_error(kDumpRollsBack);
+      session_.place.clear();
+      runner_.abandon();
+      text = {};
     }
   }
   source.splitter.add(text);
@@ -66,35 +77,41 @@ void Shell::command(Source& source, std::string_view text) {
 }
 
 Status Shell::read_file(const std::string& path) {
-  if (depth_ == kDepthMax) return fail(Errc::invalid, "files read each other in a circle: " + path);
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "re"),
-                                                             std::fclose);
-  if (!file) return fail(Errc::io, "cannot read " + path + ": " + std::strerror(errno));
+  if (depth_ == kDepthMax)
+    return fail(Errc::invalid, "cannot read " + path + ": .read is nested " +
+                                   std::to_string(kDepthMax) +
+                                   " levels deep; check whether the file reads itself");
+  TRY_ASSIGN(InputFile file, InputFile::open(path));
   ++depth_;
-  const Status done = read_stream(file.get(), path);
+  Status done = read_stream(file, path);
   --depth_;
   return done;
 }
 
-Status Shell::read_stream(std::FILE* file, const std::string& name) {
+Status Shell::read_stream(InputFile& file, const std::string& name) {
   Source source{.name = name, .splitter = {}};
-  char* text = nullptr;
-  std::size_t room = 0;
-  bool first = true;
-  errno = 0;
-  while (!is_over() && !session_.is_interrupted()) {
-    const ssize_t size = ::getline(&text, &room, file);
-    if (size <= 0) break;
-    std::string_view each(text, static_cast<std::size_t>(size));
-    if (each.ends_with('\n')) each.remove_suffix(1);
-    if (std::exchange(first, false) && each.starts_with(kByteOrderMark))
-      each.remove_prefix(kByteOrderMark.size());
-    line(source, each);
+  const auto goes_on = [&] { return !is_over() && !session_.is_interrupted(); };
+  std::string pending;  // The start of a line whose end has not been read.
+  const auto take_lines = [&](std::string_view text, char ending) {
+    for (std::size_t at = 0; goes_on() && (at = text.find(ending)) != std::string_view::npos;) {
+      line(source, std::exchange(pending, {}).append(text.substr(0, at)));
+      text.remove_prefix(at + 1);
+    }
+    pending += text;
+  };
+  for (bool first = true; goes_on(); first = false) {
+    // After a read error the last statement may be cut off, so it must not run.
+    TRY_ASSIGN(const std::string_view chunk, file.next());
+    if (chunk.empty()) break;
+    if (first && chunk.starts_with(kSqliteHeader))
+      return fail(Errc::invalid, name + " is a SQLite database, not SQL text; use .restore");
+    take_lines(chunk, '\n');
   }
-  const int error = std::ferror(file) != 0 ? errno : 0;
-  std::free(text);
+  // In a file whose lines end with CR alone, a comment would otherwise hide all that follows it.
+  if (source.splitter.line() == 1 && (pending.ends_with('\r') || pending.contains(";\r")))
+    take_lines(std::exchange(pending, {}), '\r');
+  if (!pending.empty() && goes_on()) line(source, pending);
   end(source);
-  if (error != 0) return fail(Errc::io, "cannot read " + name + ": " + std::strerror(error));
   return {};
 }
 

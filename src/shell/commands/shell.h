@@ -1,7 +1,6 @@
 // Shell: lines, typed or read, into statements for the Runner and dot-commands for itself.
 #pragma once
 
-#include <cstdio>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,6 +8,7 @@
 
 #include "shell/session/runner.h"
 #include "shell/session/session.h"
+#include "shell/util/input_file.h"
 #include "shell/util/splitter.h"
 
 namespace lockstep::shell {
@@ -30,7 +30,7 @@ class Shell {
   void end(Source& source);
   // All lines of a file, called `name` in errors. Errc::io: it cannot be read. What is wrong with
   // its statements was reported.
-  Status read_stream(std::FILE* file, const std::string& name);
+  Status read_stream(InputFile& file, const std::string& name);
   Status read_file(const std::string& path);
 
   // Nothing more is to be read: .quit, or an error after which to stop.

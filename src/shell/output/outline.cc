@@ -4,6 +4,8 @@
 #include <numeric>
 #include <vector>
 
+#include "shell/util/text.h"
+
 namespace lockstep::shell {
 namespace {
 
@@ -12,14 +14,14 @@ bool is_nested(const Json& value) {
 }
 
 std::string flat(const Json& value) {
-  return is_nested(value) ? to_text(value) : value.text;
+  return harmless_line(is_nested(value) ? to_text(value) : value.text);
 }
 
 void add(std::string& out, const Json& value, std::size_t depth);
 
 void add_member(std::string& out, const std::string& name, const Json& value, std::size_t depth) {
   if (value.kind == Json::Kind::null) return;
-  out += std::string(2 * depth, ' ') + name + ':';
+  out += std::string(2 * depth, ' ') + harmless_line(name) + ':';
   const bool deep = is_nested(value) && std::ranges::any_of(value.items, is_nested);
   if (value.kind == Json::Kind::object || deep) {
     out += '\n';

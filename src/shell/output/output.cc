@@ -5,6 +5,9 @@
 
 #include <cerrno>
 #include <cstring>
+#include <utility>
+
+#include "shell/util/side_files.h"
 
 namespace lockstep::shell {
 
@@ -26,11 +29,18 @@ Status Output::redirect(const std::string& path) {
     written = fail(Errc::io, "cannot write " + path_ + ": " + std::strerror(errno));
   file_ = stdout;
   path_.clear();
+  terminal_ = ::isatty(STDOUT_FILENO) == 1;
   if (path.empty()) return written;
-  std::FILE* file = std::fopen(path.c_str(), "we");
-  if (file == nullptr) return fail(Errc::io, "cannot write " + path + ": " + std::strerror(errno));
-  file_ = file;
+  const auto open = [&]() -> Status {
+    std::FILE* file = std::fopen(path.c_str(), "we");
+    if (file == nullptr)
+      return fail(Errc::io, "cannot write " + path + ": " + std::strerror(errno));
+    file_ = file;
+    return {};
+  };
+  TRY(is_database_file(path) ? replace_database(path, open) : open());
   path_ = path;
+  terminal_ = ::isatty(::fileno(file_)) == 1;
   return written;
 }
 
@@ -43,17 +53,21 @@ void Output::write(std::string_view text) {
     muted_ = muted_ || ::poll(&entry, 1, 0) == 1;
   }
   if (muted_) return;
-  (void)std::fwrite(text.data(), 1, text.size(), file_);
+  if (std::fwrite(text.data(), 1, text.size(), file_) != text.size() && error_ == 0) error_ = errno;
 }
 
 void Output::write(Colour colour, std::string_view text) {
   write(is_coloured() ? in_colour(colour, text) : text);
 }
 
+void Output::push() {
+  if (std::fflush(file_) != 0 && error_ == 0) error_ = errno;
+}
+
 Status Output::flush() {
-  const bool flushed = std::fflush(file_) == 0;
-  if (flushed && std::ferror(file_) == 0) return {};
-  const std::string why = errno != 0 ? std::strerror(errno) : "an error";
+  push();
+  if (error_ == 0 && std::ferror(file_) == 0) return {};
+  const std::string why = std::strerror(error_ != 0 ? std::exchange(error_, 0) : EIO);
   std::clearerr(file_);
   return fail(Errc::io, "cannot write " + (path_.empty() ? "the output" : path_) + ": " + why);
 }

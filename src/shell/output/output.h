@@ -32,14 +32,17 @@ class Output {
   void write(Colour colour, std::string_view text);
   // Errc::io: something since the last call could not be written.
   Status flush();
+  // Writes what is buffered. A failure is kept for the next flush().
+  void push();
 
-  [[nodiscard]] bool is_terminal() const { return terminal_ && path_.empty(); }
+  [[nodiscard]] bool is_terminal() const { return terminal_; }
   [[nodiscard]] bool is_coloured() const { return colours_ && is_terminal(); }
 
  private:
   std::FILE* file_ = stdout;
   std::string path_;  // "": standard output
   int stop_ = -1;
+  int error_ = 0;  // The errno of the first failed write since the last flush().
   bool muted_ = false;
   std::size_t unwatched_ = 0;  // bytes since `stop_` was looked at
   bool terminal_;

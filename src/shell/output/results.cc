@@ -4,6 +4,27 @@
 
 namespace lockstep::shell {
 
+Status FirstError::statement(const Json& result) {
+  const auto error = result.text_of("error");
+  failed = !error.empty();
+  if (failed) return fail(Errc::refused, std::string(error));
+  ++succeeded;
+  return {};
+}
+
+Status first_error_in(std::string_view response) {
+  FirstError errors;
+  ResultsReader reader(errors);
+  TRY(reader.put(response));
+  return reader.finish();
+}
+
+std::string statement_error(const std::string& error) {
+  constexpr std::string_view kWrapper = "transaction left open by the request: rolled back (";
+  if (!error.starts_with(kWrapper) || !error.ends_with(')')) return error;
+  return error.substr(kWrapper.size(), error.size() - kWrapper.size() - 1);
+}
+
 ResultsReader::ResultsReader(Results& results)
     : results_(results),
       reader_([this](const JsonReader::Place& place, Json& value) { return take(place, value); }) {}
@@ -41,7 +62,9 @@ Status ResultsReader::finish() {
   if (const auto error = answer.text_of("error"); !error.empty())
     return fail(Errc::refused, std::string(error));
   if (answer.find("results") == nullptr)
-    return fail(Errc::invalid, "the answer has no results: is this a node?");
+    return fail(
+        Errc::invalid,
+        "the response has no \"results\"; check that the address is the HTTP port of a node");
   return {};
 }
 

@@ -2,6 +2,8 @@
 // on one by one, so that a long result needs no memory here.
 #pragma once
 
+#include <cstddef>
+#include <string>
 #include <string_view>
 
 #include "shell/util/json.h"
@@ -17,6 +19,24 @@ class Results {
   // A statement is complete: its object without the rows. A failure ends the request.
   virtual Status statement(const Json& result) = 0;
 };
+
+// Discards rows, and fails at the first statement that has an error.
+class FirstError final : public Results {
+ public:
+  void begin_rows(const Json&) override {}
+  void row(const Json&) override {}
+  Status statement(const Json& result) override;
+
+  std::size_t succeeded = 0;
+  bool failed = false;
+};
+
+// The first error in a complete response.
+Status first_error_in(std::string_view response);
+
+// A transaction in one SQL text that fails is reported as left open, with the statement's error in
+// parentheses. This returns that inner error, or else `error` unchanged.
+std::string statement_error(const std::string& error);
 
 class ResultsReader {
  public:

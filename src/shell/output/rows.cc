@@ -29,6 +29,10 @@ class Base : public RowPrinter {
   [[nodiscard]] std::string shown(std::string text) const {
     return output_.is_terminal() ? harmless(text) : std::move(text);
   }
+  // On a terminal, a value also stays on its line and cannot pass for another row.
+  [[nodiscard]] std::string shown_in_line(std::string text) const {
+    return output_.is_terminal() ? harmless_line(text) : std::move(text);
+  }
   const Look& look_;
   Output& output_;
 };
@@ -46,11 +50,13 @@ class Separated final : public Base {
       if (i > 0) line += separator();
       const Json& cell = cells.items[i];
       const std::string text = cell_text(cell, look_);
-      const bool quotes = look_.mode == Mode::csv && cell.kind != Json::Kind::null &&
-                          needs_quotes(text, cells.items.size() == 1);
+      // .import skips a row of separators alone.
+      const bool blank = i + 1 == cells.items.size() && line.size() == i && trimmed(text).empty();
+      const bool quotes =
+          cell.kind != Json::Kind::null && needs_quotes(text, blank, cells.items.size());
       line += quotes ? in_quotes(text) : text;
     }
-    output_.write(shown(std::move(line)) + '\n');
+    output_.write(shown_in_line(std::move(line)) + '\n');
   }
   void end() override {}
 
@@ -60,9 +66,13 @@ class Separated final : public Base {
     return look_.mode == Mode::tabs ? '\t' : '|';
   }
   // The text NULL is quoted, so that it differs from NULL; a lone empty one, from no row at all.
-  [[nodiscard]] bool needs_quotes(std::string_view text, bool alone) const {
-    return text.find_first_of(",\"\r\n") != std::string_view::npos || text == look_.null ||
-           (alone && text.empty()) || text.starts_with(' ') || text.ends_with(' ');
+  [[nodiscard]] bool needs_quotes(std::string_view text, bool blank, std::size_t columns) const {
+    if (look_.mode == Mode::tabs && columns > 1)
+      return text.find_first_of("\t\r\n") != std::string_view::npos || text.starts_with('"') ||
+             blank;
+    if (look_.mode != Mode::csv) return false;
+    return text.find_first_of(",\"\r\n") != std::string_view::npos || text == look_.null || blank ||
+           text.starts_with(' ') || text.ends_with(' ');
   }
   static std::string in_quotes(std::string_view text) {
     std::string out = "\"";
@@ -79,7 +89,7 @@ class Lines final : public Base {
   using Base::Base;
   void begin(const Json& columns) override {
     for (const Json& each : columns.items) {
-      names_.push_back(shown(each.text));
+      names_.push_back(shown_in_line(each.text));
       width_ = std::max(width_, width_of(names_.back()));
     }
   }
@@ -88,7 +98,7 @@ class Lines final : public Base {
     for (std::size_t i = 0; i < cells.items.size() && i < names_.size(); ++i) {
       output_.write(std::string(width_ - width_of(names_[i]), ' '));
       output_.write(Colour::bold, names_[i]);
-      output_.write(" = " + shown(cell_text(cells.items[i], look_)) + '\n');
+      output_.write(" = " + shown_in_line(cell_text(cells.items[i], look_)) + '\n');
     }
   }
   void end() override {}
@@ -110,7 +120,7 @@ class Objects final : public Base {
     std::string text = std::exchange(any_, true) ? ",\n  {" : "\n  {";
     for (std::size_t i = 0; i < cells.items.size() && i < names_.size(); ++i)
       text += (i > 0 ? ",\n    " : "\n    ") + names_[i] + ": " + to_text(cells.items[i]);
-    output_.write(text + "\n  }");
+    output_.write(shown(text + "\n  }"));
   }
   void end() override { output_.write(any_ ? "\n]\n" : "]\n"); }
 

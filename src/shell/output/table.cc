@@ -1,6 +1,7 @@
 #include "shell/output/table.h"
 
 #include <algorithm>
+#include <cctype>
 
 #include "shell/util/text.h"
 
@@ -11,6 +12,29 @@ std::string cell_text(const Json& cell, const Look& look) {
   const bool nested = cell.kind == Json::Kind::array || cell.kind == Json::Kind::object;
   return nested ? to_text(cell) : cell.text;
 }
+
+namespace {
+
+// Escapes what Markdown or HTML would interpret. An underscore inside a word is left alone.
+std::string markdown_text(std::string_view line) {
+  const auto is_letter = [&](std::size_t at) {
+    return at < line.size() && std::isalnum(static_cast<unsigned char>(line[at])) != 0;
+  };
+  std::string out;
+  for (std::size_t i = 0; i < line.size(); ++i) {
+    const char c = line[i];
+    if (c == '<' || c == '>' || c == '&') {
+      out += c == '&' ? "&amp;" : c == '<' ? "&lt;" : "&gt;";
+      continue;
+    }
+    const bool emphasis = c == '_' && !(i > 0 && is_letter(i - 1) && is_letter(i + 1));
+    if (emphasis || std::string_view("\\|`*[]~$").contains(c)) out += '\\';
+    out += c;
+  }
+  return out;
+}
+
+}  // namespace
 
 // What the lines of a table are made of. An empty `top_left`: there is no line above and below.
 struct TablePrinter::Borders {
@@ -34,10 +58,7 @@ std::vector<std::string> TablePrinter::lines(std::string_view text) const {
   std::string joined;
   for (const std::string& line : lines) {
     if (&line != &lines.front()) joined += "<br>";
-    for (const char c : line) {
-      if (c == '|') joined += '\\';
-      joined += c;
-    }
+    joined += markdown_text(line);
   }
   return {joined};
 }

@@ -135,7 +135,8 @@ class Writer final : public Results {
       const auto& known = statement_ == 0 ? schema_.objects_rows : schema_.columns_rows;
       schema_changed = schema_changed || !same_rows(rows_, known);
       rows_.clear();
-      if (schema_changed) return fail(Errc::busy, "the schema changes all the time");
+      if (schema_changed)
+        return fail(Errc::busy, "the schema kept changing during the dump; try again");
     } else {
       head();
       end_insert();
@@ -209,7 +210,7 @@ class Dump {
       const bool known = std::ranges::any_of(schema.objects, [&](const Object& each) {
         return each.type == "table" && same_word(each.name, table);
       });
-      if (!known) return fail(Errc::not_found, "there is no table " + table);
+      if (!known) return fail(Errc::not_found, "no such table: " + table);
     }
     return {};
   }

@@ -1,48 +1,29 @@
 #include "shell/session/import.h"
 
-#include <sys/stat.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstdio>
-#include <cstring>
-#include <memory>
+#include <csignal>
+#include <iterator>
+#include <map>
+#include <random>
 #include <utility>
+#include <vector>
 
-#include "base/utf8.h"
 #include "shell/output/progress.h"
 #include "shell/session/session.h"
-#include "shell/util/csv.h"
-#include "shell/util/kind.h"
+#include "shell/session/transaction.h"
+#include "shell/util/csv_table.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {
 namespace {
 
-constexpr std::size_t kImportRowsMax = 500;
+constexpr std::size_t kImportRowsMax = 5000;
 constexpr std::size_t kBytesMax = 1u << 20;
-
-// Any error of a statement ends the request, which is a transaction.
-class Strict final : public Results {
- public:
-  std::size_t done = 0;
-  bool failed = false;  // the statement after them
-  void begin_rows(const Json&) override {}
-  void row(const Json&) override {}
-  Status statement(const Json& result) override {
-    if (const auto error = result.text_of("error"); !error.empty()) {
-      failed = true;
-      return fail(Errc::refused, std::string(error));
-    }
-    ++done;
-    return {};
-  }
-};
-
-bool looks_like_blob(const CsvField& field) {
-  const std::string_view text = trimmed(field.text);
-  return text.size() >= 3 && (text[0] | 32) == 'x' && text[1] == '\'' && text.back() == '\'';
-}
+// The rows that one statement copies from the staging table.
+constexpr std::uint64_t kCopyRows = 2000;
 
 // A statement would end at a NUL.
 std::string whole_literal(std::string_view text) {
@@ -53,143 +34,236 @@ std::string whole_literal(std::string_view text) {
   return "CAST(x'" + hex + "' AS TEXT)";
 }
 
+// While this exists, a signal that would end the process interrupts the session's requests instead.
+// The signal is delivered afterwards, when the staging table has been dropped.
+class DeferredSignals {
+ public:
+  explicit DeferredSignals(Session& session) : session_(session), stop_(session.stop) {
+    sigset_t signals{};
+    sigemptyset(&signals);
+    for (const int each : {SIGINT, SIGTERM, SIGHUP}) {
+      struct sigaction action{};
+      if (::sigaction(each, nullptr, &action) == 0 && action.sa_handler != SIG_IGN)
+        sigaddset(&signals, each);
+    }
+    ::sigprocmask(SIG_BLOCK, &signals, &mask_);
+    descriptor_ = ::signalfd(-1, &signals, SFD_CLOEXEC);
+    session_.stop = descriptor_;
+  }
+  ~DeferredSignals() {
+    session_.stop = stop_;
+    ::close(descriptor_);
+    ::sigprocmask(SIG_SETMASK, &mask_, nullptr);
+  }
+  DeferredSignals(const DeferredSignals&) = delete;
+  DeferredSignals& operator=(const DeferredSignals&) = delete;
+
+ private:
+  Session& session_;
+  int stop_;
+  int descriptor_ = -1;
+  sigset_t mask_{};
+};
+
 class Import {
  public:
-  Import(Session& session, std::string table, std::optional<bool> foreign_keys)
-      : session_(session), table_(std::move(table)), foreign_keys_(foreign_keys) {}
+  Import(Session& session, const ImportOptions& options, const std::vector<std::string>& columns)
+      : session_(session), options_(options), table_(quoted_name(options.table)) {
+    for (const std::string& each : columns) {
+      names_ += (names_.empty() ? "" : ",") + quoted_name(each);
+      // Texts keep their zeros in front, and equal numbers all the same.
+      definitions_ += (definitions_.empty() ? "" : ",") + quoted_name(each) + " TEXT";
+    }
+    for (const char* alias : {"oid", "rowid", "_rowid_"})
+      if (std::ranges::none_of(columns, [&](const auto& each) { return same_word(each, alias); }))
+        rowid_ = alias;
+  }
 
   Status take(const CsvRecord& record) {
-    if (!std::ranges::all_of(record.fields, is_valid_utf8, &CsvField::text))
-      return fail(Errc::invalid,
-                  "line " + std::to_string(record.line) + " has bytes that are no UTF-8");
-    if (width_ == 0) return begin(record);
-    if (record.fields.size() != width_)
-      return fail(Errc::invalid, "line " + std::to_string(record.line) + " has " +
-                                     std::to_string(record.fields.size()) + " fields instead of " +
-                                     std::to_string(width_));
-    // As a parameter, the text x'41' would be a BLOB.
-    const bool alone = foreign_keys_ || std::ranges::any_of(record.fields, looks_like_blob);
-    std::string statement = '[' + (alone ? std::string() : json_quoted(insert_));
+    if (values_.size() >= kImportRowsMax || bytes_ >= kBytesMax) {
+      if (staging_.empty() && !options_.commits_batches) TRY(create_staging());
+      TRY(send());
+    }
     std::string values;
     for (const CsvField& field : record.fields) {
       const bool is_null = !field.quoted && field.text == session_.settings.look.null;
       values += (values.empty() ? "" : ",") + (is_null ? "NULL" : whole_literal(field.text));
-      if (!alone) statement += ',' + (is_null ? "null" : json_quoted(field.text));
     }
-    const std::string text = insert_.substr(0, insert_.rfind('(') + 1) + values + ')';
-    if (alone) statement += json_quoted(text);
-    bytes_ += statement.size();
-    statements_.push_back(foreign_keys_ ? text : statement + ']');
-    lines_.push_back(record.line);
-    if (statements_.size() >= kImportRowsMax || bytes_ >= kBytesMax) return send();
+    bytes_ += values.size() + names_.size();
+    values_.push_back(std::move(values));
+    const std::uint64_t row = sent_ + values_.size();
+    if (lines_.empty() || line_of(row) != record.line) lines_[row] = record.line;
+    return {};
+  }
+
+  Status finish() {
+    TRY(send());
+    if (staging_.empty()) return {};
+    // Renaming fails if the table exists. It takes no time, whatever the number of rows.
+    const auto renamed = run({"ALTER TABLE " + staging_ + " RENAME TO " + table_});
+    if (renamed.is_sql_error) return copy_staging();
+    return settle(renamed.status);
+  }
+
+  // Drops the staging table after a failure, and returns a clause on what the database holds now.
+  std::string abandon() {
+    std::string text = committed_ == 0 ? "; nothing was imported"
+                                       : "; " + counted(committed_, "row") + " had been imported";
+    if (is_undecided_) text = committed_ == 0 ? "" : text;
+    if (staging_.empty()) return text;
+    const int stop = std::exchange(session_.stop, -1);
+    if (!run({"DROP TABLE IF EXISTS " + staging_}).status)
+      text += "; remove the staging table with DROP TABLE IF EXISTS " + staging_;
+    session_.stop = stop;
+    return text;
+  }
+
+  [[nodiscard]] std::uint64_t rows() const { return sent_; }
+
+ private:
+  [[nodiscard]] std::string create(const std::string& table) const {
+    return "CREATE TABLE IF NOT EXISTS " + table + '(' + definitions_ + ')';
+  }
+  [[nodiscard]] std::string copy(std::uint64_t first, std::uint64_t last) const {
+    return "INSERT INTO " + table_ + '(' + names_ + ") SELECT " + names_ + " FROM " + staging_ +
+           " WHERE " + rowid_ + " BETWEEN " + std::to_string(first) + " AND " +
+           std::to_string(last) + " ORDER BY " + rowid_;
+  }
+  // Rows count from 1.
+  [[nodiscard]] std::uint64_t line_of(std::uint64_t row) const {
+    const auto known = std::prev(lines_.upper_bound(row));
+    return known->second + (row - known->first);
+  }
+  [[nodiscard]] std::unexpected<Error> failure_at(std::uint64_t row, const Error& error) const {
+    if (error.text.contains("has no column named"))
+      return fail(error.code, error.text + "; the header must name columns of the table");
+    return fail(error.code, "line " + std::to_string(line_of(row)) + ": " + error.text);
+  }
+  TransactionOutcome run(const std::vector<std::string>& statements) {
+    return run_transaction(session_, statements, options_.foreign_keys);
+  }
+  // Takes the result of a transaction that writes to the user's table.
+  Status settle(const Status& status) {
+    is_undecided_ = !status && (status.error().code == Errc::unknown ||
+                                status.error().text.contains("may or may not"));
+    return status;
+  }
+
+  Status create_staging() {
+    if (rowid_.empty())
+      return fail(Errc::invalid, "columns named rowid, _rowid_ and oid need --batches");
+    signals_.emplace(session_);
+    staging_ = "lockstep_import_" + std::to_string(std::random_device()());
+    TRY(run({create(staging_)}).status);
+    // Copying no rows shows a header that does not fit the table before the file is uploaded.
+    const Status fits = run({copy(1, 0)}).status;
+    if (!fits && fits.error().text.contains("has no column named"))
+      return failure_at(1, fits.error());
     return {};
   }
 
   Status send() {
-    if (statements_.empty()) return {};
-    Strict strict;
-    const Status sent = session_.send(batch_of(std::exchange(statements_, {})), strict);
-    const std::vector<std::uint64_t> lines = std::exchange(lines_, {});
+    const bool is_staged = !staging_.empty();
+    std::vector<std::string> statements;
+    if (!is_staged && sent_ == 0) statements.push_back(create(table_));
+    const std::size_t first = statements.size();
+    const std::string insert =
+        "INSERT INTO " + (is_staged ? staging_ : table_) + '(' + names_ + ") VALUES(";
+    for (const std::string& each : values_) {
+      // The staging table has no constraints, so its rows need no statements of their own.
+      if (is_staged && !statements.empty()) {
+        statements.back() += ",(" + each + ')';
+      } else {
+        statements.push_back(insert + each + ')');
+      }
+    }
+    const auto outcome = run(statements);
+    if (!is_staged && outcome.failed_statement && *outcome.failed_statement >= first)
+      return failure_at(sent_ + 1 + *outcome.failed_statement - first, outcome.status.error());
+    TRY(is_staged ? outcome.status : settle(outcome.status));
+    sent_ += values_.size();
+    if (!is_staged) committed_ = sent_;
+    values_.clear();
     bytes_ = 0;
-    if (!sent && foreign_keys_)
-      return fail(sent.error().code, "lines " + std::to_string(lines.front()) + " to " +
-                                         std::to_string(lines.back()) + ": " + sent.error().text);
-    if (!sent && strict.failed && strict.done < lines.size())
-      return fail(sent.error().code,
-                  "line " + std::to_string(lines[strict.done]) + ": " + sent.error().text);
-    TRY(sent);
-    rows_ += lines.size();
     return {};
   }
-  [[nodiscard]] std::uint64_t rows() const { return rows_; }
 
- private:
-  // The PRAGMA cannot stand in a transaction, which the whole of a request would be.
-  [[nodiscard]] Session::Batch batch_of(std::vector<std::string> statements) const {
-    if (!foreign_keys_)
-      return {.path = "/db/execute?transaction", .statements = std::move(statements)};
-    std::string text = "BEGIN;";
-    for (const std::string& each : statements) text += each + ';';
-    return {.path = "/db/execute",
-            .statements = {json_quoted(foreign_keys_pragma(*foreign_keys_)),
-                           json_quoted(text + "COMMIT")}};
+  // If a range of rows fails, the copy is repeated with one statement for each of its rows, which
+  // shows the line.
+  Status copy_staging() {
+    std::uint64_t suspect = 0;  // The first row of the range that failed.
+    while (true) {
+      std::vector<std::string> statements{create(table_)};
+      std::vector<std::uint64_t> first_rows{0};
+      for (std::uint64_t row = 1; row <= sent_;) {
+        const bool alone = suspect != 0 && row >= suspect && row < suspect + kCopyRows;
+        const std::uint64_t end = row + (alone ? 1 : kCopyRows);
+        statements.push_back(copy(row, end - 1));
+        first_rows.push_back(std::exchange(row, end));
+      }
+      statements.push_back("DROP TABLE " + staging_);
+      first_rows.push_back(0);
+      const auto outcome = run(statements);
+      if (!outcome.is_sql_error) return settle(outcome.status);
+      const Error& error = outcome.status.error();
+      if (exceeds_limit(error.text))
+        return fail(error.code, error.text + "; if " + counted(sent_, "row") +
+                                    " are too many for one transaction, use --batches");
+      const std::uint64_t row = first_rows[outcome.failed_statement.value_or(0)];
+      if (row == 0) return outcome.status;
+      if (suspect != 0) return failure_at(row, error);
+      suspect = row;
+    }
   }
 
-  Status begin(const CsvRecord& record) {
-    std::string names, places, columns;
-    for (const CsvField& field : record.fields) {
-      const std::string name = quoted_name(trimmed(field.text));
-      names += (names.empty() ? "" : ",") + name;
-      // Texts keep their zeros in front, and equal numbers all the same.
-      columns += (columns.empty() ? "" : ",") + name + " TEXT";
-      places += places.empty() ? "?" : ",?";
-    }
-    width_ = record.fields.size();
-    const std::string name = quoted_name(table_);
-    insert_ = "INSERT INTO " + name + '(' + names + ") VALUES(" + places + ')';
-    Strict strict;
-    return session_.send(
-        {.path = "/db/execute",
-         .statements = {json_quoted("CREATE TABLE IF NOT EXISTS " + name + '(' + columns + ')')}},
-        strict);
+  static bool exceeds_limit(const std::string& error) {
+    return !error.contains("constraint") &&
+           (error.contains("out of memory") || error.contains("is full") ||
+            error.contains("timeout"));
   }
 
   Session& session_;
+  const ImportOptions& options_;
   std::string table_;
-  std::optional<bool> foreign_keys_;
-  std::string insert_;
-  std::size_t width_ = 0;
-  std::vector<std::string> statements_;  // of the next request: JSON; with foreign_keys_, SQL
-  std::vector<std::uint64_t> lines_;     // where each of them stands
+  std::string names_;
+  std::string definitions_;
+  std::string rowid_;    // A name of the rowid that no column hides.
+  std::string staging_;  // It is empty until the file proves too large for one request.
+  std::optional<DeferredSignals> signals_;
+  std::vector<std::string> values_;  // The rows of the next request, as SQL.
   std::size_t bytes_ = 0;
-  std::uint64_t rows_ = 0;  // that were written
+  // The line of each row that does not directly follow the previous row's line.
+  std::map<std::uint64_t, std::uint64_t> lines_;
+  std::uint64_t sent_ = 0;
+  std::uint64_t committed_ = 0;  // The rows that are in the user's table.
+  bool is_undecided_ = false;
 };
+
+Status import_rows(InputFile& file, CsvTable& table, Import& import) {
+  Progress progress("import", file.size());
+  while (true) {
+    TRY_ASSIGN(const auto row, table.next_row());
+    if (!row) return import.finish();
+    TRY(import.take(*row));
+    if (const std::uint64_t bytes = file.take_progress(); bytes > 0) progress.add(bytes);
+  }
+}
 
 }  // namespace
 
-Status import_csv(Session& session, const std::string& path, const std::string& table,
-                  std::optional<bool> foreign_keys) {
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "re"),
-                                                             std::fclose);
-  struct stat about{};
-  if (!file || ::fstat(::fileno(file.get()), &about) != 0)
-    return fail(Errc::io, "cannot read " + path + ": " + std::strerror(errno));
-  Import import(session, table, foreign_keys);
-  CsvReader reader;
-  Status status;
-  {
-    Progress progress("import", static_cast<std::uint64_t>(about.st_size));
-    std::string piece(1u << 16, '\0');
-    bool first = true;
-    for (bool last = false; !last && status;) {
-      const std::size_t size = std::fread(piece.data(), 1, piece.size(), file.get());
-      last = size < piece.size();
-      std::string_view text(piece.data(), size);
-      if (std::exchange(first, false) && text.starts_with(kByteOrderMark))
-        text.remove_prefix(kByteOrderMark.size());
-      reader.add(text);
-      progress.add(size);
-      while (status) {
-        const auto record = reader.next(last);
-        if (!record) break;
-        if (reader.is_open())
-          status = fail(Errc::invalid, "line " + std::to_string(record->line) +
-                                           ": a quote is left open at the end");
-        if (status) status = import.take(*record);
-        // That is how the shell itself writes a NULL then.
-        if (record->fields.size() == 1 && session.settings.look.null.empty())
-          reader.keep_empty_lines();
-      }
-    }
-    if (status && std::ferror(file.get()) != 0)
-      status = fail(Errc::io, "cannot read " + path + ": " + std::strerror(errno));
-    if (status) status = import.send();
-  }
-  const std::string rows = std::to_string(import.rows());
-  if (!status)
-    return fail(status.error().code,
-                path + ", " + status.error().text + " (" + rows + " rows were inserted before)");
-  session.output.write(rows + " rows inserted\n");
+Status import_csv(Session& session, const ImportOptions& options) {
+  TRY_ASSIGN(InputFile file, InputFile::open(options.path));
+  const auto refuse = [&](const Error& error, const std::string& state) {
+    return fail(error.code, "cannot import " + options.path + ": " + error.text + state);
+  };
+  CsvTable table(file, session.settings.look.null.empty());
+  if (const Status read = table.read_header(options.csv); !read) return refuse(read.error(), "");
+  Import import(session, options, table.columns());
+  if (const Status done = import_rows(file, table, import); !done)
+    return refuse(done.error(), import.abandon());
+  session.output.write(counted(import.rows(), "row") + " inserted\n");
+  for (const std::string& each : table.warnings())
+    session.note("Warning: " + options.path + ": " + each);
   return {};
 }
 

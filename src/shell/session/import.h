@@ -1,20 +1,27 @@
-// Rows of a CSV file into a table, some hundred a request.
+// .import: inserts the rows of a CSV file into a table, all of them or none. A small file is one
+// transaction. A large one goes to a staging table first, and one transaction then moves it.
 #pragma once
 
 #include <optional>
 #include <string>
 
 #include "base/result.h"
+#include "shell/util/csv.h"
 
 namespace lockstep::shell {
 
 class Session;
 
-// The first line names the columns. A table that does not exist is made, with columns of texts.
-// An unquoted NULL is NULL, as `.mode csv` writes it. Errc::invalid: a line does not fit; the text
-// says which, and how many rows were written before. `foreign_keys`: whether they are to be
-// enforced; nothing: as the cluster has it.
-Status import_csv(Session& session, const std::string& path, const std::string& table,
-                  std::optional<bool> foreign_keys);
+struct ImportOptions {
+  std::string path;
+  std::string table;
+  CsvOptions csv;
+  bool commits_batches = false;      // Each batch commits by itself, and stays after a failure.
+  std::optional<bool> foreign_keys;  // Without a value, the cluster's setting holds.
+};
+
+// The header names the columns. A table that does not exist is created with TEXT columns. An
+// unquoted field that equals .nullvalue is NULL. An error names the line and says what was kept.
+Status import_csv(Session& session, const ImportOptions& options);
 
 }  // namespace lockstep::shell

@@ -4,9 +4,12 @@
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
+#include <span>
 #include <utility>
 
 #include "base/utf8.h"
+#include "shell/session/transaction.h"
+#include "shell/util/input_file.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {
@@ -15,11 +18,12 @@ namespace {
 // A node takes no longer bodies.
 constexpr std::size_t kTransactionBytesMax = 256u << 20;
 
-// Null: there is none.
-const char* obstacle_in(std::string_view sql) {
-  if (!is_valid_utf8(sql)) return "the statement has bytes that are no UTF-8";
-  return sql.contains('\0') ? "the statement has a zero byte, at which SQLite would end it"
-                            : nullptr;
+// Empty: there is none.
+std::string obstacle_in(std::string_view sql) {
+  if (!is_valid_utf8(sql)) return std::string("the statement ") + kNotUtf8;
+  return sql.contains('\0') ? "the statement has a zero byte, where SQLite would cut it off; if "
+                              "the file is UTF-16, save it as UTF-8"
+                            : "";
 }
 
 std::string in_seconds(std::string_view number) {
@@ -36,6 +40,10 @@ class Shown final : public Results {
   Shown(Session& session, std::size_t silent, bool whole)
       : session_(session), silent_(silent), whole_(whole) {}
 
+  // The statements after the silent ones and, in a transaction, their places in a script.
+  std::span<const std::string> statements;
+  std::span<const std::string> places;
+
   void begin_rows(const Json& columns) override {
     printer_ = make_row_printer(session_.settings.look, session_.output);
     printer_->begin(columns);
@@ -48,7 +56,10 @@ class Shown final : public Results {
     if (printer) printer->end();
     if (const auto error = result.text_of("error"); !error.empty()) {
       failed_ = true;
+      const std::string place = session_.place;
+      if (count_ <= places.size()) session_.place = places[count_ - 1];
       session_.report_error(error);
+      session_.place = place;
       return {};
     }
     const std::string_view time = result.text_of("time");
@@ -59,6 +70,13 @@ class Shown final : public Results {
     }
     if (count_ <= silent_) return {};
     const std::string rows(result.text_of("rows_affected"));
+    const std::size_t index = count_ - silent_ - 1;
+    if (!session_.settings.rqlite && index < statements.size() &&
+        !changes_rows(statements[index])) {
+      if (!whole_)
+        session_.output.write("OK" + (timed ? " (" + in_seconds(time) + " sec)" : "") + '\n');
+      return {};
+    }
     if (whole_) {
       changed_ += std::strtoull(rows.c_str(), nullptr, 10);
       return {};
@@ -72,7 +90,7 @@ class Shown final : public Results {
   }
 
   void say_changed(const std::string& rows, const std::string& time) {
-    const bool one = rows == "0" || rows == "1";
+    const bool one = rows == "1" || (rows == "0" && session_.settings.rqlite);
     session_.output.write(rows + (one ? " row" : " rows") + " affected" + time + '\n');
   }
   [[nodiscard]] bool failed() const { return failed_; }
@@ -110,21 +128,21 @@ void Runner::run(const Statement& statement) {
     begin();
   } else if (kind == Kind::savepoint && !open) {
     begin();
-    keep(statement.sql, kind);
+    keep(statement, kind);
     transaction_->savepoints = {savepoint_of(statement.sql)};
   } else if (kind == Kind::commit && open) {
     commit();
   } else if (kind == Kind::rollback && open) {
     transaction_.reset();
   } else if (kind == Kind::commit || kind == Kind::rollback) {
-    session_.report_error("there is no transaction: begin one with BEGIN");
+    session_.report_error("no transaction is active; start one with BEGIN");
   } else if (kind == Kind::begin) {
     session_.report_error("cannot start a transaction within a transaction");
   } else if (open) {
-    keep(statement.sql, kind);
+    keep(statement, kind);
   } else if (kind == Kind::foreign_keys_on || kind == Kind::foreign_keys_off) {
     foreign_keys_ = kind == Kind::foreign_keys_on;
-  } else if (const char* const obstacle = obstacle_in(statement.sql)) {
+  } else if (const std::string obstacle = obstacle_in(statement.sql); !obstacle.empty()) {
     session_.report_error(obstacle);
   } else {
     run_alone(statement.sql, kind == Kind::read && !session_.settings.force_writes
@@ -148,7 +166,11 @@ void Runner::run_alone(const std::string& sql, client::Repeat repeat) {
   const bool with_pragma = foreign_keys_ && repeat == client::Repeat::never;
   if (with_pragma) batch.statements.push_back(json_quoted(foreign_keys_pragma(*foreign_keys_)));
   batch.statements.push_back(json_quoted(sql));
+  // /db/request needs the permission to execute, even for a read.
+  if (repeat == client::Repeat::safely && batch.path.starts_with("/db/request"))
+    batch.narrower_path = "/db/query" + batch.path.substr(batch.path.find('?'));
   Shown shown(session_, with_pragma ? 1 : 0, false);
+  shown.statements = {&sql, 1};
   const Status sent = session_.send(batch, shown);
   if (!sent) session_.report_failure(sent.error());
 }
@@ -156,15 +178,20 @@ void Runner::run_alone(const std::string& sql, client::Repeat repeat) {
 void Runner::begin() {
   transaction_ = Transaction{{}};
   if (session_.settings.interactive)
-    session_.note("Statements are kept until COMMIT, and then carried out together.");
+    session_.note("Statements are buffered until COMMIT, and then run as one transaction.");
 }
 
-void Runner::keep(const std::string& sql, Kind kind) {
+void Runner::keep(const Statement& statement, Kind kind) {
+  const std::string& sql = statement.sql;
   transaction_->bytes += sql.size();
-  if (const char* const obstacle = obstacle_in(sql)) spoil(obstacle);
+  if (const std::string obstacle = obstacle_in(sql); !obstacle.empty()) spoil(obstacle);
   if (transaction_->bytes > kTransactionBytesMax && !transaction_->is_spoilt)
-    spoil("the transaction is longer than a request may be (256 MiB)");
-  if (!transaction_->is_spoilt) transaction_->statements.push_back(sql);
+    spoil("the transaction exceeds the request limit of 256 MiB; split it into smaller ones");
+  if (!transaction_->is_spoilt) {
+    transaction_->statements.push_back(sql);
+    transaction_->lines.push_back(statement.line);
+    transaction_->places.push_back(session_.place);
+  }
   std::vector<std::string>& open = transaction_->savepoints;
   if (open.empty()) return;
   if (kind == Kind::savepoint) open.push_back(savepoint_of(sql));
@@ -181,7 +208,7 @@ void Runner::miss_statements() {
 Status Runner::check_outside() {
   if (!transaction_) return {};
   miss_statements();
-  return fail(Errc::invalid, "this command cannot be a part of a transaction");
+  return fail(Errc::invalid, "this command cannot run inside a transaction");
 }
 
 void Runner::spoil(std::string_view why) {
@@ -193,13 +220,21 @@ void Runner::spoil(std::string_view why) {
 void Runner::commit() {
   const Transaction transaction = *std::exchange(transaction_, std::nullopt);
   if (transaction.is_spoilt)
-    return session_.report_error("nothing was changed: not all of the transaction could be sent");
+    return session_.report_error(
+        "the transaction was discarded because of an earlier error; nothing was changed");
   if (transaction.statements.empty()) return;
-  if (foreign_keys_) return commit_as_text(transaction.statements);
+  if (std::ranges::any_of(transaction.statements, fills_internal_table)) {
+    if (const Status loaded = commit_as_dump(transaction); !loaded)
+      session_.report_failure(loaded.error());
+    return;
+  }
+  if (foreign_keys_) return commit_as_text(transaction);
   Session::Batch batch{.path = path(true), .statements = {}};
   for (const std::string& each : transaction.statements)
     batch.statements.push_back(json_quoted(each));
   Shown shown(session_, 0, true);
+  shown.statements = transaction.statements;
+  shown.places = transaction.places;
   const Status sent = session_.send(batch, shown);
   if (!sent) return session_.report_failure(sent.error());
   if (shown.failed())
@@ -212,28 +247,52 @@ void Runner::commit() {
 // Whether foreign keys are enforced cannot change inside a transaction, which the whole of a
 // request would be. So the transaction is one text here, that ends at its first error, before the
 // COMMIT; what its statements find and change is not told.
-void Runner::commit_as_text(const std::vector<std::string>& statements) {
-  std::string text = "BEGIN";
-  for (const std::string& each : statements) {
-    text += ";\n" + each;
-    // The semicolon must not become a part of a comment. (Elsewhere a line feed would become a part
-    // of what the schema remembers.)
-    if (each.find("--", each.rfind('\n') + 1) != std::string::npos) text += '\n';
+void Runner::commit_as_text(const Transaction& transaction) {
+  const auto outcome = run_transaction(session_, transaction.statements, foreign_keys_);
+  if (outcome.status)
+    return session_.output.write(counted(transaction.statements.size(), "statement") +
+                                 " executed\n");
+  if (!outcome.is_sql_error) return session_.report_failure(outcome.status.error());
+  const std::string place = session_.place;
+  if (outcome.failed_statement) session_.place = transaction.places[*outcome.failed_statement];
+  session_.report_error(outcome.status.error().text + "; the transaction was rolled back");
+  session_.place = place;
+}
+
+// Only /db/load accepts the statistics and virtual tables of a sqlite3 dump. Each statement is sent
+// on its original line, so the line in the node's error is the line in the user's file.
+Status Runner::commit_as_dump(const Transaction& transaction) {
+  client::Request request{.method = "POST", .target = "/db/load"};
+  request.headers.emplace_back("Content-Type", "text/plain");
+  std::string& text = request.body;
+  text = (foreign_keys_ ? foreign_keys_pragma(*foreign_keys_) + ';' : "") + "BEGIN;";
+  std::uint64_t line = 1;
+  for (std::size_t i = 0; i < transaction.statements.size(); ++i) {
+    for (; line < transaction.lines[i]; ++line) text += '\n';
+    const std::string sql = terminable(transaction.statements[i]);
+    line += static_cast<std::uint64_t>(std::ranges::count(sql, '\n'));
+    text += sql + ';';
   }
-  Session::Batch batch{.path = path(false),
-                       .statements = {json_quoted(foreign_keys_pragma(*foreign_keys_)),
-                                      json_quoted(text + ";COMMIT")}};
-  Shown shown(session_, 2, false);
-  const Status sent = session_.send(batch, shown);
-  if (!sent) return session_.report_failure(sent.error());
-  if (!shown.failed())
-    session_.output.write(std::to_string(statements.size()) + " statements carried out\n");
+  text += "\nCOMMIT;\n";
+  const auto answer = session_.nodes.ask(request, session_.long_patience(), client::Repeat::never);
+  if (!answer && answer.error().code == Errc::unknown)
+    return fail(Errc::unknown, answer.error().text + "; the dump may or may not take effect");
+  TRY(answer);
+  if (answer->status != 200) return fail(Errc::refused, session_.refusal(*answer, "load"));
+  if (const Status loaded = first_error_in(answer->body); !loaded) {
+    session_.place.clear();
+    return fail(loaded.error().code,
+                "cannot load the dump: " + statement_error(loaded.error().text));
+  }
+  session_.output.write(counted(transaction.statements.size(), "statement") + " executed\n");
+  return {};
 }
 
 void Runner::finish() {
   if (!transaction_) return;
   transaction_.reset();
-  session_.report_error("the transaction was not committed: nothing was changed");
+  session_.report_error(
+      "the input ended before COMMIT; nothing was changed by the open transaction");
 }
 
 }  // namespace lockstep::shell

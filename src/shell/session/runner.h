@@ -37,6 +37,8 @@ class Runner {
  private:
   struct Transaction {
     std::vector<std::string> statements;
+    std::vector<std::uint64_t> lines{};  // Where each statement begins in its source.
+    std::vector<std::string> places{};   // The same, as Session::place.
     std::size_t bytes = 0;
     bool is_spoilt = false;  // a statement could not be kept
     // Those that are open, if the first of them has begun it: it ends with that one.
@@ -45,10 +47,11 @@ class Runner {
 
   void run_alone(const std::string& sql, client::Repeat repeat);
   void begin();
-  void keep(const std::string& sql, Kind kind);
+  void keep(const Statement& statement, Kind kind);
   void spoil(std::string_view why);
   void commit();
-  void commit_as_text(const std::vector<std::string>& statements);
+  void commit_as_text(const Transaction& transaction);
+  Status commit_as_dump(const Transaction& transaction);
   [[nodiscard]] std::string path(bool transaction, bool only_reads = false) const;
 
   Session& session_;

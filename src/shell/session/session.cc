@@ -6,6 +6,8 @@
 #include <cstdio>
 #include <utility>
 
+#include "base/utf8.h"
+#include "shell/util/input_file.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {
@@ -24,6 +26,29 @@ class Kept final : public Results {
   }
 };
 
+// Names the flags that deal with a TLS error.
+std::string tls_advice(std::string_view error, const tls::Settings& tls) {
+  if (error.contains("wrong version number")) return "; use http:// instead of https://";
+  if (error.contains("its certificate")) {
+    if (error.contains("mismatch"))
+      return "; connect by a name or address that the certificate lists";
+    if (error.contains("expired") || error.contains("not yet valid"))
+      return "; check the clock, or renew the node's certificate";
+    return "; give the CA certificate that signed it with -c FILE";
+  }
+  if (!error.contains("alert") || !(error.contains("certificate") || error.contains("unknown ca")))
+    return {};
+  return tls.cert_file.empty()
+             ? "; the node requires a client certificate: use -d FILE -k FILE"
+             : "; the node does not accept the client certificate " + tls.cert_file;
+}
+
+std::string_view permission_for(std::string_view path) {
+  if (path.starts_with("/db/query")) return "query";
+  if (path.starts_with("/db/execute")) return "execute";
+  return path.starts_with("/db/request") ? "query and execute" : "";
+}
+
 }  // namespace
 
 Session::Session(client::NodesOptions options, Settings initial, bool colours)
@@ -39,28 +64,30 @@ void Session::report_error(std::string_view what) {
 }
 
 void Session::report_failure(const Error& error) {
-  report("ERR! ", error.text);
+  const std::string advice =
+      nodes.options().https ? tls_advice(error.text, nodes.options().tls) : "";
+  report(settings.rqlite ? "ERR! " : "Error: ", error.text + advice);
 }
 
 // rqlite's shell has errors among the results.
 void Session::report(const char* kind, std::string_view what) {
   ++failures_;
-  const std::string text = kind + harmless(what) + place + '\n';
+  const std::string text = kind + harmless_line(std::string(what) + place) + '\n';
   if (settings.rqlite) return output.write(Colour::red, text);
-  (void)output.flush();
+  output.push();
   const bool coloured = output.is_coloured() && ::isatty(STDERR_FILENO) == 1;
   std::fputs((coloured ? in_colour(Colour::red, text) : text).c_str(), stderr);
 }
 
 void Session::note(std::string_view text) {
-  (void)output.flush();
-  std::fprintf(stderr, "%s\n", harmless(text).c_str());
+  output.push();
+  std::fprintf(stderr, "%s\n", harmless_line(text).c_str());
 }
 
 Result<client::Answer> Session::ask(const client::Request& request, client::Repeat repeat,
                                     const client::Receiver& receiver) {
   TRY_ASSIGN(client::Answer answer, nodes.ask(request, patience(), repeat, receiver));
-  if (answer.status != 200) return fail(Errc::refused, answered(answer));
+  if (answer.status != 200) return fail(Errc::refused, refusal(answer));
   return answer;
 }
 
@@ -68,7 +95,8 @@ Result<client::Answer> Session::ask_node(const HostPort& node, bool https,
                                          const client::Request& request) const {
   client::NodesOptions options = nodes.options();
   if (options.https && !https)
-    return fail(Errc::refused, to_string(node) + " speaks http, which is not encrypted");
+    return fail(Errc::refused,
+                to_string(node) + " uses plain HTTP; skipped because this session uses HTTPS");
   options.https = https;
   options.hosts = {node};
   return client::Nodes(std::move(options)).ask(request, patience(), client::Repeat::here);
@@ -85,15 +113,23 @@ Status Session::send(const Batch& batch, Results& results) {
   for (const std::string& each : batch.statements)
     request.body += (request.body.empty() ? '[' : ',') + each;
   request.body += ']';
+  if (!is_valid_utf8(request.body))
+    return fail(Errc::invalid, std::string("an argument ") + kNotUtf8);
   ResultsReader reader(results);
   const client::Receiver receiver = [&](const client::Answer&, std::string_view piece) {
     return reader.put(piece);
   };
-  const auto answer = ask(request, batch.repeat, receiver);
+  auto answer = nodes.ask(request, patience(), batch.repeat, receiver);
+  if (answer && answer->status == kUnauthorized && !batch.narrower_path.empty()) {
+    request.target = batch.narrower_path;
+    answer = nodes.ask(request, patience(), batch.repeat, receiver);
+  }
+  if (answer && answer->status != 200)
+    return fail(Errc::refused, refusal(*answer, permission_for(request.target)));
   if (answer) return reader.finish();
   Error error = answer.error();
   if (error.code == Errc::unknown) {
-    error.text = "no answer from " + to_string(nodes.present()) + ": " + error.text;
+    error.text = "no response from " + to_string(nodes.present()) + ": " + error.text;
     if (batch.repeat == client::Repeat::never) error.text += "; it may or may not take effect";
   }
   return std::unexpected(std::move(error));
@@ -108,12 +144,17 @@ Result<std::vector<Json>> Session::rows_of(const std::string& sql) {
   return std::move(kept.rows);
 }
 
-std::string answered(const client::Answer& answer) {
-  const std::string_view text = trimmed(answer.body);
-  if (answer.status == 401) return "unauthorized" + (text.empty() ? "" : ": " + std::string(text));
-  std::string what = "the node answers " + std::to_string(answer.status);
-  if (!text.empty()) what += ": " + std::string(text);
-  return what;
+std::string Session::refusal(const client::Answer& answer, std::string_view permission) const {
+  const std::string body(trimmed(answer.body));
+  const std::string detail = body.empty() ? "" : ": " + body;
+  if (answer.status != kUnauthorized)
+    return "the node returned HTTP " + std::to_string(answer.status) + detail;
+  if (settings.rqlite) return "unauthorized" + detail;
+  const std::string& credentials = nodes.options().credentials;
+  if (credentials.empty()) return "unauthorized: the node requires a login; use -u USER:PASSWORD";
+  return "unauthorized: the user name or password is wrong, or user " +
+         quoted_name(credentials.substr(0, credentials.find(':'))) + " lacks permission" +
+         (permission.empty() ? " for this command" : " (needed: " + std::string(permission) + ')');
 }
 
 std::string url_escaped(std::string_view text) {

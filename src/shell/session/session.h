@@ -22,10 +22,12 @@ struct Settings {
   bool blob_array = false;
   bool force_writes = false;
   bool bail = false;         // stop at the first error
-  bool rqlite = false;       // was started under that name: see docs/shell.md
+  bool rqlite = false;       // was started under that name: see docs/guide/shell.md
   bool interactive = false;  // a person types
   Duration timeout = seconds(30);
 };
+
+inline constexpr unsigned kUnauthorized = 401;
 
 class Session {
  public:
@@ -39,7 +41,7 @@ class Session {
 
   // Of a command or statement; says whether all went well since the last call.
   void report_error(std::string_view what);  // "Error: ", of a statement
-  void report_failure(const Error& error);   // "ERR! ", of a command or of the way there
+  void report_failure(const Error& error);   // of a command; rqlite has "ERR! " for it
   void note(std::string_view text);          // for the person only, never among results
   [[nodiscard]] bool failed() const { return failures_ > 0; }
   [[nodiscard]] std::uint64_t failures() const { return failures_; }
@@ -53,6 +55,9 @@ class Session {
   // An answer of status 200, or an Error with what the node says.
   Result<client::Answer> ask(const client::Request& request, client::Repeat repeat,
                              const client::Receiver& receiver = {});
+  // Describes a response whose status is not 200. `permission` is what the request needs, if known.
+  [[nodiscard]] std::string refusal(const client::Answer& answer,
+                                    std::string_view permission = {}) const;
   // Another node, whoever is the present one.
   [[nodiscard]] Result<client::Answer> ask_node(const HostPort& node, bool https,
                                                 const client::Request& request) const;
@@ -63,6 +68,7 @@ class Session {
     std::string path = "/db/request";  // with its parameters
     std::vector<std::string> statements;
     client::Repeat repeat = client::Repeat::never;
+    std::string narrower_path{};  // It needs fewer permissions, and is tried after a 401.
   };
   // Errc::refused: the request as a whole failed, with what the node says.
   Status send(const Batch& batch, Results& results);
@@ -74,9 +80,6 @@ class Session {
 
   std::uint64_t failures_ = 0;
 };
-
-// What a node says that did not do what it was asked for, in a line.
-std::string answered(const client::Answer& answer);
 
 // "a b" as "a%20b", for a query string.
 std::string url_escaped(std::string_view text);

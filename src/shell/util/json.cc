@@ -25,8 +25,8 @@ std::string json_quoted(std::string_view text) {
   for (std::size_t i = 0; i < text.size(); ++i) {
     auto c = static_cast<unsigned char>(text[i]);
     // U+0080..U+009F are C2 80..9F in UTF-8.
-    const bool c1 =
-        c == 0xC2 && i + 1 < text.size() && static_cast<unsigned char>(text[i + 1]) < 0xA0;
+    const bool c1 = c == 0xC2 && i + 1 < text.size() &&
+                    (static_cast<unsigned char>(text[i + 1]) & 0xE0) == 0x80;
     if (c == '"' || c == '\\') {
       out += '\\';
       out += text[i];
@@ -166,16 +166,16 @@ JsonReader::~JsonReader() = default;
 Status JsonReader::put(std::string_view bytes) {
   Ec error;
   const std::size_t used = impl_->parser.write_some(true, bytes.data(), bytes.size(), error);
-  if (error) return fail(Errc::invalid, "this is not JSON: " + error.message());
+  if (error) return fail(Errc::invalid, "the response is not valid JSON: " + error.message());
   const bool only_space = bytes.find_first_not_of(" \t\r\n", used) == std::string_view::npos;
-  if (!only_space) return fail(Errc::invalid, "there is more behind the JSON");
+  if (!only_space) return fail(Errc::invalid, "the response has extra data after its JSON value");
   return {};
 }
 
 Result<Json> JsonReader::finish() {
   Ec error;
   impl_->parser.write_some(false, "", 0, error);
-  if (error) return fail(Errc::invalid, "this is not JSON: " + error.message());
+  if (error) return fail(Errc::invalid, "the response is not valid JSON: " + error.message());
   return std::move(impl_->parser.handler().root);
 }
 

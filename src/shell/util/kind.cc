@@ -102,6 +102,23 @@ Kind kind_of(std::string_view sql) {
   return Kind::other;
 }
 
+bool changes_rows(std::string_view sql) {
+  return is_one_of(next_token(sql), {"insert", "replace", "update", "delete", "with"});
+}
+
+bool fills_internal_table(std::string_view sql) {
+  if (!same_word(next_token(sql), "insert") || !same_word(next_token(sql), "into")) return false;
+  std::string_view table = next_token(sql);
+  if (table.size() > 2 && (table.front() == '"' || table.front() == '\''))
+    table = table.substr(1, table.size() - 2);
+  return is_one_of(table, {"sqlite_schema", "sqlite_master", "sqlite_stat1", "sqlite_stat4"});
+}
+
+std::string terminable(const std::string& sql) {
+  // A line feed is added only where it is needed, because the schema would keep it.
+  return sql.find("--", sql.rfind('\n') + 1) == std::string::npos ? sql : sql + '\n';
+}
+
 std::string foreign_keys_pragma(bool on) {
   return on ? "PRAGMA foreign_keys=ON" : "PRAGMA foreign_keys=OFF";
 }

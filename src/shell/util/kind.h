@@ -20,7 +20,14 @@ enum class Kind {
   other,
 };
 Kind kind_of(std::string_view sql);
-// A statement of one of those two kinds.
+// Whether the statement is an INSERT, REPLACE, UPDATE or DELETE. After any other statement, the
+// node's rows_affected is left over from an earlier one.
+bool changes_rows(std::string_view sql);
+// Whether it inserts into SQLite's schema or statistics, as dumps of the sqlite3 shell do.
+bool fills_internal_table(std::string_view sql);
+// Returns the statement in a form that a semicolon can follow without becoming part of a comment.
+std::string terminable(const std::string& sql);
+// A statement of kind foreign_keys_on or foreign_keys_off.
 std::string foreign_keys_pragma(bool on);
 // Without quotes, in lower case. Precondition: of kind savepoint, release or rollback_to.
 std::string savepoint_of(std::string_view sql);

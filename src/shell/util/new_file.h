@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/result.h"
 
@@ -23,13 +24,16 @@ class NewFile {
   Status write(std::string_view bytes);
   // Begins again with an empty file.
   Status clear();
+  // If the old or the new file is a SQLite database, this also removes the old side files.
   Status complete();
 
  private:
-  NewFile(std::string path, std::FILE* file) : path_(std::move(path)), file_(file) {}
+  NewFile(std::string name, std::string path, std::FILE* file)
+      : name_(std::move(name)), path_(std::move(path)), file_(file) {}
   [[nodiscard]] std::string part() const { return path_ + ".part"; }
   [[nodiscard]] std::unexpected<Error> failure() const;
 
+  std::string name_;  // The path as the user gave it, which may be a symbolic link.
   std::string path_;
   std::FILE* file_;  // null: complete, or moved from
 };

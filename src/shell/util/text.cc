@@ -87,7 +87,8 @@ std::string harmless(std::string_view text) {
     } else if (next.code < 0x20 || next.code == 0x7F) {
       out += '^';
       out += static_cast<char>(next.code ^ 0x40);
-    } else if (next.code < 0xA0 || turns_text(next.code)) {
+    } else if (next.code < 0xA0 || next.code == 0x2028 || next.code == 0x2029 ||
+               turns_text(next.code)) {
       char escaped[16];
       std::snprintf(escaped, sizeof escaped, "\\u%04x", next.code);
       out += escaped;
@@ -96,6 +97,19 @@ std::string harmless(std::string_view text) {
     }
   }
   return out;
+}
+
+std::string harmless_line(std::string_view text) {
+  std::string out;
+  for (const char c : harmless(text)) {
+    if (c == '\n') out += '^';
+    out += c == '\n' ? 'J' : c;
+  }
+  return out;
+}
+
+std::string counted(std::uint64_t count, std::string_view noun) {
+  return std::to_string(count) + ' ' + std::string(noun) + (count == 1 ? "" : "s");
 }
 
 std::vector<std::string> lines_of_cell(std::string_view text) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,6 +16,12 @@ std::size_t width_of(std::string_view text);
 // Control characters as ^X, U+0080..U+009F and what reverses the direction of text as \u009b, other
 // bytes that are no UTF-8 as U+FFFD. Line feeds and tabs stay.
 std::string harmless(std::string_view text);
+
+// Like harmless(), but a line feed becomes ^J, so the text cannot pass for several lines of output.
+std::string harmless_line(std::string_view text);
+
+// Returns "1 row" or "2 rows".
+std::string counted(std::uint64_t count, std::string_view noun);
 
 // The lines of a cell, harmless, with tabs as blanks. At least one.
 std::vector<std::string> lines_of_cell(std::string_view text);

@@ -1,0 +1,47 @@
+// CsvTable reads a CSV file as a header and rows of the same width. It accepts the harmless
+// irregularities of spreadsheet exports and refuses, with the line, whatever could be misread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "shell/util/csv.h"
+#include "shell/util/input_file.h"
+
+namespace lockstep::shell {
+
+class CsvTable {
+ public:
+  // `file` must outlive the table. With `empty_is_null`, a row of empty fields is data.
+  CsvTable(InputFile& file, bool empty_is_null) : file_(file), empty_is_null_(empty_is_null) {}
+
+  // Detects the dialect and reads the column names. Call it once, before next_row().
+  Status read_header(const CsvOptions& options);
+  [[nodiscard]] const std::vector<std::string>& columns() const { return columns_; }
+  // Returns a record with one field for each column, or nothing at the end of the file.
+  Result<std::optional<CsvRecord>> next_row();
+  // What the user should check after the import, one sentence each.
+  [[nodiscard]] std::vector<std::string> warnings() const;
+
+ private:
+  Result<std::optional<CsvRecord>> next_record();
+  Status name_columns(const CsvRecord& header);
+  Status fit_row(CsvRecord& row);
+
+  InputFile& file_;
+  bool empty_is_null_;
+  CsvReader reader_;
+  bool at_end_ = false;
+  std::vector<std::string> columns_;
+  std::uint64_t header_line_ = 0;
+  std::size_t header_width_ = 0;  // It includes unnamed fields at the end.
+  std::size_t row_width_ = 0;     // The first row sets it.
+  std::uint64_t blank_rows_ = 0;
+  std::uint64_t repeated_header_line_ = 0;
+  std::uint64_t total_line_ = 0;  // The line of the latest row, if that looks like a total.
+};
+
+}  // namespace lockstep::shell
