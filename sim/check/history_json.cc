@@ -209,7 +209,7 @@ std::string to_jsonl(const History& history) {
 
 Result<History> parse_jsonl(std::string_view text) {
   History out;
-  TRY(for_each_map(text, [&out](const Datum& datum) -> Status {
+  const auto add_line = [&out](const Datum& datum) -> Status {
     TRY(check_keys(datum, kMembers));
     Fields f(datum);
     const std::string kind = f.text("kind");
@@ -230,7 +230,8 @@ Result<History> parse_jsonl(std::string_view text) {
     }
     if (!f.wrong().empty()) return fail(Errc::invalid, f.wrong());
     return {};
-  }));
+  };
+  TRY(for_each_map(text, add_line));
   return out;
 }
 
