@@ -10,7 +10,7 @@ namespace lockstep::sql {
 
 // What this project makes of an entry, above SQLite: functions, limits, settings, what is refused
 // and how far it is counted. To be raised with every change that a replica would show.
-inline constexpr std::uint32_t kSqlVersion = 17;
+inline constexpr std::uint32_t kSqlVersion = 18;
 
 // Of what the SQLite in this program is made.
 struct SqliteBuild {

@@ -5,6 +5,7 @@
 #include "api/admin/cluster.h"
 #include "api/db/rewriting.h"
 #include "api/db/statements.h"
+#include "api/db/statements_admission.h"
 #include "api/json/json_object.h"
 #include "api/json/json_request.h"
 #include "api/request/replies.h"
@@ -75,6 +76,8 @@ void serve_sql(Context& context, ExchangePtr exchange) {
   if (command->statements.size() > kStatementsMax || bytes->size() > kBytesMax)
     return exchange->responder.answer(
         text_response(413, "request too large: the limit here is 1000 statements and 64 KiB"));
+  if (const auto admitted = admit_command(bytes); !admitted)
+    return exchange->responder.answer(text_response(400, admitted.error().text));
   std::vector<std::string> texts;
   for (const wire::Statement& each : command->statements)
     if (!each.sql.empty()) texts.emplace_back(each.sql);

@@ -4,6 +4,7 @@
 
 #include "api/db/dump_text.h"
 #include "api/db/queued_writes.h"
+#include "api/db/statements_admission.h"
 #include "api/json/json_request.h"
 #include "api/request/aside.h"
 #include "api/request/forwarding.h"
@@ -33,7 +34,8 @@ Result<std::string> command_of(const std::string& body, bool plain_text,
                                const ParseOptions& options) {
   Result<std::string> command;
   const auto parse = [&] {
-    command = plain_text ? single_statement(body, options) : parse_statements(body, options);
+    command = admit_command(plain_text ? plain_statement(body, options)
+                                       : parse_statements(body, options));
   };
   if (!if_there_is_memory(parse))
     return fail(Errc::busy, "server busy: the machine has no memory for this request now");
@@ -285,7 +287,7 @@ void execute_dump(Context& context, ExchangePtr exchange) {
   options.no_parse = true;  // Counters are answered and no rows, as in rqlite.
   auto parse = [options = std::move(options)](const std::string& body) -> Result<std::string> {
     TRY_ASSIGN(const std::string text, loadable_text(body));
-    return single_statement(text, options);
+    return admit_command(single_statement(text, options));
   };
   with_body(context, std::move(exchange), std::move(parse),
             [&context](ExchangePtr asked, Result<std::string>&& command) {
@@ -299,10 +301,10 @@ void serve_query(Context& context, ExchangePtr exchange) {
     auto parse = [destination = exchange->destination,
                   options = parse_options(*exchange, wire::CommandKind::query)] {
       const auto& text = destination->params->q;
-      return single_statement(text ? *text : std::string_view(), options);
+      return admit_command(single_statement(text ? *text : std::string_view(), options));
     };
     return work_then(context, is_long, std::move(parse),
-                     [&context, asked = std::move(exchange)](std::string command) mutable {
+                     [&context, asked = std::move(exchange)](Result<std::string> command) mutable {
                        query(context, std::move(asked), std::move(command));
                      });
   }

@@ -32,6 +32,7 @@
 #include "host/server/server.h"
 #include "sql/fingerprint.h"
 #include "sql/sandbox/bounded.h"
+#include "sql/util/nesting.h"
 
 namespace {
 
@@ -40,10 +41,6 @@ namespace {
 constexpr int kKeptMemoryBytes = 8 << 20;
 // An allocation of so much gets pages of its own, which go back when it is freed.
 constexpr int kMappedAloneBytes = 4 << 20;
-
-// How deep statements may nest is the same everywhere, and so is what that takes; without this the
-// user's limits decide, and where there are none, 2 MiB.
-constexpr std::size_t kStackBytes = 8 << 20;
 
 constexpr rlim_t kDescriptorsAhead = 65'536;
 
@@ -74,7 +71,8 @@ void prepare_process() {
     (void)::mallopt(M_ARENA_MAX, 2);
   pthread_attr_t threads;
   (void)::pthread_attr_init(&threads);
-  (void)::pthread_attr_setstacksize(&threads, kStackBytes);
+  // Statements may nest equally deeply on every node, whatever `ulimit -s` says.
+  (void)::pthread_attr_setstacksize(&threads, lockstep::sql::kStackBytes);
   (void)::pthread_setattr_default_np(&threads);
   (void)::pthread_attr_destroy(&threads);
   rlimit files{};

@@ -41,7 +41,7 @@ std::uint64_t body_bytes_by_limits() {
 }
 
 std::uint64_t spare_threads_by_limits() {
-  constexpr std::uint64_t kAddressesEach = 12u << 20;  // most of it a stack
+  constexpr std::uint64_t kAddressesEach = 36u << 20;  // most of it a stack
   std::uint64_t threads = address_limit() / kAddressesEach;
   if (rlimit limit{}; ::getrlimit(RLIMIT_NPROC, &limit) == 0)
     threads = std::min<std::uint64_t>(threads, limit.rlim_cur);
@@ -52,10 +52,10 @@ std::uint64_t spare_threads_by_limits() {
 
 std::string doubt_about_limits() {
   // Stacks and heaps that are hardly used, what one entry may hold, and entries on their way.
-  constexpr std::uint64_t kNeededBytes = 1u << 30;
+  constexpr std::uint64_t kNeededBytes = 1536u << 20;
   if (address_limit() >= kNeededBytes) return "";
   return "ulimit -v or -d limits this process to " + std::to_string(address_limit() >> 20) +
-         " MiB. Below 1024 MiB a large write can crash the node, and crash it again on replay at "
+         " MiB. Below 1536 MiB a large write can crash the node, and crash it again on replay at "
          "every restart";
 }
 

@@ -235,7 +235,8 @@ Result<StatementResult> ConnectionReader::failed_read(int code, const Found& fou
   if (code == SQLITE_INTERRUPT || (code == SQLITE_NOMEM && is_late))
     return read_error(kQueryTimeout);
   if ((code & 0xff) == SQLITE_READONLY) return read_error(std::string(kChangeInRead));
-  if (code == SQLITE_NOMEM) return read_error(sqlite3_errstr(code));
+  if (code == SQLITE_NOMEM && !connection_->meter().ran_out_of_stack())
+    return read_error(sqlite3_errstr(code));
   return read_error(error_text(*connection_, code));
 }
 

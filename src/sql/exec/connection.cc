@@ -6,12 +6,14 @@
 
 #include <algorithm>
 #include <ctime>
+#include <utility>
 
 #include "base/check.h"
 #include "sql/exec/counters.h"
 #include "sql/limits/memory.h"
 #include "sql/pragmas.h"
 #include "sql/sandbox/bounded.h"
+#include "sql/sandbox/schema_nesting.h"
 
 namespace lockstep::sql {
 namespace {
@@ -173,6 +175,19 @@ Result<std::unique_ptr<Connection>> Connection::open(DatabaseFiles& files,
   initialise_sqlite();
   std::unique_ptr<Connection> connection(new Connection(files, options, role));
   TRY(connection->open_handle());
+  TRY(connection->configure(options));
+  return connection;
+}
+
+Result<std::unique_ptr<Connection>> Connection::open_foreign(DatabaseFiles& files,
+                                                             const DatabaseOptions& options) {
+  initialise_sqlite();
+  std::unique_ptr<Connection> connection(new Connection(files, options, Role::writer));
+  TRY(connection->open_handle());
+  CHECK(sqlite3_db_config(connection->db_, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr) ==
+        SQLITE_OK);
+  if (std::string why = too_deep_schema(connection->db_); !why.empty())
+    return fail(Errc::corrupt, std::move(why));
   TRY(connection->configure(options));
   return connection;
 }

@@ -55,6 +55,10 @@ class Connection {
   // `files` outlives it. Errc::corrupt: SQLite does not accept the file.
   static Result<std::unique_ptr<Connection>> open(DatabaseFiles& files,
                                                   const DatabaseOptions& options, Role role);
+  // Opens a writer on a file that no node has checked. Errc::corrupt also if its schema is nested
+  // too deeply to be loaded.
+  static Result<std::unique_ptr<Connection>> open_foreign(DatabaseFiles& files,
+                                                          const DatabaseOptions& options);
   ~Connection();
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;

@@ -44,6 +44,7 @@ void Connection::limit(Duration timeout, const wire::Room& room) {
   const std::uint64_t bytes = rough ? limits_.memory_bytes_max / 2 : limits_.memory_bytes_max;
   begin_budget(rough ? steps / kRoughShare : steps, rough ? StepBudget::kRough : StepBudget::kExact,
                bytes);
+  meter_.limit_stack(rough ? Meter::kStackBytesMax / kRoughShare : Meter::kStackBytesMax);
   lockstep_sqlite3_let_grow(db_, static_cast<unsigned>(limits_.growth_bytes_max / kPageBytes),
                             room.pages_max);
   const unsigned writes = room.writes_max;

@@ -9,6 +9,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "sql/util/script.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
@@ -61,7 +62,7 @@ bool Executor::settle_foreign_keys() {
 
 bool Executor::outgrew_batch() const {
   if (LOCKSTEP_BUG(rough_budget_final)) return false;
-  return batched() && connection_.budget().spent();
+  return batched() && (connection_.budget().spent() || connection_.meter().ran_out_of_stack());
 }
 
 bool Executor::needs_alone(int code) const {
@@ -255,6 +256,8 @@ Result<Run> Executor::run_texts(const wire::Command& command) {
       run.result.statements.clear();
       return run;
     }
+    if (auto* const error = std::get_if<SqlError>(&outcome.result.outcome))
+      add_place(error->text, text.sql, statements_);
     // A statement did follow, though it may never have run.
     if (failed(outcome.result)) ends_with_foreign_keys_ = false;
     const bool stop = command.transaction && failed(outcome.result);

@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sql/util/nesting.h"
 #include "sql/util/sql_text.h"
+#include "sql/util/temp_pragmas.h"
 
 namespace lockstep::sql {
 namespace {
@@ -139,8 +141,21 @@ Rows Statement::no_rows() {
   return {.columns = prepared_.columns};
 }
 
+Preparer::Preparer(Connection& connection, StatementCache* cache, std::string_view sql)
+    : connection_(connection), cache_(cache), rest_(sql.substr(0, sql.find('\0'))) {
+  connection_.authorizer().allow_temp_pragmas(rest_.starts_with(kTempPragmaMark));
+  const int length_max = sqlite3_limit(connection_.handle(), SQLITE_LIMIT_SQL_LENGTH, -1);
+  if (rest_.size() > static_cast<std::size_t>(length_max)) return;  // next() refuses all of it.
+  // The statements before it run, as they do before any other error.
+  if (const auto deep = find_too_deep(rest_, kExecutedNesting)) {
+    rest_ = rest_.substr(0, deep->offset);
+    cache_ = nullptr;
+    is_cut_ = true;
+  }
+}
+
 bool Preparer::at_end() const {
-  return is_blank(rest_);
+  return !is_cut_ && is_blank(rest_);
 }
 
 const std::string& Preparer::next_word() {
@@ -155,6 +170,8 @@ int Preparer::next(Statement& out) {
   out.cached_as_ = {};
   out.authorizer_ = &connection_.authorizer();
   connection_.authorizer().begin_statement(out.word_);
+  connection_.meter().begin_statement();
+  if (is_cut_ && is_blank(rest_)) return connection_.authorizer().refuse_too_deep();
   connection_.forget_views();
   if (cache_ != nullptr) {
     out.prepared_ = cache_->take(rest_);
@@ -173,6 +190,9 @@ int Preparer::next(Statement& out) {
   const int code = sqlite3_prepare_v3(connection_.handle(), rest_.data(), static_cast<int>(bytes),
                                       SQLITE_PREPARE_PERSISTENT, &out.prepared_.statement, &tail);
   out.prepared_.allocations = connection_.end_prepare();
+  // The cut is inside the body of a trigger.
+  if (is_cut_ && std::string_view(sqlite3_errmsg(connection_.handle())) == "incomplete input")
+    return connection_.authorizer().refuse_too_deep();
   if (code != SQLITE_OK) return code;
   CHECK(tail > rest_.data());
   const std::string_view whole = rest_;
@@ -187,6 +207,7 @@ int Preparer::next(Statement& out) {
 std::string error_text(Connection& connection, int code) {
   const std::string& refusal = connection.authorizer().refusal();
   if (!refusal.empty()) return refusal;
+  if (connection.meter().ran_out_of_stack()) return kNestedTooDeeply;
   if (code == SQLITE_TOOBIG) return sqlite3_errstr(code);
   return sqlite3_errmsg(connection.handle());
 }

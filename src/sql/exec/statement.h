@@ -85,8 +85,7 @@ class Statement {
 class Preparer {
  public:
   // `cache` may be null. `sql` and the Preparer outlive its Statements.
-  Preparer(Connection& connection, StatementCache* cache, std::string_view sql)
-      : connection_(connection), cache_(cache), rest_(sql.substr(0, sql.find('\0'))) {}
+  Preparer(Connection& connection, StatementCache* cache, std::string_view sql);
   Preparer(const Preparer&) = delete;
   Preparer& operator=(const Preparer&) = delete;
   // Nothing but white space and comments is left.
@@ -106,6 +105,8 @@ class Preparer {
   // What is left after the first statement, if anything, ended by a NUL: of a text without one
   // SQLite makes a copy for each statement, and of all that follow it.
   std::string text_;
+  // The text goes on after `rest_` with a statement that is too deep for SQLite to see.
+  bool is_cut_ = false;
 };
 
 // What the connection says of its last error, in the authorizer's words where it refused.

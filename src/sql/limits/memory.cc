@@ -64,6 +64,7 @@ void* allocate(int bytes) {
   if (bytes > kAllocationBytesMax) return nullptr;
   const auto size = static_cast<std::uint32_t>(bytes);
   Meter* const meter = Meter::in_force();
+  if (meter != nullptr && !meter->has_stack()) return nullptr;
   const bool counts = meter != nullptr && meter->is_armed();
   if (counts && !meter->take(size)) return nullptr;
   auto* const header = ask_machine(nullptr, size);

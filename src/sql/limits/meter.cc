@@ -33,10 +33,19 @@ void Meter::start(std::uint64_t bytes_max) {
   mark_ = next_mark();
   bytes_max_ = bytes_max;
   held_ = 0;
+  ran_out_of_stack_ = false;
 }
 
 Meter* Meter::in_force() {
   return static_cast<Meter*>(*lockstep_sqlite3_counter());
+}
+
+bool Meter::has_stack() {
+  const auto here = reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0));
+  const std::uint64_t allowed = armed_ ? armed_stack_bytes_max_ : kStackBytesMax;
+  if (here + allowed >= stack_base_) return true;
+  ran_out_of_stack_ = true;
+  return false;
 }
 
 bool Meter::take(std::uint64_t bytes) {
@@ -87,6 +96,7 @@ bool Meter::refuses(std::uint64_t bytes, std::uint64_t beside) {
 
 MeterScope::MeterScope(Meter& meter) : before_(Meter::in_force()) {
   *lockstep_sqlite3_counter() = &meter;
+  meter.stack_base_ = reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0));
 }
 
 MeterScope::~MeterScope() {

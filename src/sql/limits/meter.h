@@ -23,6 +23,12 @@ class Meter {
   static constexpr std::uint64_t kComparisonsPerAllocation = 8;
   static constexpr std::uint64_t kAnyNumber = ~std::uint64_t{0};
 
+  // SQLite gets no memory further down the stack than this, which ends any recursion that
+  // allocates: chains of views, common table expressions, triggers and full-text content tables.
+  // It is more than the whole stack of release 0.1.0, whose log entries must still run. The rest of
+  // sql::kStackBytes is for recursion that does not allocate (sql/util/nesting.h).
+  static constexpr std::uint64_t kStackBytesMax = 10u << 20;
+
   Meter();
   Meter(const Meter&) = delete;
   Meter& operator=(const Meter&) = delete;
@@ -46,12 +52,19 @@ class Meter {
   void leave_out(const sqlite3_pcache* cache) { left_out_ = cache; }
   [[nodiscard]] bool leaves_out(const sqlite3_pcache* cache) const { return cache == left_out_; }
   [[nodiscard]] std::uint64_t held() const { return held_; }
+  // A lower bound than kStackBytesMax, in force while the meter is armed.
+  void limit_stack(std::uint64_t bytes) { armed_stack_bytes_max_ = bytes; }
+  // Whether memory was refused for lack of stack since start() or begin_statement().
+  [[nodiscard]] bool ran_out_of_stack() const { return ran_out_of_stack_; }
+  void begin_statement() { ran_out_of_stack_ = false; }
 
   // The meter in whose scope this thread is; nullptr: none.
   static Meter* in_force();
 
   // For the allocator. The mark of what is allocated for this command; 0 is nobody's.
   [[nodiscard]] std::uint32_t mark() const { return mark_; }
+  // False: the caller is too far below the MeterScope on the stack. Armed or not.
+  bool has_stack();
   // Precondition: armed. False: these bytes may not be had.
   bool take(std::uint64_t bytes);
   void give_back(std::uint64_t bytes) { held_ -= bytes; }
@@ -61,6 +74,7 @@ class Meter {
   void resized_back(std::uint64_t after, std::uint64_t before) { held_ = held_ - after + before; }
 
  private:
+  friend class MeterScope;
   bool refuses(std::uint64_t bytes, std::uint64_t beside);
   void count_comparisons();
 
@@ -71,6 +85,9 @@ class Meter {
   std::uint64_t comparisons_ = 0;  // that were counted
   unsigned allocations_to_look_ = 0;
   bool armed_ = false;
+  bool ran_out_of_stack_ = false;
+  std::uintptr_t stack_base_ = 0;
+  std::uint64_t armed_stack_bytes_max_ = kStackBytesMax;
   Interruption* interruption_ = nullptr;
   ReadShare* share_ = nullptr;
   WriteShare* write_share_ = nullptr;

@@ -8,7 +8,9 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sql/sandbox/schema_nesting.h"
 #include "sql/util/file_header.h"
+#include "sql/util/nesting.h"
 
 namespace lockstep::sql {
 namespace {
@@ -79,6 +81,7 @@ Candidate::Candidate(std::string_view file, Connection& like, std::uint64_t seed
   constexpr unsigned kMemoryFlags = SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE;
   // The memory is SQLite's, also where that fails.
   is_open_ = sqlite3_deserialize(handle(), "main", bytes, size, size, kMemoryFlags) == SQLITE_OK;
+  if (is_open_) check_nesting();
   meter_.start(kMemoryBytesMax);
 }
 
@@ -87,6 +90,8 @@ Candidate::Candidate(FileSize size, Connection& like, std::uint64_t seed)
   if (!open(kCandidateName, SQLITE_OPEN_PRIVATECACHE, like)) return;
   budget_.start(steps_for(size.bytes), kGranularity);
   sqlite3_progress_handler(handle(), kGranularity, &StepBudget::on_step, &budget_);
+  meter_.leave_out(lockstep_sqlite3_main_cache(handle()));
+  check_nesting();
   // Whoever finds a mistake gives all of it up: nothing has to be undone.
   CHECK(sqlite3_db_config(handle(), SQLITE_DBCONFIG_DEFENSIVE, 0, nullptr) == SQLITE_OK);
   std::string ignored;
@@ -96,12 +101,20 @@ Candidate::Candidate(FileSize size, Connection& like, std::uint64_t seed)
   const std::uint32_t pages = (size.bytes > kCheckedFully ? 200 : 2000) * kPageBytes /
                               std::max(kPageBytes, size.page_bytes);
   ask(("PRAGMA cache_size=" + std::to_string(pages)).c_str(), ignored);
-  meter_.leave_out(lockstep_sqlite3_main_cache(handle()));
   meter_.start(kMemoryBytesMax);
+}
+
+void Candidate::check_nesting() {
+  meter_.start(kMemoryBytesMax);
+  too_deep_ = try_out([](sqlite3* db, Authorizer& authorizer) {
+    const TrustScope trust(authorizer, Trust::host);
+    return too_deep_schema(db);
+  });
 }
 
 std::string Candidate::ask(const char* sql, std::string& problem) {
   std::string value;
+  if (problem.empty()) problem = too_deep_;
   if (!problem.empty()) return value;
   sqlite3_stmt* statement = nullptr;
   int code = sqlite3_prepare_v2(db_.get(), sql, -1, &statement, nullptr);
@@ -123,6 +136,7 @@ void Candidate::vacuum(std::string& problem) {
 }
 
 std::string Candidate::try_out(const std::function<std::string(sqlite3*, Authorizer&)>& look) {
+  if (!too_deep_.empty()) return too_deep_;
   const TrustScope trust(*authorizer_, Trust::alone);
   authorizer_->begin_statement("pragma");
   const MeterScope metered(meter_);
@@ -130,6 +144,7 @@ std::string Candidate::try_out(const std::function<std::string(sqlite3*, Authori
   budget_.arm(true);
   std::string said = look(db_.get(), *authorizer_);
   budget_.arm(false);
+  if (meter_.ran_out_of_stack()) return kNestedTooDeeply;
   return budget_.spent() ? "to check it takes too long" : said;
 }
 

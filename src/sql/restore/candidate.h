@@ -73,6 +73,7 @@ class Candidate {
  private:
   using Handle = std::unique_ptr<sqlite3, int (*)(sqlite3*)>;
   bool open(const char* name, int flags, Connection& like);
+  void check_nesting();
 
   const bool in_file_;
   bool is_open_ = false;
@@ -81,6 +82,9 @@ class Candidate {
   Meter meter_;
   Handle db_;
   std::unique_ptr<Authorizer> authorizer_;
+  // Why SQLite must not load the schema, or "". ask() and try_out() then report this and do
+  // nothing.
+  std::string too_deep_;
 };
 
 }  // namespace lockstep::sql

@@ -87,7 +87,7 @@ Status take_over_answers(Connection& connection) {
 // Its one transaction is kept in memory until it is over: nobody goes on after a crash.
 Status check_and_clean(DatabaseFiles& files, const DatabaseOptions& options) {
   files.guard().open_main(true);
-  auto connection = Connection::open(files, options, Role::writer);
+  auto connection = Connection::open_foreign(files, options);
   if (!connection) return refused_by_sqlite(std::move(connection).error());
   TRY((*connection)->exec("PRAGMA journal_mode=MEMORY"));
   TRY(check(**connection));

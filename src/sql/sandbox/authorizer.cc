@@ -1,11 +1,13 @@
 #include "sql/sandbox/authorizer.h"
 
 #include <sqlite3.h>
+#include <sqlite3_inside.h>
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
+#include "sql/util/nesting.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
@@ -126,7 +128,7 @@ bool knows_pragma(std::string_view name) {
          is_in(kNever, name);
 }
 
-Authorizer::Authorizer(sqlite3* db) {
+Authorizer::Authorizer(sqlite3* db) : db_(db) {
   sqlite3_set_authorizer(db, &Authorizer::callback, this);
 }
 
@@ -136,6 +138,8 @@ void Authorizer::begin_statement(std::string first_word) {
   refusal_.clear();
   needs_alone_ = false;
   foreign_keys_asked_.reset();
+  depth_ = 0;
+  definitions_.clear();
 }
 
 int Authorizer::callback(void* self, int code, const char* first, const char* second,
@@ -157,6 +161,32 @@ int Authorizer::refuse_change(std::string why) {
   return refuse(trust_ == Trust::reader ? std::string(kChangeInRead) : std::move(why));
 }
 
+int Authorizer::refuse_too_deep() {
+  refuse(kNestedTooDeeply);
+  return SQLITE_AUTH;
+}
+
+// SQLite asks while it resolves names, before it substitutes these expressions into one another.
+bool Authorizer::add_depth(const Action& action) {
+  std::string_view table;
+  if (action.code == SQLITE_READ || action.code == SQLITE_INSERT || action.code == SQLITE_UPDATE ||
+      action.code == SQLITE_DELETE)
+    table = action.first;
+  else if (action.code == SQLITE_ALTER_TABLE || action.code == SQLITE_CREATE_INDEX)
+    table = action.second;
+  else
+    return true;
+  // DROP is how a user gets rid of such an object.
+  if (first_word_ == "drop" && action.code == SQLITE_DELETE) return true;
+  if (!definitions_.contains(table)) {
+    const std::uint64_t depth = lockstep_sqlite3_definition_depth(db_, std::string(table).c_str(),
+                                                                  kExecutedNesting.operator_weight);
+    if (depth > 0) definitions_.emplace(table);
+    depth_ += depth;
+  }
+  return depth_ <= kExecutedNesting.depth_max;
+}
+
 int Authorizer::wait_for_alone() {
   needs_alone_ = true;
   return SQLITE_DENY;
@@ -176,6 +206,7 @@ int Authorizer::decide(const Action& action) {
       return refuse("VACUUM INTO is not allowed");
     return SQLITE_OK;
   }
+  if (!add_depth(action)) return refuse(kNestedTooDeeply);
   switch (action.code) {
     case SQLITE_ATTACH:
       return refuse_change("ATTACH is not allowed");
@@ -253,11 +284,20 @@ bool Authorizer::asks_module() const {
   return is_modules() || first_word_ != "pragma" || pragma_ != "data_version";
 }
 
+// The temp schema is always empty. ORMs look there for a table that the main schema lacks.
+int Authorizer::decide_temp_pragma(const Action& action, const std::string& name) {
+  // Not page_count, which depends on what the connection has done before.
+  static constexpr std::array kOfEmptyFile = {"application_id"sv, "schema_version"sv,
+                                              "user_version"sv};
+  const bool reads = is_in(kInspecting, name) || (!action.has_second && is_in(kOfEmptyFile, name));
+  if (reads && (trust_ == Trust::reader || allows_temp_pragmas_)) return SQLITE_OK;
+  return refuse("disallowed pragma: temp." + name);
+}
+
 int Authorizer::decide_pragma(const Action& action) {
   const std::string name = to_lower(action.first);
   if (pragma_.empty()) pragma_ = name;
-  // There are no temporary tables, and to ask for what they have would make their database.
-  if (action.database == "temp") return refuse("disallowed pragma: temp." + name);
+  if (action.database == "temp") return decide_temp_pragma(action, name);
   // One that SQLite does not know does nothing.
   if (is_in(kInspecting, name) || !knows_pragma(name)) return SQLITE_OK;
   if (!action.has_second && is_in(kReadable, name)) return SQLITE_OK;

@@ -7,7 +7,10 @@
 // module needs for itself is allowed: PRAGMA data_version, BEGIN and SAVEPOINT.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -53,6 +56,10 @@ class Authorizer {
   [[nodiscard]] sqlite3_stmt* running() const { return running_; }
   // VACUUM attaches a database of its own; nothing else may.
   void set_vacuuming(bool vacuuming) { vacuuming_ = vacuuming; }
+  // Whether an entry's text may read the temp schema with PRAGMAs (sql/util/temp_pragmas.h).
+  void allow_temp_pragmas(bool allowed) { allows_temp_pragmas_ = allowed; }
+  // Refuses the statement without showing it to SQLite. Returns SQLite's code for a refusal.
+  int refuse_too_deep();
 
  private:
   struct Action {
@@ -71,6 +78,9 @@ class Authorizer {
   int decide_modules_transaction(const Action& action);
   int decide_function(const Action& action);
   int decide_table(const Action& action);
+  int decide_temp_pragma(const Action& action, const std::string& name);
+  // Adds the view or table that the action uses to the statement's depth. False: it is too deep.
+  bool add_depth(const Action& action);
   // What is being prepared is a module's own statement, prepared as the user's is under way.
   [[nodiscard]] bool is_modules() const;
   [[nodiscard]] bool asks_module() const;
@@ -78,6 +88,7 @@ class Authorizer {
   int refuse_change(std::string why);
   int wait_for_alone();
 
+  sqlite3* const db_;
   Trust trust_ = Trust::host;
   sqlite3_stmt* running_ = nullptr;
   bool vacuuming_ = false;
@@ -86,6 +97,9 @@ class Authorizer {
   std::string first_word_;
   std::string pragma_;  // the first one asked about since begin_statement()
   std::string refusal_;
+  bool allows_temp_pragmas_ = false;
+  std::uint64_t depth_ = 0;                         // of the definitions that the statement uses
+  std::set<std::string, std::less<>> definitions_;  // their names
 };
 
 // The scope in which a statement is stepped or ended.

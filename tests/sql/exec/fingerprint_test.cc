@@ -21,7 +21,7 @@ TEST(Fingerprint, is_equal_only_if_all_of_it_is) {
   // Of every compiler and machine. (The source is not: Debian's revision may move.)
   EXPECT_EQ(one.options, 0x2364771d4b7c8f70u);
   EXPECT_EQ(one.numbers, 0x2bc8b03b1c235570u);
-  EXPECT_EQ(to_string(one).substr(0, 3), "17-");
+  EXPECT_EQ(to_string(one).substr(0, 3), "18-");
   Fingerprint other = one;
   other.numbers ^= 1;
   EXPECT_NE(one, other);

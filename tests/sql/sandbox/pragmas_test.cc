@@ -4,6 +4,7 @@
 
 #include "sql/sandbox/authorizer.h"
 #include "sql/util/sql_text.h"
+#include "sql/util/temp_pragmas.h"
 #include "tests/sql/support/support.h"
 
 namespace lockstep::sql {
@@ -38,6 +39,39 @@ TEST(Pragmas, what_drivers_ask_is_answered) {
   EXPECT_TRUE(rig.query({"PRAGMA data_version"}).starts_with("data_version [] "));
   EXPECT_TRUE(rig.query({"PRAGMA soft_heap_limit"}).starts_with("soft_heap_limit [] "));
   EXPECT_EQ(rig.request({"PRAGMA data_version"}), "!disallowed pragma: data_version");
+}
+
+TEST(Pragmas, the_temp_schema_can_be_read_and_is_empty) {
+  Rig rig;
+  rig.run({"CREATE TABLE t(a UNIQUE REFERENCES t(a))"});
+  for (const char* text :
+       {"PRAGMA temp.table_info(t)", "PRAGMA TEMP.table_xinfo('t')", "PRAGMA temp.index_list(t)",
+        "PRAGMA \"temp\".index_info(sqlite_autoindex_t_1)", "PRAGMA temp.foreign_key_list(t)",
+        "PRAGMA temp.index_xinfo(sqlite_autoindex_t_1)", "PRAGMA temp.foreign_key_check",
+        "SELECT name FROM pragma_table_info('t', 'temp')"}) {
+    EXPECT_TRUE(has_temp_pragma(text)) << text;
+    const std::string read = rig.query({text});
+    EXPECT_TRUE(read.ends_with("]")) << read;
+    EXPECT_TRUE(rig.is_read_only({text})) << text;
+    EXPECT_EQ(rig.request({std::string(kTempPragmaMark) + text}, {.transaction = true}), read);
+  }
+  for (const char* text : {"PRAGMA temp.table_list", "PRAGMA temp.quick_check",
+                           "PRAGMA temp.user_version", "PRAGMA temp.schema_version"}) {
+    const std::string read = rig.query({text});
+    EXPECT_FALSE(read.contains('!')) << read;
+    EXPECT_EQ(rig.request({std::string(kTempPragmaMark) + text}), read);
+  }
+  EXPECT_EQ(rig.request({std::string(kTempPragmaMark) + "PRAGMA temp.user_version=1"}),
+            "!disallowed pragma: temp.user_version");
+}
+
+TEST(Pragmas, an_entry_of_0_1_0_that_read_the_temp_schema_still_rolls_back) {
+  Rig rig;
+  rig.run({"CREATE TABLE t(a)"});
+  EXPECT_EQ(
+      rig.run({"INSERT INTO t VALUES(1)", "PRAGMA temp.table_info(t)"}, {.transaction = true}),
+      "(1,1); !disallowed pragma: temp.table_info");
+  EXPECT_EQ(rig.query({"SELECT count(*) AS c FROM t"}), "c [] 0");
 }
 
 TEST(Pragmas, what_sqlite_does_not_know_does_nothing) {

@@ -1,0 +1,49 @@
+// What the endpoints do with SQL before the node sees it.
+#include "api/db/statements_admission.h"
+
+#include "sql/util/temp_pragmas.h"
+#include "tests/api/handler_fixture.h"
+#include "tests/sql/support/deep_sql.h"
+
+namespace lockstep::api {
+namespace THIS_FILE {
+
+class Admission : public HandlerTest {};
+
+TEST_F(Admission, deep_sql_is_neither_proposed_nor_run_nor_forwarded) {
+  const std::string body = R"(["SELECT 1", "SELECT 2;\nSELECT 1)" + sql::repeated("*1", 600) +
+                           sql::repeated(R"(COLLATE[a]+1-1+1-1+1-1+1-1+1-1+1 )", 1'000) + "\"]";
+  for (const Standing standing : {Standing::leader, Standing::follower}) {
+    queue_ = std::make_shared<WriteQueue>(WriteQueue::Options{});
+    start(standing);
+    for (const char* target :
+         {"/db/execute", "/db/execute?queue", "/db/request", "/db/query", "/db/sql"}) {
+      const Response response = post(target, body);
+      EXPECT_EQ(response.status, 400U) << target;
+      EXPECT_TRUE(response.body.starts_with("statement 2, line 2, is nested too deeply: "))
+          << response.body;
+    }
+    EXPECT_EQ(get("/db/query?q=SELECT+1" + sql::repeated("+COLLATE+a", 10'000)).status, 400U);
+    const Headers plain{{"content-type", "text/plain"}};
+    const auto text = send("POST", "/db/execute", "SELECT " + sql::collate_chain(10'000), plain);
+    EXPECT_EQ(text.value_or(Response{}).status, 400U);
+  }
+  EXPECT_TRUE(script_.calls.empty());
+}
+
+TEST_F(Admission, only_a_text_that_reads_the_temp_schema_is_marked) {
+  start(Standing::leader);
+  const Headers key{{"idempotency-key", "k"}};
+  send("POST", "/db/execute?transaction",
+       R"j([["INSERT INTO temp VALUES(?)", "pragma"], "pragma Temp.index_list(t)"])j", key);
+  const wire::Command& command = script_.commands.at(0);
+  EXPECT_TRUE(command.transaction);
+  EXPECT_EQ(command.key, "k");
+  EXPECT_EQ(command.statements.at(0).sql, "INSERT INTO temp VALUES(?)");
+  EXPECT_EQ(command.statements.at(0).parameters.size(), 1U);
+  EXPECT_EQ(command.statements.at(1).sql,
+            std::string(sql::kTempPragmaMark) + "pragma Temp.index_list(t)");
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::api
