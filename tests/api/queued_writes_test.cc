@@ -81,7 +81,7 @@ TEST_F(QueuedWrites, bodies_are_json_and_ask_for_something) {
   EXPECT_EQ(queued("&wait", "x"), "400 invalid JSON body\n");
   EXPECT_EQ(send("POST", "/db/execute?queue", "A", {{"content-type", "text/plain"}})->status, 400u);
   EXPECT_EQ(send("POST", "/db/execute?queue", R"(["A"])", {{"idempotency-key", "k"}})->body,
-            "a queued write has no Idempotency-Key\n");
+            "Idempotency-Key cannot be used with queued writes; remove the header or ?queue\n");
   EXPECT_EQ(queue_->status().taken, 0u);
 }
 

@@ -111,7 +111,7 @@ Result<node::Answer> decode_reply(std::string_view body) {
   Decoder in(body);
   const LogIndex index{in.u64()};
   const std::string_view answer = in.string();
-  if (!in.complete()) return fail(Errc::corrupt, "the leader's answer is no answer");
+  if (!in.complete()) return fail(Errc::corrupt, "malformed response from the leader");
   TRY_ASSIGN(auto result, sql::decode_answer(answer));
   return node::Answer{std::move(result), index};
 }
@@ -122,7 +122,8 @@ Result<node::Answer> answer_of(const Result<wire::ForwardReply>& reply) {
   if (reply->status == 200) return decode_reply(reply->body);
   std::string text = reply->body;
   while (text.ends_with('\n')) text.pop_back();
-  return fail(Errc::unknown, text.empty() ? "the leader answers " + std::to_string(reply->status)
+  return fail(Errc::unknown, text.empty() ? "the leader responded with HTTP status " +
+                                                std::to_string(reply->status)
                                           : std::move(text));
 }
 
@@ -184,10 +185,13 @@ void serve_batch(Context& context, ExchangePtr exchange) {
   work_then(
       context, true, [command] { return permission_for(*command); },
       [&context, command, asked = std::move(exchange)](std::optional<Permission> needed) mutable {
-        if (!needed) return asked->responder.answer(text_response(400, "no batch"));
+        if (!needed)
+          return asked->responder.answer(text_response(400, "malformed batch of queued writes"));
         if (!is_authorized(context, asked->request, *needed))
           return asked->responder.answer(
-              text_response(401, "not authorized: the leader has users, and this node no -auth"));
+              text_response(401,
+                            "not authorized: the leader requires authentication, but the "
+                            "forwarding node was started without -auth"));
         if (*needed == Permission::load)
           return write_in_order(context, std::move(asked), std::move(*command));
         write_batch(context, std::move(asked), std::move(*command));

@@ -74,8 +74,8 @@ void serve_sql(Context& context, ExchangePtr exchange) {
   const auto command = wire::decode_command(*bytes);
   CHECK(command);
   if (command->statements.size() > kStatementsMax || bytes->size() > kBytesMax)
-    return exchange->responder.answer(
-        text_response(413, "request too large: the limit here is 1000 statements and 64 KiB"));
+    return exchange->responder.answer(text_response(
+        413, "request too large: /db/sql accepts at most 1000 statements and 64 KiB"));
   if (const auto admitted = admit_command(bytes); !admitted)
     return exchange->responder.answer(text_response(400, admitted.error().text));
   std::vector<std::string> texts;

@@ -38,7 +38,7 @@ Result<std::string> command_of(const std::string& body, bool plain_text,
                                        : parse_statements(body, options));
   };
   if (!if_there_is_memory(parse))
-    return fail(Errc::busy, "server busy: the machine has no memory for this request now");
+    return fail(Errc::busy, "server busy: not enough memory to parse the request; try again later");
   return command;
 }
 
@@ -259,7 +259,8 @@ void serve_queued(Context& context, ExchangePtr exchange) {
   if (context.options.queue == nullptr)
     return exchange->responder.answer(not_implemented("queued writes"));
   if (!key_of(exchange->request)->empty())
-    return exchange->responder.answer(text_response(400, "a queued write has no Idempotency-Key"));
+    return exchange->responder.answer(text_response(
+        400, "Idempotency-Key cannot be used with queued writes; remove the header or ?queue"));
   read_command(context, std::move(exchange), wire::CommandKind::execute, false,
                [&context](ExchangePtr asked, Result<std::string>&& command) {
                  queue_write(context, std::move(asked), std::move(command));

@@ -55,7 +55,9 @@ Status PageSums::open_files(env::Disk& disk) {
 Status PageSums::load(env::Disk& disk, std::uint8_t named, env::File& main,
                       std::uint32_t main_pages, const WalContents& wal, std::uint32_t stamp) {
   CHECK(pages_ == 0);
-  if (named >= files_.size()) return fail(Errc::corrupt, "manifest: no such file of checksums");
+  if (named >= files_.size())
+    return fail(Errc::corrupt, "the manifest names page checksum file " + std::to_string(named) +
+                                   ", which does not exist");
   auto found = disk.open(kSumsNames[named], env::OpenMode::existing);
   if (!found && found.error().code == Errc::not_found) return damaged(named, "missing");
   if (!found) return std::unexpected(std::move(found).error());
@@ -78,7 +80,9 @@ Status PageSums::load(env::Disk& disk, std::uint8_t named, env::File& main,
 Status PageSums::read_named(std::uint8_t named) {
   SumsFile& source = files_[named];
   TRY_ASSIGN(const std::uint64_t bytes, source.file->size());
-  if (bytes % kSumsChunkBytes != 0) return damaged(named, "no whole chunks");
+  if (bytes % kSumsChunkBytes != 0)
+    return damaged(named, "its size, " + std::to_string(bytes) +
+                              " bytes, is not a multiple of the chunk size");
   std::string buffer(kSumsChunkBytes, '\0');
   for (std::uint64_t number = 0; number < bytes / kSumsChunkBytes; ++number) {
     TRY(env::read_exactly(*source.file, number * kSumsChunkBytes, buffer));
@@ -230,7 +234,8 @@ SumsChunk PageSums::chunk(std::uint64_t number) {
 Status PageSums::rebuild(env::Disk& disk, env::File& main) {
   TRY_ASSIGN(const std::uint64_t bytes, main.size());
   if (bytes == 0 || bytes % kPageBytes != 0)
-    return fail(Errc::corrupt, std::string(kMainName) + ": no whole pages");
+    return fail(Errc::corrupt, std::string(kMainName) + " has " + std::to_string(bytes) +
+                                   " bytes, which is not a whole number of pages");
   constexpr std::uint64_t kPiece = 64 * kPageBytes;
   PageSums sums;
   std::string buffer;

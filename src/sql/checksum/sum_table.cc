@@ -46,8 +46,8 @@ Status SyncWatch::seen(Status synced) {
 
 std::unexpected<Error> SyncWatch::mismatch(const std::string& what) {
   const Held held(lock_);
-  const std::string text = what + " is not what was written there";
-  if (failed_) return fail(Errc::io, text + ": a sync has failed");
+  const std::string text = what + " does not match its checksum";
+  if (failed_) return fail(Errc::io, text + ", after a failed fsync");
   return fail(Errc::corrupt, text);
 }
 

@@ -39,10 +39,11 @@ Result<SumsChunk> decode_sums_chunk(std::uint64_t number, std::string_view bytes
   const bool intact = checksum == hash64(bytes.substr(8), seed_of(number, stamp));
   const bool has_magic = in.bytes(kSumsMagic.size()) == kSumsMagic;
   if (!intact && has_magic && number == 0)
-    return fail(Errc::corrupt, what +
-                                   "is damaged, or of another time or data folder than the file "
-                                   "\"manifest\": put the right files back if they are somewhere");
-  if (!intact || !has_magic) return fail(Errc::corrupt, what + "is not what was written");
+    return fail(Errc::corrupt,
+                what +
+                    "is corrupt, or does not match the file \"manifest\", as when files come from "
+                    "different backups or data directories. Restore a matching set of files");
+  if (!intact || !has_magic) return fail(Errc::corrupt, what + "is corrupt");
   if (in.u32() != kSumsVersion) return fail(Errc::invalid, what + "was written by a newer version");
   SumsChunk sums;
   for (std::uint64_t& sum : sums) sum = in.u64();

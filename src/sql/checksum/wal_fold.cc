@@ -63,8 +63,8 @@ Status check_page_size(env::File& main, std::uint32_t page_bytes) {
   TRY_ASSIGN(const bool has_header, fill(main, 0, header));
   const std::uint32_t stored = big16(header.data() + kPageBytesAt);
   if (!has_header || (stored == 1 ? kPageBytesMax : stored) == page_bytes) return {};
-  return fail(Errc::corrupt, "its write-ahead file has pages of " + std::to_string(page_bytes) +
-                                 " bytes, which are not its own");
+  return fail(Errc::corrupt, "its WAL file has pages of " + std::to_string(page_bytes) +
+                                 " bytes, unlike the database, so it belongs to another database");
 }
 
 }  // namespace

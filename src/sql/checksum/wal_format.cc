@@ -22,13 +22,14 @@ Result<WalContents> check_wal(env::File& wal, const WalExpectation& expected, Fr
   char header[kWalHeaderBytes];
   TRY(env::read_exactly(wal, 0, header));
   const std::uint32_t magic = big32(header);
-  if ((magic & ~1u) != kWalMagic) return bad("no header");
+  if ((magic & ~1u) != kWalMagic) return bad("the header is missing or invalid");
   WalSum sum((magic & 1u) != 0);
   sum.add(header, 24);
   if (!sum.matches(header + 24)) return bad("header does not match its checksum");
-  if (big32(header + 8) != expected.page_bytes) return bad("page size is not the manifest's");
+  if (big32(header + 8) != expected.page_bytes)
+    return bad("the page size differs from the one in the manifest");
   if (big32(header + 16) != expected.salt1 || big32(header + 20) != expected.salt2)
-    return bad("salts are not the manifest's");
+    return bad("the salts differ from those in the manifest");
   if (sums != nullptr) sums->learn(0, {header, sizeof header});
 
   const std::uint64_t frame_bytes = kWalFrameHeaderBytes + expected.page_bytes;
@@ -54,7 +55,7 @@ Result<WalContents> check_wal(env::File& wal, const WalExpectation& expected, Fr
     const std::uint64_t offset = kWalHeaderBytes + done * frame_bytes;
     if (sums != nullptr) sums->learn(offset, {part.data(), part.size()});
   }
-  if (contents.database_pages == 0) return bad("the last frame ends no transaction");
+  if (contents.database_pages == 0) return bad("the last frame is not a commit frame");
   return contents;
 }
 

@@ -93,12 +93,15 @@ Status SqliteDatabase::check_opened() {
   TRY_ASSIGN(const std::string mode, writer_->value_of("PRAGMA journal_mode"));
   TRY_ASSIGN(const std::string page_bytes, writer_->value_of("PRAGMA page_size"));
   if (mode != "wal" || page_bytes != std::to_string(kPageBytes))
-    return fail(Errc::corrupt, "db.sqlite is not the database we created");
+    return fail(Errc::corrupt, "db.sqlite was not created by Lockstep: it has journal mode " +
+                                   mode + " and page size " + page_bytes + ", not wal and 4096");
   // Loads the schema: what a statement costs must not depend on its being the first.
   TRY(writer_->value_of("SELECT count(*) FROM sqlite_schema"));
   const WalIndex wal = files_.wal_index();
   if (wal.frames != manifest_->current()->wal_frames)
-    return fail(Errc::corrupt, "SQLite finds " + std::to_string(wal.frames) + " frames in the WAL");
+    return fail(Errc::corrupt, "SQLite finds " + std::to_string(wal.frames) +
+                                   " frames in the WAL, but the manifest records " +
+                                   std::to_string(manifest_->current()->wal_frames));
   return {};
 }
 
@@ -122,10 +125,10 @@ Status SqliteDatabase::begin_hash(const storage::DurableState& state) {
   if (*counted == *state.page_sum) return {};
   if (!is_image)
     return fail(Errc::corrupt,
-                "db.sqlite is of another time or data folder than the file \"manifest\": put the "
-                "right files back if they are somewhere");
-  return fail(Errc::corrupt, "the image of index " + to_string(state.index) +
-                                 " is not what its sender had: its pages have another hash");
+                "db.sqlite does not match the file \"manifest\", as when files come from different "
+                "backups or data directories. Restore a matching set of files");
+  return fail(Errc::corrupt, "the snapshot at index " + to_string(state.index) +
+                                 " is corrupt: the hash of its pages differs from the sender's");
 }
 
 Result<std::uint64_t> SqliteDatabase::counted_hash() {

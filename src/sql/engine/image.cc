@@ -21,7 +21,7 @@ namespace {
 using env::OpenMode;
 
 std::unexpected<Error> not_the_image(const std::string& what) {
-  return fail(Errc::corrupt, "image: " + what);
+  return fail(Errc::corrupt, "snapshot: " + what);
 }
 
 Result<std::unique_ptr<env::File>> open_staged(env::Disk& disk, const char* name,
@@ -43,7 +43,7 @@ Status verify_main(env::File& main) {
   std::string header(20, '\0');
   TRY(env::read_exactly(main, 0, header));
   if (!header.starts_with(kMagic) || !header.ends_with(kPageBytesAndWalMode))
-    return not_the_image(std::string(kStagedMain) + " is no database of ours");
+    return not_the_image(std::string(kStagedMain) + " is not a Lockstep database");
   return {};
 }
 
@@ -107,13 +107,15 @@ Status move_into_place(env::Disk& disk, const char* from, const char* to) {
 
 Status check_label(const ImageLabel& label) {
   const auto frames = label.state.wal_frames;
-  if (label.state.page_bytes != kPageBytes) return not_the_image("page size is not ours");
+  if (label.state.page_bytes != kPageBytes)
+    return not_the_image("the page size is " + std::to_string(label.state.page_bytes) +
+                         ", not 4096");
   if (label.main_bytes == 0 || label.main_bytes % kPageBytes != 0)
-    return not_the_image("impossible label: " + std::to_string(label.main_bytes) +
-                         " bytes are no whole pages");
+    return not_the_image("invalid metadata: a database of " + std::to_string(label.main_bytes) +
+                         " bytes is not a whole number of pages");
   if (label.wal_bytes != wal_bytes(frames, kPageBytes))
-    return not_the_image("impossible label: " + std::to_string(label.wal_bytes) +
-                         " bytes are not " + std::to_string(frames) + " frames");
+    return not_the_image("invalid metadata: a WAL of " + std::to_string(label.wal_bytes) +
+                         " bytes does not hold " + std::to_string(frames) + " frames");
   return {};
 }
 
@@ -136,7 +138,8 @@ Status install_image(env::Disk& disk, const ImageLabel& label, const raft::Membe
 Status finish_installation(env::Disk& disk, storage::Manifest& manifest) {
   if (storage::is_lost(disk, kStagedMain, 0) && storage::is_lost(disk, kMainName, 0))
     return fail(Errc::corrupt,
-                "the data folder has no file \"db.sqlite\", which an image had just become");
+                "the data directory has no file \"db.sqlite\", although a snapshot was being "
+                "installed under that name");
   TRY(move_into_place(disk, kStagedMain, kMainName));
   TRY(move_into_place(disk, kStagedWal, kWalName));
   TRY(disk.sync_dir());

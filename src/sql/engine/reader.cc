@@ -14,7 +14,8 @@ namespace lockstep::sql {
 namespace {
 
 // They would read another state than those before them.
-constexpr char kTransactionEnded[] = "not run: an error before it has ended the transaction";
+constexpr char kTransactionEnded[] =
+    "not run: an earlier statement failed and ended the transaction";
 // What would hold more bytes than this is an error instead. (What has a stream never does.)
 constexpr std::size_t kReadBytesMax = 256u << 20;
 
@@ -358,7 +359,8 @@ Result<bool> ConnectionReader::classify(std::string_view bytes, const Asker& ask
   if (asker.trial_steps > 0 && (connection_->budget().spent() || share.was_short()))
     return not_short();
   if (share.was_short()) return fail(Errc::out_of_service, kNoShare);
-  if (interruption_.asked()) return fail(Errc::out_of_service, "interrupted; nothing was done");
+  if (interruption_.asked())
+    return fail(Errc::out_of_service, "the request was interrupted; nothing was done");
   return false;
 }
 

@@ -52,7 +52,8 @@ Status create(DatabaseFiles& files, const DatabaseOptions& options, storage::Man
         connection->exec("PRAGMA page_size=4096;PRAGMA auto_vacuum=0;PRAGMA encoding='UTF-8';"
                          "PRAGMA journal_mode=MEMORY"));
     TRY_ASSIGN(const std::string mode, connection->value_of("PRAGMA journal_mode=WAL"));
-    if (mode != "wal") return fail(Errc::io, "SQLite does not enter WAL mode");
+    if (mode != "wal")
+      return fail(Errc::io, "cannot put db.sqlite into WAL mode; its journal mode is " + mode);
     TRY(connection->exec("PRAGMA wal_checkpoint(TRUNCATE)"));
     // A checkpoint that failed answers with a row that says so.
     if (connection->is_fatal(SQLITE_OK)) return std::unexpected(connection->failure());
@@ -83,7 +84,8 @@ Result<std::unique_ptr<env::File>> open_wal(env::Disk& disk, const storage::Dura
   if (wal || wal.error().code != Errc::corrupt) return wal;
   if (state.wal_frames > 0)
     return fail(Errc::corrupt,
-                wal.error().text + ": did another program open db.sqlite while no node ran?");
+                wal.error().text +
+                    "; another program may have opened db.sqlite while the node was stopped");
   return nullptr;
 }
 
@@ -100,7 +102,7 @@ Result<std::unique_ptr<storage::Manifest>> open_manifest(env::Disk& disk) {
   TRY_ASSIGN(const auto names, disk.list());
   if (std::ranges::find(names, storage::kManifestName) == names.end()) {
     if (auto is_new = storage::check_new_folder(names); !is_new)
-      return fail(is_new.error().code, "the data folder " + is_new.error().text);
+      return fail(is_new.error().code, "the data directory " + is_new.error().text);
   }
   return storage::Manifest::open_unsettled(disk);
 }
@@ -118,11 +120,14 @@ Status recover_files(DatabaseFiles& files, const DatabaseOptions& options,
   }
   const storage::DurableState& state = *manifest.current();
   if (state.page_bytes != kPageBytes)
-    return fail(Errc::invalid, "manifest: page size " + std::to_string(state.page_bytes));
+    return fail(Errc::invalid, "the manifest has page size " + std::to_string(state.page_bytes) +
+                                   "; only 4096 is supported");
   TRY_ASSIGN(auto main, open_state_file(files.disk(), kMainName));
   TRY_ASSIGN(auto wal, open_wal(files.disk(), state));
   TRY_ASSIGN(const std::uint64_t main_bytes, main->size());
-  if (main_bytes < kPageBytes) return fail(Errc::corrupt, "db.sqlite is too short");
+  if (main_bytes < kPageBytes)
+    return fail(Errc::corrupt, "db.sqlite is truncated: it has " + std::to_string(main_bytes) +
+                                   " bytes, less than one page");
   TRY(recover_sums(files, state, *main, wal.get()));
   TRY(check_first_page(files));
   // They are the right files.

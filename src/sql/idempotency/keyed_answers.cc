@@ -31,7 +31,7 @@ constexpr int kForgottenAtOnce = 3;
 // which are forgotten one after the other, and not at each command, as ids count all keys.
 constexpr std::int64_t kMovedBehind = KeyedAnswers::kKeptMin / 2;
 
-constexpr char kKeyTaken[] = "the Idempotency-Key was used for another request before";
+constexpr char kKeyTaken[] = "the Idempotency-Key was already used for a different request";
 
 std::int64_t as_integer(std::uint64_t word) {
   return static_cast<std::int64_t>(word);
@@ -136,13 +136,15 @@ Result<std::optional<CommandResult>> KeyedAnswers::find(const wire::Command& com
     if (id != 0 && blob_at(row, 3) >= command.key) {
       const LogIndex entry{static_cast<std::uint64_t>(sqlite3_column_int64(row, 1))};
       if (blob_at(row, 3) > command.key) {
-        found = whole_error("late: its sender has gone on");
+        found = whole_error(
+            "this batch of queued writes is outdated: a later batch from the same node has been "
+            "applied");
       } else if (sqlite3_column_int64(row, 0) != as_integer(digest)) {
         found = whole_error(kKeyTaken);
         found->key_taken = true;
       } else if (sqlite3_column_type(row, 2) == SQLITE_NULL) {
         found = whole_error("this request was carried out before, by entry " + to_string(entry) +
-                            "; its answer was too long to be kept");
+                            "; its response exceeded 1 MiB and was not stored");
         found->first_done = entry;
       } else {
         // Pages have sums: what cannot be read here has come with a file.

@@ -25,8 +25,8 @@ std::uint64_t body_of(std::uint64_t frame) {
 }
 
 std::unexpected<Error> bad_list(std::uint32_t page) {
-  return fail(Errc::corrupt, std::string(kMainName) + ": the list of unused pages is wrong at " +
-                                 std::to_string(page));
+  return fail(Errc::corrupt,
+              std::string(kMainName) + ": the freelist is corrupt at page " + std::to_string(page));
 }
 
 }  // namespace

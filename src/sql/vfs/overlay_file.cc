@@ -32,7 +32,7 @@ class Overlay final : public env::File {
   }
 
   Status write(std::uint64_t offset, std::string_view bytes) override {
-    if (own_ == nullptr) return fail(Errc::no_space, "no room for a temporary file");
+    if (own_ == nullptr) return fail(Errc::no_space, "no disk space for a temporary file");
     const std::uint64_t end = offset + bytes.size();
     for (const std::uint64_t edge : {offset, end})
       if (edge % kBlockBytes != 0) TRY(take_block(edge));

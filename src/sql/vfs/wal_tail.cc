@@ -9,7 +9,9 @@ namespace {
 
 Status fits(std::uint64_t bytes) {
   if (bytes <= WalTail::kBytesMax) return {};
-  return fail(Errc::io, "no space for the rest of a batch that is committed in part");
+  return fail(Errc::io,
+              "the disk filled up during a partly committed write, and the rest exceeds the 256 "
+              "MiB that can be held in memory. Free disk space and restart the node");
 }
 
 }  // namespace

@@ -109,7 +109,7 @@ TEST(PageSums, a_flipped_bit_is_noticed_by_any_read_that_touches_the_page) {
   EXPECT_TRUE(is_corrupt(main.read(kPageBytes, 100)));
   EXPECT_TRUE(is_corrupt(main.read(0, 2 * kPageBytes)));
   EXPECT_TRUE(is_corrupt(main.read(2 * kPageBytes - 1, 2)));
-  EXPECT_EQ(main.scrub().error().text, "db.sqlite: page 2 is not what was written there");
+  EXPECT_EQ(main.scrub().error().text, "db.sqlite: page 2 does not match its checksum");
   EXPECT_TRUE(PageSums::scrub(*main.file, 3, 1));
   main.write(2, 77);
   EXPECT_TRUE(main.scrub());

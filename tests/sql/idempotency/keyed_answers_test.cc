@@ -59,7 +59,7 @@ TEST_F(KeyedAnswersTest, another_request_under_the_key_is_refused) {
   rig.run({kAdd}, keyed("a"));
   const CommandResult other = apply(command({"DELETE FROM n"}, keyed("a")));
   EXPECT_TRUE(other.key_taken);
-  EXPECT_NE(other.error.find("used for another request"), std::string::npos);
+  EXPECT_NE(other.error.find("used for a different request"), std::string::npos);
   EXPECT_TRUE(apply(command({kAdd}, keyed("a", {.transaction = true}))).key_taken);
   EXPECT_EQ(value(), "v [] 1");
 }
@@ -244,7 +244,7 @@ TEST_F(KeyedAnswersTest, a_sender_that_goes_on_is_not_among_the_oldest) {
 TEST_F(KeyedAnswersTest, a_long_answer_is_not_kept_but_what_it_did_is_not_done_again) {
   const std::vector<Text> texts = {"UPDATE n SET v = v + 1 RETURNING zeroblob(2000000)"};
   rig.run(texts, keyed("a"));
-  EXPECT_NE(rig.run(texts, keyed("a")).find("too long to be kept"), std::string::npos);
+  EXPECT_NE(rig.run(texts, keyed("a")).find("was not stored"), std::string::npos);
   EXPECT_EQ(value(), "v [] 1");
 }
 
