@@ -11,7 +11,7 @@
 
 namespace lockstep {
 
-// Numbers M.. are those of the gallery in docs/simulator.md.
+// docs/testing/mutation-tests.md lists what finds each bug.
 enum class Bug {
   none,
   commit_older_term,         // M1  commit by counting replicas of an older term
@@ -115,7 +115,7 @@ enum class Bug {
 // The bug's name as --bug takes it, e.g. "commit_older_term"; and back.
 std::string_view bug_name(Bug bug);
 std::optional<Bug> bug_from_name(std::string_view name);
-// One line for --list-bugs: "M1  commit by counting ...".
+// One line for --list-bugs.
 std::string_view bug_story(Bug bug);
 // All bugs but `none`, in declaration order.
 std::vector<Bug> all_bugs();
