@@ -95,8 +95,8 @@ plant sim/run/p57.cc boost "#include <boost/program_options.hpp>"
 # What the simulator leaves out.
 plant sim/run/p58.cc exclusions 'if (excluded("what nobody lists")) return;'
 plant sim/run/p59.cc exclusions 'if (excluded(' '"what nobody lists")) return;'
-expected[docs/simulator.md]=exclusions
-sed -i 's/^## What is not simulated.*/&\n- **what nobody excludes**: planted./' docs/simulator.md
+expected[docs/testing/fault-model.md]=exclusions
+sed -i 's/^## What is not simulated.*/&\n- **what nobody excludes**: planted./' docs/testing/fault-model.md
 
 # Shape and texts.
 plant docs/p60.md path 'See /work/elsewhere/x.md.'

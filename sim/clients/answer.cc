@@ -153,18 +153,17 @@ std::vector<std::string> results_in(const std::string& body) {
 void take_lack_of_room_for_failure(Answer& answer) {
   constexpr std::string_view kFull = "database or disk is full";
   const bool lacked = answer.first_error.starts_with(kFull) || says(answer, kFull);
-  if (lacked && answer.outcome == check::Outcome::ok && excluded("writes that had no room"))
+  if (lacked && answer.outcome == check::Outcome::ok && excluded("writes that fail on a full disk"))
     answer.outcome = check::Outcome::fail;
 }
 
 void take_interruption_for_failure(Answer& answer) {
-  if (says(answer, sql::kReadInterrupted) &&
-      excluded("reads that were ended for the write-ahead file"))
+  if (says(answer, sql::kReadInterrupted) && excluded("reads interrupted to reset the WAL"))
     answer.outcome = check::Outcome::fail;
 }
 
 void take_lack_of_memory_for_failure(Answer& answer) {
-  if (says(answer, sql::kNoShare) && excluded("reads that got no memory"))
+  if (says(answer, sql::kNoShare) && excluded("reads refused under memory pressure"))
     answer.outcome = check::Outcome::fail;
 }
 

@@ -10,6 +10,13 @@
 namespace lockstep::sim {
 namespace {
 
+std::string row_count_text(const Tag& tag, int times) {
+  const char* expected = "at most 1, because the outcome of its INSERT is unknown";
+  if (tag.outcome == check::Outcome::ok) expected = "1, because its INSERT was acknowledged";
+  if (tag.outcome == check::Outcome::fail) expected = "0, because its INSERT was rejected";
+  return fmt::format("found {} rows with tag {}; expected {}", times, tag.value, expected);
+}
+
 class Audit {
  public:
   Audit(const Record& record, TimePoint now, Violations& violations)
@@ -22,16 +29,19 @@ class Audit {
     violations_.judged(twice, asked.ok);
     if (counter >= low && counter <= high) return;
     violations_.report(now_, counter < low ? Rule("acknowledged increments lost") : twice,
-                       fmt::format("counter is {}, {} were acknowledged and {} unknown", counter,
-                                   low, high - low));
+                       fmt::format("the counter is {}; expected {} to {} ({} acknowledged "
+                                   "increments, {} with unknown outcome)",
+                                   counter, low, high, low, high - low));
   }
 
   void bank(const std::string& body) {
     std::int64_t sum = 0;
-    violations_.judged("money made or lost");
+    violations_.judged("bank total changed");
     for (const auto& row : rows_of(body)) sum += to_integer(row.at(1)).value_or(0);
     if (sum != kAccounts * kBalance)
-      violations_.report(now_, "money made or lost", std::to_string(sum));
+      violations_.report(
+          now_, "bank total changed",
+          fmt::format("the accounts sum to {}; expected {}", sum, kAccounts * kBalance));
   }
 
   void tags(const std::string& body) {
@@ -40,18 +50,19 @@ class Audit {
     for (const Tag& tag : record_.tags) {
       const auto it = found.find(tag.value);
       const int times = it == found.end() ? 0 : it->second;
-      const Rule twice = tag.has_key ? Rule("a key executed twice") : Rule("row inserted twice");
+      const Rule twice =
+          tag.has_key ? Rule("idempotent request executed twice") : Rule("row inserted twice");
       violations_.judged(twice);
       if (tag.outcome == check::Outcome::ok) violations_.judged("acknowledged row lost");
-      if (tag.outcome == check::Outcome::fail) violations_.judged("refused row inserted");
+      if (tag.outcome == check::Outcome::fail) violations_.judged("rejected write took effect");
       const bool lost = tag.outcome == check::Outcome::ok && times == 0;
       const bool ghost = tag.outcome == check::Outcome::fail && times > 0;
       if (!lost && !ghost && times < 2) continue;
       violations_.report(now_,
                          lost    ? Rule("acknowledged row lost")
-                         : ghost ? Rule("refused row inserted")
+                         : ghost ? Rule("rejected write took effect")
                                  : twice,
-                         fmt::format("tag {} is there {} times", tag.value, times));
+                         row_count_text(tag, times));
     }
   }
 
@@ -61,15 +72,15 @@ class Audit {
     for (const Tag& tag : record_.queued) {
       const auto it = found.find(tag.value);
       const int times = it == found.end() ? 0 : it->second;
-      violations_.judged("queued write done twice");
+      violations_.judged("queued write applied twice");
       if (tag.outcome == check::Outcome::ok) violations_.judged("queued write lost");
-      const std::string text = fmt::format("tag {} is there {} times", tag.value, times);
+      const std::string text = row_count_text(tag, times);
       if (tag.outcome == check::Outcome::ok && times == 0)
         violations_.report(now_, "queued write lost", text);
       else if (tag.outcome == check::Outcome::fail && times > 0)
-        violations_.report(now_, "refused row inserted", text);
+        violations_.report(now_, "rejected write took effect", text);
       else if (times > 1)
-        violations_.report(now_, "queued write done twice", text);
+        violations_.report(now_, "queued write applied twice", text);
     }
   }
 
@@ -84,7 +95,10 @@ class Audit {
         if (place == places.end()) continue;
         violations_.judged("queued writes out of order");
         if (std::exchange(before, place->second) > place->second)
-          violations_.report(now_, "queued writes out of order", fmt::format("tag {}", tag));
+          violations_.report(now_, "queued writes out of order",
+                             fmt::format("the row with tag {} (sequence number {}) was inserted "
+                                         "before an earlier write of the same queue",
+                                         tag, number));
       }
     }
   }
@@ -110,7 +124,7 @@ void audit(const Record& record, const Tables& tables, TimePoint now, Violations
   if (counter.size() == 2) {
     const auto at = [&counter](std::size_t i) { return to_integer(counter[i].at(1)).value_or(-1); };
     audit.counter(record.increments, "increments applied twice", at(0));
-    audit.counter(record.keyed_increments, "a key executed twice", at(1));
+    audit.counter(record.keyed_increments, "idempotent request executed twice", at(1));
   }
   audit.bank(tables.bank);
   audit.tags(tables.noise);

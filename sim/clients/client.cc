@@ -189,6 +189,7 @@ void Client::answered(Call call, const Exchange& exchange) {
                          [this, call = std::move(call)]() mutable { send(std::move(call)); });
     return;
   }
+  judge_commit(call, answer);
   take_down(call, exchange, answer);
   keep_read(call, exchange, answer);
   judge_round(call, exchange, answer);
@@ -220,6 +221,21 @@ void Client::keep_read(const Call& call, const Exchange& exchange, const Answer&
                            .last = LogIndex{world_.raft_oracle().committed().size()}});
 }
 
+// An early acknowledgement would also break other invariants, but only later and less clearly.
+void Client::judge_commit(const Call& call, const Answer& answer) {
+  if (answer.outcome != check::Outcome::ok || !answer.raft_index ||
+      !world_.swarm().asks_for_grounds)
+    return;
+  const std::uint64_t committed = world_.raft_oracle().committed().size();
+  world_.violations().judged("write acknowledged before commit");
+  if (*answer.raft_index <= committed) return;
+  world_.violations().report(world_.now(), "write acknowledged before commit",
+                             fmt::format("{} reported success for operation '{}' at log index {}, "
+                                         "but the highest commit index on any node is {}",
+                                         world_.machine(call.task.machine).name(),
+                                         act_name(call.task.act), *answer.raft_index, committed));
+}
+
 void Client::judge_round(const Call& call, const Exchange& exchange, const Answer& answer) {
   const Machine& machine = world_.machine(call.task.machine);
   const bool reads = is_read(call.task.act) || call.task.act == Act::transaction;
@@ -242,13 +258,15 @@ void Client::judge_standing(const Call& call, const Exchange& exchange, const An
   const bool lives = machine.running() && machine.starts() == exchange.start;
   if (lives && machine.node().applied().value < call.task.min_index)
     world_.violations().report(
-        world_.now(), "answered by a stale node",
-        fmt::format("{} is not at min_index {}", machine.name(), call.task.min_index));
-  world_.violations().judged("answered by a stale node");
+        world_.now(), "read served by a stale node",
+        fmt::format("{} served a read with min_index={} at applied index {}", machine.name(),
+                    call.task.min_index, machine.node().applied().value));
+  world_.violations().judged("read served by a stale node");
   if (const auto why = world_.standing().objection(machine, call.asked))
-    world_.violations().report(world_.now(), "answered by a stale node",
-                               fmt::format("{} at {}, sent at {}: {}", act_name(call.task.act),
-                                           machine.name(), seconds_text(call.asked.at), *why));
+    world_.violations().report(
+        world_.now(), "read served by a stale node",
+        fmt::format("operation '{}' on {}, sent at {} s: {}", act_name(call.task.act),
+                    machine.name(), seconds_text(call.asked.at), *why));
 }
 
 // A key belongs to the request that it came with. Another one is not carried out, whoever is asked.
@@ -260,11 +278,13 @@ void Client::abuse_key(const Task& task) {
                         timeout, [this](const Exchange& exchange) {
                           const Answer answer = read_answer(exchange);
                           if (exchange.fate != Fate::answered) return;
-                          world_.violations().judged("a key taken for another request");
+                          world_.violations().judged("idempotency key conflict mishandled");
                           if (answer.outcome == check::Outcome::ok)
-                            world_.violations().report(world_.now(),
-                                                       "a key taken for another request",
-                                                       exchange.response.body);
+                            world_.violations().report(
+                                world_.now(), "idempotency key conflict mishandled",
+                                "a different request reused the idempotency key of an acknowledged "
+                                "write: expected HTTP 422, got HTTP 200 " +
+                                    exchange.response.body);
                         });
 }
 
@@ -273,7 +293,7 @@ void Client::take_down(const Call& call, const Exchange& exchange, const Answer&
   Trace& trace = world_.trace();
   trace.add("outcome", number_, static_cast<std::uint64_t>(answer.outcome));
   if (trace.has_text()) {
-    trace.say(fmt::format("client {} {} key {} value {} level {} at {}: {} {} {}", process_,
+    trace.say(fmt::format("client {}: {} (key {}, value {}, level {}) on {}: {} {} {}", process_,
                           act_name(task.act), task.key, task.value, check::level_name(task.level),
                           world_.machine(task.machine).name(), check::outcome_name(answer.outcome),
                           answer.error, exchange.response.body));
@@ -286,14 +306,17 @@ void Client::take_down(const Call& call, const Exchange& exchange, const Answer&
                       .returned = world_.now().time_since_epoch().count(),
                       .node = answering_node(exchange, world_.machine(task.machine).name()),
                       .keys = world_.swarm().keys};
-  world_.violations().judged("impossible answer");
+  world_.violations().judged("unexpected response");
   if (exchange.fate == Fate::answered && exchange.response.status == 422)
-    world_.violations().report(world_.now(), "impossible answer", exchange.response.body);
+    world_.violations().report(
+        world_.now(), "unexpected response",
+        "a request that reused no idempotency key got HTTP 422: " + exchange.response.body);
   in_flight_.reset();
   if (const auto wrong = add_to_record(seen, record_)) {
     in_flight_ = InFlight{task, call.called};  // It was not recorded, and may have taken effect.
-    world_.violations().report(world_.now(), "impossible answer",
-                               fmt::format("{} at {}: {}", act_name(task.act), seen.node, *wrong));
+    world_.violations().report(world_.now(), "unexpected response",
+                               fmt::format("operation '{}' on {}: {}", act_name(task.act),
+                                           world_.machine(task.machine).name(), *wrong));
   }
   if (answer.outcome == check::Outcome::info) process_ += kProcessStride;
   if (answer.outcome != check::Outcome::ok) return;

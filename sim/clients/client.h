@@ -47,6 +47,7 @@ class Client {
   std::size_t draw_machine();
   void answered(Call call, const Exchange& exchange);
   void take_down(const Call& call, const Exchange& exchange, const Answer& answer);
+  void judge_commit(const Call& call, const Answer& answer);
   void judge_round(const Call& call, const Exchange& exchange, const Answer& answer);
   void judge_standing(const Call& call, const Exchange& exchange, const Answer& answer);
   void keep_read(const Call& call, const Exchange& exchange, const Answer& answer);

@@ -44,7 +44,7 @@ std::size_t KeyedCounter::oldest_owed() const {
   const Swarm& swarm = world_.swarm();
   const bool disagree =
       swarm.draws(Fault::wall_jump) || swarm.draws(Fault::clock_drift) || swarm.drift_ppm_max > 100;
-  if (disagree && excluded("the age of keys where clocks disagree")) return by_number;
+  if (disagree && excluded("idempotency key age under clock skew")) return by_number;
   const auto young = std::ranges::lower_bound(keys_, world_.now() - kAgeOwed, {}, &Key::sent);
   return std::min(by_number, static_cast<std::size_t>(young - keys_.begin()));
 }
@@ -74,7 +74,9 @@ void KeyedCounter::answered(std::size_t key, const Exchange& exchange) {
   const std::string& body = exchange.response.body;
   Violations& violations = world_.violations();
   if (exchange.response.status == 422)
-    return violations.report(world_.now(), "a key taken for another request", std::to_string(key));
+    return violations.report(
+        world_.now(), "idempotency key conflict mishandled",
+        fmt::format("a retry of the same request with key {} got HTTP 422", key));
   if (answer.outcome != check::Outcome::ok) {
     ++(answer.outcome == check::Outcome::fail ? count_.failed : count_.unknown);
     world_.queue().after(kRetryPause, [this, key] { ask(key); });
@@ -86,16 +88,21 @@ void KeyedCounter::answered(std::size_t key, const Exchange& exchange) {
     first = body;
     const bool has_value = answer.results.size() == 1 && answer.results[0].rows.size() == 1;
     const bool had_no_room = world_.swarm().draws(Fault::full_disk) &&
-                             body.contains("disk is full") && excluded("writes that had no room");
-    if (!has_value && !had_no_room) violations.report(world_.now(), "impossible answer", body);
+                             body.contains("disk is full") &&
+                             excluded("writes that fail on a full disk");
+    if (!has_value && !had_no_room)
+      violations.report(world_.now(), "unexpected response",
+                        "an increment returned no counter value: " + body);
     if (has_value && !values_.insert(answer.results[0].rows[0].at(0)).second)
-      violations.report(world_.now(), "acknowledged increments lost", "a second key makes " + body);
+      violations.report(world_.now(), "acknowledged increments lost",
+                        "two increments with different keys returned the same value: " + body);
   } else {
-    violations.judged("a key executed twice");
+    violations.judged("idempotent request executed twice");
     if (body != first)
-      violations.report(world_.now(), "a key executed twice",
-                        fmt::format("key {} of {}, from {} s: {}, then {}", key, keys_.size(),
-                                    seconds_text(keys_[key].sent), first, body));
+      violations.report(
+          world_.now(), "idempotent request executed twice",
+          fmt::format("key {} of {}, first sent at {} s: expected the stored response {}, got {}",
+                      key, keys_.size(), seconds_text(keys_[key].sent), first, body));
   }
   think();
 }
@@ -106,7 +113,8 @@ void KeyedCounter::judge(std::int64_t value) {
   violations.judged("increments applied twice");
   violations.judged("acknowledged increments lost");
   const auto done = std::ssize(values_);
-  const std::string text = fmt::format("the counter is {} after {} keys", value, done);
+  const std::string text =
+      fmt::format("the counter is {}; expected {}, one increment for each key", value, done);
   if (value > done) violations.report(world_.now(), "increments applied twice", text);
   if (value < done) violations.report(world_.now(), "acknowledged increments lost", text);
 }

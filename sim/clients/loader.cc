@@ -48,11 +48,15 @@ void Loader::copy() {
 void Loader::load(std::string file) {
   world_.clients().send(draw_machine(), load_request(std::move(file)), kLoadTimeout,
                         [this](const Exchange& exchange) {
-                          world_.violations().judged("half a file was loaded");
+                          world_.violations().judged("invalid restore acknowledged");
                           if (exchange.fate == Fate::answered && exchange.response.status == 200 &&
                               exchange.response.body.find("error") == std::string::npos)
                             return world_.violations().report(
-                                world_.now(), "half a file was loaded", exchange.response.body);
+                                world_.now(), "invalid restore acknowledged",
+                                "POST /db/load of a truncated SQLite file must fail, but returned "
+                                "HTTP 200. The node acknowledged the request before applying it, "
+                                "or did not validate the file. Response: " +
+                                    exchange.response.body);
                           think();
                         });
 }

@@ -45,11 +45,12 @@ std::optional<std::string> add_queued(const Observed& seen, Record& record) {
   if (ok) ++count.ok;
   if (answer.outcome == check::Outcome::fail) ++count.failed;
   if (answer.outcome == check::Outcome::info) ++count.unknown;
-  if (ok && !answer.results.empty()) return "a queued write has results";
+  if (ok && !answer.results.empty()) return "the response to a queued write contains results";
   if (!out_of_bounds(task).empty()) return std::nullopt;
   const bool was_told = ok && waits(task);
   if (was_told && is_wrong(task) != !answer.first_error.empty())
-    return is_wrong(task) ? "a wrong write passed for a right one" : answer.first_error;
+    return is_wrong(task) ? "an invalid queued write reported no error"
+                          : "a valid queued write failed: " + answer.first_error;
   if (is_wrong(task)) return std::nullopt;
   if (ok) record.queues[{task.machine, seen.exchange.start}][answer.sequence_number] = task.value;
   // In the queue is not in the database: the node may die before.

@@ -75,17 +75,18 @@ std::optional<std::string> read_results(const Plan& plan, const Answer& answer,
                                         check::ListHistory& lists, check::Transaction& t) {
   const std::size_t expected = plan.steps.size() + (plan.fails ? 1 : 0);
   if (answer.results.size() != expected) {
-    return fmt::format("{} results for {} statements", answer.results.size(), expected);
+    return fmt::format("got {} results for {} statements", answer.results.size(), expected);
   }
   for (std::size_t i = 0; i < plan.steps.size(); ++i) {
     const StatementAnswer& result = answer.results[i];
-    if (!result.error.empty()) return result.error;
+    if (!result.error.empty()) return "expected success, got the error: " + result.error;
     for (const auto& row : result.rows) {
       t.steps[i].seen.push_back(lists.names.of(row.at(0).value_or("")));
     }
   }
   if (!plan.fails || answer.results.back().error == kFailureText) return std::nullopt;
-  return "it should have failed, and says: " + answer.results.back().error;
+  return fmt::format("expected the last statement to fail with '{}', got '{}'", kFailureText,
+                     answer.results.back().error);
 }
 
 }  // namespace
@@ -132,7 +133,7 @@ std::optional<std::string> add_transaction(const Observed& seen, Record& record)
     const bool early = plan.only_reads() && seen.task.level <= check::Level::weak &&
                        !answer.results.empty() &&
                        answer.results.front().error.starts_with("no such table");
-    if (early && excluded("reads before the tables are there")) return std::nullopt;
+    if (early && excluded("reads before the tables exist")) return std::nullopt;
     if (auto wrong = read_results(plan, answer, record.lists, t)) return wrong;
     for (check::ListStep& step : t.steps) step.known = true;
     if (plan.fails) t.outcome = check::Outcome::fail;

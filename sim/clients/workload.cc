@@ -86,8 +86,9 @@ std::optional<std::string> add_read(const Observed& seen, check::Operation opera
     for (const auto& row : statement.rows) sum += to_integer(row.back()).value_or(0);
     const bool empty = statement.rows.empty() && seen.task.level <= check::Level::weak;
     if (sum == kAccounts * kBalance) return std::nullopt;
-    if (empty && excluded("reads before the tables are there")) return std::nullopt;
-    return fmt::format("the bank holds {} at level {}", sum, check::level_name(seen.task.level));
+    if (empty && excluded("reads before the tables exist")) return std::nullopt;
+    return fmt::format("the accounts sum to {} in a read at level {}; expected {}", sum,
+                       check::level_name(seen.task.level), kAccounts * kBalance);
   }
   if (seen.task.act == Act::read) {
     operation.kind = check::Kind::read;
@@ -154,12 +155,13 @@ std::optional<std::string> add_any(const Observed& seen, Record& record) {
   }
   const bool is_infinite =
       status == 500 && seen.exchange.response.body.find("unsupported value") != std::string::npos;
-  if (is_infinite && asked.status == 0 && excluded("answers that JSON cannot hold")) {
+  if (is_infinite && asked.status == 0 && excluded("results that JSON cannot represent")) {
     ++count.failed;
     return std::nullopt;
   }
   if (status != (asked.status == 0 ? 200 : asked.status))
-    return fmt::format("status {} for {} {} {}: {}", status, asked.request.method,
+    return fmt::format("expected HTTP {}, got {} for {} {} {}: {}",
+                       asked.status == 0 ? 200 : asked.status, status, asked.request.method,
                        asked.request.target, asked.request.body, seen.exchange.response.body);
   ++count.ok;
   const bool is_judged =
@@ -256,7 +258,7 @@ std::optional<std::string> add_to_record(const Observed& seen, Record& record) {
   const check::Outcome outcome = answer.outcome;
   const std::size_t expected_results = task.act == Act::transfer ? 2 : 1;
   if (outcome == check::Outcome::ok && answer.results.size() != expected_results) {
-    return fmt::format("{} results for {}", answer.results.size(), act_name(task.act));
+    return fmt::format("expected {} results, got {}", expected_results, answer.results.size());
   }
   const bool refused = outcome == check::Outcome::ok && task.act == Act::transfer &&
                        answer.results.back().error.starts_with("CHECK constraint failed");
@@ -268,15 +270,15 @@ std::optional<std::string> add_to_record(const Observed& seen, Record& record) {
   // What changes nothing when it is classified, for its index is there already, is run as a read;
   // by then the index may be gone. It did nothing.
   if (has_error && task.act == Act::evolve && answer.results.front().error == sql::kChangeInRead &&
-      excluded("changes that were taken for reads")) {
+      excluded("writes classified as reads")) {
     ++record.counts[static_cast<std::size_t>(task.act)].failed;
     return std::nullopt;
   }
   if (has_error) {
     const bool early = is_read(task.act) && task.level <= check::Level::weak &&
                        is_before_setup(answer.results.front());
-    if (!early || !excluded("reads before the tables are there"))
-      return answer.results.front().error;
+    if (!early || !excluded("reads before the tables exist"))
+      return "expected success, got the error: " + answer.results.front().error;
   }
   auto& count = record.counts[static_cast<std::size_t>(task.act)];
   if (outcome == check::Outcome::ok) ++count.ok;

@@ -86,7 +86,8 @@ Result<CommittedLog> replay_committed(const RaftOracle& raft, const WireOracle& 
     const LogIndex index{i + 1};
     const raft::Entry* entry = wire.entry(index, raft.committed()[i].term);
     if (entry == nullptr)
-      return fail(Errc::not_found, "index " + to_string(index) + " was never seen");
+      return fail(Errc::not_found, "index " + to_string(index) +
+                                       " is committed, but no node wrote or sent that entry");
     entries.push_back(*entry);
   }
   std::set<LogIndex> failed;

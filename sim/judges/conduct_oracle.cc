@@ -19,14 +19,17 @@ bool holds_or_has_compacted(const raft::Core& core, raft::Position entry) {
 
 }  // namespace
 
+template <class... Values>
 void ConductOracle::demand(bool holds, TimePoint now, Rule rule, const Machine& machine,
-                           const char* otherwise) {
+                           fmt::format_string<const Values&...> otherwise,
+                           const Values&... values) {
   violations_.judged(rule);
   if (holds) return;
   const raft::Core& core = machine.node().core();
-  violations_.report(now, rule,
-                     fmt::format("{} in term {}, with a log up to {}: {}", machine.name(),
-                                 core.term().value, core.last_index().value, otherwise));
+  violations_.report(
+      now, rule,
+      fmt::format("{} (term {}, last log index {}) {}", machine.name(), core.term().value,
+                  core.last_index().value, fmt::format(otherwise, values...)));
 }
 
 void ConductOracle::recovered(TimePoint now, const Machine& machine) {
@@ -36,8 +39,9 @@ void ConductOracle::recovered(TimePoint now, const Machine& machine) {
   // An image takes the place of a log that does not lead to it.
   const bool has_image = core.first_index().prev() > before.applied;
   if (before.durable.index > LogIndex{} && !has_image)
-    demand(holds_or_has_compacted(core, before.durable), now, "durable entry forgotten", machine,
-           "it starts without the last entry that it took for durable");
+    demand(holds_or_has_compacted(core, before.durable), now, "durable entry lost in a restart",
+           machine, "restarted without entry {} (term {}), which it had treated as durable",
+           before.durable.index.value, before.durable.term.value);
   for (LogIndex at = core.first_index().prev(); at <= core.last_index(); at = at.next())
     seen.written[at] = core.term_at(at).value_or(Term{});
 }
@@ -56,8 +60,11 @@ void ConductOracle::writes(TimePoint now, const Machine& machine, std::string_vi
 
 void ConductOracle::offers(TimePoint now, const Machine& machine, const wire::ImageHead& head) {
   const raft::Core& core = machine.node().core();
-  demand(head.at.index <= core.commit() && holds_or_has_compacted(core, head.at), now,
-         "believed without a ground", machine, "its image is of no committed entry");
+  demand(
+      head.at.index <= core.commit() && holds_or_has_compacted(core, head.at), now,
+      "Raft state contradicts observed I/O", machine,
+      "offered a snapshot at index {} (term {}), which is not a committed entry (commit index {})",
+      head.at.index.value, head.at.term.value, core.commit().value);
   if (core.term_at(head.at.index)) check_members(now, machine, head.at.index, head.membership);
 }
 
@@ -65,8 +72,10 @@ void ConductOracle::check_members(TimePoint now, const Machine& machine, LogInde
                                   std::string_view named) {
   const raft::Membership& members = machine.node().core().membership_at(at);
   demand(named.empty() ? members.members.empty() : raft::decode_membership(named) == members, now,
-         "another membership than was committed", machine,
-         "a segment or an image names other members than its log has there");
+         "membership differs from the log", machine,
+         "wrote a log segment header or snapshot whose membership differs from that of its log at "
+         "index {}",
+         at.value);
 }
 
 void ConductOracle::sent(TimePoint now, const Machine& machine, const raft::Message& message) {
@@ -84,12 +93,13 @@ void ConductOracle::on_ask(TimePoint now, const Machine& machine, Term term,
                            const raft::VoteAsk& ask) {
   const NodeId self{machine.name()};
   const raft::Core& core = machine.node().core();
-  demand(core.term_at(ask.last.index) == ask.last.term, now, "vote without a ground", machine,
-         "it campaigns with an entry that it lacks");
+  demand(core.term_at(ask.last.index) == ask.last.term, now, "invalid vote or vote request",
+         machine, "requested votes with last entry {} (term {}), which is not in its log",
+         ask.last.index.value, ask.last.term.value);
   reigns_[term].candidates[self] = ask.last;
   if (ask.transfer)
-    demand(called_[self] >= seen_[machine.number()].term_before, now, "a working leader disturbed",
-           machine, "it takes over, and its leader has not told it to");
+    demand(called_[self] >= seen_[machine.number()].term_before, now, "healthy leader disrupted",
+           machine, "started a leadership transfer election without a TimeoutNow from its leader");
 }
 
 // Section 9.6 of Ongaro's dissertation.
@@ -98,22 +108,26 @@ void ConductOracle::on_pre_vote(TimePoint now, const Machine& machine) {
   const auto heard = seen_[machine.number()].heard;
   const bool is_led = core.role() == raft::Role::leader ||
                       (heard && machine.clock().now() - *heard < election_timeout_);
-  demand(!is_led, now, "a working leader disturbed", machine,
-         "it calls for an election, or agrees to one");
+  demand(!is_led, now, "healthy leader disrupted", machine,
+         "requested or granted a pre-vote while it was the leader or had heard from the leader "
+         "within the election timeout");
 }
 
 // Section 3.6.1.
 void ConductOracle::on_vote(TimePoint now, const Machine& machine, const raft::Message& message) {
   const Reign& reign = reigns_[message.term];
   const auto asked = reign.candidates.find(message.to);
-  demand(asked != reign.candidates.end(), now, "vote without a ground", machine,
-         "it votes for one who has not asked in this term");
+  demand(asked != reign.candidates.end(), now, "invalid vote or vote request", machine,
+         "voted for {}, which requested no vote in term {}", message.to.value, message.term.value);
   // A leader may have added to its log while the vote waited for the disk.
   if (asked == reign.candidates.end() || !reign.leader.value.empty()) return;
   const raft::Core& core = machine.node().core();
   const std::pair own(core.term_at(core.last_index()).value_or(Term{}), core.last_index());
-  demand(std::pair(asked->second.term, asked->second.index) >= own, now, "vote without a ground",
-         machine, "it votes for a log that is behind its own");
+  demand(std::pair(asked->second.term, asked->second.index) >= own, now,
+         "invalid vote or vote request", machine,
+         "voted for {}, whose log ends at index {} (term {}), behind its own at index {} (term {})",
+         message.to.value, asked->second.index.value, asked->second.term.value, own.second.value,
+         own.first.value);
 }
 
 void ConductOracle::on_ack(TimePoint now, const Machine& machine, Term term, LogIndex match) {
@@ -122,13 +136,16 @@ void ConductOracle::on_ack(TimePoint now, const Machine& machine, Term term, Log
   if (match <= most) return;
   most = match;
   const raft::Core& core = machine.node().core();
-  demand(match <= core.durable_index(), now, "acknowledged without a ground", machine,
-         "the entry is not durable");
+  demand(match <= core.durable_index(), now, "invalid append acknowledgement", machine,
+         "acknowledged index {}, but its log is durable only up to index {}", match.value,
+         core.durable_index().value);
   const auto own = core.term_at(match);
   if (!own || match < reign.base) return;
   const std::uint64_t at = match - reign.base;
-  demand(own == (at < reign.log.size() ? reign.log[at] : term), now,
-         "acknowledged without a ground", machine, "its leader has another entry there");
+  const Term expected = at < reign.log.size() ? reign.log[at] : term;
+  demand(own == expected, now, "invalid append acknowledgement", machine,
+         "acknowledged index {} with an entry of term {}, but the leader's entry there has term {}",
+         match.value, own->value, expected.value);
 }
 
 void ConductOracle::after_step(TimePoint now, const Machine& machine) {
@@ -141,8 +158,8 @@ void ConductOracle::after_step(TimePoint now, const Machine& machine) {
   check_durable(now, machine);
   if (seen.leader_of == seen.term || !core.leader()) return;
   seen.leader_of = seen.term;
-  demand(core.leader() == reigns_[seen.term].leader, now, "believed without a ground", machine,
-         "it follows one who was not elected in this term");
+  demand(core.leader() == reigns_[seen.term].leader, now, "Raft state contradicts observed I/O",
+         machine, "follows {}, which was not elected in this term", core.leader()->value);
 }
 
 // What the core checks of itself (raft/invariants.cc), said a second time.
@@ -150,30 +167,33 @@ void ConductOracle::check_order(TimePoint now, const Machine& machine) {
   const raft::Core& core = machine.node().core();
   Seen& seen = seen_[machine.number()];
   const auto must = [&](bool holds, const char* otherwise) {
-    demand(holds, now, "impossible state", machine, otherwise);
+    demand(holds, now, "inconsistent Raft state", machine,
+           "{} (commit index {}, durable index {}, applied index {})", otherwise,
+           core.commit().value, core.durable_index().value, seen.applied.value);
   };
   const Term leads = core.role() == raft::Role::leader ? seen.term : Term{};
   const bool as_before = std::exchange(seen.leads, leads) == leads;
   if (leads != Term{} && !as_before) {
-    must(reigns_[leads].leader.value.empty(), "it leads this term a second time");
-    must(core.hard_state().vote == NodeId{machine.name()}, "it leads without its own vote");
+    must(reigns_[leads].leader.value.empty(), "became leader of a term that already had a leader");
+    must(core.hard_state().vote == NodeId{machine.name()},
+         "is leader without having voted for itself");
   }
   seen.applied = machine.node().applied();
   const raft::Position last = position_at(core, core.last_index());
   const LogIndex durable = core.durable_index();
   // Legal: a base beyond what the node knows to be applied, by a job that it has not heard of yet.
   must(std::max(core.first_index().prev(), seen.applied) <= std::min(core.commit(), durable),
-       "it has applied or compacted what is not committed and durable");
-  must(durable <= last.index, "more is durable than its log has");
+       "applied or compacted entries that are not both committed and durable");
+  must(durable <= last.index, "has a durable index beyond the end of its log");
   if (last == seen.last && core.commit() == seen.commit.index) return;
   must(core.commit() <= last.index && core.membership_index() <= last.index,
-       "its commit or its members lie beyond its log");
-  must(holds_or_has_compacted(core, seen.commit), "it has cut a committed entry off");
+       "has a commit index or membership index beyond the end of its log");
+  must(holds_or_has_compacted(core, seen.commit), "truncated a committed entry");
   if (leads != Term{} && as_before)
-    must(holds_or_has_compacted(core, seen.last), "it has cut its log while it leads");
+    must(holds_or_has_compacted(core, seen.last), "truncated its log while it was leader");
   if (last.index >= core.first_index())
     must(core.term_at(last.index.prev()) <= last.term && last.term <= seen.term,
-         "the terms of its log fall, or are ahead of its own");
+         "has log entries whose terms decrease or exceed its current term");
   seen.commit = position_at(core, core.commit());
   seen.last = last;
 }
@@ -191,8 +211,11 @@ void ConductOracle::check_leader(TimePoint now, const Machine& machine) {
   // What it believes of a member lasts for many steps: one member a step is enough.
   const auto& members = core.membership().members;
   const NodeId& id = members[++steps_ % members.size()].id;
-  demand(core.match_index(id) <= reign.acknowledged[id], now, "believed without a ground", machine,
-         "it counts on more than a member has acknowledged in this term");
+  const LogIndex matched = core.match_index(id).value_or(LogIndex{});
+  const LogIndex acknowledged = reign.acknowledged[id];
+  demand(matched <= acknowledged, now, "Raft state contradicts observed I/O", machine,
+         "has match index {} for {}, which acknowledged only index {} in this term", matched.value,
+         id.value, acknowledged.value);
 }
 
 // Section 4.2.1: a voter that holds nothing is one less that may fail.
@@ -204,19 +227,20 @@ void ConductOracle::check_promotions(TimePoint now, const Machine& machine, Reig
   for (const raft::Member& member : reign.members.members) {
     if (!member.voter || member.id == reign.leader) continue;
     const raft::Member* const was = before.find(member.id);
-    demand(was != nullptr && was->since == member.since, now, "a member too early", machine,
-           "it gives a vote to a new place");
+    demand(was != nullptr && was->since == member.since, now, "member added or promoted too early",
+           machine, "made a new incarnation of {} a voter without adding it as a learner first",
+           member.id.value);
     if (!before.is_voter(member.id))
-      demand(reign.acknowledged[member.id] > LogIndex{}, now, "a member too early", machine,
-             "it gives a vote to one who has acknowledged nothing");
+      demand(reign.acknowledged[member.id] > LogIndex{}, now, "member added or promoted too early",
+             machine, "promoted {} to voter before it had acknowledged any entry", member.id.value);
   }
 }
 
 void ConductOracle::admits(TimePoint now, const Machine& machine, const NodeId& whom) {
   const raft::Core& core = machine.node().core();
   const raft::Member* const place = core.membership_at(core.commit()).find(whom);
-  demand(place != nullptr && !place->voter, now, "a member too early", machine,
-         "it lets in one whom no committed entry calls a learner");
+  demand(place != nullptr && !place->voter, now, "member added or promoted too early", machine,
+         "accepted the join of {}, which is not a learner in the committed membership", whom.value);
 }
 
 void ConductOracle::check_durable(TimePoint now, const Machine& machine) {
@@ -225,8 +249,9 @@ void ConductOracle::check_durable(TimePoint now, const Machine& machine) {
   const LogIndex index = core.durable_index();
   const raft::Position durable = position_at(core, index);
   if (std::exchange(seen.durable, durable) == durable) return;
-  demand(seen.written[index] == durable.term, now, "believed without a ground", machine,
-         "it takes an entry for durable that it has not written");
+  demand(seen.written[index] == durable.term, now, "Raft state contradicts observed I/O", machine,
+         "treats entry {} (term {}) as durable, but never wrote it to disk", index.value,
+         durable.term.value);
 }
 
 }  // namespace lockstep::sim

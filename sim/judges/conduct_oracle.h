@@ -3,6 +3,8 @@
 // right moments; here they count when they are made. For worlds in which nobody forges frames.
 #pragma once
 
+#include <fmt/core.h>
+
 #include <map>
 #include <optional>
 #include <utility>
@@ -68,7 +70,10 @@ class ConductOracle {
   void check_order(TimePoint now, const Machine& machine);
   void check_members(TimePoint now, const Machine& machine, LogIndex at, std::string_view named);
   void check_durable(TimePoint now, const Machine& machine);
-  void demand(bool holds, TimePoint now, Rule rule, const Machine& machine, const char* otherwise);
+  // Reports `rule` unless `holds`. The message is formatted only then.
+  template <class... Values>
+  void demand(bool holds, TimePoint now, Rule rule, const Machine& machine,
+              fmt::format_string<const Values&...> otherwise, const Values&... values);
 
   Violations& violations_;
   Duration election_timeout_;

@@ -69,7 +69,8 @@ bool is_plenty(const wire::Room& room) {
 std::string difference(const std::string& said, const std::string& right) {
   const auto at = static_cast<std::size_t>(std::ranges::mismatch(said, right).in1 - said.begin());
   const std::size_t from = at < 80 ? 0 : at - 80;
-  return fmt::format("..{}.. instead of ..{}..", said.substr(from, 200), right.substr(from, 200));
+  return fmt::format("got ...{}..., expected ...{}...", said.substr(from, 200),
+                     right.substr(from, 200));
 }
 
 Differential::Differential(Violations& violations, TimePoint now,
@@ -100,16 +101,17 @@ Status Differential::follow(const wire::Command& command, const sql::Applied& ap
   const bool has_room = is_plenty(command.room);
   const bool is_bounded = has_few_steps_ || command.db_timeout > Duration::zero() || !has_room;
   if ((!has_room && said.contains("no room to remember")) || !is_first_time(command.key)) return {};
-  if (is_bounded && met_a_bound(said) && excluded("where a request meets its bounds"))
+  if (is_bounded && met_a_bound(said) && excluded("writes that hit a resource limit"))
     return is_all_or_nothing(command) ? take_counters() : take_all();
   const std::string right = text_of(plain_->run(command));
-  if (plain_->met_held_back_text() && excluded("when full text is written out")) return take_all();
+  if (plain_->met_held_back_text() && excluded("timing of full-text index flushes"))
+    return take_all();
   const auto vacuums = [](const wire::Statement& each) { return each.sql == "VACUUM"; };
-  if (std::ranges::any_of(command.statements, vacuums) && excluded("the row id behind a VACUUM"))
+  if (std::ranges::any_of(command.statements, vacuums) && excluded("the last row ID after VACUUM"))
     return command.statements.size() == 1 ? take_counters() : take_all();
-  violations_.judged("plain SQLite answers otherwise");
+  violations_.judged("write result differs from plain SQLite");
   if (said != right)
-    violations_.report(now_, "plain SQLite answers otherwise",
+    violations_.report(now_, "write result differs from plain SQLite",
                        fmt::format("index {}: {}: {}", applied.index.value, text_of(command),
                                    difference(said, right)));
   return {};
@@ -145,12 +147,12 @@ Status Differential::compare_rows() {
   TRY_ASSIGN(std::string bytes, file());
   auto found = PlainSqlite(std::move(bytes)).tables();
   for (const auto& [name, rows] : plain_->tables()) {
-    violations_.judged("plain SQLite has other rows");
+    violations_.judged("rows differ from plain SQLite");
     const std::string said = text_of(found[name]);
     const std::string right = text_of(rows);
     if (said != right)
-      violations_.report(now_, "plain SQLite has other rows",
-                         name + ": " + difference(said, right));
+      violations_.report(now_, "rows differ from plain SQLite",
+                         "table " + name + ": " + difference(said, right));
   }
   return {};
 }

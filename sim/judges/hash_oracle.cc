@@ -19,8 +19,9 @@ void HashOracle::after_step(TimePoint now, std::size_t number, const node::Node&
   if (said->second.hash == point.hash) return;
   violations_.report(
       now, "replicas differ",
-      fmt::format("at index {}: {} has {:016x}, {} has {:016x}", point.index.value,
-                  names_[said->second.by], said->second.hash, names_[number], point.hash));
+      fmt::format("database hashes at index {}: {} had {:016x}, {} has {:016x}{}",
+                  point.index.value, names_[said->second.by], said->second.hash, names_[number],
+                  point.hash, said->second.by == number ? " after applying the log again" : ""));
 }
 
 }  // namespace lockstep::sim

@@ -22,6 +22,10 @@ class Nobody final : public MachineHost {
   void log_written(Machine&, std::string_view) override {}
 };
 
+std::string hard_state_text(const raft::HardState& hard) {
+  return fmt::format("term {} (vote: {})", hard.term.value, hard.vote ? hard.vote->value : "none");
+}
+
 // Its name without a number.
 std::string_view kind_of(std::string_view file) {
   return file.substr(0, file.find_first_of("0123456789"));
@@ -52,13 +56,14 @@ void PowerOracle::before_sync(Machine& machine, std::string_view file) {
   const auto refused = machine.disk().refusals()[static_cast<std::size_t>(Refusal::full_overwrite)];
   if (refused > 0 && file == storage::kManifestName &&
       ++manifests_[{machine.number(), refused}] == 2)
-    try_later(machine, {.moment = "at the first manifest after a full disk"}, Loss::all);
+    try_later(machine, {.moment = "during the first manifest write after a full disk"}, Loss::all);
   if (!thorough_) return;
-  std::string situation = fmt::format("before a sync of ./{}, with", kind_of(file));
+  std::string situation = fmt::format("before a sync of ./{} (unsynced files:", kind_of(file));
   // The write-ahead file nearly always is among them, and would only double their number.
   for (const std::string& name : machine.disk().unsynced())
     if (name != sql::kWalName) situation.append(" ").append(kind_of(name));
-  situation += machine.running() ? " not synced" : " not synced, while it opens";
+  if (situation.ends_with(':')) situation += " none";
+  situation += machine.running() ? ")" : ") during start-up";
   if (!situations_.insert(situation).second) return;
   constexpr std::array kLosses = {Loss::subset, Loss::subset, Loss::torn_512, Loss::all};
   try_later(machine, {.moment = std::move(situation)}, kLosses[rng_.below(kLosses.size())]);
@@ -72,7 +77,7 @@ void PowerOracle::opened(Machine& machine, Past past) {
   };
   if (std::ranges::none_of(machine.disk().unsynced(), matters)) return;
   try_later(machine,
-            {.moment = "when it has opened",
+            {.moment = "right after start-up",
              .may_repair = past.failed_sync,
              .term = machine.node().core().term()},
             Loss::all);
@@ -95,7 +100,9 @@ void PowerOracle::try_later(Machine& machine, Trial trial, Loss loss) {
 void PowerOracle::judge(Trial& trial) {
   const std::string& name = trial.options.self.value;
   const auto report = [&](Rule rule, const std::string& text) {
-    violations_.report(queue_.now(), rule, fmt::format("{}, {}: {}", name, trial.moment, text));
+    violations_.report(
+        queue_.now(), rule,
+        fmt::format("{}, on a copy of its disk that lost power {}: {}", name, trial.moment, text));
   };
   EventQueue never;
   Trace trace;
@@ -108,21 +115,25 @@ void PowerOracle::judge(Trial& trial) {
                [&trial](std::uint64_t) { return trial.options; });
   twin.disk().copy_from(*trial.disk);
   const Status started = twin.start();
-  violations_.judged("would not open after a power loss");
+  violations_.judged("node cannot start after power loss");
   if (!twin.running()) {
     if (!trial.may_repair)
-      report("would not open after a power loss",
+      report("node cannot start after power loss",
              started ? twin.why_repairing() : started.error().text);
     return;
   }
-  violations_.judged("would forget at a power loss");
+  violations_.judged("state not durable across power loss");
   const raft::Core& core = twin.node().core();
-  if (core.term() < trial.term) report("would forget at a power loss", "its term");
+  if (core.term() < trial.term)
+    report("state not durable across power loss",
+           fmt::format("expected term {} or later, got {}", trial.term.value, core.term().value));
   // An image takes the place of a log that does not lead to it.
   const bool has_image = core.first_index().prev() > trial.applied;
   if (!has_image && core.term_at(trial.durable.index) != trial.durable.term &&
       trial.durable.index >= core.first_index())
-    report("would forget at a power loss", "entry " + to_string(trial.durable.index));
+    report("state not durable across power loss",
+           fmt::format("entry {} was treated as durable, but is missing (last log index {})",
+                       trial.durable.index.value, core.last_index().value));
 }
 
 void PowerOracle::promised(Machine& machine) {
@@ -133,16 +144,24 @@ void PowerOracle::promised(Machine& machine) {
   copy.lose_power(Loss::all);
   // Either of its two copies may rot. (A full disk or a death may have spoilt the other one.)
   const auto refused = machine.disk().refusals()[static_cast<std::size_t>(Refusal::full_overwrite)];
-  if (machine.starts() == 1 && refused == 0)
+  const bool corrupts_slot = machine.starts() == 1 && refused == 0;
+  if (corrupts_slot)
     copy.flip_bit(storage::VoteFile::kName, machine.number() % 2 * storage::kBlockBytes + 20, 0);
   const auto file = storage::VoteFile::open(copy, NodeId{machine.name()});
-  violations_.judged("would forget at a power loss");
+  violations_.judged("state not durable across power loss");
   // Which fence is the newest the node may not know yet, but that it has one.
   const bool needs_fence = machine.node().core().fence() != raft::Position{};
   if (file && (*file)->state() == hard && (!needs_fence || (*file)->fence() != raft::Position{}))
     return;
-  violations_.report(queue_.now(), "would forget at a power loss",
-                     fmt::format("{}: what it says in term {}", machine.name(), hard.term.value));
+  const std::string found = !file ? "cannot be read: " + file.error().text
+                            : (*file)->state() != hard
+                                ? "holds " + hard_state_text((*file)->state())
+                                : "lacks the vote barrier";
+  violations_.report(
+      queue_.now(), "state not durable across power loss",
+      fmt::format("{} acted on {} before that was durable: after a power loss{}, its vote file {}",
+                  machine.name(), hard_state_text(hard),
+                  corrupts_slot ? " and with one of two slots corrupt" : "", found));
 }
 
 }  // namespace lockstep::sim

@@ -40,11 +40,12 @@ void RaftOracle::check_base(TimePoint now, std::size_t number, const raft::Core&
   const auto after = memberships_.upper_bound(base);
   if (after == memberships_.begin() || recovery_allowed_) return;
   const auto& [index, committed] = *std::prev(after);
-  violations_.judged("another membership than was committed");
+  violations_.judged("membership differs from the log");
   const raft::Membership& found = core.membership_at(base);
   if (found == committed) return;
-  report(now, "another membership than was committed", number,
-         fmt::format("its log begins behind index {} with {} members, {} were committed at {}",
+  report(now, "membership differs from the log", number,
+         fmt::format("its log starts after index {} with {} members, which differ from the {} "
+                     "members committed at index {}",
                      base.value, found.members.size(), committed.members.size(), index.value));
 }
 
@@ -56,11 +57,12 @@ void RaftOracle::check_change(TimePoint now, std::size_t number, const raft::Cor
   const LogIndex newest = std::prev(after)->first;
   const LogIndex known = core.membership_index_at(core.commit());
   const bool compacted = newest < core.first_index() && known < core.first_index();
-  violations_.judged("another membership than was committed");
+  violations_.judged("membership differs from the log");
   if (known == newest || compacted) return;
-  report(now, "another membership than was committed", number,
-         fmt::format("up to index {} its members are those of entry {}, elsewhere of entry {}",
-                     core.commit().value, known.value, newest.value));
+  report(now, "membership differs from the log", number,
+         fmt::format(
+             "at commit index {} it uses the membership of entry {}; expected that of entry {}",
+             core.commit().value, known.value, newest.value));
 }
 
 // Those of the entries behind `after` that are committed.
@@ -82,25 +84,29 @@ void RaftOracle::note_memberships(TimePoint now, std::size_t number, const raft:
 
 void RaftOracle::removed(TimePoint now, const NodeId& id, LogIndex asked) {
   if (recovery_allowed_) return;
-  violations_.judged("removed, and a member all along");
+  violations_.judged("acknowledged removal not committed");
   for (const auto& [index, members] : std::views::reverse(memberships_)) {
     if (members.find(id) == nullptr) return;
     if (index <= asked) break;
   }
-  violations_.report(now, "removed, and a member all along", id.value);
+  violations_.report(now, "acknowledged removal not committed",
+                     fmt::format("the removal of {} succeeded, but every membership committed "
+                                 "since the request (index {}) contains it",
+                                 id.value, asked.value));
 }
 
 // Whoever knows of the newer place heeds nobody who is in the older one.
 void RaftOracle::check_places(TimePoint now, std::size_t number, LogIndex index,
                               const raft::Membership& members) {
   if (recovery_allowed_) return;
-  violations_.judged("a member's place went back");
+  violations_.judged("member incarnation decreased");
   for (const raft::Member& member : members.members) {
     Place& newest = places_[member.id];
     if (index < newest.at) continue;
     if (!raft::at_least_as_up_to_date(member.since, newest.since))
-      report(now, "a member's place went back", number,
-             fmt::format("{} is a member since {} by entry {}, and since {} by entry {}",
+      report(now, "member incarnation decreased", number,
+             fmt::format("member {} has incarnation {} in entry {}, but had the newer incarnation "
+                         "{} in entry {}",
                          member.id.value, member.since.index.value, index.value,
                          newest.since.index.value, newest.at.value));
     newest = {.at = index, .since = member.since};
@@ -110,16 +116,22 @@ void RaftOracle::check_places(TimePoint now, std::size_t number, LogIndex index,
 void RaftOracle::after_step(TimePoint now, std::size_t number, const node::Node& node) {
   Seen& seen = seen_[number];
   const raft::Core& core = node.core();
-  for (const Rule rule : {Rule("term went back"), Rule("applied went back"),
-                          Rule("applied before commit"), Rule("commit went back")})
+  for (const Rule rule : {Rule("term decreased"), Rule("applied index decreased"),
+                          Rule("entry applied before commit"), Rule("commit index decreased")})
     violations_.judged(rule);
-  if (core.term() < seen.term) report(now, "term went back", number, to_string(core.term()));
+  if (core.term() < seen.term) {
+    report(now, "term decreased", number,
+           fmt::format("the term fell from {} to {}", seen.term.value, core.term().value));
+  }
   if (node.applied() < seen.applied) {
-    report(now, "applied went back", number,
-           fmt::format("{} to {}", seen.applied.value, node.applied().value));
+    report(now, "applied index decreased", number,
+           fmt::format("the applied index fell from {} to {}", seen.applied.value,
+                       node.applied().value));
   }
   if (node.applied() > core.commit()) {
-    report(now, "applied before commit", number, to_string(node.applied()));
+    report(now, "entry applied before commit", number,
+           fmt::format("applied index {}, but its commit index is only {}", node.applied().value,
+                       core.commit().value));
   }
   seen.durable = core.durable_index();
   seen.applied = node.applied();
@@ -145,7 +157,8 @@ void RaftOracle::on_leader(TimePoint now, std::size_t number, const raft::Core& 
   const auto [found, fresh] = leaders_.emplace(core.term(), number);
   if (!fresh && found->second != number) {
     report(now, "two leaders in one term", number,
-           fmt::format("and {} lead term {}", names_[found->second], core.term().value));
+           fmt::format("became leader although {} is already the leader of term {}",
+                       names_[found->second], core.term().value));
   }
   for (std::uint64_t i = std::max<std::uint64_t>(core.first_index().value, 1);
        i <= committed_.size(); ++i) {
@@ -153,11 +166,11 @@ void RaftOracle::on_leader(TimePoint now, std::size_t number, const raft::Core& 
     // Only what was committed in an earlier term: this leader may have been elected long ago, by
     // votes that came late.
     if (known.term == Term{} || known.seen_term >= core.term()) continue;
-    violations_.judged("leader without a committed entry");
+    violations_.judged("leader lacks a committed entry");
     if (core.term_at(LogIndex{i}) == known.term) continue;
-    report(now, "leader without a committed entry", number,
-           fmt::format("leads term {} without index {} of term {}", core.term().value, i,
-                       known.term.value));
+    report(now, "leader lacks a committed entry", number,
+           fmt::format("became leader of term {} without the committed entry at index {} (term {})",
+                       core.term().value, i, known.term.value));
     return;
   }
 }
@@ -166,8 +179,9 @@ void RaftOracle::on_leader(TimePoint now, std::size_t number, const raft::Core& 
 void RaftOracle::on_commit(TimePoint now, std::size_t number, const raft::Core& core) {
   Seen& seen = seen_[number];
   if (core.commit() < seen.commit) {
-    report(now, "commit went back", number,
-           fmt::format("{} to {}", seen.commit.value, core.commit().value));
+    report(
+        now, "commit index decreased", number,
+        fmt::format("the commit index fell from {} to {}", seen.commit.value, core.commit().value));
     return;
   }
   note_memberships(now, number, core, seen.commit);
@@ -180,7 +194,9 @@ void RaftOracle::on_commit(TimePoint now, std::size_t number, const raft::Core& 
     violations_.judged("committed entry changed");
     if (known.term == *term) continue;
     report(now, "committed entry changed", number,
-           fmt::format("index {} has term {}, elsewhere {}", i, term->value, known.term.value));
+           fmt::format(
+               "committed index {} with term {}, but that index was already committed with term {}",
+               i, term->value, known.term.value));
     return;
   }
   seen.commit = core.commit();
@@ -190,18 +206,22 @@ void RaftOracle::on_commit(TimePoint now, std::size_t number, const raft::Core& 
 // A leader commits by counting durable replicas of its own term only (3.6.2, and 4.1 for who is
 // counted).
 void RaftOracle::on_leader_commit(TimePoint now, std::size_t number, const raft::Core& core) {
-  violations_.judged("older term committed by counting");
-  violations_.judged("committed without a majority");
-  violations_.judged("leads on after its removal");
+  violations_.judged("old-term entry committed by counting");
+  violations_.judged("entry committed without a quorum");
+  violations_.judged("removed leader did not step down");
   const bool removed = core.membership_index() <= core.commit() &&
                        !core.membership().is_voter(NodeId{names_[number]});
   if (removed && !recovery_allowed_)
-    report(now, "leads on after its removal", number,
-           fmt::format("by entry {}", core.membership_index().value));
+    report(
+        now, "removed leader did not step down", number,
+        fmt::format(
+            "is still committing as leader although committed entry {} removed it from the voters",
+            core.membership_index().value));
   if (core.term_at(core.commit()) != core.term()) {
-    report(now, "older term committed by counting", number,
-           fmt::format("leads term {} and committed up to index {}", core.term().value,
-                       core.commit().value));
+    report(now, "old-term entry committed by counting", number,
+           fmt::format("as leader of term {} it advanced the commit index to {}, an entry of an "
+                       "earlier term (Raft section 5.4.2)",
+                       core.term().value, core.commit().value));
     return;
   }
   // The step may have counted before it changed the membership.
@@ -209,9 +229,9 @@ void RaftOracle::on_leader_commit(TimePoint now, std::size_t number, const raft:
   const raft::Membership& after = core.membership();
   if (holders(after, core.commit()) >= majority_of(after)) return;
   if (holders(before, core.commit()) >= majority_of(before)) return;
-  report(now, "committed without a majority", number,
-         fmt::format("index {} is durable on {} of {} voters", core.commit().value,
-                     holders(after, core.commit()), after.voter_count()));
+  report(now, "entry committed without a quorum", number,
+         fmt::format("committed index {}, which is durable on only {} of {} voters",
+                     core.commit().value, holders(after, core.commit()), after.voter_count()));
 }
 
 // A leader changes the membership only once it has committed an entry of its own term (Ongaro,
@@ -222,18 +242,20 @@ void RaftOracle::on_membership(TimePoint now, std::size_t number, const raft::Co
                    core.membership_index() > seen_[number].membership_index &&
                    core.term_at(core.membership_index()) == core.term();
   if (!own || recovery_allowed_) return;
-  violations_.judged("two changes of members at once");
-  violations_.judged("membership changed too early");
+  violations_.judged("concurrent membership changes");
+  violations_.judged("membership change before own-term commit");
   const LogIndex before = core.membership_index_at(LogIndex{core.membership_index().value - 1});
   if (before > core.commit()) {
-    report(now, "two changes of members at once", number,
-           fmt::format("at indexes {} and {}, committed up to {}", before.value,
-                       core.membership_index().value, core.commit().value));
+    report(now, "concurrent membership changes", number,
+           fmt::format(
+               "the membership changes at indexes {} and {} are both uncommitted (commit index {})",
+               before.value, core.membership_index().value, core.commit().value));
   }
   if (core.term_at(core.commit()) == core.term()) return;
-  report(now, "membership changed too early", number,
-         fmt::format("at index {} in term {}, committed up to {}", core.membership_index().value,
-                     core.term().value, core.commit().value));
+  report(now, "membership change before own-term commit", number,
+         fmt::format("appended a membership change at index {} before committing an entry of its "
+                     "own term {} (commit index {})",
+                     core.membership_index().value, core.term().value, core.commit().value));
 }
 
 std::size_t RaftOracle::holders(const raft::Membership& membership, LogIndex index) const {

@@ -74,18 +74,21 @@ void ReadOracle::after_step(TimePoint now, std::size_t number, const raft::Core&
 }
 
 void ReadOracle::judge(TimePoint now, std::size_t number, const Began& began, LogIndex applied) {
-  violations_.judged("read without a round");
+  violations_.judged("read without quorum confirmation");
   if (known_[number].confirmed < began.at)
     violations_.report(
-        now, "read without a round",
-        fmt::format("{} answered a read of {}, and knows of no majority since {}", names_[number],
-                    seconds_text(began.at), seconds_text(known_[number].confirmed)));
-  violations_.judged("read behind the commit");
+        now, "read without quorum confirmation",
+        fmt::format("{} served a linearizable read sent at {} s, but the last leadership "
+                    "confirmation by a quorum that it knows of is from {} s",
+                    names_[number], seconds_text(began.at),
+                    seconds_text(known_[number].confirmed)));
+  violations_.judged("read behind the commit index");
   if (applied < began.committed)
     violations_.report(
-        now, "read behind the commit",
-        fmt::format("{} answered at index {} a read of {}, when {} was committed", names_[number],
-                    applied.value, seconds_text(began.at), began.committed.value));
+        now, "read behind the commit index",
+        fmt::format("{} was at applied index {} when it served a linearizable read sent at {} s; "
+                    "index {} was already committed then",
+                    names_[number], applied.value, seconds_text(began.at), began.committed.value));
 }
 
 }  // namespace lockstep::sim

@@ -30,9 +30,12 @@ void ReopenOracle::compare(TimePoint now, Machine& machine, const node::NodeOpti
   sql::DatabaseOptions fresh = options.database;
   fresh.seed = rng_.next();
   const auto fails = [&](const Error& error) {
-    violations_.report(now, "copy does not open", machine.name() + ": " + error.text);
+    violations_.report(
+        now, "database copy does not open",
+        machine.name() +
+            ": opening a copy of its database and applying the log failed: " + error.text);
   };
-  violations_.judged("copy does not open");
+  violations_.judged("database copy does not open");
   auto opened = sql::Database::open(copy, fresh);
   if (!opened) return fails(opened.error());
   sql::Database& database = **opened;
@@ -52,17 +55,22 @@ void ReopenOracle::compare(TimePoint now, Machine& machine, const node::NodeOpti
   // Legal: a durable point of what the node has applied and does not know of yet.
   if (database.status().applied != point.index) return;
   ++compared_;
-  violations_.judged("hash is not what the pages add up to");
-  violations_.judged("a restart would make a difference");
+  violations_.judged("database hash does not match its pages");
+  violations_.judged("database differs after reopening");
   const auto counted = database.counted_hash();
   if (!counted) return fails(counted.error());
   if (*counted != database.status().hash)
-    violations_.report(now, "hash is not what the pages add up to", machine.name());
+    violations_.report(
+        now, "database hash does not match its pages",
+        fmt::format(
+            "{} at index {}: the incremental hash is {:016x}, but the pages hash to {:016x}",
+            machine.name(), point.index.value, database.status().hash, *counted));
   if (database.status().hash == point.hash) return;
   violations_.report(
-      now, "a restart would make a difference",
-      fmt::format("{} at index {}: {:016x} as it lived, {:016x} opened anew", machine.name(),
-                  point.index.value, point.hash, database.status().hash));
+      now, "database differs after reopening",
+      fmt::format("{} at index {}: the running database has hash {:016x}, but a reopened copy has "
+                  "{:016x} after applying the same entries",
+                  machine.name(), point.index.value, point.hash, database.status().hash));
 }
 
 }  // namespace lockstep::sim

@@ -1,5 +1,7 @@
 #include "sim/judges/standing_oracle.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <functional>
 
@@ -31,8 +33,13 @@ void StandingOracle::check_leader(TimePoint now, const Machine& machine) {
   if (now - seen.looked < kBetweenLooks) return;
   seen.looked = now;
   seen.alone = is_alone(machine) ? seen.alone + 1 : 0;
-  if (seen.leads_since) violations_.judged("leads without a majority");
-  if (seen.alone == kLooks) violations_.report(now, "leads without a majority", machine.name());
+  if (seen.leads_since) violations_.judged("leader without quorum did not step down");
+  if (seen.alone != kLooks) return;
+  violations_.report(
+      now, "leader without quorum did not step down",
+      fmt::format(
+          "{} is still leader of term {} after more than {} ms without contact with a quorum",
+          machine.name(), machine.node().core().term().value, patience_ / milliseconds(1)));
 }
 
 // It leads, and has not heard a majority for longer than it may.
@@ -87,17 +94,25 @@ std::optional<std::string> StandingOracle::objection(const Machine& machine,
     // Others than voters take `auto` for `none`.
     const bool votes = core.membership().is_voter(NodeId{machine.name()}) &&
                        core.membership_index() == asked.members;
-    if (votes && !led && !asked.may_be_long) return "it does not lead";
+    if (votes && !led && !asked.may_be_long)
+      return "a voter that is not the leader served a weak read";
     if (votes && !led && !is_as_new_as_a_leader(machine, asked))
-      return "it has applied less than anybody who led had when it was asked";
-    if (asked.alone && is_alone(machine)) return "it leads on, though no majority follows it";
+      return "a follower served a weak read although it had applied less than the leader had when "
+             "the read was sent";
+    if (asked.alone && is_alone(machine)) return "a leader without a quorum served a weak read";
     return std::nullopt;
   }
   if (asked.freshness == Duration::zero() || led) return std::nullopt;
   if (!seen.heard || asked.own - *seen.heard > asked.freshness)
-    return "it has not heard its leader for longer than was asked";
+    return fmt::format(
+        "the read has freshness={}ms, but the node had no contact with the leader in that time",
+        asked.freshness / milliseconds(1));
   if (asked.strict && !seen.owed.empty() && asked.own - seen.owed.front().second > asked.freshness)
-    return "it has not applied what it has known to be committed for longer than was asked";
+    return fmt::format(
+        "the read has freshness={}ms and freshness_strict, but index {} was committed and not "
+        "applied for {} ms",
+        asked.freshness / milliseconds(1), seen.owed.front().first.value,
+        (asked.own - seen.owed.front().second) / milliseconds(1));
   return std::nullopt;
 }
 

@@ -14,9 +14,9 @@
 namespace lockstep::sim {
 
 Promise WireOracle::sent(TimePoint now, std::size_t from, const Result<wire::Frame>& frame) {
-  violations_.judged("malformed frame sent");
+  violations_.judged("malformed message sent");
   if (!frame) {
-    violations_.report(now, "malformed frame sent", frame.error().text);
+    violations_.report(now, "malformed message sent", frame.error().text);
     return Promise::none;
   }
   if (std::holds_alternative<wire::ImageAsk>(frame->body)) return Promise::image_ask;
@@ -85,13 +85,13 @@ void WireOracle::release(std::size_t number, const NodeId& self) {
 // before, or if it is as long in the same one (5.4.1).
 void WireOracle::voted(TimePoint now, std::size_t number, const raft::Core& core) {
   const Promised& promised = promises_[number];
-  if (promised.lost_term != Term{}) violations_.judged("vote after a lost disk");
+  if (promised.lost_term != Term{}) violations_.judged("vote cast too early after disk loss");
   const Term last_term = core.term_at(core.last_index()).value_or(Term{});
   if (std::pair(last_term, core.last_index()) >= std::pair(promised.lost_term, promised.lost_match))
     return;
-  violations_.report(now, "vote after a lost disk",
-                     fmt::format("machine {} acknowledged index {} in term {} before it lost its "
-                                 "disk, and votes in term {} with a log that ends at {}",
+  violations_.report(now, "vote cast too early after disk loss",
+                     fmt::format("n{} acknowledged index {} in term {} before it lost its disk, "
+                                 "and voted in term {} with a log that ends at index {}",
                                  number + 1, promised.lost_match.value, promised.lost_term.value,
                                  core.hard_state().term.value, core.last_index().value));
 }
@@ -116,15 +116,16 @@ void WireOracle::on_entry(TimePoint now, const raft::Entry& entry) {
     if (before != nullptr) check_stamps(now, *before, entry);
     if (after != nullptr) check_stamps(now, entry, *after);
   }
-  if (!fresh) violations_.judged("two entries at one place");
+  if (!fresh) violations_.judged("log matching violated");
   if (fresh || found->second == entry) return;
   if (!anybody_led_ && entry.index == LogIndex{1}) {
     found->second = entry;
     return;
   }
   violations_.report(
-      now, "two entries at one place",
-      fmt::format("index {} term {} has two contents", entry.index.value, entry.term.value));
+      now, "log matching violated",
+      fmt::format("two different entries were written or sent with index {} and term {}",
+                  entry.index.value, entry.term.value));
 }
 
 // CURRENT_TIMESTAMP does not go back while one leader leads, whatever its clock does.
@@ -133,12 +134,13 @@ void WireOracle::check_stamps(TimePoint now, const raft::Entry& earlier, const r
   const auto first = wire::decode_command(earlier.payload.view());
   const auto second = wire::decode_command(later.payload.view());
   if (!first || !second) return;
-  violations_.judged("stamps went back");
+  violations_.judged("entry timestamp decreased");
   if (first->stamp <= second->stamp) return;
   violations_.report(
-      now, "stamps went back",
-      fmt::format("index {} of term {} is {} ms older than the entry before it", later.index.value,
-                  later.term.value, first->stamp.unix_ms - second->stamp.unix_ms));
+      now, "entry timestamp decreased",
+      fmt::format(
+          "the timestamp of entry {} (term {}) is {} ms earlier than that of the entry before it",
+          later.index.value, later.term.value, first->stamp.unix_ms - second->stamp.unix_ms));
 }
 
 std::vector<raft::Position> WireOracle::stored(TimePoint now, std::string_view bytes) {
@@ -163,20 +165,22 @@ std::vector<raft::Position> WireOracle::stored(TimePoint now, std::string_view b
 void WireOracle::recovered(TimePoint now, std::size_t number, const raft::Core& core) {
   const Promised& promised = promises_[number];
   const raft::HardState hard = core.hard_state();
-  if (promised.term != Term{}) violations_.judged("promised term forgotten");
+  if (promised.term != Term{}) violations_.judged("term lost in a restart");
   if (hard.term < promised.term) {
-    violations_.report(now, "promised term forgotten",
-                       fmt::format("machine {} answered in term {} and restarted in term {}",
-                                   number + 1, promised.term.value, hard.term.value));
+    violations_.report(
+        now, "term lost in a restart",
+        fmt::format("n{} sent a vote or acknowledgement in term {}, but restarted in term {}",
+                    number + 1, promised.term.value, hard.term.value));
     return;
   }
   const bool voted = hard.term == promised.term && !promised.vote.value.empty();
-  if (voted) violations_.judged("vote forgotten");
+  if (voted) violations_.judged("vote lost in a restart");
   if (voted && hard.vote != promised.vote) {
-    violations_.report(now, "vote forgotten",
-                       fmt::format("machine {} voted for {} in term {} and restarted with {}",
-                                   number + 1, promised.vote.value, promised.term.value,
-                                   hard.vote ? hard.vote->value : "no vote"));
+    violations_.report(
+        now, "vote lost in a restart",
+        fmt::format("n{} voted for {} in term {}, but its vote after a restart is {}", number + 1,
+                    promised.vote.value, promised.term.value,
+                    hard.vote ? hard.vote->value : "empty"));
   }
   after_step(now, number, core);
 }
@@ -185,7 +189,7 @@ void WireOracle::recovered(TimePoint now, std::size_t number, const raft::Core& 
 void WireOracle::elected(TimePoint now, std::size_t number, const NodeId& self,
                          const raft::Core& core) {
   anybody_led_ = true;
-  violations_.judged("leader without a majority of votes");
+  violations_.judged("leader elected without a quorum");
   const raft::Membership& membership = core.membership();
   std::size_t votes = membership.is_voter(self) ? 1 : 0;
   for (const raft::Member& member : membership.members) {
@@ -194,9 +198,10 @@ void WireOracle::elected(TimePoint now, std::size_t number, const NodeId& self,
     votes += vote != votes_.end() && vote->second == self ? 1 : 0;
   }
   if (votes >= majority_of(membership)) return;
-  violations_.report(now, "leader without a majority of votes",
-                     fmt::format("machine {} leads term {} with {} votes of {} voters", number + 1,
-                                 core.term().value, votes, membership.voter_count()));
+  violations_.report(
+      now, "leader elected without a quorum",
+      fmt::format("n{} became leader of term {} with the votes of only {} of {} voters", number + 1,
+                  core.term().value, votes, membership.voter_count()));
 }
 
 void WireOracle::after_step(TimePoint now, std::size_t number, const raft::Core& core) {
@@ -209,8 +214,9 @@ void WireOracle::after_step(TimePoint now, std::size_t number, const raft::Core&
   if (core.last_index() >= promised.ack_match) return;
   violations_.report(
       now, "acknowledged entries lost",
-      fmt::format("machine {} acknowledged index {} in term {} and ends at {}", number + 1,
-                  promised.ack_match.value, promised.ack_term.value, core.last_index().value));
+      fmt::format("n{} acknowledged index {} in term {}, but its log now ends at index {}",
+                  number + 1, promised.ack_match.value, promised.ack_term.value,
+                  core.last_index().value));
 }
 
 const raft::Entry* WireOracle::entry(LogIndex index, Term term) const {

@@ -22,7 +22,8 @@ Status set_seeds(std::string_view text, SimOptions& options) {
   const auto first = to_number(text.substr(0, dots));
   const auto last = dots == std::string_view::npos ? first : to_number(text.substr(dots + 2));
   if (!first || !last || *last < *first) {
-    return fail(Errc::invalid, fmt::format("--seeds {}: give a range such as 1..1000", text));
+    return fail(Errc::invalid,
+                fmt::format("--seeds {}: expected an ascending range such as 1..1000", text));
   }
   options.first_seed = *first;
   options.last_seed = *last;
@@ -34,7 +35,11 @@ Status set_shard(std::string_view text, SimOptions& options) {
   const auto shard = to_number(text.substr(0, slash));
   const auto shards = to_number(text.substr(std::min(slash + 1, text.size())));
   if (!shard || !shards || *shard >= *shards || *shards > 1'000'000)
-    return fail(Errc::invalid, fmt::format("--shard {}: give 0/16 to 15/16, or the like", text));
+    return fail(
+        Errc::invalid,
+        fmt::format(
+            "--shard {}: expected I/N with I from 0 to N-1 and N at most 1000000, such as 0/16",
+            text));
   options.shard = *shard;
   options.shards = *shards;
   return {};
@@ -52,43 +57,57 @@ Status take_share(SimOptions& options) {
   return {};
 }
 
+// Maps the flag names of release 0.1.0 to the current ones.
+std::string_view current_name(std::string_view name) {
+  if (name == "--story") return "--scenario";
+  if (name == "--write-story") return "--write-scenario";
+  if (name == "--find-story") return "--find-scenario";
+  if (name == "--marathon") return "--soak";
+  return name;
+}
+
 // Options that take a value.
 Status set_value(std::string_view name, std::string_view value, SimOptions& options) {
   if (name == "--seeds") return set_seeds(value, options);
   if (name == "--shard") return set_shard(value, options);
   if (name == "--bug") {
     const auto bug = bug_from_name(value);
-    if (!bug) return fail(Errc::invalid, fmt::format("--bug {}: unknown; see --list-bugs", value));
+    if (!bug)
+      return fail(Errc::invalid,
+                  fmt::format("--bug {}: no such injected bug; see --list-bugs", value));
     options.bug = *bug;
     return {};
   }
-  if (name == "--story" || name == "--find-story" || name == "--write-story") {
-    if (value.empty()) return fail(Errc::invalid, fmt::format("{} needs the name of a file", name));
+  if (name == "--scenario" || name == "--find-scenario" || name == "--write-scenario") {
+    if (value.empty()) return fail(Errc::invalid, fmt::format("{} needs a file name", name));
     if (!options.story_file.empty() || !options.found_story_file.empty())
-      return fail(Errc::invalid, "--story, --write-story and --find-story exclude each other");
-    options.draws_stories = name == "--find-story";
-    (name == "--story" ? options.story_file : options.found_story_file) = value;
+      return fail(Errc::invalid,
+                  "use only one of --scenario, --write-scenario and --find-scenario");
+    options.draws_stories = name == "--find-scenario";
+    (name == "--scenario" ? options.story_file : options.found_story_file) = value;
     return {};
   }
   if (name == "--histories") {
-    if (value.empty()) return fail(Errc::invalid, "--histories needs the name of a folder");
+    if (value.empty()) return fail(Errc::invalid, "--histories needs a directory name");
     options.histories = value;
     return {};
   }
   const auto number = to_number(value);
-  if (!number) return fail(Errc::invalid, fmt::format("{} {}: not a number", name, value));
+  if (!number)
+    return fail(Errc::invalid, fmt::format("{} {}: expected a non-negative integer", name, value));
   if (name == "--seed") {
     options.single = true;
     options.first_seed = options.last_seed = *number;
     return {};
   }
   if (*number == 0 || *number > 1'000'000) {
-    return fail(Errc::invalid, fmt::format("{} {}: out of range", name, value));
+    return fail(Errc::invalid,
+                fmt::format("{} {}: expected a number from 1 to 1000000", name, value));
   }
   const auto small = static_cast<unsigned>(*number);
   if (name == "--jobs") options.jobs = small;
   if (name == "--scale") options.scale = small;
-  if (name == "--marathon") options.hours = small;
+  if (name == "--soak") options.hours = small;
   if (name == "--limit") options.limit_s = small;
   return {};
 }
@@ -96,8 +115,8 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
 bool takes_value(std::string_view name) {
   return name == "--seed" || name == "--seeds" || name == "--jobs" || name == "--bug" ||
          name == "--scale" || name == "--limit" || name == "--shard" || name == "--histories" ||
-         name == "--story" || name == "--find-story" || name == "--write-story" ||
-         name == "--marathon";
+         name == "--scenario" || name == "--find-scenario" || name == "--write-scenario" ||
+         name == "--soak";
 }
 
 }  // namespace
@@ -112,12 +131,12 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
       value = name.substr(equals + 1);
       name.resize(equals);
     }
-    if (takes_value(name)) {
+    if (takes_value(current_name(name))) {
       if (!value && i + 1 == arguments.size()) {
         return fail(Errc::invalid, name + " needs a value");
       }
       if (!value) value = arguments[++i];
-      TRY(set_value(name, *value, options));
+      TRY(set_value(current_name(name), *value, options));
       seeds_given = seeds_given || name == "--seed" || name == "--seeds";
     } else if (!value && (name == "-h" || name == "--help")) {
       options.help = true;
@@ -136,15 +155,17 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
     }
   }
   if (!seeds_given && !options.help && !options.list_bugs) {
-    return fail(Errc::invalid, "give --seed N or --seeds A..B");
+    return fail(Errc::invalid, "either --seed N or --seeds A..B is required");
   }
   if (options.verbose && !options.single) {
-    return fail(Errc::invalid, "--verbose goes with --seed");
+    return fail(Errc::invalid, "--verbose requires --seed");
   }
   const bool has_story = !options.story_file.empty() || !options.found_story_file.empty();
   const bool has_history = options.foreign || !options.histories.empty();
   if (options.hours > 0 && (has_story || has_history || options.scale != 1)) {
-    return fail(Errc::invalid, "a marathon has no story, no histories and no scale");
+    return fail(Errc::invalid,
+                "--soak cannot be combined with a scenario, --histories, --knossos, --porcupine or "
+                "--scale");
   }
   if (options.shards > 1) TRY(take_share(options));
   return options;
@@ -153,44 +174,52 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
 std::string_view sim_usage() {
   return R"(usage: lockstep-sim --seed N [--verbose]
        lockstep-sim --seeds A..B [--jobs N] [--twice] [--bug NAME]
-       lockstep-sim --seed N --write-story FILE [--bug NAME]
+       lockstep-sim --seed N --write-scenario FILE [--bug NAME]
 
-Runs clusters of real nodes in a simulated world that breaks network, disks, clocks and processes,
-and judges what their clients saw. One seed is one world; the same seed is always the same run.
+Runs a Lockstep cluster in a deterministic simulation, injects network, disk, clock and process
+faults, and checks invariants. The same binary and seed always produce the same run.
 
-  --seed N       run one seed and tell about it; the last line is its trace hash
-  --seeds A..B   run all seeds from A to B
-  --jobs N       use N processes (default: one per processor)
-  --shard I/N    only the I-th of N parts of the seeds, counted from 0 (ci/sweep.yaml)
-  --twice        run each seed twice; both runs must have the same trace hash
-  --bug NAME     switch on a known bug; the sweep ends when it is found
-  --list-bugs    the known bugs
-  --story F      each seed lives through the story in the file F (docs/chaos.md)
-  --write-story F
-                 the faults of a seed that fails, cut down to those that matter, are written to F as a story;
-                 with --seeds, of the first whose story breaks half of all worlds
-  --find-story F each seed draws a story; the first that breaks a promise is shortened, and written to F
-  --scale N      make every run N times longer
-  --marathon H   each seed lives for H hours, with a storm in each; clients increment a counter under keys,
-                 and ask again for answers that are days old
-  --limit S      give a seed S seconds of processor time (default 60), a marathon as many for each day
-  --histories D  write what clients saw into the folder D: N.jsonl, and N.edn with the transactions
-  --knossos      ask Knossos and Elle about it, too
-  --porcupine    ask Porcupine about it, too
-  --verbose      with --seed: tell every event on standard error
-  -h, --help     this text
+  --seed N               run one seed; print its configuration, counters and trace hash
+  --seeds A..B           run seeds A to B and print a coverage report
+  --jobs N               use N processes (default: one per CPU)
+  --shard I/N            split the seeds into N parts and run part I, counted from 0
+  --twice                run each seed twice and fail if the trace hashes differ
+  --verbose              with --seed: print every event to standard error
+  --scale N              make the fault phase of each run N times longer
+  --soak H               simulate H hours per seed, with a burst of faults and of requests with
+                         idempotency keys in each hour (also --marathon)
+  --limit S              fail a seed after S seconds of CPU time (default 60); a soak test gets
+                         S more seconds for each simulated day
+  --bug NAME             enable an injected bug and stop at the first violation
+  --list-bugs            list the injected bugs
+  --scenario FILE        use the fault schedule in FILE instead of random faults (also --story)
+  --write-scenario FILE  reduce the faults of a failing seed to a scenario and write it to FILE;
+                         with --seeds, prefer one that fails at least 4 of 8 trial runs
+                         (also --write-story)
+  --find-scenario FILE   generate a scenario from each seed, shorten one that violates an
+                         invariant and write it to FILE (also --find-story)
+  --histories DIR        write each seed's client history to DIR/N.jsonl (registers) and
+                         DIR/N.edn (transactions)
+  --knossos              also check the histories with Knossos and Elle
+  --porcupine            also check the histories with Porcupine
+  --version              print the version and commit
+  -h, --help             print this help
 
-Exit status: 0 no violation, 1 a violation (its seed and how to replay it come last), 2 bad usage.
-With a foreign judge also: 1 it contradicts, 2 it does not know, 3 it is not there.
+Exit status: 0 no violation; 1 a violation (the last lines give the seed and the replay command),
+or a sweep of 1000 or more seeds left something unexercised; 2 bad usage.
+With --knossos or --porcupine also: 1 the external checker disagrees, 2 it reached no verdict,
+3 it could not be run.
+
+See docs/testing/simulator.md, and docs/testing/chaos.md for the scenario format.
 )";
 }
 
 std::string replay_command(const SimOptions& options, std::uint64_t seed) {
   std::string command = fmt::format("lockstep-sim --seed {}", seed);
   if (options.bug != Bug::none) command += fmt::format(" --bug {}", bug_name(options.bug));
-  if (!options.story_file.empty()) command += fmt::format(" --story {}", options.story_file);
+  if (!options.story_file.empty()) command += fmt::format(" --scenario {}", options.story_file);
   if (options.scale != 1) command += fmt::format(" --scale {}", options.scale);
-  if (options.hours > 0) command += fmt::format(" --marathon {}", options.hours);
+  if (options.hours > 0) command += fmt::format(" --soak {}", options.hours);
   if (options.twice) command += " --twice";
   return command;
 }

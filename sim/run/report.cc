@@ -23,7 +23,7 @@ std::string counts_text(const std::array<Record::Count, kActs>& counts) {
 }
 
 std::string stale_text(const Staleness& staleness) {
-  return fmt::format("stale reads: none {}, weak {}, linearizable {}, strong {}\n",
+  return fmt::format("stale reads by level: none {}, weak {}, linearizable {}, strong {}\n",
                      staleness.stale[0], staleness.stale[1], staleness.stale[2],
                      staleness.stale[3]);
 }
@@ -81,7 +81,7 @@ Result<SeedReport> decode_report(std::string_view bytes) {
   violation.text = in.string();
   violation.when = TimePoint(Duration(in.i64()));
   if (violated) report.violation = std::move(violation);
-  if (!in.complete()) return fail(Errc::corrupt, "report of a seed");
+  if (!in.complete()) return fail(Errc::corrupt, "a worker process sent a malformed seed report");
   return report;
 }
 
@@ -126,22 +126,24 @@ std::string describe(const SeedReport& report) {
 
 std::string describe(const SweepReport& report) {
   std::string text = fmt::format(
-      "{} seeds, {} violated; {} h {} min of virtual time, {} events, {} faults, {} leaders, {} "
+      "{} seeds, {} violated an invariant; {} h {} min of virtual time, {} events, {} faults, {} "
+      "leaders, {} "
       "entries\n{}{}{}",
       report.seeds, report.violated.size(), report.virtual_time / std::chrono::hours(1),
       report.virtual_time / std::chrono::minutes(1) % 60, report.events, report.strikes,
       report.leaders, report.entries, report.coverage.describe(), counts_text(report.counts),
       stale_text(report.staleness));
   const auto never = report.missing();
-  if (!never.empty()) text += fmt::format("never tried: {}\n", fmt::join(never, "; "));
+  if (!never.empty())
+    text += fmt::format("error: the sweep never exercised: {}\n", fmt::join(never, "; "));
   const bool toothless = report.staleness.stale[0] == 0 || report.staleness.stale[1] == 0;
   if (report.tries_all && report.seeds >= kTeethSeeds && toothless) {
     text +=
-        "warning: no stale read at level none or weak: these runs could not tell the levels "
-        "apart\n";
+        "warning: no stale read occurred at level none, or none at level weak, so this sweep "
+        "cannot distinguish the read levels\n";
   }
   if (report.violated.size() > 1) {
-    text += "violated:\n";
+    text += "failing seeds:\n";
     for (const auto& [seed, rule] : report.violated)
       text += fmt::format("  seed {}: {}\n", seed, rule);
   }
@@ -149,7 +151,7 @@ std::string describe(const SweepReport& report) {
 }
 
 std::string describe_briefly(const SeedReport& report) {
-  return fmt::format("seed {} violated, at {} s: {}\n", report.seed,
+  return fmt::format("seed {} violated an invariant at {} s: {}\n", report.seed,
                      seconds_text(report.violation->when), report.violation->rule);
 }
 

@@ -2,8 +2,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <optional>
@@ -27,7 +29,7 @@ using namespace lockstep;
 
 void list_bugs() {
   for (const Bug bug : all_bugs()) {
-    fmt::print("{:26} {}\n", bug_name(bug), bug_story(bug));
+    fmt::print("{:28} {}\n", bug_name(bug), bug_story(bug));
   }
 }
 
@@ -44,7 +46,7 @@ int run(const sim::SimOptions& options) {
       std::fflush(stdout);
     }
     if (shows_progress && sum.seeds % 10 == 0) {
-      fmt::print("\r{} of {} seeds, {} violated", sum.seeds,
+      fmt::print("\r{} of {} seeds, {} failed", sum.seeds,
                  options.last_seed - options.first_seed + 1, sum.violated.size());
       std::fflush(stdout);
     }
@@ -78,8 +80,10 @@ int tell(const sim::SimOptions& options) {
     if (!first || report.seed < first->seed) first = report;
     return true;
   });
-  fmt::print("the story broke a promise in {} of {} worlds\n", broken, worlds);
-  if (missed > 0) fmt::print("a step missed its moment in {}; --seed says which\n", missed);
+  fmt::print("the scenario violated an invariant in {} of {} runs\n", broken, worlds);
+  if (missed > 0)
+    fmt::print("in {} runs a step was not triggered; run one seed with --seed to see which step\n",
+               missed);
   if (first) fmt::print("{}", sim::describe_violation(*first, options));
   return first ? 1 : 0;
 }
@@ -92,31 +96,36 @@ int seek_story(const sim::SimOptions& options) {
     return 2;
   }
   if (!*found) {
-    fmt::print("no promise was broken: there is no story to write\n");
+    fmt::print("no seed violated an invariant, so no scenario was written\n");
     return 0;
   }
   const auto& [tried, run] = **found;
-  fmt::print("{}its story breaks a promise in {} of {} worlds:\n{}", sim::describe_briefly(run),
-             tried.broken, sim::kStoryWorlds, sim::to_json(tried.story));
+  fmt::print("{}its scenario violates an invariant in {} of {} trial runs:\n{}",
+             sim::describe_briefly(run), tried.broken, sim::kStoryWorlds,
+             sim::to_json(tried.story));
   if (tried.broken == 0)
     fmt::print(
-        "expect nothing of real nodes: it takes luck or what is not mappable, or no client can "
-        "notice it; another seed may do better\n");
+        "this scenario is unlikely to fail on real nodes: the violation depends on timing or on "
+        "faults that a scenario cannot express, or clients cannot observe it. Try another seed.\n");
   else if (std::ranges::all_of(tried.story.steps, sim::is_cure, &sim::StoryStep::deed))
-    fmt::print("it takes no fault at all\n");
+    fmt::print("the violation occurs without any fault\n");
   std::ofstream file(options.found_story_file);
   file << sim::to_json(tried.story);
   file.close();
   if (file) return 1;
-  fmt::print(stderr, "lockstep-sim: cannot write {}\n", options.found_story_file);
+  fmt::print(stderr, "lockstep-sim: cannot write {}: {}\n", options.found_story_file,
+             std::strerror(errno));
   return 2;
 }
 
 // With --story.
 int read_and_tell(sim::SimOptions options) {
   std::ostringstream text;
+  errno = 0;
   text << std::ifstream(options.story_file).rdbuf();
-  auto story = text ? sim::parse_story(text.str()) : fail(Errc::io, "there is nothing to read");
+  auto story = text || errno == 0
+                   ? sim::parse_story(text.str())
+                   : fail(Errc::io, std::string("cannot read the file: ") + std::strerror(errno));
   if (!story) {
     fmt::print(stderr, "lockstep-sim: {}: {}\n", options.story_file, story.error().text);
     return 2;
@@ -146,7 +155,8 @@ int main(int argc, char** argv) {
   }
   const auto options = sim::parse_sim_options(std::vector<std::string>(argv + 1, argv + argc));
   if (!options) {
-    fmt::print(stderr, "lockstep-sim: {}\n{}", options.error().text, sim::sim_usage());
+    fmt::print(stderr, "lockstep-sim: {}\nRun lockstep-sim --help for usage.\n",
+               options.error().text);
     return 2;
   }
   if (options->help) {

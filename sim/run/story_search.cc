@@ -1,6 +1,8 @@
 #include "sim/run/story_search.h"
 
+#include <cerrno>
 #include <cstdio>
+#include <cstring>
 #include <map>
 #include <utility>
 
@@ -56,7 +58,8 @@ StoryTrial trial_by(const SimOptions& given) {
 // notice something. Through a file, which outlasts a process that the bug ends.
 Result<Story> chronicle_of(const SimOptions& given, std::uint64_t seed) {
   std::FILE* const file = std::tmpfile();
-  if (file == nullptr) return fail(Errc::io, "there is no room for a temporary file");
+  if (file == nullptr)
+    return fail(Errc::io, std::string("cannot create a temporary file: ") + std::strerror(errno));
   SimOptions options = for_seeds(given, seed, seed);
   options.watch = [file](World& world) {
     world.violations().hear_clients_only();

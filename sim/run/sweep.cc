@@ -76,9 +76,10 @@ SeedReport run_once_or_twice(std::uint64_t seed, const SimOptions& options) {
   run.record = nullptr;
   const SeedReport again = live();
   if (again.hash != report.hash && !report.violation) {
-    report.violation =
-        Violation{.rule = "not deterministic",
-                  .text = fmt::format("hash {:016x}, then {:016x}", report.hash, again.hash)};
+    report.violation = Violation{
+        .rule = "not deterministic",
+        .text = fmt::format("two runs of the seed gave the trace hashes {:016x} and {:016x}",
+                            report.hash, again.hash)};
   }
   return report;
 }
@@ -260,8 +261,8 @@ class Sweep {
     if (child.seeds_done == kSeedsOfWorker) return start(child);
     SeedReport report;
     report.seed = child.next;
-    report.violation = Violation{.rule = "the process died", .text = cause(child, status)};
-    if (child.hung) report.violation->rule = "the run did not end";
+    report.violation = Violation{.rule = "simulator process crashed", .text = cause(child, status)};
+    if (child.hung) report.violation->rule = "run timed out";
     child.next += stride_;
     if (!each_(report)) {
       stopped_ = true;
@@ -271,7 +272,11 @@ class Sweep {
   }
 
   std::string cause(const Child& child, int status) const {
-    if (child.hung) return fmt::format("no end within {} s of processor time", limit_s());
+    if (child.hung)
+      return fmt::format(
+          "the seed did not finish within {} s of CPU time or {} s of real time; --limit raises "
+          "both",
+          limit_s(), limit_s() * kWaitFactor);
     std::string text = WIFSIGNALED(status) ? fmt::format("signal {} ({})", WTERMSIG(status),
                                                          ::strsignal(WTERMSIG(status)))
                                            : fmt::format("exit status {}", WEXITSTATUS(status));

@@ -67,9 +67,10 @@ void ClientLink::arrive(std::uint64_t id, std::size_t number, api::Request reque
 void ClientLink::answered(std::uint64_t id, api::Response response) {
   const auto served = at_server_.find(id);
   CHECK(served != at_server_.end());
-  violations_.judged("answered twice");
+  violations_.judged("request answered twice");
   if (served->second.answered) {
-    violations_.report(queue_.now(), "answered twice", served->second.target);
+    violations_.report(queue_.now(), "request answered twice",
+                       "the handler sent a second response to " + served->second.target);
     return;
   }
   Exchange exchange{
@@ -97,7 +98,7 @@ std::optional<std::string> ClientLink::overdue(Duration bound) const {
     const Machine& machine = *machines_[served.machine];
     const bool lives = machine.running() && !machine.paused() && machine.starts() == served.start;
     if (!lives || served.answered || queue_.now() - served.since <= bound) continue;
-    return fmt::format("{} on {} since {}", served.target, machine.name(),
+    return fmt::format("{} on {} has had no response since {} s", served.target, machine.name(),
                        seconds_text(served.since));
   }
   return std::nullopt;

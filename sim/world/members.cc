@@ -14,8 +14,7 @@ void World::change_member(std::size_t number, Membership wanted, std::optional<s
   const auto led_by = asked ? asked : leader();
   if (!led_by || !machines_[*led_by]->running()) return;
   const Machine& target = *machines_[number];
-  if (lives_[number].recover_members && excluded("changes of who has not finished a recovery"))
-    return;
+  if (lives_[number].recover_members && excluded("membership changes of a recovering node")) return;
   const raft::Core& core = machines_[*led_by]->node().core();
   const raft::Member* now = core.membership().find(NodeId{target.name()});
   // Only who holds a log may vote, and only a learner who holds all that it may have been told to
@@ -39,7 +38,8 @@ void World::change_member(std::size_t number, Membership wanted, std::optional<s
   }
   trace_.add("change member", number, static_cast<std::uint64_t>(wanted));
   if (trace_.has_text())
-    trace_.say(fmt::format("{} is asked that {} be {}", machines_[*led_by]->name(), target.name(),
+    trace_.say(fmt::format("membership request to {}: {} is to be {}", machines_[*led_by]->name(),
+                           target.name(),
                            wanted == Membership::none      ? "removed"
                            : wanted == Membership::learner ? "a learner"
                                                            : "a voter"));
@@ -58,13 +58,13 @@ void World::change_member(std::size_t number, Membership wanted, std::optional<s
 void World::remove_member(std::size_t number, std::optional<std::size_t> asked) {
   const auto led_by = asked ? asked : leader();
   if (!led_by || !machines_[*led_by]->running() || !is_of_this_cluster(*machines_[*led_by])) return;
-  if (lives_[number].recover_members && excluded("changes of who has not finished a recovery"))
-    return;
+  if (lives_[number].recover_members && excluded("membership changes of a recovering node")) return;
   lives_[number].told_to_join = true;
   const NodeId id{machines_[number]->name()};
   trace_.add("remove member", number);
   if (trace_.has_text())
-    trace_.say(fmt::format("{} is asked to remove {}", machines_[*led_by]->name(), id.value));
+    trace_.say(fmt::format("membership request to {}: {} is to be removed",
+                           machines_[*led_by]->name(), id.value));
   const LogIndex began{raft_oracle_->committed().size()};
   machines_[*led_by]->as_step([this, id, began](node::Node& node) {
     node.remove_member(id, false, [this, id, began](const Status& status) {
@@ -82,7 +82,7 @@ void World::remove_member(std::size_t number, std::optional<std::size_t> asked) 
 void World::restart_removed() {
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     const bool removed = machines_[i]->running() && machines_[i]->node().status().removed;
-    if (!removed || !excluded("removed nodes that nobody starts again")) continue;
+    if (!removed || !excluded("removed nodes left running")) continue;
     lives_[i].told_to_join = true;
     crash(i, {}, milliseconds(1));
   }

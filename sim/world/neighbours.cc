@@ -74,11 +74,11 @@ void Neighbours::start_machine(std::size_t index) {
   Machine& machine = *machines_[index];
   if (machine.running() || machine.repairing()) return;
   const Status started = machine.start();
-  around_.violations.judged("node does not open");
+  around_.violations.judged("node failed to start");
   if (started && machine.running())
     return oracle_.recovered(around_.queue.now(), index, machine.node());
   around_.violations.report(
-      around_.queue.now(), "node does not open",
+      around_.queue.now(), "node failed to start",
       machine.name() + ": " + (started ? machine.why_repairing() : started.error().text));
 }
 
@@ -118,8 +118,9 @@ void Neighbours::after_step(Machine& machine) {
 void Neighbours::process_ended(Machine& machine, std::optional<node::End> end) {
   around_.violations.judged("node stopped without a fault");
   if (!end || end->kind != node::End::Kind::reopen)
-    around_.violations.report(around_.queue.now(), "node stopped without a fault",
-                              machine.name() + ": " + (end ? end->error.text : "died in a job"));
+    around_.violations.report(
+        around_.queue.now(), "node stopped without a fault",
+        machine.name() + ": " + (end ? end->error.text : "crashed during disk I/O"));
   restart_later(machine.number() - first_, milliseconds(1));
 }
 
@@ -128,7 +129,7 @@ void Neighbours::process_ended(Machine& machine, std::optional<node::End> end) {
 void Neighbours::ask_for_count() {
   adds_ = false;
   for (std::size_t i = 0; i < kMachines; ++i) {
-    if (!set_up_ || !excluded("lists of old addresses")) continue;
+    if (!set_up_ || !excluded("outdated join lists")) continue;
     machines_[i]->crash({});
     restart_later(i, milliseconds(1));
   }
@@ -175,11 +176,12 @@ void Neighbours::on_count(const api::Response& response) {
   if (at != std::string::npos)
     std::from_chars(response.body.data() + at + kBefore.size(),
                     response.body.data() + response.body.size(), counted);
-  around_.violations.judged("neighbours count wrong");
+  around_.violations.judged("wrong counter in the second cluster");
   if (at != std::string::npos && counted >= acknowledged_ && counted <= asked_) return;
   around_.violations.report(
-      around_.queue.now(), "neighbours count wrong",
-      fmt::format("{}: {} of {} acknowledged", response.body, acknowledged_, asked_));
+      around_.queue.now(), "wrong counter in the second cluster",
+      fmt::format("the second cluster returned {}; expected a count from {} to {}", response.body,
+                  acknowledged_, asked_));
 }
 
 }  // namespace lockstep::sim

@@ -31,7 +31,7 @@ void World::repeat_as_stranger(std::string_view bytes) {
       if (machines_[i]->name() != to || !machines_[i]->running()) continue;
       // Whoever is called by another cluster before it is sure of its own serves nothing.
       const bool alone = machines_[i]->node().core().membership().members.size() < 2;
-      if (alone && excluded("another cluster's frames to one that founded alone")) continue;
+      if (alone && excluded("foreign messages to a single-node cluster")) continue;
       trace_.add("deliver from strangers", i);
       trace_.count(Sign::foreign_frame);
       machines_[i]->receive(again);
@@ -64,9 +64,9 @@ bool World::neighbours_are_well() {
 
 void World::recover_all(const std::vector<Duration>& restart_after) {
   const bool all_hold = std::ranges::all_of(lives_, &Life::holds_members);
-  if (!all_hold && excluded("recoveries before all have joined")) return;
+  if (!all_hold && excluded("forced recovery before all nodes have joined")) return;
   const bool agree = !swarm_.draws(Fault::change_member) || agree_on_members();
-  if (!agree && excluded("recoveries while members change")) return;
+  if (!agree && excluded("forced recovery during a membership change")) return;
   raft::Membership named;
   for (std::size_t i = 0; i < machines_.size(); ++i)
     named.put({.id = NodeId{machines_[i]->name()},

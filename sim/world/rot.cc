@@ -107,8 +107,7 @@ std::vector<RotPlace> spare_slots_of(Machine& machine) {
 // A write that was lost at the very end of a log cannot be told from one that was never made, nor a
 // small state whose newest copy was from one that never had it.
 bool may_vanish(const RotPlace& place) {
-  return !place.file.starts_with("log-") ||
-         !excluded("writes of log, vote or manifest that vanish");
+  return !place.file.starts_with("log-") || !excluded("lost writes to the log, vote or manifest");
 }
 
 // True: something else stands there now, every bit of which somebody has written.
@@ -137,12 +136,12 @@ bool World::rot(std::size_t number, Rng& rng) {
   const std::uint64_t kind = rng.below(8);
   if (kind < 4) {
     places = batches_of(machine);
-    const std::size_t last = excluded("rot in the last batches of a log") ? 2 : 0;
+    const std::size_t last = excluded("corruption of the last log batches") ? 2 : 0;
     places.resize(places.size() - std::min(places.size(), last));
     aim(places, rng);
     within %= storage::kBatchHeaderBytes + 13;
   } else if (kind == 4 && (!in_use || swarm_.steady_power ||
-                           !excluded("rot in vote and manifest while power may fail"))) {
+                           !excluded("vote or manifest corruption with power loss"))) {
     places = spare_slots_of(machine);
     within %= 64;
   }
@@ -164,7 +163,8 @@ bool World::rot(std::size_t number, Rng& rng) {
   lives_[number].rotten = true;
   note_damage(number);
   if (trace_.has_text())
-    trace_.say(fmt::format("fault: {} {} rots at {}", machine.name(), place.file, offset));
+    trace_.say(fmt::format("fault: corruption on {} in {} at offset {}", machine.name(), place.file,
+                           offset));
   return true;
 }
 
@@ -174,7 +174,7 @@ bool World::is_beyond_help(Machine& machine) const {
   const auto known = storage::known_members(machine.disk());
   const auto is_peer = [&](const raft::Member& each) { return each.id.value != machine.name(); };
   return known && std::ranges::none_of(known->members, is_peer) &&
-         excluded("machines whose log names no peer any more");
+         excluded("nodes whose corrupt log lists no peer");
 }
 
 // Whatever else goes wrong on a machine that has rotted is put down to that.
@@ -186,10 +186,12 @@ void World::check_mending(const Machine& machine, std::string_view written) {
     const std::uint64_t before =
         std::exchange(batches[{batch->salt, batch->number}], batch->checksum);
     if (!machine.repairing() || before == 0) continue;
-    violations_.judged("mended with another batch");
+    violations_.judged("log repaired with the wrong batch");
     if (before != batch->checksum)
-      violations_.report(now(), "mended with another batch",
-                         fmt::format("{}: batch {}", machine.name(), batch->number));
+      violations_.report(
+          now(), "log repaired with the wrong batch",
+          fmt::format("{} repaired log batch {} with bytes that differ from the original",
+                      machine.name(), batch->number));
   }
 }
 

@@ -39,42 +39,47 @@ void draw_faults(Rng rng, Swarm& swarm) {
   // A rotten machine is away until it has repaired itself from the others: only where two are left.
   const bool rot = rng.chance(2, 5);
   auto& changes = swarm.faults[static_cast<std::size_t>(Fault::change_member)];
-  if (rot && excluded("members that change while one repairs itself")) changes = 0;
-  if (swarm.nodes < 3 && excluded("damage and removals among fewer than three")) changes = 0;
+  if (rot && excluded("membership changes during a repair")) changes = 0;
+  if (swarm.nodes < 3 && excluded("corruption or removal with fewer than three voters"))
+    changes = 0;
   auto& rotting = swarm.faults[static_cast<std::size_t>(Fault::bit_rot)];
   auto& losing = swarm.faults[static_cast<std::size_t>(Fault::lost_disk)];
   if (!rot) rotting = losing = 0;
-  if (swarm.nodes < 3 && excluded("damage and removals among fewer than three"))
+  if (swarm.nodes < 3 && excluded("corruption or removal with fewer than three voters"))
     rotting = losing = 0;
   auto& neither = rng.chance(1, 2) ? rotting : losing;
-  if (excluded("rot beside a lost disk")) neither = 0;
+  if (excluded("bit rot with a lost disk")) neither = 0;
   swarm.fault_interval = storm ? draw_between(rng, milliseconds(150), milliseconds(500))
                                : draw_between(rng, milliseconds(500), seconds(3));
   swarm.fault_length_max = draw_between(rng, milliseconds(200), seconds(4));
   swarm.restart_max = draw_between(rng, milliseconds(20), seconds(2));
   swarm.faults_from_start = rng.chance(1, 4);
-  if (swarm.faults_from_start && excluded("damage while the cluster forms")) rotting = losing = 0;
+  if (swarm.faults_from_start && excluded("corruption during bootstrap")) rotting = losing = 0;
   auto& founder = swarm.faults[static_cast<std::size_t>(Fault::lost_founder)];
   if (!swarm.expect) founder = 0;
-  if (swarm.faults_from_start && excluded("a founder's lost disk beside other faults")) founder = 0;
-  if (swarm.nodes < 3 && excluded("damage and removals among fewer than three")) founder = 0;
-  if (rotting + losing > 0 && excluded("damage to a second machine")) founder = 0;
-  if (founder > 0 && excluded("members that change while one repairs itself")) changes = 0;
+  if (swarm.faults_from_start && excluded("disk loss during bootstrap with other faults"))
+    founder = 0;
+  if (swarm.nodes < 3 && excluded("corruption or removal with fewer than three voters"))
+    founder = 0;
+  if (rotting + losing > 0 && excluded("corruption after disk loss during bootstrap")) founder = 0;
+  if (founder > 0 && excluded("membership changes during a repair")) changes = 0;
   auto& back = swarm.faults[static_cast<std::size_t>(Fault::roll_back)];
   if (!rng.derive("disks that go back").chance(1, 2)) back = 0;
-  if (swarm.nodes < 3 && excluded("damage and removals among fewer than three")) back = 0;
-  if (swarm.faults_from_start && excluded("damage while the cluster forms")) back = 0;
-  if (rotting + losing + founder > 0 && excluded("disks that go back beside damage")) back = 0;
-  if (back > 0 && excluded("disks that go back beside changes of members")) changes = 0;
+  if (swarm.nodes < 3 && excluded("corruption or removal with fewer than three voters")) back = 0;
+  if (swarm.faults_from_start && excluded("corruption during bootstrap")) back = 0;
+  if (rotting + losing + founder > 0 && excluded("disk rollback with corruption")) back = 0;
+  if (back > 0 && excluded("disk rollback with membership changes")) changes = 0;
   auto& recovery = swarm.faults[static_cast<std::size_t>(Fault::recover)];
-  if (rotting + losing + founder + back > 0 && excluded("recoveries beside damage")) recovery = 0;
+  if (rotting + losing + founder + back > 0 && excluded("forced recovery with corruption"))
+    recovery = 0;
   auto& moves = swarm.faults[static_cast<std::size_t>(Fault::move)];
   auto& all_move = swarm.faults[static_cast<std::size_t>(Fault::move_all)];
   auto& trades = swarm.faults[static_cast<std::size_t>(Fault::trade_address)];
   // A second cluster costs as much as the first.
   if (!rng.derive("neighbours").chance(1, 6)) trades = 0;
-  if (swarm.nodes < 3 && excluded("another cluster's frames to one that founded alone")) trades = 0;
-  if (recovery > 0 && excluded("recoveries beside moves")) moves = all_move = trades = 0;
+  if (swarm.nodes < 3 && excluded("foreign messages to a single-node cluster")) trades = 0;
+  if (recovery > 0 && excluded("forced recovery with address changes"))
+    moves = all_move = trades = 0;
   swarm.drift_ppm_max = pick<std::int64_t>(rng, {0, 100, 50'000});
 }
 
@@ -100,7 +105,7 @@ void draw_network(Rng rng, Swarm& swarm) {
   network.in_order = rng.chance(1, 3);
   if (!swarm.any_fault()) return;
   network.straggler_per_10k *= pick(rng, {1u, 1u, 20u});
-  if (network.in_order && excluded("many stragglers on ordered links"))
+  if (network.in_order && excluded("many late messages on ordered links"))
     network.straggler_per_10k = std::min(network.straggler_per_10k, 50u);
   network.loss_per_10k = pick(rng, {0u, 0u, 50u, 500u, 2000u});
   network.double_per_10k = pick(rng, {0u, 0u, 100u, 2000u});
@@ -198,7 +203,7 @@ void draw_scarcity(Rng rng, Swarm& swarm) {
 void draw_ballast(Rng rng, Swarm& swarm) {
   if (!rng.chance(1, 80) || swarm.draws(Act::any)) return;
   swarm.ballast_bytes = 4'300'000;
-  if (!excluded("large databases beside what goes page by page")) return;
+  if (!excluded("large databases with per-page faults")) return;
   swarm.safety = std::min<Duration>(swarm.safety, seconds(15));
   swarm.loads = swarm.reopens = swarm.tries_power_losses = false;
   swarm.lanes.pauses_per_1k = 0;
@@ -286,7 +291,7 @@ Swarm draw_swarm(Rng rng) {
     swarm.write_queue.batch_bytes_max = pick<std::uint64_t>(queue, {1, 300, 1u << 20});
   }
   const bool jumps = rng.derive("terms").chance(1, 4);
-  if (jumps || !excluded("first terms far apart in every run"))
+  if (jumps || !excluded("randomized first terms in every run"))
     swarm.node.raft.first_term_jump_max = 1u << 16;
   if (Rng scrub = rng.derive("scrub"); scrub.chance(1, 3))
     swarm.node.scrub_interval = draw_between(scrub, seconds(10), seconds(40));

@@ -9,15 +9,15 @@ namespace {
 constexpr std::array<const char*, kFaults> kFaultNames = {
     "kill",
     "power loss",
-    "power loss everywhere",
-    "death in a job",
+    "power loss on all nodes",
+    "crash during disk I/O",
     "restart storm",
-    "pause",
-    "pause of the leader",
+    "process pause",
+    "leader pause",
     "isolated leader",
     "isolated node",
-    "split",
-    "one-way cut",
+    "network partition",
+    "one-way partition",
     "clogged link",
     "slow disk",
     "clock jump",
@@ -26,33 +26,43 @@ constexpr std::array<const char*, kFaults> kFaultNames = {
     "failed sync",
     "crash after vote",
     "crash after ack",
-    "crash in append",
+    "crash during log append",
     "crash of a new leader",
-    "change of members",
+    "membership change",
     "bit rot",
     "lost disk",
     "full disk",
     "hung disk",
-    "new address",
-    "new addresses everywhere",
-    "handover",
+    "address change",
+    "address change on all nodes",
+    "leadership transfer",
     "snapshot",
-    "another cluster's frames",
-    "recovery by a file",
-    "lost disk of a founder",
+    "messages from another cluster",
+    "forced recovery",
+    "lost disk during bootstrap",
     "crash of a new member",
-    "pause in a read round",
-    "snapshot during an image transfer",
+    "pause during ReadIndex",
+    "snapshot during a snapshot transfer",
     "failed write",
-    "disk that goes back",
-    "slow opening",
-    "address of another cluster",
-    "stalled lane",
+    "disk rollback",
+    "slow start-up",
+    "address swap with another cluster",
+    "stalled worker",
 };
 constexpr std::array<const char*, kActs> kActNames = {
-    "write",       "cas",          "read",          "read many", "increment",
-    "transfer",    "read bank",    "insert random", "evolve",    "transaction",
-    "any request", "queued write", "order",
+    "write",
+    "cas",
+    "read",
+    "read all keys",
+    "increment",
+    "transfer",
+    "read bank",
+    "insert random",
+    "schema change",
+    "transaction",
+    "generated SQL",
+    "queued write",
+    "generated transaction",
 };
 
 }  // namespace
@@ -79,31 +89,31 @@ std::string describe(const Swarm& swarm) {
         faults += fmt::format(" + {}", kRefusalNames[k]);
     }
     if (fault == Fault::bit_rot && swarm.loses_writes) faults += " + lost writes";
-    if (fault == Fault::bit_rot && swarm.misplaces_writes) faults += " + misplaced writes";
-    if (fault == Fault::power_loss && swarm.garbles_overwrites) faults += " + garbage";
-    if (fault == Fault::bit_rot && swarm.steady_power) faults += " at steady power";
+    if (fault == Fault::bit_rot && swarm.misplaces_writes) faults += " + misdirected writes";
+    if (fault == Fault::power_loss && swarm.garbles_overwrites) faults += " + garbled sectors";
+    if (fault == Fault::bit_rot && swarm.steady_power) faults += " (no power loss)";
     const bool damages = fault == Fault::bit_rot || fault == Fault::lost_disk;
-    if (damages && swarm.damaged_max > 1) faults += " of two";
+    if (damages && swarm.damaged_max > 1) faults += " (up to two nodes)";
   }
-  if (swarm.scarcity) faults += ", scarce memory and slow clients";
+  if (swarm.scarcity) faults += ", memory pressure and slow clients";
   const node::NodeOptions& node = swarm.node;
   return fmt::format(
-      "nodes {}{}{}, clients {}, keys {}, faults for {} s{}\n"
-      "network {} to {} ms, lost {}, doubled {}, stragglers {} of 10000, {}{}\n"
-      "disk sync up to {} ms, jobs pause {} times in 1000 for up to {} ms, election after {} ms, "
-      "heartbeat {} ms\n"
-      "message {} B, segment {} B, batch {} entries {} B, durable point {} entries, checkpoint {} "
-      "B, log keeps {}\n"
-      "faults every {} ms for up to {} ms: {}",
+      "cluster: nodes {}{}{}, clients {}, keys {}, faults for {} s{}\n"
+      "network: delay {} to {} ms; of 10000 messages {} lost, {} duplicated, {} late; {}{}\n"
+      "timing: sync up to {} ms, {} of 1000 disk operations preempted for up to {} ms, "
+      "election timeout {} ms, heartbeat {} ms\n"
+      "limits: message {} B, log segment {} B, batch {} entries or {} B, snapshot every {} "
+      "entries, checkpoint at {} B of WAL, {} trailing log entries\n"
+      "faults (every {} ms, lasting up to {} ms): {}",
       swarm.nodes, swarm.learner ? " and a learner" : "",
-      swarm.expect ? " that expect each other" : "", swarm.clients, swarm.keys,
-      swarm.safety / seconds(1), swarm.faults_from_start ? ", from the start" : "",
+      swarm.expect ? " (-bootstrap-expect)" : "", swarm.clients, swarm.keys,
+      swarm.safety / seconds(1), swarm.faults_from_start ? ", also during bootstrap" : "",
       ms(swarm.network.delay_min), ms(swarm.network.delay_max), swarm.network.loss_per_10k,
       swarm.network.double_per_10k, swarm.network.straggler_per_10k,
       swarm.network.in_order ? "in order" : "any order",
       swarm.network.bytes_per_second_max == 0
           ? ""
-          : fmt::format(", from {} B/s", swarm.network.bytes_per_second_min),
+          : fmt::format(", bandwidth from {} B/s", swarm.network.bytes_per_second_min),
       ms(swarm.disk_speed.sync_max), swarm.lanes.pauses_per_1k, ms(swarm.lanes.pause_max),
       ms(node.raft.election_timeout), ms(node.raft.heartbeat_interval), node.raft.message_bytes_max,
       node.log.segment_bytes, node.batch_entries_max, node.batch_bytes_max,

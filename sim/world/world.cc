@@ -104,7 +104,7 @@ void World::ask_for_ground(Machine& machine, const wire::Frame& frame, Promise p
 
 bool World::may_copy_disk(std::size_t number) const {
   const bool damaged = lives_[number].rotten || lives_[number].rolled_back;
-  return swarm_.asks_for_grounds && !(damaged && excluded("copies of damaged files"));
+  return swarm_.asks_for_grounds && !(damaged && excluded("copies of corrupt files"));
 }
 
 World::~World() = default;
@@ -147,9 +147,9 @@ node::NodeOptions World::node_options(std::size_t number, std::uint64_t start) c
   // The first one founds the cluster; should it be removed, it joins like the others. (Whom it was
   // asked to remove before anything was durable, a power loss has made the founder again.)
   const bool told = number < lives_.size() && lives_[number].told_to_join && !cluster_.is_nil() &&
-                    excluded("a list that is not given");
+                    excluded("rejoining without a join list");
   const bool joins = number > 0 || swarm_.expect || told ||
-                     (moved_ && !cluster_.is_nil() && excluded("lists of old addresses"));
+                     (moved_ && !cluster_.is_nil() && excluded("outdated join lists"));
   if (joins) {
     const std::size_t end = options.expect.members > 0 ? swarm_.nodes : machines_.size();
     for (std::size_t i = 0; i < end; ++i) {
@@ -183,18 +183,18 @@ void World::start_machine(std::size_t number) {
   if (std::exchange(life.repairs, false) && !life.reopens) life.repair_was_cut = true;
   if (std::exchange(life.reopens, false) && on_reopen) on_reopen(number);
   const Status started = machine.start();
-  violations_.judged("node does not open");
+  violations_.judged("node failed to start");
   if (started && machine.repairing()) {
     trace_.add("repair", number);
-    if (trace_.has_text()) trace_.say(machine.name() + " repairs itself");
+    if (trace_.has_text()) trace_.say(machine.name() + " starts a repair");
     trace_.count(Sign::repair);
     life.repairs = true;
-    violations_.judged("repairs itself without a fault");
+    violations_.judged("repair started without a fault");
     // Repairs mend mistakes of our own as well, and nobody would know.
     const bool explained = (life.rotten || life.sync_failed || machine.disk().tampered_with()) &&
-                           excluded("repairs of damage that was done");
+                           excluded("repairs after injected corruption");
     if (!explained) {
-      violations_.report(queue_.now(), "repairs itself without a fault",
+      violations_.report(queue_.now(), "repair started without a fault",
                          machine.name() + ": " + machine.why_repairing());
     }
     return;
@@ -211,14 +211,14 @@ void World::start_machine(std::size_t number) {
     raft_oracle_->recovered(queue_.now(), number, machine.node());
     wire_oracle_.recovered(queue_.now(), number, machine.node().core());
     const bool is_excused =
-        life.repair_was_cut && excluded("repairs that were cut off before their sync");
+        life.repair_was_cut && excluded("repairs interrupted before their sync");
     if (swarm_.asks_for_grounds && !is_excused)
       power_oracle_.opened(machine,
                            {.damage = !may_copy_disk(number), .failed_sync = life.sync_failed});
     life.sync_failed = false;
     return;
   }
-  if (trace_.has_text()) trace_.say(machine.name() + " does not open: " + started.error().text);
+  if (trace_.has_text()) trace_.say(machine.name() + " failed to start: " + started.error().text);
   if (started.error().code == Errc::corrupt && life.rotten && is_beyond_help(machine)) {
     life.lost = true;
     return;
@@ -226,11 +226,11 @@ void World::start_machine(std::size_t number) {
   // The disk died, or failed a sync, while the node was recovering; or it has no room for that.
   const bool tries_again =
       started.error().code == Errc::io || started.error().code == Errc::no_space;
-  if (tries_again && excluded("starts that a disk prevents")) {
+  if (tries_again && excluded("start-up failures from disk faults")) {
     restart_later(number, milliseconds(100));
     return;
   }
-  violations_.report(queue_.now(), "node does not open",
+  violations_.report(queue_.now(), "node failed to start",
                      machine.name() + ": " + started.error().text);
 }
 
@@ -247,7 +247,7 @@ bool World::is_of_this_cluster(const Machine& machine) {
   const ClusterId its = core.membership().cluster;
   if (cluster_.is_nil() && core.commit() > LogIndex{}) cluster_ = its;
   const bool own = its.is_nil() || cluster_.is_nil() || its == cluster_ || recovery_allowed_;
-  return own || !excluded("judgement of a second cluster");
+  return own || !excluded("checks of an accidental second cluster");
 }
 
 void World::after_step(Machine& machine) {
@@ -267,7 +267,7 @@ void World::after_step(Machine& machine) {
   if (swarm_.asks_for_grounds) conduct_.after_step(now(), machine);
   if (swarm_.asks_for_grounds) standing_.check_leader(now(), machine);
   hash_oracle_->after_step(queue_.now(), number, machine.node());
-  if (!lives_[number].rotten || !excluded("copies of damaged files"))
+  if (!lives_[number].rotten || !excluded("copies of corrupt files"))
     reopen_oracle_->after_step(queue_.now(), machine, swarm_.node);
   if (raft_oracle_->leaders().size() == leaders_seen_) return;
   leaders_seen_ = raft_oracle_->leaders().size();
@@ -276,7 +276,8 @@ void World::after_step(Machine& machine) {
   if (may_copy_disk(number)) power_oracle_.promised(machine);
   trace_.add("leader", number, machine.node().core().term().value);
   if (trace_.has_text()) {
-    trace_.say(fmt::format("{} leads term {}", machine.name(), machine.node().core().term().value));
+    trace_.say(fmt::format("{} became leader of term {}", machine.name(),
+                           machine.node().core().term().value));
   }
   if (on_new_leader) on_new_leader(number);
 }
@@ -284,7 +285,7 @@ void World::after_step(Machine& machine) {
 // A member that lost what it had acknowledged repairs itself, and nobody would know of the mistake.
 void World::check_fallen(const raft::Core& core) {
   if (core.role() != raft::Role::leader) return;
-  violations_.judged("lost what it had acknowledged");
+  violations_.judged("follower log regressed");
   for (const auto& [id, last] : core.fallen()) {
     for (std::size_t i = 0; i < machines_.size(); ++i) {
       if (machines_[i]->name() != id.value) continue;
@@ -292,8 +293,9 @@ void World::check_fallen(const raft::Core& core) {
         if (!std::exchange(lives_[i].was_noticed, true)) trace_.count(Sign::went_back);
         continue;
       }
-      violations_.report(queue_.now(), "lost what it had acknowledged",
-                         id.value + ": entry " + std::to_string(last.index.value));
+      violations_.report(
+          queue_.now(), "follower log regressed",
+          fmt::format("{} lost entry {} after acknowledging it", id.value, last.index.value));
     }
   }
 }
@@ -301,7 +303,7 @@ void World::check_fallen(const raft::Core& core) {
 void World::process_ended(Machine& machine, std::optional<node::End> end) {
   Life& life = lives_[machine.number()];
   if (trace_.has_text()) {
-    trace_.say(machine.name() + " stopped: " + (end ? end->error.text : "died in a job"));
+    trace_.say(machine.name() + " stopped: " + (end ? end->error.text : "crashed during disk I/O"));
   }
   if (end && end->kind == node::End::Kind::reopen) {
     trace_.count(Sign::image);
@@ -317,11 +319,11 @@ void World::process_ended(Machine& machine, std::optional<node::End> end) {
   const bool differs =
       end && (end->error.code == Errc::corrupt || end->kind == node::End::Kind::repair);
   const bool explained =
-      (life.may_stop || (life.rotten && differs)) && excluded("nodes that a fault has stopped");
+      (life.may_stop || (life.rotten && differs)) && excluded("nodes stopped by a fault");
   if (end) violations_.judged("node stopped without a fault");
   const bool misled = end && neighbours_ && !life.holds_members &&
                       end->error.text.contains("is in use by a node at") &&
-                      excluded("empty nodes that ask a namesake");
+                      excluded("empty nodes that meet their ID in another cluster");
   if (end && !explained && !misled) {
     violations_.report(queue_.now(), "node stopped without a fault",
                        machine.name() + ": " + end->error.text);
@@ -353,7 +355,7 @@ void World::log_written(Machine& machine, std::string_view bytes) {
 void World::before_sync(Machine& machine, std::string_view file) {
   const std::size_t number = machine.number();
   if (on_sync) on_sync(number, file);
-  if (lives_[number].sync_failed && excluded("copies of damaged files")) return;
+  if (lives_[number].sync_failed && excluded("copies of corrupt files")) return;
   if (may_copy_disk(number)) power_oracle_.before_sync(machine, file);
 }
 
@@ -365,12 +367,14 @@ void World::check_stopped_after_failed_sync(std::size_t number, std::uint64_t st
                  [this, number, start] { check_stopped_after_failed_sync(number, start); });
     return;
   }
-  violations_.judged("went on after a failed sync");
-  if (lives) violations_.report(queue_.now(), "went on after a failed sync", machine.name());
+  violations_.judged("node kept running after a failed sync");
+  if (!lives) return;
+  violations_.report(now(), "node kept running after a failed sync",
+                     machine.name() + " must stop when a sync fails, but is still running");
 }
 
 bool World::run_until(const std::function<bool()>& enough, Duration bound) {
-  violations_.judged("endless events");
+  violations_.judged("event livelock");
   const TimePoint end = queue_.now() + bound;
   const std::uint64_t events_before = queue_.events_run();
   while (!enough()) {
@@ -383,7 +387,7 @@ bool World::run_until(const std::function<bool()>& enough, Duration bound) {
     trace_.set_time(queue_.next_time());
     queue_.step();
     if (queue_.events_run() - events_before > kEventsMax) {
-      violations_.report(queue_.now(), "endless events", std::to_string(kEventsMax));
+      violations_.report(now(), "event livelock", fmt::format("more than {} events", kEventsMax));
     }
   }
   return !violations_.any();

@@ -98,7 +98,7 @@ class World final : public MachineHost {
   [[nodiscard]] Membership usual_membership(std::size_t machine) const;
   // From its next start on the machine goes on with these members, whatever its log says.
   void recover_with(std::size_t machine, std::optional<raft::Membership> members) {
-    if (excluded("changes of members after a recovery")) raft_oracle_->allow_recovery();
+    if (excluded("membership checks after a forced recovery")) raft_oracle_->allow_recovery();
     recovery_allowed_ = true;
     if (!members && machines_[machine]->running())
       machines_[machine]->as_step([](node::Node& node) { node.recovery_finished(); });

@@ -144,7 +144,7 @@ void World::roll_back_disk(std::size_t number, Duration restart_after) {
   else
     wire_oracle_.forget(number);
   if (trace_.has_text())
-    trace_.say("fault: the disk of " + machines_[number]->name() + " goes back");
+    trace_.say("fault: the disk of " + machines_[number]->name() + " is rolled back");
 }
 
 void World::keep_for_late(const wire::Frame& frame, std::string_view bytes) {
@@ -187,7 +187,7 @@ void World::repeat_old_frames(std::size_t number, TimePoint until) {
 
 void World::heal() {
   trace_.add("heal");
-  if (trace_.has_text()) trace_.say("heal");
+  if (trace_.has_text()) trace_.say("all faults are healed");
   network_.heal(true);
   clients_->calm();
   for (std::size_t i = 0; i < machines_.size(); ++i) {
@@ -202,7 +202,7 @@ void World::heal() {
     machine.scarcity().allow(false);
     ++lives_[i].pauses;
     machine.resume();
-    if (moved_ && excluded("lists of old addresses")) crash(i, {}, milliseconds(1));
+    if (moved_ && excluded("outdated join lists")) crash(i, {}, milliseconds(1));
     if (!machine.running() && !machine.repairing()) restart_later(i, milliseconds(1));
   }
   if (neighbours_) neighbours_->ask_for_count();
@@ -274,6 +274,12 @@ bool World::converged() const {
 
 namespace {
 
+const char* role_text(raft::Role role) {
+  if (role == raft::Role::leader) return "leader";
+  if (role == raft::Role::candidate) return "candidate";
+  return role == raft::Role::pre_candidate ? "pre-candidate" : "follower";
+}
+
 // " n1@5 (n2@9)": since which entry they are members, and learners in brackets.
 std::string names_in(const raft::Membership& membership) {
   std::string names;
@@ -291,17 +297,18 @@ std::string World::progress_text() const {
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     const Machine& machine = *machines_[i];
     if (!machine.running()) {
-      const char* const why = lives_[i].lost ? "lost" : (machine.repairing() ? "repairing" : "off");
-      text += fmt::format("{} {}; ", machine.name(), why);
+      const char* const why =
+          lives_[i].lost ? "lost" : (machine.repairing() ? "repairing" : "down");
+      text += fmt::format("{} is {}; ", machine.name(), why);
       continue;
     }
     const raft::Core& core = machine.node().core();
     const node::NodeStatus status = machine.node().status();
-    text +=
-        fmt::format("{} role {} term {} last {} commit {} applied {} members{} of {}",
-                    machine.name(), static_cast<int>(core.role()), core.term().value,
-                    core.last_index().value, core.commit().value, machine.node().applied().value,
-                    names_in(core.membership()), to_string(status.cluster).substr(0, 8));
+    text += fmt::format(
+        "{} is {} in term {}, last index {}, commit {}, applied {}, members{}, cluster {}",
+        machine.name(), role_text(core.role()), core.term().value, core.last_index().value,
+        core.commit().value, machine.node().applied().value, names_in(core.membership()),
+        to_string(status.cluster).substr(0, 8));
     text += status.waits_for.empty() ? "; " : fmt::format(", waits for {}; ", status.waits_for);
   }
   return text;

@@ -53,12 +53,13 @@ TEST(Coverage, long_sweep_names_what_it_never_tried) {
   seed.coverage.judged.fill(1);
   for (Record::Count& count : seed.counts) count.ok = 1;
   seed.coverage.faults[static_cast<std::size_t>(Fault::clog)].felt = 0;
-  seed.coverage.judged[Rule("stamps went back").number()] = 0;
+  seed.coverage.judged[Rule("entry timestamp decreased").number()] = 0;
   seed.counts[static_cast<std::size_t>(Act::cas)].ok = 0;
   for (std::uint64_t i = 0; i + 1 < SweepReport::kCoverageSeeds; ++i) sum.add(seed);
   EXPECT_TRUE(sum.missing().empty());
   sum.add(seed);
-  const std::vector<std::string> expected = {"clogged link", "rule: stamps went back", "cas"};
+  const std::vector<std::string> expected = {"clogged link", "invariant: entry timestamp decreased",
+                                             "cas"};
   EXPECT_EQ(sum.missing(), expected);
 }
 

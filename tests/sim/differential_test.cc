@@ -88,13 +88,13 @@ std::string verdict_with(Bug bug, std::string_view body) {
 TEST(Differential, a_wrong_answer_is_seen) {
   EXPECT_TRUE(
       verdict_with(Bug::random_not_seeded, R"j(["INSERT INTO t VALUES(random()) RETURNING a"])j")
-          .starts_with("plain SQLite answers otherwise"));
+          .starts_with("write result differs from plain SQLite"));
 }
 
 TEST(Differential, wrong_rows_behind_a_right_answer_are_seen) {
   EXPECT_TRUE(verdict_with(Bug::failed_transaction_kept,
                            R"j(["INSERT INTO t VALUES(1)", "INSERT INTO t VALUES(NULL)"])j")
-                  .starts_with("plain SQLite has other rows"));
+                  .starts_with("rows differ from plain SQLite"));
 }
 
 }  // namespace THIS_FILE

@@ -32,17 +32,21 @@ TEST(Grounds, a_sound_node_has_them) {
   EXPECT_EQ(verdict_with(Bug::none), "");
 }
 
+TEST(Grounds, an_early_acknowledgement_is_reported_as_one) {
+  EXPECT_EQ(verdict_with(Bug::ack_before_commit), "write acknowledged before commit");
+}
+
 TEST(Grounds, a_read_without_a_round_is_seen_though_it_is_right) {
-  EXPECT_EQ(verdict_with(Bug::read_without_quorum), "read without a round");
+  EXPECT_EQ(verdict_with(Bug::read_without_quorum), "read without quorum confirmation");
 }
 
 TEST(Grounds, an_early_acknowledgement_is_seen_though_nobody_dies) {
-  EXPECT_EQ(verdict_with(Bug::append_ack_before_sync), "acknowledged without a ground");
+  EXPECT_EQ(verdict_with(Bug::append_ack_before_sync), "invalid append acknowledgement");
 }
 
 TEST(Grounds, a_missing_sync_is_seen_though_no_power_fails) {
-  EXPECT_EQ(verdict_with(Bug::main_not_synced), "would not open after a power loss");
-  EXPECT_EQ(verdict_with(Bug::log_not_synced), "would forget at a power loss");
+  EXPECT_EQ(verdict_with(Bug::main_not_synced), "node cannot start after power loss");
+  EXPECT_EQ(verdict_with(Bug::log_not_synced), "state not durable across power loss");
 }
 
 // After all have restarted, a new leader knows of no commit until its own first one.

@@ -3,6 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <tuple>
+#include <utility>
+
 #include "sim/run/report.h"
 
 namespace lockstep::sim {
@@ -59,6 +62,21 @@ TEST(SimOptions, the_replay_command_parses_to_the_same_run) {
   EXPECT_EQ(replay_command(*options, 7), "lockstep-sim --seed 7 --bug forward_retried");
 }
 
+TEST(SimOptions, old_flag_names_mean_the_same_and_stay_in_the_help) {
+  for (const auto& [current, old] :
+       {std::pair("--scenario", "--story"), std::pair("--write-scenario", "--write-story"),
+        std::pair("--find-scenario", "--find-story"), std::pair("--soak", "--marathon")}) {
+    const auto a = parse_sim_options({"--seed", "1", current, "7"});
+    const auto b = parse_sim_options({"--seed", "1", std::string(old) + "=7"});
+    ASSERT_TRUE(a && b) << current;
+    EXPECT_TRUE(a->story_file == "7" || a->found_story_file == "7" || a->hours == 7) << current;
+    EXPECT_EQ(std::tie(a->story_file, a->found_story_file, a->draws_stories, a->hours),
+              std::tie(b->story_file, b->found_story_file, b->draws_stories, b->hours))
+        << current;
+    EXPECT_TRUE(sim_usage().contains(current) && sim_usage().contains(old)) << current;
+  }
+}
+
 TEST(SeedReport, survives_the_pipe) {
   SeedReport report;
   report.seed = 5;
@@ -83,7 +101,7 @@ TEST(SweepReport, keeps_the_smallest_violated_seed_and_warns_without_teeth) {
   }
   EXPECT_EQ(sum.violated.size(), 2U);
   EXPECT_EQ(sum.first_violated->seed, 17U);
-  EXPECT_NE(describe(sum).find("violated:\n  seed 17: r\n  seed 90: r\n"), std::string::npos);
+  EXPECT_NE(describe(sum).find("failing seeds:\n  seed 17: r\n  seed 90: r\n"), std::string::npos);
   EXPECT_NE(describe(sum).find("warning: no stale read"), std::string::npos);
 }
 

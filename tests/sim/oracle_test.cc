@@ -56,11 +56,11 @@ TEST(WireOracle, a_restart_must_remember_term_vote_and_acknowledged_entries) {
     std::size_t entries;
     const char* rule;
   };
-  for (const Case& each :
-       {Case{{5}, NodeId{"n2"}, 3, ""}, Case{{6}, std::nullopt, 0, ""},
-        Case{{4}, std::nullopt, 3, "promised term forgotten"},
-        Case{{5}, std::nullopt, 3, "vote forgotten"}, Case{{5}, NodeId{"n3"}, 3, "vote forgotten"},
-        Case{{5}, NodeId{"n2"}, 2, "acknowledged entries lost"}}) {
+  for (const Case& each : {Case{{5}, NodeId{"n2"}, 3, ""}, Case{{6}, std::nullopt, 0, ""},
+                           Case{{4}, std::nullopt, 3, "term lost in a restart"},
+                           Case{{5}, std::nullopt, 3, "vote lost in a restart"},
+                           Case{{5}, NodeId{"n3"}, 3, "vote lost in a restart"},
+                           Case{{5}, NodeId{"n2"}, 2, "acknowledged entries lost"}}) {
     Wire wire;
     wire.send("n1", "n2", 5, raft::VoteReply{.granted = true});
     EXPECT_EQ(wire.send("n1", "n2", 5, raft::AppendReply{.success = true, .match = LogIndex{3}}),
@@ -86,7 +86,7 @@ TEST(WireOracle, an_entry_has_one_content_whether_sent_or_stored) {
   ASSERT_NE(wire.oracle.entry({7}, {2}), nullptr);
   EXPECT_EQ(wire.oracle.entry({7}, {3}), nullptr);
   wire.send("n1", "n2", 2, append("b"));
-  EXPECT_EQ(wire.rule(), "two entries at one place");
+  EXPECT_EQ(wire.rule(), "log matching violated");
 }
 
 Answer answer_of(unsigned status, std::string body) {

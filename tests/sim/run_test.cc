@@ -55,12 +55,12 @@ TEST(Marathon, lasts_its_hours_and_finds_keys_that_are_forgotten) {
   const SeedReport report = run_marathon(1, 2, {});
   EXPECT_FALSE(report.violation);
   EXPECT_GE(report.virtual_time, std::chrono::hours(2));
-  EXPECT_GT(report.coverage.judged[Rule("a key executed twice").number()], 0u);
+  EXPECT_GT(report.coverage.judged[Rule("idempotent request executed twice").number()], 0u);
   switch_bug_on(Bug::keys_forgotten);
   const SeedReport with_bug = run_marathon(1, 2, {});
   switch_bug_on(Bug::none);
   ASSERT_TRUE(with_bug.violation);
-  EXPECT_EQ(with_bug.violation->rule, "a key executed twice");
+  EXPECT_EQ(with_bug.violation->rule, "idempotent request executed twice");
 }
 
 }  // namespace THIS_FILE

@@ -38,11 +38,41 @@ TEST(Story, what_is_wrong_is_named) {
   EXPECT_NE(trouble_of(R"({"story": 2, "steps": [{"do": "mend"}]})"), "");
   EXPECT_NE(trouble_of(R"({"story": 1, "steps": []})"), "");
   EXPECT_EQ(trouble_of(R"({"story": 1, "steps": [{"do": "mend"}, {"who": "all"}]})"),
-            "step 2: it does nothing");
-  EXPECT_EQ(trouble_of(R"({"story": 1, "steps": [{"do": "dance"}]})"),
-            "step 1: nobody can do dance");
+            R"(step 2: the key "do" is missing)");
+  EXPECT_TRUE(trouble_of(R"({"story": 1, "steps": [{"do": "dance"}]})")
+                  .starts_with(R"(step 1: "do" is "dance"; expected one of: kill, power,)"));
   EXPECT_NE(trouble_of(R"({"story": 1, "steps": [{"do": "mend", "after_ms": -1}]})"), "");
   EXPECT_NE(trouble_of(R"({"story": 1, "steps": [{"do": "mend", "where": "n1"}]})"), "");
+}
+
+TEST(Story, a_byte_order_mark_and_crlf_change_nothing) {
+  std::string text = "\xEF\xBB\xBF";
+  for (const char c : to_json(kLostLeader)) text += c == '\n' ? "\r\n" : std::string(1, c);
+  const auto read = parse_story(text);
+  ASSERT_TRUE(read) << read.error().text;
+  EXPECT_EQ(*read, kLostLeader);
+}
+
+TEST(Story, a_bad_file_is_reported_with_cause_and_place) {
+  EXPECT_EQ(trouble_of(" \r\n"), "the scenario is empty");
+  EXPECT_TRUE(trouble_of(std::string("\xFF\xFE{\0}\0", 6)).contains("UTF-16"));
+  EXPECT_TRUE(
+      trouble_of("{\"story\": 1,\r\n\"steps\": [\r\n{\"do\": \"mend\"]}").contains("line 3"));
+  EXPECT_FALSE(trouble_of(R"({"story": 1, "steps": [{"do": "\u001b[2J"}]})").contains('\x1b'));
+}
+
+TEST(Story, actions_have_standard_names_too) {
+  const auto read = parse_story(R"({"story": 1, "steps": [{"do": "partition-inbound"},
+      {"do": "partition-outbound"}, {"do": "pause"}, {"do": "duplicate", "one_in": 2},
+      {"do": "heal"}, {"do": "resume"}]})");
+  ASSERT_TRUE(read) << read.error().text;
+  const Story expected{{{.deed = Deed::deaf},
+                        {.deed = Deed::mute},
+                        {.deed = Deed::freeze},
+                        {.deed = Deed::repeat, .one_in = 2},
+                        {.deed = Deed::mend},
+                        {.deed = Deed::thaw}}};
+  EXPECT_EQ(*read, expected);
 }
 
 TEST(Story, the_cast_follows_the_leader) {
@@ -88,7 +118,8 @@ TEST(Story, keys_that_do_not_go_together_are_refused) {
         R"("do": "start", "who": "leader")"})
     EXPECT_TRUE(trouble_of(R"({"story": 1, "steps": [{)" + step + "}]}").starts_with("step 1: "))
         << step;
-  EXPECT_EQ(trouble_of(to_json(kLostLeader) + "{}"), "something follows the story");
+  EXPECT_EQ(trouble_of(to_json(kLostLeader) + "{}"),
+            "unexpected text after the scenario's closing brace");
 }
 
 // ci/faults/chaos_test tells the same file to real nodes.
@@ -112,11 +143,11 @@ TEST(Story, waits_for_messages_and_points) {
 TEST(Story, a_moment_that_never_comes_is_named) {
   EXPECT_EQ(
       tell_story({{{.deed = Deed::pass, .who = Who::leader, .message = "vote"}}}, 1, {}).swarm,
-      "step 1 missed its moment: it sends no vote");
+      "step 1 was not triggered: the node sent no vote message");
   EXPECT_EQ(
       tell_story({{{.who = Who::leader}, {.who = Who::former, .at = Point::vote_synced}}}, 1, {})
           .swarm,
-      "step 2 missed its moment: it does not come to vote-synced");
+      "step 2 was not triggered: the node did not reach vote-synced");
 }
 
 RunOptions chronicled_in(Story& story) {

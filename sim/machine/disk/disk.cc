@@ -20,7 +20,7 @@ std::unexpected<Error> full_disk() {
 }
 
 std::unexpected<Error> folder_error() {
-  return fail(Errc::io, "simulated error of the folder");
+  return fail(Errc::io, "simulated directory error");
 }
 
 std::unexpected<Error> dead_disk() {

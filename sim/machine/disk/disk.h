@@ -60,14 +60,9 @@ inline constexpr RefusalSet kCopyOnWrite = {Refusal::full_overwrite, Refusal::fu
                                             Refusal::full_rename};
 
 inline constexpr std::array<const char*, kRefusals> kRefusalNames = {
-    "unreadable block",
-    "overwrite without room",
-    "new file without room",
-    "rename without room",
-    "sync of the folder without room",
-    "rename failed",
-    "sync of the folder failed",
-    "listing failed",
+    "unreadable block",      "disk full on overwrite",      "disk full on file creation",
+    "disk full on rename",   "disk full on directory sync", "rename failed",
+    "directory sync failed", "directory listing failed",
 };
 
 class SimDisk final : public env::Disk {

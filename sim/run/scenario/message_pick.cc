@@ -1,10 +1,12 @@
 #include "sim/run/scenario/message_pick.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
 
+#include "sim/check/history/history_text.h"
 #include "wire/frames.h"
 
 namespace lockstep::sim {
@@ -55,11 +57,16 @@ std::string_view message_type(std::string_view frame) {
 }
 
 Status MessagePick::check() const {
-  if (nth == 0) return fail(Errc::invalid, "messages are counted from 1");
+  if (nth == 0) return fail(Errc::invalid, "the message number must be 1 or more");
   if (std::ranges::count(kRaftTypes, type) > 0) return {};
-  if (std::ranges::count(kOtherTypes, type, &OtherType::name) == 0)
-    return fail(Errc::invalid, "no message is called " + type);
-  if (term > 0 || index > 0) return fail(Errc::invalid, type + " has neither term nor index");
+  if (std::ranges::count(kOtherTypes, type, &OtherType::name) == 0) {
+    std::string known = fmt::format("{}", fmt::join(kRaftTypes, ", "));
+    for (const OtherType& each : kOtherTypes) known.append(", ").append(each.name);
+    return fail(Errc::invalid, fmt::format("unknown message type {}; expected one of: {}",
+                                           check::json_string(type), known));
+  }
+  if (term > 0 || index > 0)
+    return fail(Errc::invalid, "a " + type + " message cannot be selected by term or index");
   return {};
 }
 

@@ -1,6 +1,7 @@
 #include "sim/run/scenario/story.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <array>
 #include <utility>
@@ -29,18 +30,44 @@ std::optional<T> by_name(const std::array<const char*, n>& names, std::string_vi
   return std::nullopt;
 }
 
+// Standard names for actions. Files are written with the names in kDeeds, which every release
+// reads.
+constexpr auto kDeedAliases =
+    std::to_array<std::pair<std::string_view, Deed>>({{"partition-inbound", Deed::deaf},
+                                                      {"partition-outbound", Deed::mute},
+                                                      {"pause", Deed::freeze},
+                                                      {"duplicate", Deed::repeat},
+                                                      {"heal", Deed::mend},
+                                                      {"resume", Deed::thaw}});
+
+std::optional<Deed> deed_by_name(std::string_view name) {
+  for (const auto& [alias, deed] : kDeedAliases)
+    if (name == alias) return deed;
+  return by_name<Deed>(kDeeds, name);
+}
+
+template <std::size_t n>
+std::string not_one_of(std::string_view key, const check::Datum& value,
+                       const std::array<const char*, n>& names) {
+  return fmt::format("\"{}\" is {}; expected one of: {}", key, check::json_string(value.name()),
+                     fmt::join(names, ", "));
+}
+
 // "": its keys go together.
 std::string contradiction_in(const StoryStep& step) {
   const bool picks = !step.message.empty();
-  if (is_cure(step.deed) && step.who != Who::all) return "that is done to all who need it";
+  if (is_cure(step.deed) && step.who != Who::all)
+    return fmt::format(R"("{}" applies to all nodes; remove "who")", deed_name(step.deed));
   if (step.at && step.deed != Deed::kill && step.deed != Deed::power)
-    return "at goes with kill and power";
+    return R"("at" is only valid with "kill" and "power")";
   if (step.one_in > 0 && (picks || (step.deed != Deed::drop && step.deed != Deed::repeat)))
-    return "one_in goes with drop and repeat, in place of a message";
-  if (picks && !is_of_messages(step.deed)) return "that is not done to a message";
+    return R"("one_in" is only valid with "drop" and "repeat", and not together with "message")";
+  if (picks && !is_of_messages(step.deed))
+    return R"("message" is only valid with "drop", "repeat", "hold" and "pass")";
   if (!picks && (step.nth != 1 || (is_of_messages(step.deed) && step.one_in == 0)))
-    return "it names no message";
-  if ((picks || step.at) && step.who == Who::all) return "who has to be one node";
+    return R"(the key "message" is missing)";
+  if ((picks || step.at) && step.who == Who::all)
+    return R"(with "message" or "at", "who" must name a single node)";
   return "";
 }
 
@@ -48,7 +75,7 @@ Result<StoryStep> parse_step(const check::Datum& datum, std::size_t number) {
   const auto wrong = [number](const std::string& what) {
     return fail(Errc::invalid, fmt::format("step {}: {}", number, what));
   };
-  if (datum.kind != check::Datum::Kind::map) return wrong("not an object");
+  if (datum.kind != check::Datum::Kind::map) return wrong("expected a JSON object");
   StoryStep step;
   bool has_deed = false;
   for (std::size_t i = 0; i + 1 < datum.items.size(); i += 2) {
@@ -56,23 +83,24 @@ Result<StoryStep> parse_step(const check::Datum& datum, std::size_t number) {
     const check::Datum& value = datum.items[i + 1];
     if (key == "after_ms") {
       const auto wait = check::to_unsigned(value.text);
-      if (!wait || *wait > kAfterMaxMs) return wrong("after_ms is a number up to 10000");
+      if (!wait || *wait > kAfterMaxMs)
+        return wrong(R"("after_ms" must be an integer from 0 to 10000)");
       step.after = milliseconds(*wait);
     } else if (key == "when") {
-      if (value.name() != kNewLeader) return wrong("what can be awaited is a \"new leader\"");
+      if (value.name() != kNewLeader) return wrong(R"("when" must be "new leader")");
       step.awaits_leader = true;
     } else if (key == "do") {
-      const auto deed = by_name<Deed>(kDeeds, value.name());
-      if (!deed) return wrong("nobody can do " + std::string(value.name()));
+      const auto deed = deed_by_name(value.name());
+      if (!deed) return wrong(not_one_of(key, value, kDeeds));
       step.deed = *deed;
       has_deed = true;
     } else if (key == "who") {
       const auto who = by_name<Who>(kWho, value.name());
-      if (!who) return wrong("nobody is called " + std::string(value.name()));
+      if (!who) return wrong(not_one_of(key, value, kWho));
       step.who = *who;
     } else if (key == "at") {
       step.at = by_name<Point>(kPoints, value.name());
-      if (!step.at) return wrong("no story has a point called " + std::string(value.name()));
+      if (!step.at) return wrong(not_one_of(key, value, kPoints));
     } else if (key == "message") {
       step.message = value.name();
       if (const Status known = MessagePick{step.message}.check(); !known)
@@ -80,13 +108,14 @@ Result<StoryStep> parse_step(const check::Datum& datum, std::size_t number) {
     } else if (key == "nth" || key == "one_in") {
       const std::uint64_t count = check::to_unsigned(value.text).value_or(0);
       if (count == 0 || count > kCountMax)
-        return wrong(fmt::format("{} is a number from 1 to 10000", key));
+        return wrong(fmt::format(R"("{}" must be an integer from 1 to 10000)", key));
       (key == "nth" ? step.nth : step.one_in) = count;
     } else {
-      return wrong("unknown key " + std::string(key));
+      return wrong("unknown key " + check::json_string(key) +
+                   "; expected one of: when, after_ms, do, who, at, message, nth, one_in");
     }
   }
-  if (!has_deed) return wrong("it does nothing");
+  if (!has_deed) return wrong(R"(the key "do" is missing)");
   if (const std::string why = contradiction_in(step); !why.empty()) return wrong(why);
   return step;
 }
@@ -112,16 +141,22 @@ const char* who_name(Who who) {
 }
 
 Result<Story> parse_story(std::string_view json) {
+  if (json.starts_with("\xFF\xFE") || json.starts_with("\xFE\xFF") || json.contains('\0'))
+    return fail(Errc::invalid, "the file is UTF-16 or binary; save the scenario as UTF-8");
+  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+  if (json.starts_with(kByteOrderMark)) json.remove_prefix(kByteOrderMark.size());
   check::DatumReader reader(json);
+  if (reader.at_end()) return fail(Errc::invalid, "the scenario is empty");
   TRY_ASSIGN(const check::Datum datum, reader.next());
   const check::Datum* version = datum.find("story");
   const check::Datum* steps = datum.find("steps");
   if (version == nullptr || version->text != "1")
-    return fail(Errc::invalid, "this is no story of version 1");
+    return fail(Errc::invalid, R"(not a scenario file: expected a JSON object with "story": 1)");
   if (steps == nullptr || steps->kind != check::Datum::Kind::list || steps->items.empty() ||
       steps->items.size() > kStoryStepsMax)
-    return fail(Errc::invalid, "a story has 1 to 100 steps");
-  if (!reader.at_end()) return fail(Errc::invalid, "something follows the story");
+    return fail(Errc::invalid, R"("steps" must be an array of 1 to 100 steps)");
+  if (!reader.at_end())
+    return fail(Errc::invalid, "unexpected text after the scenario's closing brace");
   Story story;
   if (const check::Datum* breaks = datum.find("breaks")) story.breaks = breaks->text;
   if (const check::Datum* untold = datum.find("not_mappable"))

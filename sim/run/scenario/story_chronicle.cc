@@ -16,29 +16,29 @@ namespace {
 constexpr Duration kWaitMax = milliseconds(1500);
 
 constexpr auto kUntold = std::to_array<std::pair<Sign, const char*>>({
-    {Sign::died_in_job, "the very operation of the disk at which a process died"},
-    {Sign::foreign_frame, "frames of another cluster"},
-    {Sign::crossed_frame, "addresses that change hands"},
+    {Sign::died_in_job, "crashes at a specific disk operation"},
+    {Sign::foreign_frame, "messages from another cluster"},
+    {Sign::crossed_frame, "address swaps between clusters"},
     {Sign::clogged_frame, "clogged links"},
-    {Sign::late_frame, "messages that come again seconds later"},
+    {Sign::late_frame, "old messages delivered again"},
     {Sign::slow_sync, "slow syncs"},
-    {Sign::paused_job, "the order of jobs within a node"},
-    {Sign::bent_clock, "wrong clocks"},
+    {Sign::paused_job, "thread interleaving within a node"},
+    {Sign::bent_clock, "clock skew"},
     {Sign::failed_sync, "failed syncs"},
     {Sign::failed_write, "failed writes"},
     {Sign::no_room, "full disks"},
-    {Sign::hung, "disks that hang"},
-    {Sign::moved, "new addresses"},
-    {Sign::went_back, "disks that go back"},
-    {Sign::rot_at_rest, "damaged files"},
-    {Sign::rot_in_use, "files that are damaged in use"},
+    {Sign::hung, "hung disks"},
+    {Sign::moved, "address changes"},
+    {Sign::went_back, "disk rollbacks"},
+    {Sign::rot_at_rest, "file corruption on a stopped node"},
+    {Sign::rot_in_use, "file corruption on a running node"},
     {Sign::let_in_again, "lost disks"},
-    {Sign::member_changed, "changes of members"},
-    {Sign::recovered, "recoveries by a file"},
-    {Sign::handed_over, "handovers"},
+    {Sign::member_changed, "membership changes"},
+    {Sign::recovered, "forced recoveries"},
+    {Sign::handed_over, "leadership transfers"},
     {Sign::snapshot, "snapshots on demand"},
-    {Sign::lost_request, "lost requests of clients"},
-    {Sign::late_request, "late requests of clients"},
+    {Sign::lost_request, "lost client requests"},
+    {Sign::late_request, "delayed client requests"},
 });
 
 class Chronicle {
@@ -46,8 +46,8 @@ class Chronicle {
   Chronicle(World& world, std::function<void(const Story&)> so_far)
       : world_(world), so_far_(std::move(so_far)), cast_(world.size()), states_(world.size()) {
     if (world.size() != kStoryNodes)
-      story_.untold.push_back(fmt::format("a cluster of {}", world.size()));
-    story_.untold.emplace_back("the seed's own limits, delays and requests");
+      story_.untold.push_back(fmt::format("a cluster size of {}", world.size()));
+    story_.untold.emplace_back("the seed's configuration, delays and workload");
     const SimNetwork::Options& network = world.swarm().network;
     for (const auto& [deed, share] : {std::pair{Deed::drop, network.loss_per_10k},
                                       std::pair{Deed::repeat, network.double_per_10k}})

@@ -41,7 +41,7 @@ class Teller {
       missed = take(story.steps[told++]);
     mail_.release();
     if (missed.empty() || world_.violations().any()) return "";
-    return fmt::format("step {} missed its moment: {}", told, missed);
+    return fmt::format("step {} was not triggered: {}", told, missed);
   }
 
  private:
@@ -52,16 +52,18 @@ class Teller {
   // "": it had its moment.
   std::string take(const StoryStep& step) {
     if (step.awaits_leader && !await([this] { return cast_.is_new(world_.leader()); }))
-      return "nobody new leads";
+      return "no new leader was elected";
     world_.run_for(step.after);
     if (step.who == Who::leader) await([this] { return world_.leader().has_value(); });
     if (world_.violations().any()) return "";
     const auto whom = cast_.find(step.who, world_.leader());
     if (whom.empty()) return fmt::format("there is no {}", who_name(step.who));
     if (step.at && !end_at_point(step, whom.front()))
-      return fmt::format("it does not come to {}", point_name(*step.at));
+      return fmt::format("the node did not reach {}", point_name(*step.at));
     for (const std::size_t machine : whom) act(step, machine);
-    return await([this] { return !mail_.waits(); }) ? "" : "it sends no " + step.message;
+    return await([this] { return !mail_.waits(); })
+               ? ""
+               : "the node sent no " + step.message + " message";
   }
 
   // The operation in which a hook is called is the last one of that disk.
@@ -144,7 +146,9 @@ SeedReport tell_story(const Story& story, std::uint64_t seed, const RunOptions& 
   Record record;
   const bool formed = world.run_until([&world] { return world.converged(); }, kStoryFormBound) &&
                       set_up(world, kStoryFormBound);
-  if (!formed) world.violations().report(world.now(), "no progress", world.progress_text());
+  if (!formed)
+    world.violations().report(world.now(), "no progress",
+                              "the cluster did not form: " + world.progress_text());
   std::vector<std::unique_ptr<Client>> clients;
   Duration length = 2 * kCalm;
   for (const StoryStep& step : story.steps) length += step.after + milliseconds(500);

@@ -23,7 +23,7 @@ void add_each(Numbers& sum, const Numbers& other) {
 class Columns {
  public:
   void add(std::uint64_t number, std::string_view name) {
-    cells_.push_back(fmt::format("{:>11} {:<37}", number, name));
+    cells_.push_back(fmt::format("{:>11} {:<42}", number, name));
   }
   [[nodiscard]] std::string text() const {
     const std::size_t rows = (cells_.size() + kColumns - 1) / kColumns;
@@ -56,7 +56,7 @@ void Coverage::add(const Coverage& other) {
 }
 
 std::string Coverage::describe() const {
-  std::string text = "faults: seeds that drew it, times it struck, times it had an effect\n";
+  std::string text = fmt::format("{:>11}{:>11}{:>11} fault\n", "seeds", "injected", "effective");
   for (std::size_t i = 0; i < kFaults; ++i) {
     text += fmt::format("{:>11}{:>11}{:>11} {}\n", faults[i].drawn, faults[i].struck,
                         faults[i].felt, fault_name(static_cast<Fault>(i)));
@@ -66,7 +66,8 @@ std::string Coverage::describe() const {
   for (std::size_t i = 0; i < kRefusals; ++i) rare.add(refusals[i], kRefusalNames[i]);
   Columns rules;
   for (std::size_t i = 0; i < kRuleCount; ++i) rules.add(judged[i], kRules[i]);
-  return text + "what happened\n" + rare.text() + "rules: times they were judged\n" + rules.text();
+  return text + "coverage probes (times reached):\n" + rare.text() +
+         "invariants (times checked, not times violated):\n" + rules.text();
 }
 
 std::vector<std::string> Coverage::missing(std::uint64_t seeds) const {
@@ -79,7 +80,7 @@ std::vector<std::string> Coverage::missing(std::uint64_t seeds) const {
     if (refusals[i] == 0 && (i != kRareRefusal || seeds >= kSeedsForRare))
       names.push_back(kRefusalNames[i]);
   for (std::size_t i = 0; i < kRuleCount; ++i)
-    if (judged[i] == 0) names.push_back("rule: " + std::string(kRules[i]));
+    if (judged[i] == 0) names.push_back("invariant: " + std::string(kRules[i]));
   return names;
 }
 

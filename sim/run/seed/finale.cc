@@ -49,17 +49,19 @@ bool insist(World& world, Record& record, Task task) {
                         .returned = world.now().time_since_epoch().count(),
                         .node = answering_node(exchange, world.machine(task.machine).name()),
                         .keys = world.swarm().keys};
-    world.violations().judged("impossible answer");
+    world.violations().judged("unexpected response");
     if (const auto wrong = add_to_record(seen, record)) {
-      world.violations().report(world.now(), "impossible answer", *wrong);
+      world.violations().report(world.now(), "unexpected response", *wrong);
       return false;
     }
     if (answer.outcome == check::Outcome::ok) return true;
     world.run_for(milliseconds(100));
   }
-  world.violations().report(world.now(), "no progress",
-                            fmt::format("{} fails at {}: {}", act_name(task.act),
-                                        world.machine(task.machine).name(), world.progress_text()));
+  world.violations().report(
+      world.now(), "no progress",
+      fmt::format("operation '{}' kept failing on {} for {} s after all faults were healed: {}",
+                  act_name(task.act), world.machine(task.machine).name(), kWriteBound / seconds(1),
+                  world.progress_text()));
   return false;
 }
 
@@ -105,7 +107,7 @@ std::string first_difference(const Tables& a, const Tables& b) {
     std::size_t at = 0;
     while (at < left->size() && at < right->size() && (*left)[at] == (*right)[at]) ++at;
     const std::size_t from = at < 60 ? 0 : at - 60;
-    return fmt::format("{}: ..{}.. against ..{}..", name, left->substr(from, 120),
+    return fmt::format("table {} has ...{}... versus ...{}...", name, left->substr(from, 120),
                        right->substr(from, 120));
   }
   return "equal";
@@ -158,7 +160,7 @@ std::optional<Tables> compare_tables(World& world) {
     if (dumps.silent && restarted) continue;
     if (dumps.silent) {
       world.violations().report(world.now(), "no progress",
-                                *dumps.silent + " does not answer at none");
+                                *dumps.silent + " does not respond to a read at level none");
       return std::nullopt;
     }
     if (all_applied(world) != before) continue;
@@ -175,7 +177,8 @@ std::optional<Tables> compare_tables(World& world) {
     }
     return first;
   }
-  world.violations().report(world.now(), "no progress", "the cluster never comes to rest");
+  world.violations().report(world.now(), "no progress",
+                            "the applied indexes kept changing after the clients had stopped");
   return std::nullopt;
 }
 
@@ -193,7 +196,9 @@ void check_all_answered(World& world) {
 bool converge(World& world, Duration bound) {
   world.violations().judged("no progress");
   if (world.run_until([&world] { return world.converged(); }, bound)) return true;
-  world.violations().report(world.now(), "no progress", world.progress_text());
+  world.violations().report(world.now(), "no progress",
+                            fmt::format("the cluster did not converge within {} s: {}",
+                                        bound / seconds(1), world.progress_text()));
   return false;
 }
 
@@ -251,7 +256,9 @@ std::optional<Tables> read_tables(World& world, std::size_t machine) {
 void run_finale(World& world, Record& record, bool is_set_up) {
   if (!converge(world, kConvergeBound)) return;
   if (!is_set_up && !set_up(world, kWriteBound)) {
-    world.violations().report(world.now(), "no progress", "the tables cannot be created");
+    world.violations().report(
+        world.now(), "no progress",
+        "the workload's tables could not be created after all faults were healed");
     return;
   }
   if (!last_writes(world, record)) return;
@@ -259,7 +266,9 @@ void run_finale(World& world, Record& record, bool is_set_up) {
   if (!converge(world, kConvergeBound)) return;
   check_all_answered(world);
   if (!world.run_until([&world] { return world.neighbours_are_well(); }, kAnswerBound))
-    world.violations().report(world.now(), "no progress", "the neighbours do not answer");
+    world.violations().report(
+        world.now(), "no progress",
+        "the second cluster does not serve requests after all faults were healed");
   if (world.violations().any()) return;
   const auto tables = compare_tables(world);
   if (tables) judge_tables(world, record, *tables);

@@ -1,6 +1,7 @@
 #include "sim/run/seed/judge.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <map>
 #include <string>
@@ -10,6 +11,7 @@
 #include "sim/check/linear/linear.h"
 #include "sim/check/txn/isolation.h"
 #include "sim/judges/committed_log.h"
+#include "sim/judges/differential.h"
 #include "sim/machine/excluded.h"
 
 namespace lockstep::sim {
@@ -26,16 +28,16 @@ check::Limits limits() {
 void judge_linear(World& world, const check::History& history) {
   const check::History part = check::exact_part(history, true);
   const auto result = check::check_linear(part, check::Model::cas_register, std::nullopt, limits());
-  world.violations().judged("history not judged");
+  world.violations().judged("history could not be checked");
   if (!result) {
-    world.violations().report(world.now(), "history not judged", result.error().text);
+    world.violations().report(world.now(), "history could not be checked", result.error().text);
     return;
   }
   if (result->verdict != check::Verdict::unknown)
     world.violations().judged("not linearizable", result->operations);
   world.trace().add("linear", static_cast<std::uint64_t>(result->verdict), result->operations);
   if (result->verdict == check::Verdict::valid) return;
-  if (result->verdict == check::Verdict::unknown && excluded("histories too wide to search"))
+  if (result->verdict == check::Verdict::unknown && excluded("histories too large to check"))
     return;
   world.violations().report(world.now(), "not linearizable",
                             result->failure ? result->failure->words : "");
@@ -44,11 +46,11 @@ void judge_linear(World& world, const check::History& history) {
 void judge_levels(World& world, const check::History& history, Staleness* staleness) {
   const auto result = check::check_levels(history, std::nullopt);
   if (!result) {
-    world.violations().report(world.now(), "history not judged", result.error().text);
+    world.violations().report(world.now(), "history could not be checked", result.error().text);
     return;
   }
   for (std::size_t i = 0; i < 4; ++i) {
-    world.violations().judged("read level broken", result->counts[i].reads);
+    world.violations().judged("history contradicts the committed log", result->counts[i].reads);
     if (staleness == nullptr) continue;
     staleness->reads[i] += result->counts[i].reads;
     staleness->stale[i] += result->counts[i].stale;
@@ -56,7 +58,7 @@ void judge_levels(World& world, const check::History& history, Staleness* stalen
   world.trace().add("levels", result->violation_count, result->entries);
   if (result->violations.empty()) return;
   const check::Violation& first = result->violations.front();
-  world.violations().report(world.now(), "read level broken",
+  world.violations().report(world.now(), "history contradicts the committed log",
                             std::string(check::fault_name(first.fault)) + ": " + first.words);
 }
 
@@ -72,7 +74,7 @@ void judge_isolation(World& world, const check::ListHistory& lists) {
 }
 
 Result<CommittedLog> committed_log(World& world) {
-  world.violations().judged("committed entry never seen");
+  world.violations().judged("committed entry never written");
   const bool full_disks = world.swarm().draws(Fault::full_disk);
   return replay_committed(world.raft_oracle(), world.wire_oracle(),
                           full_disks ? &world.swarm().node.database : nullptr);
@@ -81,7 +83,7 @@ Result<CommittedLog> committed_log(World& world) {
 void judge_against_log(World& world, const Tables& tables) {
   const auto log = committed_log(world);
   if (!log) {
-    world.violations().report(world.now(), "committed entry never seen", log.error().text);
+    world.violations().report(world.now(), "committed entry never written", log.error().text);
     return;
   }
   std::map<std::int64_t, std::int64_t> kv;
@@ -89,18 +91,21 @@ void judge_against_log(World& world, const Tables& tables) {
     kv[to_integer(row.at(0)).value_or(0)] = to_integer(row.at(1)).value_or(0);
   }
   world.violations().judged("table differs from the log");
-  const auto differ = [&world](std::string_view table) {
-    world.violations().report(world.now(), "table differs from the log", std::string(table));
+  const auto differ = [&world](std::string_view table, const auto& got, const auto& expected) {
+    world.violations().report(
+        world.now(), "table differs from the log",
+        fmt::format("table {}: {}", table,
+                    difference(fmt::format("{}", got), fmt::format("{}", expected))));
   };
-  if (kv != log->kv) differ("kv");
+  if (kv != log->kv) differ("kv", kv, log->kv);
   const auto counter = rows_of(tables.counter);
   bool equal = counter.size() == log->counters.size();
   for (std::size_t i = 0; i < log->counters.size() && equal; ++i)
     equal = to_integer(counter[i].at(1)) == log->counters[i];
-  if (!equal) differ("counter");
+  if (!equal) differ("counter", tables.counter, log->counters);
   std::vector<std::int64_t> tags;
   for (const auto& row : rows_of(tables.noise)) tags.push_back(to_integer(row.at(1)).value_or(0));
-  if (tags != log->tags) differ("noise");
+  if (tags != log->tags) differ("noise", tags, log->tags);
 }
 
 }  // namespace
@@ -110,7 +115,7 @@ void judge_histories(World& world, Record& record, Staleness* staleness) {
   if (log) {
     record.history.log = std::move(log->writes);
   } else {
-    world.violations().report(world.now(), "committed entry never seen", log.error().text);
+    world.violations().report(world.now(), "committed entry never written", log.error().text);
   }
   judge_linear(world, record.history);
   if (log) judge_levels(world, record.history, staleness);

@@ -16,7 +16,7 @@ namespace {
 
 constexpr Duration kLastLoadBound = seconds(90);
 constexpr Duration kLoadBound = seconds(120);
-constexpr Rule kRule{"a load was not what was told"};
+constexpr Rule kRule{"restore outcome contradicts response"};
 
 enum class Told : std::uint8_t { loaded, refused, nothing };
 
@@ -69,10 +69,12 @@ void judge_key(World& world) {
   const auto again = world.ask(leader, keyed_write());
   const auto after = world.ask(leader, dump_request(kSql, check::Level::linearizable));
   if (!is_done(before) || !is_done(again) || !is_done(after)) return;
-  world.violations().judged("a key executed twice");
+  world.violations().judged("idempotent request executed twice");
   if (before->body != after->body)
-    world.violations().report(world.now(), "a key executed twice",
-                              "before and after a load: " + before->body + ", " + after->body);
+    world.violations().report(world.now(), "idempotent request executed twice",
+                              "a write was executed again when it was retried with its idempotency "
+                              "key after a restore: the row count went from " +
+                                  before->body + " to " + after->body);
 }
 
 void judge(World& world, const Exchange& exchange) {
@@ -88,8 +90,10 @@ void judge(World& world, const Exchange& exchange) {
     if (is_wrong)
       return world.violations().report(
           world.now(), kRule,
-          fmt::format("{} has the {} database; its client was told {}: {}", world.machine(i).name(),
-                      *newer ? "old" : "new", exchange.response.status, exchange.response.body));
+          fmt::format("{} has the {} database, which contradicts another node or the response to "
+                      "POST /db/load (HTTP {}: {})",
+                      world.machine(i).name(), *newer ? "old" : "restored",
+                      exchange.response.status, exchange.response.body));
     first = newer;
   }
 }

@@ -26,7 +26,7 @@ Swarm draw_marathon(const Rng& rng, bool is_busy) {
   do {
     swarm = draw_swarm(rng.derive("swarm", draws++));
   } while ((swarm.machines() > 3 || swarm.ballast_bytes > 0 || swarm.draws(Fault::trade_address)) &&
-           excluded("marathons of what is dear"));
+           excluded("expensive configurations in soak tests"));
   swarm.acts = {};
   swarm.faults_from_start = swarm.reopens = swarm.tries_power_losses = false;
   node::NodeOptions& node = swarm.node;
@@ -59,8 +59,9 @@ void judge_count(World& world, KeyedCounter& counter, std::size_t machine) {
     world.run_for(seconds(1));
   }
   if (!world.is_lost(machine))
-    world.violations().report(world.now(), "no progress",
-                              world.machine(machine).name() + " reads nothing");
+    world.violations().report(
+        world.now(), "no progress",
+        world.machine(machine).name() + " cannot read the counter after the fault burst");
 }
 
 void live_an_hour(World& world, Nemesis& nemesis, KeyedCounter& counter, std::size_t increments) {
@@ -72,8 +73,10 @@ void live_an_hour(World& world, Nemesis& nemesis, KeyedCounter& counter, std::si
   if (world.violations().any()) return;
   world.heal();
   if (!world.run_until([&counter] { return counter.is_idle(); }, kMarathonBound))
-    return world.violations().report(world.now(), "no progress",
-                                     "keys get no answer; " + world.progress_text());
+    return world.violations().report(
+        world.now(), "no progress",
+        "requests with idempotency keys get no response after the fault burst: " +
+            world.progress_text());
   // Some of what the nemesis has begun ends by its own timers.
   world.run_for(3 * world.swarm().fault_length_max);
   for (std::size_t i = 0; i < world.size(); ++i) judge_count(world, counter, i);
@@ -91,7 +94,8 @@ SeedReport run_marathon(std::uint64_t seed, unsigned hours, const RunOptions& op
   KeyedCounter counter(world);
   world.start();
   if (converge(world, kMarathonBound) && !set_up(world, kMarathonBound))
-    world.violations().report(world.now(), "no progress", "the tables cannot be created");
+    world.violations().report(world.now(), "no progress",
+                              "the workload's tables could not be created");
   for (unsigned hour = 0; hour < hours && !world.violations().any(); ++hour)
     live_an_hour(world, nemesis, counter, is_busy ? kBusyHour : kQuietHour);
   SeedReport report;

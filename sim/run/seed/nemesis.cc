@@ -288,7 +288,7 @@ void Nemesis::stall(std::size_t machine) {
   constexpr std::array kLanes = {log, log, log, apply, apply, apply, image, read};
   const env::LaneKind lane = kLanes[rng_.below(kLanes.size())];
   // A read of a second may be ended for the write-ahead file's sake.
-  const bool briefly = lane == read && excluded("reads that stall for long");
+  const bool briefly = lane == read && excluded("long reader stalls");
   world_.machine(machine).stall(lane, briefly ? draw_up_to(milliseconds(300)) : draw_length());
 }
 
@@ -311,11 +311,10 @@ void Nemesis::remove(std::size_t machine, std::optional<std::size_t> asked) {
 
 // Whom damage hits that was meant for this machine.
 std::optional<std::size_t> Nemesis::damageable(std::size_t machine) {
-  if (machine >= world_.swarm().nodes && excluded("damage to a learner")) return std::nullopt;
+  if (machine >= world_.swarm().nodes && excluded("corruption of a learner")) return std::nullopt;
   if (std::ranges::find(damaged_, machine) != damaged_.end()) return machine;
   const bool one_more = damaged_.size() < world_.swarm().damaged_max;
-  if (!one_more && excluded("damage to so many that no majority is sound"))
-    return damaged_[machine % damaged_.size()];
+  if (!one_more && excluded("corruption of a majority")) return damaged_[machine % damaged_.size()];
   damaged_.push_back(machine);
   return machine;
 }
@@ -349,7 +348,7 @@ void Nemesis::roll_back(std::size_t machine) {
 
 void Nemesis::roll_back_soon(std::size_t machine) {
   if (!active()) return;
-  if (world_.could_go_back(machine) || !excluded("disks that go back while others lag")) {
+  if (world_.could_go_back(machine) || !excluded("disk rollback while other nodes lag")) {
     goes_back_ = false;
     return world_.roll_back_disk(machine, draw_restart());
   }

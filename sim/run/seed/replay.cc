@@ -17,12 +17,12 @@ void judge_answer(World& world, const GivenAnswer& given, const sql::Applied& ap
   const auto right =
       api::render({.result = &applied.result, .error = {}, .time = {}, .raft_index = applied.index},
                   asked.render);
-  world.violations().judged("answer differs from the log");
+  world.violations().judged("response differs from log replay");
   if (right == given.body) return;
   world.violations().report(
-      world.now(), "answer differs from the log",
+      world.now(), "response differs from log replay",
       fmt::format("index {}: {}: {}", applied.index.value, asked.request.body.substr(0, 1'000),
-                  difference(given.body, right.value_or("what JSON cannot hold"))));
+                  difference(given.body, right.value_or("a value that JSON cannot represent"))));
 }
 
 }  // namespace
@@ -32,14 +32,16 @@ void judge_replay(World& world, const Record& record) {
   options.seed = 1;
   options.cache_pages = 100;
   const auto fails = [&world](const Error& error) {
-    world.violations().report(world.now(), "history not judged", "replay: " + error.text);
+    world.violations().report(world.now(), "history could not be checked",
+                              "applying the committed log failed: " + error.text);
   };
   Differential database(world.violations(), world.now(), options);
   ReplayedReads reads(world.violations(), world.now(), record.reads);
   const auto& committed = world.raft_oracle().committed();
   for (std::size_t i = 0; i < committed.size(); ++i) {
     const raft::Entry* entry = world.wire_oracle().entry(LogIndex{i + 1}, committed[i].term);
-    if (entry == nullptr) return fails({Errc::not_found, "index " + std::to_string(i + 1)});
+    if (entry == nullptr)
+      return fails({Errc::not_found, "no node wrote or sent entry " + std::to_string(i + 1)});
     const auto applied = database.apply(*entry);
     if (!applied) return fails(applied.error());
     reads.judge_after(*entry, database.plain());
@@ -56,12 +58,14 @@ void judge_replay(World& world, const Record& record) {
     if (world.is_lost(i) || !world.machine(i).running()) continue;
     const wire::HashPoint point = world.machine(i).node().newest_hash();
     if (point.index != database.status().applied) continue;
-    world.violations().judged("log makes another database");
+    world.violations().judged("database differs from log replay");
     if (point.hash == database.status().hash) continue;
     world.violations().report(
-        world.now(), "log makes another database",
-        fmt::format("{} at index {}: {:016x} instead of {:016x}", world.machine(i).name(),
-                    point.index.value, point.hash, database.status().hash));
+        world.now(), "database differs from log replay",
+        fmt::format("{} at index {}: the database hash is {:016x}, but applying the committed log "
+                    "to an empty database gives {:016x}",
+                    world.machine(i).name(), point.index.value, point.hash,
+                    database.status().hash));
   }
 }
 

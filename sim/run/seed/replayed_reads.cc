@@ -71,23 +71,23 @@ bool ReplayedReads::is_right(Read& read, PlainSqlite& plain) {
       };
       const bool may_end = command.db_timeout > Duration::zero() || said == sql::kReadInterrupted ||
                            std::ranges::any_of(std::span(asked).first(read.right + 1), is_long);
-      read.objection = fmt::format("{:.300}: is short, and has timed out", statement.sql);
-      return may_end && excluded("where a read meets its bounds");
+      read.objection =
+          fmt::format("{:.300}: timed out although it is a short query", statement.sql);
+      return may_end && excluded("reads that hit a resource limit");
     }
-    if (!follows_from_rows(statement.sql) && excluded("reads that the rows do not decide"))
-      continue;
+    if (!follows_from_rows(statement.sql) && excluded("nondeterministic reads")) continue;
     const std::string right = as_said(plain.read(statement), read.render);
     if (said == right) continue;
     read.objection = fmt::format("{:.300}: {}", statement.sql, difference(said, right));
     return false;
   }
-  read.objection = fmt::format("{} results for {} statements", read.said.size(), asked.size());
+  read.objection = fmt::format("got {} results for {} statements", read.said.size(), asked.size());
   return read.said.size() == asked.size();
 }
 
 bool ReplayedReads::is_excused(const Read& read) const {
-  if (read.follows_plans && has_statistics_) return excluded("reads that the rows do not decide");
-  return read.met_several_commits && excluded("reads in the middle of an entry");
+  if (read.follows_plans && has_statistics_) return excluded("nondeterministic reads");
+  return read.met_several_commits && excluded("reads during a non-transactional request");
 }
 
 void ReplayedReads::judge_after(const raft::Entry& entry, PlainSqlite& plain) {
@@ -103,11 +103,11 @@ void ReplayedReads::judge_after(const raft::Entry& entry, PlainSqlite& plain) {
     const bool right = is_right(read, plain);
     if (!right && entry.index < read.last) return false;
     if (is_excused(read)) return true;
-    violations_.judged("plain SQLite reads otherwise");
+    violations_.judged("query result differs from plain SQLite");
     if (!right)
-      violations_.report(
-          now_, "plain SQLite reads otherwise",
-          fmt::format("indexes {} to {}: {}", read.first.value, read.last.value, read.objection));
+      violations_.report(now_, "query result differs from plain SQLite",
+                         fmt::format("the result matches no state from index {} to {}: {}",
+                                     read.first.value, read.last.value, read.objection));
     return true;
   });
 }
