@@ -38,9 +38,10 @@ TEST(Story, what_is_wrong_is_named) {
   EXPECT_NE(trouble_of(R"({"story": 2, "steps": [{"do": "mend"}]})"), "");
   EXPECT_NE(trouble_of(R"({"story": 1, "steps": []})"), "");
   EXPECT_EQ(trouble_of(R"({"story": 1, "steps": [{"do": "mend"}, {"who": "all"}]})"),
-            R"(step 2: the key "do" is missing)");
-  EXPECT_TRUE(trouble_of(R"({"story": 1, "steps": [{"do": "dance"}]})")
-                  .starts_with(R"(step 1: "do" is "dance"; expected one of: kill, power,)"));
+            R"(step 2 (line 1): the key "do" is missing)");
+  EXPECT_TRUE(
+      trouble_of(R"({"story": 1, "steps": [{"do": "dance"}]})")
+          .starts_with(R"(step 1 (line 1): "do" is "dance"; expected one of: kill, power,)"));
   EXPECT_NE(trouble_of(R"({"story": 1, "steps": [{"do": "mend", "after_ms": -1}]})"), "");
   EXPECT_NE(trouble_of(R"({"story": 1, "steps": [{"do": "mend", "where": "n1"}]})"), "");
 }
@@ -116,7 +117,8 @@ TEST(Story, keys_that_do_not_go_together_are_refused) {
         R"("do": "kill", "who": "leader", "at": "noon")",
         R"("do": "mute", "who": "leader", "at": "log-synced")",
         R"("do": "start", "who": "leader")"})
-    EXPECT_TRUE(trouble_of(R"({"story": 1, "steps": [{)" + step + "}]}").starts_with("step 1: "))
+    EXPECT_TRUE(
+        trouble_of(R"({"story": 1, "steps": [{)" + step + "}]}").starts_with("step 1 (line 1): "))
         << step;
   EXPECT_EQ(trouble_of(to_json(kLostLeader) + "{}"),
             "unexpected text after the scenario's closing brace");

@@ -72,8 +72,8 @@ std::string contradiction_in(const StoryStep& step) {
 }
 
 Result<StoryStep> parse_step(const check::Datum& datum, std::size_t number) {
-  const auto wrong = [number](const std::string& what) {
-    return fail(Errc::invalid, fmt::format("step {}: {}", number, what));
+  const auto wrong = [&](const std::string& what) {
+    return fail(Errc::invalid, fmt::format("step {} (line {}): {}", number, datum.line, what));
   };
   if (datum.kind != check::Datum::Kind::map) return wrong("expected a JSON object");
   StoryStep step;
