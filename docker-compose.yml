@@ -52,7 +52,7 @@ services:
     image: ${LOCKSTEP_CHAOS_IMAGE:-localhost/lockstep/chaos:latest}
     pull_policy: never
     depends_on: {c1: {condition: service_healthy}, c2: {condition: service_healthy}, c3: {condition: service_healthy}}
-    command: ["swarm", "--backend=agents", "--nodes=c1,c2,c3", "--minutes=${CHAOS_MINUTES:-1}", "--seed=${CHAOS_SEED:-1}", "--out=/out"]
+    command: ["run", "--backend=agents", "--nodes=c1,c2,c3", "--minutes=${CHAOS_MINUTES:-1}", "--seed=${CHAOS_SEED:-1}", "--out=/out"]
     volumes: ["${CHAOS_OUT:-./chaos-out}:/out"]
 
 networks:

@@ -19,7 +19,7 @@ services:
     image: ${LOCKSTEP_CHAOS_IMAGE:-localhost/lockstep/chaos:latest}
     pull_policy: never
     depends_on: {n1: {condition: service_healthy}, n2: {condition: service_healthy}, n3: {condition: service_healthy}}
-    command: ["swarm", "--backend=agents", "--minutes=${CHAOS_MINUTES:-1}", "--seed=${CHAOS_SEED:-1}", "--out=/out"]
+    command: ["run", "--backend=agents", "--minutes=${CHAOS_MINUTES:-1}", "--seed=${CHAOS_SEED:-1}", "--out=/out"]
     volumes: ["${CHAOS_OUT:-./chaos-out}:/out"]
 
 volumes: {chaos-n1: {}, chaos-n2: {}, chaos-n3: {}}

@@ -23,6 +23,7 @@
 #include "chaos/agent/firewall.h"
 #include "chaos/agent/message_proxy.h"
 #include "chaos/agent/server_process.h"
+#include "chaos/util/text.h"
 #include "chaos/util/tool.h"
 
 namespace lockstep::chaos {
@@ -81,12 +82,13 @@ class Agent {
     };
     verbs_["mend"] = [this](const Words&) -> Result<std::string> {
       TRY(mend());
-      return "no rule is left";
+      return "firewall rules removed";
     };
     verbs_["message"] = [this](const Words& words) -> Result<std::string> {
       TRY_ASSIGN(const MessageFault fault, message_fault_of(words.at(1)));
       proxy_.set(fault, std::stoull(words.at(2)));
-      return "one message in " + words[2] + " is " + words[1];
+      return (words[2] == "1" ? "every message" : "1 in " + words[2] + " messages") + ": " +
+             words[1];
     };
     verbs_["messages"] = [this](const Words& words) -> Result<std::string> {
       TRY_ASSIGN(const MessageFault fault, message_fault_of(words.at(1)));
@@ -97,11 +99,12 @@ class Agent {
       TRY(proxy_.pick({words.at(2), std::stoull(words.at(3)), std::stoull(words.at(4)),
                        std::stoull(words.at(5))},
                       fault));
-      return words[2] + " number " + words[5] + " of term " + words[3] + " from index " + words[4];
+      return "waiting for " + words[2] + " message " + words[5] +
+             (words[3] == "0" ? "" : " in term " + words[3] + " from index " + words[4]);
     };
     verbs_["picked"] = [this](const Words&) { return proxy_.picked(); };
     verbs_["release"] = [this](const Words&) -> Result<std::string> {
-      return release() ? "it is on its way" : "every message passes";
+      return release() ? "the held message was released" : "message faults are off";
     };
     verbs_["fill"] = [this](const Words&) { return filled_ = true, disk_.fill(); };
     verbs_["room"] = [this](const Words&) { return filled_ = false, disk_.make_room(); };
@@ -118,7 +121,7 @@ class Agent {
       moved_ = words.at(1) != "0";
       server_.set_arguments(
           moved(options_.command, moved_ ? options_.address + ":" + words[1] : ""));
-      return moved_ ? "port " + words[1] : "its own port";
+      return moved_ ? "port " + words[1] : "the original port";
     };
     verbs_["said"] = [this](const Words& words) { return said(words); };
     verbs_["keep"] = [this](const Words& words) -> Result<std::string> {
@@ -145,12 +148,12 @@ class Agent {
     server_.reap();
     const Words words = words_of(line);
     const auto verb = words.empty() ? verbs_.end() : verbs_.find(words.front());
-    if (verb == verbs_.end()) return "no such word: " + line + "\n";
+    if (verb == verbs_.end()) return "no unknown command: " + line + "\n";
     // To look harms nothing, and to heal takes a while where processors are short.
     constexpr std::string_view kLooks =
         " can watch fell heal hits picked messages syncs said keep ";
     if (!kLooks.contains(" " + words.front() + " ")) broken_ = true;
-    Result<std::string> done = fail(Errc::invalid, "wrong arguments");
+    Result<std::string> done = fail(Errc::invalid, "an argument is missing or is not a number");
     try {
       done = verb->second(words);
     } catch (const std::exception&) {  // An argument is missing, or no number.
@@ -210,14 +213,17 @@ class Agent {
     if (how == "leap") return bender_.leap(milliseconds(ms));
     if (how == "strobe")
       return bender_.strobe(milliseconds(ms), milliseconds(std::stoll(words.at(3))));
-    return fail(Errc::invalid, "no clock is wrong like that: " + how);
+    return fail(Errc::invalid, "unknown clock fault: " + how);
   }
 
   Result<std::string> cut(const Words& words) {
     TRY_ASSIGN(const Cut how, cut_of(words.at(1)));
-    if (!net_) return fail(Errc::refused, "the network cannot be cut here");
+    if (!net_) return fail(Errc::refused, "network faults need nft and the NET_ADMIN capability");
     cut_ = true;
-    return firewall_.cut(how, {words.begin() + 2, words.end()});
+    TRY(firewall_.cut(how, {words.begin() + 2, words.end()}));
+    std::string peers;
+    for (std::size_t i = 2; i < words.size(); ++i) peers += (i == 2 ? "" : ", ") + words[i];
+    return "firewall rules installed for " + peers;
   }
 
   Status mend() {
@@ -241,14 +247,14 @@ class Agent {
 
   Result<std::string> trapped() {
     if (!bender_.trapped() || !server_.stopped())
-      return fail(Errc::not_found, "it has not come there");
-    return "it has stopped itself there";
+      return fail(Errc::not_found, "the node has not reached the crash point");
+    return "the node stopped at the crash point";
   }
 
   // SIGCONT could come before the node has stopped itself.
   Result<std::string> untrap() {
     if (bender_.clear_trap() && server_.running()) TRY(server_.end(SIGKILL, kKillPatience));
-    return server_.running() ? "it runs on" : start();
+    return server_.running() ? "the node is still running" : start();
   }
 
   Result<std::string> fail_disk(Status (DataDisk::*how)()) {
@@ -256,13 +262,13 @@ class Agent {
     const auto ended = server_.expect_end(kFailPatience);
     if (!ended) (void)server_.end(SIGKILL, kKillPatience);
     const Status mounted = disk_.mount_again();
-    if (!ended) return fail(Errc::timeout, "the node goes on with a disk that fails");
+    if (!ended) return fail(Errc::timeout, "the node kept running on a failed disk");
     TRY(mounted);
     return *ended;
   }
 
   Result<std::string> heal() {
-    if (!broken_ && server_.running() != options_.spare) return "whole";
+    if (!broken_ && server_.running() != options_.spare) return "healed";
     TRY(mend());
     release();
     if (filled_) TRY(disk_.make_room());
@@ -279,7 +285,7 @@ class Agent {
     if (options_.spare) TRY(empty());
     if (!options_.spare && !server_.running()) TRY(start());
     broken_ = false;
-    return "whole";
+    return "healed";
   }
 
   Status empty() {
@@ -290,14 +296,11 @@ class Agent {
   }
 
   Result<std::string> said(const Words& words) {
-    if (options_.log.empty()) return fail(Errc::not_found, "the log is not kept here");
+    if (options_.log.empty()) return fail(Errc::not_found, "the agent was started without --log");
     std::string text = words.at(1);
     for (std::size_t i = 2; i < words.size(); ++i) text += " " + words[i];
     std::ifstream log(options_.log);
-    std::string line;
-    int count = 0;
-    while (std::getline(log, line)) count += line.contains(text) ? 1 : 0;
-    return std::to_string(count);
+    return std::to_string(count_lines_with(log, text));
   }
 
   const AgentOptions& options_;
@@ -326,10 +329,12 @@ Result<int> listen_at(const AgentOptions& options) {
   address.sin_family = AF_INET;
   address.sin_port = htons(options.port);
   if (::inet_pton(AF_INET, options.address.c_str(), &address.sin_addr) != 1)
-    return fail(Errc::invalid, options.address + " is no IPv4 address");
+    return fail(Errc::invalid, options.address + " is not an IPv4 address");
   if (::bind(listener, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0 ||
       ::listen(listener, 8) != 0)
-    return fail(Errc::io, std::string("cannot listen: ") + std::strerror(errno));
+    return fail(Errc::io, "cannot listen on " + options.address + ":" +
+                              std::to_string(options.port) + ": " + std::strerror(errno) +
+                              "; choose another port with --port");
   return listener;
 }
 

@@ -32,7 +32,7 @@
 //    clock right: none of these, and syncs as the disk is
 //  - sync MS: each sync of the node's takes so much longer; syncs: how many did
 //  - move PORT: the node starts with this Raft port next time; 0: with its own again
-//  - said TEXT: how many lines of the node's log hold this text
+//  - said TEXT: how many lines of the node's log hold this text; '|' separates alternatives
 //  - keep FOLDER: copies the data there
 //  - heal: everything; no cut, room on the disk, clocks that are right, the node runs (or, if it is
 //    a spare one, does not, and has no data)

@@ -66,9 +66,9 @@ bool Bender::can_bend(const std::string& program) {
 std::string Bender::put(const Bend& bend) {
   shared_->write(bend);
   const Bend now = this->bend();
-  return fmt::format(
-      "wall clock {} ms ahead, strobed by {} ms, {} ms gained a second, syncs {} ms longer",
-      in_ms(now.boot_ahead + now.wall_ahead), in_ms(now.strobe), now.drift, in_ms(now.sync_delay));
+  return fmt::format("clock offset {} ms, strobe {} ms, drift {} ms/s, sync delay {} ms",
+                     in_ms(now.boot_ahead + now.wall_ahead), in_ms(now.strobe), now.drift,
+                     in_ms(now.sync_delay));
 }
 
 std::string Bender::set_wall(Duration ahead) {
@@ -86,7 +86,7 @@ std::string Bender::strobe(Duration ahead, Duration half) {
 
 Result<std::string> Bender::set_drift(std::int64_t ms_per_second) {
   if (ms_per_second < -900 || ms_per_second > 9000)
-    return fail(Errc::invalid, "no clock is that wrong");
+    return fail(Errc::invalid, "clock drift must be between -900 and 9000 ms/s");
   Bend next = from_now(bend());
   next.drift = ms_per_second;
   return put(next);
@@ -106,9 +106,9 @@ std::string Bender::slow_syncs(Duration delay) {
 
 Result<std::string> Bender::set_trap(const std::string& point) {
   const auto found = std::ranges::find(kCrashPoints, point, &CrashPoint::name);
-  if (found == kCrashPoints.end()) return fail(Errc::invalid, "no point is called " + point);
+  if (found == kCrashPoints.end()) return fail(Errc::invalid, "unknown crash point " + point);
   shared_->trap = static_cast<int>(found - kCrashPoints.begin());
-  return "it will stop at " + point;
+  return "crash point set: " + point;
 }
 
 Result<std::string> Bender::heal() {
@@ -116,8 +116,8 @@ Result<std::string> Bender::heal() {
   const Bend right{
       .boot_ahead = bent.boot_ahead, .since = bent.since, .wall_ahead = -bent.boot_ahead};
   shared_->write(right);
-  if (bend() != right) return fail(Errc::io, "the clocks are still wrong");
-  return "clocks and disk are right";
+  if (bend() != right) return fail(Errc::io, "the clock faults could not be cleared");
+  return "clock faults and sync delay cleared";
 }
 
 }  // namespace lockstep::chaos

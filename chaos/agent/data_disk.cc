@@ -69,7 +69,8 @@ Status DataDisk::mount_own(std::uint64_t bytes) {
   // Under the folder, where the mounted disk will hide it.
   const std::string memory = folder_ + "/memory";
   ::mkdir(memory.c_str(), 0700);
-  if (::mount("tmpfs", memory.c_str(), "tmpfs", 0, "mode=700") != 0) return system_failure("tmpfs");
+  if (::mount("tmpfs", memory.c_str(), "tmpfs", 0, "mode=700") != 0)
+    return system_failure("cannot mount a tmpfs on " + memory);
   const std::string image = memory + "/disk";
   {
     const File file(image, O_RDWR | O_CREAT);
@@ -107,7 +108,8 @@ Status DataDisk::write_canary(char letter, bool sync) {
 
 // A plain folder lies on a disk that others use.
 Status DataDisk::demand_own() const {
-  if (!own()) return fail(Errc::refused, "the node has no disk of its own");
+  if (!own())
+    return fail(Errc::refused, "disk faults need an agent that was started with --disk-mib");
   return {};
 }
 
@@ -116,7 +118,8 @@ Status DataDisk::cut_power() {
   TRY(write_canary('B', false));
   const File folder(folder_, O_RDONLY | O_DIRECTORY);
   std::uint32_t how = kWithoutLogFlush;
-  if (::ioctl(folder.get(), kShutdown, &how) != 0) return system_failure("shutdown of the disk");
+  if (::ioctl(folder.get(), kShutdown, &how) != 0)
+    return system_failure("cannot shut down the node's file system");
   out_of_order_ = true;
   return {};
 }
@@ -128,7 +131,7 @@ Status DataDisk::refuse_writes() {
   (void)::mount(nullptr, folder_.c_str(), nullptr, MS_REMOUNT, "abort");
   const File probe(folder_ + "/lost+found/probe", O_RDWR | O_CREAT | O_TRUNC);
   if (probe.get() >= 0 && ::write(probe.get(), "x", 1) == 1)
-    return fail(Errc::io, "the disk still takes writes");
+    return fail(Errc::io, "the file system still accepts writes");
   out_of_order_ = true;
   return {};
 }
@@ -153,9 +156,9 @@ Result<std::string> DataDisk::restore_power() {
     const File file(canary(), O_RDONLY);
     if (::pread(file.get(), &letter, 1, 0) != 1) return system_failure(canary());
   }
-  if (letter == 'A') return "what was not synced is gone";
+  if (letter == 'A') return "unsynced writes were discarded";
   TRY(write_canary('A', true));  // Or no later cut could be seen either.
-  return fail(Errc::corrupt, "what was not synced is there: no power was cut");
+  return fail(Errc::corrupt, "the power cut had no effect: an unsynced test write survived");
 }
 
 // Takes what is left; false: the last bytes were not to be had.
@@ -179,10 +182,10 @@ Result<std::string> DataDisk::fill() {
     const File probe(folder_ + "/lost+found/probe", O_RDWR | O_CREAT | O_TRUNC);
     const ssize_t written = ::write(probe.get(), text.data(), text.size());
     if (written == static_cast<ssize_t>(text.size())) continue;
-    if (written < 0 && errno != ENOSPC) return system_failure("probe");
+    if (written < 0 && errno != ENOSPC) return system_failure("test write");
     return std::string("no space left for 64 KiB");
   }
-  return fail(Errc::io, "the disk does not get full");
+  return fail(Errc::io, "the disk could not be filled");
 }
 
 Result<std::string> DataDisk::make_room() {
@@ -199,7 +202,7 @@ Result<std::string> DataDisk::wipe() {
   std::error_code error;
   const auto files = fs::remove_all(folder_ + "/data", error);
   if (error) return fail(Errc::io, folder_ + ": " + error.message());
-  if (files == 0) return fail(Errc::not_found, "there was nothing to lose");
+  if (files == 0) return fail(Errc::not_found, "there is no data directory to wipe");
   return std::to_string(files) + " files removed";
 }
 
@@ -213,12 +216,13 @@ Result<std::string> DataDisk::copy() {
 }
 
 Result<std::string> DataDisk::roll_back() {
-  if (!fs::exists(older())) return fail(Errc::not_found, "there is no copy");
+  if (!fs::exists(older()))
+    return fail(Errc::not_found, "there is no earlier copy of the data directory");
   TRY_ASSIGN(const std::string wiped, wipe());
   if (::rename(older().c_str(), (folder_ + "/data").c_str()) != 0 ||
       ::fsync(File(folder_, O_RDONLY).get()) != 0)
     return system_failure(older());
-  return wiped + ", older ones in their place";
+  return wiped + " and replaced by an earlier copy";
 }
 
 void DataDisk::drop_copy() {
@@ -238,7 +242,7 @@ Result<std::string> DataDisk::rot(std::uint64_t seed) {
     if (::pwrite(file.get(), &byte, 1, at) != 1) return system_failure(path);
   }
   if (pages == 0 || ::fsync(file.get()) != 0) return system_failure(path);
-  return "a bit in each of " + std::to_string(pages) + " pages";
+  return "flipped one bit in each of " + std::to_string(pages) + " pages";
 }
 
 }  // namespace lockstep::chaos

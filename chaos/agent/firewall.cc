@@ -27,7 +27,7 @@ Result<Cut> cut_of(const std::string& name) {
                                                                {"loss", Cut::loss}}};
   for (const auto& [text, cut] : kNames)
     if (name == text) return cut;
-  return fail(Errc::invalid, "no cut is called " + name);
+  return fail(Errc::invalid, "unknown partition type " + name);
 }
 
 Result<std::string> Firewall::cut(Cut cut, const std::vector<std::string>& others) const {
@@ -79,7 +79,7 @@ Result<std::uint64_t> Firewall::hits() const {
 
 Status Firewall::heal() const {
   TRY(run_tool({"nft", "-f", "-"}, fmt::format("table {0}\ndelete table {0}\n", kChaosTable)));
-  if (list()) return fail(Errc::io, "nft: the table is still there");
+  if (list()) return fail(Errc::io, "nft did not delete the table lockstep_chaos");
   return {};
 }
 

@@ -36,7 +36,7 @@ Result<MessageFault> message_fault_of(const std::string& name) {
        {"slow", MessageFault::slow}}};
   for (const auto& [text, fault] : kNames)
     if (name == text) return fault;
-  return fail(Errc::invalid, "no fault of messages is called " + name);
+  return fail(Errc::invalid, "unknown message fault " + name);
 }
 
 MessageProxy::~MessageProxy() {
@@ -57,7 +57,7 @@ Status MessageProxy::start() {
   auto* const place = reinterpret_cast<sockaddr*>(&address);
   if (::bind(listener_, place, size) != 0 || ::listen(listener_, 64) != 0 ||
       ::getsockname(listener_, place, &size) != 0)
-    return fail(Errc::io, std::string("proxy: ") + std::strerror(errno));
+    return fail(Errc::io, std::string("cannot start the message proxy: ") + std::strerror(errno));
   TRY(run_tool({"nft", "-f", "-"},
                fmt::format("table {0}\ndelete table {0}\ntable {0} {{\nchain aside {{\n"
                            "type nat hook output priority -100;\n"
@@ -92,7 +92,7 @@ Status MessageProxy::pick(sim::MessagePick pick, MessageFault fault) {
 
 Result<std::string> MessageProxy::picked() {
   const std::lock_guard lock(mutex_);
-  if (!picked_) return fail(Errc::not_found, "the message has not come");
+  if (!picked_) return fail(Errc::not_found, "the selected message has not been sent");
   return *picked_;
 }
 

@@ -60,7 +60,7 @@ ServerProcess::~ServerProcess() {
 }
 
 Result<std::string> ServerProcess::start() {
-  if (running()) return fail(Errc::exists, "it runs already");
+  if (running()) return fail(Errc::exists, "the node is already running");
   std::vector<char*> arguments;
   for (const std::string& each : command_.arguments)
     arguments.push_back(const_cast<char*>(each.c_str()));
@@ -74,7 +74,7 @@ Result<std::string> ServerProcess::start() {
 
 Result<std::string> ServerProcess::end(int signal, Duration patience) {
   reap();
-  if (!running()) return fail(Errc::not_found, "it does not run");
+  if (!running()) return fail(Errc::not_found, "the node is not running");
   ::kill(pid_, signal);
   TRY_ASSIGN(std::string ended, expect_end(patience));
   // It was on its way out already, which our signal must not cover up.
@@ -86,7 +86,7 @@ Result<std::string> ServerProcess::expect_end(Duration patience) {
   if (!running()) return take_fall();
   int status = 0;
   if (!wait_until(patience, [&] { return ::waitpid(pid_, &status, WNOHANG) == pid_; }))
-    return fail(Errc::timeout, "it does not end");
+    return fail(Errc::timeout, "the node did not exit in time");
   pid_ = 0;
   return how(status);
 }
@@ -108,18 +108,18 @@ char ServerProcess::state() const {
 
 Result<std::string> ServerProcess::await_state(bool stopped) {
   if (!wait_until(seconds(5), [&] { return (state() == 'T') == stopped; }))
-    return fail(Errc::timeout, std::string("it stays in state ") + state());
-  return std::string("state ") + state();
+    return fail(Errc::timeout, std::string("after 5 s the process is still in state ") + state());
+  return stopped ? "process stopped" : "process running";
 }
 
 Result<std::string> ServerProcess::stop() {
-  if (!running()) return fail(Errc::not_found, "it does not run");
+  if (!running()) return fail(Errc::not_found, "the node is not running");
   ::kill(pid_, SIGSTOP);
   return await_state(true);
 }
 
 Result<std::string> ServerProcess::go_on() {
-  if (!running()) return fail(Errc::not_found, "it does not run");
+  if (!running()) return fail(Errc::not_found, "the node is not running");
   ::kill(pid_, SIGCONT);
   return await_state(false);
 }

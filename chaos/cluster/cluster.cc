@@ -39,7 +39,8 @@ class AgentCluster : public Cluster {
     const Place& place = spare_ && node == places_.size() ? *spare_ : places_.at(node);
     const Deadline deadline = std::chrono::steady_clock::now() + kPatience;
     const auto silent = [&place](const Error& error) {
-      return fail(Errc::io, "agent of " + place.name + ": " + error.text);
+      return fail(Errc::io, fmt::format("cannot reach the agent of {} at {}:{}: {}", place.name,
+                                        place.address, place.agent_port, error.text));
     };
     Socket socket;
     if (const Status s = socket.open(place.address, place.agent_port, deadline); !s)
@@ -49,10 +50,13 @@ class AgentCluster : public Cluster {
     while (!answer.ends_with('\n')) {
       const auto more = socket.receive(answer, deadline);
       if (!more) return silent(more.error());
-      if (!*more) return silent({Errc::io, "it ended"});
+      if (!*more) return silent({Errc::io, "connection closed"});
     }
     answer.pop_back();
-    if (!answer.starts_with("ok ")) return fail(Errc::refused, line + ": " + answer);
+    if (!answer.starts_with("ok "))
+      return fail(Errc::refused,
+                  fmt::format("agent command \"{}\" failed on {}: {}", line, place.name,
+                              answer.substr(answer.starts_with("no ") ? 3 : 0)));
     return answer.substr(3);
   }
 
@@ -99,8 +103,9 @@ class CabledCluster final : public AgentCluster {
     const std::string cable = cable_of(places().at(node));
     TRY(run_tool({"ip", "link", "set", cable, in ? "up" : "down"}));
     TRY_ASSIGN(const std::string state, run_tool({"ip", "-brief", "link", "show", cable}));
-    if (state.contains("LOWER_UP") != in) return fail(Errc::io, "the cable is as it was: " + state);
-    return cable + (in ? " has a carrier" : " has no carrier");
+    if (state.contains("LOWER_UP") != in)
+      return fail(Errc::io, "the link state did not change: " + state);
+    return cable + (in ? " is up" : " is down");
   }
 };
 
@@ -198,7 +203,7 @@ Result<std::unique_ptr<Cluster>> raise_in_namespaces(const ClusterOptions& optio
   }
   names.close();
   if (::mount(hosts.c_str(), "/etc/hosts", nullptr, MS_BIND, nullptr) != 0)
-    return fail(Errc::io, "cannot mount /etc/hosts");
+    return fail(Errc::io, "cannot bind-mount a hosts file on /etc/hosts");
 
   const auto founding = founding_flags(options, places);
   for (std::size_t i = 0; i < all; ++i) {
@@ -272,7 +277,9 @@ Result<std::unique_ptr<Cluster>> find_agents(const ClusterOptions& options) {
     hints.ai_socktype = SOCK_STREAM;
     addrinfo* found = nullptr;
     if (::getaddrinfo(name.c_str(), nullptr, &hints, &found) != 0)
-      return fail(Errc::io, "there is no machine called " + name);
+      return fail(Errc::io, "cannot resolve the host name " + name +
+                                "; list the agents with --nodes, and run this command inside their "
+                                "network, for example with `docker compose run`");
     std::array<char, INET_ADDRSTRLEN> text{};
     ::inet_ntop(AF_INET, &reinterpret_cast<const sockaddr_in*>(found->ai_addr)->sin_addr,
                 text.data(), text.size());

@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "chaos/cluster/cluster.h"
+#include "chaos/util/text.h"
 #include "chaos/util/tool.h"
 
 namespace lockstep::chaos {
@@ -31,7 +32,7 @@ class Container {
     Place place{.name = name, .address = "127.0.0.1"};
     const std::string port = first.substr(first.rfind(':') + 1);
     if (std::from_chars(port.data(), port.data() + port.size(), place.http_port).ec != std::errc())
-      return fail(Errc::invalid, "container " + id_ + " does not publish its port 4001");
+      return fail(Errc::invalid, "container " + id_ + " does not publish port 4001");
     TRY_ASSIGN(const State now, state());
     seen_restarts_ = now.restarts;
     return place;
@@ -52,7 +53,7 @@ class Container {
     if (verb == "heal") return heal();
     if (verb == "said") return said(line.substr(verb.size() + 1));
     if (verb == "keep") return docker({"cp", id_ + ":/lockstep/file", words.at(1)});
-    return fail(Errc::refused, line + ": not from outside a container");
+    return fail(Errc::refused, line + ": not available with --backend=docker");
   }
 
  private:
@@ -85,7 +86,7 @@ class Container {
     const bool restarted = now.restarts > seen_restarts_;
     seen_restarts_ = now.restarts;
     const bool is_up = now.status == "running" || now.status == "paused";
-    if (restarted) return "the engine has restarted it";
+    if (restarted) return "Docker restarted the container";
     return is_up || ended_ ? "no" : describe(now);
   }
 
@@ -111,7 +112,7 @@ class Container {
   Result<std::string> pause(const char* verb, const char* expected) {
     TRY(docker({verb, id_}));
     TRY_ASSIGN(const State now, state());
-    if (now.status != expected) return fail(Errc::refused, "it is " + now.status);
+    if (now.status != expected) return fail(Errc::refused, "the container is " + now.status);
     return now.status;
   }
 
@@ -119,15 +120,13 @@ class Container {
     TRY_ASSIGN(const State now, state());
     if (now.status == "paused") TRY(docker({"unpause", id_}));
     if (now.status != "paused" && now.status != "running") TRY(start());
-    return "whole";
+    return "healed";
   }
 
   Result<std::string> said(const std::string& text) {
     TRY_ASSIGN(const std::string log, docker({"logs", id_}));
     std::istringstream lines(log);
-    int count = 0;
-    for (std::string line; std::getline(lines, line);) count += line.contains(text) ? 1 : 0;
-    return std::to_string(count);
+    return std::to_string(count_lines_with(lines, text));
   }
 
   static std::string describe(const State& state) {

@@ -50,14 +50,14 @@ Result<api::Response> receive(Socket& socket, Deadline deadline) {
   std::size_t head = std::string::npos;
   while ((head = bytes.find("\r\n\r\n")) == std::string::npos) {
     TRY_ASSIGN(const bool more, socket.receive(bytes, deadline));
-    if (!more) return fail(Errc::io, "it ended");
+    if (!more) return fail(Errc::io, "connection closed");
   }
   api::Response response;
   read_head(std::string_view(bytes).substr(0, head), response);
   const std::size_t size = head + 4 + body_bytes(response);
   while (bytes.size() < size) {
     TRY_ASSIGN(const bool more, socket.receive(bytes, deadline));
-    if (!more) return fail(Errc::io, "it ended");
+    if (!more) return fail(Errc::io, "connection closed");
   }
   response.body = bytes.substr(head + 4, size - head - 4);
   return response;
@@ -101,8 +101,9 @@ std::optional<double> get_metric(const Place& place, const std::string& name) {
 
 Result<std::string> order(const Place& place, const api::Request& request, Duration timeout) {
   const sim::Exchange exchange = HttpClient(place).ask(request, timeout);
-  if (exchange.fate != Fate::answered) return fail(Errc::refused, "no answer");
-  const std::string text = fmt::format("{} {}", exchange.response.status, exchange.response.body);
+  if (exchange.fate != Fate::answered) return fail(Errc::refused, "no response");
+  const std::string text =
+      fmt::format("HTTP {} {}", exchange.response.status, exchange.response.body);
   if (exchange.response.status / 100 != 2) return fail(Errc::refused, text);
   return text;
 }

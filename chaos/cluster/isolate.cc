@@ -24,11 +24,12 @@ pid_t isolated = 0;  // for the signal handler: it ends everything
 Status become_root_inside() {
   const auto uid = ::geteuid();
   const auto gid = ::getegid();
-  if (::unshare(CLONE_NEWUSER) != 0) return system_failure("user namespace");
+  if (::unshare(CLONE_NEWUSER) != 0) return system_failure("cannot create a user namespace");
   std::ofstream("/proc/self/setgroups") << "deny";
   std::ofstream("/proc/self/uid_map") << "0 " << uid << " 1";
   std::ofstream("/proc/self/gid_map") << "0 " << gid << " 1";
-  if (::geteuid() != 0) return fail(Errc::io, "user namespace: no user could be mapped");
+  if (::geteuid() != 0)
+    return fail(Errc::io, "cannot map the current user to root in a user namespace");
   return {};
 }
 
@@ -36,8 +37,9 @@ Status settle_in() {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   // Mounts from here on are seen by nobody outside, and /proc shows the new processes.
   if (::mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0)
-    return system_failure("mount /");
-  if (::mount("proc", "/proc", "proc", 0, nullptr) != 0) return system_failure("mount /proc");
+    return system_failure("cannot make the mounts private");
+  if (::mount("proc", "/proc", "proc", 0, nullptr) != 0)
+    return system_failure("cannot mount /proc");
   TRY(run_tool({"ip", "link", "set", "lo", "up"}));
   return {};
 }
@@ -47,13 +49,15 @@ Status settle_in() {
 Result<int> run_isolated(const std::function<int()>& work) {
   if (::geteuid() != 0) TRY(become_root_inside());
   if (::unshare(CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWPID) != 0)
-    return system_failure("namespaces");
+    return system_failure(
+        "cannot create Linux namespaces (run as root, or use --backend=processes)");
   std::fflush(nullptr);
   isolated = ::fork();
   if (isolated < 0) return system_failure("fork");
   if (isolated == 0) {
     const Status settled = settle_in();
-    if (!settled) std::fprintf(stderr, "isolation: %s\n", settled.error().text.c_str());
+    if (!settled)
+      std::fprintf(stderr, "cannot set up the namespaces: %s\n", settled.error().text.c_str());
     const int code = settled ? work() : 75;
     std::fflush(nullptr);
     ::_exit(code);
@@ -64,15 +68,17 @@ Result<int> run_isolated(const std::function<int()>& work) {
   while (::waitpid(isolated, &status, 0) < 0 && errno == EINTR) {
   }
   if (WIFEXITED(status)) return WEXITSTATUS(status);
-  return fail(Errc::io, "the run was ended by signal " + std::to_string(WTERMSIG(status)));
+  return fail(Errc::io, "the run was killed by signal " + std::to_string(WTERMSIG(status)));
 }
 
 Status own_network(const std::string& host_name) {
   if (::unshare(CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWUTS) != 0)
-    return system_failure("namespaces");
+    return system_failure(
+        "cannot create Linux namespaces (run as root, or use --backend=processes)");
   if (::mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0)
-    return system_failure("mount /");
-  if (::sethostname(host_name.c_str(), host_name.size()) != 0) return system_failure("host name");
+    return system_failure("cannot make the mounts private");
+  if (::sethostname(host_name.c_str(), host_name.size()) != 0)
+    return system_failure("cannot set the host name");
   TRY(run_tool({"ip", "link", "set", "lo", "up"}));
   return {};
 }

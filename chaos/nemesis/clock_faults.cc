@@ -22,7 +22,7 @@ constexpr Duration kQuick = milliseconds(100);  // an answer that tells a time h
 constexpr int kTries = 20;
 
 Result<std::string> silent(const Place& place) {
-  return fail(Errc::refused, place.name + " does not tell its time");
+  return fail(Errc::refused, place.name + " did not report its time within 100 ms");
 }
 
 // How far a node's wall clock is ahead of ours, by a row that it makes from its own state.
@@ -82,7 +82,7 @@ Result<std::string> Nemesis::set_clock_right(std::size_t node) {
   const auto ahead = wall_ahead_ms(cluster_.places()[node]);
   if (!ahead) return silent(cluster_.places()[node]);
   if (std::abs(*ahead) > kQuick / milliseconds(1))
-    return fail(Errc::refused, fmt::format("its clock is still {} ms ahead", *ahead));
+    return fail(Errc::refused, fmt::format("the node's clock is still off by {:+} ms", *ahead));
   return told;
 }
 
@@ -95,7 +95,7 @@ void Nemesis::step_clock(std::size_t node) {
       [&]() -> Result<std::string> {
         const auto ahead = wall_ahead_ms(cluster_.places()[node]);
         if (!ahead) return silent(cluster_.places()[node]);
-        const std::string told = fmt::format("a row of its is {} ms ahead", *ahead);
+        const std::string told = fmt::format("the time in SQL results is off by {:+} ms", *ahead);
         if (std::abs(*ahead - ms) > kQuick / milliseconds(1)) return fail(Errc::refused, told);
         return told;
       },
@@ -117,7 +117,8 @@ void Nemesis::strobe_clock(std::size_t node) {
           most = std::max(most, *ahead);
           std::this_thread::sleep_for(milliseconds(3));
         }
-        const std::string told = fmt::format("its rows are {} to {} ms ahead", least, most);
+        const std::string told =
+            fmt::format("the time in SQL results is off by {:+} to {:+} ms", least, most);
         if (most - least < ms / 2) return fail(Errc::refused, told);
         return told;
       },
@@ -140,7 +141,8 @@ void Nemesis::bend_rate(std::size_t node) {
         const auto after = uptime_of(cluster_.places()[node]);
         if (!before || !after) return silent(cluster_.places()[node]);
         const double rate = (after->seconds - before->seconds) / seconds_between(*before, *after);
-        const std::string told = fmt::format("its clock runs {:.2f} times as fast as ours", rate);
+        const std::string told =
+            fmt::format("the node's uptime advances at {:.2f} times normal speed", rate);
         const bool bent = std::abs(rate - 1) * 2000 > static_cast<double>(std::abs(gain));
         if (!bent || (rate > 1) != (gain > 0)) return fail(Errc::refused, told);
         return told;
@@ -157,7 +159,7 @@ void Nemesis::leap_clock(std::size_t node) {
         const auto after = uptime_of(cluster_.places()[node]);
         if (!before || !after) return silent(cluster_.places()[node]);
         const double leapt = after->seconds - before->seconds - seconds_between(*before, *after);
-        const std::string told = fmt::format("it has lived {:.1f} s longer than it did", leapt);
+        const std::string told = fmt::format("the node's uptime jumped by {:.1f} s", leapt);
         if (leapt * 2000 < static_cast<double>(ms)) return fail(Errc::refused, told);
         return told;
       },
@@ -170,7 +172,7 @@ void Nemesis::slow_disk(std::size_t node) {
   std::string before;
   const auto more = [&]() -> Result<std::string> {
     TRY_ASSIGN(std::string now, count());
-    if (now == before) return fail(Errc::refused, "it has not synced anything");
+    if (now == before) return fail(Errc::refused, "the node has not synced any file");
     return now;
   };
   play(
@@ -183,9 +185,9 @@ void Nemesis::slow_disk(std::size_t node) {
         // The others may be a majority without it: what every write must wait for is its own sync.
         const auto took = write_time(cluster_.places()[node]);
         TRY_ASSIGN(const std::string now, eventually(more));
-        return fmt::format("{} syncs took {} longer; a write takes {}",
+        return fmt::format("{} syncs were delayed by {}; write latency: {}",
                            std::stoull(now) - std::stoull(before), in_ms(delay),
-                           took ? in_ms(*took) : "too long");
+                           took ? in_ms(*took) : "timed out");
       },
       [&] { return ask(node, "sync 0"); });
 }
@@ -203,8 +205,8 @@ void Nemesis::slow_disks() {
       [&]() -> Result<std::string> {
         const auto took = write_time(cluster_.places()[node]);
         const std::string told =
-            fmt::format("a write takes {} instead of {}", took ? in_ms(*took) : "too long",
-                        before ? in_ms(*before) : "too long");
+            fmt::format("write latency: {} (before the fault: {})",
+                        took ? in_ms(*took) : "timed out", before ? in_ms(*before) : "timed out");
         if (took && *took < delay) return fail(Errc::refused, told);
         return told;
       },

@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "chaos/cluster/http_client.h"
+#include "chaos/nemesis/log_fragments.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/shim/bend.h"
 
@@ -10,21 +11,21 @@ namespace lockstep::chaos {
 void Nemesis::power(std::size_t node) {
   play(
       name_of(node), [&] { return ask(node, "power"); },
-      [&]() -> Result<std::string> { return "the canary says so"; },
+      [&]() -> Result<std::string> { return "an unsynced test write was lost"; },
       [&] { return ask(node, "start"); });
 }
 
 void Nemesis::power_all() {
   play(
       "all", [&] { return ask_all("power"); },
-      [&]() -> Result<std::string> { return "the canaries say so"; },
+      [&]() -> Result<std::string> { return "an unsynced test write was lost on every disk"; },
       [&] { return ask_all("start"); });
 }
 
 void Nemesis::fill_disk(std::size_t node) {
   play(
       name_of(node), [&] { return ask(node, "fill"); },
-      [&]() -> Result<std::string> { return "a write of the agent failed"; },
+      [&]() -> Result<std::string> { return "a test write failed for lack of space"; },
       [&] { return ask(node, "room"); });
 }
 
@@ -35,24 +36,24 @@ void Nemesis::fail_disk(std::size_t node, const std::string& line) {
         const auto how = ask(node, line);
         const std::string& words = how ? *how : how.error().text;
         // Whatever else it does: it took what it could not keep.
-        if (how ? words != "exit code 1" : words.contains("goes on with a disk that fails"))
-          add(verdict_, {Cause::node_ended, "a failing disk does not end a node as it should\n" +
-                                                name_of(node) + ": " + words});
+        if (how ? words != "exit code 1" : words.contains("kept running on a failed disk"))
+          add(verdict_,
+              {Cause::node_ended, "a node did not exit with code 1 after its disk failed\n" +
+                                      name_of(node) + ": " + words});
         return how;
       },
-      [&]() -> Result<std::string> { return "the node has ended"; },
+      [&]() -> Result<std::string> { return "the node exited"; },
       [&] { return ask(node, "start"); });
 }
 
 void Nemesis::rot(std::size_t node) {
   // Only a minority may be damaged, and those that mend it have to be there.
   if (!can_spare_one()) return;
-  constexpr const char* kDamaged = "damaged storage";
   std::string before;
   whole_ = play(
       name_of(node),
       [&]() -> Result<std::string> {
-        TRY_ASSIGN(before, ask(node, std::string("said ") + kDamaged));
+        TRY_ASSIGN(before, ask(node, std::string("said ") + kLogCorruption));
         // Nobody reads a page of the database while the write-ahead file has a newer one.
         (void)order(place_of(node), json_request("POST", "/snapshot"), seconds(3));
         TRY(ask(node, "kill"));
@@ -66,10 +67,11 @@ void Nemesis::rot(std::size_t node) {
         // next node's.
         if (await_ready(place_of(node), kReadyPatience))
           (void)get_page(place_of(node), "/db/backup?noleader", seconds(3));
-        return await_line(node, kDamaged, before);
+        return await_line(node, kLogCorruption, before);
       },
       [&]() -> Result<std::string> {
-        if (!await_ready()) return fail(Errc::refused, "it is not repaired");
+        if (!await_ready())
+          return fail(Errc::refused, "the node did not become ready after the corruption");
         return "ready";
       });
 }
@@ -78,7 +80,7 @@ void Nemesis::rot(std::size_t node) {
 // without it first: then both hold all that it acknowledged, and are past the terms it voted in.
 void Nemesis::roll_back() {
   constexpr int kSettlingCommits = 10;
-  const std::string noticed = "its disk is older than it was";
+  const std::string noticed = kLogRegression;
   const std::size_t nodes = cluster_.places().size();
   if (!can_spare_one()) return;
   const std::size_t leads = leader_or_any();

@@ -10,101 +10,105 @@ namespace lockstep::chaos {
 
 std::span<const Nemesis::Kind> Nemesis::kinds() {
   static constexpr Kind kKinds[] = {
-      {"kill", "process", "kill -9 of a node", [](Nemesis& n) { n.kill(n.any()); }},
-      {"kill-leader", "process", "kill -9 of whoever leads",
+      {"kill", "process", "SIGKILL a random node", [](Nemesis& n) { n.kill(n.any()); }},
+      {"kill-leader", "process", "SIGKILL the leader",
        [](Nemesis& n) { n.kill(n.leader_or_any()); }},
-      {"kill-all", "process", "kill -9 of all nodes at once", [](Nemesis& n) { n.kill_all(); }},
-      {"crash-loop", "process", "a node is killed again as soon as it is there",
+      {"kill-all", "process", "SIGKILL all nodes at once", [](Nemesis& n) { n.kill_all(); }},
+      {"crash-loop", "process", "kill a node repeatedly while it starts",
        [](Nemesis& n) { n.kill_again_and_again(n.leader_or_any()); }},
-      {"kill-frozen", "process", "a node stands still for a while and never goes on",
+      {"kill-paused", "process", "pause a node, then kill it",
        [](Nemesis& n) { n.kill_frozen(n.leader_or_any()); }},
-      {"kill-at-point", "clock", "kill -9 just before or after the sync of a certain file",
+      {"kill-at-point", "clock", "SIGKILL a node just before or after a file sync",
        [](Nemesis& n) { n.crash_at_point("kill"); }},
-      {"terminate", "process", "a node is told to end, as for an upgrade",
+      {"terminate", "process", "stop a node gracefully with SIGTERM",
        [](Nemesis& n) { n.terminate(n.leader_or_any()); }},
-      {"freeze", "process", "a node stands still (SIGSTOP) and goes on",
+      {"pause", "process", "SIGSTOP a random node, then resume it",
        [](Nemesis& n) { n.freeze(n.any()); }},
-      {"freeze-leader", "process", "whoever leads stands still and goes on",
+      {"pause-leader", "process", "SIGSTOP the leader, then resume it",
        [](Nemesis& n) { n.freeze(n.leader_or_any()); }},
-      {"starve", "processor", "a node runs for 2 ms in 50",
+      {"cpu-throttle", "processor", "let a node run for only 2 ms in every 50",
        [](Nemesis& n) { n.starve(n.leader_or_any()); }},
-      {"slow-clients", "process", "clients ask byte by byte, and let the answer wait",
+      {"slow-clients", "process", "32 clients send byte by byte and read their responses late",
        [](Nemesis& n) { n.slow_clients(n.any()); }},
-      {"half-clients", "process", "clients send half of a write, wait, and hang up",
+      {"aborted-requests", "process", "32 clients send an incomplete write and disconnect",
        [](Nemesis& n) { n.half_clients(n.any()); }},
-      {"isolate", "net", "a node is cut off from the others, not from clients",
+      {"isolate", "net", "partition a random node from its peers, but not from clients",
        [](Nemesis& n) { n.cut(n.any(), "both", 2); }},
-      {"isolate-leader", "net", "whoever leads is cut off from the others, not from clients",
+      {"isolate-leader", "net", "partition the leader from its peers, but not from clients",
        [](Nemesis& n) { n.cut(n.leader_or_any(), "both", 2); }},
-      {"isolate-all", "net", "no node reaches another", [](Nemesis& n) { n.cut_all(); }},
-      {"bridge", "net", "two nodes reach each other only through the third",
+      {"isolate-all", "net", "partition every node from every other",
+       [](Nemesis& n) { n.cut_all(); }},
+      {"bridge", "net", "partition two nodes from each other; both still reach the third",
        [](Nemesis& n) { n.cut(n.leader_or_any(), "both", 1); }},
-      {"halves", "net spare", "a fourth node joins, and two are cut off from the other two",
+      {"halves", "net spare", "add a fourth node, then partition two from two",
        [](Nemesis& n) { n.cut_four({{0, 2}, {0, 3}, {1, 2}, {1, 3}}); }},
-      {"ring", "net spare", "a fourth node joins, and each reaches another majority",
+      {"ring", "net spare", "add a fourth node, then let each reach only its two neighbors",
        [](Nemesis& n) { n.cut_four({{0, 2}, {1, 3}}); }},
-      {"unplug", "cable", "a node's cable is pulled: clients lose it, too",
+      {"link-down", "cable", "take a node's network link down, also for clients",
        [](Nemesis& n) { n.unplug(n.leader_or_any()); }},
-      {"deaf", "net", "a node is heard but hears nothing",
+      {"partition-inbound", "net", "drop the Raft traffic to a node",
        [](Nemesis& n) { n.cut(n.leader_or_any(), "deaf", 2); }},
-      {"mute", "net", "a node hears but is not heard",
+      {"partition-outbound", "net", "drop the Raft traffic from a node",
        [](Nemesis& n) { n.cut(n.leader_or_any(), "mute", 2); }},
-      {"reset", "net", "connections to a node are refused",
+      {"reset", "net", "reset the Raft connections to a node",
        [](Nemesis& n) { n.cut(n.leader_or_any(), "reset", 2); }},
-      {"loss", "net", "one packet in five is lost",
+      {"packet-loss", "net", "drop 20% of the Raft packets to a node",
        [](Nemesis& n) { n.cut(n.leader_or_any(), "loss", 2); }},
-      {"lost-messages", "messages", "one message in four never comes",
+      {"lost-messages", "messages", "drop 25% of a node's messages",
        [](Nemesis& n) { n.spoil_messages(n.leader_or_any(), "lost", 4); }},
-      {"late-messages", "messages", "messages take up to 60 ms and overtake one another",
+      {"delayed-messages", "messages",
+       "delay a node's messages by up to 60 ms, which reorders them",
        [](Nemesis& n) { n.spoil_messages(n.leader_or_any(), "late", 1); }},
-      {"double-messages", "messages", "one message in two comes again, later",
+      {"duplicate-messages", "messages", "deliver 50% of a node's messages twice",
        [](Nemesis& n) { n.spoil_messages(n.any(), "doubled", 2); }},
-      {"flipped-bits", "messages", "a bit flips in one message of twenty",
+      {"flipped-bits", "messages", "flip a bit in 5% of a node's messages",
        [](Nemesis& n) { n.spoil_messages(n.leader_or_any(), "flipped", 20); }},
-      {"slow-link", "messages", "100 KB a second are all that a node can say",
+      {"slow-link", "messages", "limit a node's messages to 100 KB/s",
        [](Nemesis& n) { n.spoil_messages(n.leader_or_any(), "slow", 1); }},
-      {"held-message", "messages", "one message waits, perhaps until another node leads",
+      {"held-message", "messages", "hold one message, sometimes across a leader change",
        [](Nemesis& n) { n.hold_message(); }},
-      {"power", "disk", "a machine loses power: what was not synced is gone",
+      {"power", "disk", "cut a node's power, losing unsynced writes",
        [](Nemesis& n) { n.power(n.leader_or_any()); }},
-      {"power-all", "disk", "all machines lose power at once", [](Nemesis& n) { n.power_all(); }},
-      {"power-at-point", "disk clock",
-       "power is lost just before or after the sync of a certain file",
+      {"power-all", "disk", "cut the power of all nodes at once",
+       [](Nemesis& n) { n.power_all(); }},
+      {"power-at-point", "disk clock", "cut a node's power just before or after a file sync",
        [](Nemesis& n) { n.crash_at_point("power"); }},
-      {"full-disk", "disk", "a disk is full", [](Nemesis& n) { n.fill_disk(n.leader_or_any()); }},
-      {"failing-disk", "disk", "a disk fails every write, and the node has to end",
+      {"full-disk", "disk", "fill a node's disk",
+       [](Nemesis& n) { n.fill_disk(n.leader_or_any()); }},
+      {"failing-disk", "disk", "fail every disk write; the node must exit",
        [](Nemesis& n) { n.fail_disk(n.leader_or_any(), "fail"); }},
-      {"read-only-disk", "disk", "a disk turns read-only, and the node has to end",
+      {"read-only-disk", "disk", "make a node's file system read-only; the node must exit",
        [](Nemesis& n) { n.fail_disk(n.leader_or_any(), "read-only"); }},
-      {"rolled-back-disk", "files log", "a follower comes back with an older copy of its data",
+      {"rolled-back-disk", "files log", "restart a follower with an older copy of its data",
        [](Nemesis& n) { n.roll_back(); }},
-      {"rot", "log", "bits of the database flip while a node is down",
+      {"bit-rot", "log", "flip bits in the database file of a stopped node",
        [](Nemesis& n) { n.rot(n.any()); }},
-      {"lost-disk", "files", "a node comes back with nothing, and is let in again",
+      {"lost-disk", "files", "wipe a node's data, remove the node and let it rejoin",
        [](Nemesis& n) { n.lose_disk(n.any()); }},
-      {"remove", "process", "a node is taken out of the cluster, runs on, and is let in again",
+      {"remove", "process", "remove a running node from the cluster and let it rejoin",
        [](Nemesis& n) { n.remove(n.any()); }},
-      {"fourth-node", "spare", "a new node joins, and is removed again",
+      {"add-node", "spare", "add a fourth node, then remove it",
        [](Nemesis& n) { n.add_fourth(); }},
-      {"new-port", "files", "a node comes back where the others do not look for it",
+      {"new-port", "files", "restart a node on a different Raft port",
        [](Nemesis& n) { n.move_port(n.leader_or_any()); }},
-      {"rolling-restart", "process", "one node after another is told to end, and started again",
+      {"rolling-restart", "process", "restart the nodes gracefully, one at a time",
        [](Nemesis& n) { n.restart_all(); }},
-      {"hand-over", "process", "whoever leads is asked to hand leadership on",
+      {"leader-transfer", "process", "transfer leadership to another node",
        [](Nemesis& n) { n.hand_over(); }},
-      {"snapshot", "process", "a snapshot on demand, behind which no log is kept",
+      {"snapshot", "process", "take a snapshot and compact the log",
        [](Nemesis& n) { n.snapshot(n.any()); }},
-      {"clock-step", "clock", "a wall clock is wrong by up to minutes, and is set right",
+      {"clock-step", "clock", "offset a node's wall clock by up to 7 minutes",
        [](Nemesis& n) { n.step_clock(n.leader_or_any()); }},
-      {"clock-strobe", "clock", "a wall clock jumps to and fro",
+      {"clock-strobe", "clock", "make a node's wall clock jump back and forth",
        [](Nemesis& n) { n.strobe_clock(n.leader_or_any()); }},
-      {"clock-rate", "clock", "a node's clocks run at half to twice the speed",
+      {"clock-rate", "clock", "run a node's clocks at 0.5 to 2 times normal speed",
        [](Nemesis& n) { n.bend_rate(n.leader_or_any()); }},
-      {"clock-leap", "clock", "a node's clocks leap ahead, as if it had slept",
+      {"clock-leap", "clock", "advance a node's clocks by up to 64 s, as after a suspend",
        [](Nemesis& n) { n.leap_clock(n.leader_or_any()); }},
-      {"slow-disk", "clock", "whoever leads waits long for its disk",
+      {"slow-disk", "clock", "delay each sync of the leader by up to 400 ms",
        [](Nemesis& n) { n.slow_disk(n.leader_or_any()); }},
-      {"slow-disks", "clock", "all wait long for their disks", [](Nemesis& n) { n.slow_disks(); }},
+      {"slow-disks", "clock", "delay each sync of every node by up to 400 ms",
+       [](Nemesis& n) { n.slow_disks(); }},
   };
   return kKinds;
 }
@@ -157,15 +161,16 @@ Result<std::string> Nemesis::end_well(std::size_t node) {
       [&]() -> Result<std::string> {
         const auto asked =
             HttpClient(place_of(node)).ask(json_request("GET", "/readyz"), seconds(1));
-        if (asked.fate != sim::Fate::answered) return fail(Errc::refused, "it has not started");
+        if (asked.fate != sim::Fate::answered)
+          return fail(Errc::refused, "the node has not started yet");
         return "started";
       },
       kReadyPatience));
   const auto how = ask(node, "term");
   const std::string& words = how ? *how : how.error().text;
-  if (how ? words != "exit code 0" : words.contains("it does not end"))
-    add(verdict_, {Cause::node_ended, "a node that was told to end did not do so well\n" +
-                                          name_of(node) + ": " + words});
+  if (how ? words != "exit code 0" : words.contains("did not exit in time"))
+    add(verdict_, {Cause::node_ended,
+                   "a node did not exit cleanly after SIGTERM\n" + name_of(node) + ": " + words});
   return how;
 }
 
@@ -175,8 +180,8 @@ void Nemesis::freeze(std::size_t node) {
       name_of(node), [&] { return ask(node, "stop"); },
       [&]() -> Result<std::string> {
         if (get_page(cluster_.places()[node], "/status", milliseconds(100)))
-          return fail(Errc::refused, "it answers");
-        return "no answer to a client";
+          return fail(Errc::refused, "the paused node still responds");
+        return "the node does not respond to clients";
       },
       [&] { return ask(node, "cont"); });
 }
@@ -190,7 +195,7 @@ void Nemesis::cut(std::size_t node, const std::string& how, std::size_t others) 
   workload_.prefer(node);
   play(
       name_of(node), [&] { return ask(node, line); },
-      [&] { return counted(node, "hits", "packets"); }, [&] { return ask(node, "mend"); });
+      [&] { return counted(node, "hits", "packets blocked"); }, [&] { return ask(node, "mend"); });
 }
 
 void Nemesis::cut_all() {
@@ -204,16 +209,16 @@ void Nemesis::cut_all() {
             if (other != i) line += " " + places[other].address;
           TRY(ask(i, line));
         }
-        return "all cut";
+        return "all nodes are partitioned";
       },
-      [&] { return counted(0, "hits", "packets at " + name_of(0)); },
+      [&] { return counted(0, "hits", "packets blocked at " + name_of(0)); },
       [&] { return ask_all("mend"); });
 }
 
 void Nemesis::spoil_messages(std::size_t node, const std::string& fault, unsigned one_in) {
   play(
       name_of(node), [&] { return ask(node, fmt::format("message {} {}", fault, one_in)); },
-      [&] { return counted(node, "messages " + fault, "messages"); },
+      [&] { return counted(node, "messages " + fault, "messages affected"); },
       [&] { return ask(node, "release"); });
 }
 

@@ -4,6 +4,8 @@
 
 #include <array>
 #include <utility>
+#include "chaos/nemesis/fault_names.h"
+#include "chaos/util/text.h"
 
 namespace lockstep::chaos {
 namespace {
@@ -12,9 +14,9 @@ constexpr std::array<const char*, 4> kStages{"asked", "installed", "effective", 
 
 std::string json_quoted(const std::string& text) {
   std::string out = "\"";
-  for (const char c : text) {
+  for (const char c : printable(text)) {
     if (c == '"' || c == '\\') out += '\\';
-    out += static_cast<unsigned char>(c) < ' ' ? ' ' : c;
+    out += c;
   }
   return out + "\"";
 }
@@ -23,9 +25,9 @@ std::string json_quoted(const std::string& text) {
 
 void Journal::write(Entry entry) {
   entry.at = std::chrono::steady_clock::now() - began_;
-  file_ << fmt::format(R"({{"at_ms":{},"fault":"{}","where":"{}","state":"{}","{}":{}}})",
-                       entry.at / milliseconds(1), entry.fault, entry.where,
-                       kStages[static_cast<std::size_t>(entry.stage)],
+  file_ << fmt::format(R"({{"at_ms":{},"fault":"{}","where":{},"state":"{}","{}":{}}})",
+                       entry.at / milliseconds(1), former_fault_name(entry.fault),
+                       json_quoted(entry.where), kStages[static_cast<std::size_t>(entry.stage)],
                        entry.reached ? "evidence" : "failed", json_quoted(entry.words))
         << std::endl;
   entries_.push_back(std::move(entry));

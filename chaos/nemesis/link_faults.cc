@@ -14,7 +14,7 @@ void Nemesis::cut_four(const std::vector<std::pair<std::size_t, std::size_t>>& a
   if (!can_spare_one()) return;
   const std::size_t first = rng_.below(kSeats);
   std::array<std::string, kSeats> others;
-  std::string told = "cut:";
+  std::string told = "partitioned pairs:";
   for (const auto& [one, other] : apart) {
     const std::size_t node = (first + one) % kSeats;
     const Place& far = place_of((first + other) % kSeats);
@@ -28,8 +28,8 @@ void Nemesis::cut_four(const std::vector<std::pair<std::size_t, std::size_t>>& a
       TRY_ASSIGN(const std::string hits, ask(i, "hits"));
       sum += std::stoull(hits);
     }
-    if (sum == 0) return fail(Errc::refused, "no packets");
-    return fmt::format("{} packets", sum);
+    if (sum == 0) return fail(Errc::refused, "no packets blocked");
+    return fmt::format("{} packets blocked", sum);
   };
   whole_ = play(
       "all",
@@ -58,7 +58,7 @@ void Nemesis::unplug(std::size_t node) {
       place.name, [&] { return ask(node, "unplug"); },
       [&]() -> Result<std::string> {
         const Status reached = connect();
-        if (reached) return fail(Errc::refused, "a client reaches it");
+        if (reached) return fail(Errc::refused, "clients can still connect to the node");
         return reached.error().text;
       },
       [&]() -> Result<std::string> {
@@ -66,7 +66,7 @@ void Nemesis::unplug(std::size_t node) {
         return eventually(
             [&]() -> Result<std::string> {
               TRY(connect());
-              return told + ", and a client reaches the node";
+              return told + ", and clients can connect again";
             },
             kReadyPatience);
       });

@@ -25,13 +25,13 @@ class Crowd {
   }
   Status send(std::string_view bytes) {
     for (Socket& each : sockets_)
-      if (!each.send(bytes, soon())) return fail(Errc::refused, "the node has hung up");
+      if (!each.send(bytes, soon())) return fail(Errc::refused, "the node closed a connection");
     return {};
   }
   Result<std::string> take_answers() {
     for (Socket& each : sockets_)
-      if (!receive(each, soon())) return fail(Errc::refused, "a client has no answer");
-    return "each has its whole answer";
+      if (!receive(each, soon())) return fail(Errc::refused, "a client received no response");
+    return "every client received a complete response";
   }
   void leave() {
     for (Socket& each : sockets_) each.close();
@@ -39,7 +39,7 @@ class Crowd {
   // Whether the node, by its own count, has them or is rid of them.
   [[nodiscard]] Result<std::string> seen(bool there) const {
     const auto open = get_metric(place_, "lockstep_http_connections");
-    if (!open) return fail(Errc::refused, "the node does not tell its connections");
+    if (!open) return fail(Errc::refused, "the node did not report lockstep_http_connections");
     const std::string told = fmt::format("the node has {} connections", *open);
     if ((*open >= kSize) != there) return fail(Errc::refused, told);
     return told;
@@ -75,7 +75,7 @@ void Nemesis::starve(std::size_t node) {
       name_of(node), [&] { return ask(node, "starve"); },
       [&]() -> Result<std::string> {
         const Duration now = answer_time(place_of(node));
-        const std::string told = fmt::format("an answer takes {} ms instead of {}",
+        const std::string told = fmt::format("response latency: {} ms (before the fault: {} ms)",
                                              now / milliseconds(1), before / milliseconds(1));
         if (now < before + milliseconds(10)) return fail(Errc::refused, told);
         return told;

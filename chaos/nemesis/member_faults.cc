@@ -45,10 +45,10 @@ void Nemesis::remove(std::size_t node) {
         // It is told at the next heartbeat, or when it asks.
         for (int i = 0; i < 100; ++i) {
           const auto removed = get_page(cluster_.places()[node], "/status?key=store.removed");
-          if (removed && removed->contains("true")) return "the node says that it was removed";
+          if (removed && removed->contains("true")) return "the node's /status reports its removal";
           std::this_thread::sleep_for(milliseconds(50));
         }
-        return fail(Errc::refused, "the node does not know that it was removed");
+        return fail(Errc::refused, "the node's /status does not report its removal");
       },
       [&]() -> Result<std::string> {
         TRY(end_well(node));
@@ -64,8 +64,9 @@ void Nemesis::add_fourth() {
   whole_ = play(
       fourth.name, [&] { return cluster_.ask(number, "start"); },
       [&]() -> Result<std::string> {
-        if (!await_ready(fourth, kReadyPatience)) return fail(Errc::refused, "it is not let in");
-        return "it is a member and ready";
+        if (!await_ready(fourth, kReadyPatience))
+          return fail(Errc::refused, "the new node did not join in time");
+        return "the new node joined and is ready";
       },
       [&] { return dismiss_fourth(); });
 }
@@ -86,16 +87,18 @@ void Nemesis::move_port(std::size_t node) {
   play(
       name_of(node), [&] { return restart(port); },
       [&]() -> Result<std::string> {
-        if (!await_ready()) return fail(Errc::refused, "the others do not find it");
+        if (!await_ready())
+          return fail(Errc::refused, "the cluster did not become ready with the new port");
         const auto raft = get_page(cluster_.places()[node], "/status?key=store.addr");
         if (!raft || !raft->contains(std::to_string(port)))
-          return fail(Errc::refused, "it is where it was");
+          return fail(Errc::refused, "the node does not report the new port");
         return "ready at " + *raft;
       },
       [&]() -> Result<std::string> {
         TRY(restart(0));
-        if (!await_ready()) return fail(Errc::refused, "the others do not find it again");
-        return "ready where it was";
+        if (!await_ready())
+          return fail(Errc::refused, "the cluster did not become ready with the original port");
+        return "ready on the original port";
       });
 }
 
@@ -109,11 +112,13 @@ void Nemesis::restart_all() {
           TRY(end_well(i));
           TRY_ASSIGN(const std::string pid, ask(i, "start"));
           told += (told.empty() ? "" : "; ") + name_of(i) + ": " + pid;
-          if (!await_ready()) return fail(Errc::refused, name_of(i) + " does not get ready");
+          if (!await_ready())
+            return fail(Errc::refused,
+                        name_of(i) + " was restarted, but the cluster did not become ready");
         }
         return told;
       },
-      []() -> Result<std::string> { return "each ended well and was ready again"; },
+      []() -> Result<std::string> { return "each node exited cleanly and became ready again"; },
       []() -> Result<std::string> { return "nothing to heal"; });
 }
 
@@ -129,8 +134,8 @@ void Nemesis::hand_over() {
       name_of(node), [&] { return ask_to_hand_over(node); },
       [&]() -> Result<std::string> {
         const auto after = leader();
-        if (!after || after == before) return fail(Errc::refused, "nobody else leads");
-        return name_of(*after) + " leads";
+        if (!after || after == before) return fail(Errc::refused, "no other node became leader");
+        return name_of(*after) + " is the new leader";
       },
       []() -> Result<std::string> { return "nothing to heal"; });
 }
@@ -143,7 +148,7 @@ void Nemesis::snapshot(std::size_t node) {
         return order(cluster_.places()[node], json_request("POST", "/snapshot?trailing_logs=1"),
                      seconds(5));
       },
-      []() -> Result<std::string> { return "it was answered"; },
+      []() -> Result<std::string> { return "the snapshot request succeeded"; },
       []() -> Result<std::string> { return "nothing to heal"; });
 }
 

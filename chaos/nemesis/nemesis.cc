@@ -30,7 +30,10 @@ Status Nemesis::prepare() {
     const bool wanted = options_.only.empty() || std::ranges::count(options_.only, kind.name) > 0;
     if (wanted && std::ranges::all_of(words_of(kind.needs), has)) kinds_.push_back(&kind);
   }
-  if (kinds_.empty()) return fail(Errc::invalid, "none of these faults can be had here");
+  if (kinds_.empty())
+    return fail(Errc::invalid,
+                "none of the selected faults is available with this backend and lockstepd; "
+                "`lockstep-chaos doctor` shows what each fault needs");
   return {};
 }
 
@@ -41,7 +44,7 @@ Verdict Nemesis::run(Deadline end) {
     workload_.prefer(cluster_.places().size());
     add(verdict_, heal());
     if (const auto impossible = workload_.impossible())
-      add(verdict_, {Cause::impossible_answer, "impossible answer\n" + *impossible});
+      add(verdict_, {Cause::impossible_answer, "invalid response\n" + *impossible});
     std::this_thread::sleep_for(
         Duration(rng_.below(static_cast<std::uint64_t>(options_.pause_max.count()) + 1)));
   }
@@ -55,9 +58,11 @@ Verdict Nemesis::heal() {
     const auto fell = cluster_.ask(i, "fell");
     // The kernel kills with this signal when memory is short. Nothing in a node does.
     if (fell && *fell == "ended by signal 9")
-      add(verdict, {Cause::infrastructure, name_of(i) + " was killed by somebody else"});
+      add(verdict,
+          {Cause::infrastructure,
+           name_of(i) + " was killed from outside the test, possibly by the kernel's OOM killer"});
     else if (fell && *fell != "no")
-      add(verdict, {Cause::node_ended, name_of(i) + " ended by itself\n" + *fell});
+      add(verdict, {Cause::node_ended, name_of(i) + " exited unexpectedly\n" + *fell});
     const auto state = cluster_.ask(i, "watch");
     // It will be started, then: no read is to be taken for one of the life before.
     if (state && *state != "running" && i < places) workload_.new_life(i);
@@ -141,8 +146,9 @@ Result<std::string> Nemesis::await_line(std::size_t node, const std::string& tex
   return eventually(
       [&]() -> Result<std::string> {
         TRY_ASSIGN(const std::string now, ask(node, "said " + text));
-        if (now == before) return fail(Errc::refused, name_of(node) + " has not noticed");
-        return name_of(node) + " says: " + text;
+        if (now == before)
+          return fail(Errc::refused, name_of(node) + " did not log the fault within 5 s");
+        return name_of(node) + " logged: " + text.substr(text.rfind('|') + 1);
       },
       seconds(5));
 }
@@ -150,7 +156,8 @@ Result<std::string> Nemesis::await_line(std::size_t node, const std::string& tex
 Result<std::string> Nemesis::raft_fact(std::size_t node, const std::string& name) const {
   const auto words =
       words_of(get_page(place_of(node), "/status?key=store.raft." + name).value_or(""));
-  if (words.empty()) return fail(Errc::refused, name_of(node) + " does not tell its " + name);
+  if (words.empty())
+    return fail(Errc::refused, name_of(node) + " did not report store.raft." + name);
   return words.front();
 }
 
@@ -160,7 +167,7 @@ Result<std::string> Nemesis::await_voters(std::size_t nodes) {
         for (std::size_t i = 0; i < nodes; ++i)
           if (!get_page(place_of(i), "/readyz?sync") ||
               raft_fact(i, "voter").value_or("") != "true")
-            return fail(Errc::refused, name_of(i) + " is no voter that is ready");
+            return fail(Errc::refused, name_of(i) + " is not a ready voter");
         return std::to_string(nodes) + " voters are ready";
       },
       kReadyPatience);

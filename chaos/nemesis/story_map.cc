@@ -3,26 +3,27 @@
 #include <fmt/format.h>
 
 #include <array>
+#include "chaos/util/text.h"
 
 namespace lockstep::chaos {
 namespace {
 
-constexpr std::string_view kResent = "TCP may deliver later what the simulator loses";
+constexpr std::string_view kResent = "TCP may retransmit messages that the simulator drops";
 
 // In the order of sim::Deed.
 constexpr auto kDeeds = std::to_array<RealDeed>({
     {"kill", "process", ""},
-    {"power", "disk", "the kernel may have written some of what was not synced"},
+    {"power", "disk", "the kernel may already have written some unsynced data"},
     {"cut both", "net", kResent},
     {"cut deaf", "net", kResent},
     {"cut mute", "net", kResent},
     {"stop", "process", ""},
     {"lost", "messages", ""},
     {"doubled", "messages", ""},
-    {"held", "messages", "it is lost if its connection ends"},
-    {"none", "messages", "the next step comes some milliseconds after the message"},
+    {"held", "messages", "a held message is lost if its connection closes"},
+    {"none", "messages", "the next step follows a few milliseconds after the message"},
     {"start", "process", ""},
-    {"mend", "process", "TCP takes a while to notice"},
+    {"mend", "process", "TCP resumes only at its next retransmission"},
     {"cont", "process", ""},
     {"release", "process", ""},
 });
@@ -45,19 +46,22 @@ std::string describe_mapping(const sim::Story& story) {
     text +=
         title(story, i) + (differs.empty() ? "exact\n" : fmt::format("approximate: {}\n", differs));
   }
-  for (const std::string& each : story.untold) text += "not mappable: " + each + "\n";
+  if (!story.untold.empty())
+    text += "The replay omits these parts of the simulated run, which no step can express:\n";
+  for (const std::string& each : story.untold) text += indented(each);
   return text;
 }
 
 Status check_mappable(const sim::Story& story, const std::set<std::string>& able) {
   for (std::size_t i = 0; i < story.steps.size(); ++i) {
     if (story.steps[i].at && !able.contains("clock"))
-      return fail(Errc::refused,
-                  title(story, i) + "not mappable: this lockstepd has no named points");
+      return fail(Errc::refused, title(story, i) +
+                                     "cannot be replayed: it needs crash points, which only the "
+                                     "chaos build of lockstepd has");
     const std::string needs(real_deed(story.steps[i].deed).needs);
     if (!able.contains(needs))
-      return fail(Errc::refused,
-                  title(story, i) + "not mappable: these nodes' " + needs + " cannot be broken");
+      return fail(Errc::refused, title(story, i) + "cannot be replayed: " + needs +
+                                     " faults are not available on these nodes");
   }
   return {};
 }

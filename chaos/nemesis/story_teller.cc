@@ -40,12 +40,12 @@ Result<std::string> Nemesis::act(const sim::StoryStep& step, std::size_t node) {
   if (step.one_in > 0) return ask(node, fmt::format("message {} {}", line, step.one_in));
   if (!step.message.empty()) {
     TRY(ask(node, fmt::format("pick {} {} 0 0 {}", line, step.message, step.nth)));
-    return await_moment(node, "picked", "it sends no " + step.message);
+    return await_moment(node, "picked", "the node sent no message of type " + step.message);
   }
   if (step.at) {
     const std::string point = sim::point_name(*step.at);
     TRY(ask(node, "trap " + point));
-    TRY(await_moment(node, "trapped", "it does not come to " + point));
+    TRY(await_moment(node, "trapped", "the node did not reach the crash point " + point));
   }
   if (step.deed == Deed::mend) cuts_[node].reset();
   if (line.starts_with("cut ")) {
@@ -63,14 +63,15 @@ void Nemesis::count_spoiled() {
     const std::string count =
         ask(node, fmt::format("messages {}", real_deed(deed).verb)).value_or("0");
     if (count != "0")
-      journal_.note(sim::deed_name(deed), name_of(node), Stage::effective, count + " messages");
+      journal_.note(sim::deed_name(deed), name_of(node), Stage::effective,
+                    count + " messages affected");
   }
 }
 
 Status Nemesis::take(const sim::StoryStep& step, sim::Cast& cast) {
   constexpr Duration kLook = milliseconds(10);
   if (step.awaits_leader && !await(kLook, [&] { return cast.is_new(leader()); }))
-    return fail(Errc::timeout, "nobody new leads");
+    return fail(Errc::timeout, "no new leader was elected");
   std::this_thread::sleep_for(step.after);
   // To ask takes time, most of all while a node is frozen: only where the role depends on it.
   std::optional<std::size_t> leads;
@@ -78,7 +79,7 @@ Status Nemesis::take(const sim::StoryStep& step, sim::Cast& cast) {
     await(kLook, [&] { return (leads = leader()) || step.who != sim::Who::leader; });
   const std::vector<std::size_t> whom = cast.find(step.who, leads);
   if (whom.empty())
-    return fail(Errc::timeout, std::string("there is no ") + sim::who_name(step.who));
+    return fail(Errc::timeout, std::string("no node has the role ") + sim::who_name(step.who));
   if (step.deed == Deed::release) count_spoiled();
   std::vector<std::thread> threads;
   std::vector<Result<std::string>> answers(whom.size(), std::string());
@@ -115,7 +116,7 @@ Verdict Nemesis::tell(const sim::Story& story) {
     if (taken) continue;
     if (taken.error().code == Errc::io) return {Cause::infrastructure, taken.error().text};
     return {Cause::inconclusive,
-            fmt::format("step {} missed its moment: {}", i + 1, taken.error().text)};
+            fmt::format("the trigger of step {} did not occur: {}", i + 1, taken.error().text)};
   }
   count_spoiled();
   // At once, and with clients at work, as in the simulator.

@@ -1,7 +1,9 @@
-// lockstep-chaos: breaks real clusters and judges what their clients saw (docs/chaos.md).
+// lockstep-chaos: breaks real clusters and judges what their clients saw (docs/testing/chaos.md).
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdio>
+#include <cstring>
 #include <exception>
 #include <filesystem>
 #include <fstream>
@@ -12,13 +14,14 @@
 #include "chaos/cluster/cluster.h"
 #include "chaos/run/doctor.h"
 #include "chaos/run/options.h"
+#include "chaos/util/text.h"
 
 namespace {
 
 using namespace lockstep::chaos;
 
 int complain(const std::string& text, int code) {
-  std::fprintf(stderr, "lockstep-chaos: %s\n", text.c_str());
+  std::fprintf(stderr, "lockstep-chaos: %s\n", printable(text).c_str());
   return code;
 }
 
@@ -30,14 +33,17 @@ int heal(const SwarmOptions& options) {
   for (std::size_t i = 0; i < (*cluster)->places().size(); ++i) {
     const auto healed = (*cluster)->ask(i, "heal");
     if (!healed) code = complain(healed.error().text, static_cast<int>(Cause::infrastructure));
+    if (healed) std::printf("%s: healed\n", printable(options.nodes[i]).c_str());
   }
   return code;
 }
 
 int replay(SwarmOptions options, const std::string& file, std::uint64_t tries) {
+  const std::ifstream input(file);
+  if (!input) return complain("cannot open the scenario " + file + ": " + std::strerror(errno), 2);
   std::ostringstream text;
-  text << std::ifstream(file).rdbuf();
-  if (!text) return complain(file + ": there is nothing to read", 2);
+  text << input.rdbuf();
+  if (!text) return complain("the scenario " + file + " is empty or is not a file", 2);
   auto story = lockstep::sim::parse_story(text.str());
   if (!story) return complain(file + ": " + story.error().text, 2);
   options.story = std::move(*story);
@@ -59,8 +65,9 @@ int run(const std::vector<std::string_view>& arguments) {
   // Or a cluster that never was would be blamed for making no progress.
   if (starts_nodes(*options) && ::access(options->swarm.program.c_str(), X_OK) != 0)
     return complain(
-        "there is no program " + options->swarm.program +
-            (options->swarm.bug.empty() ? "" : " (build the target lockstepd-with-bugs)"),
+        "cannot execute " + options->swarm.program +
+            (options->swarm.bug.empty() ? "; build lockstepd, or give its path with --lockstepd"
+                                        : "; --bug needs the build target lockstepd-with-bugs"),
         2);
   switch (options->verb) {
     case Verb::help:

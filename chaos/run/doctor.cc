@@ -11,6 +11,7 @@
 #include "chaos/agent/firewall.h"
 #include "chaos/cluster/isolate.h"
 #include "chaos/nemesis/nemesis.h"
+#include "chaos/util/text.h"
 #include "chaos/util/tool.h"
 
 namespace lockstep::chaos {
@@ -30,11 +31,18 @@ Status try_power() {
 }
 
 int examine(const std::string& program) {
-  const Status net = Firewall(4002).try_out();
-  const Status disk = try_power();
-  const Status clock = Bender::can_bend(program)
-                           ? Status()
-                           : fail(Errc::not_found, program + " has no clocks that can be wrong");
+  const auto needing = [](const std::string& need, const Status& tried) -> Status {
+    if (tried) return {};
+    return fail(tried.error().code, "needs " + need + ": " + printable(tried.error().text));
+  };
+  const Status net = needing("nftables", Firewall(4002).try_out());
+  const Status disk = needing("root, loop devices and mkfs.ext4", try_power());
+  const Status clock =
+      Bender::can_bend(program)
+          ? Status()
+          : fail(Errc::not_found,
+                 "needs the chaos build of lockstepd (build/release/chaos/lockstepd); " +
+                     printable(program) + " has no hooks for clock and sync faults");
   const std::map<std::string_view, const Status*> needs{
       {"net", &net}, {"messages", &net}, {"disk", &disk}, {"clock", &clock}};
   int missing = 0;
@@ -44,7 +52,7 @@ int examine(const std::string& program) {
     });
     const bool can = needed == needs.end();
     missing += can ? 0 : 1;
-    fmt::print("{:<18}{:<5}{}\n", kind.name, can ? "yes" : "no",
+    fmt::print("{:<20}{:<5}{}\n", kind.name, can ? "yes" : "no",
                can ? std::string(kind.story) : needed->second->error().text);
   }
   return missing == 0 ? 0 : 1;
@@ -56,8 +64,8 @@ int run_doctor(const std::string& program) {
   const auto code = run_isolated([&program] { return examine(program); });
   if (code) return *code;
   fmt::print(
-      "no namespaces: {}\nwhat is left is `swarm --backend=processes`: all that needs neither net "
-      "nor disk\n",
+      "no namespaces: {}\n`lockstep-chaos run --backend=processes` still works, without network or "
+      "disk faults.\n",
       code.error().text);
   return 1;
 }

@@ -1,5 +1,6 @@
 #include "chaos/run/options.h"
 
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,6 +12,7 @@
 #include <optional>
 
 #include "base/bugs.h"
+#include "chaos/nemesis/fault_names.h"
 #include "chaos/nemesis/nemesis.h"
 
 namespace lockstep::chaos {
@@ -22,7 +24,7 @@ Result<std::uint64_t> number(Text text) {
   std::uint64_t n = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), n);
   if (error != std::errc() || end != text.data() + text.size() || text.empty())
-    return fail(Errc::invalid, std::string(text) + " is no number");
+    return fail(Errc::invalid, "expected a non-negative whole number");
   return n;
 }
 
@@ -43,7 +45,7 @@ Status set_backend(SwarmOptions& swarm, Text value) {
                                                                {"docker", Backend::docker}}};
   const auto found = std::ranges::find(kBackends, value, &std::pair<Text, Backend>::first);
   if (found == kBackends.end())
-    return fail(Errc::invalid, "--backend is namespaces, processes, agents or docker");
+    return fail(Errc::invalid, "expected namespaces, processes, agents or docker");
   swarm.backend = found->second;
   return {};
 }
@@ -52,15 +54,19 @@ Status set_faults(SwarmOptions& swarm, Text value) {
   swarm.faults = list(value);
   swarm.null_run = value == "none";
   if (swarm.null_run) swarm.faults.clear();
-  for (const std::string& each : swarm.faults)
+  for (std::string& each : swarm.faults) {
+    each = std::string(current_fault_name(each));
     if (std::ranges::count(Nemesis::kinds(), each, &Nemesis::Kind::name) == 0)
-      return fail(Errc::invalid, "no fault is called " + each + " (doctor lists them)");
+      return fail(Errc::invalid,
+                  "unknown fault " + each + "; `lockstep-chaos doctor` lists the names");
+  }
   return {};
 }
 
 // A node refuses to start with any other, which would look like the bug that was asked for.
 Status set_bug(Options& options, Text value) {
-  if (!bug_from_name(value)) return fail(Errc::invalid, "unknown (lockstep-sim --list-bugs)");
+  if (!bug_from_name(value))
+    return fail(Errc::invalid, "unknown bug; `lockstep-sim --list-bugs` lists the names");
   options.swarm.bug = value;
   return {};
 }
@@ -107,6 +113,7 @@ const std::map<Text, Setter>& setters(Verb verb) {
       {"port", number_into([](Options& o, std::uint64_t n) {
          o.agent.port = static_cast<std::uint16_t>(n);
        })},
+      {"data-dir", text_into([](Options& o) -> std::string& { return o.agent.folder; })},
       {"folder", text_into([](Options& o) -> std::string& { return o.agent.folder; })},
       {"disk-mib", number_into([](Options& o, std::uint64_t n) { o.agent.disk_bytes = n << 20; })},
       {"uid",
@@ -129,7 +136,9 @@ const std::map<Text, Setter>& setters(Verb verb) {
     all.emplace("tries", kReplay.at("tries"));
     return all;
   }();
+  static const std::map<Text, Setter> kDoctor{{"lockstepd", kSwarm.at("lockstepd")}};
   static const std::map<Text, Setter> kNone;
+  if (verb == Verb::doctor) return kDoctor;
   if (verb == Verb::agent) return kAgent;
   if (verb == Verb::replay) return kReplay;
   if (verb == Verb::table) return kTable;
@@ -153,8 +162,12 @@ Status take(Options& options, Text argument) {
   const auto setter = argument.starts_with("--") && equals != Text::npos
                           ? known.find(argument.substr(2, equals - 2))
                           : known.end();
+  if (argument.starts_with("--") && known.contains(argument.substr(2)))
+    return fail(Errc::invalid, std::string(argument) + " needs a value: write " +
+                                   std::string(argument) + "=VALUE");
   if (setter == known.end())
-    return fail(Errc::invalid, "unknown argument " + std::string(argument) + " (-h lists all)");
+    return fail(Errc::invalid, "unknown argument " + std::string(argument) +
+                                   " for this command; see lockstep-chaos -h");
   const Status set = setter->second(options, argument.substr(equals + 1));
   if (!set) return fail(Errc::invalid, std::string(argument) + ": " + set.error().text);
   return {};
@@ -171,7 +184,8 @@ std::string program_beside(const std::string& folder, bool with_bugs) {
 }  // namespace
 
 Result<Options> parse_options(const std::vector<Text>& arguments, const std::string& beside) {
-  constexpr std::array<std::pair<Text, Verb>, 7> kVerbs{{{"swarm", Verb::swarm},
+  constexpr std::array<std::pair<Text, Verb>, 8> kVerbs{{{"run", Verb::swarm},
+                                                         {"swarm", Verb::swarm},
                                                          {"replay", Verb::replay},
                                                          {"table", Verb::table},
                                                          {"agent", Verb::agent},
@@ -179,12 +193,13 @@ Result<Options> parse_options(const std::vector<Text>& arguments, const std::str
                                                          {"doctor", Verb::doctor},
                                                          {"heal", Verb::heal}}};
   Options options;
-  if (arguments.empty()) return fail(Errc::invalid, "say what to do (-h tells)");
+  if (arguments.empty())
+    return fail(Errc::invalid, "missing command, such as `run`; see lockstep-chaos -h");
   if (arguments.front() == "-h" || arguments.front() == "--help") return options;
   const auto verb = std::ranges::find(kVerbs, arguments.front(), &std::pair<Text, Verb>::first);
   if (verb == kVerbs.end())
     return fail(Errc::invalid,
-                "unknown verb " + std::string(arguments.front()) + " (-h lists all)");
+                "unknown command " + std::string(arguments.front()) + "; see lockstep-chaos -h");
   options.verb = verb->second;
   options.swarm.rootless = ::geteuid() != 0;
   if (options.verb == Verb::table) options.tries = 1;
@@ -198,57 +213,86 @@ Result<Options> parse_options(const std::vector<Text>& arguments, const std::str
     TRY(take(options, arguments[i]));
   }
   if (options.verb == Verb::agent && options.agent.command.empty())
-    return fail(Errc::invalid, "agent: the node's command is missing, behind --");
+    return fail(Errc::invalid, "agent: give the node's command line after --");
   if (options.verb == Verb::check && options.subject.empty())
-    return fail(Errc::invalid, "check: the run's folder is missing");
+    return fail(Errc::invalid, "check: give the directory of a run, such as chaos-out/seed-1");
   if (options.verb == Verb::replay && options.subject.empty())
-    return fail(Errc::invalid, "replay: the story's file is missing");
+    return fail(Errc::invalid,
+                "replay: give a scenario file, as written by lockstep-sim --write-scenario");
   if (options.swarm.jobs == 0 ||
       (options.swarm.jobs > 1 && options.swarm.backend != Backend::namespaces))
-    return fail(Errc::invalid, "--jobs: one at least, and more only in namespaces");
+    return fail(Errc::invalid,
+                "--jobs must be at least 1, and can exceed 1 only with --backend=namespaces");
   if (options.swarm.rate > 0 && options.swarm.rate < 2 * kRateMin)
-    return fail(Errc::invalid, "--rate: " + std::to_string(2 * kRateMin) + " at least");
+    return fail(Errc::invalid, "--rate must be at least " + std::to_string(2 * kRateMin) +
+                                   " operations per second");
   // Of fewer, a lost disk is the end of the cluster, and no bug.
   if (options.swarm.nodes.size() < (options.verb == Verb::heal ? 1 : 3))
-    return fail(Errc::invalid, "--nodes: too few; a cluster to be broken has three at least");
-  if (options.tries == 0) return fail(Errc::invalid, "--tries: one at least");
-  if (options.swarm.program.empty())
+    return fail(Errc::invalid, "--nodes must list at least three nodes (for heal, at least one)");
+  if (options.tries == 0) return fail(Errc::invalid, "--tries must be at least 1");
+  options.swarm.program_given = !options.swarm.program.empty();
+  if (!options.swarm.program_given)
     options.swarm.program = program_beside(beside, !options.swarm.bug.empty());
   return options;
 }
 
 std::string usage() {
-  return R"(lockstep-chaos: breaks real clusters while clients use them, and judges what the clients saw
+  std::string renamed;
+  for (const RenamedFault& each : kRenamedFaults)
+    renamed += fmt::format("  {:<20}{}\n", each.name, each.former);
+  return R"(lockstep-chaos injects faults into a real cluster under load and checks the clients' history.
 
-lockstep-chaos swarm [--seed=N] [--minutes=N] [--seconds=N] [--faults=A,B] [--backend=B] ...
-    runs of --seconds (15) from one seed after another for --minutes, or one run; ends at the first bug
-    --backend     namespaces (default): three nodes in network namespaces of their own, nothing is left of them
-                  processes: plain processes on the loopback interface, whose network is not touched; --port=N
-                  is the first of three ports on 127.77.0.0/16
-                  agents: nodes that somebody else started with `lockstep-chaos agent`, named by --nodes=n1,n2,n3
-                  docker: any containers of nodes, named by --nodes=ID,ID,ID, whose port 4001 is published; they
-                  are killed, stopped and paused by the `docker` command, and their network is not touched
-    --jobs        so many runs at a time (1), where there is a processor for each or they mostly wait
-    --rate        operations a second in each run, at most: leaves processors to more runs at a time
-    --faults      only these (see doctor), or none: a control
-    --lockstepd   the program (default: the one that was built with this one, whose clocks can be wrong)
-    --bug         one of `lockstep-sim --list-bugs`, in a lockstepd that has them: target lockstepd-with-bugs
-    --porcupine, --knossos   that judge is asked about each run as well; check takes these, too
-    --out         folder for what a run leaves (chaos-out)
-lockstep-chaos replay STORY [--tries=10] [--bug=...] ...
-    tells a story of lockstep-sim (--write-story, --find-story) to real nodes, until it breaks a promise there, too
-lockstep-chaos table [--faults=A,B] [--tries=1] [--seconds=N] ...
-    each fault alone: how many reads at each level were stale meanwhile, as a table in Markdown
-lockstep-chaos check FOLDER        judges the history of a run again
-lockstep-chaos doctor              which faults this machine can have, and why not the others
-lockstep-chaos heal [--nodes=...]  agents undo what they did
-lockstep-chaos agent [--port=4003] [--folder=/lockstep/file] [--disk-mib=N] [--uid=N] [--log=FILE] [--messages=1] -- COMMAND...
-    starts a node, obeys a swarm, and ends with the node
+Usage:
+  lockstep-chaos run [FLAGS]              run with random faults; stops at the first bug (alias: swarm)
+  lockstep-chaos replay SCENARIO [FLAGS]  replay a scenario from lockstep-sim until it violates an invariant
+  lockstep-chaos table [FLAGS]            run each fault alone; print stale reads by read level as Markdown
+  lockstep-chaos check DIRECTORY          check the history of an earlier run again
+  lockstep-chaos doctor [--lockstepd=F]   list the faults, and what the unavailable ones need
+  lockstep-chaos heal [--nodes=A,B,C]     undo all faults on running agents (run it inside their network)
+  lockstep-chaos agent [FLAGS] -- COMMAND...   start a node and inject faults into it on request
+  lockstep-chaos -h | --help              print this text
+  lockstep-chaos --version                print the version and commit
 
-Exit codes: 0 nothing was found. 10 not linearizable, 11 a read level broke its promise, 12 a write was lost or
-doubled, 13 replicas differ, 14 a node ended by itself, 15 no progress, 16 an impossible answer, 17 transactions
-not strictly serializable. 75 this machine failed, not the nodes. 76 the run could not have shown anything. 2 wrong
-usage.
+Flags of run, replay and table:
+  --backend=B     where the nodes run:
+                    namespaces  in temporary network namespaces (default)
+                    processes   on loopback addresses in 127.77.0.0/16; no network or disk faults
+                    agents      existing nodes that were started with `lockstep-chaos agent`
+                    docker      existing containers that publish port 4001; no network or disk faults
+                  agents and docker DESTROY DATA: they overwrite the tables bank, counter, kv, kvlog, la,
+                  lb and noise, create queued, and leave all of them behind. agents also wipes disks.
+  --nodes=A,B,C   host names for agents (default n1,n2,n3), or container IDs for docker
+  --port=N        first of three ports for processes (default 15001)
+  --seed=N        seed of the first run; each further run uses the next (default 1)
+  --seconds=N     length of each run (default 15)
+  --minutes=N     run only: keep starting runs for this long (default: one run)
+  --jobs=N        run only: concurrent runs, with namespaces (default 1)
+  --tries=N       replay: maximum attempts (default 10); table: runs per fault (default 1)
+  --rate=N        limit each run to N operations per second, at least 100 (default: no limit)
+  --faults=A,B    run, table: inject only these faults; none gives a control run (default: all available)
+  --lockstepd=F   server binary (default: the chaos build, with hooks for clock and sync faults)
+  --bug=NAME      enable an injected bug from `lockstep-sim --list-bugs`; needs the target lockstepd-with-bugs
+  --porcupine, --knossos   run, check: also use this external checker
+  --out=DIR       directory for each run's report.html, history and logs (default chaos-out)
+
+Flags of agent:
+  --port=N        port for commands, which are not authenticated (default 4003)
+  --data-dir=DIR  directory that holds the node's data/ (default /lockstep/file; alias: --folder)
+  --disk-mib=N    mount a temporary disk of this size there, to allow disk faults
+  --uid=N         run the node as this user
+  --log=FILE      write the node's log to this file
+  --messages=1    route the node's Raft messages through a proxy, to allow message faults
+
+Fault names (left) and their aliases (right):
+)" + renamed +
+         R"(
+Exit codes:
+  0   no violation found              14  a node exited unexpectedly, or failed to exit
+  2   usage error                     15  no progress after all faults were healed
+  10  not linearizable                16  invalid response
+  11  read level violated             17  transactions not strictly serializable
+  12  write lost or applied twice     75  INFRA: the test environment failed
+  13  replicas differ                 76  INCONCLUSIVE: no fault had an effect, or a check did not finish
 )";
 }
 

@@ -5,13 +5,16 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <sstream>
 #include <utility>
+#include "chaos/nemesis/nemesis.h"
+#include "chaos/util/text.h"
 
 namespace lockstep::chaos {
 namespace {
 
 constexpr double kPixelsPerSecond = 100;
-constexpr int kLeft = 70;
+constexpr int kLeft = 90;
 constexpr int kNodeHeight = 26;
 constexpr int kClientHeight = 16;
 constexpr int kAxisHeight = 20;
@@ -27,6 +30,7 @@ pre,code{font:13px/1.5 ui-monospace,monospace;white-space:pre-wrap}
 .bug{color:var(--bad)}
 .chart{overflow-x:auto;border:1px solid var(--faint);border-radius:6px}
 svg text{fill:var(--ink);font:12px system-ui,sans-serif}
+svg svg{pointer-events:none}
 svg line{stroke:var(--faint)}
 .fault{fill:var(--fault)}.seen{fill:var(--seen)}.write{fill:var(--ok)}.read{fill:var(--read)}.fail{fill:var(--no)}
 .info{fill:var(--unknown)}.bad{fill:var(--bad)}
@@ -36,7 +40,7 @@ table{border-collapse:collapse}td,th{border-bottom:1px solid var(--faint);paddin
 
 std::string escaped(const std::string& text) {
   std::string out;
-  for (const char c : text) {
+  for (const char c : printable(text)) {
     switch (c) {
       case '&':
         out += "&amp;";
@@ -54,6 +58,13 @@ std::string escaped(const std::string& text) {
         out += c;
     }
   }
+  return out;
+}
+
+std::string escaped_lines(const std::string& text) {
+  std::istringstream lines(text);
+  std::string out;
+  for (std::string line; std::getline(lines, line);) out += escaped(line) + "\n";
   return out;
 }
 
@@ -92,9 +103,18 @@ std::vector<Fault> faults_of(const std::vector<Entry>& entries) {
     fault.end = entry.at.count();
     if (entry.stage == Stage::effective && entry.reached) fault.seen = entry.at.count();
     fault.words[static_cast<std::size_t>(entry.stage)] =
-        (entry.reached ? "" : "not reached: ") + entry.words;
+        (entry.reached ? "" : "not confirmed: ") + entry.words;
   }
   return faults;
+}
+
+// A fault on "all" nodes includes the spare node only if the fault starts it.
+bool affects(const Fault& fault, const Place& place, const Place* spare) {
+  if (fault.where != "all") return fault.where == place.name;
+  if (spare == nullptr || spare->name != place.name) return true;
+  return std::ranges::any_of(Nemesis::kinds(), [&fault](const Nemesis::Kind& kind) {
+    return kind.name == fault.name && kind.needs.contains("spare");
+  });
 }
 
 const char* kind_of(const check::Operation& operation) {
@@ -139,12 +159,18 @@ class Chart {
     for (const Place& place : story_.places) {
       out += fmt::format("<text x=\"4\" y=\"{}\">{}</text>\n", y + 16, escaped(place.name));
       for (const Fault& fault : faults_) {
-        if (fault.where != place.name && fault.where != "all") continue;
+        if (!affects(fault, place, story_.spare)) continue;
         out += box("fault", fault.begin, fault.end, y + 2, kNodeHeight - 5,
                    fault.name + ": " + fault.words[0]);
         if (fault.seen)
           out += box("seen", *fault.seen, *fault.seen + 30'000'000, y + 2, kNodeHeight - 5,
                      fault.name + ": " + fault.words[2]);
+        // The nested svg clips the label to the fault's box.
+        out += fmt::format(
+            "<svg x=\"{:.1f}\" y=\"{}\" width=\"{:.1f}\" height=\"{}\"><text x=\"2\" "
+            "y=\"16\">{}</text></svg>\n",
+            x_of(fault.begin), y, x_of(fault.end) - x_of(fault.begin), kNodeHeight,
+            escaped(fault.name));
       }
       y += kNodeHeight;
     }
@@ -152,8 +178,9 @@ class Chart {
 
   void draw_operations(std::string& out, int top) const {
     for (std::size_t i = 0; i < story_.clients; ++i)
-      out += fmt::format("<text x=\"4\" y=\"{}\">client {}</text>\n",
-                         top + static_cast<int>(i) * kClientHeight + 13, i);
+      out += fmt::format("<text x=\"4\" y=\"{}\">{}</text>\n",
+                         top + static_cast<int>(i) * kClientHeight + 13,
+                         i + 1 < story_.clients ? fmt::format("client {}", i) : "final checks");
     // What is wrong comes last, to lie above all others.
     std::string wrong;
     for (const check::Operation& each : story_.history.operations) {
@@ -173,7 +200,8 @@ class Chart {
 };
 
 std::string table_of(const std::vector<Fault>& faults) {
-  std::string out = "<table><tr><th>s<th>fault<th>where<th>installed<th>effective<th>healed</tr>\n";
+  std::string out =
+      "<table><tr><th>time (s)<th>fault<th>node<th>injection<th>observed effect<th>healing</tr>\n";
   for (const Fault& each : faults)
     out += fmt::format("<tr><td>{:.2f}<td>{}<td>{}<td>{}<td>{}<td>{}</tr>\n",
                        seconds_of(each.begin), escaped(each.name), escaped(each.where),
@@ -192,16 +220,16 @@ std::string render_report(const Story& story) {
       "<h1>{0}: <span class=\"{2}\">{3}</span></h1>\n",
       escaped(story.title), kStyle, is_bug(story.verdict.cause) ? "bug" : "",
       in_a_word(story.verdict.cause));
-  if (!is_fine) out += "<pre>" + escaped(story.verdict.words) + "</pre>\n";
-  out += "<p>Again: <code>" + escaped(story.command) + "</code></p>\n" + chart.draw();
+  if (!is_fine) out += "<pre>" + escaped_lines(story.verdict.words) + "</pre>\n";
+  out += "<p>To run it again: <code>" + escaped(story.command) + "</code></p>\n" + chart.draw();
   out +=
       "<p class=\"key\"><span style=\"background:var(--fault)\"></span>fault"
-      "<span style=\"background:var(--seen)\"></span>seen to have an effect"
+      "<span style=\"background:var(--seen)\"></span>effect observed"
       "<span style=\"background:var(--ok)\"></span>write<span "
       "style=\"background:var(--read)\"></span>"
-      "read<span style=\"background:var(--no)\"></span>refused"
-      "<span style=\"background:var(--unknown)\"></span>nobody knew"
-      "<span style=\"background:var(--bad)\"></span>cannot be right</p>\n";
+      "read<span style=\"background:var(--no)\"></span>failed"
+      "<span style=\"background:var(--unknown)\"></span>unknown outcome"
+      "<span style=\"background:var(--bad)\"></span>part of the violation</p>\n";
   return out + table_of(chart.faults()) + "</html>\n";
 }
 

@@ -20,7 +20,8 @@ struct Story {
   const std::vector<Place>& places;
   const std::vector<Entry>& faults;  // moments on the same line as the history's
   const check::History& history;
-  std::size_t clients = 1;  // whose operation it was: Operation::client modulo this
+  std::size_t clients = 1;       // whose operation it was: Operation::client modulo this
+  const Place* spare = nullptr;  // the one of `places` that runs only during some faults
 };
 
 // The text of the file.

@@ -8,8 +8,10 @@
 #include <sstream>
 #include <thread>
 
+#include "chaos/nemesis/log_fragments.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/run/report.h"
+#include "chaos/util/text.h"
 #include "chaos/workload/finale.h"
 #include "sim/check/history_parse.h"
 
@@ -21,7 +23,6 @@ constexpr Duration kCalm = seconds(1);
 constexpr Duration kStoryCalm = milliseconds(200);  // as in the simulator
 constexpr int kCalmTries = 30;
 constexpr Duration kRateWindow = milliseconds(250);
-constexpr Duration kRecoveryPatience = seconds(10);
 // Every operation of a null run must have an answer; that it comes late is no fault of the judges.
 constexpr Duration kNullTimeout = seconds(10);
 constexpr std::uint64_t kDiskBytes = 256u << 20;
@@ -84,30 +85,12 @@ Result<std::unique_ptr<Cluster>> raise(const SwarmOptions& options, std::uint64_
 // when, so their order is not judged.
 void forget_order_after_reopening(Cluster& cluster, check::History& history) {
   for (std::size_t i = 0; i < cluster.places().size(); ++i) {
-    const auto images = cluster.ask(i, "said opening again");
-    const auto repairs = cluster.ask(i, "said damaged storage");
+    const auto images = cluster.ask(i, std::string("said ") + kLogReopened);
+    const auto repairs = cluster.ask(i, std::string("said ") + kLogCorruption);
     if (images && repairs && *images == "0" && *repairs == "0") continue;
     for (check::Operation& each : history.operations)
       if (each.node == cluster.places()[i].name) each.node.clear();
   }
-}
-
-std::string replay_command(const SwarmOptions& options, std::uint64_t seed) {
-  std::string command =
-      !options.story_file.empty()
-          ? fmt::format("lockstep-chaos replay {} --seed={}", options.story_file, seed)
-          : fmt::format("lockstep-chaos swarm --seed={} --seconds={}", seed,
-                        options.run_length / seconds(1));
-  if (options.backend == Backend::processes) command += " --backend=processes";
-  if (options.backend == Backend::agents) command += " --backend=agents";
-  if (options.backend == Backend::docker)
-    command += fmt::format(" --backend=docker --nodes={}", fmt::join(options.nodes, ","));
-  if (options.rate > 0) command += fmt::format(" --rate={}", options.rate);
-  if (options.null_run) command += " --faults=none";
-  if (!options.faults.empty())
-    command += fmt::format(" --faults={}", fmt::join(options.faults, ","));
-  if (!options.bug.empty()) command += " --bug=" + options.bug;
-  return command;
 }
 
 void keep_data(Cluster& cluster, const std::string& folder) {
@@ -139,7 +122,9 @@ class Run {
       return;
     }
     if (!workload_.set_up(kFormingBound)) {
-      verdict = {Cause::no_progress, "no progress\nthe cluster takes no write in its first minute"};
+      verdict = {
+          Cause::no_progress,
+          "no progress\nthe cluster accepted no write within 60 s of starting; see the node logs"};
       return;
     }
     const auto began = std::chrono::steady_clock::now();
@@ -149,7 +134,7 @@ class Run {
     workload_.stop();
     add(verdict, nemesis_.heal());
     if (const auto wrong = workload_.impossible())
-      add(verdict, {Cause::impossible_answer, "impossible answer\n" + *wrong});
+      add(verdict, {Cause::impossible_answer, "invalid response\n" + *wrong});
     add_unless_excused(verdict, see_progress(cluster_.places(), workload_));
     add_unless_excused(verdict, compare_replicas(cluster_.places()));
     judge_record(summary);
@@ -159,9 +144,11 @@ class Run {
                           ? options_.null_run
                           : std::ranges::all_of(steps, sim::is_cure, &sim::StoryStep::deed);
     if (!calm && verdict.cause == Cause::none && journal_.sum().effective == 0)
-      verdict = {Cause::inconclusive, "no fault had an effect"};
+      verdict = {Cause::inconclusive,
+                 "no fault had an observable effect; try a larger --seconds or other --faults"};
     if (options_.null_run && summary.unknown > 0)
-      add(verdict, trouble(fmt::format("nothing was broken, yet {} operations had no answer",
+      add(verdict, trouble(fmt::format("{} operations got no response in a control run without "
+                                       "faults; the machine may be overloaded",
                                        summary.unknown)));
     if (is_bug(verdict.cause)) keep_data(cluster_, folder_);
     std::vector<Place> places = cluster_.places();
@@ -173,7 +160,8 @@ class Run {
                           .places = places,
                           .faults = journal_.entries(),
                           .history = seen_,
-                          .clients = workload_.lanes()});
+                          .clients = workload_.lanes(),
+                          .spare = cluster_.spare()});
   }
 
  private:
@@ -188,8 +176,10 @@ class Run {
     for (int i = 0; i < kCalmTries && summary.rate_before < kRateMin; ++i)
       summary.rate_before = rate_over(kCalm);
     if (summary.rate_before < kRateMin)
-      add(summary.verdict, trouble(fmt::format("only {} answers a second before the first fault",
-                                               summary.rate_before)));
+      add(summary.verdict,
+          trouble(fmt::format("only {} operations/s succeeded before the first fault, but {} are "
+                              "needed; the machine may be overloaded",
+                              summary.rate_before, kRateMin)));
     const Duration broken = std::max(options_.run_length - 2 * kCalm, kCalm);
     const std::uint64_t before = workload_.answered();
     const Deadline began = std::chrono::steady_clock::now();
@@ -258,6 +248,30 @@ constexpr std::array<const char*, 4> kLevels{"none", "weak", "linearizable", "st
 
 }  // namespace
 
+std::string replay_command(const SwarmOptions& options, std::uint64_t seed) {
+  std::string command = !options.story_file.empty()
+                            ? fmt::format("lockstep-chaos replay {} --seed={}",
+                                          shell_quoted(options.story_file), seed)
+                            : fmt::format("lockstep-chaos run --seed={} --seconds={}", seed,
+                                          options.run_length / seconds(1));
+  const std::string nodes = shell_quoted(fmt::format("{}", fmt::join(options.nodes, ",")));
+  if (options.backend == Backend::processes)
+    command += fmt::format(" --backend=processes --port={}", options.port);
+  if (options.backend == Backend::agents) command += " --backend=agents --nodes=" + nodes;
+  if (options.backend == Backend::docker) command += " --backend=docker --nodes=" + nodes;
+  if (options.rate > 0) command += fmt::format(" --rate={}", options.rate);
+  if (options.null_run) {
+    command += " --faults=none";
+  } else if (!options.faults.empty()) {
+    command += fmt::format(" --faults={}", fmt::join(options.faults, ","));
+  }
+  if (!options.bug.empty()) command += " --bug=" + options.bug;
+  if (options.program_given) command += " --lockstepd=" + shell_quoted(options.program);
+  if (options.foreign)
+    command += *options.foreign == check::Foreign::knossos ? " --knossos" : " --porcupine";
+  return command;
+}
+
 Summary run_once(const SwarmOptions& options, std::uint64_t seed, const std::string& folder) {
   Summary summary;
   auto cluster = raise(options, seed, folder);
@@ -287,7 +301,7 @@ void save(const Summary& summary, const std::string& path) {
 Summary load_summary(const std::string& path) {
   std::ifstream file(path);
   Summary summary;
-  summary.verdict = trouble("the run ended before its time");
+  summary.verdict = trouble("the run stopped without writing a verdict");
   std::string line;
   while (std::getline(file, line)) {
     std::istringstream words(line);

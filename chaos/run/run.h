@@ -16,6 +16,8 @@ namespace lockstep::chaos {
 
 // What Summary::recovery should not exceed.
 inline constexpr Duration kRecoveryBar = seconds(2);
+// A run stops waiting for throughput to recover after this time.
+inline constexpr Duration kRecoveryPatience = seconds(10);
 
 struct Summary {
   Verdict verdict = {};
@@ -43,6 +45,9 @@ Summary run_apart(const SwarmOptions& options, std::uint64_t seed, const std::st
 // process. Precondition: no thread but this one. Errc::io: there is no run.
 Result<pid_t> start_apart(const SwarmOptions& options, std::uint64_t seed,
                           const std::string& folder);
+
+// The shell command that repeats one run with the same cluster, binary and faults.
+std::string replay_command(const SwarmOptions& options, std::uint64_t seed);
 
 void save(const Summary& summary, const std::string& path);
 // infrastructure: there is none, for the run ended before its time.

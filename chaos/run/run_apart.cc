@@ -38,7 +38,9 @@ Result<pid_t> start_apart(const SwarmOptions& options, std::uint64_t seed,
   std::error_code error;
   fs::remove_all(folder, error);
   fs::create_directories(folder, error);
-  if (error) return fail(Errc::io, folder + ": " + error.message());
+  if (error)
+    return fail(Errc::io, "cannot create " + folder + ": " + error.message() +
+                              "; choose another directory with --out");
   std::fflush(nullptr);
   const pid_t pid = ::fork();
   if (pid < 0) return fail(Errc::io, std::string("fork: ") + std::strerror(errno));

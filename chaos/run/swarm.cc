@@ -14,6 +14,7 @@
 
 #include "chaos/nemesis/story_map.h"
 #include "chaos/run/run.h"
+#include "chaos/util/text.h"
 #include "sim/check/history_parse.h"
 
 namespace lockstep::chaos {
@@ -40,8 +41,13 @@ Verdict judge_folder(const std::string& folder, std::optional<check::Foreign> fo
   const auto lists = check::parse_lists(text_of(folder + "/transactions.edn"));
   Verdict verdict;
   if (!history || !lists || history->operations.empty()) {
-    const std::string problem = !history ? history.error().text : !lists ? lists.error().text : "";
-    verdict = {Cause::infrastructure, "there is no history to judge in " + folder + "\n" + problem};
+    const std::string problem =
+        !fs::exists(folder + "/history.jsonl")
+            ? "history.jsonl is missing; give the directory of one run, such as chaos-out/seed-1"
+        : !history ? "history.jsonl: " + history.error().text
+        : !lists   ? "transactions.edn: " + lists.error().text
+                   : "history.jsonl has no operations";
+    verdict = {Cause::infrastructure, "cannot check the run in " + folder + "\n" + problem};
   } else {
     verdict = judge(*history, nullptr);
     add(verdict, judge(*lists));
@@ -88,36 +94,54 @@ void count(Totals& totals, const Summary& summary) {
   add(totals.worst, summary.verdict);
 }
 
-void print_run(std::uint64_t seed, const Summary& summary, const std::string& folder,
-               Duration took) {
+// `folder` is empty if the run's files are not kept.
+void print_run(const SwarmOptions& options, std::uint64_t seed, const Summary& summary,
+               const std::string& folder, Duration took) {
   FaultCount faults;
   for (const auto& [name, each] : summary.faults) {
     faults.asked += each.asked;
     faults.effective += each.effective;
   }
-  std::string rates;
-  if (summary.rate_before > 0)
-    rates = fmt::format("{}/s calm, {}/s broken, ", summary.rate_before, summary.rate_during);
-  if (summary.recovery > Duration())
-    rates += fmt::format("half again in {} ms, ", summary.recovery / milliseconds(1));
-  fmt::print("seed {}: {}; {} of {} faults effective, {} operations ({} unknown), {}{:.1f} s\n",
-             seed, in_a_word(summary.verdict.cause), faults.effective, faults.asked,
-             summary.operations, summary.unknown, rates,
+  fmt::print("seed {}: {}; {}, {} operations ({} with unknown outcome), {:.1f} s\n", seed,
+             in_a_word(summary.verdict.cause),
+             faults.asked == 0
+                 ? "no faults injected"
+                 : fmt::format("{} of {} faults had an effect", faults.effective, faults.asked),
+             summary.operations, summary.unknown,
              static_cast<double>(took / milliseconds(1)) / 1000);
+  std::string details = indented(summary.verdict.words);
+  if (summary.rate_before > 0 && faults.asked > 0)
+    details += fmt::format("  throughput: {} ops/s before the faults, {} ops/s during them\n",
+                           summary.rate_before, summary.rate_during);
+  if (summary.recovery >= kRecoveryPatience) {
+    details += fmt::format(
+        "  recovery: still below half of the initial throughput {} s after the last fault\n",
+        kRecoveryPatience / seconds(1));
+  } else if (summary.recovery > Duration()) {
+    details += fmt::format(
+        "  recovery: back to half of the initial throughput {} ms after the last fault\n",
+        summary.recovery / milliseconds(1));
+  }
+  if (!folder.empty()) {
+    const std::string report = folder + "/report.html";
+    details += indented(fs::exists(report) ? "report: " + report : "files: " + folder);
+  }
   if (summary.verdict.cause != Cause::none)
-    fmt::print("{}\nsee {}\n", summary.verdict.words, folder);
+    details += indented("to run it again: " + replay_command(options, seed));
+  fmt::print("{}", details);
   std::fflush(stdout);
 }
 
 void print_totals(const Totals& totals) {
-  fmt::print("\n{} runs, {} s of clients, {} operations; {} bugs, {} INFRA, {} INCONCLUSIVE\n",
-             totals.runs, totals.used / seconds(1), totals.operations, totals.bugs, totals.troubles,
-             totals.inconclusive);
-  fmt::print("half of the calm rate within {} s of the last fault: {} of {} runs\n",
-             kRecoveryBar / seconds(1), totals.quick_recoveries, totals.recoveries);
-  fmt::print("{:<18}{:>8}{:>11}\n", "fault", "asked", "effective");
+  fmt::print("\n{} {}, {} s under load, {} operations; {} BUG, {} INFRA, {} INCONCLUSIVE\n",
+             totals.runs, totals.runs == 1 ? "run" : "runs", totals.used / seconds(1),
+             totals.operations, totals.bugs, totals.troubles, totals.inconclusive);
+  if (totals.recoveries > 0)
+    fmt::print("recovered within {} s of the last fault: {} of {}\n", kRecoveryBar / seconds(1),
+               totals.quick_recoveries, totals.recoveries);
+  if (!totals.faults.empty()) fmt::print("{:<20}{:>9}{:>11}\n", "fault", "attempted", "effective");
   for (const auto& [name, each] : totals.faults)
-    fmt::print("{:<18}{:>8}{:>11}\n", name, each.asked, each.effective);
+    fmt::print("{:<20}{:>9}{:>11}\n", name, each.asked, each.effective);
   fmt::print("stale reads: none {} of {}, weak {} of {}, linearizable {} of {}, strong {} of {}\n",
              totals.staleness.stale[0], totals.staleness.reads[0], totals.staleness.stale[1],
              totals.staleness.reads[1], totals.staleness.stale[2], totals.staleness.reads[2],
@@ -132,6 +156,7 @@ int run_swarm(const SwarmOptions& options) {
     std::uint64_t seed = 0;
     std::string folder;
     Steady::time_point began;
+    SwarmOptions options;
   };
   const auto began = Steady::now();
   std::map<pid_t, Going> going;
@@ -155,7 +180,7 @@ int run_swarm(const SwarmOptions& options) {
         std::fprintf(stderr, "%s\n", pid.error().text.c_str());
         return static_cast<int>(Cause::infrastructure);
       }
-      going[*pid] = {seed, folder, Steady::now()};
+      going[*pid] = {seed, folder, Steady::now(), chosen};
     }
     const auto ended = going.find(::waitpid(-1, nullptr, 0));
     if (ended == going.end()) continue;
@@ -165,12 +190,13 @@ int run_swarm(const SwarmOptions& options) {
     // Not within the run, whose namespaces have no network to fetch a judge from.
     if (options.foreign && summary.verdict.cause == Cause::none)
       summary.verdict = judge_folder(run.folder, options.foreign);
-    print_run(run.seed, summary, run.folder, Steady::now() - run.began);
     count(totals, summary);
     // The last one stays, for who wants to see a report.
     std::error_code ignored;
     const bool is_dull = summary.verdict.cause == Cause::none && summary.recovery <= kRecoveryBar;
-    if (is_dull && (goes_on() || !going.empty())) fs::remove_all(run.folder, ignored);
+    const bool discard = is_dull && (goes_on() || !going.empty());
+    print_run(run.options, run.seed, summary, discard ? "" : run.folder, Steady::now() - run.began);
+    if (discard) fs::remove_all(run.folder, ignored);
   }
   print_totals(totals);
   return static_cast<int>(totals.worst.cause);
@@ -186,23 +212,25 @@ int run_replay(const SwarmOptions& options, std::uint64_t tries) {
         fs::absolute(options.folder).string() + "/seed-" + std::to_string(seed);
     const auto began = std::chrono::steady_clock::now();
     const Summary summary = run_apart(options, seed, folder);
-    print_run(seed, summary, folder, std::chrono::steady_clock::now() - began);
+    print_run(options, seed, summary, folder, std::chrono::steady_clock::now() - began);
     if (is_bug(summary.verdict.cause)) {
       const std::string& words = summary.verdict.words;
       const std::string& there = options.story.breaks;
-      fmt::print("REPRODUCED at try {}: {}{}\n", i + 1, words.substr(0, words.find('\n')),
-                 there.empty() ? "" : " (in the simulator: " + there + ")");
+      fmt::print("REPRODUCED at try {}: {}{}\n", i + 1,
+                 printable(words.substr(0, words.find('\n'))),
+                 there.empty() ? "" : " (in the simulator: " + printable(there) + ")");
       return static_cast<int>(summary.verdict.cause);
     }
     missed += summary.verdict.cause == Cause::none ? 0 : 1;
     if (summary.verdict.cause != Cause::none) last = summary.verdict;
   }
   if (missed < tries) {
-    fmt::print("CLEAN: the story was told {} times, and no promise was broken\n", tries - missed);
+    fmt::print("CLEAN: no invariant was violated (complete replays of the scenario: {})\n",
+               tries - missed);
     return 0;
   }
   fmt::print("{}: {}\n", last.cause == Cause::infrastructure ? "INFRA" : "TRIGGER-MISSED",
-             last.words);
+             printable(last.words));
   return static_cast<int>(last.cause);
 }
 
@@ -211,8 +239,9 @@ int check_folder(const std::string& folder, std::optional<check::Foreign> foreig
   // Hashes, tables and the ends of nodes are in no history: a clean one does not acquit the run.
   if (const Verdict then = load_summary(folder + "/summary").verdict;
       then.cause >= Cause::write_lost_or_doubled && then.cause <= Cause::impossible_answer)
-    add(verdict, {then.cause, then.words + "\n(as the run found; its history does not show it)"});
-  fmt::print("{}\n{}\n", in_a_word(verdict.cause), verdict.words);
+    add(verdict, {then.cause,
+                  then.words + "\n(recorded during the run; the history alone does not show it)"});
+  fmt::print("{}\n{}", in_a_word(verdict.cause), indented(verdict.words));
   return static_cast<int>(verdict.cause);
 }
 

@@ -38,6 +38,7 @@ struct SwarmOptions {
   std::optional<check::Foreign> foreign = {};  // is asked about each run that ours find well
   sim::Story story = {};                       // in place of drawn faults, if it has steps
   std::string story_file = {};                 // that it was read from
+  bool program_given = false;                  // `program` comes from --lockstepd
 };
 
 // The exit code of the worst run.

@@ -7,6 +7,7 @@
 
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/run/run.h"
+#include "chaos/util/text.h"
 
 namespace lockstep::chaos {
 namespace {
@@ -64,8 +65,8 @@ int run_table(const SwarmOptions& options, std::uint64_t tries) {
         std::error_code ignored;
         fs::remove_all(folder, ignored);
       } else {
-        fmt::print(stderr, "{}: {}\n{}\nsee {}\n", name, in_a_word(summary.verdict.cause),
-                   summary.verdict.words, folder);
+        fmt::print(stderr, "{}: {}\n{}  files: {}\n", name, in_a_word(summary.verdict.cause),
+                   indented(summary.verdict.words), printable(folder));
       }
     }
     print(name, row);

@@ -27,7 +27,7 @@ Status Socket::wait(short events, Deadline deadline) const {
     pollfd entry{descriptor_, events, 0};
     const int ready = ::poll(&entry, 1, static_cast<int>(std::max<std::int64_t>(left.count(), 0)));
     if (ready > 0) return {};
-    if (ready == 0) return fail(Errc::timeout, "no answer in time");
+    if (ready == 0) return fail(Errc::timeout, "timed out");
     if (errno != EINTR) return system_failure(Errc::io, "poll");
   }
 }
@@ -41,7 +41,7 @@ Status Socket::open(const std::string& address, std::uint16_t port, Deadline dea
   place.sin_family = AF_INET;
   place.sin_port = htons(port);
   if (::inet_pton(AF_INET, address.c_str(), &place.sin_addr) != 1)
-    return fail(Errc::invalid, address + " is no IPv4 address");
+    return fail(Errc::invalid, address + " is not an IPv4 address");
   if (::connect(descriptor_, reinterpret_cast<sockaddr*>(&place), sizeof place) == 0) return {};
   if (errno == EINPROGRESS) {
     socklen_t size = sizeof errno;

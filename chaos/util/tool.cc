@@ -46,7 +46,7 @@ class MemoryFile {
 Result<std::string> run_tool(const std::vector<std::string>& command, std::string_view input) {
   MemoryFile in;
   MemoryFile out;
-  if (!in.fill(input)) return fail(Errc::io, "no memory for the input of " + command.front());
+  if (!in.fill(input)) return fail(Errc::io, "cannot buffer the input of " + command.front());
   std::vector<char*> arguments;
   for (const std::string& each : command) arguments.push_back(const_cast<char*>(each.c_str()));
   arguments.push_back(nullptr);
@@ -64,7 +64,7 @@ Result<std::string> run_tool(const std::vector<std::string>& command, std::strin
   posix_spawn_file_actions_destroy(&files);
   if (problem != 0)
     return fail(problem == ENOENT ? Errc::not_found : Errc::io,
-                command.front() + ": " + std::strerror(problem));
+                "cannot run " + command.front() + ": " + std::strerror(problem));
   int status = 0;
   while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) {
   }

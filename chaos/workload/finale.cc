@@ -56,7 +56,7 @@ Verdict see_progress(const std::vector<Place>& places, Workload& workload) {
   for (const Place& place : places) {
     while (!get_page(place, "/readyz?sync")) {
       if (std::chrono::steady_clock::now() > deadline)
-        return no_progress(place.name + " is not ready");
+        return no_progress(place.name + " was not ready 60 s after all faults were healed");
       std::this_thread::sleep_for(milliseconds(50));
     }
   }
@@ -67,7 +67,9 @@ Verdict see_progress(const std::vector<Place>& places, Workload& workload) {
       const sim::Task task{
           .act = act, .level = level, .key = static_cast<std::int64_t>(i) + 1, .machine = i};
       if (!workload.insist(task, kAnswerBound))
-        return no_progress(std::string(sim::act_name(act)) + " fails at " + places[i].name);
+        return no_progress(std::string(sim::act_name(act)) +
+                           " kept failing for 20 s after all faults were healed, on " +
+                           places[i].name);
     }
   }
   return {};
@@ -88,7 +90,7 @@ Verdict compare_replicas(const std::vector<Place>& places) {
     if (all) return {};
     std::this_thread::sleep_for(milliseconds(100));
   }
-  return no_progress("the nodes never tell their hashes at one index");
+  return no_progress("the nodes did not report /db/hash for a common log index");
 }
 
 Verdict audit_tables(const std::vector<Place>& places, sim::Record& record) {
@@ -103,7 +105,7 @@ Verdict audit_tables(const std::vector<Place>& places, sim::Record& record) {
   }};
   for (const auto& [sql, body] : wanted) {
     auto answer = dump(places, sql);
-    if (!answer) return no_progress(std::string("no node answers ") + sql);
+    if (!answer) return no_progress(std::string("no node answered the final query ") + sql);
     *body = std::move(*answer);
   }
   for (const auto& row : sim::rows_of(log)) {

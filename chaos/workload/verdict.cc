@@ -25,9 +25,10 @@ Verdict judge_linear(const check::History& history) {
   limits.configurations_max = 4'000'000;
   const check::History part = check::exact_part(history, true);
   const auto result = check::check_linear(part, check::Model::cas_register, std::nullopt, limits);
-  if (!result) return {Cause::inconclusive, "history not judged: " + result.error().text};
+  if (!result)
+    return {Cause::inconclusive, "the history could not be checked: " + result.error().text};
   if (result->verdict == check::Verdict::unknown)
-    return {Cause::inconclusive, "linearizability not decided: " + result->reason};
+    return {Cause::inconclusive, "the linearizability check did not finish: " + result->reason};
   if (result->verdict == check::Verdict::valid) return {};
   Verdict verdict{Cause::not_linearizable, "not linearizable\n"};
   if (!result->failure) return verdict;
@@ -39,9 +40,11 @@ Verdict judge_linear(const check::History& history) {
 
 Verdict judge_levels(const check::History& history, Staleness* staleness) {
   if (history.log.empty())
-    return {Cause::inconclusive, "levels not judged: the order of writes is not known"};
+    return {Cause::inconclusive,
+            "read levels could not be checked: the order of writes is unknown"};
   const auto result = check::check_levels(history, std::nullopt);
-  if (!result) return {Cause::inconclusive, "levels not judged: " + result.error().text};
+  if (!result)
+    return {Cause::inconclusive, "read levels could not be checked: " + result.error().text};
   for (std::size_t i = 0; staleness != nullptr && i < staleness->reads.size(); ++i) {
     staleness->reads[i] += result->counts[i].reads;
     staleness->stale[i] += result->counts[i].stale;
@@ -51,8 +54,8 @@ Verdict judge_levels(const check::History& history, Staleness* staleness) {
   const bool of_a_write = first.fault >= check::Fault::lost;
   return {
       of_a_write ? Cause::write_lost_or_doubled : Cause::level_broken,
-      std::string(of_a_write ? "write " : "read level broken: ") + check::fault_name(first.fault) +
-          "\n" + first.words,
+      std::string(of_a_write ? "write " : "read level violated: ") +
+          check::fault_name(first.fault) + "\n" + first.words,
       {{history.operations[first.operation].client, history.operations[first.operation].called}}};
 }
 
@@ -94,7 +97,7 @@ Verdict judge(const check::ListHistory& lists) {
     return {Cause::not_serializable,
             "not strictly serializable\n" + check::describe(result, strict)};
   if (result.reason.empty()) return {};
-  return {Cause::inconclusive, "transactions not judged: " + result.reason};
+  return {Cause::inconclusive, "transactions could not be checked: " + result.reason};
 }
 
 Verdict ask_foreign(check::Foreign foreign, const check::History& history,
@@ -102,9 +105,10 @@ Verdict ask_foreign(check::Foreign foreign, const check::History& history,
   constexpr unsigned kSeconds = 120;
   const auto verdict_of = [](const check::Opinion& opinion, Cause broken) -> Verdict {
     if (opinion.exit == 0) return {};
-    if (opinion.exit == 1) return {broken, "the second judge says: invalid\n" + opinion.words};
+    if (opinion.exit == 1)
+      return {broken, "the external checker found the history invalid\n" + opinion.words};
     return {opinion.exit == 2 ? Cause::inconclusive : Cause::infrastructure,
-            "no second opinion\n" + opinion.words};
+            "the external checker gave no verdict\n" + opinion.words};
   };
   Verdict verdict =
       verdict_of(check::ask(foreign, check::Model::cas_register, std::nullopt, {history}, kSeconds),

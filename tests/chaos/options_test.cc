@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "chaos/nemesis/fault_names.h"
 #include "chaos/nemesis/nemesis.h"
+#include "chaos/run/run.h"
 #include "chaos/util/tool.h"
 
 namespace lockstep::chaos {
@@ -20,7 +22,7 @@ TEST(Options, a_swarm_finds_the_node_beside_itself) {
   EXPECT_EQ(options->swarm.seed, 7u);
   EXPECT_EQ(options->swarm.length, std::chrono::minutes(2));
   EXPECT_EQ(options->swarm.program, "/b/lockstepd");
-  EXPECT_EQ(options->swarm.faults, (std::vector<std::string>{"kill", "loss"}));
+  EXPECT_EQ(options->swarm.faults, (std::vector<std::string>{"kill", "packet-loss"}));
   EXPECT_NE(parse_options({"swarm", "--bug=dirty_read"}, "/b")->swarm.program, "/b/lockstepd")
       << "a bug needs a program that has it";
 }
@@ -76,6 +78,39 @@ TEST(Options, what_is_wrong_is_named) {
   EXPECT_NE(trouble_of({"swarm", "seed"}).find("seed"), std::string::npos);
   EXPECT_NE(trouble_of({"agent"}), "");
   EXPECT_NE(trouble_of({"check"}), "");
+}
+
+TEST(Options, standard_names_and_their_aliases_mean_the_same) {
+  EXPECT_EQ(parse_options({"run"}, "/b")->verb, parse_options({"swarm"}, "/b")->verb);
+  for (const char* flag : {"--data-dir=/d", "--folder=/d"})
+    EXPECT_EQ(parse_options({"agent", flag, "--", "x"}, "/b")->agent.folder, "/d");
+  for (const RenamedFault& each : kRenamedFaults) {
+    const std::string flag = "--faults=" + std::string(each.former) + "," + std::string(each.name);
+    const auto options = parse_options({"run", flag}, "/b");
+    ASSERT_TRUE(options) << options.error().text;
+    EXPECT_EQ(options->swarm.faults, std::vector<std::string>(2, std::string(each.name)));
+    EXPECT_TRUE(usage().contains(each.former));
+  }
+  for (const char* word : {"swarm", "--folder", "--version"})
+    EXPECT_TRUE(usage().contains(word)) << word;
+}
+
+TEST(Options, a_flag_without_a_value_shows_the_syntax) {
+  EXPECT_TRUE(trouble_of({"run", "--seed", "7"}).contains("--seed=VALUE"));
+}
+
+TEST(Options, the_command_to_repeat_a_run_names_its_nodes_and_binary) {
+  const auto again = [](const std::vector<std::string_view>& arguments) {
+    Options options = *parse_options(arguments, "/b");
+    options.swarm.story_file = options.subject;
+    return replay_command(options.swarm, 7);
+  };
+  EXPECT_EQ(again({"run"}), "lockstep-chaos run --seed=7 --seconds=15");
+  EXPECT_EQ(again({"run", "--backend=agents", "--nodes=c1,c2,c3"}),
+            "lockstep-chaos run --seed=7 --seconds=15 --backend=agents --nodes=c1,c2,c3");
+  EXPECT_EQ(
+      again({"replay", "a b.json", "--backend=processes", "--port=9", "--lockstepd=/x y"}),
+      "lockstep-chaos replay 'a b.json' --seed=7 --backend=processes --port=9 --lockstepd='/x y'");
 }
 
 TEST(Tools, output_and_failure_are_told) {

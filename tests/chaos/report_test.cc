@@ -44,5 +44,26 @@ TEST(Report, tells_what_was_broken_and_what_is_wrong) {
   EXPECT_FALSE(page.contains("http")) << "it needs nothing from elsewhere";
 }
 
+TEST(Report, text_from_nodes_stays_text_and_an_idle_spare_node_shows_no_fault) {
+  const std::string hostile = "<script>\x1b[2J";
+  const Verdict verdict{Cause::impossible_answer, "invalid response\n" + hostile};
+  const std::vector<Place> places{{.name = hostile, .address = ""}, {.name = "n4", .address = ""}};
+  const std::vector<Entry> faults{
+      {.fault = "kill-all", .where = "all", .stage = Stage::asked, .words = hostile},
+      {.fault = "kill-all", .where = "all", .stage = Stage::installed, .words = hostile}};
+  const std::string page = render_report({.title = "seed 7",
+                                          .command = hostile,
+                                          .verdict = verdict,
+                                          .places = places,
+                                          .faults = faults,
+                                          .history = {},
+                                          .spare = &places.back()});
+  EXPECT_FALSE(page.contains("<script"));
+  EXPECT_FALSE(page.contains('\x1b'));
+  EXPECT_TRUE(page.contains("invalid response\n&lt;script&gt;\\x1b[2J"));
+  ASSERT_TRUE(page.contains(">kill-all</text>"));
+  EXPECT_EQ(page.find(">kill-all</text>"), page.rfind(">kill-all</text>"));
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::chaos

@@ -12,7 +12,7 @@ TEST(ServerProcess, is_stopped_goes_on_and_is_killed) {
   ServerProcess process({.arguments = {"/bin/sleep", "100"}, .uid = {}, .log = {}});
   ASSERT_TRUE(process.start());
   EXPECT_FALSE(process.start()) << "it runs already";
-  EXPECT_EQ(*process.stop(), "state T");
+  EXPECT_EQ(*process.stop(), "process stopped");
   EXPECT_TRUE(process.go_on());
   EXPECT_EQ(*process.end(SIGKILL, seconds(5)), "ended by signal 9");
   EXPECT_FALSE(process.running());

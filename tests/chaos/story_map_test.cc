@@ -22,12 +22,12 @@ TEST(StoryMap, a_step_that_these_nodes_cannot_have_is_named) {
   EXPECT_TRUE(check_mappable(story(), {"process", "disk"}));
   const Status mapped = check_mappable(story(), {"process", "net"});
   ASSERT_FALSE(mapped);
-  EXPECT_TRUE(mapped.error().text.starts_with("step 2, power: not mappable"));
+  EXPECT_TRUE(mapped.error().text.starts_with("step 2, power: cannot be replayed"));
 }
 
 TEST(StoryMap, what_no_step_could_say_is_named) {
-  EXPECT_EQ(describe_mapping({.steps = {}, .untold = {"wrong clocks"}}),
-            "not mappable: wrong clocks\n");
+  EXPECT_TRUE(describe_mapping({.steps = {}, .untold = {"wrong clocks"}})
+                  .ends_with("no step can express:\n  wrong clocks\n"));
 }
 
 TEST(StoryMap, each_point_of_a_story_is_one_of_nodes_that_have_points) {
