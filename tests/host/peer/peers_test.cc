@@ -139,7 +139,7 @@ TEST_F(PeersTest, a_peer_that_comes_back_is_heard_soon) {
     beat();
     return !frames_.empty();
   }));
-  EXPECT_TRUE(log_.contains("connected to " + address() + " again"));
+  EXPECT_TRUE(log_.contains("reconnected to " + address()));
   EXPECT_EQ(log_.count(LogLevel::warning), 1u);
 }
 

@@ -164,7 +164,7 @@ TEST_F(SecureLinks, are_made_again_soon) {
     beat();
     return !frames_.empty();
   }));
-  EXPECT_TRUE(peers_log_.contains("connected to " + address() + " again"));
+  EXPECT_TRUE(peers_log_.contains("reconnected to " + address()));
 }
 
 TEST_F(SecureLinks, are_not_made_with_who_is_signed_by_another) {

@@ -331,7 +331,8 @@ TEST_F(NodeLifeTest, the_only_voter_cannot_leave) {
   EXPECT_TRUE(run_until(loop_, [&] { return outcome.has_value(); }));
   ASSERT_FALSE(*outcome);
   EXPECT_EQ(outcome->error().text,
-            "this node could not be removed from the cluster: the change would leave no voter");
+            "this node could not be removed from the cluster: the change would leave the cluster "
+            "without a voter");
 }
 
 }  // namespace THIS_FILE
