@@ -116,7 +116,7 @@ function close_file() {
 
 FNR == 1 { enter_file() }
 wants_comment && FNR == 2 {
-  if ($0 !~ /^# ./) report("opening", "the script does not open with a comment")
+  if ($0 !~ /^(# |""")./) report("opening", "the script does not open with a comment")
   wants_comment = 0
 }
 
