@@ -38,10 +38,10 @@ row_join() {
   serve b -join "127.0.0.1:${raft[a]}"
   wait_for 300 caught_up || die "the new node does not catch up: $(tail -n 3 "$work/b.log")"
   took=$(calc "($(now_us) - $began) / 1e6" 2)
-  grep -q 'opening again, with the image' "$work/b.log" || die "it caught up without a snapshot"
+  grep -q 'reopening the database with the snapshot' "$work/b.log" || die "it caught up without a snapshot"
   local leader_more=$(($(peak a) - before)) joiner_more=$(($(peak b) - new))
   figure join "$(calc "$bytes / 1e6" 0) MB under 200 writes/s: $took s, $(calc "$bytes / 1e6 / $took" 0) MB/s \
-in $(grep -c 'fetching an image of' "$work/b.log") attempts, $(status_of a peers.frames_dropped) messages dropped; the \
+in $(grep -c 'receiving the snapshot at' "$work/b.log") attempts, $(status_of a peers.frames_dropped) messages dropped; the \
 raw disk writes $disk MB/s"
   figure join "memory: leader $(mib "$before") MiB before, at most $(mib "$leader_more") MiB more; new \
 node at most $(mib "$joiner_more") MiB more than an empty one" "64 MiB each" \
