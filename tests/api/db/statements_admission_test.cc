@@ -14,7 +14,7 @@ TEST_F(Admission, deep_sql_is_neither_proposed_nor_run_nor_forwarded) {
   const std::string body = R"(["SELECT 1", "SELECT 2;\nSELECT 1)" + sql::repeated("*1", 600) +
                            sql::repeated(R"(COLLATE[a]+1-1+1-1+1-1+1-1+1-1+1 )", 1'000) + "\"]";
   for (const Standing standing : {Standing::leader, Standing::follower}) {
-    queue_ = std::make_shared<WriteQueue>(WriteQueue::Options{});
+    queue_ = std::make_shared<WriteQueue>(WriteQueue::Options{.name = "q"});
     start(standing);
     for (const char* target :
          {"/db/execute", "/db/execute?queue", "/db/request", "/db/query", "/db/sql"}) {
