@@ -125,18 +125,18 @@ class Reader {
 
 // What a statement answers that was ended by Reader::interrupt() or retire().
 inline constexpr char kReadInterrupted[] =
-    "read interrupted: it held back the write-ahead log for too long, or others needed its place; "
-    "try again";
+    "read interrupted: it blocked a WAL checkpoint for too long (-db-wal-max-size), or the node "
+    "needed its resources for other requests; try again";
 // And one that got no ReadShare when its answer had begun.
 inline constexpr char kNoShare[] =
-    "server busy: others hold the memory that this read needs; try again later";
+    "server busy: other requests use the memory that this read needs; try again later";
 
 // What a read answers that took too long.
 inline constexpr char kQueryTimeout[] = "query timeout";
 
 // Why a condemned database is not opened.
 inline constexpr char kCondemnedText[] =
-    "the database differs from the other replicas' and waits to be replaced";
+    "the database differs from the other replicas and must be replaced by a snapshot";
 
 struct Applied {
   LogIndex index;
