@@ -17,6 +17,7 @@
 #include "base/check.h"
 #include "fuzz/sql_replica.h"
 #include "sql/exec/own_tables.h"
+#include "sql/restore/loader.h"
 #include "wire/command.h"
 
 namespace {
@@ -79,7 +80,7 @@ std::vector<SoundFile> sound_files() {
 
 std::string load_of(std::string_view file) {
   wire::CommandWriter writer(wire::CommandKind::load, false, false, {});
-  writer.statement("file");
+  writer.statement(sql::kFileV2);
   writer.parameter("", wire::BlobBytes{file});
   return writer.take();
 }

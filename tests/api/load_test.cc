@@ -1,8 +1,11 @@
 // POST /db/load and /boot: what is taken for a file, and what comes back.
+#include "api/text/gzip.h"
 #include "base/hash.h"
 #include "base/rng.h"
 #include "handler_fixture.h"
+#include "sql/restore/loader.h"
 #include "sql/restore/staged_pieces.h"
+#include "sql/util/script.h"
 #include "wire/staged_file.h"
 
 namespace lockstep::api {
@@ -18,6 +21,7 @@ TEST_F(Load, a_file_is_one_command) {
   EXPECT_EQ(post("/db/load", kFile).body, R"({"results":[]})");
   const wire::Command& command = script_.commands.back();
   EXPECT_EQ(command.kind, wire::CommandKind::load);
+  EXPECT_EQ(command.statements.at(0).sql, sql::kFileV2);
   EXPECT_EQ(std::get<wire::BlobBytes>(command.statements.at(0).parameters.at(0).value).bytes,
             kFile);
 }
@@ -25,7 +29,8 @@ TEST_F(Load, a_file_is_one_command) {
 TEST_F(Load, text_is_one_statement_whatever_its_type) {
   start(Standing::leader);
   EXPECT_EQ(post("/db/load", "BEGIN; COMMIT;").body, kOneRow);
-  EXPECT_EQ(script_.commands.back().statements.at(0).sql, "BEGIN; COMMIT;");
+  EXPECT_EQ(script_.commands.back().statements.at(0).sql,
+            std::string(sql::kScriptMark) + "BEGIN; COMMIT;");
   EXPECT_TRUE(script_.commands.back().no_parse) << "RETURNING would answer rows";
 }
 
@@ -80,6 +85,61 @@ TEST_F(Load, a_long_file_is_many_commands) {
   const auto last = std::get<wire::StagedFile>(wire::staged_step(script_.commands[4]).value());
   EXPECT_EQ(last.bytes, sent.size());
   EXPECT_EQ(last.hash, hash);
+}
+
+std::string gzipped(std::string_view bytes) {
+  std::string out;
+  GzipWriter writer;
+  writer.append(out, bytes);
+  writer.finish(out);
+  return out;
+}
+
+TEST_F(Load, a_gzipped_file_is_sent_decompressed) {
+  const std::string file = long_file();
+  for (const char* path : {"/db/load", "/boot"}) {
+    start(Standing::leader);
+    script_.commands.clear();
+    for (int i = 0; i < 5; ++i) script_.answers.emplace_back(node::Answer{});
+    EXPECT_EQ(post(path, gzipped(file.substr(0, 50)) + gzipped(file.substr(50))).status, 200u);
+    ASSERT_EQ(script_.commands.size(), 5u);
+    std::string sent;
+    for (std::size_t i = 0; i < 4; ++i) sent += piece_of(script_.commands[i]);
+    EXPECT_EQ(sent, file);
+    const auto last = std::get<wire::StagedFile>(wire::staged_step(script_.commands[4]).value());
+    EXPECT_EQ(sql::version_of_staged(last.load), sql::LoadVersion::v2);
+  }
+}
+
+TEST_F(Load, truncated_gzip_data_is_refused) {
+  start(Standing::leader);
+  for (const std::string& content : {long_file(), std::string("CREATE TABLE t(v);")}) {
+    for (int i = 0; i < 5; ++i) script_.answers.emplace_back(node::Answer{});
+    const std::string whole = gzipped(content);
+    const Response response = post("/db/load", whole.substr(0, whole.size() - 4));
+    EXPECT_EQ(response.status, 400u);
+    EXPECT_TRUE(response.body.contains("gzip data is truncated")) << response.body;
+  }
+  for (const wire::Command& command : script_.commands)
+    EXPECT_FALSE(std::holds_alternative<wire::StagedFile>(wire::staged_step(command).value()));
+}
+
+TEST_F(Load, gzipped_text_is_executed) {
+  start(Standing::leader);
+  EXPECT_EQ(post("/db/load", gzipped("DROP TABLE t;")).body, kOneRow);
+  EXPECT_TRUE(script_.commands.back().statements.at(0).sql.ends_with("DROP TABLE t;"));
+}
+
+TEST_F(Load, text_that_replaces_the_database_is_proposed_as_a_file) {
+  start(Standing::leader);
+  const Response failed = post("/db/load?replace", "CREATE TABLE t(v);\nINSERT INTO u VALUES(1);");
+  EXPECT_EQ(failed.status, 400u);
+  EXPECT_EQ(failed.body, "no such table: u (line 2: INSERT INTO u VALUES(1);)\n");
+  EXPECT_EQ(post("/db/load", "").status, 400u);
+  EXPECT_TRUE(script_.commands.empty());
+  for (int i = 0; i < 20; ++i) script_.answers.emplace_back(node::Answer{});
+  EXPECT_EQ(post("/db/load?replace", "CREATE TABLE t(v);").body, R"({"results":[]})");
+  EXPECT_TRUE(piece_of(script_.commands.front()).starts_with("SQLite format 3"));
 }
 
 // A piece may be lost, or be there without anybody saying so, and so may the last word.

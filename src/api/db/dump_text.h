@@ -9,11 +9,15 @@
 
 namespace lockstep::api {
 
-// Without rows of sqlite_stat1 and sqlite_stat4, which nobody may write by hand: ANALYZE before the
-// last COMMIT, or at the end, finds them anew. And without a `PRAGMA foreign_keys` at the very end,
-// where it would hold for nothing. Errc::invalid, with the text of a 400 answer: it has a zero
-// byte, at which SQLite would stop reading without a word; or it makes virtual tables by editing
-// the schema.
+// Returns the text with every statement on its original line, and with these changes:
+// - Rows of sqlite_stat1 and sqlite_stat4, which no request may write, give way to one ANALYZE.
+// - `PRAGMA writable_schema`, and a `PRAGMA foreign_keys` that nothing follows, are left out.
+// - unistr('...'), which sqlite3 3.50 and later writes, becomes a plain literal.
+// Errc::invalid, with the text of a 400 response: there is no statement, or the text ends with
+// ROLLBACK or inside a transaction. Precondition: `dump` came from decode_sql_text().
 Result<std::string> loadable_text(std::string_view dump);
+
+// Whether the text creates virtual tables by inserting into the schema table, which no request may.
+bool edits_schema(std::string_view dump);
 
 }  // namespace lockstep::api

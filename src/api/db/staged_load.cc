@@ -8,6 +8,7 @@
 #include "api/request/write_queue.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "sql/restore/loader.h"
 #include "sql/restore/staged_pieces.h"
 #include "wire/compression.h"
 #include "wire/staged_file.h"
@@ -63,7 +64,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
         (context.options.queue ? context.options.queue->options().name : context.self.value) + " " +
         std::to_string(context.started.time_since_epoch().count()) + " " +
         std::to_string(++context.loads);
-    return hex_of(hash64(text)) + hex_of(hash64(text, 1));
+    return std::string(sql::kStagedV2) + hex_of(hash64(text)) + hex_of(hash64(text, 1));
   }
 
   template <class Task>
@@ -165,8 +166,9 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
     const bool is_missing = answer && answer->result.error == sql::kPieceMissing;
     if (answer && !is_missing && !answer->result.error.empty()) return end(std::move(answer));
     if (is_missing && piece->was_first)
-      return give_up(
-          {Errc::refused, "the file was given up: the log heard nothing of it for long"});
+      return give_up({Errc::refused,
+                      "the load was cancelled because no chunk was committed for 60 s; nothing was "
+                      "loaded. Send the file again"});
     if (answer && !is_missing) {
       moved_ = context_.clock.now();
       widen();
@@ -229,9 +231,12 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
       return end(fail(Errc::unknown, why_.text));
     }
     if (reading_ && pieces_.empty() && now >= heard_ + kPatience)
-      return give_up({Errc::timeout, "nothing of the file has come for a minute"});
+      return give_up({Errc::timeout, "the client sent no data for 60 s; nothing was loaded"});
     if (!pieces_.empty() && now >= std::max(moved_, heard_) + kPatience)
-      return give_up({Errc::busy, why_.text.empty() ? "the cluster takes nothing" : why_.text});
+      return give_up({Errc::busy, why_.text.empty()
+                                      ? "the cluster committed no chunk of the file for 60 s; "
+                                        "nothing was loaded. Check that it has a leader"
+                                      : why_.text});
     if (now >= sent_ + kLongestSilence) pack(true);
   }
 

@@ -3,6 +3,7 @@
 #define ZLIB_CONST
 #include <zlib.h>
 
+#include <algorithm>
 #include <array>
 
 #include "base/check.h"
@@ -52,6 +53,54 @@ void GzipWriter::append(std::string& out, std::string_view bytes) {
 
 void GzipWriter::finish(std::string& out) {
   state_->deflate(out, {}, Z_FINISH);
+}
+
+struct GzipReader::State {
+  z_stream stream{};
+  bool member_ended = false;
+};
+
+GzipReader::GzipReader() : state_(std::make_unique<State>()) {
+  constexpr int kGzipWindowBits = 15 + 16;
+  int code = Z_OK;
+  do {
+    code = inflateInit2(&state_->stream, kGzipWindowBits);
+  } while (code == Z_MEM_ERROR && wait_for_memory());
+  if (code == Z_MEM_ERROR) throw std::bad_alloc();
+  CHECK(code == Z_OK);
+}
+
+GzipReader::~GzipReader() {
+  inflateEnd(&state_->stream);
+}
+
+Result<std::string> GzipReader::read(std::string_view& input, std::size_t bytes_max) {
+  constexpr std::size_t kInputMax = 1u << 30;  // zlib counts in 32 bits
+  z_stream& stream = state_->stream;
+  std::string out(bytes_max, '\0');
+  stream.next_out = reinterpret_cast<Bytef*>(out.data());
+  stream.avail_out = static_cast<uInt>(out.size());
+  while (stream.avail_out > 0 && !(state_->member_ended && input.empty())) {
+    if (state_->member_ended) CHECK(inflateReset(&stream) == Z_OK);
+    const std::size_t offered = std::min(input.size(), kInputMax);
+    stream.next_in = reinterpret_cast<const Bytef*>(input.data());
+    stream.avail_in = static_cast<uInt>(offered);
+    const int code = ::inflate(&stream, Z_NO_FLUSH);
+    input.remove_prefix(offered - stream.avail_in);
+    state_->member_ended = code == Z_STREAM_END;
+    if (code == Z_BUF_ERROR) break;  // It needs more input.
+    if (code != Z_OK && code != Z_STREAM_END)
+      return fail(Errc::invalid, std::string("cannot decompress the gzip data: ") +
+                                     (stream.msg != nullptr ? stream.msg : zError(code)));
+  }
+  out.resize(out.size() - stream.avail_out);
+  return out;
+}
+
+Status GzipReader::finish() const {
+  if (state_->member_ended) return {};
+  return fail(Errc::invalid,
+              "the gzip data is truncated; copy it again, and send it with curl --data-binary");
 }
 
 }  // namespace lockstep::api

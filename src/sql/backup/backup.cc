@@ -102,7 +102,11 @@ BackupEnd write_backup(Connection& connection, const wire::Statement& form, cons
   std::vector<std::string> tables;
   for (const wire::Parameter& table : form.parameters)
     tables.emplace_back(std::get<std::string_view>(table.value));
-  return write_dump(connection, tables, put);
+  const DumpSource source{
+      .db = connection.handle(),
+      .budget = connection.budget(),
+      .error_of = [&connection](int code) { return own_error(connection, code); }};
+  return write_dump(source, tables, put);
 }
 
 }  // namespace lockstep::sql

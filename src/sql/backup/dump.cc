@@ -51,8 +51,8 @@ std::string row_id_beside(const std::vector<std::string>& columns) {
 
 class Dump {
  public:
-  Dump(Connection& connection, const std::vector<std::string>& tables, const PutPiece& put)
-      : queries_(connection), put_(put) {
+  Dump(const DumpSource& source, const std::vector<std::string>& tables, const PutPiece& put)
+      : queries_(source), put_(put) {
     for (const std::string& table : tables) wanted_.insert(to_lower(table));
   }
 
@@ -65,7 +65,8 @@ class Dump {
     write("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n");
     for (const std::string& table : wanted_)
       if (shadows_.contains(table) || (table.starts_with("sqlite_") && table != "sqlite_sequence"))
-        write(comment_line(name_in_quotes(table) + " is not in this dump: it is no user's table"));
+        write(
+            comment_line(name_in_quotes(table) + " is not in this dump: it is an internal table"));
     for (const Object* table : tables()) write_table(*table);
     write_sequence();
     for (const Object& each : objects_)
@@ -269,9 +270,9 @@ class Dump {
 
 }  // namespace
 
-BackupEnd write_dump(Connection& connection, const std::vector<std::string>& tables,
+BackupEnd write_dump(const DumpSource& source, const std::vector<std::string>& tables,
                      const PutPiece& put) {
-  return Dump(connection, tables, put).run();
+  return Dump(source, tables, put).run();
 }
 
 }  // namespace lockstep::sql

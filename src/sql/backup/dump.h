@@ -6,11 +6,12 @@
 #include <vector>
 
 #include "sql/backup/backup.h"
+#include "sql/backup/dump_queries.h"
 
 namespace lockstep::sql {
 
 // Only `tables`, with their indexes and triggers, if there are any. As write_backup().
-BackupEnd write_dump(Connection& connection, const std::vector<std::string>& tables,
+BackupEnd write_dump(const DumpSource& source, const std::vector<std::string>& tables,
                      const PutPiece& put);
 
 }  // namespace lockstep::sql

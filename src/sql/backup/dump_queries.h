@@ -11,10 +11,16 @@
 
 namespace lockstep::sql {
 
+struct DumpSource {
+  sqlite3* db;
+  StepBudget& budget;
+  std::function<std::string(int code)> error_of;  // as own_error()
+};
+
 class DumpQueries {
  public:
   // The connection's budget is this one's until its end.
-  explicit DumpQueries(Connection& connection);
+  explicit DumpQueries(DumpSource source);
   ~DumpQueries();
   DumpQueries(const DumpQueries&) = delete;
   DumpQueries& operator=(const DumpQueries&) = delete;
@@ -33,7 +39,7 @@ class DumpQueries {
  private:
   void fail(int code, const std::string& of);
 
-  Connection& connection_;
+  const DumpSource source_;
   BackupEnd end_;
 };
 

@@ -27,6 +27,23 @@ constexpr std::uint64_t kMemoryBytesMax = 192u << 20;
 
 }  // namespace
 
+bool has_native_format(std::string_view header) {
+  constexpr std::size_t kLargestRootAt = 52;  // 0: without a pointer map
+  return page_bytes_of(header) == kPageBytes && header[kReservedAt] == 0 &&
+         big32(header.data() + kLargestRootAt) == 0 && big32(header.data() + kEncodingAt) <= kUtf8;
+}
+
+std::string empty_native_file() {
+  static_assert(kPageBytes == 0x1000);
+  std::string page(kMagic);
+  // Page size, rollback journal, no reserved bytes, the three payload fractions.
+  page.append("\x10\x00\x01\x01\x00\x40\x20\x20", 8);
+  page.resize(kPageBytes);
+  page[kHeaderBytes] = '\x0d';      // The schema table is a leaf page,
+  page[kHeaderBytes + 5] = '\x10';  // whose cell content area is empty.
+  return page;
+}
+
 CandidateFile::CandidateFile(Vfs& vfs) {
   is_open_ = vfs.make_candidate(file_) == SQLITE_OK;
 }

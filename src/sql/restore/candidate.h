@@ -24,6 +24,12 @@ namespace lockstep::sql {
 // what is looked for is what a node would suffer from; an index that lacks rows is not.
 inline constexpr std::uint64_t kCheckedFully = 128u << 20;
 
+// Whether a file with this header can be used as it is: pages of 4,096 bytes, none of them
+// reserved, UTF-8, and no auto_vacuum. Precondition: `header` is complete.
+bool has_native_format(std::string_view header);
+// The file of an empty database in that format.
+std::string empty_native_file();
+
 // Writes the file that a VFS has as kCandidateName, once this is gone.
 class CandidateFile {
  public:

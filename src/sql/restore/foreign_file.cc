@@ -2,16 +2,20 @@
 
 #include <sqlite3.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "base/check.h"
-#include "sql/backup/backup.h"
 #include "sql/exec/connection.h"
 #include "sql/idempotency/carried_answers.h"
+#include "sql/restore/candidate.h"
+#include "sql/restore/copy_rows.h"
 #include "sql/restore/foreign_schema.h"
+#include "sql/restore/loader.h"
+#include "sql/restore/refusal_text.h"
 #include "sql/util/big_endian.h"
 #include "sql/util/file_header.h"
 #include "sql/vfs/vfs.h"
@@ -21,7 +25,6 @@ namespace {
 
 // Fields of the header ("Database File Format", 1.3).
 constexpr std::size_t kChangesAt = 24;
-constexpr std::size_t kLargestRootAt = 52;  // 0: without a pointer map
 constexpr std::size_t kPagesValidForAt = 92;
 
 constexpr LogIndex kFirstIndex{1};
@@ -30,7 +33,7 @@ constexpr std::string_view kRollbackMode("\1\1", 2);
 constexpr std::string_view kWalMode("\2\2", 2);
 
 std::unexpected<Error> refused(std::string why) {
-  return fail(Errc::refused, std::move(why));
+  return fail(Errc::refused, explain_refusal(std::move(why)));
 }
 
 // What SQLite itself finds wrong is the file's fault, unless it was the disk.
@@ -43,20 +46,18 @@ std::unexpected<Error> refused_by_sqlite(Error error) {
 Result<std::string> read_header(env::File& file) {
   std::string header(kHeaderBytes, '\0');
   TRY_ASSIGN(const std::size_t got, file.read(0, std::span<char>(header)));
-  if (got < kHeaderBytes || !header.starts_with(kMagic)) return refused("it is no SQLite database");
-  if (big32(header.data() + kEncodingAt) > kUtf8) return refused(kOnlyUtf8);
+  header.resize(got);
+  if (auto why = refused_file(header, LoadVersion::v2)) return refused(std::move(*why));
   const std::uint32_t page_bytes = page_bytes_of(header);
   TRY_ASSIGN(const std::uint64_t bytes, file.size());
-  if (page_bytes != 0 && bytes % page_bytes != 0) return refused(kCutShort);
+  if (bytes % page_bytes != 0) return refused(kCutShort);
   return header;
 }
 
 // As the pages of our databases lie, of which each is checked and counted.
 bool is_as_ours(const std::string& header, std::uint64_t file_bytes) {
   const char* const at = header.data();
-  return big16(at + kPageBytesAt) == kPageBytes && at[kReservedAt] == 0 &&
-         big32(at + kLargestRootAt) == 0 &&
-         big32(at + kChangesAt) == big32(at + kPagesValidForAt) &&
+  return has_native_format(header) && big32(at + kChangesAt) == big32(at + kPagesValidForAt) &&
          std::uint64_t{big32(at + kPagesAt)} * kPageBytes == file_bytes;
 }
 
@@ -94,27 +95,35 @@ Status check_and_clean(DatabaseFiles& files, const DatabaseOptions& options) {
   return take_over_answers(**connection);
 }
 
+// Copies the rows into the temporary file "copy" of the reader's VFS.
+Status copy_to_temp_file(Connection& reader) {
+  Chance chance{.rng = Rng(0)};
+  StepBudget never_armed;
+  sqlite3* opened = nullptr;
+  const int code = sqlite3_open_v2("copy", &opened, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
+                                   reader.vfs().name());
+  const std::unique_ptr<sqlite3, int (*)(sqlite3*)> copy(opened, sqlite3_close);
+  const bool is_open = code == SQLITE_OK && Connection::equip(opened, chance, never_armed);
+  const TrustScope trust(reader.authorizer(), Trust::host);
+  const std::string problem = is_open ? copy_rows(reader.handle(), opened) : sqlite3_errmsg(opened);
+  if (problem.empty()) return {};
+  return refused("it cannot be converted to UTF-8 and 4096-byte pages: " + problem);
+}
+
 // Writes it anew, row by row, into the staging file.
 Status rebuild(DatabaseFiles& files, DatabaseOptions options) {
   options.temp_bytes_max = ~std::uint64_t{0} >> 1;
   TRY_ASSIGN(const auto connection, Connection::open(files, options, Role::reader));
-  TRY(connection->exec("PRAGMA page_size=4096;PRAGMA auto_vacuum=0"));
-  int reserved = 0;
-  CHECK(sqlite3_file_control(connection->handle(), "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved) ==
-        SQLITE_OK);
-  connection->limit_read({});
+  TRY(copy_to_temp_file(*connection));
   TRY_ASSIGN(const auto staged, files.disk().open(kStagedMain, env::OpenMode::create));
   TRY(staged->truncate(0));
-  std::uint64_t at = 0;
-  Status written;
-  const BackupEnd end =
-      write_backup(*connection, {.sql = "vacuum", .parameters = {}}, [&](const std::string& piece) {
-        written = staged->write(at, piece);
-        at += piece.size();
-        return written.has_value();
-      });
-  TRY(written);
-  if (end.code != SQLITE_OK) return refused_by_sqlite(connection->failure());
+  const KeptFile& copy = connection->vfs().copy();
+  constexpr std::uint64_t kChunkBytes = 1u << 20;
+  for (std::uint64_t at = 0; at < copy.bytes; at += kChunkBytes) {
+    std::string chunk(std::min(kChunkBytes, copy.bytes - at), '\0');
+    TRY(env::read_exactly(*copy.file, at, chunk));
+    TRY(staged->write(at, chunk));
+  }
   return {};
 }
 

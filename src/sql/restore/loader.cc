@@ -5,12 +5,14 @@
 
 #include <algorithm>
 #include <bit>
+#include <optional>
 
 #include "base/check.h"
 #include "sql/exec/counters.h"
 #include "sql/idempotency/carried_answers.h"
 #include "sql/limits/memory.h"
 #include "sql/restore/candidate.h"
+#include "sql/restore/copy_rows.h"
 #include "sql/restore/foreign_schema.h"
 #include "sql/restore/staged_pieces.h"
 #include "sql/util/big_endian.h"
@@ -57,6 +59,18 @@ std::string adapt(Candidate& candidate, Vfs& vfs, std::uint32_t page_bytes,
   return problem;
 }
 
+// Fills `copy`, which is empty, with the rows of `source`. The bound is that of adapt().
+std::string convert(Candidate& source, Candidate& copy, Vfs& vfs,
+                    std::optional<std::uint64_t> pages_left) {
+  if (pages_left) vfs.limit_temp_files(2 * *pages_left * kPageBytes);
+  std::string problem = copy.try_out([&source](sqlite3* db, Authorizer& authorizer) {
+    const TrustScope trust(authorizer, Trust::host);
+    return copy_rows(source.handle(), db);
+  });
+  vfs.limit_temp_files(~std::uint64_t{0});
+  return problem;
+}
+
 // SQLITE_DONE, or why not.
 int replace_with(Connection& connection, Candidate& candidate, const wire::Room& room) {
   const auto pages = connection.value_of("PRAGMA page_count");
@@ -74,10 +88,19 @@ int replace_with(Connection& connection, Candidate& candidate, const wire::Room&
 
 }  // namespace
 
-std::optional<std::string> refused_file(std::string_view bytes) {
+LoadVersion version_of_staged(std::string_view load) {
+  return load.starts_with(kStagedV2) ? LoadVersion::v2 : LoadVersion::v1;
+}
+
+std::optional<std::string> refused_file(std::string_view bytes, LoadVersion version) {
   if (bytes.size() < kHeaderBytes || !bytes.starts_with(kMagic)) return "it is no SQLite database";
   if (page_bytes_of(bytes) < kPageBytesMin || !std::has_single_bit(page_bytes_of(bytes)))
     return "its header names no size that pages can have";
+  constexpr std::uint32_t kLastEncoding = 3;  // UTF-16be
+  if (version == LoadVersion::v2) {
+    if (big32(bytes.data() + kEncodingAt) <= kLastEncoding) return std::nullopt;
+    return "its header has an invalid text encoding";
+  }
   if (bytes[kReservedAt] != 0) return "its pages have reserved bytes";
   if (big32(bytes.data() + kEncodingAt) > kUtf8) return kOnlyUtf8;
   return std::nullopt;
@@ -96,15 +119,31 @@ std::unexpected<Error> no_memory() {
   return fail(Errc::io, "no memory for the database to load");
 }
 
-// The connection was entered when this many allocations had been refused.
-Result<CommandResult> take_over(Connection& connection, Candidate& candidate, FileSize size,
-                                const wire::Command& command, LogIndex at,
+// The connection was entered when this many allocations had been refused. `converts`: the rows
+// are copied into a file of the native format first.
+Result<CommandResult> take_over(Connection& connection, Candidate& source, FileSize size,
+                                bool converts, const wire::Command& command, LogIndex at,
                                 std::uint64_t refused_before) {
   // SQLite would read zeros there, and find no fault with them in the middle of a value.
   if (size.bytes % size.page_bytes != 0) return refusal(kCutShort);
   TRY_ASSIGN(const auto pages_left, pages_left_by(connection, command.room));
-  std::string problem = check(candidate, size.bytes > kCheckedFully);
-  if (problem.empty()) problem = adapt(candidate, connection.vfs(), size.page_bytes, pages_left);
+  std::string problem = check(source, size.bytes > kCheckedFully);
+  std::optional<Candidate> copy;
+  if (problem.empty() && converts) {
+    if (!CandidateFile(connection.vfs()).append(empty_native_file()))
+      return std::unexpected(connection.failure());
+    // Inserting rows and building indexes takes more steps than checking them.
+    constexpr std::uint64_t kMoreWork = 8;
+    copy.emplace(FileSize{.bytes = kMoreWork * size.bytes, .page_bytes = kPageBytes}, connection,
+                 command.seed);
+    if (!copy->is_open())
+      return refused_allocations() == refused_before ? std::unexpected(connection.failure())
+                                                     : no_memory();
+    problem = convert(source, *copy, connection.vfs(), pages_left);
+  } else if (problem.empty()) {
+    problem = adapt(source, connection.vfs(), size.page_bytes, pages_left);
+  }
+  Candidate& candidate = copy ? *copy : source;
   if (problem.empty()) problem = carry_answers(connection.handle(), candidate.handle(), at);
   // Our own answers could not be read: damage, which is mended, and no answer either.
   if (connection.is_fatal(SQLITE_OK)) return std::unexpected(connection.failure());
@@ -119,14 +158,14 @@ Result<CommandResult> take_over(Connection& connection, Candidate& candidate, Fi
 }
 
 // Of the one that the connection's VFS has as kCandidateName.
-Result<CommandResult> take_over_file(Connection& connection, FileSize size,
+Result<CommandResult> take_over_file(Connection& connection, FileSize size, bool converts,
                                      const wire::Command& command, LogIndex at,
                                      std::uint64_t refused_before) {
   Candidate candidate(size, connection, command.seed);
   if (!candidate.is_open())
     return refused_allocations() == refused_before ? std::unexpected(connection.failure())
                                                    : no_memory();
-  return take_over(connection, candidate, size, command, at, refused_before);
+  return take_over(connection, candidate, size, converts, command, at, refused_before);
 }
 
 // Of several entries.
@@ -141,7 +180,8 @@ Result<CommandResult> load_staged(Connection& connection, LoosePieces& loose,
   const std::uint64_t refused_before = refused_allocations();
   TRY_ASSIGN(const PutTogether made, put_together(connection, loose, *file, command.room));
   if (!made.problem.empty()) return refusal(made.problem);
-  return take_over_file(connection, made.size, command, at, refused_before);
+  const bool converts = version_of_staged(file->load) == LoadVersion::v2 && !made.is_native;
+  return take_over_file(connection, made.size, converts, command, at, refused_before);
 }
 
 }  // namespace
@@ -155,19 +195,21 @@ Result<CommandResult> load_database(Connection& connection, LoosePieces& loose,
   if (command.statements.size() == 1 && command.statements[0].parameters.size() == 1)
     file = std::get_if<wire::BlobBytes>(&command.statements[0].parameters[0].value);
   if (file == nullptr) return refusal("malformed command");
-  if (auto refused = refused_file(file->bytes)) return refusal(std::move(*refused));
+  const auto version = command.statements[0].sql == kFileV2 ? LoadVersion::v2 : LoadVersion::v1;
+  if (auto refused = refused_file(file->bytes, version)) return refusal(std::move(*refused));
   connection.enter(command.stamp, command.seed);
   const std::uint64_t refused_before = refused_allocations();
   const FileSize size{.bytes = file->bytes.size(), .page_bytes = page_bytes_of(file->bytes)};
+  const bool converts = version == LoadVersion::v2 && !has_native_format(file->bytes);
   // In memory SQLite does not change the size of pages.
-  if (size.page_bytes != kPageBytes) {
+  if (converts || size.page_bytes != kPageBytes) {
     if (!CandidateFile(connection.vfs()).append(file->bytes))
       return std::unexpected(connection.failure());
-    return take_over_file(connection, size, command, at, refused_before);
+    return take_over_file(connection, size, converts, command, at, refused_before);
   }
   Candidate candidate(file->bytes, connection, command.seed);
   if (!candidate.is_open()) return no_memory();
-  return take_over(connection, candidate, size, command, at, refused_before);
+  return take_over(connection, candidate, size, false, command, at, refused_before);
 }
 
 }  // namespace lockstep::sql

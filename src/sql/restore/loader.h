@@ -8,6 +8,7 @@
 // (sql/idempotency/keyed_answers.h).
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,8 +19,19 @@
 
 namespace lockstep::sql {
 
+// An entry must have the same effect whenever it is applied, so it says which rules it follows.
+enum class LoadVersion : std::uint8_t {
+  // Release 0.1.0: refuses UTF-16 and reserved bytes, and converts by VACUUM, which changes rowids.
+  v1,
+  v2,  // Converts any file with copy_rows().
+};
+// Version 2 has this statement instead of "file", or a staged load's name starts with this prefix.
+inline constexpr std::string_view kFileV2 = "file-v2";
+inline constexpr std::string_view kStagedV2 = "v2-";
+LoadVersion version_of_staged(std::string_view load);
+
 // Why the bytes cannot be a database file, as far as its beginning and its length tell.
-std::optional<std::string> refused_file(std::string_view bytes);
+std::optional<std::string> refused_file(std::string_view bytes, LoadVersion version);
 
 // By how many pages the connection's database may still grow; nullopt: by any number.
 Result<std::optional<std::uint64_t>> pages_left_by(Connection& connection, const wire::Room& room);

@@ -10,7 +10,8 @@ Status read_checked(env::File& file, const LoosePieces::Place& place, std::strin
   bytes.resize(place.bytes);
   TRY(env::read_exactly(file, place.offset, bytes));
   if (hash64(bytes) == place.hash) return {};
-  return fail(Errc::corrupt, "a piece of the file to load is not what was put aside");
+  return fail(Errc::corrupt,
+              "a chunk of the file being loaded failed its checksum in the temporary file");
 }
 
 }  // namespace

@@ -252,8 +252,10 @@ Result<PutTogether> put_together(Connection& connection, LoosePieces& loose,
                               bytes);
     if (!piece) return refused(std::move(piece).error().text);
     if (end == 0) {
-      if (auto why = refused_file(*piece)) return refused(std::move(*why));
+      if (auto why = refused_file(*piece, version_of_staged(file.load)))
+        return refused(std::move(*why));
       made.size.page_bytes = page_bytes_of(*piece);
+      made.is_native = has_native_format(*piece);
     }
     hash = hash64(*piece, hash);
     end += piece->size();

@@ -93,6 +93,7 @@ class StagedPieces {
 struct PutTogether {
   FileSize size;
   std::string problem;
+  bool is_native = false;  // see has_native_format()
 };
 Result<PutTogether> put_together(Connection& connection, LoosePieces& loose,
                                  const wire::StagedFile& file, const wire::Room& room);

@@ -32,7 +32,7 @@ std::string value_in(sim::SimDisk& disk, const std::string& sql) {
 TEST(ForeignFile, pages_of_any_kind_become_ours) {
   for (const char* odd :
        {"", "PRAGMA page_size=512;", "PRAGMA page_size=65536;", "PRAGMA auto_vacuum=1;",
-        "PRAGMA page_size=1024; PRAGMA auto_vacuum=2;"}) {
+        "PRAGMA page_size=1024; PRAGMA auto_vacuum=2;", "PRAGMA encoding='UTF-16be';"}) {
     sim::SimDisk disk{Rng(1)};
     EXPECT_EQ(taken(disk, made_by_sqlite(odd + std::string(kRows))), "") << odd;
     // Row ids stay, though nothing of the table depends on them.
@@ -57,12 +57,10 @@ TEST(ForeignFile, what_cannot_be_a_database_of_ours_says_why) {
     EXPECT_FALSE(disk.contents("manifest"));
     return text;
   };
-  EXPECT_EQ(why_not("SQLite format 3"), "it is no SQLite database");
-  EXPECT_EQ(why_not(std::string(8192, 'x')), "it is no SQLite database");
+  EXPECT_EQ(why_not("SQLite format 3"), "it is not a SQLite database");
+  EXPECT_EQ(why_not(std::string(8192, 'x')), "it is not a SQLite database");
   EXPECT_TRUE(why_not(torn).starts_with("it is malformed")) << why_not(torn);
   EXPECT_TRUE(why_not(mixed).starts_with("it is malformed")) << why_not(mixed);
-  EXPECT_TRUE(why_not(made_by_sqlite("PRAGMA encoding='UTF-16'; CREATE TABLE t(v);"))
-                  .starts_with("its text is UTF-16"));
 }
 
 // Answers that another cluster gave might stop this one, if they are none.
@@ -80,7 +78,7 @@ TEST(ForeignFile, the_table_of_keys_stays_or_is_refused) {
             made_by_sqlite("CREATE TABLE x(v); PRAGMA writable_schema=ON; UPDATE sqlite_schema SET "
                            "name='sqlite_lockstep_keys', tbl_name='sqlite_lockstep_keys', "
                            "sql='CREATE TABLE sqlite_lockstep_keys(v)';"));
-  EXPECT_NE(forged.find("sqlite_lockstep_keys"), std::string::npos) << forged;
+  EXPECT_NE(forged.find("sqlite_lockstep"), std::string::npos) << forged;
 }
 
 }  // namespace THIS_FILE

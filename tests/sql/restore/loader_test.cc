@@ -23,7 +23,7 @@ class Loader : public testing::Test {
   }
   std::string load(const std::string& file, Options options = {}) {
     options.kind = wire::CommandKind::load;
-    return rig.run({Text("file", {{"", wire::BlobBytes{file}}})}, options);
+    return rig.run({Text(std::string(kFileV2), {{"", wire::BlobBytes{file}}})}, options);
   }
   Rig rig;
 };
@@ -59,11 +59,10 @@ TEST_F(Loader, bad_files_change_nothing) {
   std::string cut =
       made_by_sqlite("CREATE TABLE t(v); INSERT INTO t VALUES(printf('%.3000c','x'))");
   cut.resize(cut.size() - 1'000);
-  const std::string utf16 = made_by_sqlite("PRAGMA encoding='UTF-16'; CREATE TABLE t(v);");
   std::string odd = good;
   odd[16] = 3;  // pages of 768 bytes
-  for (const std::string& bad : {std::string(), std::string("SQLite format 3"), torn, mixed, utf16,
-                                 odd, cut, good.substr(0, 100) + std::string(8092, '\x7f')}) {
+  for (const std::string& bad : {std::string(), std::string("SQLite format 3"), torn, mixed, odd,
+                                 cut, good.substr(0, 100) + std::string(8092, '\x7f')}) {
     EXPECT_TRUE(load(bad).starts_with("error: cannot load the file: ")) << bad.size();
     EXPECT_EQ(rig.query({"SELECT v FROM old"}), "v [] 1");
   }
@@ -116,7 +115,7 @@ TEST_F(Loader, files_that_a_node_would_suffer_from_are_refused) {
   std::string utf16 = made_by_sqlite(kRows);
   utf16[59] = '\x82';
   const std::pair<std::string, std::string_view> files[] = {
-      {utf16, "its text is UTF-16"},
+      {utf16, "invalid text encoding"},
       {forged("'create/**/table t(a,b)' WHERE name='t'"), "its schema has a text for t"},
       {forged("'CREATE VIEW v AS SELECT ' || replace(hex(zeroblob(2500000)),'0','1') WHERE "
               "name='v'"),
