@@ -62,7 +62,7 @@ Result<std::optional<Meta>> read_meta(env::File& file, std::uint64_t number, std
   const bool sound = magic == kMagic && version == kVersion &&
                      in.u64() == fnv1a(std::string_view(bytes).substr(0, kMetaSummedBytes)) &&
                      meta.page_bytes >= kPageBytesMin && meta.page_bytes <= kPageBytesMax;
-  if (sound && stored_number != number) return damaged("a header stands in the other one's place");
+  if (sound && stored_number != number) return damaged("a meta page has the wrong page number");
   return sound ? std::optional(meta) : std::nullopt;
 }
 
@@ -71,7 +71,7 @@ Result<std::string_view> part(std::string_view page, std::size_t element, std::u
                               std::uint64_t size) {
   const std::uint64_t begin = element + place;
   if (begin > page.size() || size > page.size() - begin)
-    return damaged("an element lies outside of its page");
+    return damaged("an element lies outside its page");
   return page.substr(begin, size);
 }
 
@@ -164,15 +164,15 @@ Result<std::string> BoltFile::read_page(std::uint64_t number, std::uint64_t& pag
     return number < pages_ && count <= pages_ - number && count <= pages_left;
   };
   if (!is_there(1))
-    return damaged("page " + std::to_string(number) + " is not in it, or in use twice");
+    return damaged("page " + std::to_string(number) + " is out of range or referenced twice");
   std::string page(page_bytes_, '\0');
   TRY(env::read_exactly(*file_, number * page_bytes_, page));
   Decoder in(page);
   if (in.u64() != number)
-    return damaged("in the place of page " + std::to_string(number) + " stands another one");
+    return damaged("page " + std::to_string(number) + " has the wrong page number");
   const std::size_t elements = in.u32() >> 16;
   const std::uint64_t more = in.u32();
-  if (!is_there(more + 1)) return damaged("page " + std::to_string(number) + " is cut short");
+  if (!is_there(more + 1)) return damaged("page " + std::to_string(number) + " is truncated");
   pages_left -= more + 1;
   if (more == 0) return page;
   const auto read_up_to = [&](std::uint64_t bytes) -> Status {
@@ -186,18 +186,19 @@ Result<std::string> BoltFile::read_page(std::uint64_t number, std::uint64_t& pag
   const std::uint64_t whole = (more + 1) * page_bytes_;
   TRY(read_up_to(std::min<std::uint64_t>(whole, kPageHeaderBytes + elements * kElementBytes)));
   if (bytes_named(page) < more * page_bytes_)
-    return damaged("page " + std::to_string(number) + " is longer than what is in it");
+    return damaged("page " + std::to_string(number) +
+                   " has more overflow pages than its content needs");
   TRY(read_up_to(whole));
   return page;
 }
 
 Result<bool> BoltFile::walk(std::uint64_t number, unsigned depth, Walk& under_way) const {
-  if (depth == 0) return damaged("its pages are nested too deep");
+  if (depth == 0) return damaged("its B-tree is too deep");
   TRY_ASSIGN(const std::string page, read_page(number, under_way.pages_left));
   // bbolt takes an emptied page away, unless it is the only one.
   const bool is_empty = Decoder(std::string_view(page).substr(8)).u32() >> 16 == 0;
   if (is_empty && depth < kDepthMax)
-    return damaged("page " + std::to_string(number) + " has lost what was in it");
+    return damaged("page " + std::to_string(number) + " is unexpectedly empty");
   return walk_page(page, depth, under_way);
 }
 
@@ -208,13 +209,14 @@ Result<bool> BoltFile::walk_page(std::string_view page, unsigned depth, Walk& un
   const auto flags = static_cast<std::uint16_t>(flags_and_count & 0xffff);
   const std::size_t count = flags_and_count >> 16;
   if (kPageHeaderBytes + count * kElementBytes > page.size())
-    return damaged("a page has more elements than room");
-  if (flags != kBranch && flags != kLeaf) return damaged("a page is of the wrong kind");
+    return damaged("a page's element count exceeds its size");
+  if (flags != kBranch && flags != kLeaf) return damaged("a page has an invalid type");
   if (count > 0) {
     in.u32();
     if (flags == kLeaf) in.u32();
     // The first key stands behind the last element.
-    if (in.u32() != count * kElementBytes) return damaged("a page does not say how much is in it");
+    if (in.u32() != count * kElementBytes)
+      return damaged("a page's element count does not match its content");
   }
   if (flags == kBranch) return walk_branch(page, depth, under_way);
   for (std::size_t i = 0; i < count; ++i) {
@@ -231,7 +233,7 @@ Result<bool> BoltFile::walk_page(std::string_view page, unsigned depth, Walk& un
 
 Result<bool> BoltFile::walk_branch(std::string_view page, unsigned depth, Walk& under_way) const {
   const std::size_t count = Decoder(page.substr(8)).u32() >> 16;
-  if (count == 0) return damaged("a page leads nowhere");
+  if (count == 0) return damaged("a branch page has no children");
   for (std::size_t i = 0; i < count; ++i) {
     const std::size_t element = kPageHeaderBytes + i * kElementBytes;
     TRY_ASSIGN(const Child child, child_at(page, element));
@@ -250,7 +252,8 @@ Status BoltFile::each(std::string_view bucket, std::string_view from, const See&
   Walk search{.from = bucket, .see = {}, .pages_left = pages_};
   search.see = [&](const Pair& pair) -> Result<bool> {
     if (pair.key != bucket) return false;
-    if (!pair.is_bucket || pair.value.size() < kBucketBytes) return damaged("a bucket is none");
+    if (!pair.is_bucket || pair.value.size() < kBucketBytes)
+      return damaged("a bucket entry is malformed");
     found = Bucket{.root = Decoder(pair.value).u64()};
     if (found->root == 0) found->page = pair.value.substr(kBucketBytes);
     return false;

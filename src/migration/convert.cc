@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "migration/inflate.h"
 #include "migration/snapshots.h"
 #include "migration/tail.h"
 #include "sql/checksum/wal_fold.h"
@@ -96,7 +97,7 @@ std::string name_of(const Plan& plan) {
 // What was replayed stands at some index of its own. From here on it is nobody's, at index 1.
 Status leave_ownerless(env::Disk& into) {
   TRY_ASSIGN(auto state, storage::look_at_manifest(into));
-  if (!state) return fail(Errc::io, "the new folder has no database");
+  if (!state) return fail(Errc::io, "the new data directory has no database");
   state->index = LogIndex{1};
   state->term = Term{1};
   state->image_membership = encode(raft::Membership{});
@@ -105,7 +106,7 @@ Status leave_ownerless(env::Disk& into) {
 
 Status replay(const RqliteLog& log, LogIndex begin, env::Disk& into, const Options& options,
               Report& report) {
-  options.begin("carrying out the log from entry " + to_string(begin) + " on");
+  options.begin("replaying the log from entry " + to_string(begin));
   bool asked_chance = false;
   TRY_ASSIGN(const auto database,
              sql::Database::open(into, database_options(options, &asked_chance)));
@@ -124,7 +125,8 @@ Status replay(const RqliteLog& log, LogIndex begin, env::Disk& into, const Optio
         "there are foreign keys, and the log does not say whether rqlite enforced them: give "
         "-fk=true if it ran with -fk, else -fk=false");
   if (matter && replay.foreign_keys_were_set())
-    report.doubts.add("PRAGMA foreign_keys is in the log, and has changed what followed there");
+    report.doubts.add(
+        "the log contains PRAGMA foreign_keys, which in rqlite also affected later entries");
   return database->checkpoint(sql::Checkpoint::restart_wal);
 }
 
@@ -140,7 +142,7 @@ Status unpack(Source& from, const RqliteLog& log, const Plan& plan, env::Disk& i
 Result<RqliteLog> open_log(Source& from) {
   auto file = from.open("raft.db");
   if (!file && file.error().code == Errc::not_found)
-    return fail(Errc::refused, "it is no data folder of rqlite: it has no raft.db");
+    return fail(Errc::refused, "it is not an rqlite data directory: it has no raft.db");
   if (!file) return std::unexpected(std::move(file).error());
   return RqliteLog::open(std::move(*file));
 }
@@ -168,8 +170,10 @@ Status check_journal(Source& from, const std::string& path) {
   std::string beginning(kHotJournal.size(), '\0');
   TRY_ASSIGN(const std::size_t got, journal->read(0, std::span<char>(beginning)));
   if (got < beginning.size() || beginning != kHotJournal) return {};
-  return fail(Errc::refused, "a transaction was cut short (" + path +
-                                 "): read something from it with sqlite3, which takes that back");
+  return fail(
+      Errc::refused,
+      "it has an unfinished transaction (hot journal " + path +
+          "). Let SQLite roll it back with `sqlite3 FILE 'PRAGMA quick_check'`, then import again");
 }
 
 // With what belongs to it.
@@ -178,12 +182,21 @@ Status copy_file(Source& from, const std::string& name, env::Disk& into) {
   TRY_ASSIGN(const auto file, from.open(name));
   TRY_ASSIGN(const auto main, into.open(sql::kMainName, env::OpenMode::create));
   std::string piece(kPieceBytes, '\0');
+  std::uint64_t written = 0;
+  const Inflater::Put put = [&](std::string_view bytes) {
+    return main->write(std::exchange(written, written + bytes.size()), bytes);
+  };
+  std::optional<Inflater> gzip;
   for (std::uint64_t at = 0;;) {
     TRY_ASSIGN(const std::size_t got, file->read(at, std::span<char>(piece)));
     if (got == 0) break;
-    TRY(main->write(at, std::string_view(piece).substr(0, got)));
+    const std::string_view bytes = std::string_view(piece).substr(0, got);
+    if (at == 0 && bytes.starts_with("\x1f\x8b")) gzip.emplace();
+    TRY(gzip ? gzip->add(bytes, put) : put(bytes));
     at += got;
   }
+  if (gzip) TRY(gzip->finish());
+  if (written == 0) return fail(Errc::refused, "the file is empty, so there is nothing to import");
   TRY_ASSIGN(const auto wal, open_if_there(from, name + "-wal"));
   if (wal != nullptr) TRY(sql::fold_wal(*main, *wal));
   return {};
@@ -231,7 +244,7 @@ Status convert_file(Source& from, const std::string& name, env::Disk& into,
   options.begin("copying " + name);
   TRY(copy_file(from, name, into));
   TRY(take_in(into, options));
-  options.begin("making the data folder");
+  options.begin("creating the data directory");
   TRY(sql::Database::open(into, database_options(options, nullptr)));
   return leave_ownerless(into);
 }

@@ -14,7 +14,7 @@ constexpr std::size_t kInflateBytes = 256u << 10;
 constexpr std::size_t kInputMax = 1u << 30;  // zlib counts in 32 bits
 
 std::unexpected<Error> damaged() {
-  return fail(Errc::corrupt, "compressed data is damaged");
+  return fail(Errc::corrupt, "the gzip data is corrupt or truncated");
 }
 
 }  // namespace
@@ -62,8 +62,8 @@ Result<std::string> inflate(std::string_view bytes, std::uint64_t bytes_max) {
   Inflater inflater;
   TRY(inflater.add(bytes, [&](std::string_view piece) -> Status {
     if (piece.size() > bytes_max - all.size())
-      return fail(Errc::refused,
-                  "compressed data stands for more than " + std::to_string(bytes_max) + " bytes");
+      return fail(Errc::refused, "the gzip data decompresses to more than " +
+                                     std::to_string(bytes_max) + " bytes");
     all += piece;
     return {};
   }));

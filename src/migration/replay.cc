@@ -34,7 +34,7 @@ Status Replay::apply(const Record& record) {
     case RqliteCommand::Kind::execute_query:
       break;
     default:
-      doubts_.add("entry " + to_string(record.at.index) + " is of a kind that is not known here (" +
+      doubts_.add("entry " + to_string(record.at.index) + " has an unknown command type (" +
                   std::to_string(static_cast<std::uint64_t>(command.kind)) + ")");
       return {};
   }
@@ -60,17 +60,18 @@ void Replay::judge(const Record& record, const RqliteCommand& command, const Tra
   const std::string entry = "entry " + to_string(record.at.index);
   foreign_keys_were_set_ = foreign_keys_were_set_ || translated.sets_foreign_keys;
   if (asked_chance_)
-    doubts_.add(entry + " asks for the time, or a random number, as it is carried out");
+    doubts_.add(entry + " uses the current time or a random number, so its replay may differ");
   if (const std::string error = own_error(carried_out, result); !error.empty())
-    doubts_.add(entry + " fails here, and may not have failed there: " + error);
+    doubts_.add(entry + " fails in Lockstep but may have succeeded in rqlite: " + error);
   if (translated.ambiguous)
     doubts_.add(entry +
-                " has several statements in one text, of which rqlite may carry out the last "
-                "alone");
+                " has several statements in one text, and rqlite may have executed only the last");
   // There a transaction of /db/request goes on behind a statement that cannot be prepared.
   const bool failed = std::ranges::any_of(result.statements, &sql::failed);
   if (command.kind == RqliteCommand::Kind::execute_query && translated.transaction && failed)
-    doubts_.add(entry + " is a transaction that fails here, and may have been carried out in part");
+    doubts_.add(
+        entry +
+        " is a transaction that fails in Lockstep, and rqlite may have committed part of it");
 }
 
 }  // namespace lockstep::migration

@@ -121,7 +121,7 @@ Status RqliteLog::each(LogIndex from, const See& see) const {
           return damaged(next, "is missing, though " + to_string(index) + " is there");
         next = next.next();
         TRY_ASSIGN(const Record record, decode_record(value));
-        if (record.at.index != index) return damaged(index, "says that it is another one");
+        if (record.at.index != index) return damaged(index, "is stored under the wrong index");
         return see(record);
       });
 }

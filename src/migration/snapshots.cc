@@ -70,10 +70,9 @@ Status find_files_of_8(Source& source, const Names& names, std::vector<Snapshot>
 
 Status find_files_of_10(Source& source, const Names& names, std::vector<Snapshot>& snapshots) {
   if (has(names, kReapPlan))
-    return fail(
-        Errc::refused,
-        "its snapshots were being put together when rqlite ended. Start rqlite 10 on it once "
-        "more, stop it, and import then");
+    return fail(Errc::refused,
+                "rqlite stopped while it was reaping snapshots. Start rqlite 10 on it once "
+                "more, stop it, then import again");
   std::string main;
   Names wals;
   for (Snapshot& each : snapshots) {

@@ -77,7 +77,7 @@ Status check_sum_beside(Source& source, const std::string& path, std::uint32_t f
   const boost::json::value said = read_json(source, path + ".crc32");
   if (text_at(said, "type") != "castagnoli") return {};
   if (text_at(said, "crc") == hex(found)) return {};
-  return damaged(path, "its checksum is another one");
+  return damaged(path, "checksum mismatch");
 }
 
 Status copy_plain(Source& source, const Snapshot& snapshot, env::File& from, env::File& into) {
@@ -101,7 +101,7 @@ Status check_state(Source& source, const Snapshot& snapshot, env::File& from) {
   }));
   const std::string said = text_at(read_json(source, snapshot.folder + "/meta.json"), "CRC");
   if (said.empty() || said == base64(sum.value())) return {};
-  return damaged(snapshot.main, "its checksum is another one");
+  return damaged(snapshot.main, "checksum mismatch");
 }
 
 // Of version 7. A database in which nothing was written yet has no bytes.
@@ -144,15 +144,14 @@ Status add_wal(Source& source, const Snapshot& snapshot, const std::string& path
   std::string page_bytes(4, '\0');
   TRY(env::read_exactly(*wal, 8, page_bytes));
   if (bytes == sql::wal_bytes(frames, sql::big32(page_bytes.data()))) return {};
-  return damaged(path, "no whole transaction follows its frame " + std::to_string(frames));
+  return damaged(path, "it has an incomplete transaction after frame " + std::to_string(frames));
 }
 
 }  // namespace
 
 Status unpack_snapshot(Source& source, const Snapshot& snapshot, env::File& into) {
   auto from = source.open(snapshot.main);
-  if (!from && from.error().code == Errc::not_found)
-    return damaged(snapshot.main, "it is not there");
+  if (!from && from.error().code == Errc::not_found) return damaged(snapshot.main, "it is missing");
   if (!from) return std::unexpected(std::move(from).error());
   const bool is_state = snapshot.form == Snapshot::Form::state;
   TRY((is_state ? copy_state : copy_plain)(source, snapshot, **from, into));

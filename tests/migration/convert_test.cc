@@ -3,12 +3,29 @@
 
 #include <gtest/gtest.h>
 
+#include "base/codec.h"
 #include "tests/migration/support.h"
 
 namespace lockstep::migration::test {
 namespace THIS_FILE {
 
 constexpr char kNewest[] = "wsnapshots/2-83-1795798634684/";
+
+constexpr char kNoExternalData[] = "$LOCKSTEP_EXTERNAL_DATA/rqlite-folders is not available";
+
+// The sample of version 10, with its snapshot in the layout of version 7.
+MemorySource as_rqlite_7() {
+  MemorySource ten = sample("v10");
+  const std::string packed = gzipped(ten.files[std::string(kNewest) + "data.db"]);
+  Encoder header;
+  header.u64(~std::uint64_t{0});
+  header.u64(packed.size());
+  MemorySource seven;
+  seven.files["raft.db"] = ten.files["raft.db"];
+  seven.files["snapshots/2-83-1/meta.json"] = "{}";
+  seven.files["snapshots/2-83-1/state.bin"] = std::string(header.view()) + packed;
+  return seven;
+}
 
 std::string problem(MemorySource& source) {
   sim::SimDisk disk{Rng(1)};
@@ -17,7 +34,8 @@ std::string problem(MemorySource& source) {
 }
 
 TEST(Convert, rqlite_7_by_its_compressed_snapshot_and_the_log) {
-  MemorySource source = sample("v7");
+  MemorySource source = external_sample("v7/data.1");
+  if (source.files.empty()) GTEST_SKIP() << kNoExternalData;
   sim::SimDisk disk{Rng(1)};
   const auto report = converted(source, disk);
   ASSERT_TRUE(report) << report.error().text;
@@ -32,7 +50,8 @@ TEST(Convert, rqlite_7_by_its_compressed_snapshot_and_the_log) {
 }
 
 TEST(Convert, rqlite_8_by_a_file_that_was_loaded_in_pieces) {
-  MemorySource source = sample("v8");
+  MemorySource source = external_sample("v8/chunked");
+  if (source.files.empty()) GTEST_SKIP() << kNoExternalData;
   sim::SimDisk disk{Rng(1)};
   const auto report = converted(source, disk);
   ASSERT_TRUE(report) << report.error().text;
@@ -42,7 +61,8 @@ TEST(Convert, rqlite_8_by_a_file_that_was_loaded_in_pieces) {
 }
 
 TEST(Convert, rqlite_9_by_its_snapshot_or_by_the_log_alone) {
-  MemorySource source = sample("v9");
+  MemorySource source = external_sample("v9/data.1");
+  if (source.files.empty()) GTEST_SKIP() << kNoExternalData;
   sim::SimDisk disk{Rng(1)};
   const auto report = converted(source, disk);
   ASSERT_TRUE(report) << report.error().text;
@@ -56,6 +76,34 @@ TEST(Convert, rqlite_9_by_its_snapshot_or_by_the_log_alone) {
   ASSERT_TRUE(again) << again.error().text;
   EXPECT_EQ(again->carried_out, 11U);
   EXPECT_EQ(rows(other, "SELECT * FROM foo"), by_snapshot);
+}
+
+TEST(Convert, a_file_loaded_in_chunks_replaces_the_earlier_log) {
+  const std::string file = sample("v10").files[std::string(kNewest) + "data.db"];
+  MemorySource source;
+  source.files["raft.db"] =
+      bolt_file({{.index = 1, .data = execute({"CREATE TABLE gone(v)"})},
+                 {.index = 2, .data = load_chunk(1, file.substr(0, 5'000), false)},
+                 {.index = 3, .data = load_chunk(2, file.substr(5'000), true)}});
+  sim::SimDisk disk{Rng(1)};
+  const auto report = converted(source, disk);
+  ASSERT_TRUE(report) << report.error().text;
+  EXPECT_EQ(rows(disk, "SELECT name FROM sqlite_schema"), "foo");
+  EXPECT_EQ(rows(disk, "SELECT count(*) FROM foo"), "80");
+}
+
+TEST(Convert, a_gzip_backup_is_imported_and_an_empty_file_is_not) {
+  MemorySource source;
+  source.files["my.gz"] = gzipped(sample("v10").files[std::string(kNewest) + "data.db"]);
+  source.files["cut.gz"] = source.files["my.gz"].substr(0, source.files["my.gz"].size() - 4);
+  source.files["empty"] = "";
+  sim::SimDisk disk{Rng(1)};
+  ASSERT_TRUE(convert_file(source, "my.gz", disk, {}));
+  EXPECT_EQ(rows(disk, "SELECT count(*) FROM foo"), "80");
+  for (const auto& [name, why] : {std::pair{"cut.gz", "truncated"}, {"empty", "is empty"}}) {
+    sim::SimDisk other{Rng(1)};
+    EXPECT_TRUE(convert_file(source, name, other, {}).error().text.contains(why)) << name;
+  }
 }
 
 TEST(Convert, rqlite_10_that_was_killed) {
@@ -117,23 +165,24 @@ TEST(Convert, rqlite_9_with_a_write_ahead_file_that_breaks_off) {
 }
 
 TEST(Convert, a_damaged_snapshot_is_passed_over_if_the_log_reaches_back) {
-  MemorySource source = sample("v7");
-  source.files["snapshots/2-30-1701735629999/meta.json"] = R"({"CRC":"AAAAAAAAAAA="})";
-  source.files["snapshots/2-30-1701735629999/state.bin"] = std::string(100, 'x');
+  MemorySource source = as_rqlite_7();
+  source.files["snapshots/2-90-1701735629999/meta.json"] = R"({"CRC":"AAAAAAAAAAA="})";
+  source.files["snapshots/2-90-1701735629999/state.bin"] = std::string(100, 'x');
   sim::SimDisk disk{Rng(1)};
   const auto report = converted(source, disk);
   ASSERT_TRUE(report) << report.error().text;
-  EXPECT_EQ(report->snapshot, "2-22-1701735629016");
-  EXPECT_NE(report->passed_over.find("2-30-1701735629999"), std::string::npos);
-  EXPECT_EQ(rows(disk, "SELECT count(*) FROM foo"), "28");
+  EXPECT_EQ(report->version, "7");
+  EXPECT_EQ(report->snapshot, "2-83-1");
+  EXPECT_NE(report->passed_over.find("2-90-1701735629999"), std::string::npos);
+  EXPECT_EQ(rows(disk, "SELECT count(*) FROM foo"), "90");
 }
 
 TEST(Convert, what_is_missing_is_never_passed_over) {
   MemorySource flipped = sample("v10");
   flipped.files[std::string(kNewest) + "data.db"][5000] ^= 1;
-  EXPECT_NE(problem(flipped).find("its checksum is another one"), std::string::npos);
+  EXPECT_NE(problem(flipped).find("checksum mismatch"), std::string::npos);
   flipped.files["raft.db"] = bolt_file({});
-  EXPECT_NE(problem(flipped).find("its checksum is another one"), std::string::npos);
+  EXPECT_NE(problem(flipped).find("checksum mismatch"), std::string::npos);
   MemorySource without = sample("v10");
   std::erase_if(without.files, [](const auto& file) { return file.first.starts_with("wsnap"); });
   EXPECT_EQ(problem(without), "raft.db is damaged: entry 1 is missing, though 22 is there");
@@ -145,7 +194,7 @@ TEST(Convert, what_is_missing_is_never_passed_over) {
                                     {.index = 3, .data = execute({"INSERT INTO t VALUES(1)"})}});
   EXPECT_EQ(problem(gap), "raft.db is damaged: entry 2 is missing, though 3 is there");
   MemorySource empty;
-  EXPECT_EQ(problem(empty), "it is no data folder of rqlite: it has no raft.db");
+  EXPECT_EQ(problem(empty), "it is not an rqlite data directory: it has no raft.db");
 }
 
 TEST(Convert, a_node_that_holds_nothing_gives_an_empty_database) {

@@ -50,8 +50,8 @@ TEST_F(Replayed, what_a_newer_sqlite_or_an_extension_would_have_done_is_a_doubt)
        {"INSERT INTO t SELECT value FROM generate_series(1,3)",
         "INSERT INTO t SELECT value FROM jsonb_each('[1]')", "ALTER TABLE t ALTER v SET NOT NULL",
         "CREATE TRIGGER g BEFORE INSERT ON t BEGIN SELECT RAISE(ABORT,'bad: '||new.v); END"})
-    EXPECT_TRUE(
-        doubts({execute({"CREATE TABLE t(v)"}), execute({sql})}).starts_with("entry 2 fails here"))
+    EXPECT_TRUE(doubts({execute({"CREATE TABLE t(v)"}), execute({sql})})
+                    .starts_with("entry 2 fails in Lockstep"))
         << sql;
   EXPECT_EQ(doubts({execute({"DELETE FROM u", "UPDATE \"U\" SET v=1", "DROP TABLE u",
                              "CREATE INDEX i ON u(v)"})}),
@@ -62,10 +62,10 @@ TEST_F(Replayed, the_time_is_when_the_leader_had_the_entry) {
   const std::string text = doubts({execute({"CREATE TABLE t(v, at DEFAULT CURRENT_TIMESTAMP)"}),
                                    execute({"INSERT INTO t VALUES(1, 'told')"}),
                                    execute({"INSERT INTO t(v) VALUES(2)"})});
-  EXPECT_TRUE(text.starts_with("entry 3 asks for the time")) << text;
+  EXPECT_TRUE(text.starts_with("entry 3 uses the current time")) << text;
   EXPECT_EQ(rows("SELECT at FROM t ORDER BY v"), "told 2023-11-14 22:13:20");
   EXPECT_TRUE(doubts({execute({"CREATE TABLE t(v)"}), execute({"INSERT INTO t VALUES(random())"})})
-                  .starts_with("entry 2 asks for"));
+                  .starts_with("entry 2 uses the current time or a random"));
 }
 
 TEST_F(Replayed, foreign_keys_have_to_be_told) {
@@ -108,7 +108,8 @@ TEST_F(Replayed, a_loaded_file_takes_the_place_of_all_before) {
 
 TEST_F(Replayed, what_is_malformed_ends_it) {
   EXPECT_TRUE(doubts({"\x08\x02\x12\xff"}).starts_with("error: "));
-  EXPECT_TRUE(doubts({std::string("\x08\x63", 2)}).starts_with("entry 1 is of a kind"));
+  EXPECT_TRUE(
+      doubts({std::string("\x08\x63", 2)}).starts_with("entry 1 has an unknown command type"));
 }
 
 }  // namespace THIS_FILE

@@ -4,6 +4,7 @@
 #include <zlib.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -155,6 +156,22 @@ MemorySource sample(const std::string& name) {
   return source;
 }
 
+MemorySource external_sample(const std::string& name) {
+  namespace fs = std::filesystem;
+  MemorySource source;
+  const char* const external = std::getenv("LOCKSTEP_EXTERNAL_DATA");
+  if (external == nullptr) return source;
+  const fs::path root = fs::path(external) / "rqlite-folders" / name;
+  if (!fs::is_directory(root)) return source;
+  for (const auto& each : fs::recursive_directory_iterator(root)) {
+    if (!each.is_regular_file()) continue;
+    std::stringstream bytes;
+    bytes << std::ifstream(each.path(), std::ios::binary).rdbuf();
+    source.files[fs::relative(each.path(), root).string()] = bytes.str();
+  }
+  return source;
+}
+
 std::string bolt_file(const std::vector<Entry>& entries) {
   std::vector<Pair> log;
   for (const Entry& each : entries) {
@@ -181,6 +198,12 @@ std::string execute(const std::vector<std::string>& texts, Form form) {
 
 std::string load(std::string_view file) {
   return number(1, 4) + message(2, gzipped(message(1, std::string(file))));
+}
+
+std::string load_chunk(std::uint64_t sequence, std::string_view bytes, bool is_last) {
+  const std::string chunk = message(1, "stream") + number(2, sequence) +
+                            number(3, is_last ? 1 : 0) + message(4, gzipped(bytes));
+  return number(1, 7) + message(2, chunk);
 }
 
 std::string gzipped(std::string_view bytes) {

@@ -27,6 +27,8 @@ class MemorySource final : public Source {
 
 // A folder of tests/data/migration.
 MemorySource sample(const std::string& name);
+// A directory of $LOCKSTEP_EXTERNAL_DATA/rqlite-folders; without files if it is not available.
+MemorySource external_sample(const std::string& name);
 
 // An entry of rqlite's log.
 struct Entry {
@@ -46,6 +48,8 @@ struct Form {
 std::string execute(const std::vector<std::string>& texts, Form form = {});
 // That loads a file.
 std::string load(std::string_view file);
+// An entry with one chunk of a file, as rqlite 8 writes it. Chunks are numbered from 1.
+std::string load_chunk(std::uint64_t sequence, std::string_view bytes, bool is_last);
 
 std::string gzipped(std::string_view bytes);
 

@@ -19,24 +19,25 @@ namespace lockstep::host {
 namespace {
 
 constexpr char kUsage[] =
-    R"(lockstep import: makes a data folder with the rows of rqlite, or of a SQLite file
+    R"(lockstep import: creates a Lockstep data directory from an rqlite node or a SQLite file
 
-usage: lockstep import [-fk=true|false] [-force] FOLDER DATA
-       lockstep import FILE DATA
-       lockstep import FOLDER
+usage: lockstep import [-fk=true|false] [-force] RQLITE_DIR DATA_DIR
+       lockstep import FILE DATA_DIR
+       lockstep import RQLITE_DIR
 
-FOLDER is the data folder of an rqlite node (versions 7 to 10) that is stopped, FILE a SQLite file
-that nobody has open. They are only read. DATA must not be there yet, or be empty. The first
-`lockstepd ... DATA` makes it a cluster of one, to which others may join.
+RQLITE_DIR is the data directory of a stopped rqlite node (versions 7 to 10). FILE is a SQLite
+database that no process has open, or a gzip backup of one. Neither is changed. DATA_DIR must be new
+or empty. The first `lockstepd ... DATA_DIR` starts a single-node cluster that others can join.
 
-Without DATA it only says what FOLDER holds: of several nodes, import the one with the newest log.
+Without DATA_DIR the command only describes RQLITE_DIR. Use that to find the node of a cluster that
+has the newest log, and import that node.
 
-  -fk=true|false   whether rqlite ran with -fk; asked for where the log has writes and that matters
-  -force           make it even if entries of the log may have had another effect at rqlite
-  -h               print this and end
+  -fk=true|false   whether rqlite ran with -fk; required if replaying the log depends on it
+  -force           import even if replayed log entries may give other rows than they did in rqlite
+  -h               print this help and exit
 
-Exit code: 0; 1 if nothing could be made; 2 for wrong arguments; 3 if nothing was made because rows
-might differ (see -force).
+Exit code: 0 on success; 1 if the import failed; 2 for wrong arguments; 3 if nothing was imported
+because rows might differ (see -force).
 )";
 
 struct Line {
@@ -48,7 +49,7 @@ struct Line {
 };
 
 std::unexpected<Error> wrong(const std::string& what) {
-  return fail(Errc::invalid, what + "; lockstep import -h shows how");
+  return fail(Errc::invalid, what + "; see lockstep import -h");
 }
 
 Result<Line> parse(std::span<const std::string_view> arguments) {
@@ -72,7 +73,8 @@ Result<Line> parse(std::span<const std::string_view> arguments) {
     else
       return wrong("unknown flag " + std::string(argument));
   }
-  if (!line.help && line.from.empty()) return wrong("say what to import");
+  if (!line.help && line.from.empty())
+    return wrong("missing argument: the rqlite data directory or SQLite file to import");
   return line;
 }
 
@@ -98,17 +100,15 @@ void describe(const std::string& from, const migration::Report& report) {
               to_string(report.last.term).c_str(),
               report.snapshot.empty() ? "" : ", its newest snapshot is ", report.snapshot.c_str());
   if (report.members.size() > 1)
-    std::puts(
-        "Of several nodes the one with the newest log counts: the highest term, then the "
-        "highest entry.");
+    std::puts("Import the node with the newest log: the highest term, then the highest entry.");
   if (!report.passed_over.empty())
-    std::fprintf(stderr, "a newer snapshot was passed over: %s\n", report.passed_over.c_str());
+    std::fprintf(stderr, "warning: skipped a newer snapshot: %s\n", report.passed_over.c_str());
 }
 
 void tell_doubts(const migration::Doubts& doubts) {
-  for (const std::string& doubt : doubts.told) std::fprintf(stderr, "%s\n", doubt.c_str());
+  for (const std::string& doubt : doubts.told) std::fprintf(stderr, "warning: %s\n", doubt.c_str());
   if (doubts.count > doubts.told.size())
-    std::fprintf(stderr, "and %llu more\n",
+    std::fprintf(stderr, "and %llu more warnings\n",
                  static_cast<unsigned long long>(doubts.count - doubts.told.size()));
 }
 
@@ -117,6 +117,40 @@ int complete(const ImportSource& source, ImportTarget& target, const std::string
   if (const Status finished = target.finish(); !finished) return failed(finished.error());
   std::printf("%s is ready: lockstepd -node-id ID %s\n", to.c_str(), to.c_str());
   return 0;
+}
+
+// The import deletes what an interrupted one left in the target, and must never change its source.
+Status check_apart(const Line& line) {
+  if (line.to.empty()) return {};
+  std::error_code from_error;
+  std::error_code to_error;
+  const std::string from = (std::filesystem::canonical(line.from, from_error) / "").string();
+  const std::string to = (std::filesystem::weakly_canonical(line.to, to_error) / "").string();
+  if (from_error || to_error || !from.starts_with(to)) return {};
+  return fail(Errc::refused, line.to + " is not empty: it contains the source, " + line.from +
+                                 ". Name a new directory");
+}
+
+// SQLite keeps the WAL and the journal beside the real file. One beside a link holds transactions
+// that the import would miss.
+Status check_side_files(const std::string& given, const std::string& real) {
+  for (const char* suffix : {"-wal", "-journal"}) {
+    std::error_code error;
+    const std::string beside_link = given + suffix;
+    const std::string beside_real = real + suffix;
+    if (std::filesystem::file_size(beside_link, error) == 0 || error) continue;
+    if (std::filesystem::equivalent(beside_link, beside_real, error)) continue;
+    std::string text = beside_link;
+    text += " is beside a link, but SQLite looks for " + beside_real;
+    return fail(Errc::refused, text + ". Move it there if it belongs to that database");
+  }
+  std::error_code error;
+  if (std::filesystem::hard_link_count(real, error) > 1 && !error)
+    std::fprintf(stderr,
+                 "warning: %s has other hard links; a -wal or -journal file beside one of them is "
+                 "not imported\n",
+                 real.c_str());
+  return {};
 }
 
 int import_folder(const Line& line, const migration::Options& options) {
@@ -135,26 +169,28 @@ int import_folder(const Line& line, const migration::Options& options) {
   tell_doubts(report->doubts);
   if (report->doubts.count > 0 && !line.force) {
     std::fputs(
-        "lockstep import: nothing was made, as rows might differ from those that rqlite had. If "
-        "rqlite can still run, stop it in good order (newer versions then leave nothing to carry "
-        "out) or "
-        "take a backup from it; else -force makes it all the same\n",
+        "lockstep import: nothing was imported, because the rows might differ from rqlite's. If "
+        "rqlite can still run, import a backup taken from it, or stop it gracefully (newer "
+        "versions then leave no log to replay). Use -force to import anyway.\n",
         stderr);
     return 3;
   }
   describe(line.from, *report);
   if (report->carried_out > 0)
-    std::printf("%llu entries of the log were carried out\n",
+    std::printf("replayed %llu log entries\n",
                 static_cast<unsigned long long>(report->carried_out));
   return complete(**source, **target, line.to);
 }
 
 int import_file(const Line& line, const migration::Options& options) {
-  if (line.to.empty()) return failed(Error{Errc::invalid, "say which data folder to make"});
+  if (line.to.empty())
+    return failed(Error{Errc::invalid, "missing argument: the data directory to create"});
   // What belongs to a file stands beside the file itself, wherever a link to it may be.
   std::error_code error;
   const std::filesystem::path file = std::filesystem::canonical(line.from, error);
   if (error) return failed(Error{Errc::io, line.from + ": " + error.message()});
+  if (const Status found = check_side_files(line.from, file.string()); !found)
+    return failed(found.error());
   const auto source = ImportSource::open_file(file.string());
   if (!source) return failed(source.error());
   const auto target = ImportTarget::begin(line.to);
@@ -178,7 +214,8 @@ int run_import(std::span<const std::string_view> arguments) {
   }
   struct stat info{};
   if (::stat(line->from.c_str(), &info) != 0)
-    return failed(Error{Errc::not_found, line->from + " is not there"});
+    return failed(Error{Errc::not_found, line->from + ": no such file or directory"});
+  if (const Status apart = check_apart(*line); !apart) return failed(apart.error());
   Patience patience("lockstep import");
   std::random_device device;
   const migration::Options options{

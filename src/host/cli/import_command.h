@@ -1,5 +1,6 @@
 // `lockstep import`, which is `lockstepd import`: makes a data folder with the rows of an rqlite
-// node that is stopped, or of a SQLite file. See usage in import_command.cc and docs/operations.md.
+// node that is stopped, or of a SQLite file. See usage in import_command.cc and
+// docs/guide/from-rqlite.md.
 #pragma once
 
 #include <span>

@@ -37,7 +37,7 @@ struct flock range_lock(short type, off_t at, off_t bytes) {
 Status check_regular(const std::string& path) {
   struct stat info{};
   if (::stat(path.c_str(), &info) != 0 || S_ISREG(info.st_mode)) return {};
-  return fail(Errc::refused, path + " is no regular file");
+  return fail(Errc::refused, path + " is not a regular file");
 }
 
 Result<int> open_plain(const std::string& path) {
@@ -67,10 +67,10 @@ Result<std::unique_ptr<ImportSource>> ImportSource::open_folder(const std::strin
   const std::string log = path + "/raft.db";
   const auto fd = open_plain(log);
   if (!fd && fd.error().code == Errc::not_found)
-    return fail(Errc::invalid, path + " is no data folder of rqlite: it has no raft.db");
+    return fail(Errc::invalid, path + " is not an rqlite data directory: it has no raft.db");
   if (!fd) return std::unexpected(fd.error());
   if (::flock(*fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-    return in_use(*fd, "a node runs on " + path + ": stop it first");
+    return in_use(*fd, "an rqlite node is running on " + path + ": stop it first");
   return std::unique_ptr<ImportSource>(new ImportSource(path, log, *fd));
 }
 
@@ -110,7 +110,7 @@ Result<std::unique_ptr<env::File>> ImportSource::open(const std::string& path) {
 
 ImportSource::Marks ImportSource::marks() const {
   Marks marks;
-  for (const char* suffix : {"", "-wal"}) {
+  for (const char* suffix : {"", "-wal", "-journal"}) {
     struct stat info{};
     const bool there = ::stat((locked_ + suffix).c_str(), &info) == 0;
     marks.insert(marks.end(), {there ? 1 : 0, info.st_size, info.st_mtim.tv_sec,
@@ -121,7 +121,9 @@ ImportSource::Marks ImportSource::marks() const {
 
 Status ImportSource::check_unchanged() const {
   if (marks() == marks_) return {};
-  return fail(Errc::busy, locked_ + " was written while it was read: stop whatever uses it");
+  return fail(
+      Errc::busy,
+      locked_ + " changed during the import; stop the program that uses it and import again");
 }
 
 }  // namespace lockstep::host

@@ -44,7 +44,8 @@ Status check_empty(const std::string& path) {
        at.increment(error)) {
     const std::string name = at->path().filename().string();
     if (!is_nothing(name, was_begun))
-      return fail(Errc::refused, path + " is not empty (" + name + "): name a new folder");
+      return fail(Errc::refused,
+                  path + " is not empty (it contains " + name + "); name a new directory");
   }
   if (error) return trouble(path, error.message());
   return {};
@@ -89,7 +90,7 @@ Result<std::unique_ptr<ImportTarget>> ImportTarget::begin(const std::string& giv
   if (dir < 0) return trouble(within, std::strerror(errno));
   if (::flock(dir, LOCK_EX | LOCK_NB) != 0) {
     ::close(dir);
-    return fail(Errc::busy, "another import is at work in " + path);
+    return fail(Errc::busy, "another import is running in " + path);
   }
   std::unique_ptr<ImportTarget> target(new ImportTarget(path, is_new, dir));
   // What an earlier one left.
