@@ -61,8 +61,8 @@ TEST(DumpText, text_that_would_load_nothing_is_refused) {
 }
 
 TEST(DumpText, bytes_that_are_not_text_are_refused_with_their_place) {
-  EXPECT_TRUE(refusal("SELECT 1;\0DROP TABLE t"sv).contains("zero byte at line 1, byte 10"));
-  EXPECT_TRUE(refusal("SELECT 1;\nSELECT 'Zo\xeb'").contains("UTF-8 at line 2, byte 11 (0xEB)"));
+  EXPECT_TRUE(refusal("SELECT 1;\0DROP TABLE t"sv).contains("zero byte at line 1, column 10"));
+  EXPECT_TRUE(refusal("SELECT 1;\nSELECT 'Zo\xeb'").contains("UTF-8 at line 2, column 11 (0xEB)"));
   EXPECT_TRUE(refusal("PK\3\4...").contains("zip archive"));
   EXPECT_TRUE(refusal("\xff\xfe;\0\0\xd8"sv).contains("UTF-16"));
 }

@@ -8,6 +8,7 @@
 #include "api/db/dump_text.h"
 #include "api/db/gzip_body.h"
 #include "api/db/statements.h"
+#include "api/db/statements_admission.h"
 #include "api/db/text_encoding.h"
 #include "api/http/url.h"
 #include "api/json/json_request.h"
@@ -54,10 +55,11 @@ Result<std::string> script_in(std::string_view body) {
 Result<std::string> convert_text(std::string_view body, const TextLoad& load) {
   TRY_ASSIGN(std::string text, script_in(body));
   if (load.replaces) return sql::file_from_script(text, load.script);
-  if (!edits_schema(text)) return single_statement(text.insert(0, sql::kScriptMark), load.options);
+  if (!edits_schema(text))
+    return admit_command(single_statement(text.insert(0, sql::kScriptMark), load.options));
   // The lines of this dump are not the user's, so its errors name none.
   TRY_ASSIGN(text, sql::dump_from_script(text, load.script));
-  return single_statement(text, load.options);
+  return admit_command(single_statement(text, load.options));
 }
 
 void propose_text(Context& context, ExchangePtr exchange, Result<std::string> command) {

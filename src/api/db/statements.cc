@@ -2,7 +2,6 @@
 // or read; what needs the leader elsewhere is passed on (forwarding.h).
 #include "api/db/statements.h"
 
-#include "api/db/dump_text.h"
 #include "api/db/queued_writes.h"
 #include "api/db/statements_admission.h"
 #include "api/json/json_request.h"
@@ -278,22 +277,6 @@ void serve_execute(Context& context, ExchangePtr exchange) {
                [&context](ExchangePtr asked, Result<std::string>&& command) {
                  execute(context, std::move(asked), std::move(command));
                });
-}
-
-void execute_dump(Context& context, ExchangePtr exchange) {
-  if (const auto key = key_of(exchange->request); !key)
-    return exchange->responder.answer(text_response(400, key.error().text));
-  exchange->is_dump = true;
-  ParseOptions options = parse_options(*exchange, wire::CommandKind::execute);
-  options.no_parse = true;  // Counters are answered and no rows, as in rqlite.
-  auto parse = [options = std::move(options)](const std::string& body) -> Result<std::string> {
-    TRY_ASSIGN(const std::string text, loadable_text(body));
-    return admit_command(single_statement(text, options));
-  };
-  with_body(context, std::move(exchange), std::move(parse),
-            [&context](ExchangePtr asked, Result<std::string>&& command) {
-              execute(context, std::move(asked), std::move(command));
-            });
 }
 
 void serve_query(Context& context, ExchangePtr exchange) {

@@ -15,8 +15,6 @@ void serve_query(Context& context, ExchangePtr exchange);
 void serve_request(Context& context, ExchangePtr exchange);
 void serve_sql(Context& context, ExchangePtr exchange);
 
-// Of /db/load: the body is one SQL text, whatever its type (api/db/dump_text.h).
-void execute_dump(Context& context, ExchangePtr exchange);
 // Of what no node will ever take; nothing if it is a command that may be tried.
 std::optional<Response> refusal_of(const Result<std::string>& command);
 // What came of a write.

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "api/text/user_text.h"
 #include "base/utf8.h"
 #include "sql/util/script.h"
 
@@ -21,11 +22,6 @@ constexpr std::pair<std::string_view, std::string_view> kOtherFormats[] = {
     {"\x37\x7f\x06", "a SQLite WAL file; send a copy made by `sqlite3 FILE '.backup COPY'`"},
     {"\xff\xfe\0\0"sv, "UTF-32 text; save it as UTF-8"},
     {"\0\0\xfe\xff"sv, "UTF-32 text; save it as UTF-8"}};
-
-std::string line_and_byte(std::string_view text, std::size_t at) {
-  const std::size_t line_begins = text.substr(0, at).rfind('\n') + 1;
-  return fmt::format("line {}, byte {}", sql::line_at(text, at), at - line_begins + 1);
-}
 
 Result<std::string> from_utf16(std::string_view bytes, bool is_big_endian) {
   const auto unit = [&](std::size_t at) -> char32_t {
@@ -89,11 +85,11 @@ Result<std::string> decode_sql_text(std::string_view bytes) {
     if (bytes.starts_with(magic))
       return fail(Errc::invalid, fmt::format("cannot load the request body: it is {}", what));
   TRY_ASSIGN(std::string text, to_utf8(bytes));
-  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
+  if (text.starts_with(kUtf8Bom)) text.erase(0, kUtf8Bom.size());
   if (const std::size_t zero = text.find('\0'); zero != std::string::npos)
     return fail(Errc::invalid,
                 "the request body is neither a SQLite file nor SQL text: it has a zero byte at " +
-                    line_and_byte(text, zero) + ". An encrypted database must be decrypted first");
+                    position_in(text, zero) + ". An encrypted database must be decrypted first");
   for (std::size_t at = 0, length = 0; at < text.size(); at += length) {
     length = utf8_length(text, at);
     if (length == 0)
@@ -101,7 +97,7 @@ Result<std::string> decode_sql_text(std::string_view bytes) {
           Errc::invalid,
           fmt::format("the SQL text is not valid UTF-8 at {} (0x{:02X}); nothing was loaded. "
                       "Convert it, for example with `iconv -f WINDOWS-1252 -t UTF-8`",
-                      line_and_byte(text, at), static_cast<unsigned char>(text[at])));
+                      position_in(text, at), static_cast<unsigned char>(text[at])));
   }
   restore_line_ends(text);
   return text;

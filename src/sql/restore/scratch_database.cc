@@ -16,7 +16,9 @@
 #include "sql/restore/refusal_text.h"
 #include "sql/sandbox/authorizer.h"
 #include "sql/sandbox/functions.h"
+#include "sql/sandbox/schema_nesting.h"
 #include "sql/sandbox/step_budget.h"
+#include "sql/util/nesting.h"
 #include "sql/util/row_values.h"
 #include "sql/util/schema_text.h"
 #include "sql/util/script.h"
@@ -74,6 +76,11 @@ class ScratchDatabase {
       : vfs_(context.now), chance_{.rng = Rng(context.seed)} {}
 
   Status build(std::string_view script) {
+    if (const auto deep = find_too_deep(script, kAdmittedNesting)) {
+      const std::size_t line = line_at(script, script.find_first_not_of(" \t\r\n", deep->offset));
+      return fail(Errc::invalid, "the statement on line " + std::to_string(line) +
+                                     " is nested too deeply: " + deep->reason);
+    }
     TRY(open(script.size()));
     bool edited_schema = false;
     Script statements(script);
@@ -169,6 +176,7 @@ class ScratchDatabase {
       error = authorizer_->refusal().empty() ? sqlite3_errmsg(db()) : authorizer_->refusal();
     sqlite3_finalize(statement);
     budget_.arm(false);
+    if (meter_.ran_out_of_stack()) return kNestedTooDeeply;
     if (budget_.spent()) return "the SQL text exceeds the work limit; load a SQLite file instead";
     return code == SQLITE_FULL ? too_large() : error;
   }
@@ -178,10 +186,10 @@ class ScratchDatabase {
     if (statement.has(0, "vacuum")) return "";
     if (!statement.edits_schema()) return try_statement(statement.text);
     CHECK(sqlite3_db_config(db(), SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1, nullptr) == SQLITE_OK);
-    std::string error = try_statement(statement.text);
-    if (sqlite3_exec(db(), "PRAGMA writable_schema=RESET", nullptr, nullptr, nullptr) != SQLITE_OK)
-      return sqlite3_errmsg(db());
-    return error;
+    const std::string error = try_statement(statement.text);
+    // This also turns writable_schema off, and makes SQLite read the schema again.
+    const std::string too_deep = too_deep_schema(db());
+    return too_deep.empty() ? error : too_deep;
   }
 
   // The names are quoted.

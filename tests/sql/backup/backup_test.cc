@@ -141,7 +141,7 @@ TEST(ReadInTransaction, ends_with_a_statement_that_has_ended_the_transaction) {
                        "SELECT length(hex(zeroblob(v))) FROM t", "SELECT v FROM t"},
                       {.transaction = true}),
             "?!near \"nothing\": syntax error; v [] 40000000; ?!out of memory; "
-            "?!not run: an error before it has ended the transaction");
+            "?!not run: an earlier statement failed and ended the transaction");
 }
 
 TEST_F(Backup, vacuum_leaves_out_unused_pages_and_its_file) {

@@ -68,6 +68,21 @@ TEST(ScratchDatabase, errors_name_the_line_and_the_statement) {
   EXPECT_TRUE(error_of("SAVEPOINT s; CREATE TABLE t(v)").contains("transaction open"));
 }
 
+TEST(ScratchDatabase, deep_sql_is_refused_even_inside_a_schema_row) {
+  std::string deep = "SELECT 1";
+  for (int i = 0; i < 200'000; ++i) deep += " COLLATE nocase";
+  EXPECT_TRUE(error_of("SELECT 1;\n" + deep).contains("line 2 is nested too deeply"));
+  EXPECT_TRUE(error_of("INSERT INTO sqlite_schema VALUES('view','v','v',0,'CREATE VIEW v AS " +
+                       deep + "'); SELECT * FROM v")
+                  .contains("deep"));
+}
+
+TEST(ScratchDatabase, an_error_of_a_marked_request_names_its_line) {
+  Rig rig;
+  EXPECT_EQ(rig.run({std::string(kScriptMark) + "CREATE TABLE t(v);;\nDROP TABLE u;"}),
+            "!no such table: u (line 2: DROP TABLE u;)");
+}
+
 TEST(ScratchDatabase, work_is_bounded) {
   EXPECT_TRUE(error_of("WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT length(hex(zeroblob("
                        "9000000+x))) % 7 FROM c) SELECT count(*) FROM c")
