@@ -1,5 +1,7 @@
 // Dramas of whole databases that come and go over HTTP: a file that was backed up is loaded while
 // machines die. There is the old state or the new one, on all machines, and never a third.
+#include <sqlite3.h>
+
 #include "tests/sim/support/member_drama.h"
 
 namespace lockstep::sim {
@@ -64,6 +66,45 @@ TEST_F(LoadDrama, who_dies_in_the_middle_has_the_old_state_or_the_new_one) {
     for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(read(i, 1, Level::none), value) << operations;
     EXPECT_EQ(violation(), "");
   }
+}
+
+std::string utf16_file_from(const std::string& dump) {
+  sqlite3* db = nullptr;
+  EXPECT_EQ(sqlite3_open(":memory:", &db), SQLITE_OK);
+  const std::string sql = "PRAGMA page_size=1024; PRAGMA encoding='UTF-16';" + dump;
+  EXPECT_EQ(sqlite3_exec(db, sql.c_str(), nullptr, nullptr, nullptr), SQLITE_OK);
+  sqlite3_int64 size = 0;
+  unsigned char* const bytes = sqlite3_serialize(db, "main", &size, 0);
+  std::string file(reinterpret_cast<char*>(bytes), static_cast<std::size_t>(size));
+  sqlite3_free(bytes);
+  sqlite3_close(db);
+  return file;
+}
+
+TEST_F(LoadDrama, a_converted_load_is_atomic_when_a_node_loses_power) {
+  begin(3);
+  ASSERT_TRUE(write(0, 1, 5));
+  const std::string dump = send(0, "GET", "/db/backup?fmt=sql").value().body;
+  const std::string bodies[] = {utf16_file_from(dump), dump,
+                                send(0, "GET", "/db/backup?compress").value().body};
+  int completed = 0;
+  for (std::uint64_t operations = 1; operations <= 48; operations += 4) {
+    const std::size_t leader = *world->leader();
+    ASSERT_TRUE(write(leader, 1, 6));
+    const std::size_t victim = operations % 8 == 1 ? leader : (leader + 1) % 3;
+    world->crash_in_job(victim, operations, {.power = true, .loss = Loss::torn_512},
+                        milliseconds(50));
+    const auto loaded = send(leader, "POST", "/db/load?replace", bodies[operations % 3]);
+    const bool done = loaded && loaded->body == R"({"results":[]})";
+    completed += done ? 1 : 0;
+    world->heal();
+    ASSERT_TRUE(converge(*world, seconds(30))) << operations << ' ' << violation();
+    const std::string value = read(*world->leader(), 1, Level::linearizable);
+    EXPECT_TRUE(value == "5" || (value == "6" && !done)) << operations << ": " << value;
+    for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(read(i, 1, Level::none), value) << operations;
+    EXPECT_EQ(violation(), "");
+  }
+  EXPECT_GE(completed, 6);
 }
 
 TEST_F(LoadDrama, what_has_a_key_is_done_once_beyond_a_load) {
