@@ -70,7 +70,7 @@ TEST_F(ImageFetcherTest, impossible_label_is_refused_once_and_its_sender_left_al
   for (int i = 0; i < 30; ++i) heads += heads_asked_in_a_second("b", odd, "");
   EXPECT_GE(heads, 4);
   EXPECT_LE(heads, 5);  // after 1, 2, 4, 8 seconds
-  EXPECT_EQ(world_.log.count("impossible label"), heads);
+  EXPECT_EQ(world_.log.count("invalid metadata"), heads);
   // Others are asked meanwhile.
   EXPECT_EQ(heads_asked_in_a_second("c", odd, ""), 1);
 }
@@ -85,7 +85,7 @@ TEST_F(ImageFetcherTest, files_that_are_no_database_are_refused) {
   EXPECT_EQ(heads_asked_in_a_second("b", head(), ""), 1);
   EXPECT_FALSE(fetcher_->busy());
   EXPECT_EQ(fetched_, 0);
-  EXPECT_EQ(world_.log.count("no database of ours"), 1);
+  EXPECT_EQ(world_.log.count("not a Lockstep database"), 1);
 }
 
 // Seed 310000080: the answer to a reminder was taken for a sign of life, and for nothing else.

@@ -66,7 +66,7 @@ TEST(Options, what_is_wrong_is_said) {
   EXPECT_EQ(hosts_of({"-s", "ftp"}), "flag -s: must be http or https");
   EXPECT_EQ(hosts_of({"https://a,http://b"}), "all nodes must use the same scheme, http or https");
   EXPECT_EQ(hosts_of({"-d", "a"}), "a client certificate needs both -d CERTIFICATE and -k KEY");
-  EXPECT_TRUE(hosts_of({"-s", "https", "-c", "/nowhere"}).contains("/nowhere: No such file"));
+  EXPECT_TRUE(hosts_of({"-s", "https", "-c", "/nowhere"}).contains("/nowhere: cannot read"));
   EXPECT_TRUE(hosts_of({"-t", "5"}).starts_with("flag -t: \"5\" is not a valid duration"));
   EXPECT_EQ(hosts_of({"a", "b"}),
             "unexpected argument \"b\"; separate nodes with commas, and give SQL with -e");

@@ -78,7 +78,7 @@ TEST_F(BelongingDrama, an_older_manifest_or_database_is_known) {
     live_on();
     for (const char* name : {"manifest", "db.sqlite", "sums-0", "sums-1"})
       if ((name == storage::kManifestName) == is_manifest) disk().put(name, older.at(name));
-    expect_refusal("of another time or data folder");
+    expect_refusal("different backups or data directories");
   }
 }
 
@@ -94,7 +94,7 @@ TEST_F(BelongingDrama, so_are_files_without_a_stamp) {
   older.sums_stamp = 0;
   ASSERT_TRUE(storage::replace_manifest(disk(), older));
   world->start_machine(0);
-  EXPECT_TRUE(violation().contains("db.sqlite is of another time")) << violation();
+  EXPECT_TRUE(violation().contains("db.sqlite does not match the file")) << violation();
 }
 
 TEST_F(BelongingDrama, so_is_a_log_that_ends_before_the_database) {

@@ -26,10 +26,11 @@ TEST_F(StandingDrama, weak_reads_are_the_leaders) {
   begin(3);
   const std::size_t leader = *world->leader();
   EXPECT_EQ(objection(leader, {.weak = true}), "");
-  EXPECT_EQ(objection((leader + 1) % 3, {.weak = true}), "it does not lead");
+  EXPECT_EQ(objection((leader + 1) % 3, {.weak = true}),
+            "a voter that is not the leader served a weak read");
   isolate(leader);
   world->run_for(seconds(2));
-  EXPECT_EQ(objection(leader, {.weak = true}), "it does not lead");
+  EXPECT_EQ(objection(leader, {.weak = true}), "a voter that is not the leader served a weak read");
 }
 
 TEST_F(StandingDrama, a_follower_that_is_cut_off_is_not_fresh) {
@@ -39,7 +40,9 @@ TEST_F(StandingDrama, a_follower_that_is_cut_off_is_not_fresh) {
   EXPECT_EQ(objection(follower, fresh), "");
   isolate(follower);
   world->run_for(seconds(1));
-  EXPECT_EQ(objection(follower, fresh), "it has not heard its leader for longer than was asked");
+  EXPECT_EQ(
+      objection(follower, fresh),
+      "the read has freshness=500ms, but the node had no contact with the leader in that time");
   EXPECT_EQ(objection(follower, {}), "");
 }
 
