@@ -48,7 +48,7 @@ index_milliseconds() {
 resident_mib() { mib "$(resident "$1")"; }
 
 row_rqlite() {
-  local node
+  local node rounds=$((rounds < 5 ? rounds : 5)) write_seconds=$((write_seconds < 2 ? write_seconds : 2))
   [[ -x $rqlite ]] || die "the case rqlite needs --rqlite FILE, the path of an rqlited binary"
   printf '| Work | Lockstep | rqlite | Ratio |\n|---|--:|--:|--:|\n'
   start_both 1
