@@ -74,7 +74,7 @@ set_source_files_properties(src/host/os/hardware.cc src/host/runtime/small_block
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # One library per folder and floor. Each exists twice: as it runs in production, and for simulation with the
-# switchable bugs and rare-path points compiled in (suffix _sim). See docs/design.md, "Floors".
+# switchable bugs and rare-path points compiled in (suffix _sim). See docs/internals/architecture.md.
 function(lockstep_room name)
   cmake_parse_arguments(ROOM "" "" "BELOW;LINK" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${name}/*.cc)

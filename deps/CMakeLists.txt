@@ -1,6 +1,6 @@
 # SQLite, and the mathematical functions under it, of Debian's sources (ci/sources) as static libraries.
 # What an entry does must not depend on the machine it is applied on, so nothing of them is the
-# machine's. Which options, and why: docs/sqlite.md.
+# machine's. Which options, and why: docs/internals/determinism.md.
 
 # lockstep_source NAME: its folder in NAME_source, what was fetched in NAME_version and NAME_hash.
 function(lockstep_source name)

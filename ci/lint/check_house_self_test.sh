@@ -99,7 +99,7 @@ expected[docs/testing/fault-model.md]=exclusions
 sed -i 's/^## What is not simulated.*/&\n- **what nobody excludes**: planted./' docs/testing/fault-model.md
 
 # Shape and texts.
-plant docs/p60.md path 'See /work/elsewhere/x.md.'
+plant ci/p60.md path 'See /work/elsewhere/x.md.'
 plant src/node/p61.cc path 'const char* p = "/root/x";'
 plant src/node/p62.cc todo '// TODO'
 plant tests/base/p63_test.cc todo '// TODO: '
@@ -112,7 +112,7 @@ plant fuzz/p69.cmake opening 'set(X 1)'
 
 # Lookalikes: each must pass.
 lookalikes=(src/node/ok1.cc src/sql/ok_shm_locks.cc src/host/ok2.cc src/api/ok3.cc sim/run/ok_main.cc
-  sim/run/ok4.cc tests/node/ok5_test.cc tests/data/ok6.cc docs/ok7.md src/sql/ok8.cc src/node/ok9.h src/node/ok9.cc
+  sim/run/ok4.cc tests/node/ok5_test.cc tests/data/ok6.cc ci/ok7.md src/sql/ok8.cc src/node/ok9.h src/node/ok9.cc
   src/shell/ok10.cc)
 write src/node/ok1.cc '#include "raft/core.h"' '#include "sql/database.h"' '#include <chrono>' \
   '// std::thread, std::mutex and time(nullptr) are banned here.' \
@@ -131,7 +131,7 @@ write sim/run/ok_main.cc '#include <thread>' 'std::thread t;' '#include "sim/mac
 write sim/run/ok4.cc "#include <boost/json.hpp>" 'std::shuffle(a, b, c);  // house: c is our own generator' '#include "api/handler.h"'
 write tests/node/ok5_test.cc '#include <sqlite3.h>' '#include <thread>' '#include "sim/machine/disk.h"'
 write tests/data/ok6.cc "$(seq 1 500)" '/work/x'
-write docs/ok7.md 'The network/work/root of it; see src/work/root/.'
+write ci/ok7.md 'The network/work/root of it; see src/work/root/.'
 write src/sql/ok8.cc '#include "storage/manifest.h"' '#include "wire/command.h"'
 write src/node/ok9.h "namespace boost { class x; }" "boost::x* y;"
 write src/node/ok9.cc "" && printf '#include "node/ok9.h"\n\nint x;\n' >src/node/ok9.cc

@@ -90,7 +90,7 @@ function enter_file(   parts) {
   top = parts[1]
   room = top == "src" || top == "sim" ? parts[2] : ""
   if (is_cpp && (top == "src" && !(room in floor) || top == "sim" && !(room in sim_floor)))
-    report("floors", top "/" room " is not a room of the house")
+    report("floors", top "/" room " is not a known module. Give it a layer in ci/lint/house.awk")
   # A program's main, the sweep over many processes, files and the talk to foreign judges are of this world;
   # everything else in sim/ is of the simulated one.
   pure = is_cpp && ((top == "src" && floor[room] < 6) ||
@@ -126,7 +126,7 @@ FNR == 401 && FILENAME ~ /\.(cc|h|awk|cmake)$|^ci\/[a-z0-9_\/]+$/ && FILENAME !~
 
 # Paths of one person's machine, and promises without content.
 # The self-test plants them, so it is exempt.
-FILENAME != "ci/lint/check_house_self_test.sh" && /(^|[^A-Za-z0-9_.])\/(work|root)\// { report("path", "an absolute path of somebody's machine") }
+FILENAME != "ci/lint/check_house_self_test.sh" && /(^|[^A-Za-z0-9_.])\/(work|root)\// { report("path", "an absolute path that exists only on one machine") }
 FILENAME != "ci/lint/check_house_self_test.sh" && /TODO/ && !/TODO(\([^)]+\))?: [^ ]/ { report("todo", "a TODO must say what: \"TODO: ...\"") }
 
 !is_cpp { next }
@@ -168,22 +168,22 @@ function check_include(   name, parts, other, reasoned) {
   if (top == "sim" && $0 ~ /"/) {
     if (other == "sim" && sim_floor[parts[2]] > sim_floor[room] ||
         room == "check" && other != "base" && !(other == "sim" && parts[2] == "check"))
-      report("floors", "sim/" room "/ includes what is not below it: " name)
+      report("floors", "sim/" room "/ includes a module that is not in a lower layer: " name)
   }
   if (top == "src" && (other in floor) && $0 ~ /"/ && other != room) {
     if (floor[other] >= floor[room] && !(room == "sql" && other == "storage") &&
         !(floor[room] == 6 && (other == "client" || other == "tls")))
-      report("floors", room "/ includes what is not below it: " name)
+      report("floors", room "/ includes a module that is not in a lower layer: " name)
   }
   # The judge of what src/sql makes of a request must not go through src/sql. Fuzzers make files, as tests do.
   if (name == "sqlite3.h" && room != "sql" && top != "tests" && top != "fuzz" && file != "sim/judges/plain_sqlite.cc")
-    report("sqlite", "sqlite3.h belongs to src/sql alone")
+    report("sqlite", "sqlite3.h may be included only in src/sql")
   if (other == "boost" && top != "tests") {
     # Sockets of the strand: only the few files that own one include these.
     if (is_header && file != "src/host/net/stream.h" && file != "src/host/http/http_connection.h") report("boost", "Boost is included by a header: " name)
     # The judges in sim/ read the answers that clients got, which are JSON, as what rqlite says of its snapshots.
     else if (room != "api" && floor[room] != 6 && !((top == "sim" || room == "migration") && name ~ /^boost\/json/))
-      report("boost", "Boost belongs to api/ and floor 6 (JSON also to sim/ and migration/): " name)
+      report("boost", "Boost is allowed only in api/ and the programs (JSON also in sim/ and migration/): " name)
     if (pure && name ~ /^boost\/(asio|beast)/) report("asio", "banned here: " name)
   }
   if (pure && (name in header_rule)) {

@@ -1,5 +1,5 @@
 #include "sim/clients/answer.h"
-#include "sim/machine/excluded.h"
+#include "sim/machine/util/excluded.h"
 #include "sql/database.h"
 
 #include <algorithm>
@@ -12,7 +12,8 @@ namespace {
 
 namespace json = boost::json;
 
-// In an envelope (status 200) only this one promises "certainly not executed" (docs/api.md).
+// In an envelope (status 200) only this one promises "certainly not executed"
+// (docs/guide/consistency.md).
 bool is_certain(std::string_view error) {
   return error == "leader not found";
 }

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/machine/excluded.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
 namespace {

@@ -10,7 +10,8 @@
 namespace lockstep::sim {
 namespace {
 
-// What docs/api.md promises, said a second time: the node's constants are not to be believed.
+// What docs/guide/consistency.md promises, said a second time: the node's constants are not to be
+// believed.
 constexpr std::size_t kKeysOwed = 10'000;
 // 24 hours, by clocks that may be a twentieth too fast.
 constexpr Duration kAgeOwed = std::chrono::hours(22);

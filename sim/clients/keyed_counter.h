@@ -1,7 +1,7 @@
 // KeyedCounter: clients that increment one counter, each time under a new Idempotency-Key, and ask
 // any node until they are answered. An answer holds the value that its increment made, so it shows
 // whether that happened again. Between new keys they ask for old ones that are still owed
-// (docs/api.md), most often for the very oldest.
+// (docs/guide/consistency.md), most often for the very oldest.
 #pragma once
 
 #include <cstddef>

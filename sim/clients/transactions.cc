@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/machine/excluded.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
 namespace {

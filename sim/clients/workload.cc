@@ -8,7 +8,7 @@
 #include "sim/clients/evolution.h"
 #include "sim/clients/queued.h"
 #include "sim/clients/transactions.h"
-#include "sim/machine/excluded.h"
+#include "sim/machine/util/excluded.h"
 #include "sql/sandbox/authorizer.h"
 
 namespace lockstep::sim {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "sim/machine/excluded.h"
+#include "sim/machine/util/excluded.h"
 #include "wire/joined_command.h"
 
 namespace lockstep::sim {

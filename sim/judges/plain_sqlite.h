@@ -1,8 +1,9 @@
-// PlainSqlite: what a request means (docs/api.md), said a second time and as simply as can be: one
-// bare connection to a database in memory, one statement after the other, each committed by SQLite
-// itself. It has no batches, no savepoints of its own and no cached statements, and shares no code
-// with sql/ but the types of results; so it does not make the mistakes that all replicas make
-// alike. It knows nothing of keys, of bounds on what a request may cost, or of forbidden SQL.
+// PlainSqlite: what a request means (docs/reference/http-api.md), said a second time and as simply
+// as can be: one bare connection to a database in memory, one statement after the other, each
+// committed by SQLite itself. It has no batches, no savepoints of its own and no cached statements,
+// and shares no code with sql/ but the types of results; so it does not make the mistakes that all
+// replicas make alike. It knows nothing of keys, of bounds on what a request may cost, or of
+// forbidden SQL.
 #pragma once
 
 #include <map>

@@ -1,7 +1,7 @@
 // What operators do about the members of a World's cluster: change, remove and replace them.
 #include <fmt/format.h>
 
-#include "sim/machine/excluded.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {

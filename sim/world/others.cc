@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "base/check.h"
-#include "sim/machine/excluded.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {

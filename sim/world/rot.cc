@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/machine/excluded.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 #include "storage/known_members.h"
 #include "storage/log/log_format.h"

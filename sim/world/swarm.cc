@@ -1,5 +1,5 @@
 #include "sim/world/swarm.h"
-#include "sim/machine/excluded.h"
+#include "sim/machine/util/excluded.h"
 
 #include <algorithm>
 #include <initializer_list>

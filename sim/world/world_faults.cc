@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "sim/machine/excluded.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {

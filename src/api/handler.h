@@ -1,8 +1,8 @@
 // api::Handler: rqlite's HTTP/JSON API without a transport. Beast sessions and simulated clients
 // build the same Request; lost replies and retries of HTTP itself are therefore simulated too.
 //
-// A Request needs no thread of its own: handle() is a turn. Contract: ../docs/api.md (rqlite's API
-// to the byte).
+// A Request needs no thread of its own: handle() is a turn. Contract: ../docs/reference/http-api.md
+// (rqlite's API to the byte).
 #pragma once
 
 #include <functional>

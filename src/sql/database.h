@@ -3,7 +3,8 @@
 //
 // Database owns the writing connection; Reader objects own reading connections, one per read lane,
 // which see committed transactions only and never block the writer. SQLite never syncs: durability
-// is ours, by durable points. The protocol (numbered steps) is in docs/design.md, "Durable points".
+// is ours, by durable points. The protocol (numbered steps) is in docs/internals/storage.md,
+// "Manifest and checkpoints".
 #pragma once
 
 #include <memory>
@@ -200,8 +201,8 @@ class Database {
   // only.
   virtual Status durable_point() = 0;
   // A durable point; then moves the WAL's frames into the main file and, when complete, lets the
-  // WAL start again (steps 4-5 of docs/design.md, "Durable points"). A long reader makes it
-  // partial: that is success too. Does no more than the durable point while an image is pinned.
+  // WAL start again (steps 2-3 in docs/internals/storage.md). A long reader makes
+  // it partial: that is success too. Does no more than the durable point while an image is pinned.
   // Failures as durable_point(). Image lane only.
   virtual Status checkpoint(Checkpoint mode) = 0;
 

@@ -1,6 +1,7 @@
 // Golden files: the bytes on disk of a small log, a vote file and a manifest, as documented in
-// docs/formats.md. A difference means that folders written by released versions can no longer be
-// read, or that the table is wrong. On a mismatch the test says where the actual dump lies.
+// docs/reference/formats.md. A difference means that folders written by released versions can no
+// longer be read, or that the table is wrong. On a mismatch the test says where the actual dump
+// lies.
 //
 // Dump: lines "offset: bytes" of 16 bytes in hexadecimal without the all-zero ones, then the size.
 #include <gtest/gtest.h>

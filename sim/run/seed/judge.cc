@@ -12,7 +12,7 @@
 #include "sim/check/txn/isolation.h"
 #include "sim/judges/committed_log.h"
 #include "sim/judges/differential.h"
-#include "sim/machine/excluded.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
 namespace {

@@ -1,5 +1,5 @@
 #include "sim/run/seed/nemesis.h"
-#include "sim/machine/excluded.h"
+#include "sim/machine/util/excluded.h"
 
 #include <fmt/format.h>
 

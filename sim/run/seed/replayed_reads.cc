@@ -8,7 +8,7 @@
 #include "api/json/json_request.h"
 #include "sim/clients/any_request.h"
 #include "sim/judges/differential.h"
-#include "sim/machine/excluded.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
 namespace {

@@ -1,5 +1,6 @@
 // /snapshot and /reap. A snapshot in this system is no copy: it is a durable point of the database,
-// behind which the log is cut (docs/design.md). So there is never a store of old ones to tidy up.
+// behind which the log is cut (docs/internals/storage.md). So there is never a store of old ones to
+// tidy up.
 #include "api/admin/cluster.h"
 #include "api/request/replies.h"
 

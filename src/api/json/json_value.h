@@ -1,5 +1,5 @@
-// One cell as JSON (contract: docs/api.md, "Values"): decided by the value's storage class and the
-// column's declared type.
+// One cell as JSON (contract: docs/reference/http-api.md, "Values"): decided by the value's storage
+// class and the column's declared type.
 #pragma once
 
 #include <string>

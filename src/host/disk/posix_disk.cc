@@ -28,7 +28,7 @@ constexpr std::size_t kSpares = 16;
 
 // Bytes that may wait in the system's cache before the disk begins to write them. A sync of another
 // file waits for what the disk was given before it: the log's waits for no more than two portions
-// instead of all that a checkpoint has written. Measured in docs/figures.md.
+// instead of all that a checkpoint has written.
 constexpr std::uint64_t kPortionBytes = 256 * 1024;
 // Once so much was written and nobody in this process has synced anything, nobody is to be spared,
 // and the disk is twice as fast with longer portions.

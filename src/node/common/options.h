@@ -59,7 +59,7 @@ struct NodeOptions {
   // nil.
   ClusterId new_cluster;
   // Members to go on with after the quorum was lost for good (raft/peers.json); see
-  // docs/operations.md.
+  // docs/operations/backup.md.
   std::optional<raft::Membership> recover_members = {};
   std::uint64_t seed = 0;  // differs per start
 

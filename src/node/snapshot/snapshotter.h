@@ -2,7 +2,8 @@
 // points and checkpoints are jobs of the image lane, beside the applier's; behind a durable point
 // the log may forget, except for what slow followers can still be fed with.
 //
-// A snapshot in this system is no copy: it is a durable point of the database (docs/design.md).
+// A snapshot in this system is no copy: it is a durable point of the database
+// (docs/internals/storage.md).
 #pragma once
 
 #include <functional>

@@ -1,6 +1,6 @@
 // Checkpointer: the image lane's half of a Database. Makes durable what the apply lane has applied,
-// copies the WAL's frames into the main file beside it, and pins images (docs/design.md, "Durable
-// points"). It holds the writer's gate only to fix what it speaks of.
+// copies the WAL's frames into the main file beside it, and pins images (docs/internals/storage.md,
+// "Manifest and checkpoints"). It holds the writer's gate only to fix what it speaks of.
 #pragma once
 
 #include <cstdint>

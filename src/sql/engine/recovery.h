@@ -1,5 +1,5 @@
 // Brings the files of a database to the state their manifest names, or creates them. Before any
-// connection is open; steps 0 and 6 of docs/design.md, "Durable points".
+// connection is open; see docs/internals/storage.md, "Manifest and checkpoints".
 #pragma once
 
 #include <memory>

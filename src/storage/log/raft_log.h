@@ -1,5 +1,5 @@
 // The durable Raft log: segments of checksummed, chained batches on blocks that were written
-// before, one sync per batch. Byte format: docs/formats.md and storage/log/log_format.h.
+// before, one sync per batch. Byte format: docs/reference/formats.md and storage/log/log_format.h.
 //
 // A batch is all or nothing: its bytes start on a 4 KiB boundary, so a synced block is never
 // rewritten, and its checksum covers it whole. Recovery tells a torn tail (the last batch, never

@@ -3,7 +3,7 @@
 // before, which nobody was told about. A finished store stands in both, so that damage to one of
 // them cannot bring back an older vote. Also holds who this node is: its id, so that a data folder
 // of another node is refused, the cluster that let it in, and the newest segment of its log.
-// Format: docs/formats.md. Log lane only.
+// Format: docs/reference/formats.md. Log lane only.
 #pragma once
 
 #include <memory>
