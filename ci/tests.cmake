@@ -55,9 +55,9 @@ file(GLOB fuzzers CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/fuzz/fuzz_*.cc)
 foreach(fuzzer ${fuzzers})
   get_filename_component(name ${fuzzer} NAME_WE)
   string(REPLACE "fuzz_" "" name ${name})
-  set(seconds 20)
+  set(seconds 30)
   if(name MATCHES "^(sql|json|target|users|load|rqlite|shell)$")
-    set(seconds 40)  # what users hand in
+    set(seconds 60)  # what users hand in
   endif()
   lockstep_ci_test(fuzz.${name} 3 ci/fuzz ${name} ${seconds})
   set_tests_properties(ci.fuzz.${name} PROPERTIES RUN_SERIAL FALSE)
