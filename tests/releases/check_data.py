@@ -43,6 +43,20 @@ def compare_rows(nodes, queries):
         raise WrongData("\n    ".join([f"{len(wrong)} results differ", *wrong[:8]]))
 
 
+def repeat(node, write):
+    """Sends a write that is safe to repeat until the cluster gives a definite outcome."""
+    response = None
+
+    def is_definite():
+        nonlocal response
+        status, response = node.request("POST", "/db/execute", write["body"], write["headers"])
+        return status != 503 and not any(
+            text in str(response) for text in ("leadership lost", "may or may not take effect"))
+
+    node.wait_until(f"gives no definite outcome for {write['body']}", is_definite)
+    return response
+
+
 def verify(nodes, expected):
     compare_rows(nodes, expected["queries"])
     if text := difference(expected["voters"], nodes[0].voters()):
@@ -50,8 +64,7 @@ def verify(nodes, expected):
     # A write with an idempotency key returns its first result and changes nothing. A write that
     # violated a constraint still does.
     for write in expected["repeated_writes"]:
-        response = nodes[0].request("POST", "/db/execute", write["body"], write["headers"])[1]
-        if text := difference(write["answer"], response):
+        if text := difference(write["answer"], repeat(nodes[0], write)):
             raise Failure(f"repeating {write['body']}: {text}")
     response = nodes[-1].request("POST", "/db/execute", ["INSERT INTO later VALUES('one more')"])
     for node in nodes:
