@@ -39,6 +39,7 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "vote cast too early after disk loss",
     "acknowledged entries lost",
     "log matching violated",
+    // sim/judges/write_oracle.h
     "entry timestamp decreased",
     // sim/judges/conduct_oracle.h
     "invalid vote or vote request",

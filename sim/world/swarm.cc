@@ -156,6 +156,18 @@ void draw_node(Rng rng, Swarm& swarm) {
   swarm.answer_piece_bytes = pick<std::size_t>(rng, {1, 100, 256u << 10});
 }
 
+// Small limits make spills and runs of entries common. A slow write lasts for a few pauses, which
+// may be longer than a batch, the write time limit or a client's patience.
+void draw_executor(Rng rng, Swarm& swarm) {
+  sql::DatabaseOptions& database = swarm.node.database;
+  database.overlay_pages = pick<std::size_t>(rng, {1, 3, 2'048});
+  database.entry_bytes = pick<std::size_t>(rng, {100, 3'000, 512u << 10, 512u << 10});
+  database.entry_pages = pick<std::size_t>(rng, {1, 3, 1'024, 1'024});
+  swarm.slow_writes_per_100 = pick(rng, {0u, 20u, 80u});
+  swarm.lanes.statement_pause_max = pick(rng, {1, 20, 150}) * milliseconds(1);
+  if (rng.chance(1, 3)) swarm.node.write_timeout = pick(rng, {100, 400}) * milliseconds(1);
+}
+
 // Links that carry less in an election timeout than a row may be long, and pieces that fit.
 void draw_speed(Rng rng, Swarm& swarm) {
   if (!rng.chance(1, 6)) return;
@@ -208,6 +220,8 @@ void draw_ballast(Rng rng, Swarm& swarm) {
   swarm.loads = swarm.reopens = swarm.tries_power_losses = false;
   swarm.lanes.pauses_per_1k = 0;
   swarm.node.image_piece_bytes = 256u << 10;
+  swarm.node.database.entry_bytes = 512u << 10;
+  swarm.node.database.entry_pages = 256;
 }
 
 }  // namespace
@@ -258,6 +272,7 @@ Swarm draw_swarm(Rng rng) {
   draw_network(rng.derive("network"), swarm);
   draw_machine(rng.derive("machine"), swarm);
   draw_node(rng.derive("node"), swarm);
+  draw_executor(rng.derive("executor"), swarm);
   draw_clients(rng.derive("clients"), swarm);
   draw_speed(rng.derive("speed"), swarm);
   Rng evolution = rng.derive("evolution");
@@ -275,7 +290,8 @@ Swarm draw_swarm(Rng rng) {
     swarm.acts[static_cast<std::size_t>(Act::any)] = 20;
     // Some statements of the grammar are endless. These bounds are the cluster's, and all tables
     // have them.
-    swarm.node.database.limits.steps_max = 600'000;
+    swarm.node.database.limits.steps_max = swarm.node.database.limits.write_steps_max = 600'000;
+    swarm.lanes.statement_pause_max = milliseconds(1);
     swarm.node.database.step_limit = 3'000;
   }
   if (rng.derive("orders").chance(1, 12)) swarm.acts[static_cast<std::size_t>(Act::order)] = 60;

@@ -131,6 +131,7 @@ struct Swarm {
   unsigned client_loss_per_10k = 50;
   // Now and then a write is so long that a slow network needs longer for it than an election waits.
   std::size_t long_write_bytes = 0;
+  unsigned slow_writes_per_100 = 0;             // Of transfers and inserts (Task::rounds).
   std::size_t ballast_bytes = 0;                // of a row that the database has from its set-up on
   std::size_t answer_piece_bytes = 256u << 10;  // of a long answer
   // A file to load that is longer comes in pieces of this length.

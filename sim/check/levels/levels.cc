@@ -198,17 +198,21 @@ class Levels {
             log_.index_at(newest), log_.index_at(floor.place), earlier));
   }
 
-  // What a write saw, it must have seen in the state just before its own entry.
+  // What a write saw, it must have seen in the state just before its own entry, or among
+  // the writes of other requests in that entry.
   void judge_writer(std::uint32_t operation) {
     const Operation& o = history_.operations[operation];
-    if (!writes_of(o).empty()) ++out_.writes;
+    const auto written = writes_of(o);
+    if (!written.empty()) ++out_.writes;
     const auto place = log_.place_of(operation);
     if (!place || o.outcome != Outcome::ok) return;
     const auto judge_row = [&](const std::string& key, const Value& value) {
       const auto where = log_.where(key, value);
       const bool held = std::ranges::any_of(
           where, [&](const Interval& i) { return i.from < *place && *place <= i.end; });
-      if (held) return;
+      const auto own = written.find(key);
+      const bool is_own = own != written.end() && own->second == value;
+      if (held || (!is_own && log_.is_written_at(*place, key, value))) return;
       accuse(operation, Fault::not_a_state,
              fmt::format("took effect at index {}, but {} did not hold {} there (that value: {})",
                          log_.index_at(*place), printable(key), describe_value(value),

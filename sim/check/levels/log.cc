@@ -80,6 +80,11 @@ std::span<const Interval> LogView::where(const std::string& key, const Value& va
   return {};
 }
 
+bool LogView::is_written_at(Place place, const std::string& key, const Value& value) const {
+  const auto at = written_.find({key, value});
+  return at != written_.end() && std::ranges::binary_search(at->second, place);
+}
+
 void LogView::match_writes(const History& history) {
   std::map<Cell, std::uint32_t> writers;  // how many operations write it
   for (const Operation& o : history.operations) {

@@ -33,6 +33,8 @@ class LogView {
   [[nodiscard]] std::uint64_t index_at(Place place) const { return indexes_[place]; }
   // Where the key has the value: ascending, disjoint.
   [[nodiscard]] std::span<const Interval> where(const std::string& key, const Value& value) const;
+  // Whether the entry at `place` writes the value, even if it then overwrites it.
+  [[nodiscard]] bool is_written_at(Place place, const std::string& key, const Value& value) const;
   // The last place whose entries had all been asked for by `moment`.
   [[nodiscard]] Place asked_by(std::int64_t moment) const;
   // The last place acknowledged strictly before `moment`; 0 if none.

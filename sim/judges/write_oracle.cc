@@ -1,0 +1,29 @@
+#include "sim/judges/write_oracle.h"
+
+#include <fmt/format.h>
+
+#include "wire/command.h"
+
+namespace lockstep::sim {
+
+void WriteOracle::proposed(TimePoint now, raft::Position at, ExecutedWrite write) {
+  if (const auto command = wire::decode_command(write.command)) {
+    WallTime& latest = stamps_.try_emplace(at.term, command->stamp).first->second;
+    violations_.judged("entry timestamp decreased");
+    if (command->stamp < latest)
+      violations_.report(
+          now, "entry timestamp decreased",
+          fmt::format("a request of entry {} (term {}) is stamped {} ms before the previous one",
+                      at.index.value, at.term.value, latest.unix_ms - command->stamp.unix_ms));
+    latest = command->stamp;
+  }
+  batches_[{at.index, at.term}].push_back(std::move(write));
+}
+
+std::span<const ExecutedWrite> WriteOracle::writes(LogIndex index, Term term) const {
+  const auto found = batches_.find({index, term});
+  if (found == batches_.end()) return {};
+  return found->second;
+}
+
+}  // namespace lockstep::sim
