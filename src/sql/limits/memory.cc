@@ -129,13 +129,30 @@ sqlite3_pcache_page* fetch_page(sqlite3_pcache* cache, unsigned key, int create)
   return watch().caches.xFetch(cache, key, create);
 }
 
+constinit thread_local const sqlite3_pcache* first_shrunk_cache = nullptr;
+
+void shrink_cache(sqlite3_pcache* cache) {
+  if (first_shrunk_cache == nullptr) first_shrunk_cache = cache;
+  watch().caches.xShrink(cache);
+}
+
 }  // namespace
+
+// SQLite has no call that returns the cache, but it shrinks the main file's first.
+const sqlite3_pcache* main_cache_of(sqlite3* db) {
+  first_shrunk_cache = nullptr;
+  sqlite3_db_release_memory(db);
+  return first_shrunk_cache;
+}
 
 void watch_allocations() {
   CHECK(sqlite3_config(SQLITE_CONFIG_MALLOC, &kMemoryMethods) == SQLITE_OK);
+  // Otherwise every allocation takes a mutex.
+  CHECK(sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0) == SQLITE_OK);
   CHECK(sqlite3_config(SQLITE_CONFIG_GETPCACHE2, &watch().caches) == SQLITE_OK);
   sqlite3_pcache_methods2 watched = watch().caches;
   watched.xFetch = &fetch_page;
+  watched.xShrink = &shrink_cache;
   CHECK(sqlite3_config(SQLITE_CONFIG_PCACHE2, &watched) == SQLITE_OK);
 }
 

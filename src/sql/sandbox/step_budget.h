@@ -22,7 +22,6 @@ class StepBudget {
   static constexpr std::uint64_t kStepsPerMicrosecond = 70;
   static constexpr std::uint64_t kStepsPerAllocation = 4;
   static constexpr std::uint64_t kBytesPerStep = 16;
-  static constexpr std::uint64_t kComparisonsPerStep = 2;
   // To read the schema again, for each byte of its text.
   static constexpr std::uint64_t kStepsPerSchemaByte = 12;
 
@@ -43,7 +42,7 @@ class StepBudget {
   // to end, as on_step() would say.
   bool charge(std::uint64_t steps);
   // Counts, and ends a statement, only between these.
-  void arm(bool armed);
+  void arm(bool armed) { armed_ = armed; }
   // Asks whether the query is to end, too.
   void watch(Interruption* interruption) { interruption_ = interruption; }
   // See DatabaseOptions::offer_processor: it is called between steps, and by pause().
@@ -60,7 +59,6 @@ class StepBudget {
 
  private:
   [[nodiscard]] bool interrupted() const;
-  void count();
   [[nodiscard]] bool is_over() const;
 
   std::uint64_t left_ = 1;
@@ -69,8 +67,6 @@ class StepBudget {
   Interruption* interruption_ = nullptr;
   void (*offer_)() = nullptr;
   const Authorizer* authorizer_ = nullptr;
-  std::uint64_t moved_ = 0;        // bytes that were counted
-  std::uint64_t comparisons_ = 0;  // that were
 };
 
 }  // namespace lockstep::sql
