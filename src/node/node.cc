@@ -168,12 +168,20 @@ void Node::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand
   state_->proposer.write(std::move(command), std::move(done), std::move(client));
 }
 
-std::vector<WriteStatus> Node::writes() const {
+std::vector<RequestStatus> Node::writes() const {
   return state_->proposer.writes();
 }
 
 bool Node::cancel_write(std::uint64_t id) {
   return state_->proposer.cancel(id);
+}
+
+std::vector<RequestStatus> Node::slow_reads() const {
+  return state_->read_pool.slow_reads();
+}
+
+bool Node::cancel_read(std::uint64_t id) {
+  return state_->read_pool.cancel(id);
 }
 
 void Node::read(ReadLevel level, std::string command, Duration wait, AnswerFn done,
@@ -199,9 +207,9 @@ void Node::discard(sql::CommandResult result) {
 }
 
 void Node::forward(wire::Forward request, Duration timeout, ForwardFn done,
-                   std::shared_ptr<sql::Demand> demand) {
+                   std::shared_ptr<sql::Demand> demand, ForwardLimit limit) {
   if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
-  state_->forwarder.forward(std::move(request), timeout, std::move(demand), std::move(done));
+  state_->forwarder.forward(std::move(request), timeout, limit, std::move(demand), std::move(done));
 }
 
 void Node::change_membership(NodeId id, std::optional<raft::Member> member,

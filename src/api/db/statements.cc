@@ -119,6 +119,7 @@ namespace {
 
 void write(Context& context, ExchangePtr exchange, std::string command) {
   exchange->is_write = true;
+  exchange->await_write();
   auto client = exchange->request.demand;
   auto done = [exchange = std::move(exchange)](Result<node::Answer>&& answer) mutable {
     Context& its_context = exchange->context;

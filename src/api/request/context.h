@@ -70,6 +70,10 @@ struct Exchange {
   [[nodiscard]] bool client_left() const {
     return request.demand != nullptr && request.demand->has_ended();
   }
+  // See Request::awaits_write.
+  void await_write() const {
+    if (request.awaits_write != nullptr) *request.awaits_write = true;
+  }
 };
 
 // Who waits for something to happen looks this often whether its client still does.

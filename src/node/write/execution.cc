@@ -32,12 +32,15 @@ struct Execution::Step {
   Result<sql::SealedEntry> sealed = {};
 };
 
-WriteStatus status_of(const Write& write, TimePoint now, bool is_running) {
-  constexpr std::size_t kSqlBytesMax = 1024;
+RequestStatus status_of(const Write& write, TimePoint now, bool is_running) {
+  // Uploads and the entries of strong reads hold no SQL.
+  const bool has_sql = wire::is_of_kind(write.command, wire::CommandKind::execute) ||
+                       wire::is_of_kind(write.command, wire::CommandKind::request);
+  const std::string_view sql = has_sql ? wire::first_sql_of(write.command) : "";
   return {.id = write.id,
           .is_running = is_running,
           .age = now - write.arrived,
-          .sql = std::string(wire::first_sql_of(write.command).substr(0, kSqlBytesMax))};
+          .sql = std::string(sql.substr(0, RequestStatus::kSqlBytesMax))};
 }
 
 Execution::Execution(env::Env env, Duration time_limit, Consensus& consensus,
@@ -144,7 +147,7 @@ void Execution::on_executed(Step step) {
     // An interrupted write that nobody has stopped runs again.
     Error& error = step.executed.error();
     if (!batch_->writes.empty() && error.code != Errc::timeout && !batch_->writes.front().stop)
-      batch_->writes.front().stop = std::move(error);
+      batch_->writes.front().stop = as_execution_failure(std::move(error));
     give_back(0, std::nullopt);
     batch_.reset();
     return;
@@ -160,7 +163,7 @@ void Execution::on_sealed(Result<sql::SealedEntry> sealed, LogIndex expected) {
     return listener_.failed(std::move(sealed).error());
   }
   if (is_discarded_) return;
-  if (!sealed) return discard(sealed.error());
+  if (!sealed) return discard(as_execution_failure(sealed.error()));
   // A slow write is alone in its batch, and can be stopped until its last entry is proposed.
   if (batch_->writes.size() == 1 && batch_->writes.front().stop)
     return discard(*batch_->writes.front().stop);
@@ -277,7 +280,7 @@ void Execution::watch() {
   }
 }
 
-void Execution::list(std::vector<WriteStatus>& out) const {
+void Execution::list(std::vector<RequestStatus>& out) const {
   if (!batch_ || is_discarded_) return;
   const TimePoint now = env_.clock.now();
   for (std::size_t i = 0; i < batch_->writes.size(); ++i)

@@ -57,7 +57,7 @@ class Execution {
   // Stops the running write for good, so that its worker can be joined.
   void shut_down();
 
-  void list(std::vector<WriteStatus>& out) const;
+  void list(std::vector<RequestStatus>& out) const;
   // Returns false if the running batch has no such write.
   bool cancel(std::uint64_t id);
   // For how long the executor has failed to react to a request to stop.
@@ -119,6 +119,6 @@ class Execution {
 };
 
 // What /status shows of a write.
-WriteStatus status_of(const Write& write, TimePoint now, bool is_running);
+RequestStatus status_of(const Write& write, TimePoint now, bool is_running);
 
 }  // namespace lockstep::node

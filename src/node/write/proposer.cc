@@ -270,8 +270,8 @@ void Proposer::applied(raft::Position at) {
   }
 }
 
-std::vector<WriteStatus> Proposer::writes() const {
-  std::vector<WriteStatus> all;
+std::vector<RequestStatus> Proposer::writes() const {
+  std::vector<RequestStatus> all;
   execution_.list(all);
   for (std::size_t i = 0; i < queue_.size() && all.size() < kListedWritesMax; ++i)
     all.push_back(status_of(queue_[i], env_.clock.now(), false));

@@ -67,7 +67,7 @@ class Proposer {
 
   [[nodiscard]] Execution& execution() { return execution_; }
   // See Node::writes() and Node::cancel_write().
-  [[nodiscard]] std::vector<WriteStatus> writes() const;
+  [[nodiscard]] std::vector<RequestStatus> writes() const;
   bool cancel(std::uint64_t id);
   // How far the newest stamp is ahead of the wall clock, which has been set back; zero if it is
   // not.

@@ -8,6 +8,7 @@
 #include "base/no_memory.h"
 #include "sql/backup/backup.h"
 #include "sql/exec/request_runner.h"
+#include "sql/sandbox/pragma_policy.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
@@ -106,6 +107,10 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
   if (auto refusal = refused_whole(*command))
     return CommandResult{.statements = {}, .error = std::move(*refusal)};
   if (asker.trial_steps > 0 && command->kind == wire::CommandKind::backup) return not_short();
+  if (const Status restored = restore_settings(); !restored) {
+    if (connection_->is_fatal(SQLITE_ERROR)) return std::unexpected(restored.error());
+    return whole_error(restored.error().text);
+  }
   const QueryScope scope(interruption_, command->db_timeout, asker.demand);
   const bool shares = in_row_ && is_single_select(*command);
   const bool foreign_keys = command->foreign_keys.value_or(connection_->foreign_keys());
@@ -148,6 +153,16 @@ Status ConnectionReader::end_row() {
 
 Status ConnectionReader::end_transaction() {
   return connection_->in_transaction() ? connection_->run(HostSql::rollback) : Status();
+}
+
+// Undoes the PRAGMAs of the previous request.
+Status ConnectionReader::restore_settings() {
+  if (!connection_->authorizer().changed_connection()) return {};
+  TRY(end_transaction());
+  const Status restored =
+      connection_->exec(pragmas_to_restore(connection_->foreign_keys()).c_str());
+  if (restored) connection_->authorizer().connection_restored();
+  return restored;
 }
 
 Status ConnectionReader::read_statements(const wire::Command& command, Found& found) {
@@ -341,7 +356,7 @@ Result<bool> ConnectionReader::classify(std::string_view bytes, const Asker& ask
   // Refused by whoever runs it: a reader does that without a log entry.
   if (refused_whole(*command)) return true;
   // Some PRAGMAs act as they are prepared, and otherwise in a transaction.
-  if (!end_transaction()) return false;
+  if (!end_transaction() || !restore_settings()) return false;
   const QueryScope scope(interruption_, Duration::zero(), asker.demand);
   const MeterScope meter(connection_->meter());
   limit(command->db_timeout, asker);
@@ -375,8 +390,6 @@ bool ConnectionReader::text_is_read_only(std::string_view sql) {
     if (preparer.next(statement) != SQLITE_OK) return false;
     if (statement.get() == nullptr) continue;
     if (!statement.is_read_only() && !statement.is_explain()) return false;
-    // Only whoever runs writes can tell whether it is set for anybody.
-    if (connection_->authorizer().foreign_keys_asked()) return false;
   }
   return true;
 }

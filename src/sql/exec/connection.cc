@@ -42,7 +42,7 @@ constexpr Limit kLimits[] = {{SQLITE_LIMIT_LENGTH, 64 << 20},
                              {SQLITE_LIMIT_COMPOUND_SELECT, 500},
                              {SQLITE_LIMIT_VDBE_OP, 250'000'000},
                              {SQLITE_LIMIT_FUNCTION_ARG, 127},
-                             {SQLITE_LIMIT_ATTACHED, 1},  // VACUUM's own
+                             {SQLITE_LIMIT_ATTACHED, 10},
                              {SQLITE_LIMIT_LIKE_PATTERN_LENGTH, 50'000},
                              {SQLITE_LIMIT_VARIABLE_NUMBER, 32'766},
                              {SQLITE_LIMIT_TRIGGER_DEPTH, 1000},
@@ -75,7 +75,6 @@ constexpr Switch kSwitches[] = {{SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1},
 // What differs from how our SQLite is compiled (deps/CMakeLists.txt); each costs a tenth of what
 // opening a connection does.
 // secure_delete: deleted rows stay neither in the file nor in backups.
-// (PRAGMA case_sensitive_like would put SQLite's own LIKE before ours, see sql/sandbox/bounded.h.)
 constexpr const char* kPragmas =
     "PRAGMA temp_store=1;PRAGMA synchronous=0;PRAGMA recursive_triggers=0;PRAGMA secure_delete=1";
 // Nobody else writes the virtual file, so the page cache stays valid between transactions.

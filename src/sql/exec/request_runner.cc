@@ -3,7 +3,6 @@
 #include <sqlite3.h>
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "base/bugs.h"
@@ -15,18 +14,13 @@
 namespace lockstep::sql {
 namespace {
 
-using namespace std::string_view_literals;
-
 constexpr std::string_view kResultTooLarge = "result too large";
-// Statements that begin with these words leave the schema and the transaction alone.
-constexpr std::array kRowWords = {"insert"sv, "update"sv, "delete"sv, "replace"sv,
-                                  "select"sv, "with"sv,   "values"sv};
 
 bool is_one_row_statement(const wire::Statement& statement) {
   const std::string_view sql = statement.sql;
   const std::size_t end = sql.find(';');
   return (end == std::string_view::npos || is_blank(sql.substr(end + 1))) &&
-         std::ranges::any_of(kRowWords, [sql](auto word) { return begins_with_word(sql, word); });
+         is_row_word(first_word(sql));
 }
 
 // Whether the statement's result is the rows it returns, rather than its counters.
@@ -243,7 +237,7 @@ Result<StatementResult> RequestRunner::run_statement(const wire::Command& comman
                connection_.try_run(HostSql::release_statement));
     if (error.empty()) error = refusal.value_or("");
   }
-  if (std::ranges::find(kRowWords, statement.word()) == kRowWords.end()) forget_schema();
+  if (!is_row_word(statement.word())) forget_schema();
   if (!error.empty() || statement.word() == "rollback") rolled_back_ = true;
   if (!error.empty()) {
     // Inside a transaction, SQLite undoes just the statement only for a failed constraint.

@@ -132,6 +132,11 @@ Rows Statement::no_rows() {
   if (prepared_.renewals != renewals) {
     prepared_.columns = columns_of(prepared_.statement);
     prepared_.renewals = renewals;
+    // SQLite names the column after the value if the file answers (sql/vfs/virtual_file.cc).
+    const std::string& pragma = authorizer_->pragma();
+    if (!prepared_.columns.empty() && !is_explain() &&
+        (pragma == "journal_mode" || pragma == "locking_mode"))
+      prepared_.columns = Columns(std::vector<Column>{{.name = pragma, .type = {}, .table = {}}});
   }
   return {.columns = prepared_.columns};
 }
@@ -155,6 +160,8 @@ bool Preparer::at_end() const {
 int Preparer::next(Statement& out) {
   out.release();
   out.word_ = first_word(rest_);
+  // Cached statements were prepared without this request's settings.
+  if (connection_.authorizer().changed_connection()) cache_ = nullptr;
   out.cache_ = cache_;
   out.cached_as_ = {};
   out.authorizer_ = &connection_.authorizer();
@@ -186,8 +193,9 @@ int Preparer::next(Statement& out) {
   const std::string_view whole = rest_;
   rest_.remove_prefix(static_cast<std::size_t>(tail - rest_.data()));
   if (text_.empty() && !at_end()) rest_ = text_ = rest_;
-  // PRAGMAs act when prepared; a text of several statements is rare enough.
-  const bool worth_keeping = at_end() && whole.size() <= kCachedTextMax && out.word_ != "pragma";
+  // A cached statement is not authorized again. PRAGMAs act when they are prepared, and whether
+  // COMMIT is allowed depends on the request. A text of several statements is rare enough.
+  const bool worth_keeping = at_end() && whole.size() <= kCachedTextMax && is_row_word(out.word_);
   if (worth_keeping) out.cached_as_ = whole;
   return SQLITE_OK;
 }
