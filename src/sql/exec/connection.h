@@ -108,9 +108,6 @@ class Connection {
   Status check_rolled_back();
   // Loads the schema, if it is not loaded, uncounted.
   Status load_schema();
-  // Every connection has the schema in memory, and reads it again whenever it may have changed: so
-  // much of its text no file that is loaded goes beyond.
-  static constexpr std::uint64_t kSchemaBytesMax = 4 << 20;
   // True if an operation's failure is the machine's and not the statement's: nothing may be
   // answered. On a reader only what the VFS has noted is: damage, and a disk that fails. A read
   // depends on nobody and nobody on it, so whatever else SQLite says, memory or a malformed shadow

@@ -122,7 +122,7 @@ std::string carry_rows(sqlite3* from, sqlite3* to) {
 }  // namespace
 
 std::string carry_answers(sqlite3* from, sqlite3* to, LogIndex at) {
-  if (!is_clean(to)) return "what it calls sqlite_lockstep_keys or _load is not that table";
+  if (!is_clean(to)) return "it has an object whose name starts with sqlite_lockstep, which is reserved";
   const ReservedNames names(to);
   const auto run = [to](const char* sql) {
     return sqlite3_exec(to, sql, nullptr, nullptr, nullptr) == SQLITE_OK;

@@ -16,7 +16,6 @@
 #include "sql/restore/copy_rows.h"
 #include "sql/restore/foreign_schema.h"
 #include "sql/restore/loader.h"
-#include "sql/restore/refusal_text.h"
 #include "sql/util/big_endian.h"
 #include "sql/util/file_header.h"
 #include "sql/vfs/vfs.h"
@@ -34,7 +33,7 @@ constexpr std::string_view kRollbackMode("\1\1", 2);
 constexpr std::string_view kWalMode("\2\2", 2);
 
 std::unexpected<Error> refused(std::string why) {
-  return fail(Errc::refused, explain_refusal(std::move(why)));
+  return fail(Errc::refused, std::move(why));
 }
 
 // What SQLite itself finds wrong is the file's fault, unless it was the disk.
