@@ -68,11 +68,23 @@ bool take_value(const Datum* value, Operation& o) {
   }
 }
 
-std::unexpected<Error> wrong_value(Kind kind) {
+// Whether `value` has the [:append key element] or [:r key list] of a list-append transaction.
+bool has_list_access(const Datum* value) {
+  return value != nullptr && std::ranges::any_of(value->items, [](const Datum& access) {
+           return access.items.size() == 3 &&
+                  (access.items[0].name() == "append" || access.items[0].name() == "r");
+         });
+}
+
+std::unexpected<Error> wrong_value(Kind kind, const Datum* value) {
+  const char* hint = kind == Kind::txn && has_list_access(value)
+                         ? "; for transactions of :append and :r, use --model list-append"
+                         : "";
   const char* form = kind == Kind::cas   ? "[old new]"
                      : kind == Kind::txn ? "a list of [:read key value] and [:write key value]"
                                          : "a string, a number, a keyword or nil";
-  return fail(Errc::invalid, fmt::format("the value of :{} must be {}", kind_name(kind), form));
+  return fail(Errc::invalid,
+              fmt::format("the value of :{} must be {}{}", kind_name(kind), form, hint));
 }
 
 std::unexpected<Error> unknown_type(const Datum& type) {
@@ -129,7 +141,7 @@ Status add_logged_event(std::string_view line, EventPairs& pairs) {
   o.kind = *kind;
   const bool timed_out = words[6].text == ":timed-out";
   const bool keep = *type == EventPairs::Type::info || timed_out;
-  if (!keep && !take_value(&words[6], o)) return wrong_value(*kind);
+  if (!keep && !take_value(&words[6], o)) return wrong_value(*kind, &words[6]);
   if (*kind == Kind::cas && *type == EventPairs::Type::fail && !timed_out) o.matched = false;
   return pairs.add(*type, std::move(o), keep);
 }
@@ -166,7 +178,7 @@ Status add_edn_event(const Datum& map, const ParseOptions& options, EventPairs& 
   bool keep = *event != EventPairs::Type::invoke &&
               (value == nullptr || value->kind == Datum::Kind::nothing) && o.kind != Kind::read;
   keep |= *event == EventPairs::Type::info || *event == EventPairs::Type::fail;
-  if (!keep && !take_value(value, o)) return wrong_value(o.kind);
+  if (!keep && !take_value(value, o)) return wrong_value(o.kind, value);
   if (o.kind == Kind::read && !o.value && options.nil_reads_unknown) o.known = false;
   if (o.kind == Kind::cas && *event == EventPairs::Type::fail && options.failed_cas_missed) {
     o.matched = false;

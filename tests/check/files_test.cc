@@ -117,6 +117,18 @@ TEST(Files, edn_transactions_tags_comments_and_keywords_are_read) {
   EXPECT_EQ(history->operations[0].accesses, expected);
 }
 
+TEST(Files, list_append_transactions_get_a_hint_at_their_model) {
+  const auto hints = [](const std::string& value) {
+    const auto history = parse_history("{:process 1, :type :invoke, :f :txn, :value " + value + "}",
+                                       Format::edn, {});
+    return !history && history.error().text.contains("use --model list-append");
+  };
+  EXPECT_TRUE(hints("[[:append 1 2]]"));
+  EXPECT_TRUE(hints("[[:r 1 nil]]"));
+  EXPECT_FALSE(hints("[[:swim 1 2]]"));
+  EXPECT_FALSE(hints("[[] 3]"));
+}
+
 TEST(Files, bad_input_is_an_error_with_its_place) {
   const auto error = [](const char* text, Format format) {
     const auto history = parse_history(text, format, {});
