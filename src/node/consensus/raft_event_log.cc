@@ -1,20 +1,10 @@
 #include "node/consensus/raft_event_log.h"
 
-#include <algorithm>
-#include <cstdint>
 #include <string_view>
 #include <utility>
 
 namespace lockstep::node {
 namespace {
-
-// A follower explains the term jump when the term has risen by more than this between two leaders.
-// Smaller steps can be failed elections.
-constexpr std::uint64_t kTermJumpMin = 100;
-
-constexpr std::string_view kTermJumpReason =
-    "a node's first election after it starts skips a random number of terms, so that a cluster "
-    "restored from old disks does not reuse a term; this is not a sign of failed elections";
 
 std::string suffrage_of(const raft::Member& member) {
   return member.voter ? "voter" : "non-voter";
@@ -38,7 +28,6 @@ RaftEventLog::RaftEventLog(LogSink& log, NodeId self, const raft::Core& core, Le
       leader_changes_(earlier),
       term_(core.term()),
       voted_in_(core.hard_state().vote ? core.term() : Term{}),
-      start_term_(core.term()),
       members_(core.membership()),
       members_index_(core.membership_index()) {}
 
@@ -86,12 +75,8 @@ void RaftEventLog::log_step_down() {
 void RaftEventLog::log_campaign() {
   std::string line = "starting an election for term " + to_string(core_.term()) +
                      " with last log index " + to_string(core_.last_index());
-  if (!std::exchange(campaigned_, true) && core_.term() > term_.next()) {
-    jump_explained_ = true;
-    line += " (the previous term was " + to_string(term_) + ": ";
-    line += kTermJumpReason;
-    line += ")";
-  }
+  if (!std::exchange(campaigned_, true) && core_.term() > term_.next())
+    line += " (random jump from term " + to_string(term_) + ", normal after a start)";
   info("raft", line);
 }
 
@@ -107,16 +92,9 @@ void RaftEventLog::log_leader(const NodeId& leader) {
   const std::string in_term = " in term " + to_string(term);
   if (term <= leader_changes_.term)
     return info("raft", "regained contact with leader " + leader.value + in_term);
-  const bool jumped = term.value - std::max(leader_changes_.term, start_term_).value > kTermJumpMin;
   leader_changes_ = {.count = leader_changes_.count + 1, .term = term};
   if (leader == self_) return info("raft", "became leader" + in_term);
-  std::string line = "following leader " + leader.value + in_term;
-  if (jumped && !std::exchange(jump_explained_, true)) {
-    line += " (";
-    line += kTermJumpReason;
-    line += ")";
-  }
-  info("raft", line);
+  info("raft", "following leader " + leader.value + in_term);
 }
 
 void RaftEventLog::commit_advanced() {

@@ -49,9 +49,7 @@ class RaftEventLog {
   Term term_;
   std::optional<NodeId> leader_;
   Term voted_in_;
-  const Term start_term_;
   bool campaigned_ = false;
-  bool jump_explained_ = false;
   bool resigning_ = false;
   // The membership that was last reported, and the index of its entry.
   raft::Membership members_;

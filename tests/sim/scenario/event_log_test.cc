@@ -34,18 +34,18 @@ class EventLog : public StorageDrama {
   std::vector<std::string> lines_;
 };
 
-TEST_F(EventLog, the_term_jump_is_explained_once_on_every_node) {
+TEST_F(EventLog, the_term_jump_is_explained_only_by_the_candidate) {
   Swarm swarm = calm_swarm();
   swarm.node.raft.first_term_jump_max = 1U << 16U;
   begin_logged(swarm);
   const std::string term = to_string(core(0).term());
   ASSERT_GT(core(0).term().value, 1000U);
-  const std::string reason = "a node's first election after it starts skips";
   EXPECT_EQ(logged(0, "[raft] starting an election for term " + term +
-                          " with last log index 1 (the previous term was 1: " + reason),
+                          " with last log index 1 (random jump from term 1, normal after a start)"),
             1);
   EXPECT_EQ(logged(0, "[raft] became leader in term " + term), 1);
-  EXPECT_EQ(logged(1, "[raft] following leader n1 in term " + term + " (" + reason), 1);
+  EXPECT_EQ(logged(1, "[raft] following leader n1 in term " + term), 1);
+  EXPECT_EQ(logged(1, "[raft] following leader n1 in term " + term + " ("), 0);
 }
 
 TEST_F(EventLog, a_failover_is_logged_and_counts_as_one_leader_change) {
