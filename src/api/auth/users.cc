@@ -161,19 +161,19 @@ Result<Users> Users::parse(std::string_view json) {
     if (!entry) return bad(unnamed + entry.error().text);
     if (const auto named = check_name(entry->name); !named)
       return bad(unnamed + named.error().text);
-    const std::string named = "user " + excerpt(*entry->name) + ": ";
+    const std::string named = "user " + excerpt(*entry->name);
     if (*entry->name == kEverybody) {
-      if (std::exchange(has_everybody, true)) return bad(named + "is listed twice");
+      if (std::exchange(has_everybody, true)) return bad(named + " is listed twice");
       users.everybody_ = entry->permissions;
       continue;
     }
     if (const auto good = check_password(entry->password); !good)
-      return bad(named + good.error().text);
+      return bad(named + ": " + good.error().text);
     User user{.password = std::move(*entry->password), .permissions = entry->permissions};
     user.hashed = looks_hashed(user.password);
     if (user.hashed) users.any_hash_ = user.password;
     if (!users.by_name_.emplace(std::move(*entry->name), std::move(user)).second)
-      return bad(named + "is listed twice");
+      return bad(named + " is listed twice");
   }
   return users;
 }
