@@ -99,8 +99,8 @@ std::string describe(const Swarm& swarm) {
   const node::NodeOptions& node = swarm.node;
   return fmt::format(
       "cluster: nodes {}{}{}, clients {}, keys {}, faults for {} s{}\n"
-      "network: delay {} to {} ms; of 10000 messages {} lost, {} duplicated, {} late; {}{}\n"
-      "timing: sync up to {} ms, {} of 1000 disk operations preempted for up to {} ms, "
+      "network: delay {} to {} ms; messages {:g}% lost, {:g}% duplicated, {:g}% late; {}{}\n"
+      "timing: sync up to {} ms, {:g}% of disk operations preempted for up to {} ms, "
       "election timeout {} ms, heartbeat {} ms\n"
       "limits: message {} B, log segment {} B, batch {} entries or {} B, snapshot every {} "
       "entries, checkpoint at {} B of WAL, {} trailing log entries\n"
@@ -108,13 +108,13 @@ std::string describe(const Swarm& swarm) {
       swarm.nodes, swarm.learner ? " and a learner" : "",
       swarm.expect ? " (-bootstrap-expect)" : "", swarm.clients, swarm.keys,
       swarm.safety / seconds(1), swarm.faults_from_start ? ", also during bootstrap" : "",
-      ms(swarm.network.delay_min), ms(swarm.network.delay_max), swarm.network.loss_per_10k,
-      swarm.network.double_per_10k, swarm.network.straggler_per_10k,
+      ms(swarm.network.delay_min), ms(swarm.network.delay_max), swarm.network.loss_per_10k / 100.0,
+      swarm.network.double_per_10k / 100.0, swarm.network.straggler_per_10k / 100.0,
       swarm.network.in_order ? "in order" : "any order",
       swarm.network.bytes_per_second_max == 0
           ? ""
           : fmt::format(", bandwidth from {} B/s", swarm.network.bytes_per_second_min),
-      ms(swarm.disk_speed.sync_max), swarm.lanes.pauses_per_1k, ms(swarm.lanes.pause_max),
+      ms(swarm.disk_speed.sync_max), swarm.lanes.pauses_per_1k / 10.0, ms(swarm.lanes.pause_max),
       ms(node.raft.election_timeout), ms(node.raft.heartbeat_interval), node.raft.message_bytes_max,
       node.log.segment_bytes, node.batch_entries_max, node.batch_bytes_max,
       node.durable_point_entries, node.checkpoint_wal_bytes, node.log_keep_entries,

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "sim/run/report.h"
+#include "sim/world/swarm.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {
@@ -103,6 +104,17 @@ TEST(SweepReport, keeps_the_smallest_violated_seed_and_warns_without_teeth) {
   EXPECT_EQ(sum.first_violated->seed, 17U);
   EXPECT_NE(describe(sum).find("failing seeds:\n  seed 17: r\n  seed 90: r\n"), std::string::npos);
   EXPECT_NE(describe(sum).find("warning: no stale read"), std::string::npos);
+}
+
+TEST(SimSettings, rates_are_printed_as_percentages) {
+  Swarm swarm = calm_swarm();
+  swarm.network.loss_per_10k = 1250;
+  swarm.network.double_per_10k = 1;
+  swarm.network.straggler_per_10k = 0;
+  swarm.lanes.pauses_per_1k = 30;
+  const std::string text = describe(swarm);
+  EXPECT_TRUE(text.contains("messages 12.5% lost, 0.01% duplicated, 0% late")) << text;
+  EXPECT_TRUE(text.contains(" 3% of disk operations")) << text;
 }
 
 }  // namespace THIS_FILE
