@@ -18,8 +18,8 @@ using namespace lockstep;
 
 constexpr char kUsage[] =
     "usage: sql_stories FIRST LAST\n"
-    "Tells the stories with the seeds FIRST to LAST. Replicas that differ end it, with the "
-    "statements.\n";
+    "Runs the generated SQL sequences with the seeds FIRST to LAST on several replicas.\n"
+    "If the replicas diverge, it prints the statements and stops.\n";
 
 bool read(std::string_view text, std::uint64_t& number) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -44,13 +44,13 @@ int main(int argc, char** argv) {
   }
   RunningHash hash;
   for (std::uint64_t seed = first; seed <= last; ++seed) {
-    std::fprintf(stderr, "\rstory %" PRIu64 " ", seed);
+    std::fprintf(stderr, "\rseed %" PRIu64 " ", seed);
     const auto choices = choices_of(seed);
     hash.add(fuzz::tell_sql_story(choices.data(), choices.size()));
   }
   const auto share = fuzz::share();
   std::fprintf(stderr, "\r");
-  std::printf("stories %" PRIu64 "..%" PRIu64 ": %" PRIu64 " statements, %" PRIu64
+  std::printf("SQL sequences %" PRIu64 "..%" PRIu64 ": %" PRIu64 " statements, %" PRIu64
               " succeeded, hash %s\n",
               first, last, share.statements, share.succeeded, hex_of(hash.value()).c_str());
   return share.succeeded * 2 > share.statements ? 0 : 1;
