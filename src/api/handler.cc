@@ -26,9 +26,13 @@ namespace {
 using namespace std::string_view_literals;
 
 // Counts the answer, also one that nobody gave, and adds the headers that every one carries.
-Responder for_client(const Context& context, const Route* route, const Request& request,
+Responder for_client(const Context& context, const Destination& destination, const Request& request,
                      Responder&& responder) {
-  auto note = RequestNote::make(context.options, request, route != nullptr && is_sql(*route));
+  const Route* const route = destination.route;
+  const auto& params = destination.params;
+  std::string_view q;
+  if (params && params->q && request.method == "GET"sv) q = *params->q;
+  auto note = RequestNote::make(context.options, request, route != nullptr && is_sql(*route), q);
   auto outlet = note ? note->tag(responder.outlet()) : responder.outlet();
   return Responder(
       [common = context.common_headers, counters = context.options.counters, &clock = context.clock,
@@ -139,7 +143,7 @@ void serve_at(Context& context, std::shared_ptr<const Destination>&& destination
   const auto& [route, params] = *destination;
   // The node that passed it on adds its own headers.
   Responder responder =
-      forwarded ? std::move(given) : for_client(context, route, request, std::move(given));
+      forwarded ? std::move(given) : for_client(context, *destination, request, std::move(given));
   if (request.method == "OPTIONS"sv) return responder.answer(empty_response(200));
   if (!params) return responder.answer(text_response(400, params.error().text));
   if (route == nullptr) return responder.answer(empty_response(404));

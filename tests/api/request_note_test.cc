@@ -67,5 +67,15 @@ TEST_F(RequestNoteTest, shows_the_beginning_of_long_sql) {
   EXPECT_TRUE(lines_.all[0].ends_with("(2004 bytes in total)")) << lines_.all[0];
 }
 
+TEST_F(RequestNoteTest, a_query_that_is_not_utf8_is_answered_with_a_warning) {
+  start(Standing::leader);
+  const Response latin1 = get("/db/query?q=SELECT+'Zo%EB'");
+  EXPECT_EQ(latin1.status, 200U);
+  EXPECT_TRUE(
+      header_of(latin1, "Warning")
+          .starts_with("199 - \"parameter q: line 1, column 11: byte 0xEB is not valid UTF-8"));
+  EXPECT_EQ(header_of(get("/db/query?q=SELECT+'Zo%C3%AB'"), "Warning"), "");
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::api

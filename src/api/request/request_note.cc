@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "api/text/go_format.h"
+#include "api/text/user_text.h"
+#include "base/utf8.h"
 
 namespace lockstep::api {
 namespace {
@@ -27,10 +29,10 @@ std::string describe(const Request& request) {
 
 class TaggedOutlet final : public Outlet {
  public:
-  TaggedOutlet(std::shared_ptr<Outlet> inner, std::string id)
-      : inner_(std::move(inner)), id_(std::move(id)) {}
+  TaggedOutlet(std::shared_ptr<Outlet> inner, Headers headers)
+      : inner_(std::move(inner)), headers_(std::move(headers)) {}
   void begin(Response head) override {
-    head.headers.emplace_back("X-Request-Id", id_);
+    head.headers.insert(head.headers.end(), headers_.begin(), headers_.end());
     inner_->begin(std::move(head));
   }
   bool put(std::string piece) override { return inner_->put(std::move(piece)); }
@@ -38,21 +40,29 @@ class TaggedOutlet final : public Outlet {
 
  private:
   const std::shared_ptr<Outlet> inner_;
-  const std::string id_;
+  const Headers headers_;
 };
 
 }  // namespace
 
 std::unique_ptr<RequestNote> RequestNote::make(const HandlerOptions& options,
-                                               const Request& request, bool asks_for_sql) {
+                                               const Request& request, bool asks_for_sql,
+                                               std::string_view q) {
   const std::string* id = nullptr;
   for (const auto& [name, value] : request.headers)
     if (name == "x-request-id" && is_plain(value)) id = &value;
   const bool may_be_slow =
       asks_for_sql && options.log != nullptr && options.slow_query > Duration{};
-  if (id == nullptr && !may_be_slow) return nullptr;
+  // Such a query is not refused: it is the right way to match stored text that is not UTF-8 either.
+  const Status encoding = asks_for_sql && !is_valid_utf8(q) ? check_utf8(q) : Status();
+  if (id == nullptr && !may_be_slow && encoding) return nullptr;
   std::unique_ptr<RequestNote> note(new RequestNote);
-  if (id != nullptr) note->id_ = *id;
+  if (id != nullptr) {
+    note->id_ = *id;
+    note->headers_.emplace_back("X-Request-Id", *id);
+  }
+  if (!encoding)
+    note->headers_.emplace_back("Warning", "199 - \"parameter q: " + encoding.error().text + '"');
   if (may_be_slow) {
     note->log_ = options.log;
     note->slow_ = options.slow_query;
@@ -62,7 +72,7 @@ std::unique_ptr<RequestNote> RequestNote::make(const HandlerOptions& options,
 }
 
 void RequestNote::finish(Response& response, Duration took) const {
-  if (!id_.empty()) response.headers.emplace_back("X-Request-Id", id_);
+  response.headers.insert(response.headers.end(), headers_.begin(), headers_.end());
   if (slow_ == Duration{} || took < slow_) return;
   log_->write(LogLevel::warning, "slow",
               "request took " + format_duration(took) + ", status " +
@@ -71,8 +81,8 @@ void RequestNote::finish(Response& response, Duration took) const {
 }
 
 std::shared_ptr<Outlet> RequestNote::tag(std::shared_ptr<Outlet> outlet) const {
-  if (!outlet || id_.empty()) return outlet;
-  return std::make_shared<TaggedOutlet>(std::move(outlet), id_);
+  if (!outlet || headers_.empty()) return outlet;
+  return std::make_shared<TaggedOutlet>(std::move(outlet), headers_);
 }
 
 }  // namespace lockstep::api

@@ -1,10 +1,11 @@
 // RequestNote: what a node does for whoever has to find one request among many: its client's
 // X-Request-Id comes back with the answer, and a request for SQL that took long gets a line in the
-// log.
+// log. It also adds a Warning header if the SQL in the `q` parameter is not UTF-8.
 #pragma once
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "api/http/message.h"
 #include "api/http/options.h"
@@ -17,11 +18,11 @@ inline constexpr std::size_t kRequestIdMax = 128;
 class RequestNote {
  public:
   // Null: there is nothing to note. `options.log` outlives it. `asks_for_sql`: the request may be
-  // reported as slow.
+  // reported as slow. `q` is the decoded parameter of that name.
   static std::unique_ptr<RequestNote> make(const HandlerOptions& options, const Request& request,
-                                           bool asks_for_sql);
+                                           bool asks_for_sql, std::string_view q);
 
-  // Adds the id to the answer, and reports the request if it took as long as that.
+  // Adds the headers to the answer, and reports the request if it took as long as that.
   void finish(Response& response, Duration took) const;
   // The same for an answer that goes out in pieces; `outlet` may be null.
   [[nodiscard]] std::shared_ptr<Outlet> tag(std::shared_ptr<Outlet> outlet) const;
@@ -32,6 +33,7 @@ class RequestNote {
   LogSink* log_ = nullptr;
   Duration slow_{};   // 0: nothing is reported
   std::string id_;    // "": none was given
+  Headers headers_;   // They are added to the response.
   std::string what_;  // the request in a line, if it may be reported
 };
 
