@@ -89,6 +89,25 @@ TEST(CsvTable, suspicious_rows_cause_warnings) {
   EXPECT_TRUE(read_table("1,Anna\n2,Bob\n").contains("check that it is not data"));
 }
 
+TEST(CsvTable, a_row_of_units_causes_a_warning) {
+  for (const char* bytes : {"name,weight\n,kg\nAnna,61.5\nBob,\n",
+                            "name,area\ntext,m2\nAnna,NA\nBob,3\n", "name;price\n-;$\nAnna;1,5\n"})
+    EXPECT_TRUE(read_table(bytes).contains("! line 2 looks like units")) << bytes;
+  for (const char* bytes : {"a,b\nx,kg\n", "a,b\nx,NA\ny,2\n", "a,b\nx,\ny,2\n", "id,b\n1,x\n2,3\n",
+                            "a,b\nx,A1\ny,2\nz,B\n"})
+    EXPECT_FALSE(read_table(bytes).contains('!')) << bytes;
+}
+
+TEST(CsvTable, a_number_that_sql_would_misread_causes_a_warning) {
+  const auto read = [](const std::string& value) { return read_table("a\tb\n1\t" + value + "\n"); };
+  for (const std::string value :
+       {"1,200.50", "-61,5", "1.234,5", "1\u00A0234", "\u22123", "(3.75)", "3-", "$12.50", "$-3"})
+    EXPECT_TRUE(read(value).contains("! line 2 has " + value + " in column \"b\"")) << value;
+  for (const char* value :
+       {"-1200.5", "1,2,3", "10.0.0.1", "2024-03-01", "-", "()", "1,", "1, 2", "1e3"})
+    EXPECT_FALSE(read(value).contains('!')) << value;
+}
+
 TEST(CsvReader, records_do_not_depend_on_chunk_boundaries) {
   const std::string text = "a,\"b,\"\"\r\n\"\r\n\r,\n\"\"\nlast";
   for (std::size_t step = 1; step <= text.size(); ++step) {

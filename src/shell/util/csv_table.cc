@@ -18,9 +18,53 @@ std::string title_advice(std::uint64_t header_line) {
          " is a title and not the header, skip the lines above the header with --skip N";
 }
 
-bool looks_like_number(const std::string& text) {
+bool looks_like_number(std::string_view text) {
   return text.find_first_of("0123456789") != std::string::npos &&
          text.find_first_not_of("0123456789.-") == std::string::npos;
+}
+
+bool is_missing(std::string_view text) {
+  return text.empty() || same_word(text, "null") || same_word(text, "na") ||
+         same_word(text, "n/a") || same_word(text, "nan") || text == "\\N";
+}
+
+// Whether `text` is a number in a notation that SQLite does not read: 1,200.50, 61,5,
+// (3.75), 3.75-, $12, a typographic minus sign, or no-break spaces between thousands.
+bool is_formatted_number(std::string_view text) {
+  constexpr std::string_view kPrefixes[] = {"\u2212", "$", "-$", "€", "£"};
+  constexpr std::string_view kGroupMarks[] = {",", "\u00A0", "\u202F"};
+  const std::size_t size = text.size();
+  const auto* prefix =
+      std::ranges::find_if(kPrefixes, [&](auto each) { return text.starts_with(each); });
+  if (prefix != std::end(kPrefixes)) {
+    text.remove_prefix(prefix->size());
+  } else if (text.starts_with('(') && text.ends_with(')')) {
+    text = text.substr(1, size - 2);
+  } else if (text.ends_with('-')) {
+    text.remove_suffix(1);
+  }
+  bool formatted = text.size() != size;
+  if (text.starts_with('-')) text.remove_prefix(1);
+  // Digits alternate with marks. A group between two marks has 3 digits, unlike in the list 1,2,3.
+  for (bool first = true;; first = false) {
+    const std::size_t digits = text.find_first_not_of("0123456789");
+    if (text.empty() || digits == 0) return false;
+    if (digits == std::string_view::npos) return formatted;
+    if (!first && digits != 3) return false;
+    text.remove_prefix(digits);
+    std::size_t length = text.starts_with('.') ? 1 : 0;
+    for (const std::string_view mark : kGroupMarks) {
+      if (!text.starts_with(mark)) continue;
+      length = mark.size();
+      formatted = true;
+    }
+    if (length == 0) return false;
+    text.remove_prefix(length);
+  }
+}
+
+bool is_any_number(std::string_view text) {
+  return looks_like_number(text) || is_formatted_number(text);
 }
 
 bool looks_like_total(const CsvRecord& row) {
@@ -104,6 +148,7 @@ Result<std::optional<CsvRecord>> CsvTable::next_row() {
         std::ranges::equal(row->fields, columns_, {}, &CsvField::text))
       repeated_header_line_ = row->line;
     total_line_ = looks_like_total(*row) ? row->line : 0;
+    inspect_values(*row);
     return row;
   }
 }
@@ -134,11 +179,40 @@ Status CsvTable::fit_row(CsvRecord& row) {
   return {};
 }
 
+void CsvTable::inspect_values(const CsvRecord& row) {
+  const auto value = [&](std::size_t column) { return trimmed(row.fields[column].text); };
+  for (std::size_t i = 0; i < columns_.size() && formatted_number_.empty(); ++i) {
+    if (!is_formatted_number(value(i))) continue;
+    formatted_number_ = "line " + std::to_string(row.line) + " has " + std::string(value(i)) +
+                        " in column " + quoted_name(columns_[i]) +
+                        "; such values were imported as text, and SQL arithmetic reads only the "
+                        "form -1234.5 correctly";
+  }
+  if (first_row_line_ == 0) {
+    first_row_line_ = row.line;
+    for (std::size_t i = 0; i < columns_.size(); ++i) {
+      if (is_any_number(value(i))) return unit_columns_.clear();
+      if (!is_missing(value(i))) unit_columns_[i] = false;
+    }
+    return;
+  }
+  std::erase_if(unit_columns_, [&](const auto& each) {
+    return !is_missing(value(each.first)) && !is_any_number(value(each.first));
+  });
+  for (auto& [column, has_number] : unit_columns_) has_number |= !is_missing(value(column));
+}
+
 std::vector<std::string> CsvTable::warnings() const {
   std::vector<std::string> found;
   if (std::ranges::any_of(columns_, looks_like_number))
     found.push_back("line " + std::to_string(header_line_) +
                     " was used as the header, but it has numbers; check that it is not data");
+  if (first_row_line_ != repeated_header_line_ &&
+      std::ranges::any_of(unit_columns_, [](const auto& each) { return each.second; }))
+    found.push_back(
+        "line " + std::to_string(first_row_line_) +
+        " looks like units or a second header (text above numbers) and was imported as a row");
+  if (!formatted_number_.empty()) found.push_back(formatted_number_);
   if (blank_rows_ > 0)
     found.push_back("skipped " + counted(blank_rows_, "row") + " without values");
   if (repeated_header_line_ != 0)

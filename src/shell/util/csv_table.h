@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -30,6 +31,7 @@ class CsvTable {
   Result<std::optional<CsvRecord>> next_record();
   Status name_columns(const CsvRecord& header);
   Status fit_row(CsvRecord& row);
+  void inspect_values(const CsvRecord& row);
 
   InputFile& file_;
   bool empty_is_null_;
@@ -42,6 +44,11 @@ class CsvTable {
   std::uint64_t blank_rows_ = 0;
   std::uint64_t repeated_header_line_ = 0;
   std::uint64_t total_line_ = 0;  // The line of the latest row, if that looks like a total.
+  std::uint64_t first_row_line_ = 0;
+  // The columns that may have a unit in the first row: it has no number at all and text in this
+  // column, and all later values are numbers. The flag says that there was such a later value.
+  std::map<std::size_t, bool> unit_columns_;
+  std::string formatted_number_;  // The warning about the first number that SQL would misread.
 };
 
 }  // namespace lockstep::shell
