@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -20,6 +21,30 @@
 #include "sql/vfs/temp_files.h"
 
 namespace lockstep::host {
+
+class FileSizeLimitReport {
+ public:
+  explicit FileSizeLimitReport(LogSink& log) : log_(log) {}
+
+  void reached_by(const std::string& path) {
+    if (logged_.exchange(true)) return;
+    rlimit limit{};
+    const bool is_ulimit =
+        ::getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
+    const std::string cause =
+        is_ulimit ? std::to_string(limit.rlim_cur) +
+                        " bytes (ulimit -f, or LimitFSIZE under systemd). Raise the limit and "
+                        "restart the node"
+                  : "its file system. Move the data directory to another file system";
+    log_.write(LogLevel::error, "disk",
+               path + " cannot grow beyond the file size limit of " + cause +
+                   "; until then the node reports a full disk, but freeing space does not help");
+  }
+
+ private:
+  LogSink& log_;
+  std::atomic<bool> logged_ = false;
+};
 
 namespace {
 
@@ -108,7 +133,8 @@ Status check_name(std::string_view name) {
 
 class PosixFile final : public env::File {
  public:
-  PosixFile(std::string path, int fd) : path_(std::move(path)), fd_(fd) {}
+  PosixFile(std::string path, int fd, std::shared_ptr<FileSizeLimitReport> limit_report)
+      : path_(std::move(path)), fd_(fd), limit_report_(std::move(limit_report)) {}
   ~PosixFile() override { ::close(fd_); }
 
   Result<std::size_t> read(std::uint64_t offset, std::span<char> into) override {
@@ -141,7 +167,7 @@ class PosixFile final : public env::File {
         return ::pwrite(fd_, bytes.data(), std::min(step, bytes.size()),
                         static_cast<off_t>(offset));
       });
-      if (n < 0) return failed("write", path_, errno);
+      if (n < 0) return failed_to_grow("write", errno);
       if (n == 0) return fail(Errc::io, "write " + path_ + ": nothing was written");
       offset += static_cast<std::uint64_t>(n);
       bytes.remove_prefix(static_cast<std::size_t>(n));
@@ -159,7 +185,7 @@ class PosixFile final : public env::File {
 
   Status truncate(std::uint64_t size) override {
     if (restarting([&] { return ::ftruncate(fd_, static_cast<off_t>(size)); }) == 0) return {};
-    return failed("truncate", path_, errno);
+    return failed_to_grow("truncate", errno);
   }
 
   Result<std::uint64_t> size() override {
@@ -181,6 +207,11 @@ class PosixFile final : public env::File {
   void stay_in_memory() override { stays_ = true; }
 
  private:
+  std::unexpected<Error> failed_to_grow(std::string_view what, int error) {
+    if (error == EFBIG && limit_report_) limit_report_->reached_by(path_);
+    return failed(what, path_, error);
+  }
+
   // Begins to write what is in the cache, as soon as the portion before is on its way no more.
   // Makes nothing durable; but a failure that it reports is not reported to a later sync again.
   Status write_behind() {
@@ -198,6 +229,7 @@ class PosixFile final : public env::File {
 
   std::string path_;
   int fd_;
+  std::shared_ptr<FileSizeLimitReport> limit_report_;
   std::uint64_t end_ = 0;     // of the last write
   std::uint64_t behind_ = 0;  // since the last portion or sync
   std::uint64_t portion_ = kPortionBytes;
@@ -211,7 +243,7 @@ class PosixFile final : public env::File {
 Result<std::unique_ptr<env::File>> open_to_read(const std::string& path) {
   const int fd = restarting([&] { return ::open(path.c_str(), O_RDONLY | O_CLOEXEC); });
   if (fd < 0) return failed("open", path, errno);
-  return std::make_unique<PosixFile>(path, fd);
+  return std::make_unique<PosixFile>(path, fd, nullptr);
 }
 
 PosixDisk::PosixDisk(std::string folder, int dir_fd, int lock_fd)
@@ -241,7 +273,11 @@ Result<std::unique_ptr<env::File>> PosixDisk::open(std::string_view name, env::O
                 path + " is not a regular file or a link to one; restore the original file");
   }
   if (fd < 0) return failed("open", path, error);
-  return std::make_unique<PosixFile>(path, fd);
+  return std::make_unique<PosixFile>(path, fd, limit_report_);
+}
+
+void PosixDisk::report_file_size_limit(LogSink& log) {
+  limit_report_ = std::make_shared<FileSizeLimitReport>(log);
 }
 
 Status PosixDisk::remove(std::string_view name) {

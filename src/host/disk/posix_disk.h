@@ -15,6 +15,7 @@
 #include <memory>
 #include <string>
 
+#include "base/log.h"
 #include "env/disk.h"
 #include "host/disk/file_claims.h"
 #include "host/os/descriptors.h"
@@ -23,6 +24,8 @@ namespace lockstep::host {
 
 // The name under which the folder is locked; not a file of the node's state.
 inline constexpr std::string_view kLockName = "LOCK";
+
+class FileSizeLimitReport;
 
 class PosixDisk final : public env::Disk {
  public:
@@ -41,12 +44,18 @@ class PosixDisk final : public env::Disk {
   Result<std::vector<std::string>> list() override;
   std::optional<Space> space() override;
 
+  // A file that reaches `ulimit -f` fails with Errc::no_space, which the node reports as a full
+  // disk. Files opened after this call also log the real cause, once for the whole disk. `log` must
+  // outlive them and accept lines from any thread.
+  void report_file_size_limit(LogSink& log);
+
  private:
   std::string folder_;
   int dir_fd_;
   int lock_fd_;  // -1: none
   FileClaims claims_;
   SpareDescriptors spares_;
+  std::shared_ptr<FileSizeLimitReport> limit_report_;  // Null until it is asked for.
 };
 
 // A file by its path, for reading only: of another program, whose folder is not ours to write.

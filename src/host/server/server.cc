@@ -141,6 +141,7 @@ Status Server::State::set_up() {
     TRY_ASSIGN(audit, AuditLog::open(loop, log, {.path = config.audit_log}));
   }
   TRY_ASSIGN(disk, open_data_folder(config.data_folder));
+  disk->report_file_size_limit(log);
   TRY(open_ports());
   watch_credentials();
   TRY(read_recovery());
