@@ -28,7 +28,7 @@ class NodeLinks {
   static Result<std::unique_ptr<NodeLinks>> open(Loop& loop, LogSink& log, const Config& config,
                                                  Options options, PeerListener::OnFrame on_frame);
 
-  [[nodiscard]] env::Peers& peers() { return *peers_; }
+  [[nodiscard]] TcpPeers& peers() { return *peers_; }
   // The real one, if port 0 was asked for.
   [[nodiscard]] std::uint16_t port() const { return port_; }
   // To be looked at again from time to time; none if the links are plain.

@@ -78,6 +78,7 @@ struct TcpPeers::Shared {
   QuietLog log;  // addresses are what strangers say they are
   const PeersOptions options;
   Rng jitter;
+  MemberAt member_at;
   // Until stop(): handlers may keep all this until the loop is being destroyed.
   std::optional<NameLookups> strangers_lookups{std::in_place, loop, kStrangersLookupsMax};
   std::optional<Handshakes> handshakes;  // those of strangers with this node wait elsewhere
@@ -193,8 +194,14 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
         });
   }
 
+  [[nodiscard]] std::string peer() const {
+    const std::string id = shared_->member_at ? shared_->member_at(address_) : "";
+    return id.empty() ? address_ : "node " + id + " at " + address_;
+  }
+
   void ended(const error_code& error) {
     std::string why = write_error_ ? write_error_.message() : error.message();
+    if (error == asio::error::eof) why = "the peer closed it";
     bool refused = !error;
     if (answer_ == no_common_tls().front()) {
       why = kOnlyTheyHaveTls;
@@ -205,7 +212,7 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
       why =
           explain_handshake(shared_->options.keys->outgoing->now()->settings(), stream_->trouble());
     }
-    broken("lost the connection to " + address_ + ": " + why, refused);
+    broken("lost the connection to " + peer() + ": " + why, refused);
   }
 
   void write() {
@@ -331,6 +338,10 @@ void TcpPeers::send(const std::string& address, std::string frame) {
   if (link == nullptr) return;
   link->keep();
   link->send(std::move(frame));
+}
+
+void TcpPeers::name_members(MemberAt member_at) {
+  shared_->member_at = std::move(member_at);
 }
 
 void TcpPeers::send_to_stranger(const std::string& address, std::string frame) {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -48,6 +49,12 @@ class TcpPeers final : public env::Peers {
   void send(const std::string& address, std::string frame) override;
   void send_to_stranger(const std::string& address, std::string frame) override;
   [[nodiscard]] std::string connection_error(const std::string& address) const override;
+
+  // Returns the id of the member with this Raft address, or "" if there is none.
+  using MemberAt = std::function<std::string(const std::string& address)>;
+  // Lets messages name the node at an address. `member_at` is called on the event loop until
+  // stop().
+  void name_members(MemberAt member_at);
 
   // Closes all connections; send() does nothing afterwards.
   void stop();

@@ -136,6 +136,13 @@ Duration NodeLife::time_to_form() const {
   return std::max<Duration>(options_.config.bootstrap_expect_timeout - spent, milliseconds(1));
 }
 
+std::string NodeLife::member_at(const std::string& address) const {
+  if (node() == nullptr) return "";
+  for (const raft::Member& member : node()->core().membership().members)
+    if (member.address == address) return member.id.value;
+  return "";
+}
+
 std::string NodeLife::damage() const {
   return life_ != nullptr && life_->repair ? repairs_ : std::string();
 }

@@ -70,6 +70,9 @@ class NodeLife {
   [[nodiscard]] node::Node* node() const;
   [[nodiscard]] api::Handler* handler() const;
 
+  // The id of the member with this Raft address. Empty if there is none, or if no node runs.
+  [[nodiscard]] std::string member_at(const std::string& address) const;
+
   // Why no node runs, if its storage is being repaired; else empty.
   [[nodiscard]] std::string damage() const;
 

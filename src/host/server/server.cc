@@ -146,6 +146,7 @@ Status Server::State::set_up() {
   watch_credentials();
   TRY(read_recovery());
   make_life();
+  links->peers().name_members([this](const auto& address) { return life->member_at(address); });
   // Registered last, so that a SIGHUP sent during start-up first reaches the files to reload.
   hangups.emplace(loop, [this] {
     log.write(LogLevel::info, "node",

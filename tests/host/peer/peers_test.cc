@@ -120,6 +120,19 @@ TEST_F(PeersTest, names_are_resolved) {
   EXPECT_TRUE(run_until(loop_, [&] { return frames_.size() == 1; }));
 }
 
+TEST_F(PeersTest, a_closed_connection_is_logged_with_the_node_and_the_cause) {
+  listen();
+  const std::string known = address();
+  TcpPeers peers(loop_, log_, {});
+  peers.name_members([&](const std::string& asked) { return asked == known ? "n2" : ""; });
+  peers.send(known, "one");
+  ASSERT_TRUE(run_until(loop_, [&] { return frames_.size() == 1; }));
+  listener_.reset();
+  EXPECT_TRUE(run_until(loop_, [&] {
+    return log_.contains("lost the connection to node n2 at " + known + ": the peer closed it");
+  }));
+}
+
 TEST_F(PeersTest, a_peer_that_comes_back_is_heard_soon) {
   listen();
   TcpPeers peers(loop_, log_, {});
