@@ -3,7 +3,7 @@
 // between two turns. Simulation: events whose start and finish times are drawn.
 //
 // A job's `work` owns what it touches, by move, plus its lane's resource (log: the Raft log and the
-// vote file; apply: the writing SQLite connection; read k: the k-th reading connection; image: the
+// vote file; apply: the WAL; execute: the executor; read k: the k-th reading connection; image: the
 // manifest, checkpoints and images; scrub: nothing, it only reads, and gives way to all others).
 // `done` is a turn again and alone may touch node state; it must
 // re-check what may have changed meanwhile. When the node is destroyed, or crashes in simulation,
@@ -18,7 +18,7 @@
 
 namespace lockstep::env {
 
-enum class LaneKind : unsigned char { log, apply, image, read, scrub };
+enum class LaneKind : unsigned char { log, apply, image, read, scrub, execute };
 
 struct LaneId {
   LaneKind kind = LaneKind::log;

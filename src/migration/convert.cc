@@ -55,10 +55,7 @@ sql::DatabaseOptions database_options(const Options& options, bool* asked_chance
   database.seed = options.seed;
   database.foreign_keys = options.foreign_keys.value_or(false);
   database.cache_pages = 20'000;
-  database.limits = {.steps_max = kAny,
-                     .memory_bytes_max = kAny,
-                     .result_bytes_max = kAny,
-                     .growth_bytes_max = kAny};
+  database.limits = {.steps_max = kAny, .memory_bytes_max = kAny, .result_bytes_max = kAny};
   database.asked_chance = asked_chance;
   return database;
 }

@@ -43,14 +43,9 @@ Status Replay::apply(const Record& record) {
                                            .seed = record.at.index.value,
                                            .foreign_keys = foreign_keys_});
   asked_chance_ = false;
-  const raft::Entry entry{.term = Term{1},
-                          .index = database_.status().applied.next(),
-                          .kind = raft::EntryKind::command,
-                          .payload = Blob(std::move(translated.command))};
-  TRY_ASSIGN(const auto applied, database_.apply(std::span(&entry, 1)));
-  CHECK(applied.size() == 1);
+  TRY_ASSIGN(const sql::CommandResult result, writer_.write(translated.command));
   ++carried_out_;
-  judge(record, command, translated, entry.payload.view(), applied.front().result);
+  judge(record, command, translated, translated.command, result);
   if (database_.status().wal_bytes < kWalBytesMax) return {};
   return database_.checkpoint(sql::Checkpoint::restart_wal);
 }

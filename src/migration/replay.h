@@ -1,6 +1,6 @@
-// Replay: carries out what an rqlite node's log says, by the code that applies our own entries
-// (sql/database.h), which follows rqlite's rules. Whatever may have had another effect there is a
-// doubt, and is told.
+// Replay: carries out what an rqlite node's log says, by the code that executes our own writes
+// (sql/local_writer.h), which follows rqlite's rules. Whatever may have had another effect there is
+// a doubt, and is told.
 //
 // rqlite writes down what random() and the time gave, but not everywhere: CURRENT_TIMESTAMP is
 // worked out by each of its nodes for itself. Here it is when the leader had the entry.
@@ -14,6 +14,7 @@
 #include "migration/rqlite_command.h"
 #include "migration/rqlite_log.h"
 #include "sql/database.h"
+#include "sql/local_writer.h"
 
 namespace lockstep::migration {
 
@@ -30,6 +31,7 @@ class Replay {
   // (DatabaseOptions::asked_chance).
   Replay(sql::Database& database, bool& asked_chance, bool foreign_keys, Doubts& doubts)
       : database_(database),
+        writer_(database),
         asked_chance_(asked_chance),
         foreign_keys_(foreign_keys),
         doubts_(doubts) {}
@@ -47,6 +49,7 @@ class Replay {
              std::string_view carried_out, const sql::CommandResult& result);
 
   sql::Database& database_;
+  sql::LocalWriter writer_;
   bool& asked_chance_;
   const bool foreign_keys_;
   Doubts& doubts_;

@@ -163,7 +163,7 @@ bool Node::receive(std::string_view frame) {
   return state_->receive(wire::decode_frame(frame));
 }
 
-void Node::write(std::string command, AnswerFn done) {
+void Node::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client) {
   if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
   // To an earlier program it is malformed, and its replica would be another one.
   if (wire::is_of_new_form(command) && state_->consensus.core().role() == raft::Role::leader &&
@@ -171,7 +171,15 @@ void Node::write(std::string command, AnswerFn done) {
     return done(fail(Errc::refused,
                      "Idempotency-Key and database file loads are unavailable until all members "
                      "run the same version"));
-  state_->proposer.write(std::move(command), std::move(done));
+  state_->proposer.write(std::move(command), std::move(done), std::move(client));
+}
+
+std::vector<WriteStatus> Node::writes() const {
+  return state_->proposer.writes();
+}
+
+bool Node::cancel_write(std::uint64_t id) {
+  return state_->proposer.cancel(id);
 }
 
 void Node::read(ReadLevel level, std::string command, Duration wait, AnswerFn done,
@@ -247,6 +255,7 @@ void Node::probe_members(std::move_only_function<void(const Answered&)> done) {
 
 void Node::end_reads() {
   state_->read_pool.retire();
+  state_->proposer.execution().shut_down();
 }
 
 NodeStatus Node::status() const {

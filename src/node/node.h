@@ -41,8 +41,13 @@ class Node {
 
   // Proposes a command (kind execute or request). not_leader, no_leader, busy, refused: certainly
   // not executed. unknown, timeout: may or may not take effect. Only the leader proposes; see
-  // forward().
-  void write(std::string command, AnswerFn done);
+  // forward(). invalid: it was rolled back, because `client` ended (null: it never does), or by
+  // cancel_write() or NodeOptions::write_timeout.
+  void write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client = nullptr);
+  // The writes that this leader is executing, and the first of those that wait for it.
+  [[nodiscard]] std::vector<WriteStatus> writes() const;
+  // Rolls one of them back, unless it finishes first. False: there is no such write any more.
+  bool cancel_write(std::uint64_t id);
   // Reads at `level` with a command of kind `query`. none: any node, its applied state. weak: the
   // leader by its own belief. linearizable: any node, after a quorum round of the leader. strong:
   // the leader, through the log. Errors as for write(); a read that fails has no effect. `wait`
@@ -104,8 +109,8 @@ class Node {
   // lately it waits a second, for others a moment.
   void probe_members(std::move_only_function<void(const Answered&)> done);
 
-  // Ends the reads that are under way and wait, so that the lanes' owner need not wait for them.
-  // What they answer is worth nothing: the node's destruction comes next.
+  // Ends the reads and the write that are under way, so that the lanes' owner need not wait for
+  // them. What they answer is worth nothing: the node's destruction comes next.
   void end_reads();
 
   [[nodiscard]] NodeStatus status() const;

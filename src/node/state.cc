@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "wire/staged_file.h"
-
 namespace lockstep::node {
 namespace {
 
@@ -23,7 +21,9 @@ Proposer::Options proposer_options(const NodeOptions& options) {
           .batch_bytes_max = options.batch_bytes_max,
           .batch_entries_max = options.batch_entries_max,
           .apply_timeout = options.apply_timeout,
-          .settle_timeout = 4 * options.raft.election_timeout};
+          .settle_timeout = 4 * options.raft.election_timeout,
+          .write_timeout = options.write_timeout,
+          .observer = options.write_observer};
 }
 
 Applier::Options applier_options(const NodeOptions& options) {
@@ -88,11 +88,9 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
                  .recover_members = options.recover_members.value_or(raft::Membership{}),
                  .leader_changes = options.leader_changes},
                 *log, *vote, storage.recovered, consensus_listener()),
-      proposer(env, proposer_options(options), rng.derive("stamps"), consensus,
-               [this](std::string_view command) {
-                 return wire::piece_in(command) ? room.for_piece()
-                                                : room.for_entry(proposer.waiting());
-               }),
+      proposer(env, proposer_options(options), rng.derive("stamps"), consensus, *database,
+               {.room = [this](std::uint64_t pages) { return room.for_entry(pages); },
+                .failed = on_failure()}),
       comparison(env, options.self, run_number(rng), options.hash_mark, consensus,
                  {.damaged = [this](std::string why) { condemn(std::move(why)); },
                   .doubt_changed =
@@ -205,17 +203,26 @@ Consensus::Listener Node::State::consensus_listener() {
 }
 
 Applier::Listener Node::State::applier_listener() {
-  return {.applied = [this](raft::Position at,
-                            sql::CommandResult result) { proposer.applied(at, std::move(result)); },
+  return {.applied = [this](raft::Position at) { proposer.applied(at); },
           .stands = [this](LogIndex at, std::uint64_t hash) { comparison.applied(at, hash); },
           .job_done =
               [this] {
                 applied_at = env.clock.now();
                 snapshotter.poke();
                 admit_writes();
+                proposer.execution().poke();
               },
           .space = [this](bool space) { space_changed(database_full, space); },
-          .failed = on_failure()};
+          .failed = on_failure(),
+          .stuck = [this](std::string why) { stop_applying(std::move(why)); }};
+}
+
+void Node::State::stop_applying(std::string why) {
+  if (consensus.core().membership().members.size() == 1)
+    return fail({Errc::refused, why + ". Restore the data directory from a backup"});
+  stuck_why = why;
+  env.log.write(LogLevel::error, "node", out_of_service()->text);
+  comparison.stuck_at(applier.applied().next(), std::move(why));
 }
 
 std::function<void(Error)> Node::State::on_failure() {
@@ -265,12 +272,13 @@ void Node::State::space_changed(bool& full, bool space) {
 // Whether new writes are taken.
 void Node::State::admit_writes() {
   std::optional<Error> reason;
-  if (snapshotter.wal_is_full())
+  if (snapshotter.wal_stays_full())
     reason = {Errc::busy,
               "the WAL is full (twice -db-wal-max-size): writes are refused until a checkpoint "
               "empties it, which long-running reads can delay; try again later"};
   if (log_full || database_full) reason = {Errc::no_space, "the disk is full"};
   proposer.close(std::move(reason));
+  proposer.pause(snapshotter.wal_is_full());
 }
 
 // Disks of a quorum have gone back, or were lost, and their new history is another one. Which of

@@ -52,6 +52,7 @@ struct Node::State {
   void admit_writes();
   void contradict();
   void condemn(std::string why);
+  void stop_applying(std::string why);
   Scrubber::Listener scrubber_listener();
   // The others can go on without it, and one of them can mend its database.
   [[nodiscard]] bool can_be_spared() const;
@@ -124,6 +125,7 @@ struct Node::State {
   bool database_full = false;  // or for the database
   bool was_leader = false;
   std::string condemned_why;         // its database differs from a majority's; empty: not so
+  std::string stuck_why;             // its database cannot apply the next entry; empty: not so
   bool contradicted = false;         // by a leader of its own cluster
   bool changes_itself = false;       // its own entry of the membership, as leader
   std::optional<ElectionHold> hold;  // it takes no part any more

@@ -12,20 +12,12 @@ namespace {
 
 // A member whose damaged entries were never committed needs an image that stands behind them, and
 // an idle cluster would never come so far. So its leader goes there by entries that do nothing,
-// some at a time: the member asks again. One is needed, too, where the log ends in loose pieces of
-// a file, of which there is no image.
-void lengthen_log(const raft::Core& core, const sql::DatabaseStatus& database, Proposer& proposer,
-                  LogIndex wanted) {
+// some at a time: the member asks again.
+void lengthen_log(const raft::Core& core, Proposer& proposer, LogIndex wanted) {
   constexpr std::uint64_t kAtOnce = 256;
   const LogIndex last = core.last_index();
-  if (core.role() != raft::Role::leader || core.commit() < last || wanted <= database.settled)
-    return;
-  const bool ends_loose = database.applied == last && database.settled < last;
-  const std::uint64_t missing = wanted > last ? wanted - last : ends_loose ? 1 : 0;
-  const std::string nothing =
-      wire::CommandWriter(wire::CommandKind::strong_read, false, false, {}).take();
-  for (std::uint64_t i = 0; i < std::min(missing, kAtOnce); ++i)
-    proposer.write(nothing, [](const Result<Answer>&) {});
+  if (core.role() == raft::Role::leader && core.commit() >= last && wanted > last)
+    proposer.pad_log(std::min(wanted - last, kAtOnce));
 }
 
 }  // namespace
@@ -67,7 +59,7 @@ struct Node::State::FrameVisitor {
     // What may be wrong is given to nobody.
     if (node.out_of_service()) return;
     if (ask.session == 0 && node.consensus.core().membership().find(from) != nullptr)
-      lengthen_log(node.consensus.core(), node.database->status(), node.proposer, ask.least);
+      lengthen_log(node.consensus.core(), node.proposer, ask.least);
     node.images.on_ask(from, ask);
   }
   void operator()(wire::ImageReply& reply) { node.fetcher.on_reply(from, std::move(reply)); }

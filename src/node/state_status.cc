@@ -139,7 +139,8 @@ void Node::State::hash_at(std::optional<LogIndex> index, Duration wait,
 }
 
 std::optional<Error> Node::State::out_of_service() const {
-  const bool doubted = !comparison.in_doubt().empty() || !condemned_why.empty();
+  const bool doubted =
+      !comparison.in_doubt().empty() || !condemned_why.empty() || !stuck_why.empty();
   if (!is_cast_out() && !doubted) return std::nullopt;  // Asked with every frame and request.
   const std::string node = "node " + options.self.value;
   if (contradicted)
@@ -150,6 +151,12 @@ std::optional<Error> Node::State::out_of_service() const {
             "so a majority has lost acknowledged writes (were disks restored from older copies?). "
             "Decide which history to keep, force a recovery with raft/peers.json on only the nodes "
             "that have it, then start the others with empty data directories and -join"};
+  if (!claims.by() && !stuck_why.empty() && condemned_why.empty())
+    return Error{
+        Errc::out_of_service,
+        node + " is out of service: " + stuck_why +
+            ". It installs a snapshot once a majority of voters has applied that entry. If "
+            "no node can apply it, restore the cluster from a backup"};
   if (!claims.by())
     return Error{Errc::out_of_service, condemned_why.empty()
                                            ? node + " is out of service: " + comparison.in_doubt()

@@ -85,6 +85,7 @@ using RequestId = std::uint64_t;
 struct Proposal {
   RequestId id = 0;
   Blob payload;
+  EntryKind kind = EntryKind::command;  // never `config`
 };
 
 enum class Refusal {

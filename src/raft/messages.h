@@ -15,8 +15,9 @@ namespace lockstep::raft {
 
 enum class EntryKind : std::uint8_t {
   noop = 0,     // a new leader's first entry; no payload
-  command = 1,  // payload: wire::Command
+  command = 1,  // payload: wire::Command; written only by release 0.1.0 and earlier
   config = 2,   // payload: encode(Membership)
+  pages = 3,    // payload: wire::PageEntry
 };
 
 struct Entry {

@@ -15,7 +15,7 @@ void Core::State::propose(std::vector<Proposal> proposals, Effects& out) {
     const LogIndex index = log_.last_index().next();
     append_entry({.term = hard_.term,
                   .index = index,
-                  .kind = EntryKind::command,
+                  .kind = proposal.kind,
                   .payload = std::move(proposal.payload)},
                  out);
     out.accepted.push_back({proposal.id, {index, hard_.term}});

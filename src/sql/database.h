@@ -1,10 +1,11 @@
 // The replicated state machine: a SQLite database fed with log entries, on our VFS over env::Disk.
 // The only room (sql/) that knows sqlite3.h.
 //
-// Database owns the writing connection; Reader objects own reading connections, one per read lane,
-// which see committed transactions only and never block the writer. SQLite never syncs: durability
-// is ours, by durable points. The protocol (numbered steps) is in docs/internals/storage.md,
-// "Manifest and checkpoints".
+// Database applies entries of page diffs, and runs no SQL for that. The leader's Executor makes
+// them (sql/executor.h). Reader objects own reading connections, one per read lane, which see
+// committed transactions only and never block the applier. SQLite never syncs: durability is ours,
+// by durable points. The protocol (numbered steps) is in docs/internals/storage.md, "Manifest and
+// checkpoints".
 #pragma once
 
 #include <memory>
@@ -17,6 +18,7 @@
 #include "base/result.h"
 #include "env/disk.h"
 #include "raft/messages.h"
+#include "sql/executor.h"
 #include "sql/image.h"
 #include "sql/result.h"
 #include "sql/result_stream.h"
@@ -27,18 +29,16 @@ namespace lockstep::sql {
 
 class MemoryBudget;
 
-// What one request may cost, with or without a db_timeout: an endless one would hold up every node
-// for good, and one that fills a node's memory or disk would do so on all. What a request does is
-// the same everywhere, and so are these: cluster settings, constants of the format.
+// What one request may cost on this node, besides time.
 struct RequestLimits {
-  // Virtual machine steps, and what counts as such (sql/exec/connection.h).
+  // Virtual machine steps: a read has a multiple of them (sql/exec/connection.h).
   std::uint64_t steps_max = 150'000'000;
+  // And those of a write, for a caller that has no clock to end an endless one by.
+  std::uint64_t write_steps_max = UINT64_MAX;
   // Held by SQLite at a time, but for the cache of the database's pages.
   std::uint64_t memory_bytes_max = 192u << 20;
-  // Of rows that are returned.
+  // Of rows that a write returns.
   std::uint64_t result_bytes_max = 64u << 20;
-  // By which the database may grow.
-  std::uint64_t growth_bytes_max = 2ull << 30;
 };
 
 struct DatabaseOptions {
@@ -48,6 +48,11 @@ struct DatabaseOptions {
   std::uint64_t step_limit = 0;  // virtual machine steps a statement may take when the command has
                                  // a db_timeout; 0: default
   RequestLimits limits{};
+  // A transaction keeps this many changed pages in memory, and the rest in a temporary file.
+  std::size_t overlay_pages = 2048;
+  // A transaction becomes a run of entries beyond this many bytes of diffs, or changed pages.
+  std::size_t entry_bytes = 512u << 10;
+  std::size_t entry_pages = 1024;
   // What a statement that reads may have in temporary files (sql/vfs/temp_files.h).
   std::uint64_t temp_bytes_max = std::uint64_t{4} << 30;
   // So many of those files may be open beyond two for each reader.
@@ -60,12 +65,14 @@ struct DatabaseOptions {
   // How long Checkpoint::restart_wal holds the writer for reads to end that are in the way.
   Duration restart_patience = milliseconds(20);
   // Set once a statement asks for the time, or for a random number; null: nobody wants to know.
-  // Apply lane.
+  // Execute lane.
   bool* asked_chance = nullptr;
   // A query may compute for minutes, and a thread that wakes up behind it waits for the system's
   // next tick. So it calls this now and then, on its lane and with no lock held; nothing of an
   // answer depends on it. Null: nobody takes the offer.
   void (*offer_processor)() = nullptr;
+  // Likewise for a write, on the execute lane. The simulator pauses the executor there.
+  void (*yield_in_write)() = nullptr;
   // Holds a read's lane for some 10 ms, while it waits for `memory`. Null: none waits.
   void (*wait_a_moment)() = nullptr;
 };
@@ -139,11 +146,6 @@ inline constexpr char kQueryTimeout[] = "query timeout";
 inline constexpr char kCondemnedText[] =
     "the database differs from the other replicas and must be replaced by a snapshot";
 
-struct Applied {
-  LogIndex index;
-  CommandResult result;  // empty for entries other than commands, and for strong_read entries
-};
-
 // How a checkpoint treats the writer.
 enum class Checkpoint : std::uint8_t {
   beside_writer,  // holds it for the moment of fixing what is copied; the WAL may grow on
@@ -154,14 +156,19 @@ enum class Checkpoint : std::uint8_t {
 // Numbers about a Database that every lane and turn may ask for.
 struct DatabaseStatus {
   LogIndex applied;
-  // Of the database at `applied`: equal on every replica that has applied the same entries, and of
-  // pages and counters alone (sql/vfs/database_hash.h).
+  // Of the database at `settled`: equal on every replica that has applied the same entries, and of
+  // pages and counters alone (sql/checksum/page_hash.h).
   std::uint64_t hash = 0;
-  std::uint32_t pages = 0;  // of the database at `applied`, equal on every replica
-  // What a durable point would name: `applied`, but for loose pieces (sql/restore/loose_pieces.h).
+  std::uint32_t pages = 0;  // likewise
+  // What readers see and a durable point would name: `applied`, or the entry before an unfinished
+  // run (wire/page_entry.h).
   LogIndex settled;
+  // It was written by release 0.1.0 or earlier, and the next transaction has to carry every page.
+  bool needs_all_pages = false;
   LogIndex durable;                   // of the manifest: a restart begins here
   std::uint64_t wal_bytes = 0;        // of WAL in use since it last restarted
+  std::uint64_t wal_file_bytes = 0;   // that the file takes, in use or not
+  std::uint64_t wal_run_bytes = 0;    // of its largest committed run
   std::uint64_t temp_bytes = 0;       // in temporary files now
   std::uint64_t temp_bytes_most = 0;  // and at most since the start
 };
@@ -182,12 +189,14 @@ class Database {
   // What the manifest says. Image lane, and before the first turn.
   [[nodiscard]] virtual storage::DurableState durable() const = 0;
 
-  // Applies entries following status().applied, or the first of them (where their results are long,
-  // or one brings a file or a piece), in one transaction if the statements allow it. Results in
-  // order; a user's SQL error is one. Errc::no_space: none of the entries has an effect; the same
-  // may be tried again once there is space. Any other failure is final (Errc::io, corrupt). Apply
-  // lane only.
-  virtual Result<std::vector<Applied>> apply(std::span<const raft::Entry> entries) = 0;
+  // Applies entries following status().applied, at least the first, and returns how many. A failure
+  // concerns the first, and nothing has changed. Errc::no_space: it may be tried again once there
+  // is space. Errc::stale: the entry does not fit this database, or holds SQL statements of an
+  // earlier release. Any other failure is final (Errc::io, corrupt). Apply lane only.
+  virtual Result<std::size_t> apply(std::span<const raft::Entry> entries) = 0;
+  // An executor for the leader of `term`; the Database outlives it. Precondition: every page entry
+  // in the log is applied, and from now on only this executor adds any in that term. Any lane.
+  virtual std::unique_ptr<Executor> new_executor(Term term) = 0;
   // A hash of every table's rows and the schema (not of page bytes); equal on replicas at equal
   // applied index. Slow; for tests and the simulator's oracles. Apply lane only.
   virtual Result<std::uint64_t> content_hash() = 0;

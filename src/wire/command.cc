@@ -177,6 +177,13 @@ void stamp_command(std::string& command, const Stamp& stamp) {
   overwrite(command, kWritesAt, stamp.room.writes_max);
 }
 
+std::string_view first_sql_of(std::string_view bytes) {
+  Decoder in(bytes);
+  in.bytes(kHeaderSize);
+  if (!key_of(bytes).empty()) in.string();
+  return in.string();
+}
+
 void set_command_kind(std::string& command, CommandKind kind) {
   CHECK(command.size() >= kHeaderSize);
   overwrite(command, kKindAt, static_cast<std::uint8_t>(kind));

@@ -1,6 +1,5 @@
-// Commands: the payload of `command` log entries, and the form in which api/ hands SQL to node/ and
-// sql/. One encoding end to end: what the JSON parser builds is what the log stores, the wire
-// carries and the applier reads.
+// Commands: the form in which api/ hands SQL to node/ and sql/. One encoding end to end: what the
+// JSON parser builds is what the executor reads. Release 0.1.0 and earlier stored them in the log.
 //
 // Format (version 3), little-endian:
 //   offset size  meaning
@@ -67,9 +66,8 @@ struct Statement {
   std::vector<Parameter> parameters;
 };
 
-// How much of the disk an entry may take, in pages of the database, as found by whoever proposed
-// it: the same for every replica, so that what has no room fails alike instead of waiting for a
-// disk to grow (node/health/room.h).
+// How much of the disk a write may take, in pages of the database, so that what has no room fails
+// instead of waiting for a disk to grow (node/health/room.h).
 struct Room {
   std::uint32_t pages_max = 0;   // that the database may have; 0: any number
   std::uint32_t writes_max = 0;  // that the entry may change, each as often as it is written
@@ -133,6 +131,8 @@ Result<Command> decode_command(std::string_view bytes);
 // What decode_command() would find, if it takes the bytes at all; without the work.
 bool is_of_kind(std::string_view bytes, CommandKind kind);
 std::string_view key_of(std::string_view bytes);
+// The text of the first statement; empty if there is none.
+std::string_view first_sql_of(std::string_view bytes);
 // Precondition, here and below: decode_command() takes it.
 bool has_key(std::string_view command);
 // Programs before this version take it for malformed.

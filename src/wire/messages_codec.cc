@@ -131,7 +131,7 @@ bool decode_entries(Decoder& in, LogIndex before, std::vector<raft::Entry>& entr
     before = before.next();
     raft::Entry entry{.term = {in.u64()}, .index = before, .kind = {}, .payload = {}};
     const auto kind = in.u8();
-    if (kind > static_cast<std::uint8_t>(raft::EntryKind::config)) return false;
+    if (kind > static_cast<std::uint8_t>(raft::EntryKind::pages)) return false;
     entry.kind = static_cast<raft::EntryKind>(kind);
     entry.payload = in.blob();
     if (!in.ok()) return false;

@@ -1,5 +1,5 @@
-// A database file that is too long for one log entry, as many: its pieces, in order, which every
-// replica puts aside, and then one that has the file loaded (sql/restore/staged_pieces.h). Each is
+// A database file that is too long for one command, as many: its pieces, in order, which the
+// leader puts aside, and then one that has the file loaded (sql/restore/uploads.h). Each is
 // a command of kind `stage` with one statement:
 //   "piece"  text load, integer offset, integer bytes, blob of those bytes: as they are if it
 //            is that long, else compressed

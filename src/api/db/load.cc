@@ -37,7 +37,7 @@ bool is_staged(const Context& context, const Exchange& exchange) {
 
 std::string command_of(std::string_view file) {
   wire::CommandWriter writer(wire::CommandKind::load, false, false, {});
-  writer.statement(sql::kFileV2);
+  writer.statement("file");
   writer.parameter("", wire::BlobBytes{file});
   return writer.take();
 }
@@ -93,7 +93,7 @@ void load_staged(Context& context, ExchangePtr exchange, Answered answered) {
   const bool is_compressed = is_gzip(body);
   const std::string header =
       is_compressed ? gzip_prefix(body, kFileHeaderBytes) : body.substr(0, kFileHeaderBytes);
-  if (auto why = sql::refused_file(header, sql::LoadVersion::v2))
+  if (auto why = sql::refused_file(header))
     return exchange->responder.answer(
         text_response(500, "cannot load the file: " + sql::explain_refusal(*why)));
   std::string begins = std::exchange(exchange->request.body, {});

@@ -8,8 +8,7 @@
 #include "api/request/write_queue.h"
 #include "base/check.h"
 #include "base/hash.h"
-#include "sql/restore/loader.h"
-#include "sql/restore/staged_pieces.h"
+#include "sql/restore/uploads.h"
 #include "wire/compression.h"
 #include "wire/staged_file.h"
 
@@ -64,7 +63,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
         (context.options.queue ? context.options.queue->options().name : context.self.value) + " " +
         std::to_string(context.started.time_since_epoch().count()) + " " +
         std::to_string(++context.loads);
-    return std::string(sql::kStagedV2) + hex_of(hash64(text)) + hex_of(hash64(text, 1));
+    return hex_of(hash64(text)) + hex_of(hash64(text, 1));
   }
 
   template <class Task>

@@ -119,11 +119,12 @@ namespace {
 
 void write(Context& context, ExchangePtr exchange, std::string command) {
   exchange->is_write = true;
+  auto client = exchange->request.demand;
   auto done = [exchange = std::move(exchange)](Result<node::Answer>&& answer) mutable {
     Context& its_context = exchange->context;
     answer_write(its_context, std::move(exchange), std::move(answer));
   };
-  context.node.write(std::move(command), context.life.guard(std::move(done)));
+  context.node.write(std::move(command), context.life.guard(std::move(done)), std::move(client));
 }
 
 void answer_read(Context& context, ExchangePtr exchange, Result<node::Answer>&& answer) {

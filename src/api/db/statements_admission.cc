@@ -6,7 +6,6 @@
 #include <string_view>
 
 #include "sql/util/nesting.h"
-#include "sql/util/temp_pragmas.h"
 #include "wire/command.h"
 
 namespace lockstep::api {
@@ -26,34 +25,13 @@ Status check_nesting(const wire::Command& command) {
   return {};
 }
 
-bool needs_temp_mark(const wire::Statement& statement) {
-  return sql::has_temp_pragma(statement.sql);
-}
-
-std::string with_temp_marks(const wire::Command& command) {
-  wire::CommandWriter writer(command.kind, command.transaction, command.no_parse,
-                             command.db_timeout);
-  if (!command.key.empty()) writer.key(command.key);
-  for (const wire::Statement& statement : command.statements) {
-    std::string text(needs_temp_mark(statement) ? sql::kTempPragmaMark : "");
-    writer.statement(text.append(statement.sql));
-    for (const wire::Parameter& parameter : statement.parameters)
-      writer.parameter(parameter.name, parameter.value);
-  }
-  return writer.take();
-}
-
 }  // namespace
 
 Result<std::string> admit_command(Result<std::string> command) {
   if (!command) return command;
-  if (command->size() < sql::kAdmittedNesting.depth_max && !sql::mentions_pragma(*command))
-    return command;
+  if (command->size() < sql::kAdmittedNesting.depth_max) return command;
   TRY_ASSIGN(const wire::Command decoded, wire::decode_command(*command));
   TRY(check_nesting(decoded));
-  if (decoded.kind != wire::CommandKind::query &&
-      std::ranges::any_of(decoded.statements, needs_temp_mark))
-    return with_temp_marks(decoded);
   return command;
 }
 

@@ -7,7 +7,7 @@
 
 namespace lockstep::api {
 
-// Returns the encoded command, with the mark of sql/util/temp_pragmas.h where a write needs it.
+// Returns the encoded command.
 // Errc::invalid: a statement is nested too deeply (sql/util/nesting.h); the text names it. An error
 // passes through. Takes linear time, so call it where the body is parsed. Any thread.
 Result<std::string> admit_command(Result<std::string> command);

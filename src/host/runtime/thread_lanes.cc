@@ -19,7 +19,7 @@ constexpr Duration kLongRead = milliseconds(100);
 constexpr Duration kJobWatchInterval = milliseconds(50);
 // At one look: the strand waits for each thread to end.
 constexpr unsigned kEndedAtOnceMax = 8;
-constexpr std::size_t kFirstReadLane = 4;
+constexpr std::size_t kFirstReadLane = 5;
 
 }  // namespace
 
@@ -37,6 +37,7 @@ ThreadLanes::ThreadLanes(Loop& loop, unsigned read_lanes, unsigned short_lanes,
   add({.name = "apply", .offers = true, .gives_way = false});
   add({.name = "image", .offers = false, .gives_way = false});
   add({.name = "scrub", .offers = false, .gives_way = false, .is_humble = true});
+  add({.name = "execute", .offers = true, .gives_way = false});
   for (unsigned k = 0; k < first_spare_; ++k)
     add({.name = "read" + std::to_string(k), .offers = k < short_lanes, .gives_way = true});
   lanes_.resize(kFirstReadLane + read_lanes_);
@@ -56,6 +57,8 @@ Lane& ThreadLanes::lane(env::LaneId id) {
       return *lanes_[2];
     case env::LaneKind::scrub:
       return *lanes_[3];
+    case env::LaneKind::execute:
+      return *lanes_[4];
     case env::LaneKind::read:
       break;
   }

@@ -9,6 +9,7 @@
 #include "env/env.h"
 #include "node/common/leader_changes.h"
 #include "node/common/settings.h"
+#include "node/common/types.h"
 #include "raft/core.h"
 #include "sql/database.h"
 #include "storage/log/raft_log.h"
@@ -85,7 +86,7 @@ struct NodeOptions {
   // So many of the read lanes, fewer than all, only ever take the place of one that is parked
   // (node/read/read_pool.h).
   unsigned spare_read_lanes = 0;
-  std::uint64_t batch_bytes_max = 4u << 20;  // one log batch, one apply job
+  std::uint64_t batch_bytes_max = 4u << 20;  // one batch of writes, one apply job
   std::uint64_t batch_entries_max = 1024;
   // A follower that nobody reads from applies what comes within so long of its last job together.
   Duration apply_gather = milliseconds(5);
@@ -108,6 +109,10 @@ struct NodeOptions {
   Duration scrub_interval{};
   // How long a write waits for its entry to be applied before the answer is "may or may not".
   Duration apply_timeout = seconds(10);
+  // A write that runs for longer is rolled back; zero: never.
+  Duration write_timeout = std::chrono::minutes(10);
+  // The log holds pages, so the simulator's oracles learn here which writes an entry stands for.
+  WriteObserver write_observer = {};
 };
 
 // What a cluster that this node founds settles on.

@@ -35,6 +35,19 @@ using ForwardFn = std::move_only_function<void(Result<wire::ForwardReply>)>;
 using ServeForwardFn = std::function<void(wire::Forward, std::shared_ptr<sql::Demand>,
                                           std::move_only_function<void(wire::ForwardReply)>)>;
 
+// A write that the leader is executing, or that waits for the executor.
+struct WriteStatus {
+  std::uint64_t id = 0;
+  bool is_running = false;
+  Duration age{};   // Since it arrived.
+  std::string sql;  // The beginning of its first statement.
+};
+
+// Is told of each write that a proposed entry commits, in the order of execution. The entry may
+// never be committed. The command is stamped.
+using WriteObserver = std::function<void(raft::Position entry, std::string_view command,
+                                         const sql::CommandResult& result)>;
+
 struct PeerStatus {
   raft::Member member;
   std::string api_addr;  // "" until it is known

@@ -293,6 +293,7 @@ void Consensus::applied(LogIndex index) {
 
 void Consensus::persisted(Ticket ticket) {
   step([&](TimePoint now, raft::Effects& out) { core_.persisted(now, ticket, out); });
+  cache_.shed(core_.durable_index());
   disk_busy_since_ = env_.clock.now();
   if (!writer_.idle()) return;
   disk_busy_since_.reset();

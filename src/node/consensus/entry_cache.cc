@@ -62,6 +62,12 @@ void EntryCache::trim(LogIndex applied) {
   while (bytes_ > bytes_max_ && !entries_.empty() && entries_.front().index <= applied) pop_front();
 }
 
+void EntryCache::shed(LogIndex durable) {
+  while (bytes_ > kLongWeight * bytes_max_ && !entries_.empty() &&
+         entries_.front().index <= durable)
+    pop_front();
+}
+
 void EntryCache::pop_front() {
   bytes_ -= cost(entries_.front());
   entries_.pop_front();

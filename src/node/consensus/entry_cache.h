@@ -1,6 +1,6 @@
 // EntryCache: the newest log entries in memory, so that followers and the applier are served
 // without touching the disk. Always contiguous and ending at the log's end; bounded in bytes,
-// except for entries that are not applied yet.
+// except for entries that are not durable yet.
 #pragma once
 
 #include <cstdint>
@@ -28,6 +28,9 @@ class EntryCache {
                                               std::uint64_t bytes_max) const;
   // Forgets the oldest entries beyond the bound, but none above `applied`.
   void trim(LogIndex applied);
+  // Where entries come faster than they are applied: forgets the oldest ones far beyond the bound,
+  // but none above `durable`.
+  void shed(LogIndex durable);
 
  private:
   void pop_front();

@@ -70,6 +70,7 @@ wire::HashPoint Comparison::newest_mark() const {
 // they have all stood if much is.
 void Comparison::look() {
   if (damaged_) return;
+  if (stuck_) return ask_how_far();
   const bool leads = consensus_.core().role() == raft::Role::leader;
   // One that was begun in between gets its time, too.
   if (!leads && round_.id != 0 && !std::exchange(round_.was_looked_at, true)) return;
@@ -77,6 +78,28 @@ void Comparison::look() {
   round_ = {};
   if (damaged_ || !leads) return;
   begin_round({newest_mark(), newest()});
+}
+
+void Comparison::stuck_at(LogIndex index, std::string why) {
+  stuck_ = Stuck{.index = index, .why = std::move(why), .round = ++last_round_};
+  ask_how_far();
+}
+
+// An ask without points is answered with the newest one.
+void Comparison::ask_how_far() {
+  const wire::HashAsk ask{.round = stuck_->round, .points = {}, .judged = {}, .votes = {}};
+  for (const auto& member : consensus_.committed_membership().members)
+    if (member.id != self_ && member.voter) consensus_.post(member.id, ask);
+}
+
+void Comparison::on_how_far(const NodeId& from, LogIndex applied) {
+  const raft::Membership& members = consensus_.committed_membership();
+  if (applied >= stuck_->index) stuck_->passed.insert(from);
+  std::erase_if(stuck_->passed, [&](const NodeId& id) { return !members.is_voter(id); });
+  if (stuck_->passed.size() < members.quorum()) return;
+  damaged_ = true;
+  listener_.damaged("the database of node " + self_.value +
+                    " differs from the majority's: " + stuck_->why);
 }
 
 void Comparison::begin_round(std::vector<wire::HashPoint> points) {
@@ -134,6 +157,7 @@ void Comparison::on_ask(const NodeId& from, const wire::HashAsk& ask) {
   wire::HashReply reply{.round = ask.round, .points = {}};
   for (const wire::HashPoint& point : ask.points)
     if (const auto hash = at(point.index)) reply.points.push_back({point.index, *hash});
+  if (ask.points.empty()) reply.points.push_back(newest());
   if (!reply.points.empty()) consensus_.post(from, reply);
 }
 
@@ -148,6 +172,8 @@ void Comparison::believe(const std::vector<wire::HashPoint>& points) {
 }
 
 void Comparison::on_reply(const NodeId& from, const wire::HashReply& reply) {
+  if (!damaged_ && stuck_ && reply.round == stuck_->round && reply.points.size() == 1)
+    return on_how_far(from, reply.points.front().index);
   if (damaged_ || reply.round != round_.id || reply.points.size() > kPointsMax) return;
   if (consensus_.core().membership().find(from) == nullptr) return;
   for (const wire::HashPoint& point : reply.points)

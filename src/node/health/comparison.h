@@ -1,9 +1,9 @@
 // Comparison: whether this replica is what the others are, while they run. Every replica knows the
-// hash of its database (sql/vfs/database_hash.h) at the end of each batch that it applied, and ends
-// one at every so-manieth index, so that there are indexes at which all know it. Every two seconds
-// the leader asks all members for theirs, and tells everybody what the last round said. That alone
-// condemns nobody: who hears that replicas differ asks all members himself, and counts their
-// answers.
+// hash of its database (sql/checksum/page_hash.h) at the end of each batch that it applied, and
+// ends one at every so-manieth index, so that there are indexes at which all know it. Every two
+// seconds the leader asks all members for theirs, and tells everybody what the last round said.
+// That alone condemns nobody: who hears that replicas differ asks all members himself, and counts
+// their answers.
 //
 // The leader is a replica like any other, so nobody is measured by it: everybody counts the votes
 // of the voters by itself. Where a majority has one hash,
@@ -15,6 +15,10 @@
 // back), or an operator has decided. Consensus goes on meanwhile: logs are not in doubt, and a
 // voter that is away has to catch up. Members that do not vote are judged, and do not count.
 //
+// A replica that cannot apply an entry has no hash to compare. It takes itself for damaged only
+// once a majority of voters has applied that entry, so that one bad entry does not condemn all
+// replicas.
+//
 // Turns.
 #pragma once
 
@@ -22,6 +26,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -61,6 +66,8 @@ class Comparison {
 
   // The database has applied up to `index`, and has this hash. In order of indexes.
   void applied(LogIndex index, std::uint64_t hash);
+  // The database cannot apply the entry at `index`, for this reason.
+  void stuck_at(LogIndex index, std::string why);
   void on_ask(const NodeId& from, const wire::HashAsk& ask);
   void on_reply(const NodeId& from, const wire::HashReply& reply);
 
@@ -84,7 +91,15 @@ class Comparison {
     std::map<LogIndex, std::map<NodeId, std::uint64_t>> votes;  // by index that was asked for
     bool was_looked_at = false;
   };
+  struct Stuck {
+    LogIndex index;
+    std::string why;
+    std::uint64_t round = 0;
+    std::set<NodeId> passed = {};  // voters that have applied the entry
+  };
   void look();
+  void ask_how_far();
+  void on_how_far(const NodeId& from, LogIndex applied);
   void believe(const std::vector<wire::HashPoint>& points);
   void begin_round(std::vector<wire::HashPoint> points);
   void hear(LogIndex index, const Votes& votes);
@@ -106,6 +121,7 @@ class Comparison {
   Votes votes_;
   Last last_;
   std::pair<NodeId, std::uint64_t> last_heard_;  // the newest ask: from whom, of which round
+  std::optional<Stuck> stuck_;
   bool damaged_ = false;
   unsigned undecided_ = 0;  // rounds in a row
   std::string in_doubt_;

@@ -18,6 +18,9 @@ constexpr std::uint64_t kKeptBackMax = 192u << 20;
 constexpr std::uint64_t kKeptBackShare = 3;
 // So many pages an entry may change in any case: what is as short as most waits for room.
 constexpr std::uint64_t kWritesLeast = 64;
+// A changed page may be in the leader's temporary file, the log, the write-ahead file and the
+// database at once; and what follows before the next look needs some room too.
+constexpr std::uint64_t kCopiesOfPage = 5;
 constexpr std::uint64_t kFrameBytes = 4096 + 24;  // of a page in the write-ahead file
 constexpr std::uint64_t kHomeBytes = 4096 + 64;   // and in the database, with its sums
 
@@ -77,16 +80,15 @@ void Room::look() {
 void Room::weigh(const env::Disk::Space& space, const sql::DatabaseStatus& database) {
   // What is in use of the write-ahead file may have to grow the database yet; the rest of it will
   // be used again.
-  wal_bytes_most_ = std::max(wal_bytes_most_, database.wal_bytes);
-  const std::uint64_t writable = space.free_bytes + (wal_bytes_most_ - database.wal_bytes);
+  const std::uint64_t writable =
+      space.free_bytes + less(database.wal_file_bytes, database.wal_bytes);
   const std::uint64_t kept_back = std::min(kKeptBackMax, space.total_bytes / kKeptBackShare);
   const std::uint64_t growth = less(writable, kept_back + database.wal_bytes);
   own_ = {.pages_max = clamp(database.pages + growth / (kFrameBytes + kHomeBytes)),
-          // What follows before the next look needs some too.
-          .writes_max = clamp(writable / 2 / kFrameBytes)};
+          .writes_max = clamp(writable / kCopiesOfPage / kFrameBytes)};
 }
 
-wire::Room Room::for_entry(std::uint64_t others) const {
+wire::Room Room::for_entry(std::uint64_t pages) const {
   if (LOCKSTEP_BUG(room_ignored)) return {};
   const auto& membership = consensus_.core().membership();
   voters_.clear();
@@ -97,20 +99,9 @@ wire::Room Room::for_entry(std::uint64_t others) const {
   }
   if (membership.is_voter(self_) || voters_.empty()) voters_.push_back(own_);
   const std::uint32_t changed = of_quorum(voters_, &wire::Room::writes_max, membership.quorum());
-  const std::uint64_t share = std::max(kWritesLeast, changed / (1 + others));
+  const std::uint64_t share = std::max(kWritesLeast, less(changed, pages));
   return {.pages_max = of_quorum(voters_, &wire::Room::pages_max, membership.quorum()),
           .writes_max = changed == 0 ? 0 : clamp(share)};
-}
-
-wire::Room Room::for_piece() const {
-  std::vector<wire::Room> all{own_};
-  for (const auto& member : consensus_.core().membership().members) {
-    if (member.id == self_) continue;
-    const auto* entry = directory_.reachable(member.id) ? directory_.find(member.id) : nullptr;
-    all.push_back(entry != nullptr ? entry->room : wire::Room{.writes_max = 1});
-  }
-  return {.pages_max = for_entry(0).pages_max,
-          .writes_max = of_quorum(all, &wire::Room::writes_max, all.size())};
 }
 
 }  // namespace lockstep::node

@@ -1,9 +1,8 @@
 // Room: how much of the disk an entry may take. An entry that finds no room waits until there is
 // some, on every replica, and all that comes after it waits too: nothing could be deleted any more.
-// So each entry says how long the database may become by it, and how many pages it may change, as
-// the disks of a quorum of voters are when it is proposed; what needs more fails for its client,
-// alike on every replica. (On a disk that is fuller, or that another program fills meanwhile, the
-// entry waits, as any does.)
+// So each batch of writes is told how long the database may become by it, and how many pages it may
+// change, as the disks of a quorum of voters are when it starts; what needs more fails for its
+// client. (On a disk that is fuller, or that another program fills meanwhile, the entry waits.)
 //
 // A page that an entry adds is written twice before it is at home: to the write-ahead file and,
 // later, to the database. The database does not grow into what the log and that file need to go on,
@@ -37,12 +36,8 @@ class Room {
   [[nodiscard]] wire::Room own() const { return own_; }
   // What a quorum of voters has room for, of those that have lately told; if they are fewer, all of
   // them: an entry that only the rest of the cluster could not carry out is worth carrying out.
-  // `others` are on their way to the same room.
-  [[nodiscard]] wire::Room for_entry(std::uint64_t others) const;
-  // For a piece of a file, whose `writes_max` says whether it may be loose
-  // (sql/restore/staged_pieces.h): that is what *every* member has room for, and nothing while one
-  // of them does not answer.
-  [[nodiscard]] wire::Room for_piece() const;
+  // Entries that are on their way to the same room will write `pages`.
+  [[nodiscard]] wire::Room for_entry(std::uint64_t pages) const;
 
  private:
   void look();
@@ -54,7 +49,6 @@ class Room {
   const sql::Database& database_;
   const Directory& directory_;
   wire::Room own_;
-  std::uint64_t wal_bytes_most_ = 0;  // the write-ahead file is at least so long, in use or not
   bool looking_ = false;
   mutable std::vector<wire::Room> voters_;  // for_entry()'s, which each write asks for
   Ticker ticker_;

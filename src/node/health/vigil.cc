@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/duration.h"
 
 namespace lockstep::node {
 namespace {
@@ -10,7 +11,7 @@ namespace {
 constexpr Duration kVigilInterval = milliseconds(500);
 // A disk that completes nothing for so long hangs; the slowest that work take a tenth of it.
 constexpr Duration kDiskPatience = seconds(5);
-// A single statement may take this long, everywhere alike: another leader would help nobody.
+// No entry takes this long to apply, and no write this long to stop, unless something hangs.
 constexpr Duration kApplyPatience = seconds(30);
 // Clocks that are disciplined step by less.
 constexpr Duration kClockAheadMax = seconds(10);
@@ -52,6 +53,10 @@ void Vigil::look_at_disk() {
 }
 
 void Vigil::look_at_applier() {
+  if (applier_.is_stuck())
+    return hand_over("entry " + to_string(applier_.applied().next()) + " cannot be applied here");
+  if (proposer_.execution().stuck_for() >= kApplyPatience && !is_alone())
+    hand_over("a cancelled write has not stopped for " + to_string(kApplyPatience));
   const TimePoint now = env_.clock.now();
   const bool idle = applier_.applied() >= consensus_.core().apply_limit();
   if (idle || applier_.applied() != applied_) {

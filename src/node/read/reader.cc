@@ -8,8 +8,6 @@ namespace lockstep::node {
 namespace {
 
 constexpr std::size_t kAskedMax = 65'536;
-// Nobody carries out the statements of a strong read's entry; longer ones are left out of it.
-constexpr std::size_t kLoggedBytesMax = 64u << 10;
 
 }  // namespace
 
@@ -91,10 +89,7 @@ void ReadGate::on_ask(const NodeId& from, const wire::ReadAsk& ask) {
 void ReadGate::strong(std::string command, ReadTerms terms, AnswerFn done) {
   if (LOCKSTEP_BUG(strong_read_unordered))
     return pool_.query(std::move(command), std::move(terms), {}, std::move(done));
-  std::string entry = command.size() <= kLoggedBytesMax
-                          ? command
-                          : wire::CommandWriter(wire::CommandKind::query, false, false, {}).take();
-  wire::set_command_kind(entry, wire::CommandKind::strong_read);
+  std::string entry = wire::CommandWriter(wire::CommandKind::strong_read, false, false, {}).take();
   wire::stamp_command(command, {env_.clock.wall(), rng_.next(), consensus_.foreign_keys(), {}});
   proposer_.write(
       std::move(entry), life_.guard([this, command = std::move(command), terms = std::move(terms),

@@ -32,7 +32,7 @@ Result<sql::ImageLabel> label_of(const wire::ImageHead& head) {
   label.state.wal_frames = head.wal_frames;
   label.state.last_insert_id = head.last_insert_id;
   label.state.rows_affected = head.rows_affected;
-  label.state.page_sum = head.page_sum;
+  if (head.page_sum != 0) label.state.page_sum = head.page_sum;
   label.main_bytes = head.main_bytes;
   label.wal_bytes = head.wal_bytes;
   return label;

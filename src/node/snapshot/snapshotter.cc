@@ -47,6 +47,8 @@ void Snapshotter::poke() {
   applied_ = status.applied;
   settled_ = status.settled;
   wal_bytes_ = status.wal_bytes;
+  wal_run_bytes_ = status.wal_run_bytes;
+  if (!wal_is_full()) was_left_full_ = false;
   log_lengths_.note(applied_, consensus_.log_bytes_written());
   if (busy_ || halted_ || retry_.running()) return;
   if (const auto job = due()) start(*job);
@@ -77,11 +79,14 @@ void Snapshotter::start(Job job) {
         }
         return Outcome{std::move(status), database_.status()};
       },
-      life_.guard([this, job](Outcome outcome) { finish(job, std::move(outcome)); }));
+      life_.guard([this, job, was_full = wal_is_full()](Outcome outcome) {
+        finish(job, was_full, std::move(outcome));
+      }));
 }
 
-void Snapshotter::finish(Job job, Outcome outcome) {
+void Snapshotter::finish(Job job, bool was_full, Outcome outcome) {
   busy_ = false;
+  was_left_full_ = was_full;
   if (!outcome.status && outcome.status.error().code != Errc::no_space)
     return listener_.failed(std::move(outcome.status).error());
   if (!outcome.status) {

@@ -60,8 +60,12 @@ class Snapshotter {
   // shortens the write-ahead file is none.
   [[nodiscard]] std::uint64_t made() const { return made_; }
   [[nodiscard]] std::uint64_t wal_bytes() const { return wal_bytes_; }
-  // The WAL outgrew even what ending readers and images can cure: no more writes for now.
-  [[nodiscard]] bool wal_is_full() const { return wal_bytes_ >= 2 * options_.wal_bytes_max; }
+  // The WAL has twice its length, not counting its largest transaction: writes wait.
+  [[nodiscard]] bool wal_is_full() const {
+    return wal_bytes_ >= 2 * options_.wal_bytes_max + wal_run_bytes_;
+  }
+  // And a checkpoint has not cured that: no more writes for now.
+  [[nodiscard]] bool wal_stays_full() const { return wal_is_full() && was_left_full_; }
 
  private:
   enum class Job : std::uint8_t { durable_point, checkpoint, restart_wal };
@@ -71,7 +75,7 @@ class Snapshotter {
   };
   [[nodiscard]] std::optional<Job> due() const;
   void start(Job job);
-  void finish(Job job, Outcome outcome);
+  void finish(Job job, bool was_full, Outcome outcome);
   void press();
   void count(bool is_awaited);
   void answer(const Result<bool>& result);
@@ -91,6 +95,8 @@ class Snapshotter {
   LogIndex counted_;        // the last of made_
   std::uint64_t made_ = 0;
   std::uint64_t wal_bytes_ = 0;
+  std::uint64_t wal_run_bytes_ = 0;
+  bool was_left_full_ = false;  // by the last job, which found it so
   // A checkpoint that could not finish is tried again only after this much more WAL.
   std::uint64_t checkpoint_at_ = 0;
   std::optional<LogIndex> hold_;

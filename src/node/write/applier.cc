@@ -17,6 +17,17 @@ constexpr std::uint64_t kGatheredMax = 16;
 // After a read, more are expected for so long.
 constexpr Duration kReadersStay = seconds(10);
 
+// A failure after the first entry comes again with the next job.
+Result<std::size_t> apply_all(sql::Database& database, std::span<const raft::Entry> entries) {
+  TRY_ASSIGN(std::size_t count, database.apply(entries));
+  while (count < entries.size()) {
+    const auto more = database.apply(entries.subspan(count));
+    if (!more) break;
+    count += *more;
+  }
+  return count;
+}
+
 }  // namespace
 
 Applier::Applier(env::Env env, Options options, Consensus& consensus, sql::Database& database,
@@ -30,7 +41,7 @@ Applier::Applier(env::Env env, Options options, Consensus& consensus, sql::Datab
       sweeper_(env, kSweepInterval, [this] { sweep(); }) {}
 
 void Applier::poke() {
-  if (busy_ || halted_) return;
+  if (busy_ || halted_ || is_stuck_) return;
   const auto& core = consensus_.core();
   const LogIndex committed = LOCKSTEP_BUG(dirty_read) ? core.durable_index() : core.apply_limit();
   const LogIndex limit = std::min(committed, next_mark());
@@ -45,7 +56,7 @@ void Applier::poke() {
   }
 }
 
-// Each job is a commit of SQLite's, and on a busy processor stands between two appends.
+// Each job is a commit in the WAL, and on a busy processor stands between two appends.
 bool Applier::gathers(LogIndex committed) {
   const TimePoint now = env_.clock.now();
   const bool is_wanted = consensus_.core().role() == raft::Role::leader || !waiters_.empty() ||
@@ -87,7 +98,7 @@ void Applier::apply(std::vector<raft::Entry> entries) {
   for (const auto& entry : entries) terms.push_back(entry.term);
   env::run_on(
       env_.lanes, {env::LaneKind::apply, 0},
-      [this, entries = std::move(entries)] { return database_.apply(entries); },
+      [this, entries = std::move(entries)] { return apply_all(database_, entries); },
       life_.guard([this, terms = std::move(terms)](Outcome outcome) {
         finish(std::move(outcome), terms);
       }));
@@ -95,25 +106,23 @@ void Applier::apply(std::vector<raft::Entry> entries) {
 
 void Applier::finish(Outcome outcome, const std::vector<Term>& terms) {
   busy_ = false;
-  if (!outcome && outcome.error().code != Errc::no_space)
+  is_stuck_ = !outcome && outcome.error().code == Errc::stale;
+  if (!outcome && !is_stuck_ && outcome.error().code != Errc::no_space)
     return listener_.failed(std::move(outcome).error());
   if (halted_) {
     if (on_halted_) std::exchange(on_halted_, nullptr)();
     return;
   }
+  if (is_stuck_) return listener_.stuck(std::move(outcome).error().text);
   if (!outcome) return wait_for_space();
   if (std::exchange(disk_full_, false)) listener_.space(true);
-  // Legal: fewer than were given, where their results are long.
-  CHECK(!outcome->empty() && outcome->size() <= terms.size());
-  applied_ = outcome->back().index;
+  const LogIndex first = applied_.next();
+  applied_ = applied_ + *outcome;
   listener_.stands(applied_, database_.status().hash);
   consensus_.applied(applied_);
   // The next batch is on its way before this one is answered.
   poke();
-  for (std::size_t i = 0; i < outcome->size(); ++i) {
-    auto& entry = (*outcome)[i];
-    listener_.applied({entry.index, terms[i]}, std::move(entry.result));
-  }
+  for (std::size_t i = 0; i < *outcome; ++i) listener_.applied({first + i, terms[i]});
   release_waiters();
   listener_.job_done();
 }

@@ -1,6 +1,6 @@
 // Applier: feeds committed, locally durable entries to the database, in order, one job at a time;
-// whatever was committed meanwhile is the next job's one SQLite transaction. A full disk makes it
-// wait and try again.
+// whatever was committed meanwhile is the next job. A full disk makes it wait and try again. An
+// entry that does not fit the database stops it for good.
 #pragma once
 
 #include <functional>
@@ -24,7 +24,7 @@ class Applier {
     Duration gather{};       // NodeOptions::apply_gather
   };
   // An entry was applied; called in log order, one turn for a whole job's entries.
-  using AppliedFn = std::function<void(raft::Position at, sql::CommandResult result)>;
+  using AppliedFn = std::function<void(raft::Position at)>;
 
   struct Listener {
     AppliedFn applied;
@@ -33,6 +33,8 @@ class Applier {
     std::function<void()> job_done;     // after everybody was told
     std::function<void(bool)> space;    // false: the disk is full; true: no longer
     std::function<void(Error)> failed;  // final
+    // The entry after applied() does not fit the database, for this reason.
+    std::function<void(std::string)> stuck;
   };
 
   Applier(env::Env env, Options options, Consensus& consensus, sql::Database& database,
@@ -43,6 +45,7 @@ class Applier {
   // This node is read from: for a while nothing is gathered.
   void expect_readers();
   [[nodiscard]] LogIndex applied() const { return applied_; }
+  [[nodiscard]] bool is_stuck() const { return is_stuck_; }
   // No job begins any more; `done` as soon as none is under way, maybe at once.
   void halt(std::move_only_function<void()> done);
 
@@ -51,7 +54,7 @@ class Applier {
   void when_applied(LogIndex index, TimePoint deadline, std::move_only_function<void(bool)> task);
 
  private:
-  using Outcome = Result<std::vector<sql::Applied>>;
+  using Outcome = Result<std::size_t>;
   struct Waiter {
     TimePoint deadline;
     std::move_only_function<void(bool)> task;
@@ -78,6 +81,7 @@ class Applier {
   bool busy_ = false;
   bool disk_full_ = false;
   bool halted_ = false;
+  bool is_stuck_ = false;
   std::move_only_function<void()> on_halted_;
   Ticker sweeper_;  // while somebody waits
   std::multimap<LogIndex, Waiter> waiters_;

@@ -13,7 +13,7 @@ bool Backlog::has_room_for(std::uint64_t bytes) const {
   return all < bytes_max_ || own.under_way + own.held_bytes < bytes_max_ / 4;
 }
 
-std::optional<Backlog::Write> Backlog::add(Write write) {
+std::optional<Write> Backlog::add(Write write) {
   const std::uint64_t bytes = write.command.size();
   Kind& kind = kinds_[kind_of(bytes)];
   if (kind.held.empty() && takes_more(kind)) {
@@ -25,7 +25,7 @@ std::optional<Backlog::Write> Backlog::add(Write write) {
   return std::nullopt;
 }
 
-std::optional<Backlog::Write> Backlog::next() {
+std::optional<Write> Backlog::next() {
   for (Kind& kind : kinds_) {
     if (kind.held.empty() || !takes_more(kind)) continue;
     Write write = std::move(kind.held.front());
@@ -42,7 +42,7 @@ bool Backlog::has_next() const {
       kinds_, [this](const Kind& kind) { return !kind.held.empty() && takes_more(kind); });
 }
 
-std::vector<Backlog::Write> Backlog::give_up() {
+std::vector<Write> Backlog::give_up() {
   std::vector<Write> all;
   for (Kind& kind : kinds_) {
     std::ranges::move(kind.held, std::back_inserter(all));

@@ -10,16 +10,12 @@
 #include <string>
 #include <vector>
 
-#include "node/common/types.h"
+#include "node/write/write.h"
 
 namespace lockstep::node {
 
 class Backlog {
  public:
-  struct Write {
-    std::string command;
-    AnswerFn done;
-  };
   // Writes are short up to a 1024th of `bytes_max`, and long from a 32nd on; each of the three
   // kinds keeps its order.
   explicit Backlog(std::uint64_t bytes_max) : bytes_max_(bytes_max) {}

@@ -6,6 +6,8 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/duration.h"
+#include "env/slices.h"
 #include "node/common/fail_all.h"
 #include "sql/long_result.h"
 
@@ -15,8 +17,8 @@ namespace {
 constexpr Duration kProposalSweepInterval = milliseconds(50);
 // A batch waits for more at most this many turns.
 constexpr unsigned kGatherTurnsMax = 16;
-// What others may be slower by, and still be waited for.
-constexpr std::uint64_t kSlowestBytesPerMs = 1'000;
+constexpr raft::RequestId kPaddingId = Execution::kProposalId + 1;
+constexpr std::size_t kListedWritesMax = 1000;
 
 Error refusal_error(raft::Refusal reason) {
   switch (reason) {
@@ -34,48 +36,62 @@ Error refusal_error(raft::Refusal reason) {
   return {Errc::refused, "refused"};
 }
 
-// What a client would be told if its write had succeeded, without having run it
-// (LOCKSTEP_BUG(ack_before_commit)).
-Answer made_up_answer(const raft::Proposal& proposal, LogIndex index) {
-  Answer answer;
-  answer.raft_index = index;
-  if (const auto command = wire::decode_command(proposal.payload.view())) {
-    for (std::size_t i = 0; i < command->statements.size(); ++i)
-      answer.result.statements.push_back({.outcome = sql::Counters{1, 1}, .time = {}});
-  }
-  return answer;
-}
-
 }  // namespace
 
 Proposer::Proposer(env::Env env, Options options, Rng rng, Consensus& consensus,
-                   std::function<wire::Room(std::string_view)> room)
+                   sql::Database& database, Listener listener)
     : env_(env),
-      options_(options),
+      options_(std::move(options)),
       rng_(rng),
       consensus_(consensus),
-      room_(std::move(room)),
-      backlog_(options.pending_bytes_max),
+      database_(database),
+      listener_(std::move(listener)),
+      backlog_(options_.pending_bytes_max),
+      execution_(env, options_.write_timeout, consensus, database, execution_listener()),
       sweeper_(env, kProposalSweepInterval, [this] { sweep(); }) {}
 
-void Proposer::write(std::string command, AnswerFn done) {
+Execution::Listener Proposer::execution_listener() {
+  return {.proposed = std::bind_front(&Proposer::on_proposed, this),
+          .returned = std::bind_front(&Proposer::on_returned, this),
+          .ready =
+              [this] {
+                if (execution_.owes_entry()) sweeper_.start();
+                flush();
+              },
+          .failed = listener_.failed};
+}
+
+void Proposer::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client) {
   if (closed_) return done(std::unexpected(*closed_));
   if (consensus_.core().role() != raft::Role::leader)
     return done(fail(Errc::not_leader, "not leader"));
-  if (!backlog_.has_room_for(command.size()))
+  const std::uint64_t bytes = command.size();
+  if (!backlog_.has_room_for(bytes))
     return done(fail(Errc::busy, "too many writes are waiting; try again later"));
-  if (auto write = backlog_.add({std::move(command), std::move(done)})) enqueue(std::move(*write));
-  if (consensus_.disk_idle()) schedule_flush();
+  auto write = backlog_.add({.command = std::move(command),
+                             .done = std::move(done),
+                             .client = std::move(client),
+                             .id = ++last_id_,
+                             .bytes = bytes,
+                             .arrived = env_.clock.now()});
+  if (write) queue_.push_back(std::move(*write));
+  sweeper_.start();
+  if (can_start()) schedule_flush();
 }
 
-void Proposer::enqueue(Backlog::Write&& write) {
-  // Stamps never go back while this node leads, whatever the wall clock does.
-  last_stamp_ =
-      LOCKSTEP_BUG(stamps_go_back) ? env_.clock.wall() : std::max(last_stamp_, env_.clock.wall());
-  wire::stamp_command(write.command,
-                      {last_stamp_, rng_.next(), consensus_.foreign_keys(), room_(write.command)});
-  queue_.push_back({{++last_id_, Blob(std::move(write.command))}, std::move(write.done)});
-  CHECK(last_id_ < kIdLimit);
+void Proposer::close(std::optional<Error> reason) {
+  closed_ = std::move(reason);
+  if (closed_) fail_waiting(*closed_);
+}
+
+void Proposer::pause(bool is_paused) {
+  if (std::exchange(is_paused_, is_paused) && !is_paused) schedule_flush();
+}
+
+void Proposer::pad_log(std::uint64_t entries) {
+  if (entries > 0)
+    consensus_.propose(std::vector(
+        entries, raft::Proposal{.id = kPaddingId, .payload = {}, .kind = raft::EntryKind::noop}));
 }
 
 void Proposer::ended(std::uint64_t bytes) {
@@ -115,60 +131,109 @@ void Proposer::schedule_flush() {
 
 void Proposer::gather(unsigned turns_left) {
   env_.turns.post(life_.guard([this, seen = queue_.size(), turns_left] {
-    if (queue_.size() > seen && turns_left > 0 && consensus_.disk_idle())
-      return gather(turns_left - 1);
+    if (queue_.size() > seen && turns_left > 0 && can_start()) return gather(turns_left - 1);
     flush_scheduled_ = false;
-    if (consensus_.disk_idle()) flush();
+    flush();
   }));
 }
 
-void Proposer::flush() {
-  while (auto write = backlog_.next()) enqueue(std::move(*write));
-  if (queue_.empty()) return;
-  std::vector<raft::Proposal> batch;
-  batch.reserve(std::min<std::size_t>(queue_.size(), options_.batch_entries_max));
-  std::uint64_t bytes = 0;
-  while (!queue_.empty() && batch.size() < options_.batch_entries_max) {
-    auto& next = queue_.front();
-    bytes += next.proposal.payload.size();
-    if (!batch.empty() && bytes > options_.batch_bytes_max) break;
-    batch.push_back(next.proposal);
-    proposed_.push_back(std::move(next));
-    queue_.pop_front();
-  }
-  consensus_.propose(std::move(batch));
-  CHECK(std::ranges::all_of(proposed_, [](const Queued& each) { return each.done == nullptr; }));
-  proposed_.clear();
+bool Proposer::can_start() const {
+  return !is_paused_ && execution_.is_ready() && consensus_.disk_idle();
 }
 
-Proposer::Queued& Proposer::proposed(raft::RequestId id) {
-  CHECK(!proposed_.empty());
-  Queued& found = proposed_.at(id - proposed_.front().proposal.id);
-  CHECK(found.done);
-  return found;
+void Proposer::flush() {
+  while (auto write = backlog_.next()) queue_.push_back(std::move(*write));
+  if (!queue_.empty() && can_start()) start_batch();
+}
+
+std::optional<Error> Proposer::lacks_room_to_convert(const wire::Room& room) const {
+  if (!execution_.owes_entry() || room.writes_max == 0) return std::nullopt;
+  const sql::DatabaseStatus status = database_.status();
+  if (!status.needs_all_pages || status.pages <= room.writes_max) return std::nullopt;
+  return Error{Errc::busy, "the first write after an upgrade from 0.1.0 copies all " +
+                               std::to_string(status.pages) +
+                               " pages of the database, but the disks have space for " +
+                               std::to_string(room.writes_max) + "; free disk space"};
+}
+
+void Proposer::start_batch() {
+  const wire::Room room = listener_.room(execution_.unapplied_pages());
+  if (const auto error = lacks_room_to_convert(room)) return fail_waiting(*error);
+  // Stamps never go back while this node leads, whatever the wall clock does.
+  last_stamp_ =
+      LOCKSTEP_BUG(stamps_go_back) ? env_.clock.wall() : std::max(last_stamp_, env_.clock.wall());
+  const std::optional<bool> foreign_keys = consensus_.foreign_keys();
+  std::vector<Write> batch;
+  batch.reserve(std::min<std::size_t>(queue_.size(), options_.batch_entries_max));
+  for (std::uint64_t bytes = 0; !queue_.empty() && batch.size() < options_.batch_entries_max;) {
+    bytes += queue_.front().bytes;
+    if (!batch.empty() && bytes > options_.batch_bytes_max) break;
+    Write& write = batch.emplace_back(std::move(queue_.front()));
+    queue_.pop_front();
+    wire::stamp_command(write.command, {last_stamp_, rng_.next(), foreign_keys, room});
+  }
+  moved_at_ = env_.clock.now();
+  execution_.run(std::move(batch), room);
+}
+
+void Proposer::on_proposed(raft::Position at, std::vector<Write> writes,
+                           std::vector<sql::CommandResult> results) {
+  CHECK(writes.size() == results.size());
+  const TimePoint deadline = env_.clock.now() + options_.apply_timeout;
+  for (std::size_t i = 0; i < writes.size(); ++i) {
+    Write& write = writes[i];
+    if (options_.observer) options_.observer(at, write.command, results[i]);
+    if (LOCKSTEP_BUG(ack_before_commit)) {
+      ended(write.bytes);
+      write.done(Answer{std::move(results[i]), at.index});
+      continue;
+    }
+    add({.index = at.index,
+         .term = at.term,
+         .deadline = deadline,
+         .bytes = write.bytes,
+         .done = std::move(write.done),
+         .result = std::move(results[i])});
+  }
+}
+
+void Proposer::on_returned(std::vector<Write> writes) {
+  const bool any_stopped = std::ranges::any_of(writes, [](auto& w) { return w.stop.has_value(); });
+  queue_.insert(queue_.begin(), std::make_move_iterator(writes.begin()),
+                std::make_move_iterator(writes.end()));
+  sweeper_.start();
+  if (any_stopped) fail_stopped();
+}
+
+void Proposer::fail_stopped() {
+  std::vector<Write> stopped;
+  std::erase_if(queue_, [&](Write& write) {
+    if (!write.stop) return false;
+    ended(write.bytes);
+    stopped.push_back(std::move(write));
+    return true;
+  });
+  env::in_slices(env_.turns, std::move(stopped),
+                 life_.guard([](Write write) { write.done(std::unexpected(*write.stop)); }));
+}
+
+// Of the writes that have not been executed.
+void Proposer::fail_waiting(const Error& error) {
+  std::vector<AnswerFn> waiting;
+  for (Write& held : backlog_.give_up()) waiting.push_back(std::move(held.done));
+  for (Write& queued : std::exchange(queue_, {})) {
+    ended(queued.bytes);
+    waiting.push_back(std::move(queued.done));
+  }
+  if (!waiting.empty()) fail_all(env_.turns, life_, std::move(waiting), error);
 }
 
 void Proposer::accepted(const raft::Accepted& accepted) {
-  Queued& queued = proposed(accepted.id);
-  if (LOCKSTEP_BUG(ack_before_commit)) {
-    ended(queued.proposal.payload.size());
-    auto done = std::exchange(queued.done, nullptr);
-    return done(made_up_answer(queued.proposal, accepted.at.index));
-  }
-  // It waits for all that is before it in the log.
-  const Duration length = milliseconds(backlog_.bytes_under_way() / kSlowestBytesPerMs);
-  add({.index = accepted.at.index,
-       .term = accepted.at.term,
-       .deadline = env_.clock.now() + options_.apply_timeout + length,
-       .bytes = queued.proposal.payload.size(),
-       .done = std::exchange(queued.done, nullptr)});
+  if (accepted.id == Execution::kProposalId) execution_.accepted(accepted.at);
 }
 
 void Proposer::refused(const raft::Refused& refused) {
-  Queued& queued = proposed(refused.id);
-  ended(queued.proposal.payload.size());
-  auto done = std::exchange(queued.done, nullptr);
-  done(std::unexpected(refusal_error(refused.reason)));
+  if (refused.id == Execution::kProposalId) execution_.refused(refusal_error(refused.reason));
 }
 
 void Proposer::leadership_lost() {
@@ -176,36 +241,49 @@ void Proposer::leadership_lost() {
   const TimePoint deadline = env_.clock.now() + options_.settle_timeout;
   for (Pending& pending : pending_) pending.deadline = std::min(pending.deadline, deadline);
   if (LOCKSTEP_BUG(undecided_refused))
-    for (Pending& pending : std::exchange(pending_, {}))
-      answer(std::move(pending), fail(Errc::not_leader, "not leader"));
-  std::vector<AnswerFn> unproposed;
-  for (auto& held : backlog_.give_up()) unproposed.push_back(std::move(held.done));
-  for (auto& queued : std::exchange(queue_, {})) {
-    ended(queued.proposal.payload.size());
-    unproposed.push_back(std::move(queued.done));
-  }
-  fail_all(env_.turns, life_, std::move(unproposed), {Errc::not_leader, "not leader"});
+    for (Pending& pending : std::exchange(pending_, {})) {
+      ended(pending.bytes);
+      pending.done(fail(Errc::not_leader, "not leader"));
+    }
+  execution_.leadership_lost();
+  fail_waiting({Errc::not_leader, "not leader"});
 }
 
-void Proposer::applied(raft::Position at, sql::CommandResult result) {
+void Proposer::applied(raft::Position at) {
+  execution_.applied(at);
   while (true) {
     const auto found = std::ranges::lower_bound(pending_, at.index, {}, &Pending::index);
     if (found == pending_.end() || found->index != at.index) break;
     Pending pending = std::move(*found);
     pending_.erase(found);
+    ended(pending.bytes);
     if (pending.term == at.term || LOCKSTEP_BUG(answer_of_another_entry)) {
-      const bool is_known = result.first_done != LogIndex{};
-      const LogIndex index = is_known ? result.first_done : at.index;
-      answer(std::move(pending), Answer{std::exchange(result, {}), index});
+      const bool is_known = pending.result.first_done != LogIndex{};
+      const LogIndex index = is_known ? pending.result.first_done : at.index;
+      pending.done(Answer{std::move(pending.result), index});
     } else {
       // Another entry is committed at its index, so this one never will be.
-      answer(std::move(pending),
-             fail(Errc::refused,
-                  "leadership lost before the write was committed; it was not applied"));
+      if (sql::is_long(pending.result)) discard(std::move(pending.result));
+      pending.done(fail(Errc::refused,
+                        "leadership lost before the write was committed; it was not applied"));
     }
   }
-  // Nobody wants it, as on every follower.
-  if (sql::is_long(result)) discard(std::move(result));
+}
+
+std::vector<WriteStatus> Proposer::writes() const {
+  std::vector<WriteStatus> all;
+  execution_.list(all);
+  for (std::size_t i = 0; i < queue_.size() && all.size() < kListedWritesMax; ++i)
+    all.push_back(status_of(queue_[i], env_.clock.now(), false));
+  return all;
+}
+
+bool Proposer::cancel(std::uint64_t id) {
+  const auto found = std::ranges::find(queue_, id, &Write::id);
+  if (found == queue_.end()) return execution_.cancel(id);
+  found->stop = write_cancelled();
+  fail_stopped();
+  return true;
 }
 
 void Proposer::discard(sql::CommandResult result) {
@@ -213,12 +291,26 @@ void Proposer::discard(sql::CommandResult result) {
       {env::LaneKind::apply, 0}, [gone = std::move(result)]() mutable { gone = {}; }, [] {});
 }
 
-void Proposer::answer(Pending pending, Result<Answer> answer) {
-  ended(pending.bytes);
-  pending.done(std::move(answer));
+// A write waits behind a slow one for as long as its client does, but not for a stalled leader.
+void Proposer::sweep_queue() {
+  const TimePoint now = env_.clock.now();
+  if (execution_.is_running() || is_paused_) moved_at_ = now;
+  bool any_stopped = false;
+  for (Write& write : queue_) {
+    if (write.is_abandoned(now))
+      write.stop = client_disconnected();
+    else if (now - std::max(moved_at_, write.arrived) >= options_.apply_timeout)
+      write.stop = {Errc::busy, "the leader could not start the write for " +
+                                    to_string(options_.apply_timeout) +
+                                    ", so it was not applied; try again later"};
+    any_stopped = any_stopped || write.stop;
+  }
+  if (any_stopped) fail_stopped();
+  if (execution_.owes_entry() && !closed_ && can_start()) start_batch();
 }
 
 void Proposer::sweep() {
+  sweep_queue();
   const TimePoint now = env_.clock.now();
   const bool leads = consensus_.core().role() == raft::Role::leader;
   std::vector<AnswerFn> late;
@@ -228,7 +320,8 @@ void Proposer::sweep() {
     late.push_back(std::move(pending.done));
     return true;
   });
-  if (pending_.empty()) sweeper_.stop();
+  if (pending_.empty() && queue_.empty() && !execution_.is_running() && !execution_.owes_entry())
+    sweeper_.stop();
   fail_all(env_.turns, life_, std::move(late),
            leads ? Error{Errc::timeout, "timed out waiting for the write to be committed"}
                  : Error{Errc::unknown, "leadership lost while committing log"});

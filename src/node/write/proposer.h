@@ -1,9 +1,9 @@
-// Proposer: turns client writes into proposals, many at a time, and answers each once its fate is
+// Proposer: queues client writes, has them executed in batches, and answers each once its fate is
 // certain: applied, or certainly not; else, when time is up, "may or may not".
 //
-// A write is queued, proposed when the log lane is idle (so that all that arrived meanwhile shares
-// one batch), then pending at a position of the log. If the entry applied at that index has the
-// same term it is this write; if not, this write can never be committed any more.
+// A batch starts when the executor and the log are idle, so that all writes that arrived meanwhile
+// share one entry. Its results are then pending at that entry's position. If the entry applied at
+// that index has the same term, they are released; if not, the writes can never take effect.
 #pragma once
 
 #include <deque>
@@ -19,6 +19,7 @@
 #include "node/common/types.h"
 #include "node/consensus/consensus.h"
 #include "node/write/backlog.h"
+#include "node/write/execution.h"
 #include "wire/command.h"
 
 namespace lockstep::node {
@@ -33,74 +34,93 @@ class Proposer {
     // After losing leadership, how long an undecided write may wait for the next leader to settle
     // it.
     Duration settle_timeout{};
+    Duration write_timeout{};  // see NodeOptions
+    WriteObserver observer = {};
+  };
+  struct Listener {
+    // What a batch may take of the disk, behind entries that will write so many pages.
+    std::function<wire::Room(std::uint64_t)> room;
+    std::function<void(Error)> failed;  // final
   };
 
-  // `room`: what this command, proposed now, may take of the disk.
-  Proposer(env::Env env, Options options, Rng rng, Consensus& consensus,
-           std::function<wire::Room(std::string_view)> room);
+  Proposer(env::Env env, Options options, Rng rng, Consensus& consensus, sql::Database& database,
+           Listener listener);
 
   // `command` is a writer's command; it is stamped here. See Node::write.
-  void write(std::string command, AnswerFn done);
+  void write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client = nullptr);
   // Why no write is taken for now (Errc::no_space or busy); nullopt: they are taken again. Those
-  // under way go on.
-  void close(std::optional<Error> reason) { closed_ = std::move(reason); }
-  // Something other than a command was appended (a membership change): answered like a write.
+  // that have been executed go on.
+  void close(std::optional<Error> reason);
+  // While paused, writes are taken and wait.
+  void pause(bool is_paused);
+  // Something other than a write was appended (a membership change): answered like a write.
   void follow(raft::Position at, AnswerFn done);
+  // Appends entries that do nothing.
+  void pad_log(std::uint64_t entries);
 
   void accepted(const raft::Accepted& accepted);
   void refused(const raft::Refused& refused);
   void disk_idle() { flush(); }
   void leadership_lost();
-  // The entry at `at` was applied with this result.
-  void applied(raft::Position at, sql::CommandResult result);
+  // The entry at `at` was applied.
+  void applied(raft::Position at);
 
+  [[nodiscard]] Execution& execution() { return execution_; }
+  // See Node::writes() and Node::cancel_write().
+  [[nodiscard]] std::vector<WriteStatus> writes() const;
+  bool cancel(std::uint64_t id);
   // How far the newest stamp is ahead of the wall clock, which has been set back; zero if it is
   // not.
   [[nodiscard]] Duration stamps_ahead() const;
-  [[nodiscard]] std::uint64_t waiting() const { return queue_.size() + pending_.size(); }
   // Ids given by this proposer are below it; the node uses others for its own requests.
   static constexpr raft::RequestId kIdLimit = raft::RequestId{1} << 62;
   // See Node::discard().
   void discard(sql::CommandResult result);
 
  private:
-  struct Queued {
-    raft::Proposal proposal;
-    AnswerFn done;
-  };
   struct Pending {
     LogIndex index;
     Term term;
     TimePoint deadline;
     std::uint64_t bytes = 0;
     AnswerFn done;
+    sql::CommandResult result = {};
   };
 
-  void enqueue(Backlog::Write&& write);
+  Execution::Listener execution_listener();
   void ended(std::uint64_t bytes);
+  [[nodiscard]] bool can_start() const;
   void flush();
+  void start_batch();
+  [[nodiscard]] std::optional<Error> lacks_room_to_convert(const wire::Room& room) const;
   void schedule_flush();
   void gather(unsigned turns_left);
-  // Precondition: proposed, and neither accepted nor refused yet.
-  Queued& proposed(raft::RequestId id);
+  void on_proposed(raft::Position at, std::vector<Write> writes,
+                   std::vector<sql::CommandResult> results);
+  void on_returned(std::vector<Write> writes);
+  void fail_stopped();
+  void fail_waiting(const Error& error);
   void add(Pending pending);
   void sweep();
-  void answer(Pending pending, Result<Answer> answer);
+  void sweep_queue();
 
   env::Env env_;
   const Options options_;
   Rng rng_;
   Consensus& consensus_;
-  const std::function<wire::Room(std::string_view)> room_;
+  const sql::Database& database_;
+  const Listener listener_;
   std::optional<Error> closed_;
-  std::deque<Queued> queue_;
-  std::vector<Queued> proposed_;  // with ids in a row; each until its accepted() or refused()
-  std::deque<Pending> pending_;   // by index
+  bool is_paused_ = false;
+  std::deque<Write> queue_;
+  std::deque<Pending> pending_;  // by index
   Backlog backlog_;
-  raft::RequestId last_id_ = 0;
+  Execution execution_;
+  std::uint64_t last_id_ = 0;
   WallTime last_stamp_;
+  TimePoint moved_at_{};  // the queue last had a good reason to wait
   bool flush_scheduled_ = false;
-  Ticker sweeper_;  // while something is pending
+  Ticker sweeper_;  // while something is queued, pending or owed
   Lifeline life_;
 };
 

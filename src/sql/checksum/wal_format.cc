@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "sql/checksum/frame_sums.h"
-#include "sql/checksum/page_term.h"
 #include "sql/checksum/wal_sum.h"
 #include "sql/util/big_endian.h"
 
@@ -48,8 +47,6 @@ Result<WalContents> check_wal(env::File& wal, const WalExpectation& expected, Fr
         return bad("frame " + std::to_string(done + i + 1) + " of " +
                    std::to_string(expected.frames) + " is not valid");
       contents.pages.push_back(big32(frame));
-      contents.terms.push_back(page_term(
-          big32(frame), {frame + kWalFrameHeaderBytes, std::size_t{expected.page_bytes}}));
       contents.database_pages = big32(frame + 4);
     }
     const std::uint64_t offset = kWalHeaderBytes + done * frame_bytes;

@@ -21,8 +21,6 @@ struct WalExpectation {
 // What the frames of a WAL hold.
 struct WalContents {
   std::vector<std::uint32_t> pages;  // the page of each frame
-  std::vector<std::uint64_t>
-      terms{};  // what it adds to the database's hash (sql/checksum/page_term.h)
   std::uint32_t database_pages = 0;  // size of the database after them; 0 without frames
 };
 

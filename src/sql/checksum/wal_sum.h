@@ -2,6 +2,7 @@
 // file format", 1.3).
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 
@@ -14,7 +15,9 @@ inline constexpr std::uint32_t kWalMagic = 0x377f0682;
 
 class WalSum {
  public:
-  explicit WalSum(bool big_endian) : big_endian_(big_endian) {}
+  explicit WalSum(bool big_endian, std::array<std::uint32_t, 2> words = {})
+      : big_endian_(big_endian), first_(words[0]), second_(words[1]) {}
+  [[nodiscard]] std::array<std::uint32_t, 2> words() const { return {first_, second_}; }
   // Precondition: `size` is a multiple of 8.
   void add(const char* bytes, std::size_t size) {
     big_endian_ ? add_words<big32>(bytes, size) : add_words<little32>(bytes, size);

@@ -63,15 +63,14 @@ Status Checkpointer::run_durable_point() {
 
 // Holder of the gate.
 Result<Checkpointer::Fixed> Checkpointer::fix() {
-  TRY(files_.wal_tail().flush(*wal_));
   const WalIndex wal = files_.wal_index();
   storage::DurableState state = durable();
   if (state.index != shared_.settled.index) state.image_membership.clear();
   state.index = shared_.settled.index;
   state.term = shared_.settled.term;
-  state.last_insert_id = shared_.counters.last_insert_id;
-  state.rows_affected = shared_.counters.rows_affected;
-  state.page_sum = files_.hash().sum();
+  state.last_insert_id = shared_.state.last_insert_id;
+  state.rows_affected = shared_.state.rows_affected;
+  state.page_sum = shared_.state.hash;
   // Without frames beyond the last complete checkpoint, the main file is the state already. (One
   // that copied all of them and then found no room is not complete.)
   const bool main_alone = wal.backfilled == wal.frames && durable().wal_frames == 0;
@@ -178,7 +177,6 @@ Status Checkpointer::copy(const storage::DurableState& state, GateHold& gate, Ho
                           std::uint64_t& backfilled) {
   Status prepared;
   bool begun = false;
-  files_.guard().set_copying(state.wal_frames);
   files_.on_copy_start = [&] {
     begun = true;
     if (hold == Hold::until_copying) gate.release();
@@ -193,7 +191,6 @@ Status Checkpointer::copy(const storage::DurableState& state, GateHold& gate, Ho
   const int code = sqlite3_wal_checkpoint_v2(copier_->handle(), "main", SQLITE_CHECKPOINT_PASSIVE,
                                              &logged, &copied);
   files_.guard().open_main(false);
-  files_.guard().set_copying(0);
   files_.on_copy_start = nullptr;
   TRY(prepared);
   if (code != SQLITE_OK) {

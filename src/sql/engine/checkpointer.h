@@ -22,8 +22,7 @@ namespace lockstep::sql {
 // Image lane, and before the first turn. For success and failures see Database.
 class Checkpointer {
  public:
-  // All outlive it. Precondition: the files hold what the manifest names, and the writing
-  // connection is open.
+  // All outlive it. Precondition: the files hold what the manifest names.
   static Result<std::unique_ptr<Checkpointer>> open(DatabaseFiles& files, Shared& shared,
                                                     storage::Manifest& manifest,
                                                     const DatabaseOptions& options);

@@ -1,4 +1,4 @@
-// Database over its parts: on the apply lane the Applier changes it, on the image lane the
+// Database over its parts: on the apply lane the PageApplier changes it, on the image lane the
 // Checkpointer makes that durable; what both know is Shared.
 #include "sql/database.h"
 
@@ -7,7 +7,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
-#include "sql/engine/applier.h"
+#include "sql/engine/batch_executor.h"
 #include "sql/engine/checkpointer.h"
 #include "sql/engine/reader.h"
 #include "sql/engine/recovery.h"
@@ -15,6 +15,7 @@
 #include "sql/exec/connection.h"
 #include "sql/exec/content_hash.h"
 #include "sql/exec/counters.h"
+#include "sql/pages/page_applier.h"
 
 namespace lockstep::sql {
 namespace {
@@ -27,8 +28,11 @@ class SqliteDatabase final : public Database {
 
   DatabaseStatus status() const override;
   storage::DurableState durable() const override { return checkpointer_->durable(); }
-  Result<std::vector<Applied>> apply(std::span<const raft::Entry> entries) override;
-  Result<std::uint64_t> content_hash() override { return hash_content(*writer_); }
+  Result<std::size_t> apply(std::span<const raft::Entry> entries) override;
+  std::unique_ptr<Executor> new_executor(Term term) override {
+    return std::make_unique<BatchExecutor>(files_, shared_, *pages_, options_, term);
+  }
+  Result<std::uint64_t> content_hash() override;
   Result<std::uint64_t> counted_hash() override;
   Status durable_point() override { return checkpointer_->durable_point(); }
   Status checkpoint(Checkpoint mode) override { return checkpointer_->checkpoint(mode); }
@@ -47,18 +51,20 @@ class SqliteDatabase final : public Database {
 
  private:
   Status check_opened();
-  Status begin_hash(const storage::DurableState& state);
-  Result<std::vector<Applied>> apply_held(std::span<const raft::Entry> entries);
+  Status open_pages(const storage::DurableState& state, const WalContents& frames);
+  Status check_hash(const storage::DurableState& state);
   void stand_at(const raft::Position& applied);
-  [[nodiscard]] std::uint64_t hash(std::uint64_t page_sum) const;
+  [[nodiscard]] std::uint64_t hash(std::optional<std::uint64_t> page_sum) const;
 
   const DatabaseOptions options_;
   DatabaseFiles files_;
   Shared shared_;
   std::unique_ptr<storage::Manifest> manifest_;
-  std::unique_ptr<Connection> writer_;
-  std::unique_ptr<Applier> applier_;
   std::unique_ptr<Checkpointer> checkpointer_;
+  std::optional<WalWriter> wal_;
+  std::optional<AppliedPages> pages_;
+  std::optional<PageApplier> applier_;
+  LogIndex applied_;
   std::unique_ptr<env::File> scrubbed_;  // the main file, for the scrub lane
 };
 
@@ -66,19 +72,32 @@ Status SqliteDatabase::start() {
   initialise_sqlite();
   seed_sqlite_generator(options_.seed);
   TRY_ASSIGN(manifest_, open_manifest(files_.disk()));
-  TRY(recover_files(files_, options_, *manifest_));
-  TRY_ASSIGN(writer_, Connection::open(files_, options_, Role::writer));
+  TRY_ASSIGN(const WalContents frames, recover_files(files_, *manifest_));
+  TRY_ASSIGN(checkpointer_, Checkpointer::open(files_, shared_, *manifest_, options_));
   TRY(check_opened());
   const storage::DurableState& state = *manifest_->current();
-  if (!LOCKSTEP_BUG(counters_forgotten))
-    set_counters(writer_->handle(),
-                 {.last_insert_id = state.last_insert_id, .rows_affected = state.rows_affected});
-  TRY_ASSIGN(applier_, Applier::open(files_, *writer_, options_));
-  TRY_ASSIGN(checkpointer_, Checkpointer::open(files_, shared_, *manifest_, options_));
+  TRY(open_pages(state, frames));
   TRY_ASSIGN(scrubbed_, files_.open(kMainName));
-  TRY(begin_hash(state));
+  TRY(check_hash(state));
   shared_.set_durable(state.index);
   stand_at({.index = state.index, .term = state.term});
+  return {};
+}
+
+Status SqliteDatabase::open_pages(const storage::DurableState& state, const WalContents& frames) {
+  TRY_ASSIGN(auto written, files_.open(kWalName));
+  TRY_ASSIGN(auto wal, files_.open(kWalName));
+  TRY_ASSIGN(auto main, files_.open(kMainName));
+  const bool has_counters = !LOCKSTEP_BUG(counters_forgotten);
+  wal_.emplace(files_, std::move(written), options_.seed);
+  pages_.emplace(std::move(main), std::move(wal), frames,
+                 PageState{.pages = frames.database_pages,
+                           .hash = state.page_sum,
+                           .last_insert_id = has_counters ? state.last_insert_id : 0,
+                           .rows_affected = has_counters ? state.rows_affected : 0,
+                           .term = state.term},
+                 static_cast<std::size_t>(options_.cache_pages));
+  applier_.emplace(*pages_, *wal_);
   return {};
 }
 
@@ -90,13 +109,12 @@ DatabaseStatus SqliteDatabase::status() const {
 }
 
 Status SqliteDatabase::check_opened() {
-  TRY_ASSIGN(const std::string mode, writer_->value_of("PRAGMA journal_mode"));
-  TRY_ASSIGN(const std::string page_bytes, writer_->value_of("PRAGMA page_size"));
+  TRY_ASSIGN(const auto reader, Connection::open(files_, options_, Role::reader));
+  TRY_ASSIGN(const std::string mode, reader->value_of("PRAGMA journal_mode"));
+  TRY_ASSIGN(const std::string page_bytes, reader->value_of("PRAGMA page_size"));
   if (mode != "wal" || page_bytes != std::to_string(kPageBytes))
     return fail(Errc::corrupt, "db.sqlite was not created by Lockstep: it has journal mode " +
                                    mode + " and page size " + page_bytes + ", not wal and 4096");
-  // Loads the schema: what a statement costs must not depend on its being the first.
-  TRY(writer_->value_of("SELECT count(*) FROM sqlite_schema"));
   const WalIndex wal = files_.wal_index();
   if (wal.frames != manifest_->current()->wal_frames)
     return fail(Errc::corrupt, "SQLite finds " + std::to_string(wal.frames) +
@@ -107,18 +125,11 @@ Status SqliteDatabase::check_opened() {
 
 // What came as an image is counted, as long as the manifest says so: whether it is what its sender
 // has is known before anything is built on it. So is a state whose files have no stamp yet.
-Status SqliteDatabase::begin_hash(const storage::DurableState& state) {
-  DatabaseHash& hash = files_.hash();
-  TRY(hash.begin(state.page_sum));
-  if (!state.page_sum) {
-    // Just created, or of a version that kept none.
-    storage::DurableState known = state;
-    known.page_sum = hash.sum();
-    return manifest_->store(known);
-  }
+Status SqliteDatabase::check_hash(const storage::DurableState& state) {
+  if (!state.page_sum) return {};
   const bool is_image = !state.image_membership.empty();
   if (!is_image && state.sums_stamp != 0) return {};
-  const auto counted = hash.count();
+  const auto counted = pages_->compute_hash();
   // A rotten page stops a node when somebody needs it.
   if (!counted && counted.error().code == Errc::corrupt && !is_image) return {};
   TRY(counted);
@@ -133,8 +144,16 @@ Status SqliteDatabase::begin_hash(const storage::DurableState& state) {
 
 Result<std::uint64_t> SqliteDatabase::counted_hash() {
   const GateHold gate(shared_.gate);
-  TRY_ASSIGN(const std::uint64_t page_sum, files_.hash().count());
-  return hash(page_sum);
+  TRY_ASSIGN(const std::uint64_t page_sum, pages_->compute_hash());
+  return hash(shared_.state.hash ? std::optional(page_sum) : std::nullopt);
+}
+
+Result<std::uint64_t> SqliteDatabase::content_hash() {
+  TRY_ASSIGN(const auto reader, Connection::open(files_, options_, Role::reader));
+  const PageState state = pages_->state();
+  set_counters(reader->handle(),
+               {.last_insert_id = state.last_insert_id, .rows_affected = state.rows_affected});
+  return hash_content(*reader);
 }
 
 Result<std::uint64_t> SqliteDatabase::mend(std::uint64_t first, std::uint64_t count) {
@@ -146,47 +165,43 @@ Result<std::uint64_t> SqliteDatabase::mend(std::uint64_t first, std::uint64_t co
 }
 
 // The counters are replicated state as the pages are.
-std::uint64_t SqliteDatabase::hash(std::uint64_t page_sum) const {
+std::uint64_t SqliteDatabase::hash(std::optional<std::uint64_t> page_sum) const {
   RunningHash all;
-  all.add(page_sum);
-  all.add(static_cast<std::uint64_t>(shared_.counters.last_insert_id));
-  all.add(static_cast<std::uint64_t>(shared_.counters.rows_affected));
+  all.add(page_sum.value_or(0));
+  if (!page_sum) return all.value();
+  all.add(static_cast<std::uint64_t>(shared_.state.last_insert_id));
+  all.add(static_cast<std::uint64_t>(shared_.state.rows_affected));
   return all.value();
 }
 
-Result<std::vector<Applied>> SqliteDatabase::apply(std::span<const raft::Entry> entries) {
-  if (entries.empty()) return std::vector<Applied>();
+Result<std::size_t> SqliteDatabase::apply(std::span<const raft::Entry> entries) {
+  if (entries.empty()) return 0;
   const GateHold gate(shared_.gate);
   if (auto failure = shared_.failure()) return std::unexpected(std::move(*failure));
-  auto results = apply_held(entries);
-  if (results) {
-    if (auto followed = files_.hash().commit(); !followed)
-      results = std::unexpected(std::move(followed).error());
-  }
-  if (results)
-    stand_at({.index = results->back().index, .term = entries[results->size() - 1].term});
-  else if (results.error().code != Errc::no_space)
-    shared_.fail(results.error());
-  return results;
-}
-
-Result<std::vector<Applied>> SqliteDatabase::apply_held(std::span<const raft::Entry> entries) {
-  for (std::size_t i = 0; i < entries.size(); ++i)
-    CHECK(entries[i].index == shared_.applied.index + (i + 1));
-  return applier_->apply(entries);
+  for (std::size_t i = 0; i < entries.size(); ++i) CHECK(entries[i].index == applied_ + (i + 1));
+  auto count = applier_->apply(entries);
+  if (count)
+    stand_at({.index = entries[*count - 1].index, .term = entries[*count - 1].term});
+  else if (count.error().code != Errc::no_space && count.error().code != Errc::stale)
+    shared_.fail(count.error());
+  return count;
 }
 
 // Holder of the gate.
 void SqliteDatabase::stand_at(const raft::Position& applied) {
-  shared_.applied = applied;
-  if (!applier_->holds_loose_pieces() || LOCKSTEP_BUG(loose_pieces_durable))
-    shared_.settled = applied;
-  shared_.counters = counters_of(writer_->handle());
+  applied_ = applied.index;
+  if (!applier_->is_in_run() || LOCKSTEP_BUG(loose_pieces_durable)) shared_.settled = applied;
+  shared_.state = pages_->state();
   const WalIndex wal = files_.wal_index();
   shared_.set_frames(wal.frames, wal.backfilled);
-  // SQLite's own index names no size while the write-ahead file is empty.
-  shared_.set_applied(applied.index, shared_.settled.index, hash(files_.hash().sum()),
-                      files_.hash().pages());
+  shared_.set_applied({.applied = applied_,
+                       .hash = hash(shared_.state.hash),
+                       .pages = shared_.state.pages,
+                       .settled = shared_.settled.index,
+                       .needs_all_pages = !shared_.state.hash,
+                       .durable = {},
+                       .wal_file_bytes = wal_->file_bytes(),
+                       .wal_run_bytes = applier_->largest_run() * kFrameBytes});
 }
 
 Result<std::unique_ptr<Reader>> SqliteDatabase::new_reader() {

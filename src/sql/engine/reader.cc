@@ -7,7 +7,7 @@
 
 #include "base/no_memory.h"
 #include "sql/backup/backup.h"
-#include "sql/exec/executor.h"
+#include "sql/exec/request_runner.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::sql {

@@ -1,14 +1,13 @@
 #include "sql/engine/recovery.h"
 
-#include <sqlite3.h>
-
 #include <algorithm>
 #include <memory>
 
+#include "sql/checksum/page_hash.h"
 #include "sql/checksum/wal_format.h"
 #include "sql/engine/image_files.h"
 #include "sql/engine/sums_recovery.h"
-#include "sql/exec/connection.h"
+#include "sql/restore/candidate.h"
 #include "storage/inventory.h"
 #include "storage/meta/at_rest.h"
 
@@ -36,38 +35,41 @@ Result<std::unique_ptr<env::File>> open_empty(env::Disk& disk, const char* name)
   return file;
 }
 
+// Every replica starts from these very bytes, whichever version of SQLite it has.
+Page first_page() {
+  constexpr std::size_t kChangeCounterAt = 24;
+  constexpr std::size_t kSchemaFormatAt = 44;
+  constexpr std::size_t kValidForAt = 92;
+  Page page;
+  empty_native_file().copy(page.data(), page.size());
+  page[kJournalAt] = page[kJournalAt + 1] = 2;  // WAL mode
+  for (const std::size_t number : {kChangeCounterAt, kPagesAt, kEncodingAt, kValidForAt})
+    page[number + 3] = 1;
+  page[kSchemaFormatAt + 3] = 4;
+  return page;
+}
+
 // Whatever stands there is what an earlier creation left unfinished.
-Status create(DatabaseFiles& files, const DatabaseOptions& options, storage::Manifest& manifest) {
+Result<WalContents> create(DatabaseFiles& files, storage::Manifest& manifest) {
   env::Disk& disk = files.disk();
   TRY(manifest.settle(disk));
   TRY(disk.open(kMainName, OpenMode::create));
   TRY(claim(disk, kMainName));
   TRY_ASSIGN(auto main, open_empty(disk, kMainName));
   TRY_ASSIGN(auto wal, open_empty(disk, kWalName));
-  files.guard().open_main(true);
-  {
-    TRY_ASSIGN(auto connection, Connection::open(files, options, Role::writer));
-    // The journal of the one transaction that sets WAL mode stays in memory: a crash starts afresh.
-    TRY(
-        connection->exec("PRAGMA page_size=4096;PRAGMA auto_vacuum=0;PRAGMA encoding='UTF-8';"
-                         "PRAGMA journal_mode=MEMORY"));
-    TRY_ASSIGN(const std::string mode, connection->value_of("PRAGMA journal_mode=WAL"));
-    if (mode != "wal")
-      return fail(Errc::io, "cannot put db.sqlite into WAL mode; its journal mode is " + mode);
-    TRY(connection->exec("PRAGMA wal_checkpoint(TRUNCATE)"));
-    // A checkpoint that failed answers with a row that says so.
-    if (connection->is_fatal(SQLITE_OK)) return std::unexpected(connection->failure());
-  }
-  files.guard().open_main(false);
+  const Page page = first_page();
+  TRY_ASSIGN(const auto checked, files.open(kMainName));
+  TRY(checked->write(0, bytes_of(page)));
   TRY(main->sync());
   TRY(wal->sync());
-  TRY_ASSIGN(const std::uint64_t main_bytes, main->size());
-  TRY(files.page_sums().create(disk, static_cast<std::uint32_t>(main_bytes / kPageBytes)));
+  TRY(files.page_sums().create(disk, 1));
   // All names are durable before a manifest can speak of them.
   TRY(disk.sync_dir());
   storage::DurableState empty;
   empty.page_bytes = kPageBytes;
-  return manifest.store(empty);
+  empty.page_sum = page_hash(1, page);
+  TRY(manifest.store(empty));
+  return WalContents{.pages = {}, .database_pages = 1};
 }
 
 Result<std::unique_ptr<env::File>> open_state_file(env::Disk& disk, const char* name) {
@@ -107,9 +109,8 @@ Result<std::unique_ptr<storage::Manifest>> open_manifest(env::Disk& disk) {
   return storage::Manifest::open_unsettled(disk);
 }
 
-Status recover_files(DatabaseFiles& files, const DatabaseOptions& options,
-                     storage::Manifest& manifest) {
-  if (!manifest.current()) return create(files, options, manifest);
+Result<WalContents> recover_files(DatabaseFiles& files, storage::Manifest& manifest) {
+  if (!manifest.current()) return create(files, manifest);
   if (manifest.current()->condemned) return fail(Errc::corrupt, kCondemnedText);
   TRY(claim(files.disk(), kMainName));
   if (manifest.current()->installing) {
@@ -128,7 +129,7 @@ Status recover_files(DatabaseFiles& files, const DatabaseOptions& options,
   if (main_bytes < kPageBytes)
     return fail(Errc::corrupt, "db.sqlite is truncated: it has " + std::to_string(main_bytes) +
                                    " bytes, less than one page");
-  TRY(recover_sums(files, state, *main, wal.get()));
+  TRY_ASSIGN(WalContents contents, recover_sums(files, state, *main, wal.get()));
   TRY(check_first_page(files));
   // They are the right files.
   TRY(remove_temp_files(files.disk()));
@@ -147,7 +148,7 @@ Status recover_files(DatabaseFiles& files, const DatabaseOptions& options,
   if (found != wanted) TRY(wal->truncate(wanted));
   TRY(wal->sync());
   files.guard().protect_wal(state.wal_frames);
-  return {};
+  return contents;
 }
 
 }  // namespace lockstep::sql

@@ -17,8 +17,7 @@ Result<std::unique_ptr<storage::Manifest>> open_manifest(env::Disk& disk);
 
 // Success: main file and WAL hold exactly manifest.current(), and the WAL nothing beyond. Creates
 // the database if the manifest names no state yet. Errc::corrupt: the files do not hold it; nothing
-// was changed.
-Status recover_files(DatabaseFiles& files, const DatabaseOptions& options,
-                     storage::Manifest& manifest);
+// was changed. Returns what recover_sums() does.
+Result<WalContents> recover_files(DatabaseFiles& files, storage::Manifest& manifest);
 
 }  // namespace lockstep::sql

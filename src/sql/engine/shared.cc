@@ -8,21 +8,15 @@ namespace lockstep::sql {
 DatabaseStatus Shared::status() const {
   const Held held(lock_);
   const bool needless = backfilled_ == frames_;  // the next write starts the WAL again
-  return {.applied = applied_,
-          .hash = hash_,
-          .pages = pages_,
-          .settled = settled_,
-          .durable = durable_,
-          .wal_bytes = needless ? 0 : wal_bytes(frames_, kPageBytes)};
+  DatabaseStatus status = applied_;
+  status.durable = durable_;
+  status.wal_bytes = needless ? 0 : wal_bytes(frames_, kPageBytes);
+  return status;
 }
 
-void Shared::set_applied(LogIndex index, LogIndex settled_at, std::uint64_t hash,
-                         std::uint32_t pages) {
+void Shared::set_applied(const DatabaseStatus& status) {
   const Held held(lock_);
-  applied_ = index;
-  settled_ = settled_at;
-  hash_ = hash;
-  pages_ = pages;
+  applied_ = status;
 }
 
 void Shared::set_durable(LogIndex index) {

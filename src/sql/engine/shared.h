@@ -8,7 +8,7 @@
 
 #include "raft/messages.h"
 #include "sql/database.h"
-#include "sql/exec/counters.h"
+#include "sql/pages/applied_pages.h"
 #include "sql/util/lane_locks.h"
 
 namespace lockstep::sql {
@@ -16,15 +16,15 @@ namespace lockstep::sql {
 class Shared {
  public:
   WriterGate gate;
-  // Holder of the gate: what the committed frames of the WAL say, and up to which entry that is all
-  // (sql/restore/loose_pieces.h).
-  raft::Position applied;
+  // Holder of the gate: the last entry of the state that the committed frames of the WAL hold, and
+  // that state.
   raft::Position settled;
-  CounterState counters;
+  PageState state;
 
   // The rest: any lane, any turn.
   [[nodiscard]] DatabaseStatus status() const;
-  void set_applied(LogIndex index, LogIndex settled_at, std::uint64_t hash, std::uint32_t pages);
+  // All of it but `durable`, `wal_bytes` and the temporary files.
+  void set_applied(const DatabaseStatus& status);
   void set_durable(LogIndex index);
   // Committed frames, and how many of them the main file has.
   void set_frames(std::uint64_t frames, std::uint64_t backfilled);
@@ -36,10 +36,7 @@ class Shared {
 
  private:
   mutable Lock lock_;
-  LogIndex applied_;
-  LogIndex settled_;
-  std::uint64_t hash_ = 0;
-  std::uint32_t pages_ = 0;
+  DatabaseStatus applied_;
   LogIndex durable_;
   std::uint64_t frames_ = 0;
   std::uint64_t backfilled_ = 0;

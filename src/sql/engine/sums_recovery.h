@@ -12,8 +12,8 @@ namespace lockstep::sql {
 // through `files` is checked. `main` and `wal` are the plain files. Errc::corrupt: the WAL, the
 // file of page checksums or the main file's length is not what `state` names. Errc::refused: the
 // main file is another database. Only reads, before the first turn. `wal` may be null where the
-// state has no frames.
-Status recover_sums(DatabaseFiles& files, const storage::DurableState& state, env::File& main,
-                    env::File* wal);
+// state has no frames. Returns what the WAL holds, with the size of the database in any case.
+Result<WalContents> recover_sums(DatabaseFiles& files, const storage::DurableState& state,
+                                 env::File& main, env::File* wal);
 
 }  // namespace lockstep::sql

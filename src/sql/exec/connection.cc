@@ -27,9 +27,6 @@ constexpr const char* kHostSql[] = {"BEGIN IMMEDIATE",
                                     "BEGIN",
                                     "COMMIT",
                                     "ROLLBACK",
-                                    "SAVEPOINT lockstep_entry",
-                                    "RELEASE lockstep_entry",
-                                    "ROLLBACK TO lockstep_entry",
                                     "SAVEPOINT lockstep_statement",
                                     "RELEASE lockstep_statement",
                                     "ROLLBACK TO lockstep_statement"};
@@ -38,7 +35,6 @@ struct Limit {
   int id;
   int value;
 };
-// Part of what an entry means: changing one is changing the format.
 constexpr Limit kLimits[] = {{SQLITE_LIMIT_LENGTH, 64 << 20},
                              {SQLITE_LIMIT_SQL_LENGTH, 64 << 20},
                              {SQLITE_LIMIT_COLUMN, 2000},
@@ -78,12 +74,13 @@ constexpr Switch kSwitches[] = {{SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1},
 
 // What differs from how our SQLite is compiled (deps/CMakeLists.txt); each costs a tenth of what
 // opening a connection does.
-// secure_delete: what freed pages leave behind in reused ones depends on caches and batches, and
-// replicas whose files are to be compared byte by byte must not differ in it. (Unused pages still
-// may: one that a rolled back entry had taken keeps its bytes.)
+// secure_delete: deleted rows stay neither in the file nor in backups.
 // (PRAGMA case_sensitive_like would put SQLite's own LIKE before ours, see sql/sandbox/bounded.h.)
 constexpr const char* kPragmas =
-    "PRAGMA temp_store=2;PRAGMA synchronous=0;PRAGMA recursive_triggers=0;PRAGMA secure_delete=1";
+    "PRAGMA temp_store=1;PRAGMA synchronous=0;PRAGMA recursive_triggers=0;PRAGMA secure_delete=1";
+// Nobody else writes the virtual file, so the page cache stays valid between transactions.
+constexpr const char* kExecutorPragmas =
+    "PRAGMA locking_mode=EXCLUSIVE;PRAGMA journal_mode=TRUNCATE";
 
 }  // namespace
 
@@ -92,9 +89,6 @@ void initialise_sqlite() {
     // The machine may have another SQLite, and its header.
     CHECK(sqlite3_libversion_number() == SQLITE_VERSION_NUMBER);
     watch_allocations();
-    // What a savepoint may have to undo stays in memory. How much that is depends on what else is
-    // in the transaction, which is nobody's to see.
-    CHECK(sqlite3_config(SQLITE_CONFIG_STMTJRNL_SPILL, -1) == SQLITE_OK);
     CHECK(sqlite3_initialize() == SQLITE_OK);
     bound_functions();
     sqlite3_test_control(SQLITE_TESTCTRL_LOCALTIME_FAULT, 2, &utc_for_local);
@@ -113,8 +107,8 @@ namespace {
 
 FileAccess access_of(Role role) {
   switch (role) {
-    case Role::writer:
-    case Role::loner:
+    case Role::executor:
+    case Role::importer:
       return FileAccess::write;
     case Role::copier:
       return FileAccess::copy;
@@ -131,7 +125,7 @@ bool Connection::is_fatal(int extended_code) const {
   // has rolled the transaction back.
   if (files_.locks().has_failed()) return true;
   if (role_ == Role::reader) return false;
-  if (writes() && files_.disk_was_full) return true;
+  if (vfs_.write_failure()) return true;
   // A page that is not what was written, the files say so themselves. What SQLite finds malformed
   // in good pages is the data's own doing, and so an error of the statement: as an index on an
   // expression that means something else since. And SQLite says "full" of a table that has run out
@@ -150,18 +144,19 @@ bool Connection::is_fatal(int extended_code) const {
   }
 }
 
-Connection::Connection(DatabaseFiles& files, const DatabaseOptions& options, Role role)
+Connection::Connection(DatabaseFiles& files, const DatabaseOptions& options, Role role,
+                       VirtualFile* file)
     : files_(files),
       role_(role),
-      is_peculiar_(options.seed % 3 == 0),
-      foreign_keys_(options.foreign_keys),
       step_limit_(options.step_limit),
       limits_(options.limits),
       vfs_(files, access_of(role), options.seed,
            role == Role::reader ? TempRoom{.bytes_max = options.temp_bytes_max,
                                            .shared_files_max = options.shared_temp_files}
-                                : TempRoom{}),
-      chance_{.rng = Rng(options.seed), .asked = options.asked_chance} {
+                                : TempRoom{},
+           file),
+      chance_{.rng = Rng(options.seed), .asked = options.asked_chance},
+      refused_before_(refused_allocations()) {
   vfs_.watch_time(options.asked_chance);
 }
 
@@ -179,10 +174,21 @@ Result<std::unique_ptr<Connection>> Connection::open(DatabaseFiles& files,
   return connection;
 }
 
+Result<std::unique_ptr<Connection>> Connection::open_executor(DatabaseFiles& files,
+                                                              const DatabaseOptions& options,
+                                                              VirtualFile& file) {
+  initialise_sqlite();
+  std::unique_ptr<Connection> connection(new Connection(files, options, Role::executor, &file));
+  TRY(connection->open_handle());
+  TRY(connection->exec(kExecutorPragmas));
+  TRY(connection->configure(options));
+  return connection;
+}
+
 Result<std::unique_ptr<Connection>> Connection::open_foreign(DatabaseFiles& files,
                                                              const DatabaseOptions& options) {
   initialise_sqlite();
-  std::unique_ptr<Connection> connection(new Connection(files, options, Role::writer));
+  std::unique_ptr<Connection> connection(new Connection(files, options, Role::importer));
   TRY(connection->open_handle());
   CHECK(sqlite3_db_config(connection->db_, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr) ==
         SQLITE_OK);
@@ -197,9 +203,6 @@ Status Connection::open_handle() {
   const int code = sqlite3_open_v2(kMainName, &db_, kFlags, vfs_.name());
   if (code != SQLITE_OK) return std::unexpected(failure());
   sqlite3_extended_result_codes(db_, 1);
-  // Which allocations a connection makes from memory of its own depends on what it did before.
-  if (role_ == Role::loner)
-    CHECK(sqlite3_db_config(db_, SQLITE_DBCONFIG_LOOKASIDE, nullptr, 0, 0) == SQLITE_OK);
   authorizer_ = std::make_unique<Authorizer>(db_);
   budget_.mind(authorizer_.get());
   return {};
@@ -221,10 +224,8 @@ Status Connection::configure(const DatabaseOptions& options) {
   sqlite3_wal_autocheckpoint(db_, pragmas.wal_autocheckpoint);
   TRY(exec(kPragmas));
   TRY(exec(("PRAGMA cache_size=" + std::to_string(options.cache_pages)).c_str()));
-  TRY(reset_settings());
+  TRY(use_foreign_keys(options.foreign_keys));
   if (!writes()) TRY(exec("PRAGMA query_only=1"));
-  // A writer whose temporary file finds no room could not take back what its batch has committed.
-  if (role_ == Role::reader) TRY(exec("PRAGMA temp_store=1"));
   for (unsigned i = 0; i < static_cast<unsigned>(HostSql::count_); ++i) {
     const auto which = static_cast<HostSql>(i);
     if (!writes() && which != HostSql::begin_read && which != HostSql::rollback) continue;
@@ -236,11 +237,7 @@ Status Connection::configure(const DatabaseOptions& options) {
 }
 
 void Connection::enter(WallTime now, std::uint64_t seed) {
-  enter_unseeded(now);
   chance_.rng = Rng(seed);
-}
-
-void Connection::enter_unseeded(WallTime now) {
   vfs_.set_time(now);
   refused_before_ = refused_allocations();
 }
@@ -264,9 +261,8 @@ Result<std::optional<std::string>> Connection::try_run(HostSql which) {
   std::optional<std::string> text;
   if (code != SQLITE_DONE) text = sqlite3_errmsg(db_);
   sqlite3_reset(statement);
-  lockstep_sqlite3_mend_wal(db_);
-  // A savepoint makes full text tables write what they hold back, and that counts as their inserts:
-  // when it happens is a matter of how entries are batched, and nobody's to see.
+  // A savepoint makes full text tables write what they hold back, and that counts as their inserts,
+  // which the client is not to see.
   set_counters(db_, before);
   return text;
 }
@@ -276,10 +272,6 @@ Status Connection::exec(const char* sql) {
   if (sqlite3_exec(db_, sql, nullptr, nullptr, nullptr) != SQLITE_OK)
     return std::unexpected(failure());
   return {};
-}
-
-void Connection::keep_copy_in_file(bool on) {
-  (on ? lockstep_sqlite3_begin_copy : lockstep_sqlite3_end_copy)(db_);
 }
 
 Result<std::string> Connection::value_of(const char* sql) {
@@ -302,52 +294,31 @@ Status Connection::use_foreign_keys(bool on) {
   if (foreign_keys_ == on) return {};
   CHECK(!in_transaction());
   foreign_keys_ = on;
-  return reset_settings();
-}
-
-Status Connection::reset_settings() {
-  const int on = foreign_keys_ ? 1 : 0;
-  CHECK(sqlite3_db_config(db_, SQLITE_DBCONFIG_ENABLE_FKEY, on, nullptr) == SQLITE_OK);
-  return exec("PRAGMA defer_foreign_keys=0");
-}
-
-bool Connection::foreign_keys_now() const {
-  int on = 0;
-  CHECK(sqlite3_db_config(db_, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &on) == SQLITE_OK);
-  return on != 0;
-}
-
-Status Connection::begin_wal() {
-  // A checkpoint beside us may finish at any moment, so what it may copy counts as copied.
-  const std::uint64_t copying = files_.guard().copying();
-  const WalIndex wal = files_.wal_index();
-  if (std::max(wal.backfilled, copying) < wal.frames) return {};
-  // Writes page 1 as it is: one frame for each time the WAL starts, or might.
-  TRY_ASSIGN(const std::string version, value_of("PRAGMA user_version"));
-  TRY(run(HostSql::begin_batch));
-  TRY(exec(("PRAGMA user_version=" + version).c_str()));
-  TRY(run(HostSql::commit));
-  // That was no effect of the batch.
-  if (files_.batch_begins_at == wal.frames) files_.batch_begins_at = files_.wal_index().frames;
+  CHECK(sqlite3_db_config(db_, SQLITE_DBCONFIG_ENABLE_FKEY, on ? 1 : 0, nullptr) == SQLITE_OK);
   return {};
+}
+
+Status Connection::check_rolled_back() {
+  if (is_fatal(SQLITE_OK)) return std::unexpected(failure());
+  sqlite3_file* journal = nullptr;
+  CHECK(sqlite3_file_control(db_, nullptr, SQLITE_FCNTL_JOURNAL_POINTER, &journal) == SQLITE_OK);
+  sqlite3_int64 bytes = 0;
+  if (journal->pMethods != nullptr) journal->pMethods->xFileSize(journal, &bytes);
+  if (bytes == 0) return {};
+  return fail(Errc::busy, "server busy: the write failed and was undone; try again later");
 }
 
 Status Connection::load_schema() {
-  TRY_ASSIGN(const std::string bytes,
-             value_of("SELECT coalesce(sum(length(sql)),0) FROM sqlite_schema"));
-  schema_bytes_ = std::stoull(bytes);
+  TRY(value_of("SELECT count(*) FROM sqlite_schema"));
   return {};
-}
-
-Status Connection::reload_schema() {
-  TRY(exec("PRAGMA writable_schema=RESET"));
-  return load_schema();
 }
 
 Error Connection::failure() {
   if (auto noted = files_.locks().failure()) return *noted;
-  if (writes() && files_.disk_was_full) return Error{Errc::no_space, "no space left on the disk"};
-  const int code = sqlite3_errcode(db_);
+  if (auto noted = vfs_.write_failure()) return *noted;
+  const int code = sqlite3_errcode(db_) & 0xff;
+  if (role_ == Role::executor && (code == SQLITE_NOMEM || refused_allocations() != refused_before_))
+    return Error{Errc::busy, "server busy: not enough memory for this write; try again later"};
   const bool corrupt = code == SQLITE_CORRUPT || code == SQLITE_NOTADB;
   const Errc kind = code == SQLITE_FULL ? Errc::no_space : corrupt ? Errc::corrupt : Errc::io;
   return Error{kind, std::string("SQLite: ") + sqlite3_errmsg(db_)};

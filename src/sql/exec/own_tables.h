@@ -21,7 +21,7 @@ inline constexpr char kCreateKeysIndexed[] =
     "request INTEGER,stamp INTEGER,entry INTEGER,answer BLOB,UNIQUE(hash,id))";
 inline constexpr char kInsertKey[] =
     "INSERT INTO sqlite_lockstep_keys(hash,key,request,stamp,entry,answer) VALUES(?,?,?,?,?,?)";
-// Pieces of a file that is to take the place of the database (sql/restore/staged_pieces.h).
+// Release 0.1.0 kept the chunks of an upload here. Its files may still have the table.
 inline constexpr char kPiecesTable[] = "sqlite_lockstep_load";
 inline constexpr char kCreatePieces[] =
     "CREATE TABLE sqlite_lockstep_load(at INTEGER PRIMARY KEY,load TEXT,bytes INTEGER,stamp "

@@ -1,14 +1,12 @@
 #include "sql/exec/statement.h"
 
 #include <sqlite3.h>
-#include <sqlite3_inside.h>
 
 #include <utility>
 
 #include "base/check.h"
 #include "sql/util/nesting.h"
 #include "sql/util/sql_text.h"
-#include "sql/util/temp_pragmas.h"
 
 namespace lockstep::sql {
 namespace {
@@ -124,10 +122,7 @@ bool Statement::is_explain() const {
 
 int Statement::step() {
   const RunningScope running(*authorizer_, prepared_.statement);
-  const int code = sqlite3_step(prepared_.statement);
-  // It may have rolled itself back, or to a savepoint.
-  if (code != SQLITE_ROW) lockstep_sqlite3_mend_wal(sqlite3_db_handle(prepared_.statement));
-  return code;
+  return sqlite3_step(prepared_.statement);
 }
 
 // They change only where SQLite prepares it anew.
@@ -143,7 +138,6 @@ Rows Statement::no_rows() {
 
 Preparer::Preparer(Connection& connection, StatementCache* cache, std::string_view sql)
     : connection_(connection), cache_(cache), rest_(sql.substr(0, sql.find('\0'))) {
-  connection_.authorizer().allow_temp_pragmas(rest_.starts_with(kTempPragmaMark));
   const int length_max = sqlite3_limit(connection_.handle(), SQLITE_LIMIT_SQL_LENGTH, -1);
   if (rest_.size() > static_cast<std::size_t>(length_max)) return;  // next() refuses all of it.
   // The statements before it run, as they do before any other error.
@@ -158,21 +152,15 @@ bool Preparer::at_end() const {
   return !is_cut_ && is_blank(rest_);
 }
 
-const std::string& Preparer::next_word() {
-  if (word_.empty()) word_ = first_word(rest_);
-  return word_;
-}
-
 int Preparer::next(Statement& out) {
   out.release();
-  out.word_ = word_.empty() ? first_word(rest_) : std::exchange(word_, {});
+  out.word_ = first_word(rest_);
   out.cache_ = cache_;
   out.cached_as_ = {};
   out.authorizer_ = &connection_.authorizer();
   connection_.authorizer().begin_statement(out.word_);
   connection_.meter().begin_statement();
   if (is_cut_ && is_blank(rest_)) return connection_.authorizer().refuse_too_deep();
-  connection_.forget_views();
   if (cache_ != nullptr) {
     out.prepared_ = cache_->take(rest_);
     if (out.prepared_.statement != nullptr) {

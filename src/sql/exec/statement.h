@@ -90,8 +90,6 @@ class Preparer {
   Preparer& operator=(const Preparer&) = delete;
   // Nothing but white space and comments is left.
   [[nodiscard]] bool at_end() const;
-  // The next statement's first word, lower case.
-  [[nodiscard]] const std::string& next_word();
   // Prepares the next statement, which is counted, also when it comes from the cache. Not
   // SQLITE_OK: its code; then error_text() says why.
   // Precondition: !at_end().
@@ -101,7 +99,6 @@ class Preparer {
   Connection& connection_;
   StatementCache* cache_;
   std::string_view rest_;
-  std::string word_;  // the first one of that; empty: not looked for
   // What is left after the first statement, if anything, ended by a NUL: of a text without one
   // SQLite makes a copy for each statement, and of all that follow it.
   std::string text_;

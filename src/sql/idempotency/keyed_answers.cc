@@ -1,7 +1,6 @@
 #include "sql/idempotency/keyed_answers.h"
 
 #include <sqlite3.h>
-#include <sqlite3_work.h>
 
 #include <string>
 #include <utility>
@@ -19,9 +18,11 @@ namespace {
 
 constexpr const char* kSql[] = {
     "SELECT id,hash,stamp FROM sqlite_lockstep_keys ORDER BY id",
-    "SELECT request,entry,answer,key FROM sqlite_lockstep_keys WHERE id=?", kInsertKey,
+    "SELECT request,entry,answer,key FROM sqlite_lockstep_keys WHERE id=?",
+    kInsertKey,
     "UPDATE sqlite_lockstep_keys SET hash=?,key=?,request=?,stamp=?,entry=?,answer=? WHERE id=?",
-    "DELETE FROM sqlite_lockstep_keys WHERE id=?"};
+    "DELETE FROM sqlite_lockstep_keys WHERE id=?",
+    "UPDATE sqlite_lockstep_keys SET entry=? WHERE id=?"};
 
 // What one answer may take, with the pages of both trees that may have to be split, and the table.
 constexpr std::uint32_t kPagesMax = KeyedAnswers::kAnswerBytesMax / 4096 + 64;
@@ -48,7 +49,8 @@ std::uint64_t hash_of_key(std::string_view key) {
   return wire::is_numbered(key) ? hash64(wire::sender_part(key)) : hash64(key);
 }
 
-KeyedAnswers::KeyedAnswers(Connection& connection) : connection_(connection) {
+KeyedAnswers::KeyedAnswers(Connection& connection, std::optional<KeyIndex>& index)
+    : connection_(connection), index_(index) {
   sqlite3_rollback_hook(connection.handle(), &on_rollback, this);
 }
 
@@ -65,15 +67,6 @@ void KeyedAnswers::on_rollback(void* self) {
 
 void KeyedAnswers::begin() {
   if (index_) index_->commit();
-}
-
-void KeyedAnswers::forget() {
-  has_table_ = false;
-  index_.reset();
-}
-
-void KeyedAnswers::expect(std::string_view key) const {
-  if (index_ && !key.empty()) index_->expect(hash_of_key(key));
 }
 
 Result<KeyIndex*> KeyedAnswers::index() {
@@ -99,10 +92,8 @@ bool KeyedAnswers::has_table() {
 }
 
 Status KeyedAnswers::make_table() {
-  CHECK(connection_.in_transaction());
   const ReservedNames names(connection_.handle());
   const CountersKept counters(connection_.handle());
-  lockstep_sqlite3_let_grow(connection_.handle(), kPagesMax, 0);
   return connection_.exec(kCreateKeys);
 }
 
@@ -126,8 +117,8 @@ Result<int> KeyedAnswers::step(sqlite3_stmt* statement) {
 }
 
 Result<std::optional<CommandResult>> KeyedAnswers::find(const wire::Command& command,
-                                                        std::uint64_t digest) {
-  CHECK(connection_.in_transaction() && !command.key.empty());
+                                                        std::uint64_t digest, std::uint64_t pages) {
+  CHECK(!command.key.empty());
   if (has_table() && !LOCKSTEP_BUG(keys_forgotten)) {
     TRY_ASSIGN(const std::int64_t id, look_up(command));
     sqlite3_stmt* const row = statements_[by_id];
@@ -158,8 +149,6 @@ Result<std::optional<CommandResult>> KeyedAnswers::find(const wire::Command& com
     sqlite3_reset(row);
     if (found) return found;
   }
-  // What the file may have is the same for every replica, and so is what it has.
-  const std::uint64_t pages = lockstep_sqlite3_page_count(connection_.handle());
   if (command.room.pages_max == 0 || pages + kPagesMax <= command.room.pages_max)
     return std::nullopt;
   return whole_error("database or disk is full: no room to remember the Idempotency-Key");
@@ -195,12 +184,10 @@ Result<std::optional<std::int64_t>> KeyedAnswers::row_to_replace(const wire::Com
   return std::nullopt;
 }
 
-Status KeyedAnswers::remember(const wire::Command& command, std::uint64_t digest, LogIndex at,
-                              const CommandResult& answer) {
+Result<std::int64_t> KeyedAnswers::remember(const wire::Command& command, std::uint64_t digest,
+                                            LogIndex at, const CommandResult& answer) {
   CHECK(connection_.in_transaction());
   const CountersKept counters(connection_.handle());
-  // There was room when the command began.
-  lockstep_sqlite3_let_grow(connection_.handle(), kPagesMax, 0);
   // A sender's counters and rows are nobody's.
   const std::string bytes =
       wire::is_numbered(command.key) ? encode_errors(answer) : encode_answer(answer);
@@ -223,10 +210,22 @@ Status KeyedAnswers::remember(const wire::Command& command, std::uint64_t digest
   sqlite3_clear_bindings(row);
   if (replaced) {
     known->set_stamp(*replaced, command.stamp.unix_ms);
-    return {};
+    return *replaced;
   }
-  known->add(sqlite3_last_insert_rowid(connection_.handle()), hash, command.stamp.unix_ms);
-  return forget_oldest(command.stamp);
+  const std::int64_t id = sqlite3_last_insert_rowid(connection_.handle());
+  known->add(id, hash, command.stamp.unix_ms);
+  TRY(forget_oldest(command.stamp));
+  return id;
+}
+
+Status KeyedAnswers::move(std::int64_t row, LogIndex at) {
+  const CountersKept counters(connection_.handle());
+  TRY_ASSIGN(sqlite3_stmt* const update, statement(set_entry));
+  sqlite3_bind_int64(update, 1, as_integer(at.value));
+  sqlite3_bind_int64(update, 2, row);
+  TRY(step(update));
+  sqlite3_reset(update);
+  return {};
 }
 
 Status KeyedAnswers::forget_oldest(WallTime now) {

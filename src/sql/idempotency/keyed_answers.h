@@ -39,35 +39,34 @@ class KeyedAnswers {
   // A longer answer is not kept, only that there was one.
   static constexpr std::size_t kAnswerBytesMax = 1u << 20;
 
-  // The connection is a writer, and outlives it. Preconditions, but for forget(): it is in a
-  // transaction, and no statement of the command's is under way. All failures are final, as
-  // Connection's are.
-  explicit KeyedAnswers(Connection& connection);
+  // The connection is the executor's. `index` describes the table, if it has a value; both outlive
+  // it. Precondition: no statement of the command's is under way. Failures are Connection's.
+  KeyedAnswers(Connection& connection, std::optional<KeyIndex>& index);
   ~KeyedAnswers();
   KeyedAnswers(const KeyedAnswers&) = delete;
   KeyedAnswers& operator=(const KeyedAnswers&) = delete;
 
   // A transaction is to begin: the one before is committed, or SQLite has rolled it back.
   void begin();
-  // Another database has taken the place of this one.
-  void forget();
 
-  // A command with this key comes soon; it may be empty. Changes nothing but how long find() takes.
-  void expect(std::string_view key) const;
   // The answer to a command that is not to be carried out: it was before, its key is another
-  // one's, or there is no room to remember it. `digest`: wire::digest_of() it.
-  Result<std::optional<CommandResult>> find(const wire::Command& command, std::uint64_t digest);
-  // Whether there is a table. It has to be there before a command with a key is carried out, so
-  // that its pages lie in one place everywhere.
+  // one's, or there is no room to remember it. `digest`: wire::digest_of() it. `pages`: the size
+  // of the database.
+  Result<std::optional<CommandResult>> find(const wire::Command& command, std::uint64_t digest,
+                                            std::uint64_t pages);
+  // Whether there is a table. It has to be there before a command with a key is carried out.
   [[nodiscard]] bool has_table();
   // The schema has changed.
   Status make_table();
-  // The command was carried out by the entry at `at`, as find() has let it.
-  Status remember(const wire::Command& command, std::uint64_t digest, LogIndex at,
-                  const CommandResult& answer);
+  // The command was carried out by the entry at `at`, as find() has let it. Returns the id of its
+  // row. Precondition: a transaction is open.
+  Result<std::int64_t> remember(const wire::Command& command, std::uint64_t digest, LogIndex at,
+                                const CommandResult& answer);
+  // The entry that carries out the command of this row has another index after all.
+  Status move(std::int64_t row, LogIndex at);
 
  private:
-  enum Which : std::uint8_t { all, by_id, insert, replace, remove, count_ };
+  enum Which : std::uint8_t { all, by_id, insert, replace, remove, set_entry, count_ };
   // Prepared and reset.
   Result<sqlite3_stmt*> statement(Which which);
   // SQLITE_ROW or SQLITE_DONE.
@@ -85,7 +84,7 @@ class KeyedAnswers {
   Connection& connection_;
   std::array<sqlite3_stmt*, count_> statements_{};
   bool has_table_ = false;  // false: not known to be there
-  std::optional<KeyIndex> index_;
+  std::optional<KeyIndex>& index_;
 };
 
 }  // namespace lockstep::sql

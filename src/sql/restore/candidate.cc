@@ -44,30 +44,6 @@ std::string empty_native_file() {
   return page;
 }
 
-CandidateFile::CandidateFile(Vfs& vfs) {
-  is_open_ = vfs.make_candidate(file_) == SQLITE_OK;
-}
-
-CandidateFile::~CandidateFile() {
-  if (is_open_) file_.base.pMethods->xClose(&file_.base);
-}
-
-void CandidateFile::lay_over(env::File& under, std::uint64_t bytes) {
-  if (is_open_) sql::lay_over(&file_.base, under, bytes);
-}
-
-bool CandidateFile::write(std::uint64_t offset, std::string_view bytes) {
-  return is_open_ &&
-         file_.base.pMethods->xWrite(&file_.base, bytes.data(), static_cast<int>(bytes.size()),
-                                     static_cast<sqlite3_int64>(offset)) == SQLITE_OK;
-}
-
-bool CandidateFile::append(std::string_view bytes) {
-  const std::uint64_t offset = std::exchange(end_, end_ + bytes.size());
-  // It has no write-ahead file.
-  return write(offset, bytes) && (offset > 0 || write(kJournalAt, "\1\1"));
-}
-
 bool Candidate::open(const char* name, int flags, Connection& like) {
   sqlite3* opened = nullptr;
   const char* const vfs = like.vfs().name();
@@ -82,28 +58,8 @@ bool Candidate::open(const char* name, int flags, Connection& like) {
   return is_open_;
 }
 
-Candidate::Candidate(std::string_view file, Connection& like, std::uint64_t seed)
-    : in_file_(false), chance_{.rng = Rng(seed)}, db_(nullptr, sqlite3_close) {
-  // Its VFS is asked for nothing but the time.
-  if (!open(":memory:", SQLITE_OPEN_MEMORY, like)) return;
-  budget_.start(steps_for(file.size()), kGranularity);
-  sqlite3_progress_handler(handle(), kGranularity, &StepBudget::on_step, &budget_);
-  auto* const bytes = static_cast<unsigned char*>(sqlite3_malloc64(file.size()));
-  is_open_ = bytes != nullptr;
-  if (!is_open_) return;
-  std::memcpy(bytes, file.data(), file.size());
-  // There is no write-ahead file in memory.
-  bytes[kJournalAt] = bytes[kJournalAt + 1] = 1;
-  const auto size = static_cast<sqlite3_int64>(file.size());
-  constexpr unsigned kMemoryFlags = SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE;
-  // The memory is SQLite's, also where that fails.
-  is_open_ = sqlite3_deserialize(handle(), "main", bytes, size, size, kMemoryFlags) == SQLITE_OK;
-  if (is_open_) check_nesting();
-  meter_.start(kMemoryBytesMax);
-}
-
 Candidate::Candidate(FileSize size, Connection& like, std::uint64_t seed)
-    : in_file_(true), chance_{.rng = Rng(seed)}, db_(nullptr, sqlite3_close) {
+    : chance_{.rng = Rng(seed)}, db_(nullptr, sqlite3_close) {
   if (!open(kCandidateName, SQLITE_OPEN_PRIVATECACHE, like)) return;
   budget_.start(steps_for(size.bytes), kGranularity);
   sqlite3_progress_handler(handle(), kGranularity, &StepBudget::on_step, &budget_);
@@ -146,12 +102,6 @@ std::string Candidate::ask(const char* sql, std::string& problem) {
   return value;
 }
 
-void Candidate::vacuum(std::string& problem) {
-  if (in_file_) lockstep_sqlite3_begin_copy(handle());
-  ask("VACUUM", problem);
-  if (in_file_) lockstep_sqlite3_end_copy(handle());
-}
-
 std::string Candidate::try_out(const std::function<std::string(sqlite3*, Authorizer&)>& look) {
   if (!too_deep_.empty()) return too_deep_;
   const TrustScope trust(*authorizer_, Trust::alone);
@@ -172,9 +122,9 @@ int Candidate::move_into(sqlite3* target) {
   sqlite3_backup* const copy = sqlite3_backup_init(target, "main", handle(), "main");
   if (copy == nullptr) return sqlite3_extended_errcode(target);
   // The first tells how many there are.
-  int code = sqlite3_backup_step(copy, in_file_ ? 1 : -1);
+  int code = sqlite3_backup_step(copy, 1);
   while (code == SQLITE_OK) {
-    // The write-ahead file grows into the room, on the disk and in its cache, that this one leaves.
+    // The overlay grows into the room, on the disk and in its cache, that this one leaves.
     const int pages = sqlite3_backup_pagecount(copy);
     discard_temp_pages(file, static_cast<std::uint64_t>(pages - sqlite3_backup_remaining(copy)));
     code = sqlite3_backup_step(copy, pages / kSteps + 1);

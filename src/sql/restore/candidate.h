@@ -1,8 +1,6 @@
 // Candidate: a database file that somebody has sent, opened to be looked at before it takes the
-// place of ours: in memory, or in a temporary file if it is long. Its schema and its tables' own
-// expressions are as hostile as any statement of an entry, and what they do decides whether the
-// entry succeeds: so they see the entry's time and random numbers, and have bounds, which every
-// replica counts alike.
+// place of ours. It is in a temporary file. Its schema and its tables' own expressions are as
+// hostile as any statement, so they see the request's time and random numbers, and have bounds.
 #pragma once
 
 #include <cstdint>
@@ -30,34 +28,10 @@ bool has_native_format(std::string_view header);
 // The file of an empty database in that format.
 std::string empty_native_file();
 
-// Writes the file that a VFS has as kCandidateName, once this is gone.
-class CandidateFile {
- public:
-  explicit CandidateFile(Vfs& vfs);
-  ~CandidateFile();
-  CandidateFile(const CandidateFile&) = delete;
-  CandidateFile& operator=(const CandidateFile&) = delete;
-
-  // Before anything is appended: it has `bytes`, and those that are not appended are the ones of
-  // `under` (sql/vfs/overlay_file.h).
-  void lay_over(env::File& under, std::uint64_t bytes);
-  // The first has the whole header. False: the disk has failed, as the VFS's connection says.
-  bool append(std::string_view bytes);
-
- private:
-  bool write(std::uint64_t offset, std::string_view bytes);
-
-  SqliteFile file_{};
-  bool is_open_ = false;
-  std::uint64_t end_ = 0;
-};
-
 class Candidate {
  public:
-  // `like` is the connection of the entry, entered; it outlives this. It is not open if memory is
-  // not enough.
-  Candidate(std::string_view file, Connection& like, std::uint64_t seed);
-  // The same of a file of this size that the VFS of `like` has as kCandidateName.
+  // Opens the file of this size that the VFS of `like` has as kCandidateName. `like` is entered,
+  // and outlives this. It is not open if memory is not enough.
   Candidate(FileSize size, Connection& like, std::uint64_t seed);
   Candidate(const Candidate&) = delete;
   Candidate& operator=(const Candidate&) = delete;
@@ -69,7 +43,6 @@ class Candidate {
   // The first value of the first row, or SQLite's error in `problem`; nothing if there is one
   // already. A statement of ours, which may take what it takes.
   std::string ask(const char* sql, std::string& problem);
-  void vacuum(std::string& problem);
   // What `look` says, which sets to work what the file brings along: within the bounds.
   std::string try_out(const std::function<std::string(sqlite3*, Authorizer&)>& look);
   // Makes it the content of that database, in one transaction, and is used up by that. SQLITE_DONE,
@@ -81,7 +54,6 @@ class Candidate {
   bool open(const char* name, int flags, Connection& like);
   void check_nesting();
 
-  const bool in_file_;
   bool is_open_ = false;
   Chance chance_;
   StepBudget budget_;

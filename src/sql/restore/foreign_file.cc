@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sql/checksum/page_hash.h"
 #include "sql/exec/connection.h"
 #include "sql/idempotency/carried_answers.h"
 #include "sql/restore/candidate.h"
@@ -47,7 +48,7 @@ Result<std::string> read_header(env::File& file) {
   std::string header(kHeaderBytes, '\0');
   TRY_ASSIGN(const std::size_t got, file.read(0, std::span<char>(header)));
   header.resize(got);
-  if (auto why = refused_file(header, LoadVersion::v2)) return refused(std::move(*why));
+  if (auto why = refused_file(header)) return refused(std::move(*why));
   const std::uint32_t page_bytes = page_bytes_of(header);
   TRY_ASSIGN(const std::uint64_t bytes, file.size());
   if (bytes % page_bytes != 0) return refused(kCutShort);
@@ -127,6 +128,17 @@ Status rebuild(DatabaseFiles& files, DatabaseOptions options) {
   return {};
 }
 
+Result<std::uint64_t> hash_of_file(env::File& file, std::uint64_t pages) {
+  std::uint64_t hash = 0;
+  Page page;
+  for (std::uint32_t number = 1; number <= pages; ++number) {
+    if (number == kLockPage) continue;
+    TRY(env::read_exactly(file, (std::uint64_t{number} - 1) * kPageBytes, page));
+    hash += page_hash(number, page);
+  }
+  return hash;
+}
+
 }  // namespace
 
 Status adopt_file(env::Disk& disk, const DatabaseOptions& options) {
@@ -151,6 +163,7 @@ Status adopt_file(env::Disk& disk, const DatabaseOptions& options) {
     TRY_ASSIGN(const auto staged, disk.open(kStagedMain, env::OpenMode::existing));
     TRY(staged->write(kJournalAt, kWalMode));
     TRY_ASSIGN(label.main_bytes, staged->size());
+    TRY_ASSIGN(label.state.page_sum, hash_of_file(*staged, label.main_bytes / kPageBytes));
   }
   label.state.index = kFirstIndex;
   label.state.term = Term{1};

@@ -136,7 +136,6 @@ void Authorizer::begin_statement(std::string first_word) {
   first_word_ = std::move(first_word);
   pragma_.clear();
   refusal_.clear();
-  needs_alone_ = false;
   foreign_keys_asked_.reset();
   depth_ = 0;
   definitions_.clear();
@@ -187,9 +186,15 @@ bool Authorizer::add_depth(const Action& action) {
   return depth_ <= kExecutedNesting.depth_max;
 }
 
-int Authorizer::wait_for_alone() {
-  needs_alone_ = true;
-  return SQLITE_DENY;
+int Authorizer::allow_for_request() {
+  if (trust_ == Trust::reader) return refuse(std::string(kChangeInRead));
+  changed_connection_ = true;
+  return SQLITE_OK;
+}
+
+int Authorizer::allow_statistics() {
+  if (trust_ != Trust::reader) changed_connection_ = changed_statistics_ = true;
+  return SQLITE_OK;
 }
 
 // Under way is a statement from its first instruction to its last. What is prepared before is
@@ -231,7 +236,9 @@ int Authorizer::decide(const Action& action) {
     case SQLITE_DROP_TEMP_TABLE:
     case SQLITE_DROP_TEMP_TRIGGER:
     case SQLITE_DROP_TEMP_VIEW:
-      return refuse_change("TEMP objects are not allowed");
+      return allow_for_request();
+    case SQLITE_ANALYZE:
+      return allow_statistics();
     default:
       return decide_table(action);
   }
@@ -258,8 +265,7 @@ int Authorizer::decide_table(const Action& action) {
   if (action.code == SQLITE_SELECT || action.code == SQLITE_RECURSIVE) return SQLITE_OK;
   // `CREATE TABLE temp.x` arrives as CREATE_TABLE of the database "temp".
   // ALTER looks for what it must rename there as well, and finds nothing.
-  if (action.database == "temp" && first_word_ != "alter")
-    return refuse_change("TEMP objects are not allowed");
+  if (action.database == "temp" && first_word_ != "alter") return allow_for_request();
   const bool writes = action.code == SQLITE_INSERT || action.code == SQLITE_UPDATE ||
                       action.code == SQLITE_DELETE || action.code == SQLITE_DROP_TABLE;
   if (!writes) return SQLITE_OK;
@@ -267,15 +273,7 @@ int Authorizer::decide_table(const Action& action) {
   // What was answered to requests with a key.
   if (table.starts_with("sqlite_lockstep_"))
     return refuse("table " + std::string(action.first) + " may not be modified");
-  if (!table.starts_with("sqlite_stat")) return SQLITE_OK;
-  // Statistics are loaded at start and by ANALYZE: edited by hand, replicas would plan differently.
-  // ANALYZE, DROP and ALTER edit them in their own name.
-  static constexpr std::array kByHand = {"insert"sv, "replace"sv, "update"sv,
-                                         "delete"sv, "with"sv,    "explain"sv};
-  const bool by_hand =
-      is_in(kByHand, first_word_) || !action.trigger.empty() || action.code == SQLITE_DROP_TABLE;
-  return by_hand ? refuse("table " + std::string(action.first) + " may not be modified")
-                 : SQLITE_OK;
+  return table.starts_with("sqlite_stat") ? allow_statistics() : SQLITE_OK;
 }
 
 // True of a PRAGMA that is certainly not the user's. Modules that connect to their tables ask while
@@ -290,7 +288,7 @@ int Authorizer::decide_temp_pragma(const Action& action, const std::string& name
   static constexpr std::array kOfEmptyFile = {"application_id"sv, "schema_version"sv,
                                               "user_version"sv};
   const bool reads = is_in(kInspecting, name) || (!action.has_second && is_in(kOfEmptyFile, name));
-  if (reads && (trust_ == Trust::reader || allows_temp_pragmas_)) return SQLITE_OK;
+  if (reads) return SQLITE_OK;
   return refuse("disallowed pragma: temp." + name);
 }
 
@@ -304,6 +302,7 @@ int Authorizer::decide_pragma(const Action& action) {
   // Full text tables want to know whether another connection wrote. Replicas differ in that.
   if (name == "data_version" && asks_module()) return SQLITE_OK;
   if (is_modules()) return refuse("disallowed pragma: " + name);
+  if (name == "optimize") return allow_statistics();
   if (is_in(kWritable, name)) return SQLITE_OK;
   const bool reads_own = !action.has_second && is_in(kOfThisNode, name);
   if (reads_own && trust_ == Trust::reader) return SQLITE_OK;
@@ -312,7 +311,7 @@ int Authorizer::decide_pragma(const Action& action) {
     if (name == "foreign_keys") foreign_keys_asked_ = turns_on(action.second);
     // A no-op for readers: they change nothing, and the setting must not outlive the request.
     if (trust_ == Trust::reader) return SQLITE_IGNORE;
-    return trust_ == Trust::batched ? wait_for_alone() : SQLITE_OK;
+    return allow_for_request();
   }
   return refuse("disallowed pragma: " + name);
 }
@@ -320,7 +319,6 @@ int Authorizer::decide_pragma(const Action& action) {
 int Authorizer::decide_transaction(const Action& action) {
   if (trust_ == Trust::reader)
     return refuse("transaction control is not allowed in a read: use the transaction parameter");
-  if (trust_ == Trust::batched) return wait_for_alone();
   if (trust_ != Trust::alone_in_transaction || action.code == SQLITE_SAVEPOINT) return SQLITE_OK;
   if (action.first == "BEGIN") return refuse("cannot start a transaction within a transaction");
   return refuse(std::string(action.first) + " is not allowed in a transaction request");

@@ -1,6 +1,6 @@
 // What SQL text may do, decided by SQLite's authorizer callback statement by statement: nothing
-// that leaves the database file (ATTACH, TEMP), that changes how it is kept, or that leaves state
-// in a connection which a restart would lose. Decides by allow-list for PRAGMAs and virtual tables.
+// that leaves the database file (ATTACH) or that changes how it is kept. It notes what a write
+// leaves in the connection. Decides by allow-list for PRAGMAs and virtual tables.
 //
 // Modules of SQLite (full text, R-trees) run statements of their own while one of the user's is
 // under way. These are judged, too, for their text may name tables that the user chose; but what a
@@ -26,9 +26,8 @@ inline constexpr std::string_view kChangeInRead = "attempt to change database vi
 enum class Trust {
   host,                  // our own statements: everything is allowed
   reader,                // a read: no transactions, nothing that leaves state behind
-  batched,               // an entry inside the shared transaction: transaction control must wait
-  alone,                 // an entry by itself, in autocommit
-  alone_in_transaction,  // an entry by itself, inside the transaction it asked for
+  alone,                 // a write
+  alone_in_transaction,  // a write, inside the transaction it asked for
 };
 
 // False: the authorizer lets it through, for SQLite does nothing by this name. `name`: lower case.
@@ -45,8 +44,10 @@ class Authorizer {
   [[nodiscard]] Trust trust() const { return trust_; }
   // Before each prepare: the statement's first word in lower case.
   void begin_statement(std::string first_word);
-  // The statement can run only outside the shared transaction (Trust::batched).
-  [[nodiscard]] bool needs_alone() const { return needs_alone_; }
+  // Whether a write has prepared a statement that leaves state in the connection, such as a TEMP
+  // table or a setting; and one that changes the query planner's statistics.
+  [[nodiscard]] bool changed_connection() const { return changed_connection_; }
+  [[nodiscard]] bool changed_statistics() const { return changed_statistics_; }
   // What PRAGMA foreign_keys of the statement is to set; nothing if it has none.
   [[nodiscard]] std::optional<bool> foreign_keys_asked() const { return foreign_keys_asked_; }
   // Why the statement was refused, for a person; "" if it was not.
@@ -56,8 +57,6 @@ class Authorizer {
   [[nodiscard]] sqlite3_stmt* running() const { return running_; }
   // VACUUM attaches a database of its own; nothing else may.
   void set_vacuuming(bool vacuuming) { vacuuming_ = vacuuming; }
-  // Whether an entry's text may read the temp schema with PRAGMAs (sql/util/temp_pragmas.h).
-  void allow_temp_pragmas(bool allowed) { allows_temp_pragmas_ = allowed; }
   // Refuses the statement without showing it to SQLite. Returns SQLite's code for a refusal.
   int refuse_too_deep();
 
@@ -86,18 +85,19 @@ class Authorizer {
   [[nodiscard]] bool asks_module() const;
   int refuse(std::string why);
   int refuse_change(std::string why);
-  int wait_for_alone();
+  int allow_for_request();
+  int allow_statistics();
 
   sqlite3* const db_;
   Trust trust_ = Trust::host;
   sqlite3_stmt* running_ = nullptr;
   bool vacuuming_ = false;
-  bool needs_alone_ = false;
+  bool changed_connection_ = false;
+  bool changed_statistics_ = false;
   std::optional<bool> foreign_keys_asked_;
   std::string first_word_;
   std::string pragma_;  // the first one asked about since begin_statement()
   std::string refusal_;
-  bool allows_temp_pragmas_ = false;
   std::uint64_t depth_ = 0;                         // of the definitions that the statement uses
   std::set<std::string, std::less<>> definitions_;  // their names
 };

@@ -37,6 +37,8 @@ class StepBudget {
   }
   [[nodiscard]] bool exact() const { return granularity_ == kExact; }
   [[nodiscard]] bool spent() const { return left_ == 0; }
+  // The steps are spent, or the time is up.
+  [[nodiscard]] bool is_late() const { return spent() || interrupted(); }
   [[nodiscard]] std::uint64_t left() const { return left_; }
   void spend(std::uint64_t steps) { left_ -= steps < left_ ? steps : left_; }
   // Counts work of a function beyond the step that called it, while armed. False: the statement is

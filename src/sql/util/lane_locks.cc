@@ -34,16 +34,6 @@ bool StateGuard::wal_is_protected() {
   return protected_frames_ > 0;
 }
 
-void StateGuard::set_copying(std::uint64_t frames) {
-  const Held held(lock_);
-  copying_ = frames;
-}
-
-std::uint64_t StateGuard::copying() {
-  const Held held(lock_);
-  return copying_;
-}
-
 bool Seats::take() {
   const Held held(lock_);
   if (free_ <= 0) return false;

@@ -41,15 +41,11 @@ class StateGuard {
   // The WAL must keep its first `frames` frames; 0: it may start again.
   void protect_wal(std::uint64_t frames);
   [[nodiscard]] bool wal_is_protected();
-  // A checkpoint is under way that may copy so many frames; 0: none is.
-  void set_copying(std::uint64_t frames);
-  [[nodiscard]] std::uint64_t copying();
 
  private:
   Lock lock_;
   bool main_open_ = false;
   std::uint64_t protected_frames_ = 0;
-  std::uint64_t copying_ = 0;
 };
 
 // Whether an answer is still wanted: a client that goes away ends what was done for it alone. Any

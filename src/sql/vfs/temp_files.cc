@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "sql/vfs/overlay_file.h"
 #include "sql/vfs/read_ahead.h"
+#include "sql/vfs/scratch_file.h"
 #include "sql/vfs/vfs.h"
 
 namespace lockstep::sql {
@@ -17,9 +17,8 @@ struct TempFile {
   DatabaseFiles& files;
   const FileAccess access;
   TempRoom& room;
-  std::unique_ptr<env::File> file;  // null: the disk had no room for its name
-  std::uint64_t bytes = 0;          // its size
-  HeldBlocks held{};                // a writer's, from when the disk was full
+  std::unique_ptr<env::File> file;
+  std::uint64_t bytes = 0;  // its size
   KeptFile* kept = nullptr;
   ReadAhead ahead{};
   std::uint64_t discarded_to = kPageBytes;  // from the second page on
@@ -42,9 +41,9 @@ int failed(DatabaseFiles& files, Error error, int code) {
 
 void resize(TempFile& file, std::uint64_t bytes) {
   TempSpace& space = file.files.temp_space();
-  if (bytes > file.bytes)
+  if (file.access != FileAccess::write && bytes > file.bytes)
     space.grew(bytes - file.bytes);
-  else
+  else if (file.access != FileAccess::write)
     space.shrank(file.bytes - bytes);
   file.room.bytes += bytes - file.bytes;
   file.bytes = bytes;
@@ -68,7 +67,7 @@ int temp_close(sqlite3_file* base) {
   TempFile& file = temp_of(base);
   if (file.access == FileAccess::read) give_back_file(file.files, file.room);
   if (file.kept != nullptr)
-    *file.kept = {.file = std::move(file.file), .bytes = file.bytes, .held = std::move(file.held)};
+    *file.kept = {.file = std::move(file.file), .bytes = file.bytes};
   else
     resize(file, 0);
   delete &temp_of(base);
@@ -77,14 +76,10 @@ int temp_close(sqlite3_file* base) {
 
 // What is not there is zeros.
 int read_disk(TempFile& file, std::uint64_t offset, std::span<char> buffer) {
-  std::size_t there = 0;
-  if (file.file != nullptr) {
-    CHECK(offset < kPageBytes || offset >= file.discarded_to);
-    auto got = file.ahead.read(*file.file, offset, buffer);
-    if (!got) return failed(file.files, std::move(got).error(), SQLITE_IOERR_READ);
-    there = *got;
-  }
-  std::ranges::fill(buffer.subspan(there), '\0');
+  CHECK(offset < kPageBytes || offset >= file.discarded_to);
+  auto got = file.ahead.read(*file.file, offset, buffer);
+  if (!got) return failed(file.files, std::move(got).error(), SQLITE_IOERR_READ);
+  std::ranges::fill(buffer.subspan(*got), '\0');
   return SQLITE_OK;
 }
 
@@ -93,25 +88,16 @@ int temp_read(sqlite3_file* base, void* into, int bytes, sqlite3_int64 offset) {
   const std::span<char> buffer(static_cast<char*>(into), static_cast<std::size_t>(bytes));
   const auto at = static_cast<std::uint64_t>(offset);
   if (const int code = read_disk(file, at, buffer); code != SQLITE_OK) return code;
-  file.held.overlay(at, buffer);
   return at + buffer.size() <= file.bytes ? SQLITE_OK : SQLITE_IOERR_SHORT_READ;
 }
 
 int write_disk(TempFile& file, std::uint64_t at, std::string_view buffer) {
-  const bool held = file.file == nullptr || !file.held.empty();
-  if (!held) {
-    file.ahead.forget();
-    auto done = file.file->write(at, buffer);
-    if (done) return SQLITE_OK;
-    if (file.access != FileAccess::write || done.error().code != Errc::no_space)
-      return failed(file.files, std::move(done).error(), SQLITE_IOERR_WRITE);
-  }
-  int code = SQLITE_OK;
-  file.held.write(at, buffer, [&](std::uint64_t offset, std::span<char> block) {
-    code = read_disk(file, offset, block);
-    return code == SQLITE_OK;
-  });
-  return code;
+  file.ahead.forget();
+  auto done = file.file->write(at, buffer);
+  if (done) return SQLITE_OK;
+  if (file.access == FileAccess::write && done.error().code == Errc::no_space)
+    file.room.disk_was_full = true;
+  return failed(file.files, std::move(done).error(), SQLITE_IOERR_WRITE);
 }
 
 // Readers together take no more of the disk than they leave: writes need it more.
@@ -136,12 +122,9 @@ int temp_write(sqlite3_file* base, const void* from, int bytes, sqlite3_int64 of
 
 int temp_truncate(sqlite3_file* base, sqlite3_int64 size) {
   TempFile& file = temp_of(base);
-  if (file.file != nullptr) {
-    file.ahead.forget();
-    auto done = file.file->truncate(static_cast<std::uint64_t>(size));
-    if (!done) return failed(file.files, std::move(done).error(), SQLITE_IOERR_TRUNCATE);
-  }
-  file.held.truncate(static_cast<std::uint64_t>(size));
+  file.ahead.forget();
+  auto done = file.file->truncate(static_cast<std::uint64_t>(size));
+  if (!done) return failed(file.files, std::move(done).error(), SQLITE_IOERR_TRUNCATE);
   resize(file, static_cast<std::uint64_t>(size));
   return SQLITE_OK;
 }
@@ -198,6 +181,11 @@ constexpr sqlite3_io_methods kTempMethods{.iVersion = 1,
 
 }  // namespace
 
+std::unique_ptr<env::File> new_scratch_file(DatabaseFiles& files) {
+  constexpr std::size_t kMemoryPages = 256;
+  return std::make_unique<ScratchFile>(files, kMemoryPages);
+}
+
 Result<std::unique_ptr<env::File>> open_nameless(DatabaseFiles& files) {
   const std::string name =
       std::string(kTempPrefix) + std::to_string(files.temp_space().next_number());
@@ -216,16 +204,12 @@ Status remove_temp_files(env::Disk& disk) {
 int open_temp_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sqlite3_file* out,
                    KeptFile* kept) {
   if (access == FileAccess::read && !take_file(files, room)) return SQLITE_FULL;
-  auto file = open_nameless(files);
+  auto file = access == FileAccess::write ? new_scratch_file(files) : open_nameless(files);
   if (access == FileAccess::read && !file) give_back_file(files, room);
-  const bool goes_on = !file && access == FileAccess::write && file.error().code == Errc::no_space;
-  if (!file && !goes_on) return failed(files, std::move(file).error(), SQLITE_CANTOPEN);
+  if (!file) return failed(files, std::move(file).error(), SQLITE_CANTOPEN);
   auto* const target = reinterpret_cast<SqliteTempFile*>(out);
-  target->open = new TempFile{.files = files,
-                              .access = access,
-                              .room = room,
-                              .file = goes_on ? nullptr : std::move(*file),
-                              .kept = kept};
+  target->open = new TempFile{
+      .files = files, .access = access, .room = room, .file = std::move(*file), .kept = kept};
   target->base.pMethods = &kTempMethods;
   return SQLITE_OK;
 }
@@ -238,24 +222,15 @@ void open_kept_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sql
                               .access = access,
                               .room = room,
                               .file = std::move(kept.file),
-                              .bytes = kept.bytes,
-                              .held = std::move(kept.held)};
+                              .bytes = kept.bytes};
   target->base.pMethods = &kTempMethods;
-}
-
-void lay_over(sqlite3_file* base, env::File& under, std::uint64_t bytes) {
-  CHECK(base->pMethods == &kTempMethods);
-  TempFile& file = temp_of(base);
-  CHECK(file.bytes == 0);
-  file.file = overlay(under, std::move(file.file));
-  resize(file, bytes);
 }
 
 void discard_temp_pages(sqlite3_file* base, std::uint64_t last) {
   CHECK(base->pMethods == &kTempMethods);
   TempFile& file = temp_of(base);
   const std::uint64_t end = last * kPageBytes;
-  if (file.file == nullptr || end <= file.discarded_to) return;
+  if (end <= file.discarded_to) return;
   file.file->discard(file.discarded_to, end - file.discarded_to);
   file.discarded_to = end;
 }

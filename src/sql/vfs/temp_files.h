@@ -5,8 +5,8 @@
 //
 // Readers have them: each connection has so much room (TempRoom), all together half of what is
 // free and so many files, and a statement that wants more fails with SQLite's "database or disk is
-// full". A writer keeps all in memory, but for VACUUM's copy of the database: of that it keeps what
-// the disk has no room for, as what an entry does must not depend on the disk.
+// full". Those of a writer, its journals included, are ScratchFiles (sql/vfs/scratch_file.h), which
+// only the disk bounds.
 #pragma once
 
 #include <sqlite3.h>
@@ -18,7 +18,6 @@
 #include "base/result.h"
 #include "env/disk.h"
 #include "sql/util/vfs_locks.h"
-#include "sql/vfs/held_blocks.h"
 
 namespace lockstep::sql {
 
@@ -55,18 +54,20 @@ struct TempRoom {
   std::uint64_t bytes_max = ~std::uint64_t{0};
   std::uint64_t shared_files_max = 0;  // a reader's: see DatabaseOptions::shared_temp_files
   std::uint64_t bytes = 0;
-  unsigned files = 0;  // a reader's, that are open
+  unsigned files = 0;          // a reader's, that are open
+  bool disk_was_full = false;  // a writer's
 };
 
 // One that is there after SQLite has closed it; it still counts in the connection's room.
 struct KeptFile {
   std::unique_ptr<env::File> file;  // null: there is none
   std::uint64_t bytes = 0;
-  HeldBlocks held = {};  // a writer's: what the disk had no room for
 };
 
 class DatabaseFiles;
 enum class FileAccess : std::uint8_t;
+// A writer's, which counts itself in TempSpace as far as it is on the disk.
+std::unique_ptr<env::File> new_scratch_file(DatabaseFiles& files);
 // A new one, which nobody counts yet. Failures are the disk's.
 Result<std::unique_ptr<env::File>> open_nameless(DatabaseFiles& files);
 // Opens one as SQLite wants it. `files` and `room` outlive it, and so does `kept`, where it is to
@@ -77,9 +78,6 @@ int open_temp_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sqli
 void open_kept_file(DatabaseFiles& files, FileAccess access, TempRoom& room, sqlite3_file* out,
                     KeptFile kept);
 
-// One that is open and empty holds from now on the first `bytes` of `under`, which outlives it and
-// is not written to (sql/vfs/overlay_file.h).
-void lay_over(sqlite3_file* file, env::File& under, std::uint64_t bytes);
 // Of one that is open and holds a database: pages 2 to `last` will not be read again.
 void discard_temp_pages(sqlite3_file* file, std::uint64_t last);
 

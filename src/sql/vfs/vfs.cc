@@ -52,6 +52,14 @@ struct VfsCalls {
       if (out_flags != nullptr) *out_flags = flags;
       return open_temp_file(vfs.files_, vfs.access_, vfs.temp_room_, out);
     }
+    if (vfs.virtual_main_ != nullptr && std::string_view(name) != kCandidateName) {
+      if (out_flags != nullptr) *out_flags = flags;
+      if ((flags & SQLITE_OPEN_MAIN_JOURNAL) != 0)
+        return open_temp_file(vfs.files_, vfs.access_, vfs.temp_room_, out);
+      if (std::string_view(name) != kMainName) return SQLITE_CANTOPEN;
+      open_virtual_file(*vfs.virtual_main_, out);
+      return SQLITE_OK;
+    }
     if (vfs.access_ == FileAccess::read && std::string_view(name) == kCopyJournal)
       return open_temp_file(vfs.files_, vfs.access_, vfs.temp_room_, out);
     if (vfs.access_ == FileAccess::read && std::string_view(name) == kCopyName) {
@@ -84,8 +92,10 @@ struct VfsCalls {
     return SQLITE_OK;
   }
 
-  static int remove(sqlite3_vfs*, const char* name, int) {
-    if (std::string_view(name) == kCopyJournal) return SQLITE_OK;  // it has no name
+  static int remove(sqlite3_vfs* base, const char* name, int) {
+    // Journals have no name.
+    if (self(base).virtual_main_ != nullptr || std::string_view(name) == kCopyJournal)
+      return SQLITE_OK;
     // The WAL is never unlinked: a durable manifest may name it.
     return std::string_view(name) == kWalName ? SQLITE_IOERR_DELETE : SQLITE_IOERR_DELETE_NOENT;
   }
@@ -94,7 +104,7 @@ struct VfsCalls {
     Vfs& vfs = self(base);
     *out = 0;
     const bool known = std::string_view(name) == kMainName || std::string_view(name) == kWalName;
-    if (!known) return SQLITE_OK;
+    if (!known || vfs.virtual_main_ != nullptr) return SQLITE_OK;
     auto file = vfs.files_.disk().open(name, env::OpenMode::existing);
     if (!file) {
       if (file.error().code == Errc::not_found) return SQLITE_OK;
@@ -149,8 +159,13 @@ struct VfsCalls {
   static int last_error(sqlite3_vfs*, int, char*) { return 0; }
 };
 
-Vfs::Vfs(DatabaseFiles& files, FileAccess access, std::uint64_t seed, TempRoom temp_room)
-    : files_(files), access_(access), rng_(Rng(seed).derive("sqlite vfs")), temp_room_(temp_room) {
+Vfs::Vfs(DatabaseFiles& files, FileAccess access, std::uint64_t seed, TempRoom temp_room,
+         VirtualFile* virtual_main)
+    : files_(files),
+      access_(access),
+      virtual_main_(virtual_main),
+      rng_(Rng(seed).derive("sqlite vfs")),
+      temp_room_(temp_room) {
   base_.iVersion = 2;
   base_.szOsFile = sizeof(SqliteFile);
   base_.mxPathname = 64;
@@ -175,15 +190,22 @@ Vfs::Vfs(DatabaseFiles& files, FileAccess access, std::uint64_t seed, TempRoom t
 }
 
 void Vfs::drop(KeptFile& kept) {
-  files_.temp_space().shrank(kept.bytes);
+  if (access_ == FileAccess::read) files_.temp_space().shrank(kept.bytes);
   temp_room_.bytes -= kept.bytes;
   kept = {};
 }
 
-int Vfs::make_candidate(SqliteFile& out) {
+void Vfs::set_candidate(KeptFile file) {
   CHECK(access_ == FileAccess::write);
   drop(candidate_);
-  return open_temp_file(files_, access_, temp_room_, &out.base, &candidate_);
+  temp_room_.bytes += file.bytes;
+  candidate_ = std::move(file);
+}
+
+std::optional<Error> Vfs::write_failure() const {
+  if (virtual_main_ != nullptr && virtual_main_->failure) return virtual_main_->failure;
+  if (temp_room_.disk_was_full) return Error{Errc::no_space, "no space left on the disk"};
+  return std::nullopt;
 }
 
 Vfs::~Vfs() {

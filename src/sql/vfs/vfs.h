@@ -1,12 +1,10 @@
 // SQLite's view of the world: a VFS over env::Disk. DatabaseFiles is what all connections of one
 // database share (files, locks, the guard of durable state); a Vfs is one registration with a clock
-// of its own, so that the connection that applies entries lives at the entry's time and a reader at
-// its command's.
+// of its own, so that a connection lives at the time of its command.
 //
-// The guard (StateGuard): SQLite may write the main file only inside a checkpoint of ours, and may
-// restart the WAL only while the durable manifest needs none of its frames. A restart is refused as
-// if a reader were in the way, so that the writer appends instead; anything else is answered with
-// an I/O error, which is final: better no answer than a state that no manifest names.
+// The guard (StateGuard): SQLite may write the main file only inside a checkpoint of ours, and
+// never the WAL (sql/pages/wal_writer.h does). Anything else is answered with an I/O error, which
+// is final: better no answer than a state that no manifest names.
 #pragma once
 
 #include <sqlite3.h>
@@ -27,11 +25,9 @@
 #include "sql/util/file_layout.h"
 #include "sql/util/lane_locks.h"
 #include "sql/util/vfs_locks.h"
-#include "sql/vfs/database_hash.h"
 #include "sql/vfs/read_ahead.h"
 #include "sql/vfs/temp_files.h"
-#include "sql/vfs/wal_gather.h"
-#include "sql/vfs/wal_tail.h"
+#include "sql/vfs/virtual_file.h"
 
 namespace lockstep::sql {
 
@@ -46,7 +42,7 @@ struct WalIndex {
 
 class DatabaseFiles {
  public:
-  explicit DatabaseFiles(env::Disk& disk) : disk_(disk), hash_(*this) {}
+  explicit DatabaseFiles(env::Disk& disk) : disk_(disk) {}
   DatabaseFiles(const DatabaseFiles&) = delete;
   DatabaseFiles& operator=(const DatabaseFiles&) = delete;
 
@@ -54,14 +50,11 @@ class DatabaseFiles {
   [[nodiscard]] LockTable& locks() { return locks_; }
   [[nodiscard]] PageSums& page_sums() { return page_sums_; }
   [[nodiscard]] FrameSums& frame_sums() { return frame_sums_; }
-  [[nodiscard]] DatabaseHash& hash() { return hash_; }
   // The main file or the WAL, existing, for reading and writing past SQLite as for SQLite itself:
   // what is read is checked against the checksums, what is written makes them (see PageSums and
   // FrameSums for lanes and failures). This object outlives the file.
   Result<std::unique_ptr<env::File>> open(std::string_view name);
   [[nodiscard]] StateGuard& guard() { return guard_; }
-  [[nodiscard]] WalGather& wal_gather() { return wal_gather_; }
-  [[nodiscard]] WalTail& wal_tail() { return wal_tail_; }
   [[nodiscard]] TempSpace& temp_space() { return temp_space_; }
   [[nodiscard]] const TempSpace& temp_space() const { return temp_space_; }
   // The committed state of the WAL. Holder of the writer's gate, and before the first turn.
@@ -70,31 +63,20 @@ class DatabaseFiles {
   // Called when SQLite begins to copy frames into the main file: what is copied is fixed from here
   // on, and nothing has been written yet. Image lane.
   std::function<void()> on_copy_start;
-  // Apply lane, as the next one: a write of the writing connection found no room on the disk, and
-  // its batch is to be undone.
-  bool disk_was_full = false;
-  // Committed frames before the first effect of the batch under way: beyond it nothing can be
-  // undone any more.
-  std::uint64_t batch_begins_at = 0;
-  // The transaction under way replaces all pages, and reads none of them again.
-  bool is_loading = false;
 
  private:
   env::Disk& disk_;
   LockTable locks_;
   StateGuard guard_;
-  WalGather wal_gather_;
-  WalTail wal_tail_;
   TempSpace temp_space_;
   PageSums page_sums_;
   FrameSums frame_sums_;
-  DatabaseHash hash_;
 };
 
 // What a connection may do with the files.
 enum class FileAccess : std::uint8_t {
   read,
-  write,  // appends to the WAL; the main file at its creation only
+  write,  // a virtual file, or the main file while it is imported
   copy,   // from the WAL into the main file
 };
 
@@ -105,7 +87,9 @@ struct SqliteFile;
 class Vfs {
  public:
   // Registers a VFS under a name of its own. `files` outlives it, it outlives its connections.
-  Vfs(DatabaseFiles& files, FileAccess access, std::uint64_t seed, TempRoom temp_room);
+  // `virtual_main`, unless null, takes the place of the main file, and outlives it too.
+  Vfs(DatabaseFiles& files, FileAccess access, std::uint64_t seed, TempRoom temp_room,
+      VirtualFile* virtual_main = nullptr);
   ~Vfs();
   Vfs(const Vfs&) = delete;
   Vfs& operator=(const Vfs&) = delete;
@@ -119,9 +103,11 @@ class Vfs {
   // What a reader's `VACUUM INTO 'copy'` has written, until the next one or drop_copy().
   [[nodiscard]] const KeptFile& copy() const { return copy_; }
   void drop_copy() { drop(copy_); }
-  // Makes an empty temporary file, open for writing. What it holds when it is closed, a handle
-  // finds that opens kCandidateName by this VFS, once. SQLite's result code. A writer's.
-  int make_candidate(SqliteFile& out);
+  // The next handle that opens kCandidateName by this VFS gets this file. A writer's.
+  void set_candidate(KeptFile file);
+  // Why a writer's connection cannot go on: its virtual file has failed, or a temporary file has
+  // found the disk full.
+  [[nodiscard]] std::optional<Error> write_failure() const;
 
  private:
   friend struct VfsCalls;
@@ -129,6 +115,7 @@ class Vfs {
 
   DatabaseFiles& files_;
   const FileAccess access_;
+  VirtualFile* const virtual_main_;
   Rng rng_;
   WallTime now_;
   bool* asked_ = nullptr;

@@ -178,7 +178,7 @@ Result<std::vector<EntryView>> decode_body(const BatchHeader& header, std::strin
     entry.term.value = in.u64();
     const std::uint8_t kind = in.u8();
     entry.payload = in.string();
-    if (!in.ok() || kind > static_cast<std::uint8_t>(raft::EntryKind::config))
+    if (!in.ok() || kind > static_cast<std::uint8_t>(raft::EntryKind::pages))
       return fail(Errc::corrupt, "malformed entry");
     entry.kind = static_cast<raft::EntryKind>(kind);
     entries.push_back(entry);

@@ -12,11 +12,12 @@
 namespace lockstep::storage {
 namespace {
 
-// Payload (version 3): empty, or u64 index, u64 term, u8 page size (its exponent of two), u32 salt
+// Payload (version 4): empty, or u64 index, u64 term, u8 page size (its exponent of two), u32 salt
 // 1, u32 salt 2, u32 frames, u32 sums stamp, i64 last insert id, i64 rows affected, string image
-// membership, u8 flags, u64 page sum. Version 2 had u64 frames and no stamp; version 1, too, and
-// u32 page bytes and, from the flags on, bool installing, u8 sums file.
-constexpr Slots::Kind kManifestKind{.magic = "LockMani", .version = 3};
+// membership, u8 flags, u64 page sum. Version 3 had another kind of
+// page sum, which is dropped when it is read. Version 2 had u64 frames and no stamp; version 1,
+// too, and u32 page bytes and, from the flags on, bool installing, u8 sums file.
+constexpr Slots::Kind kManifestKind{.magic = "LockMani", .version = 4};
 constexpr std::uint8_t kInstalling = 1;
 constexpr std::uint8_t kSumsFile = 2;
 constexpr std::uint8_t kPageSumKnown = 4;
@@ -73,6 +74,7 @@ Result<DurableState> decode_manifest(std::string_view bytes, std::uint32_t versi
     state.condemned = (flags & kCondemned) != 0;
     if ((flags & kPageSumKnown) != 0) state.page_sum = page_sum;
     possible = possible && (state.page_sum || page_sum == 0);
+    if (version < 4) state.page_sum.reset();
   }
   if (!in.complete() || !possible) return fail(Errc::corrupt, "manifest: malformed state");
   return state;

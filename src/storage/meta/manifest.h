@@ -38,8 +38,8 @@ struct DurableState {
   std::uint8_t sums_file = 0;
   // And what that file was stamped with: it has the same name at every other checkpoint.
   std::uint32_t sums_stamp = 0;
-  // The sum over the pages of this state (sql/vfs/database_hash.h); nullopt: not known, as in a
-  // manifest of version 1.
+  // The hash of the pages of this state (sql/checksum/page_hash.h). nullopt: the state was written
+  // by release 0.1.0 or earlier, whose replicas differ in unused bytes.
   std::optional<std::uint64_t> page_sum{};
   // The other replicas' content is another one, so this is not to be used: an image takes its
   // place.

@@ -1,0 +1,300 @@
+#include "node/write/execution.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "base/check.h"
+#include "base/duration.h"
+#include "wire/page_entry.h"
+
+namespace lockstep::node {
+namespace {
+
+constexpr Duration kWatchInterval = milliseconds(5);
+// The results of a batch wait for its last write. So no further write starts after kBatchTime, and
+// one that is not the first and runs for kSlowWriteTime is restarted in a batch of its own.
+constexpr Duration kBatchTime = milliseconds(20);
+constexpr Duration kSlowWriteTime = milliseconds(100);
+// Nothing more is executed or sealed while this much is proposed and not applied. The bytes are
+// those of the entries, of their pages in the overlay, and of their results.
+constexpr std::uint64_t kUnappliedBytesMax = std::uint64_t{16} << 20U;
+constexpr std::size_t kUnappliedEntriesMax = 32;
+
+bool ends_node(const Error& error) {
+  return error.code == Errc::corrupt || error.code == Errc::io;
+}
+
+}  // namespace
+
+struct Execution::Step {
+  Result<sql::ExecutedBatch> executed;
+  Result<sql::SealedEntry> sealed = {};
+};
+
+WriteStatus status_of(const Write& write, TimePoint now, bool is_running) {
+  constexpr std::size_t kSqlBytesMax = 1024;
+  return {.id = write.id,
+          .is_running = is_running,
+          .age = now - write.arrived,
+          .sql = std::string(wire::first_sql_of(write.command).substr(0, kSqlBytesMax))};
+}
+
+Execution::Execution(env::Env env, Duration time_limit, Consensus& consensus,
+                     sql::Database& database, Listener listener)
+    : env_(env),
+      time_limit_(time_limit),
+      consensus_(consensus),
+      database_(database),
+      listener_(std::move(listener)),
+      watcher_(env, kWatchInterval, [this] { watch(); }) {}
+
+template <class Work, class Done>
+void Execution::start_job(Work work, Done done) {
+  CHECK(!std::exchange(is_busy_, true));
+  env::run_on(env_.lanes, {env::LaneKind::execute, 0}, std::move(work),
+              life_.guard([this, done = std::move(done)](auto value) mutable {
+                is_busy_ = false;
+                done(std::move(value));
+                poke();
+              }));
+}
+
+bool Execution::has_room() const {
+  return unapplied_bytes_ < kUnappliedBytesMax && unapplied_.size() < kUnappliedEntriesMax;
+}
+
+bool Execution::is_ready() const {
+  return is_open_ && !is_discarded_ && !is_busy_ && !batch_ && has_room();
+}
+
+// Once an entry of its own term is applied, a leader has applied everything that came before.
+bool Execution::may_open() const {
+  const raft::Core& core = consensus_.core();
+  return core.role() == raft::Role::leader && applied_term_ == core.term() && unapplied_.empty();
+}
+
+void Execution::poke() {
+  if (is_busy_ || is_shut_down_) return;
+  if (is_discarded_) {
+    is_open_ = is_discarded_ = owes_entry_ = holds_run_ = false;
+    batch_.reset();
+    const auto close = [this] {
+      executor_.reset();
+      return true;
+    };
+    start_job(close, [](bool) {});
+  } else if (!is_open_) {
+    if (may_open()) open();
+  } else if (batch_) {
+    const LogIndex at = consensus_.core().last_index().next();
+    if (has_room())
+      start_job([this, at] { return executor_->seal(at); },
+                [this, at](Result<sql::SealedEntry> sealed) { on_sealed(std::move(sealed), at); });
+  } else if (holds_run_ && unapplied_.empty()) {
+    holds_run_ = false;
+    const auto release = [this] {
+      executor_->release_applied();
+      return true;
+    };
+    start_job(release, [](bool) {});
+  } else {
+    listener_.ready();
+  }
+}
+
+void Execution::open() {
+  const Term term = consensus_.core().term();
+  start_job(
+      [this, term] {
+        executor_ = database_.new_executor(term);
+        return database_.status();
+      },
+      [this](const sql::DatabaseStatus& status) {
+        is_open_ = true;
+        owes_entry_ = status.needs_all_pages || status.settled != status.applied;
+      });
+}
+
+void Execution::run(std::vector<Write> writes, const wire::Room& room) {
+  CHECK(is_ready());
+  Batch& batch = batch_.emplace(Batch{.writes = std::move(writes)});
+  batch.first = consensus_.core().last_index().next();
+  batch.started = batch.position_since = env_.clock.now();
+  batch.requests.reserve(batch.writes.size());
+  for (const Write& write : batch.writes)
+    batch.requests.push_back({.command = write.command, .demand = &batch.demands.emplace_back()});
+  watcher_.start();
+  start_job(
+      [this, requests = std::span(batch.requests), at = batch.first, room] {
+        Step step{.executed = executor_->execute(requests, at, room)};
+        if (step.executed) step.sealed = executor_->seal(at);
+        return step;
+      },
+      [this](Step step) { on_executed(std::move(step)); });
+}
+
+void Execution::on_executed(Step step) {
+  if (!step.executed && ends_node(step.executed.error())) {
+    shut_down();
+    return listener_.failed(std::move(step.executed).error());
+  }
+  if (!step.executed && is_discarded_) return;
+  if (!step.executed) {
+    // An interrupted write that nobody has stopped runs again.
+    Error& error = step.executed.error();
+    if (!batch_->writes.empty() && error.code != Errc::timeout && !batch_->writes.front().stop)
+      batch_->writes.front().stop = std::move(error);
+    give_back(0, std::nullopt);
+    batch_.reset();
+    return;
+  }
+  if (!is_discarded_) give_back(step.executed->results.size(), std::nullopt);
+  batch_->executed = std::move(*step.executed);
+  on_sealed(std::move(step.sealed), batch_->first);
+}
+
+void Execution::on_sealed(Result<sql::SealedEntry> sealed, LogIndex expected) {
+  if (!sealed && ends_node(sealed.error())) {
+    shut_down();
+    return listener_.failed(std::move(sealed).error());
+  }
+  if (is_discarded_) return;
+  if (!sealed) return discard(sealed.error());
+  // A slow write is alone in its batch, and can be stopped until its last entry is proposed.
+  if (batch_->writes.size() == 1 && batch_->writes.front().stop)
+    return discard(*batch_->writes.front().stop);
+  if (sealed->needs_index && consensus_.core().last_index().next() != expected) {
+    wire::clear_commit_flag(sealed->payload);
+    sealed->commits = false;
+  }
+  const std::uint64_t bytes = sealed->payload.size() + sealed->diffs * wire::kPageSize +
+                              (sealed->commits ? batch_->executed->result_bytes : 0);
+  outcome_.reset();
+  consensus_.propose({{.id = kProposalId,
+                       .payload = Blob(std::move(sealed->payload)),
+                       .kind = raft::EntryKind::pages}});
+  CHECK(outcome_ && !is_discarded_);
+  const Result<raft::Position> at = *outcome_;
+  if (!at) return discard(at.error());
+  unapplied_.push_back({.index = at->index, .bytes = bytes, .pages = sealed->diffs});
+  unapplied_bytes_ += bytes;
+  unapplied_pages_ += sealed->diffs;
+  if (sealed->commits) return hand_over(*at);
+  holds_run_ = true;
+}
+
+void Execution::hand_over(raft::Position at) {
+  std::vector<Write> writes = std::move(batch_->writes);
+  std::vector<sql::CommandResult> results = std::move(batch_->executed->results);
+  // A key that came twice in this batch was stored with the index that was expected then.
+  for (sql::CommandResult& result : results)
+    if (result.first_done == batch_->first) result.first_done = at.index;
+  batch_.reset();
+  owes_entry_ = false;
+  listener_.proposed(at, std::move(writes), std::move(results));
+}
+
+// A running job reads the commands, so they stay here until it ends. Writes that are given back
+// meanwhile are stopped and do not need theirs.
+void Execution::give_back(std::size_t first, const std::optional<Error>& error) {
+  std::vector<Write>& writes = batch_->writes;
+  if (first == writes.size()) return;
+  std::vector<Write> back;
+  for (std::size_t i = first; i < writes.size(); ++i) {
+    Write& write = writes[i];
+    back.push_back({.command = is_busy_ ? std::string() : std::move(write.command),
+                    .done = std::move(write.done),
+                    .client = std::move(write.client),
+                    .id = write.id,
+                    .bytes = write.bytes,
+                    .arrived = write.arrived,
+                    .stop = write.stop ? write.stop : error});
+  }
+  if (!is_busy_) writes.erase(writes.begin() + static_cast<std::ptrdiff_t>(first), writes.end());
+  listener_.returned(std::move(back));
+}
+
+// The executor's pages no longer match the log, so none of its later entries may be proposed.
+void Execution::discard(const Error& error) {
+  if (std::exchange(is_discarded_, true)) return;
+  if (is_open_) executor_->retire();
+  if (!batch_) return;
+  batch_->stopped_at = env_.clock.now();
+  give_back(0, Error(error));
+}
+
+void Execution::leadership_lost() {
+  unapplied_.clear();
+  unapplied_bytes_ = unapplied_pages_ = 0;
+  if (is_open_ || is_busy_) discard({Errc::not_leader, "not leader"});
+  poke();
+}
+
+void Execution::shut_down() {
+  is_shut_down_ = true;
+  discard({Errc::out_of_service, "the node is shutting down; the write was not applied"});
+}
+
+void Execution::applied(raft::Position at) {
+  applied_term_ = at.term;
+  for (; !unapplied_.empty() && unapplied_.front().index <= at.index; unapplied_.pop_front()) {
+    unapplied_bytes_ -= unapplied_.front().bytes;
+    unapplied_pages_ -= unapplied_.front().pages;
+  }
+}
+
+void Execution::stop(std::size_t position, Error why) {
+  Write& write = batch_->writes[position];
+  if (write.stop) return;
+  write.stop = std::move(why);
+  batch_->demands[position].end();
+  if (position == batch_->position) batch_->stopped_at = env_.clock.now();
+}
+
+void Execution::watch() {
+  if (!batch_ || is_discarded_) return watcher_.stop();
+  Batch& batch = *batch_;
+  const TimePoint now = env_.clock.now();
+  if (!batch.executed) {
+    executor_->tell_time(now);
+    const std::size_t position = executor_->position();
+    if (std::exchange(batch.position, position) != position) batch.position_since = now;
+    if (now - batch.started >= kBatchTime) executor_->end_batch();
+    if (position > 0 && now - batch.position_since >= kSlowWriteTime) executor_->postpone();
+  }
+  for (std::size_t i = 0; i < batch.writes.size(); ++i)
+    if (batch.writes[i].is_abandoned(now)) stop(i, client_disconnected());
+  if (time_limit_ > Duration::zero() && now - batch.position_since >= time_limit_ &&
+      batch.position < batch.writes.size())
+    stop(batch.position,
+         {Errc::invalid, "execute timeout: the write ran for more than " + to_string(time_limit_) +
+                             " (-write-timeout) and was rolled back"});
+  // Between two entries of a run no job may be under way that would notice.
+  if (!is_busy_ && batch.writes.size() == 1 && batch.writes.front().stop) {
+    discard(*batch.writes.front().stop);
+    poke();
+  }
+}
+
+void Execution::list(std::vector<WriteStatus>& out) const {
+  if (!batch_ || is_discarded_) return;
+  const TimePoint now = env_.clock.now();
+  for (std::size_t i = 0; i < batch_->writes.size(); ++i)
+    out.push_back(status_of(batch_->writes[i], now, batch_->executed || i <= batch_->position));
+}
+
+bool Execution::cancel(std::uint64_t id) {
+  if (!batch_ || is_discarded_) return false;
+  const auto found = std::ranges::find(batch_->writes, id, &Write::id);
+  if (found == batch_->writes.end()) return false;
+  stop(static_cast<std::size_t>(found - batch_->writes.begin()), write_cancelled());
+  return true;
+}
+
+Duration Execution::stuck_for() const {
+  if (!is_busy_ || !batch_ || batch_->executed || !batch_->stopped_at) return Duration::zero();
+  return env_.clock.now() - *batch_->stopped_at;
+}
+
+}  // namespace lockstep::node

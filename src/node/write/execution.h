@@ -1,0 +1,124 @@
+// Drives the leader's executor (sql/executor.h): opens and discards it, runs one batch of writes at
+// a time on its worker, enforces time limits, and proposes the entries that it seals. The next
+// batch runs while earlier ones replicate. Event-loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "env/env.h"
+#include "node/common/lifeline.h"
+#include "node/common/ticker.h"
+#include "node/consensus/consensus.h"
+#include "node/write/write.h"
+#include "sql/database.h"
+
+namespace lockstep::node {
+
+class Execution {
+ public:
+  // Each write of a batch comes back through exactly one of the first two functions.
+  struct Listener {
+    // The entry at `at` commits these writes, with these results.
+    std::function<void(raft::Position at, std::vector<Write>, std::vector<sql::CommandResult>)>
+        proposed;
+    // These writes have had no effect. Those without a `stop` should run again.
+    std::function<void(std::vector<Write>)> returned;
+    std::function<void()> ready;        // is_ready() may have become true.
+    std::function<void(Error)> failed;  // Final.
+  };
+  // The id of its proposals in raft::Core.
+  static constexpr raft::RequestId kProposalId = 1;
+
+  // A write that runs for longer than `time_limit` is rolled back; zero: never.
+  Execution(env::Env env, Duration time_limit, Consensus& consensus, sql::Database& database,
+            Listener listener);
+
+  [[nodiscard]] bool is_ready() const;
+  // Precondition: is_ready(), and the commands are stamped. `writes` may be empty.
+  void run(std::vector<Write> writes, const wire::Room& room);
+  // The log needs an entry even if no write comes: to end an abandoned run, or to convert a
+  // database of release 0.1.0.
+  [[nodiscard]] bool owes_entry() const { return owes_entry_; }
+  [[nodiscard]] bool is_running() const { return batch_.has_value(); }
+  // The number of pages that proposed entries will still write.
+  [[nodiscard]] std::uint64_t unapplied_pages() const { return unapplied_pages_; }
+
+  void accepted(raft::Position at) { outcome_ = at; }
+  void refused(Error error) { outcome_ = std::unexpected(std::move(error)); }
+  void applied(raft::Position at);
+  // Does what has become possible, as after an apply job.
+  void poke();
+  void leadership_lost();
+  // Stops the running write for good, so that its worker can be joined.
+  void shut_down();
+
+  void list(std::vector<WriteStatus>& out) const;
+  // Returns false if the running batch has no such write.
+  bool cancel(std::uint64_t id);
+  // For how long the executor has failed to react to a request to stop.
+  [[nodiscard]] Duration stuck_for() const;
+
+ private:
+  struct Batch {
+    std::vector<Write> writes;
+    std::deque<sql::Demand> demands = {};
+    std::vector<sql::WriteRequest> requests = {};
+    std::optional<sql::ExecutedBatch> executed = {};
+    LogIndex first = {};  // The index that its first entry was expected to get.
+    TimePoint started = {};
+    std::size_t position = 0;  // As last seen, and since when.
+    TimePoint position_since = {};
+    std::optional<TimePoint> stopped_at = {};
+  };
+  struct Unapplied {
+    LogIndex index;
+    std::uint64_t bytes = 0;
+    std::uint64_t pages = 0;
+  };
+  struct Step;
+
+  template <class Work, class Done>
+  void start_job(Work work, Done done);
+  [[nodiscard]] bool has_room() const;
+  [[nodiscard]] bool may_open() const;
+  void open();
+  void on_executed(Step step);
+  void on_sealed(Result<sql::SealedEntry> sealed, LogIndex expected);
+  void hand_over(raft::Position at);
+  void give_back(std::size_t first, const std::optional<Error>& error);
+  void discard(const Error& error);
+  void watch();
+  void stop(std::size_t position, Error why);
+
+  env::Env env_;
+  const Duration time_limit_;
+  Consensus& consensus_;
+  sql::Database& database_;
+  Listener listener_;
+  // The worker sets and resets the pointer, in jobs during which `is_open_` is false.
+  std::unique_ptr<sql::Executor> executor_;
+  bool is_open_ = false;
+  bool is_busy_ = false;       // A job is on the worker.
+  bool is_discarded_ = false;  // The executor is to be destroyed.
+  bool is_shut_down_ = false;
+  bool owes_entry_ = false;
+  bool holds_run_ = false;  // The executor may keep a large temporary file.
+  Term applied_term_;
+  std::optional<Batch> batch_;
+  std::optional<Result<raft::Position>> outcome_;  // Of the proposal being made.
+  std::deque<Unapplied> unapplied_;
+  std::uint64_t unapplied_bytes_ = 0;
+  std::uint64_t unapplied_pages_ = 0;
+  Ticker watcher_;
+  Lifeline life_;
+};
+
+// What /status shows of a write.
+WriteStatus status_of(const Write& write, TimePoint now, bool is_running);
+
+}  // namespace lockstep::node

@@ -1,0 +1,36 @@
+// A client's write on the leader, from its arrival until it is executed.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "node/common/types.h"
+
+namespace lockstep::node {
+
+struct Write {
+  std::string command;
+  AnswerFn done;
+  std::shared_ptr<sql::Demand> client = {};  // Ends when the client disconnects. May be null.
+  std::uint64_t id = 0;
+  std::uint64_t bytes = 0;  // Of the command.
+  TimePoint arrived = {};
+  std::optional<Error> stop = {};  // Why it must not take effect any more.
+
+  // A client that only closes its half of the connection still gets the result of a short write.
+  [[nodiscard]] bool is_abandoned(TimePoint now) const {
+    return client != nullptr && client->has_ended() && now - arrived >= milliseconds(100);
+  }
+};
+
+// The errors of a write that is stopped. It has had no effect.
+inline Error client_disconnected() {
+  return {Errc::invalid, "the write was rolled back because its client disconnected"};
+}
+inline Error write_cancelled() {
+  return {Errc::invalid, "the write was cancelled by an operator and rolled back"};
+}
+
+}  // namespace lockstep::node

@@ -1,0 +1,192 @@
+#include "sql/engine/batch_executor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "sql/long_result.h"
+
+namespace lockstep::sql {
+namespace {
+
+// The results that a batch stores with idempotency keys. This bounds the entry that moves them to
+// another log index, which cannot be split.
+constexpr std::uint64_t kKeyedBytesPerBatch = std::uint64_t{1} << 20U;
+constexpr std::size_t kKeysPerBatch = 1024;
+
+bool is_final_failure(const Error& error) {
+  return error.code == Errc::corrupt || error.code == Errc::io;
+}
+
+// The result of a request that was undone because it exceeds the disk quota.
+CommandResult over_quota(std::string_view request, const std::string& text) {
+  const auto command = wire::decode_command(request);
+  if (command && replaces_database(*command)) return whole_error("cannot load the file: " + text);
+  if (!command || command->statements.size() != 1) return whole_error(text);
+  CommandResult result;
+  result.statements.push_back(error_result(text, false));
+  return result;
+}
+
+}  // namespace
+
+BatchExecutor::BatchExecutor(DatabaseFiles& files, Shared& shared, AppliedPages& applied,
+                             const DatabaseOptions& options, Term term)
+    : files_(files),
+      shared_(shared),
+      options_(options),
+      overlay_(files, applied, term, options.overlay_pages),
+      share_(options.memory.get()),
+      uploads_(files) {
+  const PageState state = applied.state();
+  if (state.hash) digest_ = {.pages = state.pages, .hash = *state.hash};
+  counters_ = {.last_insert_id = state.last_insert_id, .rows_affected = state.rows_affected};
+  transactions_ = state.transactions;
+}
+
+template <class Value>
+Result<Value> BatchExecutor::latched(Result<Value> result) {
+  if (!result && is_final_failure(result.error())) shared_.fail(result.error());
+  return result;
+}
+
+Result<ExecutedBatch> BatchExecutor::execute(std::span<const WriteRequest> requests, LogIndex at,
+                                             const wire::Room& room) {
+  CHECK(!sealer_);
+  if (auto failure = shared_.failure()) return std::unexpected(std::move(*failure));
+  overlay_.drop_applied_layers();
+  overlay_.limit_pages_written(room.writes_max);
+  must_end_ = false;
+  batch_ = {.at = at, .room = room};
+  auto executed = latched(execute_prefix(requests));
+  share_.end();
+  overlay_.limit_pages_written(0);
+  if (!executed) return executed;
+  if (session_ != nullptr) counters_ = session_->counters();
+  ++transactions_;
+  sealer_.emplace(overlay_, digest_);
+  has_sealed_ = false;
+  return executed;
+}
+
+// A request that fails locally takes the whole batch with it, so the requests before it run again.
+// Only the first request of a batch is ever blamed; any other one gets a batch of its own later.
+Result<ExecutedBatch> BatchExecutor::execute_prefix(std::span<const WriteRequest> requests) {
+  for (bool is_first_try = true;; is_first_try = false) {
+    ExecutedBatch executed;
+    position_ = 0;
+    Status done = run_requests(requests, is_first_try, executed);
+    if (done) return executed;
+    undo_batch();
+    if (is_final_failure(done.error())) return std::unexpected(std::move(done).error());
+    if (position_ > 0) {
+      requests = requests.first(is_first_try ? position_.load() : 1);
+      continue;
+    }
+    if (done.error().code != Errc::refused) return std::unexpected(std::move(done).error());
+    executed.results = {over_quota(requests.front().command, done.error().text)};
+    return executed;
+  }
+}
+
+void BatchExecutor::undo_batch() {
+  session_.reset();
+  overlay_.clear_layer();
+  if (batch_.changed_keys) key_index_.reset();
+  batch_ = {.at = batch_.at, .room = batch_.room};
+}
+
+bool BatchExecutor::is_full(const ExecutedBatch& out, std::uint64_t keyed_bytes) const {
+  return out.result_bytes > options_.limits.result_bytes_max || keyed_bytes > kKeyedBytesPerBatch ||
+         batch_.key_rows.size() >= kKeysPerBatch || overlay_.pages_written() > options_.entry_pages;
+}
+
+Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool is_first_try,
+                                   ExecutedBatch& out) {
+  std::vector<CommandResult>& results = out.results;
+  results.reserve(requests.size());
+  std::size_t shared_from = 0;  // The first request of the open transaction.
+  std::size_t alone_until = 0;
+  std::uint64_t keyed_bytes = 0;
+  while (results.size() < requests.size()) {
+    const std::size_t at = results.size();
+    const auto command = wire::decode_command(requests[at].command);
+    const bool is_load = command && replaces_database(*command);
+    if (at > 0 && (is_load || (is_first_try && must_end_) || is_full(out, keyed_bytes))) break;
+    position_ = at;
+    if (!command || command->kind == wire::CommandKind::strong_read) {
+      results.push_back(command ? CommandResult{} : whole_error("malformed command"));
+      continue;
+    }
+    uploads_.expire(command->stamp);
+    if (session_ == nullptr) {
+      TRY_ASSIGN(session_, WriteSession::open({files_, options_, overlay_, interruption_, share_,
+                                               uploads_, key_index_},
+                                              counters_));
+    }
+    bool shares = at >= alone_until &&
+                  (requests.size() > 1 || command->statements.size() > 1 || !command->key.empty());
+    if (shares) {
+      TRY_ASSIGN(shares, session_->can_share(*command));
+    }
+    TRY(session_->prepare_for(*command, shares, batch_.room));
+    if (!session_->in_transaction()) shared_from = at;
+    share_.in_earlier_results(out.result_bytes);
+    TRY_ASSIGN(auto result,
+               session_->run(requests[at], *command, shares, is_first_try && at > 0, batch_));
+    if (!result) {
+      results.resize(shared_from);
+      alone_until = at + 1;
+      continue;
+    }
+    const std::uint64_t bytes = bytes_of_rows(*result);
+    out.result_bytes += bytes;
+    if (!command->key.empty()) keyed_bytes += bytes + result->statements.size() * sizeof(Counters);
+    results.push_back(std::move(*result));
+    if (is_load) break;
+  }
+  if (session_ != nullptr) TRY(session_->commit());
+  return batch_.rolled_back ? overlay_.erase_free_pages() : Status();
+}
+
+Result<SealedEntry> BatchExecutor::seal(LogIndex at) {
+  return latched(seal_next(at));
+}
+
+Result<SealedEntry> BatchExecutor::seal_next(LogIndex at) {
+  std::size_t bytes_max = options_.entry_bytes;
+  std::size_t diffs_max = std::min(options_.entry_pages, wire::kEntryDiffsMax);
+  const bool has_keys = !batch_.key_rows.empty();
+  if (!sealer_) {
+    // All pages are in the log, but the keys among them name another index than this one.
+    CHECK(has_keys && has_sealed_);
+    TRY(session_->move_keys(batch_, at));
+    sealer_.emplace(overlay_, digest_);
+    bytes_max = SIZE_MAX;
+    diffs_max = wire::kEntryDiffsMax;
+  }
+  wire::PageEntryWriter entry;
+  const PageDigest before = digest_;
+  TRY(sealer_->fill(entry, bytes_max, diffs_max));
+  digest_ = sealer_->digest();
+  if (sealer_->is_finished()) {
+    sealer_.reset();
+    overlay_.push_layer(transactions_);
+  }
+  const bool commits = !sealer_ && (!has_keys || batch_.at == at);
+  const bool begins = !std::exchange(has_sealed_, true);
+  const std::uint64_t diffs = entry.diffs();
+  return SealedEntry{.payload = entry.finish({.begins = begins,
+                                              .commits = commits,
+                                              .from_scratch = before.pages == 0,
+                                              .pages = digest_.pages,
+                                              .hash_before = before.hash,
+                                              .hash_after = digest_.hash,
+                                              .last_insert_id = counters_.last_insert_id,
+                                              .rows_affected = counters_.rows_affected}),
+                     .diffs = diffs,
+                     .commits = commits,
+                     .needs_index = commits && has_keys};
+}
+
+}  // namespace lockstep::sql

@@ -1,0 +1,62 @@
+// The implementation of sql/executor.h: decides which requests form a batch and which of them share
+// a SQLite transaction, undoes a request that fails locally, and seals the batch's entries.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "sql/engine/shared.h"
+#include "sql/engine/write_session.h"
+#include "sql/executor.h"
+#include "sql/pages/sealer.h"
+
+namespace lockstep::sql {
+
+class BatchExecutor final : public Executor {
+ public:
+  // All references outlive it. See Database::new_executor() for the preconditions.
+  BatchExecutor(DatabaseFiles& files, Shared& shared, AppliedPages& applied,
+                const DatabaseOptions& options, Term term);
+
+  Result<ExecutedBatch> execute(std::span<const WriteRequest> requests, LogIndex at,
+                                const wire::Room& room) override;
+  Result<SealedEntry> seal(LogIndex at) override;
+  void release_applied() override { overlay_.drop_applied_layers(); }
+  [[nodiscard]] std::size_t position() const override { return position_; }
+  void tell_time(TimePoint now) override { interruption_.tell_time(now); }
+  void end_batch() override { must_end_ = true; }
+  void postpone() override { interruption_.put_off(); }
+  void retire() override { interruption_.ask_for_good(); }
+
+ private:
+  Result<ExecutedBatch> execute_prefix(std::span<const WriteRequest> requests);
+  Status run_requests(std::span<const WriteRequest> requests, bool is_first_try,
+                      ExecutedBatch& out);
+  [[nodiscard]] bool is_full(const ExecutedBatch& out, std::uint64_t keyed_bytes) const;
+  void undo_batch();
+  Result<SealedEntry> seal_next(LogIndex at);
+  template <class Value>
+  Result<Value> latched(Result<Value> result);
+
+  DatabaseFiles& files_;
+  Shared& shared_;
+  const DatabaseOptions& options_;
+  Interruption interruption_;
+  SharedWord<std::size_t> position_ = 0;
+  SharedWord<bool> must_end_ = false;
+  Overlay overlay_;
+  WriteShare share_;
+  Uploads uploads_;
+  std::optional<KeyIndex> key_index_;
+  std::unique_ptr<WriteSession> session_;  // Null: to be opened.
+  // After the last sealed entry. The digest has no pages if the database has no hash yet.
+  PageDigest digest_;
+  CounterState counters_;
+  std::uint64_t transactions_ = 0;  // PageState::transactions once the last batch is applied.
+  // Of the last batch.
+  WriteSession::Batch batch_;
+  std::optional<Sealer> sealer_;  // Absent once its pages are sealed.
+  bool has_sealed_ = false;
+};
+
+}  // namespace lockstep::sql

@@ -1,0 +1,174 @@
+#include "sql/engine/write_session.h"
+
+#include <string>
+#include <utility>
+
+#include "sql/exec/own_tables.h"
+#include "sql/restore/loader.h"
+
+namespace lockstep::sql {
+namespace {
+
+bool runs_statements(const wire::Command& command) {
+  return command.kind == wire::CommandKind::execute || command.kind == wire::CommandKind::request;
+}
+
+// Readers load statistics together with the schema, and ANALYZE does not change the schema cookie.
+Status make_readers_reload_schema(Connection& connection) {
+  TRY_ASSIGN(const std::string cookie, connection.value_of("PRAGMA schema_version"));
+  const auto next = static_cast<std::int32_t>(std::stoll(cookie) + 1);
+  const ReservedNames not_defensive(connection.handle());
+  return connection.exec(("PRAGMA schema_version=" + std::to_string(next)).c_str());
+}
+
+}  // namespace
+
+bool replaces_database(const wire::Command& command) {
+  if (command.kind != wire::CommandKind::stage) return command.kind == wire::CommandKind::load;
+  const auto step = wire::staged_step(command);
+  return step && std::holds_alternative<wire::StagedFile>(*step);
+}
+
+Result<std::unique_ptr<WriteSession>> WriteSession::open(const Context& context,
+                                                         CounterState counters) {
+  std::unique_ptr<WriteSession> session(new WriteSession(context));
+  TRY(session->connect(counters));
+  return session;
+}
+
+Status WriteSession::connect(CounterState counters) {
+  keys_.reset();
+  runner_.reset();
+  connection_.reset();
+  pages_max_.reset();
+  TRY_ASSIGN(connection_, Connection::open_executor(context_.files, context_.options, file_));
+  connection_->budget().watch(&context_.interruption);
+  connection_->budget().offer_processor(context_.options.yield_in_write);
+  connection_->meter().watch(&context_.interruption);
+  set_counters(connection_->handle(), counters);
+  runner_.emplace(*connection_, context_.options.limits, context_.share);
+  keys_.emplace(*connection_, context_.key_index);
+  return {};
+}
+
+// TEMP objects and the settings of PRAGMAs end with their request.
+Status WriteSession::reset_connection() {
+  TRY(commit());
+  const bool has_new_statistics = connection_->authorizer().changed_statistics();
+  keys_->begin();
+  TRY(connect(counters()));
+  return has_new_statistics ? make_readers_reload_schema(*connection_) : Status();
+}
+
+Result<bool> WriteSession::can_share(const wire::Command& command) {
+  if (!runs_statements(command)) return false;
+  return runner_->can_share(command, command.foreign_keys.value_or(context_.options.foreign_keys));
+}
+
+Status WriteSession::prepare_for(const wire::Command& command, bool shares,
+                                 const wire::Room& room) {
+  const bool foreign_keys = command.foreign_keys.value_or(context_.options.foreign_keys);
+  if (!shares || foreign_keys != connection_->foreign_keys()) TRY(commit());
+  TRY(connection_->use_foreign_keys(foreign_keys));
+  // SQLite never sets its limit below the current size, so it is set again after a shrink.
+  const std::uint32_t pages_max = std::max(room.pages_max, context_.overlay.pages());
+  const std::uint32_t wanted = room.pages_max == 0 ? UINT32_MAX - 1 : pages_max;
+  if (std::exchange(pages_max_, wanted) == wanted) return {};
+  return connection_->exec(("PRAGMA max_page_count=" + std::to_string(wanted)).c_str());
+}
+
+Status WriteSession::begin() {
+  if (in_transaction()) return {};
+  keys_->begin();
+  counters_at_begin_ = counters();
+  return connection_->run(HostSql::begin_write);
+}
+
+Status WriteSession::commit() {
+  if (!in_transaction()) return {};
+  TRY(connection_->run(HostSql::commit));
+  keys_->begin();
+  return {};
+}
+
+Result<std::optional<CommandResult>> WriteSession::find_key(const wire::Command& command,
+                                                            std::uint64_t digest) {
+  TRY_ASSIGN(auto known, keys_->find(command, digest, context_.overlay.pages()));
+  if (known || keys_->has_table()) return known;
+  TRY(keys_->make_table());
+  runner_->forget_schema();
+  return std::nullopt;
+}
+
+Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& request,
+                                                       const wire::Command& command, bool shares,
+                                                       bool may_postpone, Batch& batch) {
+  if (shares) TRY(begin());
+  const bool has_key = !command.key.empty();
+  const std::uint64_t digest = has_key ? wire::digest_of(request.command) : 0;
+  if (has_key) {
+    TRY_ASSIGN(auto known, find_key(command, digest));
+    if (known) return known;
+  }
+  Interruption& interruption = context_.interruption;
+  interruption.begin(command.db_timeout, request.demand);
+  if (!may_postpone) interruption.keep();
+  auto result = carry_out(command, shares, batch);
+  const bool is_interrupted = interruption.asked() || interruption.is_put_off();
+  interruption.end();
+  const bool is_final =
+      !result && (result.error().code == Errc::corrupt || result.error().code == Errc::io);
+  if (is_interrupted && !is_final) return fail(Errc::timeout, "the write was interrupted");
+  if (!result) return result;
+  const bool rolled_back = runner_->take_rolled_back();
+  batch.rolled_back = batch.rolled_back || rolled_back || !*result;
+  if (!*result) {
+    if (in_transaction()) TRY(connection_->run(HostSql::rollback));
+    TRY(connection_->check_rolled_back());
+    runner_->forget_schema();
+    set_counters(connection_->handle(), counters_at_begin_);
+    return result;
+  }
+  const bool resets = connection_->authorizer().changed_connection() || replaces_database(command);
+  if (resets) TRY(reset_connection());
+  if (has_key) {
+    batch.changed_keys = true;
+    TRY(begin());
+    TRY_ASSIGN(const std::int64_t row, keys_->remember(command, digest, batch.at, **result));
+    batch.key_rows.push_back(row);
+  }
+  // A transaction stays open only if it holds the whole request. After a rollback, SQLite could
+  // also reuse a page with the rejected rows still in it until the transaction ends.
+  if (!shares || resets || rolled_back) TRY(commit());
+  return result;
+}
+
+Result<std::optional<CommandResult>> WriteSession::carry_out(const wire::Command& command,
+                                                             bool shares, const Batch& batch) {
+  if (shares) return runner_->run_shared(command);
+  TRY_ASSIGN(CommandResult result,
+             runs_statements(command) ? runner_->run_alone(command) : upload(command, batch));
+  return result;
+}
+
+Result<CommandResult> WriteSession::upload(const wire::Command& command, const Batch& batch) {
+  if (replaces_database(command)) {
+    context_.key_index.reset();
+    return load_database(*connection_, context_.uploads, command, batch.at);
+  }
+  const auto step = wire::staged_step(command);
+  if (!step) return whole_error("malformed command");
+  if (const auto* const piece = std::get_if<wire::StagedPiece>(&*step))
+    return context_.uploads.add(*piece, command.stamp, batch.room);
+  context_.uploads.drop(std::get<wire::StagedDrop>(*step).load);
+  return CommandResult{};
+}
+
+Status WriteSession::move_keys(Batch& batch, LogIndex at) {
+  batch.at = at;
+  TRY(begin());
+  for (const std::int64_t row : batch.key_rows) TRY(keys_->move(row, at));
+  return commit();
+}
+
+}  // namespace lockstep::sql

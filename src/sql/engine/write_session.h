@@ -1,0 +1,84 @@
+// The executor's SQLite connection, with what is prepared on it. It executes the requests of one
+// batch into the top layer of the overlay, and keeps their idempotency keys in the same layer.
+// Executor's worker only.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "sql/exec/connection.h"
+#include "sql/exec/counters.h"
+#include "sql/exec/request_runner.h"
+#include "sql/executor.h"
+#include "sql/idempotency/keyed_answers.h"
+#include "sql/pages/overlay.h"
+#include "sql/restore/uploads.h"
+#include "sql/vfs/virtual_file.h"
+
+namespace lockstep::sql {
+
+// After a failure the session must be destroyed, and the top layer of the overlay cleared.
+class WriteSession {
+ public:
+  // What outlives a session.
+  struct Context {
+    DatabaseFiles& files;
+    const DatabaseOptions& options;
+    Overlay& overlay;
+    Interruption& interruption;
+    WriteShare& share;
+    Uploads& uploads;
+    std::optional<KeyIndex>& key_index;
+  };
+  // What a request needs to know of its batch, and adds to it.
+  struct Batch {
+    LogIndex at;
+    wire::Room room;
+    std::vector<std::int64_t> key_rows = {};  // The rows that store `at`.
+    bool changed_keys = false;
+    bool rolled_back = false;
+  };
+
+  static Result<std::unique_ptr<WriteSession>> open(const Context& context, CounterState counters);
+
+  [[nodiscard]] CounterState counters() const { return counters_of(connection_->handle()); }
+  [[nodiscard]] bool in_transaction() const { return connection_->in_transaction(); }
+  Result<bool> can_share(const wire::Command& command);
+  // Commits the shared transaction if the command cannot run in it, and applies the settings.
+  Status prepare_for(const wire::Command& command, bool shares, const wire::Room& room);
+  // Runs a request, after prepare_for(). If it `shares`, its transaction may stay open. Returns
+  // nullopt if the shared transaction had to be rolled back; the request must then run without
+  // sharing. `may_postpone`: Executor::postpone() applies to it.
+  Result<std::optional<CommandResult>> run(const WriteRequest& request,
+                                           const wire::Command& command, bool shares,
+                                           bool may_postpone, Batch& batch);
+  // Commits the shared transaction, if one is open.
+  Status commit();
+  // Makes the batch's idempotency keys name another log index.
+  Status move_keys(Batch& batch, LogIndex at);
+
+ private:
+  explicit WriteSession(const Context& context)
+      : context_(context), file_{.file = context.overlay, .interruption = context.interruption} {}
+  Status connect(CounterState counters);
+  Status begin();
+  Result<std::optional<CommandResult>> find_key(const wire::Command& command, std::uint64_t digest);
+  Result<std::optional<CommandResult>> carry_out(const wire::Command& command, bool shares,
+                                                 const Batch& batch);
+  Result<CommandResult> upload(const wire::Command& command, const Batch& batch);
+  Status reset_connection();
+
+  const Context context_;
+  VirtualFile file_;
+  std::unique_ptr<Connection> connection_;
+  std::optional<RequestRunner> runner_;
+  std::optional<KeyedAnswers> keys_;
+  std::optional<std::uint32_t> pages_max_;  // As last set on the connection.
+  CounterState counters_at_begin_;          // Of the shared transaction.
+};
+
+// Whether the command replaces the whole database.
+bool replaces_database(const wire::Command& command);
+
+}  // namespace lockstep::sql

@@ -1,0 +1,74 @@
+// Runs the statements of one write request on the executor's connection, by rqlite's rules.
+//
+// A request normally runs in autocommit mode, exactly as on a plain SQLite connection. To save a
+// commit each, requests that only insert, update and delete rows may instead share an open
+// transaction. If that could make a difference, the caller is told to run the request again alone.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "sql/exec/connection.h"
+#include "sql/exec/statement.h"
+#include "sql/limits/write_share.h"
+#include "sql/result.h"
+#include "wire/command.h"
+
+namespace lockstep::sql {
+
+// A failure means that the connection must be closed and its unsealed pages dropped.
+class RequestRunner {
+ public:
+  // `connection` and `share` outlive it.
+  RequestRunner(Connection& connection, const RequestLimits& limits, WriteShare& share);
+  ~RequestRunner();
+  RequestRunner(const RequestRunner&) = delete;
+  RequestRunner& operator=(const RequestRunner&) = delete;
+
+  Result<bool> can_share(const wire::Command& command, bool foreign_keys);
+  // Precondition: can_share(), and a transaction is open. Returns nullopt if the caller must roll
+  // that transaction back, if it is still open, and call run_alone() instead.
+  Result<std::optional<CommandResult>> run_shared(const wire::Command& command);
+  // Precondition: no transaction is open. None is afterwards.
+  Result<CommandResult> run_alone(const wire::Command& command);
+  // Whether anything may have been rolled back since the last call.
+  bool take_rolled_back() { return std::exchange(rolled_back_, false); }
+  // The caller has changed the schema.
+  void forget_schema();
+
+ private:
+  // What SQLite does at commit time for this schema, and not after each statement.
+  struct CommitWork {
+    bool virtual_tables = false;
+    bool deferred_constraints = false;
+  };
+
+  Result<CommandResult> run_texts(const wire::Command& command);
+  Result<StatementResult> run_text(const wire::Command& command, const wire::Statement& text);
+  Result<StatementResult> run_statement(const wire::Command& command, Statement statement);
+  int step(Statement& statement, std::optional<Rows>& rows, std::string& error);
+  Status undo(Statement& statement, bool has_savepoint);
+  Result<CommandResult> end_transaction(const wire::Command& command, CommandResult result);
+
+  Connection& connection_;
+  const RequestLimits limits_;
+  WriteShare& share_;
+  StatementCache cache_;
+  std::optional<CommitWork> commit_work_;  // nullopt: not known.
+  bool rolled_back_ = false;
+  // Of the running request.
+  bool is_shared_ = false;
+  bool needs_alone_ = false;
+  std::uint64_t statements_ = 0;
+  std::size_t result_bytes_ = 0;
+};
+
+// The size of a result's column names or error text, which a short statement can make large.
+std::size_t bytes_of_texts(const StatementResult& result);
+
+// The request-level error of a command none of whose statements is run; nullopt if it may run.
+std::optional<std::string> refused_whole(const wire::Command& command);
+
+}  // namespace lockstep::sql

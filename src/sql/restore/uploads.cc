@@ -1,0 +1,66 @@
+#include "sql/restore/uploads.h"
+
+#include <utility>
+
+#include "base/hash.h"
+
+namespace lockstep::sql {
+namespace {
+
+constexpr std::size_t kUploadMemoryPages = 256;
+constexpr std::size_t kUploadsMax = 8;
+
+}  // namespace
+
+Result<CommandResult> Uploads::add(const wire::StagedPiece& piece, WallTime now,
+                                   const wire::Room& room) {
+  auto found = uploads_.find(piece.load);
+  if (found == uploads_.end() && piece.offset == 0) {
+    if (uploads_.size() == kUploadsMax)
+      return whole_error("cannot load the file: " + std::to_string(kUploadsMax) +
+                         " other files are being uploaded; try again later");
+    Upload upload{.file = std::make_unique<ScratchFile>(files_, kUploadMemoryPages)};
+    found = uploads_.emplace(piece.load, std::move(upload)).first;
+  }
+  if (found == uploads_.end() || piece.offset > found->second.bytes)
+    return whole_error(std::string(kPieceMissing));
+  Upload& upload = found->second;
+  upload.last_chunk = now;
+  if (piece.offset < upload.bytes) return CommandResult{};
+  std::string unpacked;
+  const auto bytes = wire::unpack(piece, unpacked);
+  if (!bytes) return whole_error("cannot load the file: " + bytes.error().text);
+  // Loading the file will write all its pages.
+  const bool fits = room.writes_max == 0 || piece.offset / kPageBytes < room.writes_max;
+  if (Status written = fits ? upload.file->write(piece.offset, *bytes) : fail(Errc::no_space, "");
+      !written) {
+    uploads_.erase(found);
+    if (written.error().code != Errc::no_space) return std::unexpected(std::move(written).error());
+    return whole_error("database or disk is full: no room for the file");
+  }
+  upload.bytes += bytes->size();
+  upload.hash = hash64(*bytes, upload.hash);
+  return CommandResult{};
+}
+
+void Uploads::drop(std::string_view name) {
+  if (const auto found = uploads_.find(name); found != uploads_.end()) uploads_.erase(found);
+}
+
+void Uploads::expire(WallTime now) {
+  std::erase_if(uploads_, [now](const auto& each) {
+    return now.unix_ms - each.second.last_chunk.unix_ms > kIdleMsMax;
+  });
+}
+
+Result<std::unique_ptr<env::File>> Uploads::take(const wire::StagedFile& file) {
+  const auto found = uploads_.find(file.load);
+  if (found == uploads_.end())
+    return fail(Errc::invalid, "the upload was lost, as when the leader changes; send it again");
+  Upload upload = std::move(uploads_.extract(found).mapped());
+  if (upload.bytes != file.bytes || upload.hash != file.hash)
+    return fail(Errc::invalid, "the upload is incomplete or corrupt; send it again");
+  return std::move(upload.file);
+}
+
+}  // namespace lockstep::sql

@@ -1,0 +1,96 @@
+#include "sql/vfs/virtual_file.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "sql/vfs/vfs.h"
+
+namespace lockstep::sql {
+namespace {
+
+struct SqliteVirtualFile {
+  sqlite3_file base;
+  VirtualFile* open;
+};
+static_assert(sizeof(SqliteVirtualFile) <= sizeof(SqliteFile));
+
+// Runs `operation` on the file unless an earlier one has failed. Returns SQLite's result code.
+template <class Operation>
+int with_virtual_file(sqlite3_file* base, Operation operation) {
+  VirtualFile& self = *reinterpret_cast<SqliteVirtualFile*>(base)->open;
+  if (!self.failure && (self.interruption.asked() || self.interruption.is_put_off()))
+    self.failure = Error{Errc::timeout, "the write was interrupted"};
+  if (self.failure) return SQLITE_IOERR;
+  Status done = operation(self.file);
+  if (done) return SQLITE_OK;
+  self.failure = std::move(done).error();
+  return SQLITE_IOERR;
+}
+
+int virtual_read(sqlite3_file* base, void* into, int bytes, sqlite3_int64 offset) {
+  const std::span<char> buffer(static_cast<char*>(into), static_cast<std::size_t>(bytes));
+  std::size_t got = 0;
+  const int code = with_virtual_file(base, [&](env::File& file) -> Status {
+    TRY_ASSIGN(got, file.read(static_cast<std::uint64_t>(offset), buffer));
+    return {};
+  });
+  if (code != SQLITE_OK || got == buffer.size()) return code;
+  std::ranges::fill(buffer.subspan(got), '\0');
+  return SQLITE_IOERR_SHORT_READ;
+}
+
+int virtual_write(sqlite3_file* base, const void* from, int bytes, sqlite3_int64 offset) {
+  return with_virtual_file(base, [&](env::File& file) {
+    return file.write(static_cast<std::uint64_t>(offset),
+                      {static_cast<const char*>(from), static_cast<std::size_t>(bytes)});
+  });
+}
+
+int virtual_truncate(sqlite3_file* base, sqlite3_int64 size) {
+  return with_virtual_file(
+      base, [size](env::File& file) { return file.truncate(static_cast<std::uint64_t>(size)); });
+}
+
+int virtual_size(sqlite3_file* base, sqlite3_int64* out) {
+  return with_virtual_file(base, [out](env::File& file) -> Status {
+    TRY_ASSIGN(const std::uint64_t size, file.size());
+    *out = static_cast<sqlite3_int64>(size);
+    return {};
+  });
+}
+
+int virtual_is_reserved(sqlite3_file* /*base*/, int* out) {
+  *out = 0;
+  return SQLITE_OK;
+}
+
+// The file has one connection and is never durable, so locks and syncs do nothing.
+constexpr sqlite3_io_methods kVirtualMethods{
+    .iVersion = 1,
+    .xClose = [](sqlite3_file*) { return SQLITE_OK; },
+    .xRead = &virtual_read,
+    .xWrite = &virtual_write,
+    .xTruncate = &virtual_truncate,
+    .xSync = [](sqlite3_file*, int) { return SQLITE_OK; },
+    .xFileSize = &virtual_size,
+    .xLock = [](sqlite3_file*, int) { return SQLITE_OK; },
+    .xUnlock = [](sqlite3_file*, int) { return SQLITE_OK; },
+    .xCheckReservedLock = &virtual_is_reserved,
+    .xFileControl = [](sqlite3_file*, int, void*) { return SQLITE_NOTFOUND; },
+    .xSectorSize = [](sqlite3_file*) { return 0; },
+    .xDeviceCharacteristics =
+        [](sqlite3_file*) { return SQLITE_IOCAP_POWERSAFE_OVERWRITE | SQLITE_IOCAP_SAFE_APPEND; },
+    .xShmMap = nullptr,
+    .xShmLock = nullptr,
+    .xShmBarrier = nullptr,
+    .xShmUnmap = nullptr,
+    .xFetch = nullptr,
+    .xUnfetch = nullptr};
+
+}  // namespace
+
+void open_virtual_file(VirtualFile& file, sqlite3_file* out) {
+  *reinterpret_cast<SqliteVirtualFile*>(out) = {.base = {&kVirtualMethods}, .open = &file};
+}
+
+}  // namespace lockstep::sql
