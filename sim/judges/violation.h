@@ -56,6 +56,11 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     // sim/judges/power_oracle.h
     "node cannot start after power loss",
     "state not durable across power loss",
+    // sim/judges/version_oracle.h
+    "format newer than the cluster version",
+    "invalid cluster version change",
+    "member at an unsupported cluster version",
+    "refused start changed the data directory",
     // Databases.
     "replicas differ",
     "database copy does not open",

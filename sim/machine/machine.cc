@@ -147,9 +147,10 @@ Status Machine::start() {
     auto repairs =
         start_repair(started ? Error{Errc::corrupt, "the database is damaged"} : started.error());
     if (repairs) return {};
-    // The disk did not let it look: another try may.
+    // The disk did not let it look, or the binary is too old: another try may succeed.
     const Errc why = repairs.error().code;
-    if (why == Errc::io || why == Errc::no_space) started = std::move(repairs);
+    if (why == Errc::io || why == Errc::no_space || why == Errc::invalid)
+      started = std::move(repairs);
   }
   if (!started || disk_.dead() || repair_next_) {
     const bool died = disk_.dead();

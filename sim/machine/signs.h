@@ -51,6 +51,11 @@ enum class Sign : std::uint8_t {
   refused_request,  // nobody listened
   garbled_sector,   // a power loss left neither the old bytes nor the new ones
   scarce_memory,    // a request came while others held all that is meant for clients
+  upgraded,         // a node started on the next release after running this one
+  downgraded,       // or the reverse
+  version_raised,   // a request to raise the cluster version succeeded
+  raise_refused,    // or was refused because of a member's version
+  start_refused,    // a binary did not support the version of its data directory
   count_
 };
 inline constexpr std::size_t kSigns = static_cast<std::size_t>(Sign::count_);
@@ -100,6 +105,11 @@ inline constexpr std::array<const char*, kSigns> kSignNames = {
     "client connection refused",
     "garbage in an overwritten sector",
     "request under memory pressure",
+    "node upgraded",
+    "node downgraded",
+    "cluster version raised",
+    "version raise refused",
+    "start refused by the cluster version",
 };
 
 }  // namespace lockstep::sim

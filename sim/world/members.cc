@@ -1,6 +1,8 @@
 // What operators do about the members of a World's cluster: change, remove and replace them.
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 
@@ -103,6 +105,24 @@ void World::replace_member(std::size_t number) {
     if (core.membership().is_voter(name) || holds) change_member(number, Membership::none);
   }
   queue_.after(milliseconds(300), [this, number] { replace_member(number); });
+}
+
+// A member that lost what it had acknowledged repairs itself, and nobody would know of the mistake.
+void World::check_fallen(const raft::Core& core) {
+  if (core.role() != raft::Role::leader) return;
+  violations_.judged("follower log regressed");
+  for (const auto& [id, last] : core.fallen()) {
+    for (std::size_t i = 0; i < machines_.size(); ++i) {
+      if (machines_[i]->name() != id.value) continue;
+      if (lives_[i].rolled_back) {
+        if (!std::exchange(lives_[i].was_noticed, true)) trace_.count(Sign::went_back);
+        continue;
+      }
+      violations_.report(
+          queue_.now(), "follower log regressed",
+          fmt::format("{} lost entry {} after acknowledging it", id.value, last.index.value));
+    }
+  }
 }
 
 }  // namespace lockstep::sim

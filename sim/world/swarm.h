@@ -59,6 +59,8 @@ enum class Fault : std::uint8_t {
   slow_opening,       // a process needs long to open what is on its disk
   trade_address,      // a machine and one of a second cluster come back at each other's address
   stalled_lane,       // log, applier, images or reads stand still, and the rest of the node goes on
+  replace_binary,     // a node is upgraded or downgraded (sim/world/upgrades.h)
+  raise_version,      // the cluster version is raised, with or without a rolling upgrade first
   count_
 };
 inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::count_);

@@ -48,6 +48,8 @@ constexpr std::array<const char*, kFaults> kFaultNames = {
     "slow start-up",
     "address swap with another cluster",
     "stalled worker",
+    "upgrade or downgrade",
+    "cluster version raise",
 };
 constexpr std::array<const char*, kActs> kActNames = {
     "write",

@@ -31,7 +31,12 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink text)
       conduct_(violations_, swarm_.machines(), swarm_.node.raft.election_timeout),
       power_oracle_(
           violations_, queue_, rng_.derive("power oracle"),
-          [this](std::size_t number) { return node_options(number, 0); },
+          [this](std::size_t number) {
+            auto options = node_options(number, 0);
+            // The power loss may bring back a version raise that was truncated before a downgrade.
+            options.versions = kNextRelease;
+            return options;
+          },
           swarm_.tries_power_losses) {
   if (text) trace_.want_text(std::move(text));
   trace_.add("seed", seed);
@@ -77,6 +82,7 @@ void World::watch_frame(std::size_t from, std::string_view bytes) {
   if (machine.running() && !is_of_this_cluster(machine)) return;
   const auto frame = wire::decode_frame(bytes);
   const Promise promise = wire_oracle_.sent(now(), from, frame);
+  if (frame) upgrades_.oracle().sent(now(), machine, *frame);
   if (promise == Promise::vote) wire_oracle_.voted(now(), from, machine.node().core());
   if (swarm_.asks_for_grounds && frame && machine.running())
     ask_for_ground(machine, *frame, promise);
@@ -141,6 +147,7 @@ node::NodeOptions World::node_options(std::size_t number, std::uint64_t start) c
   options.self = NodeId{name};
   options.raft_addr = machines_[number]->raft_address();
   options.api_addr = "http://" + name + ":4001";
+  options.versions = upgrades_.binary_of(number);
   options.voter = number < swarm_.nodes;
   if (number < lives_.size()) options.recover_members = lives_[number].recover_members;
   if (swarm_.expect && options.voter) options.expect.members = swarm_.nodes;
@@ -182,7 +189,8 @@ void World::start_machine(std::size_t number) {
   life.may_stop = false;
   if (std::exchange(life.repairs, false) && !life.reopens) life.repair_was_cut = true;
   if (std::exchange(life.reopens, false) && on_reopen) on_reopen(number);
-  const Status started = machine.start();
+  const Status started = upgrades_.start(machine);
+  if (upgrades_.explains(machine, started)) return;
   violations_.judged("node failed to start");
   if (started && machine.repairing()) {
     trace_.add("repair", number);
@@ -254,7 +262,9 @@ void World::after_step(Machine& machine) {
   const std::size_t number = machine.number();
   standing_.after_step(queue_.now(), machine);
   read_oracle_->after_step(now(), number, machine.node().core());
+  upgrades_.after_step(machine);
   if (!is_of_this_cluster(machine)) return;
+  upgrades_.oracle().after_step(now(), machine);
   check_fallen(machine.node().core());
   if (!lives_[number].is_member && !machine.node().core().membership().members.empty()) {
     lives_[number].is_member = true;
@@ -280,24 +290,6 @@ void World::after_step(Machine& machine) {
                            machine.node().core().term().value));
   }
   if (on_new_leader) on_new_leader(number);
-}
-
-// A member that lost what it had acknowledged repairs itself, and nobody would know of the mistake.
-void World::check_fallen(const raft::Core& core) {
-  if (core.role() != raft::Role::leader) return;
-  violations_.judged("follower log regressed");
-  for (const auto& [id, last] : core.fallen()) {
-    for (std::size_t i = 0; i < machines_.size(); ++i) {
-      if (machines_[i]->name() != id.value) continue;
-      if (lives_[i].rolled_back) {
-        if (!std::exchange(lives_[i].was_noticed, true)) trace_.count(Sign::went_back);
-        continue;
-      }
-      violations_.report(
-          queue_.now(), "follower log regressed",
-          fmt::format("{} lost entry {} after acknowledging it", id.value, last.index.value));
-    }
-  }
 }
 
 void World::process_ended(Machine& machine, std::optional<node::End> end) {

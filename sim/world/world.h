@@ -30,6 +30,7 @@
 #include "sim/world/client_link.h"
 #include "sim/world/neighbours.h"
 #include "sim/world/swarm.h"
+#include "sim/world/upgrades.h"
 
 namespace lockstep::sim {
 
@@ -144,6 +145,7 @@ class World final : public MachineHost {
   [[nodiscard]] Trace& trace() { return trace_; }
   [[nodiscard]] SimNetwork& network() { return network_; }
   [[nodiscard]] ClientLink& clients() { return *clients_; }
+  [[nodiscard]] Upgrades& upgrades() { return upgrades_; }
   [[nodiscard]] Violations& violations() { return violations_; }
   [[nodiscard]] const RaftOracle& raft_oracle() const { return *raft_oracle_; }
   [[nodiscard]] const WireOracle& wire_oracle() const { return wire_oracle_; }
@@ -255,6 +257,7 @@ class World final : public MachineHost {
   StandingOracle standing_;
   ConductOracle conduct_;
   PowerOracle power_oracle_;
+  Upgrades upgrades_{*this};
   std::unique_ptr<ReadOracle> read_oracle_;
   std::unique_ptr<RaftOracle> raft_oracle_;
   std::unique_ptr<HashOracle> hash_oracle_;

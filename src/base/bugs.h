@@ -44,21 +44,23 @@ enum class Bug {
   ack_of_lost_disk,  // what a member acknowledged before it lost its disk counts for its successor
   wal_not_synced,    // durable point without a WAL sync
   main_not_synced,   // checkpoint complete without a sync of the main file
-  partial_checkpoint_done,  // a checkpoint that readers made partial is taken for complete
-  install_without_sync,     // M23 an image is installed before its files are durable
-  image_label_of_file,      // an image is as long as its file, though a full disk cut a page off
-  log_let_go_with_image,    // the log above an image is kept only while pieces are asked for
-  repair_timer_lost,        // a repair asks no more once its timer has met a job under way
-  page_sums_ignored,        // a page that does not match its checksum is served
-  sums_after_manifest,      // page checksums synced after the manifest that names them
-  ack_before_commit,        // M48 write acknowledged before it is committed
-  forward_retried,          // M49 a forwarded write is sent twice
-  dirty_read,               // `none` reads see the apply transaction before it commits
-  foreign_frames_believed,  // a frame of another cluster is taken for one of the own
-  founding_forgotten,       // who founded alone is sure of its place once it is restarted
-  copies_believed,          // a node is heeded wherever it speaks from, two of one name too
-  fingerprint_ignored,      // a node whose program makes other bytes of an entry is let in
-  stale_leader_admits,      // a node is let in by one that has not proven that it leads
+  partial_checkpoint_done,     // a checkpoint that readers made partial is taken for complete
+  install_without_sync,        // M23 an image is installed before its files are durable
+  image_label_of_file,         // an image is as long as its file, though a full disk cut a page off
+  log_let_go_with_image,       // the log above an image is kept only while pieces are asked for
+  repair_timer_lost,           // a repair asks no more once its timer has met a job under way
+  page_sums_ignored,           // a page that does not match its checksum is served
+  sums_after_manifest,         // page checksums synced after the manifest that names them
+  ack_before_commit,           // M48 write acknowledged before it is committed
+  forward_retried,             // M49 a forwarded write is sent twice
+  dirty_read,                  // `none` reads see the apply transaction before it commits
+  foreign_frames_believed,     // a frame of another cluster is taken for one of the own
+  founding_forgotten,          // who founded alone is sure of its place once it is restarted
+  copies_believed,             // a node is heeded wherever it speaks from, two of one name too
+  version_ignored_at_join,     // a node that does not support the cluster version may join
+  version_raised_unconfirmed,  // the cluster version is raised although a member did not respond
+  new_format_too_early,        // a version's formats are used before the version is committed
+  stale_leader_admits,         // a node is let in by one that has not proven that it leads
   removed_is_promoted,    // a promotion that waits does not ask whether its node is a member still
   removal_from_belief,    // "removed" is answered from a membership that is not committed
   lost_tail_ignored,      // a member that lost what it acknowledged is refused for ever, and counts

@@ -129,7 +129,7 @@ Status check_cluster(Storage& storage) {
 }  // namespace
 
 ClusterSettings own_settings(const NodeOptions& options) {
-  return {.fingerprint = options.fingerprint, .foreign_keys = options.database.foreign_keys};
+  return {.version = options.versions.max, .foreign_keys = options.database.foreign_keys};
 }
 
 Result<std::unique_ptr<Node>> Node::open(env::Env env, NodeOptions options) {
@@ -160,17 +160,11 @@ void Node::start(ServeForwardFn serve, std::function<void(End)> ended) {
 }
 
 bool Node::receive(std::string_view frame) {
-  return state_->receive(wire::decode_frame(frame));
+  return state_->receive(wire::decode_frame(frame, state_->options.versions.max));
 }
 
 void Node::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client) {
   if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
-  // To an earlier program it is malformed, and its replica would be another one.
-  if (wire::is_of_new_form(command) && state_->consensus.core().role() == raft::Role::leader &&
-      !state_->agreement.is_settled())
-    return done(fail(Errc::refused,
-                     "Idempotency-Key and database file loads are unavailable until all members "
-                     "run the same version"));
   state_->proposer.write(std::move(command), std::move(done), std::move(client));
 }
 
@@ -224,6 +218,11 @@ void Node::remove_member(const NodeId& id, bool force, std::move_only_function<v
 void Node::enforce_foreign_keys(bool on, std::move_only_function<void(Status)> done) {
   if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
   state_->agreement.enforce_foreign_keys(on, std::move(done));
+}
+
+void Node::raise_version(wire::ClusterVersion version, std::move_only_function<void(Status)> done) {
+  if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
+  state_->agreement.raise_version(version, std::move(done));
 }
 
 void Node::recovery_finished() {

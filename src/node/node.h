@@ -81,8 +81,12 @@ class Node {
   // Otherwise as above.
   void remove_member(const NodeId& id, bool force, std::move_only_function<void(Status)> done);
   // Leader only: whether foreign keys are enforced, from an entry on; done once it is committed.
-  // refused: not now. Otherwise as change_membership().
+  // Failures as change_membership().
   void enforce_foreign_keys(bool on, std::move_only_function<void(Status)> done);
+  // Leader only: raises the cluster version (wire/cluster_version.h); done once that is committed.
+  // invalid: the version is lower than the cluster's, or a member does not support it. refused: a
+  // member did not respond, or the membership changed. Otherwise as change_membership().
+  void raise_version(wire::ClusterVersion version, std::move_only_function<void(Status)> done);
   // Nobody asks for recover_members any more, and status().recovering was false.
   void recovery_finished();
   // Other members may be found at these Raft addresses.

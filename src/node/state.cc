@@ -147,8 +147,7 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
                 .failed = on_failure()}),
       handover(env, kHandoverId, 2 * options.raft.election_timeout, consensus),
       directory(
-          env, options.self, options.api_addr, options.version, options.fingerprint,
-          [this] { return room.own(); }, consensus),
+          env, options, [this] { return room.own(); }, consensus),
       room(env, options.self, consensus, *database, directory),
       agreement(env, options, consensus, directory, membership),
       doorkeeper(env),
@@ -236,6 +235,7 @@ void Node::State::status_changed() {
   was_leader = leads;
   if (leads) joiner.elected();
   membership.status_changed();
+  agreement.status_changed();
   readiness.poke();
   forwarder.status_changed();
   reads.status_changed();

@@ -86,8 +86,8 @@ void Node::State::receive_long(wire::Track track, FreightReceiver::Portion porti
     return env.lanes.run({env::LaneKind::log, 0}, std::move(work), [] {});
   }
   auto decoded = std::make_shared<Result<wire::Frame>>();
-  auto work = [decoded, portion = std::move(portion)]() mutable {
-    *decoded = wire::decode_frame(join(std::move(portion)));
+  auto work = [decoded, newest = options.versions.max, portion = std::move(portion)]() mutable {
+    *decoded = wire::decode_frame(join(std::move(portion)), newest);
   };
   auto done = life.guard([this, decoded, unpacked = std::move(unpacked)] {
     // No honest node packs a piece into pieces.
@@ -101,11 +101,11 @@ void Node::State::receive_long(wire::Track track, FreightReceiver::Portion porti
 
 bool Node::State::receive(Result<wire::Frame> decoded) {
   if (failed) return false;
-  auto frame =
-      doorkeeper.admit(std::move(decoded),
-                       {options.self, consensus.cluster(), consensus.other_names(),
-                        consensus.core().membership(), consensus.since(), consensus.was_nameless(),
-                        [this](const wire::Frame& each) { return consensus.is_mending(each); }});
+  auto frame = doorkeeper.admit(
+      std::move(decoded),
+      {options.self, consensus.cluster(), consensus.other_names(), consensus.core().membership(),
+       consensus.since(), consensus.was_nameless(),
+       [this](const wire::Frame& each) { return consensus.is_mending(each); }, options.versions});
   if (!frame) {
     if (doorkeeper.claim()) claims.heed(*doorkeeper.claim(), founding.is_listening());
     return false;

@@ -53,6 +53,7 @@ NodeStatus Node::State::status() const {
   status.scrub = scrubber.status();
   status.waits_for = waits_for();
   status.settings = settings_of(core.membership());
+  status.versions = options.versions;
   status.differs = agreement.differs();
   const auto& counts = doorkeeper.counts();
   status.turned_away = {counts.malformed, counts.misdirected, counts.foreign,

@@ -86,6 +86,8 @@ void Core::State::become_leader(Effects& out) {
                 .payload = {}},
                out);
   if (!forced_) return;
+  // The log may have changed since the start, and a recovery must not undo its settings.
+  forced_->second.settings = memberships_.back().second.settings;
   append_entry({.term = hard_.term,
                 .index = log_.last_index().next(),
                 .kind = EntryKind::config,

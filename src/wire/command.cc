@@ -226,10 +226,6 @@ bool has_key(std::string_view command) {
   return command[kVersionAt] == static_cast<char>(kVersionWithKey);
 }
 
-bool is_of_new_form(std::string_view command) {
-  return has_key(command) || command[kKindAt] >= static_cast<char>(CommandKind::load);
-}
-
 std::uint64_t digest_of(std::string_view command) {
   const bool is_known = has_key(command);
   std::string_view asked = command.substr(kHeaderSize);

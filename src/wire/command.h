@@ -135,8 +135,6 @@ std::string_view key_of(std::string_view bytes);
 std::string_view first_sql_of(std::string_view bytes);
 // Precondition, here and below: decode_command() takes it.
 bool has_key(std::string_view command);
-// Programs before this version take it for malformed.
-bool is_of_new_form(std::string_view command);
 // Of what a command asks for: equal for the same request sent again, whoever proposes it and
 // whenever. Its key, its db_timeout and what stamp_command() sets are no part of it.
 std::uint64_t digest_of(std::string_view command);

@@ -10,13 +10,15 @@
 //   20 ForwardDrop (wire/forward.h)
 #include "wire/frames.h"
 
+#include "base/check.h"
 #include "base/codec.h"
 #include "wire/messages_codec.h"
 
 namespace lockstep::wire {
 namespace {
 
-constexpr std::uint8_t kFrameVersion = 7;
+constexpr std::uint8_t kLastUnversionedFormat = 7;  // release 0.1.0
+constexpr std::uint32_t kSimulatedFormatMarker = 0x7478'656e;
 
 enum class Type : std::uint8_t {
   raft = 1,
@@ -48,6 +50,15 @@ Type type_of(const FrameBody& body) {
 }
 static_assert(std::variant_size_v<FrameBody> == static_cast<std::size_t>(Type::forward_drop));
 
+void encode_range(Encoder& out, VersionRange range) {
+  out.u32(range.min);
+  out.u32(range.max);
+}
+
+VersionRange decode_range(Decoder& in) {
+  return {.min = in.u32(), .max = in.u32()};
+}
+
 struct BodyEncoder {
   Encoder& out;
 
@@ -63,8 +74,7 @@ struct BodyEncoder {
     raft::encode(out, m.member.since);
     out.boolean(m.fresh);
     out.boolean(m.as_member);
-    out.u64(m.fingerprint);
-    out.boolean(m.mixed);
+    encode_range(out, m.versions);
     out.u64(m.echo);
     if (m.login.user.empty()) return;
     out.string(m.login.user);
@@ -84,7 +94,7 @@ struct BodyEncoder {
     out.u64(m.id);
     out.string(m.api_addr);
     out.string(m.version);
-    out.u64(m.fingerprint);
+    encode_range(out, m.versions);
     out.u32(m.room.pages_max);
     out.u32(m.room.writes_max);
   }
@@ -104,6 +114,7 @@ struct BodyEncoder {
     out.u8(static_cast<std::uint8_t>(m.stage));
     out.string(raft::encode(m.founders));
     out.u64(m.nonce);
+    encode_range(out, m.versions);
   }
   void operator()(const HashAsk& m) { encode(out, m); }
   void operator()(const HashReply& m) { encode(out, m); }
@@ -121,8 +132,7 @@ bool decode(Decoder& in, JoinAsk& m) {
   m.member.since = raft::decode_position(in);
   m.fresh = in.boolean();
   m.as_member = in.boolean();
-  m.fingerprint = in.u64();
-  m.mixed = in.boolean();
+  m.versions = decode_range(in);
   m.echo = in.u64();
   if (in.ok() && !in.complete()) {
     const std::string_view user = in.string();
@@ -157,7 +167,7 @@ bool decode(Decoder& in, ProbeReply& m) {
   m.id = in.u64();
   m.api_addr = in.string();
   m.version = in.string();
-  m.fingerprint = in.u64();
+  m.versions = decode_range(in);
   m.room.pages_max = in.u32();
   m.room.writes_max = in.u32();
   return in.ok() && are_names(m.api_addr, m.version);
@@ -187,6 +197,7 @@ bool decode(Decoder& in, FoundReply& m) {
   m.stage = static_cast<FoundReply::Stage>(stage);
   const std::string_view encoded = in.string();
   m.nonce = in.u64();
+  m.versions = decode_range(in);
   if (!in.ok() || encoded.size() > raft::kMembershipBytesMax) return false;
   auto founders = raft::decode_membership(encoded);
   if (!founders) return false;
@@ -262,8 +273,19 @@ bool needs_receiver(Type type) {
   }
 }
 
-Result<Frame> frame_from(Decoder in) {
-  const auto version = in.u8();
+std::unexpected<Error> unreadable(const std::string& sender, std::uint8_t format) {
+  if (format <= kLastUnversionedFormat)
+    return fail(Errc::invalid, sender + " runs Lockstep 0.1.0 or earlier (peer protocol version " +
+                                   std::to_string(format) +
+                                   "), which cannot communicate with this release: stop all nodes "
+                                   "of that release and upgrade them");
+  return fail(Errc::invalid, sender + " uses cluster version " +
+                                 std::to_string(format - kLastUnversionedFormat) +
+                                 ", which this binary does not support: upgrade this node");
+}
+
+Result<Frame> frame_from(Decoder in, ClusterVersion newest) {
+  const auto format = in.u8();
   const auto type = static_cast<Type>(in.u8());
   Frame frame;
   frame.cluster.high = in.u64();
@@ -273,10 +295,14 @@ Result<Frame> frame_from(Decoder in) {
   const std::string_view reply_to = in.string();
   frame.since = raft::decode_position(in);
   frame.to_since = raft::decode_position(in);
-  if (version != kFrameVersion)
-    return fail(Errc::invalid, "the sender uses peer protocol version " + std::to_string(version) +
-                                   " and this node version " + std::to_string(kFrameVersion) +
-                                   ": run the same Lockstep version on all nodes");
+  if (format <= kLastUnversionedFormat || format > kLastUnversionedFormat + newest) {
+    const bool is_named = format >= kLastUnversionedFormat && in.ok() && are_names(from, reply_to);
+    return unreadable(
+        is_named ? "node " + std::string(from) + " at " + std::string(reply_to) : "a peer", format);
+  }
+  frame.version = format - kLastUnversionedFormat;
+  if (frame.version > kReleaseVersions.max && in.u32() != kSimulatedFormatMarker)
+    return fail(Errc::corrupt, "frame: bad header");
   if (!in.ok()) return fail(Errc::corrupt, "frame: bad header");
   // Looked at before anything is copied.
   if (!are_names(from, to, reply_to))
@@ -295,11 +321,18 @@ Result<Frame> frame_from(Decoder in) {
 
 }  // namespace
 
+bool is_handshake(const FrameBody& body) {
+  const Type type = type_of(body);
+  return type == Type::join_ask || type == Type::join_reply || type == Type::found_ask ||
+         type == Type::found_reply;
+}
+
 std::string encode_frame(const Frame& frame) {
+  CHECK(frame.version >= kFirstVersion && frame.version <= kNewestVersion);
   constexpr std::size_t kUsualBytes = 200;
   Encoder out;
   out.reserve(kUsualBytes);
-  out.u8(kFrameVersion);
+  out.u8(static_cast<std::uint8_t>(kLastUnversionedFormat + frame.version));
   out.u8(static_cast<std::uint8_t>(type_of(frame.body)));
   out.u64(frame.cluster.high);
   out.u64(frame.cluster.low);
@@ -308,6 +341,7 @@ std::string encode_frame(const Frame& frame) {
   out.string(frame.reply_to);
   raft::encode(out, frame.since);
   raft::encode(out, frame.to_since);
+  if (frame.version > kReleaseVersions.max) out.u32(kSimulatedFormatMarker);
   std::visit(BodyEncoder{out}, frame.body);
   return out.take();
 }
@@ -354,12 +388,12 @@ std::vector<Blob> encode_frame_in_parts(Frame frame) {
   return parts;
 }
 
-Result<Frame> decode_frame(std::string_view bytes) {
-  return frame_from(Decoder(bytes));
+Result<Frame> decode_frame(std::string_view bytes, ClusterVersion newest) {
+  return frame_from(Decoder(bytes), newest);
 }
 
-Result<Frame> decode_frame(const Blob& bytes) {
-  return frame_from(Decoder(bytes));
+Result<Frame> decode_frame(const Blob& bytes, ClusterVersion newest) {
+  return frame_from(Decoder(bytes), newest);
 }
 
 }  // namespace lockstep::wire

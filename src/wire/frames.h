@@ -2,12 +2,15 @@
 // receiver, so that an address that now belongs to another node, or to a node of another cluster,
 // is noticed (node/transport/doorkeeper.h): the frame is dropped, never misread.
 //
-// Format (version 7): u8 version, u8 type, u64 and u64 of the cluster, string from, string to,
-// string reply_to, u64 index and u64 term since when the sender is a member, the same of the
-// receiver, then the body of the type. (Version 1 had no cluster, version 2 no fingerprints,
-// version 3 did not say since when, version 4 nothing of room, version 5 no pieces, version 6 no
-// echoes; they are not understood.) No checksum: TCP links add their own (host/peer/link.h); the
+// Format 8 (cluster version 1): u8 format, u8 type, u64 and u64 of the cluster, string from, string
+// to, string reply_to, u64 index and u64 term since when the sender is a member, the same of the
+// receiver, then the body of the type. No checksum: TCP links add their own (host/peer/link.h); the
 // simulator's network delivers whole frames or none.
+//
+// The first byte is the cluster version plus 7 (wire/cluster_version.h). Formats up to 7 are those
+// of release 0.1.0 and earlier, and are refused. Later formats keep this header, so that a node can
+// name the sender of a frame that it cannot read. Format 9 exists in simulation builds only: it has
+// a u32 marker between header and body.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +27,7 @@
 #include "raft/membership.h"
 #include "raft/messages.h"
 #include "wire/bulk.h"
+#include "wire/cluster_version.h"
 #include "wire/command.h"
 #include "wire/comparison.h"
 #include "wire/forward.h"
@@ -42,10 +46,7 @@ struct JoinAsk {
   // The sender takes itself for a member: if it is none any more, it wants to be told so, and is
   // not let in.
   bool as_member = false;
-  // Of what the sender makes of an entry (NodeOptions::fingerprint), and whether it is to be let in
-  // though the cluster's is another one.
-  std::uint64_t fingerprint = 0;
-  bool mixed = false;
+  VersionRange versions = {};  // that the sender supports
   // What the receiver wanted to hear again (JoinReply::echo); 0: it has not said yet.
   std::uint64_t echo = 0;
   // As whom it joins; said only with an echo, and not at all if the user is "".
@@ -89,8 +90,8 @@ struct ProbeReply {
   std::uint64_t id = 0;
   std::string api_addr;  // "http://host:port"
   std::string version;
-  std::uint64_t fingerprint = 0;  // see JoinAsk
-  Room room = {};                 // that the sender's disk has for an entry
+  VersionRange versions = {};  // that the sender supports
+  Room room = {};              // that the sender's disk has for an entry
 };
 
 // "Up to which index must I have applied for a linearizable read?" (ReadIndex asked by a follower,
@@ -121,6 +122,7 @@ struct FoundReply {
   raft::Membership founders;
   // Drawn by the sender in this life. The founders' nonces together name their cluster.
   std::uint64_t nonce = 0;
+  VersionRange versions = {};  // that the sender supports
 };
 
 using FrameBody =
@@ -141,16 +143,23 @@ struct Frame {
   raft::Position since{};
   // The same of the receiver, as the sender's log has it: who was let in before that is not meant.
   raft::Position to_since{};
+  // The cluster version whose format the frame has, at most kNewestVersion.
+  ClusterVersion version = kFirstVersion;
 };
+
+// Whether this is a request or reply of joining or bootstrapping. These are always sent in the
+// format of the first version, because sender and receiver do not share a cluster version yet.
+bool is_handshake(const FrameBody& body);
 
 std::string encode_frame(const Frame& frame);
 // The same bytes in parts, of which the long ones are the frame's own and not copied: entries of an
 // Append, the body of a Forward or its reply.
 std::vector<Blob> encode_frame_in_parts(Frame frame);
 // Errc::corrupt unless `bytes` is exactly one well-formed frame, with ids and addresses that may be
-// such (raft::is_name()). For a raft::Message from/to are set from the frame.
-Result<Frame> decode_frame(std::string_view bytes);
+// such (raft::is_name()). For a raft::Message from/to are set from the frame. Errc::invalid: its
+// format is of release 0.1.0 or earlier, or of a cluster version above `newest`.
+Result<Frame> decode_frame(std::string_view bytes, ClusterVersion newest = kNewestVersion);
 // Likewise; an entry that is nearly all of the frame shares its bytes.
-Result<Frame> decode_frame(const Blob& bytes);
+Result<Frame> decode_frame(const Blob& bytes, ClusterVersion newest = kNewestVersion);
 
 }  // namespace lockstep::wire

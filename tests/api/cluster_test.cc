@@ -136,12 +136,14 @@ TEST_F(ClusterTest, nodes_in_both_shapes) {
 
 TEST_F(ClusterTest, settings) {
   start(Standing::leader);
-  script_.status.settings = node::ClusterSettings{.fingerprint = 10, .foreign_keys = true};
+  script_.status.settings = node::ClusterSettings{.version = 2, .foreign_keys = true};
+  script_.status.versions = {1, 3};
   EXPECT_EQ(send("GET", "/settings").body,
-            R"({"agrees":true,"differs":"","fingerprint":"000000000000000a","foreign_keys":true})");
+            R"({"agrees":true,"cluster_version":2,"differs":"","fingerprint":"0000000000000000",)"
+R"("foreign_keys":true,"max_cluster_version":3,"min_cluster_version":1})");
   script_.status.settings.reset();
   script_.status.differs = "why";
-  EXPECT_EQ(send("GET", "/settings").body, R"({"agrees":false,"differs":"why"})");
+  EXPECT_EQ(send("GET", "/settings").body, R"({"agrees":false,"differs":"why","max_cluster_version":3,"min_cluster_version":1})");
   EXPECT_EQ(send("POST", "/settings", R"({"foreign_keys":true})").status, 200u);
   EXPECT_EQ(script_.calls, std::vector<std::string>{"foreign keys on"});
   EXPECT_EQ(send("POST", "/settings", R"({"foreign_keys":false})").status, 200u);
@@ -153,6 +155,18 @@ TEST_F(ClusterTest, settings) {
   const auto refused = send("POST", "/settings", R"({"foreign_keys":true})");
   EXPECT_EQ(refused.status, 503u);
   EXPECT_EQ(refused.body, "not now\n");
+}
+
+TEST_F(ClusterTest, settings_raise_the_cluster_version) {
+  start(Standing::leader);
+  for (const char* value : {"0", "-1", "1.5", "\"2\"", "true", "4294967296", R"(2,"foreign_keys":true)"}) {
+    const std::string body = std::string(R"({"cluster_version":)") + value + "}";
+    EXPECT_EQ(send("POST", "/settings", body).status, 400u) << body;
+  }
+  EXPECT_EQ(send("POST", "/settings", R"({"cluster_version":2})").status, 200u);
+  EXPECT_EQ(script_.calls, std::vector<std::string>{"version 2"});
+  script_.membership_result = fail(Errc::invalid, "node n2 supports only version 1");
+  EXPECT_EQ(send("POST", "/settings", R"({"cluster_version":2})").status, 409u);
 }
 
 TEST_F(ClusterTest, remove) {

@@ -200,6 +200,11 @@ void Node::enforce_foreign_keys(bool on, std::move_only_function<void(Status)> d
   done(state_->script.membership_result);
 }
 
+void Node::raise_version(wire::ClusterVersion version, std::move_only_function<void(Status)> done) {
+  state_->script.calls.push_back("version " + std::to_string(version));
+  done(state_->script.membership_result);
+}
+
 void Node::transfer_leadership(std::optional<NodeId> target,
                                std::move_only_function<void(Status)> done) {
   std::string call = "transfer";

@@ -83,7 +83,7 @@ class FoundingTest : public testing::Test {
     return sent_[raft::Message{.from = {}, .to = {}, .term = {}, .body = Body{}}.body.index()];
   }
 
-  const std::string kSettings = encode(ClusterSettings{.fingerprint = 1});
+  const std::string kSettings = encode(ClusterSettings{});
   raft::Membership kAll{{voter("n1"), voter("n2"), voter("n3")}, {}, kSettings};
   const raft::Membership kOther{{voter("n1"), voter("n2"), voter("n4")}, {}, kSettings};
   std::optional<sim::World> world_;

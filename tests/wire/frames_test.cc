@@ -138,7 +138,7 @@ const std::string kNoDates(32, '\0');
 
 TEST(Frames, golden_probe_bytes) {
   EXPECT_EQ(encode_frame({{"a"}, {}, ProbeAsk{.id = 5}, "", {0x1234, 0x5678}}),
-            std::string("\x07\x06\x34\x12\0\0\0\0\0\0\x78\x56\0\0\0\0\0\0"
+            std::string("\x08\x06\x34\x12\0\0\0\0\0\0\x78\x56\0\0\0\0\0\0"
                         "\x01\0\0\0a\0\0\0\0\0\0\0\0",
                         31) +
                 kNoDates + std::string("\x05\0\0\0\0\0\0\0", 8));
@@ -146,19 +146,39 @@ TEST(Frames, golden_probe_bytes) {
 
 TEST(Frames, golden_found_bytes) {
   EXPECT_EQ(encode_frame({{"a"}, {}, FoundAsk{.id = 5}}),
-            std::string("\x07\x0e\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
+            std::string("\x08\x0e\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
                         "\x01\0\0\0a\0\0\0\0\0\0\0\0",
                         31) +
                 kNoDates + std::string("\x05\0\0\0\0\0\0\0", 8));
   const FoundReply reply{.id = 5,
                          .stage = FoundReply::Stage::founded,
                          .founders = {{{{"a"}, "h:1", true}}},
-                         .nonce = 3};
+                         .nonce = 3, .versions = {1, 2}};
   EXPECT_EQ(encode_frame({{"a"}, {"b"}, reply}).substr(64),
             std::string("\x05\0\0\0\0\0\0\0\x01\x12\0\0\0\x01\x01\0\0\0"
                         "\x01\0\0\0a\x03\0\0\0h:1\x01"
-                        "\x03\0\0\0\0\0\0\0",
-                        39));
+                        "\x03\0\0\0\0\0\0\0\x01\0\0\0\x02\0\0\0",
+                        47));
+}
+
+TEST(Frames, a_frame_of_release_0_1_0_is_refused_and_its_sender_named) {
+  std::string bytes = encode_frame({{"a"}, {}, ProbeAsk{}, "h:1"});
+  bytes[0] = 7;
+  const auto decoded = decode_frame(bytes);
+  ASSERT_FALSE(decoded);
+  EXPECT_EQ(decoded.error().code, Errc::invalid);
+  EXPECT_TRUE(decoded.error().text.starts_with("node a at h:1 runs Lockstep 0.1.0")) << decoded.error().text;
+}
+
+TEST(Frames, a_frame_of_the_next_version_is_readable_only_by_the_next_release) {
+  Frame frame{{"a"}, {}, ProbeAsk{}, "h:1"};
+  EXPECT_EQ(decode_frame(encode_frame(frame), kNewestVersion).value().version, kFirstVersion);
+  frame.version = kNewestVersion;
+  const std::string bytes = encode_frame(frame);
+  EXPECT_EQ(decode_frame(bytes, kNewestVersion).value().version, kNewestVersion);
+  const auto decoded = decode_frame(bytes, kReleaseVersions.max);
+  ASSERT_FALSE(decoded);
+  EXPECT_TRUE(decoded.error().text.starts_with("node a at h:1 uses cluster version 2")) << decoded.error().text;
 }
 
 TEST(Frames, found_reply_keeps_every_field) {

@@ -175,6 +175,10 @@ inline std::vector<HashPoint> any_points() {
   return points;
 }
 
+inline VersionRange any_versions() {
+  return {*rc::gen::arbitrary<ClusterVersion>(), *rc::gen::arbitrary<ClusterVersion>()};
+}
+
 inline FrameBody any_body(const NodeId& from, const NodeId& to) {
   const auto id = *rc::gen::arbitrary<std::uint64_t>();
   switch (*rc::gen::inRange(0, 18)) {
@@ -202,6 +206,7 @@ inline FrameBody any_body(const NodeId& from, const NodeId& to) {
       JoinAsk m{.id = id, .member = {any_node(), any_bytes(), voter}};
       m.member.since = any_position();
       m.fresh = *rc::gen::arbitrary<bool>();
+      m.versions = any_versions();
       m.echo = id / 3;
       return m;
     }
@@ -221,6 +226,7 @@ inline FrameBody any_body(const NodeId& from, const NodeId& to) {
     case 5: {
       ProbeReply m{.id = id, .api_addr = any_bytes(), .version = {}};
       m.version = any_bytes();
+      m.versions = any_versions();
       return m;
     }
     case 6:
@@ -234,6 +240,7 @@ inline FrameBody any_body(const NodeId& from, const NodeId& to) {
       m.id = id;
       m.stage = static_cast<FoundReply::Stage>(*rc::gen::inRange(0, 4));
       m.founders = any_membership();
+      m.versions = any_versions();
       return m;
     }
     case 11: {
@@ -278,6 +285,7 @@ inline Frame any_frame() {
   Frame frame{.from = any_node(), .to = any_node(), .body = {}};
   frame.since = any_position();
   frame.to_since = any_position();
+  frame.version = *rc::gen::inRange(kFirstVersion, kNewestVersion + 1);
   frame.body = any_body(frame.from, frame.to);
   return frame;
 }

@@ -36,7 +36,6 @@ TEST(StagedFile, steps_come_back) {
   const std::string drop = encode_staged(StagedDrop{"n"});
   const auto third = staged_step(decode_command(drop).value());
   ASSERT_TRUE(third && std::holds_alternative<StagedDrop>(*third));
-  for (const std::string& each : {piece, whole, drop}) EXPECT_TRUE(is_of_new_form(each));
 }
 
 TEST(StagedFile, others_are_no_steps) {

@@ -135,7 +135,7 @@ std::vector<wire::FrameBody> lies(std::uint64_t term) {
   for (int i = 0; i < 200; ++i) {
     const std::string name = "ghost" + std::to_string(i);
     all.emplace_back(wire::JoinAsk{
-        .id = kLast, .member = {{name}, name + ":1", i % 2 == 0}, .fresh = true, .mixed = true});
+        .id = kLast, .member = {{name}, name + ":1", i % 2 == 0}, .fresh = true});
   }
   wire::HashAsk votes;
   votes.judged = {1};

@@ -71,6 +71,10 @@ Sign sign_of(Fault fault) {
     case Fault::snapshot:
     case Fault::snapshot_in_fetch:
       return Sign::snapshot;
+    case Fault::replace_binary:
+      return Sign::downgraded;
+    case Fault::raise_version:
+      return Sign::version_raised;
     case Fault::count_:
       break;
   }

@@ -209,6 +209,10 @@ void Nemesis::strike(Fault fault) {
       const std::size_t machine = draw_machine();
       return world_.trade_address(machine, draw_restart());
     }
+    case Fault::replace_binary:
+      return world_.upgrades().swap_binary();
+    case Fault::raise_version:
+      return world_.upgrades().attempt_raise(until_);
     default:  // One that nothing brings about shows in the table of the sweep.
       return;
   }

@@ -36,9 +36,13 @@ Result<std::optional<NodeId>> transfer_target(const Request& request);
 std::optional<Response> observed_stepdown(const Context& context, const Exchange& exchange,
                                           const std::optional<NodeId>& asked);
 
-// A POST /settings body: an object with a boolean "foreign_keys", and nothing else. Errc::invalid
-// with the text of a 400 answer.
-Result<bool> parse_settings(std::string_view body);
+// A POST /settings body: an object with either a boolean "foreign_keys" or a positive integer
+// "cluster_version", and nothing else. Errc::invalid with the text of a 400 answer.
+struct SettingsChange {
+  std::optional<bool> foreign_keys = {};
+  std::optional<wire::ClusterVersion> version = {};
+};
+Result<SettingsChange> parse_settings(std::string_view body);
 
 // What /readyz says before it looks at the database.
 struct Readiness {

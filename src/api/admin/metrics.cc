@@ -71,6 +71,14 @@ void write_node(MetricsText& out, const node::NodeStatus& status) {
              "first contact.");
   if (status.leader_contact_age && status.role != raft::Role::leader)
     out.sample(*status.leader_contact_age);
+  out.family(
+      "lockstep_cluster_version", "gauge",
+      "Cluster version in this node's Raft log. Absent until the node has joined a cluster.");
+  if (status.settings) out.sample(std::uint64_t{status.settings->version});
+  out.gauge("lockstep_cluster_version_min", "Lowest cluster version that this binary supports.",
+            std::uint64_t{status.versions.min});
+  out.gauge("lockstep_cluster_version_max", "Highest cluster version that this binary supports.",
+            std::uint64_t{status.versions.max});
   out.family("lockstep_member_reachable", "gauge",
              "1 if this node can reach the member, otherwise 0, by member id and suffrage (voter "
              "or nonvoter).");

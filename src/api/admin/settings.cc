@@ -1,5 +1,6 @@
 // /settings: GET shows what the cluster has settled on; POST changes it, by an entry.
 #include <boost/json/parse.hpp>
+#include <limits>
 
 #include "api/admin/cluster.h"
 #include "api/admin/status_json.h"
@@ -16,6 +17,8 @@ void on_changed(Context& context, ExchangePtr exchange, const Status& status) {
     const Errc code = status.error().code;
     if (code == Errc::not_leader || code == Errc::no_leader)
       return pass_on(context, std::move(exchange));
+    if (code == Errc::invalid)
+      return exchange->responder.answer(text_response(409, status.error().text));
     const bool later = code == Errc::refused || code == Errc::out_of_service;
     return exchange->responder.answer(text_response(later ? 503 : 500, status.error().text));
   }
@@ -26,28 +29,36 @@ void on_changed(Context& context, ExchangePtr exchange, const Status& status) {
 
 }  // namespace
 
-Result<bool> parse_settings(std::string_view body) {
+Result<SettingsChange> parse_settings(std::string_view body) {
   TRY_ASSIGN(const std::string_view json, checked_json(body));
   const auto parsed = boost::json::parse({json.data(), json.size()});
   const auto* object = parsed.if_object();
-  const auto* value = object != nullptr ? object->if_contains("foreign_keys") : nullptr;
-  if (value == nullptr || !value->is_bool() || object->size() != 1)
-    return fail(Errc::invalid,
-                R"(the body must be {"foreign_keys": true} or {"foreign_keys": false})");
-  return value->get_bool();
+  if (object != nullptr && object->size() == 1) {
+    const auto key = object->begin()->key();
+    const auto& value = object->begin()->value();
+    if (key == "foreign_keys" && value.is_bool())
+      return SettingsChange{.foreign_keys = value.get_bool()};
+    const std::int64_t number = value.is_int64() ? value.get_int64() : 0;
+    if (key == "cluster_version" && number >= wire::kFirstVersion &&
+        number <= std::numeric_limits<wire::ClusterVersion>::max())
+      return SettingsChange{.version = static_cast<wire::ClusterVersion>(number)};
+  }
+  return fail(Errc::invalid, R"(the body must be {"foreign_keys": true} or {"foreign_keys": false})"
+                             R"(, or {"cluster_version": N} with a positive integer N)");
 }
 
 void serve_settings(Context& context, ExchangePtr exchange) {
   if (exchange->request.method == "GET")
     return exchange->responder.answer(json_page(*exchange, settings_json(context.node.status())));
-  const auto on = parse_settings(exchange->request.body);
-  if (!on) return exchange->responder.answer(text_response(400, on.error().text));
+  const auto change = parse_settings(exchange->request.body);
+  if (!change) return exchange->responder.answer(text_response(400, change.error().text));
   exchange->is_write = true;
   if (!context.leads()) return pass_on(context, std::move(exchange));
-  context.node.enforce_foreign_keys(
-      *on, context.life.guard([&context, exchange = std::move(exchange)](Status status) mutable {
-        on_changed(context, std::move(exchange), status);
-      }));
+  auto done = context.life.guard([&context, exchange = std::move(exchange)](Status status) mutable {
+    on_changed(context, std::move(exchange), status);
+  });
+  if (change->version) return context.node.raise_version(*change->version, std::move(done));
+  context.node.enforce_foreign_keys(change->foreign_keys == true, std::move(done));
 }
 
 }  // namespace lockstep::api

@@ -237,10 +237,15 @@ std::string store_json(const node::NodeStatus& status, const StatusExtras& extra
 
 std::string settings_json(const node::NodeStatus& status) {
   JsonObject settings;
-  settings.boolean("agrees", status.differs.empty()).text("differs", status.differs);
+  settings.boolean("agrees", status.differs.empty())
+      .text("differs", status.differs)
+      .number("min_cluster_version", status.versions.min)
+      .number("max_cluster_version", status.versions.max);
+  // The fingerprint has no meaning any more; clients of release 0.1.0 expect the key.
   if (status.settings)
     settings.boolean("foreign_keys", status.settings->foreign_keys)
-        .text("fingerprint", fmt::format("{:016x}", status.settings->fingerprint));
+        .number("cluster_version", status.settings->version)
+        .text("fingerprint", "0000000000000000");
   return settings.print_sorted();
 }
 

@@ -33,6 +33,7 @@
 #include "sql/fingerprint.h"
 #include "sql/sandbox/bounded.h"
 #include "sql/util/nesting.h"
+#include "wire/cluster_version.h"
 
 namespace {
 
@@ -96,6 +97,7 @@ void print_version() {
   std::printf("Debian package sqlite3 %s, source %s\n", build.package.c_str(),
               build.source_id.c_str());
   std::printf("math functions from Debian package musl %s\n", build.math_package.c_str());
+  std::printf("supports cluster %s\n", describe(lockstep::wire::kReleaseVersions).c_str());
   std::printf("fingerprint %s\n", to_string(lockstep::sql::fingerprint()).c_str());
 }
 

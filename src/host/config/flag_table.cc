@@ -135,9 +135,7 @@ std::vector<Flag> membership_flags() {
       boolean("raft-non-voter",
               "Join as a read replica, which receives all data but does not vote.",
               &Config::non_voter),
-      boolean("allow-mixed-sql",
-              "Take part in a cluster whose SQL engine fingerprint differs from this binary's. Use "
-              "it only during an upgrade, because replicas may diverge.",
+      boolean("allow-mixed-sql", "Has no effect: members may always use different SQLite versions.",
               &Config::allow_mixed_sql),
       boolean("raft-shutdown-stepdown", "Transfer leadership before shutting down.",
               &Config::raft_shutdown_stepdown),

@@ -6,7 +6,6 @@
 #include "base/version.h"
 #include "host/runtime/job_watch.h"
 #include "host/server/host_status.h"
-#include "sql/fingerprint.h"
 
 namespace lockstep::host {
 
@@ -46,8 +45,6 @@ node::NodeOptions node_options(const Config& config, const Advertised& advertise
   options.join_attempts = static_cast<unsigned>(config.join_attempts);
   options.join_interval = config.join_interval;
   options.voter = !config.non_voter;
-  options.fingerprint = sql::digest(sql::fingerprint());
-  options.mixed_sql = config.allow_mixed_sql;
   options.expect = {.members = config.bootstrap_expect,
                     .patience = config.bootstrap_expect_timeout};
   options.seed = rng.derive("node").next();

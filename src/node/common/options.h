@@ -44,10 +44,8 @@ struct NodeOptions {
   Duration join_interval = seconds(3);
   // How long one that founded a cluster alone may turn out to have its place in another.
   Duration sure_after = std::chrono::hours(24);
-  // Of what this program makes of an entry, all that decides it taken together; never 0. A new node
-  // of another one than the cluster's is not let in, but with `mixed_sql`, for upgrades.
-  std::uint64_t fingerprint = 1;
-  bool mixed_sql = false;
+  // The cluster versions that this node supports. Only the simulator sets another range.
+  wire::VersionRange versions = wire::kReleaseVersions;
   bool voter = true;
   // A new voter founds a cluster together with all nodes that `join` names, if they do likewise and
   // are so many with itself (node/membership/founding.h). 0: it founds none with others. It ends
@@ -115,7 +113,7 @@ struct NodeOptions {
   WriteObserver write_observer = {};
 };
 
-// What a cluster that this node founds settles on.
+// What a cluster that this node founds alone settles on.
 ClusterSettings own_settings(const NodeOptions& options);
 
 }  // namespace lockstep::node

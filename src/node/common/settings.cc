@@ -2,35 +2,51 @@
 
 #include <fmt/format.h>
 
+#include <cstdint>
+
 #include "base/codec.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kFormatWithVersion = 2;
 
 }  // namespace
 
 std::string encode(const ClusterSettings& settings) {
   Encoder out;
-  out.u8(kVersion);
-  out.u64(settings.fingerprint);
+  out.u8(kFormatWithVersion);
+  out.u64(0);
   out.boolean(settings.foreign_keys);
+  out.u32(settings.version);
   return out.take();
 }
 
 std::optional<ClusterSettings> settings_of(const raft::Membership& membership) {
   Decoder in(membership.settings);
-  const std::uint8_t version = in.u8();
+  const std::uint8_t format = in.u8();
+  in.u64();
   ClusterSettings settings;
-  settings.fingerprint = in.u64();
   settings.foreign_keys = in.boolean();
-  if (!in.ok() || version < kVersion) return std::nullopt;
+  if (format >= kFormatWithVersion) settings.version = in.u32();
+  if (!in.ok() || format == 0 || settings.version < wire::kFirstVersion) return std::nullopt;
   return settings;
 }
 
-std::string fingerprint_text(std::uint64_t fingerprint) {
-  return fmt::format("{:016x}", fingerprint);
+wire::ClusterVersion version_of(const raft::Membership& membership) {
+  return settings_of(membership).value_or(ClusterSettings{}).version;
+}
+
+Status check_stored_version(const raft::Membership& stored, wire::VersionRange supported) {
+  const wire::ClusterVersion version = version_of(stored);
+  if (stored.members.empty() || supported.contains(version)) return {};
+  return fail(
+      Errc::invalid,
+      fmt::format("the data directory is at cluster version {}, but this binary supports "
+                  "only {}. Nothing was changed. Start a release that supports version {}{}",
+                  version, describe(supported), version,
+                  version < supported.min ? " and raise the cluster version first (POST /settings)"
+                                          : ": the cluster version cannot be lowered"));
 }
 
 }  // namespace lockstep::node

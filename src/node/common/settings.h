@@ -1,22 +1,23 @@
-// ClusterSettings: what changes an entry's effect beside the entry and the data, and so must be the
-// same on all members. Settled at the founding, and changed by an entry (raft::Membership), so that
-// no node's flags decide for itself.
+// ClusterSettings: what must be the same on all members. They are chosen at bootstrap and changed
+// by a log entry (raft::Membership), so that no node's flags decide for itself.
 //
-// Format: u8 version (1), u64 fingerprint, bool foreign keys. Later versions add to the end, and
-// are read as far as they are known.
+// Format: u8 format (2), u64 unused (0), bool foreign keys, u32 cluster version. Format 1, of
+// release 0.1.0, has an SQL engine fingerprint in the unused field and ends before the cluster
+// version. Later formats add to the end and are read as far as they are known, so every binary can
+// tell which version a log requires.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 
+#include "base/result.h"
 #include "raft/membership.h"
+#include "wire/cluster_version.h"
 
 namespace lockstep::node {
 
 struct ClusterSettings {
-  // Of what members make of an entry (NodeOptions::fingerprint). Never 0.
-  std::uint64_t fingerprint = 0;
+  wire::ClusterVersion version = wire::kFirstVersion;
   bool foreign_keys = false;  // -fk
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
 };
@@ -24,8 +25,11 @@ struct ClusterSettings {
 std::string encode(const ClusterSettings& settings);
 // Nullopt: the cluster has settled on nothing yet.
 std::optional<ClusterSettings> settings_of(const raft::Membership& membership);
+// The first version if the membership records none.
+wire::ClusterVersion version_of(const raft::Membership& membership);
 
-// An SQL engine fingerprint as 16 hexadecimal digits, for messages.
-std::string fingerprint_text(std::uint64_t fingerprint);
+// Errc::invalid, with a message for the operator, unless a binary that supports `supported` may
+// open a data directory whose newest membership is `stored`. An empty membership passes.
+Status check_stored_version(const raft::Membership& stored, wire::VersionRange supported);
 
 }  // namespace lockstep::node

@@ -129,6 +129,7 @@ struct NodeStatus {
   std::string waits_for;
   FramesTurnedAway turned_away;
   std::optional<ClusterSettings> settings;  // that the cluster has settled on
+  wire::VersionRange versions;              // that this node supports
   std::string differs;                      // see Agreement::differs()
   std::optional<Duration> leader_contact_age;
   std::vector<PeerStatus> members;

@@ -139,6 +139,9 @@ class Consensus {
   // Whether the cluster enforces foreign keys (node/common/settings.h); nullopt: it has not settled
   // yet.
   [[nodiscard]] std::optional<bool> foreign_keys() const;
+  // The newest cluster version that this node knows to be committed. Only its formats, or older
+  // ones, may be sent and written. After a restart it may be lower for a while.
+  [[nodiscard]] wire::ClusterVersion cluster_version() const;
   // How many bytes this run of the node has added to the log.
   [[nodiscard]] std::uint64_t log_bytes_written() const { return writer_.bytes_written(); }
   // Reads entries [first, end) of at most `bytes_max` from the log, on its lane. Precondition: all

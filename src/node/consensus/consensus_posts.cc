@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/bugs.h"
+#include "node/common/settings.h"
 #include "node/consensus/consensus.h"
 
 namespace lockstep::node {
@@ -96,6 +98,11 @@ void Consensus::fetch(LogIndex first, LogIndex end, std::uint64_t bytes_max,
       }));
 }
 
+wire::ClusterVersion Consensus::cluster_version() const {
+  return version_of(LOCKSTEP_BUG(new_format_too_early) ? core_.membership()
+                                                       : committed_membership());
+}
+
 void Consensus::post(const NodeId& to, wire::FrameBody body) {
   const std::string address = address_of(to);
   // Legal: unknown, for a node that has just been removed.
@@ -107,13 +114,15 @@ void Consensus::post_to(const std::string& address, const NodeId& to, wire::Fram
   const auto* member = core_.membership().find(to);
   const ClusterId cluster = cluster_for(to, body);
   const std::optional<Load> load = load_of(body);
+  const auto version = wire::is_handshake(body) ? wire::kFirstVersion : cluster_version();
   wire::Frame frame{.from = self_,
                     .to = to,
                     .body = std::move(body),
                     .reply_to = raft_addr_,
                     .cluster = cluster,
                     .since = since_,
-                    .to_since = member == nullptr ? raft::Position{} : member->since};
+                    .to_since = member == nullptr ? raft::Position{} : member->since,
+                    .version = version};
   if (load && freight_.takes(to, load->track, load->bytes))
     return freight_.send(to, load->track, wire::encode_frame_in_parts(std::move(frame)),
                          load->label);

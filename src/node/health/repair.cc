@@ -41,6 +41,7 @@ Repair::Repair(env::Env env, const NodeOptions& options)
       self_(options.self),
       raft_addr_(options.raft_addr),
       run_(static_cast<std::uint32_t>(Rng(options.seed).derive("repair").next())),
+      newest_version_(options.versions.max),
       peers_are_given_(options.recover_members.has_value()),
       fetcher_(
           env, {.run = run_, .piece_bytes = options.image_piece_bytes},
@@ -69,6 +70,7 @@ Result<std::unique_ptr<Repair>> Repair::plan(env::Env env, const NodeOptions& op
                                              bool damaged_database, Error original) {
   std::unique_ptr<Repair> repair(new Repair(env, options));
   TRY_ASSIGN(const raft::Membership known, storage::known_members(env.disk));
+  TRY(check_stored_version(known, options.versions));
   repair->cluster_ = known.cluster;
   // Of those who go on after the quorum was lost each is asked where the file says it is.
   for (const auto& member : options.recover_members.value_or(known).members)
@@ -128,7 +130,7 @@ void Repair::start(DoneFn done, Duration pause) {
 }
 
 bool Repair::receive(std::string_view bytes) {
-  auto frame = wire::decode_frame(bytes);
+  auto frame = wire::decode_frame(bytes, newest_version_);
   if (!frame || frame->to != self_ || frame->cluster != cluster_ || finished_) return false;
   if (!note_sender(*frame)) return false;
   if (auto* reply = std::get_if<wire::ImageReply>(&frame->body))

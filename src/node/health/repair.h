@@ -74,11 +74,12 @@ class Repair {
   const NodeId self_;
   const std::string raft_addr_;
   const std::uint32_t run_;
-  ClusterId cluster_;                        // nil: one without a name
-  raft::Position since_;                     // see raft::Member
-  const bool peers_are_given_;               // by a recovery
-  std::vector<Peer> peers_;                  // bounded
-  std::vector<std::string> meeting_places_;  // bounded
+  ClusterId cluster_;                          // nil: one without a name
+  raft::Position since_;                       // see raft::Member
+  const wire::ClusterVersion newest_version_;  // whose frames it reads
+  const bool peers_are_given_;                 // by a recovery
+  std::vector<Peer> peers_;                    // bounded
+  std::vector<std::string> meeting_places_;    // bounded
   ImageFetcher fetcher_;
   Freight freight_;        // of a long batch
   TimePoint fed_until_{};  // by its pieces: nobody is asked meanwhile

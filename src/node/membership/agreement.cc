@@ -1,6 +1,7 @@
 #include "node/membership/agreement.h"
 
-#include <algorithm>
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "base/bugs.h"
@@ -13,7 +14,7 @@ constexpr Duration kAgreementInterval = seconds(1);
 }  // namespace
 
 Agreement::Agreement(env::Env env, const NodeOptions& options, Consensus& consensus,
-                     const Directory& directory, MembershipDesk& desk)
+                     Directory& directory, MembershipDesk& desk)
     : env_(env),
       options_(options),
       consensus_(consensus),
@@ -25,73 +26,84 @@ void Agreement::start() {
   ticker_.start();
 }
 
-std::optional<ClusterSettings> Agreement::in_force() const {
-  return settings_of(consensus_.core().membership());
+ClusterSettings Agreement::in_force() const {
+  return settings_of(consensus_.core().membership())
+      .value_or(ClusterSettings{.foreign_keys = options_.database.foreign_keys});
 }
 
 void Agreement::look() {
   std::string now = differs();
   if (now != said_ && !now.empty()) env_.log.write(LogLevel::warning, "settings", now);
   said_ = std::move(now);
-  if (consensus_.core().role() != raft::Role::leader) return;
-  const ClusterSettings own = own_settings(options_);
-  const auto settings = in_force();
-  if (!settings) return settle(own);
-  if (settings->fingerprint != own.fingerprint && all_have(own.fingerprint))
-    settle({own.fingerprint, settings->foreign_keys});
+  const auto committed = settings_of(consensus_.committed_membership());
+  if (committed && std::exchange(announced_version_, committed->version) != committed->version)
+    env_.log.write(LogLevel::info, "settings",
+                   fmt::format("the cluster version is {}; this binary supports {}",
+                               committed->version, describe(options_.versions)));
+  status_changed();
 }
 
-// What fails is tried again when it looks again.
-void Agreement::settle(const ClusterSettings& settings) {
-  if (std::exchange(settling_, true)) return;
-  desk_.change_settings(encode(settings),
-                        life_.guard([this](const Status&) { settling_ = false; }));
+// A failed attempt is repeated by look().
+void Agreement::status_changed() {
+  const raft::Core& core = consensus_.core();
+  if (core.role() != raft::Role::leader || settings_of(core.membership())) return;
+  if (std::exchange(initializing_, true)) return;
+  desk_.change_settings([this] { return in_force(); },
+                        life_.guard([this](const Status&) { initializing_ = false; }));
 }
 
-bool Agreement::all_have(std::uint64_t fingerprint) const {
-  return std::ranges::all_of(consensus_.core().membership().members, [&](const auto& member) {
-    if (member.id == options_.self) return options_.fingerprint == fingerprint;
-    const auto* entry = directory_.find(member.id);
-    return entry != nullptr && directory_.reachable(member.id) && entry->fingerprint == fingerprint;
-  });
+void Agreement::enforce_foreign_keys(bool on, Done done) {
+  desk_.change_settings(
+      [this, on] { return ClusterSettings{.version = in_force().version, .foreign_keys = on}; },
+      std::move(done));
 }
 
-void Agreement::enforce_foreign_keys(bool on, std::move_only_function<void(Status)> done) {
-  auto settings = in_force();
-  if (!settings)
-    return done(fail(Errc::refused, "the cluster settings are not initialized yet; try again"));
-  settings->foreign_keys = on;
-  desk_.change_settings(encode(*settings), std::move(done));
+void Agreement::raise_version(wire::ClusterVersion version, Done done) {
+  directory_.probe_versions(
+      life_.guard([this, version, probed = consensus_.core().membership().members,
+                   done = std::move(done)](const Directory::Versions& support) mutable {
+        desk_.change_settings([this, version, probed = std::move(probed),
+                               support] { return raised_to(version, probed, support); },
+                              std::move(done));
+      }));
 }
 
-bool Agreement::is_settled() const {
-  const auto settings = in_force();
-  return settings && settings->fingerprint == options_.fingerprint;
+Result<ClusterSettings> Agreement::raised_to(wire::ClusterVersion version,
+                                             const std::vector<raft::Member>& probed,
+                                             const Directory::Versions& support) const {
+  ClusterSettings settings = in_force();
+  if (version == settings.version) return settings;
+  if (version < settings.version)
+    return fail(Errc::invalid,
+                fmt::format("the cluster version is {} and cannot be lowered", settings.version));
+  if (consensus_.core().membership().members != probed)
+    return fail(Errc::refused, "the membership changed during the request; try again");
+  std::string outdated;
+  std::string silent;
+  for (const raft::Member& member : probed) {
+    const auto range = support.find(member.id);
+    if (range == support.end()) {
+      silent += (silent.empty() ? "" : ", ") + member.id.value;
+    } else if (!range->second.contains(version)) {
+      outdated += fmt::format("{}node {} supports only {}", outdated.empty() ? "" : ", ",
+                              member.id.value, describe(range->second));
+    }
+  }
+  const std::string refusal = fmt::format("cannot raise the cluster version to {}: ", version);
+  if (!outdated.empty())
+    return fail(Errc::invalid, refusal + outdated + ". Upgrade every member first");
+  if (!silent.empty() && !LOCKSTEP_BUG(version_raised_unconfirmed))
+    return fail(Errc::refused, refusal + "no response from " + silent +
+                                   ". Start or remove the unreachable members, then try again");
+  settings.version = version;
+  return settings;
 }
 
 std::string Agreement::differs() const {
-  const auto settings = in_force();
-  if (!settings) return "";
-  std::string text;
-  const auto add = [&text](const std::string& more) { text += (text.empty() ? "" : "; ") + more; };
-  if (settings->foreign_keys != options_.database.foreign_keys)
-    add(std::string("the cluster ") + (settings->foreign_keys ? "enforces" : "does not enforce") +
-        " foreign keys, so -fk on this node is ignored (change the setting with POST /settings)");
-  if (settings->fingerprint != options_.fingerprint)
-    add("this node's SQL engine fingerprint " + fingerprint_text(options_.fingerprint) +
-        " differs from the cluster's " + fingerprint_text(settings->fingerprint) +
-        ", so replicas may diverge: install the same version on all members");
-  std::string others;
-  for (const auto& member : consensus_.core().membership().members) {
-    const auto* entry = directory_.find(member.id);
-    if (member.id == options_.self || entry == nullptr) continue;
-    if (entry->fingerprint != settings->fingerprint)
-      others += (others.empty() ? "" : ", ") + member.id.value + " (" + entry->version + ")";
-  }
-  if (!others.empty())
-    add("these members have a different SQL engine fingerprint than the cluster and may diverge: " +
-        others);
-  return text;
+  const bool enforced = in_force().foreign_keys;
+  if (enforced == options_.database.foreign_keys) return "";
+  return std::string("the cluster ") + (enforced ? "enforces" : "does not enforce") +
+         " foreign keys, so -fk on this node is ignored (change the setting with POST /settings)";
 }
 
 }  // namespace lockstep::node

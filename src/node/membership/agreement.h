@@ -1,16 +1,17 @@
-// Agreement: whether the members make the same of an entry. What the cluster has settled on is in
-// its log (node/common/settings.h); here a node's own flags and program are compared with that, and
-// with what the other members say of theirs. Who differs says so in its log and status.
+// Agreement: changes the cluster settings (node/common/settings.h) and reports a flag of this node
+// that they override.
 //
-// The leader of a cluster that has settled on nothing yet (it was founded by 0.1.0) settles on what
-// it was told. When all members, and this leader, have come to run another program than the cluster
-// settled on, it settles on theirs: that is how an upgrade ends.
+// The cluster version is raised only on request, and only if every member confirms after the
+// request that its binary supports the new version. It is never lowered.
+//
+// A cluster that was bootstrapped before settings existed gets them from its first leader: the
+// first cluster version and that leader's -fk, which is also what the leader enforces until then.
 //
 // Turns only.
 #pragma once
 
-#include <set>
 #include <string>
+#include <vector>
 
 #include "env/env.h"
 #include "node/common/lifeline.h"
@@ -25,32 +26,37 @@ namespace lockstep::node {
 
 class Agreement {
  public:
-  Agreement(env::Env env, const NodeOptions& options, Consensus& consensus,
-            const Directory& directory, MembershipDesk& desk);
+  using Done = MembershipDesk::Done;
+
+  Agreement(env::Env env, const NodeOptions& options, Consensus& consensus, Directory& directory,
+            MembershipDesk& desk);
 
   void start();
-  // Leader only: foreign keys are enforced from the entry on that says so, or are not any more.
-  // Failures as Node::change_membership().
-  void enforce_foreign_keys(bool on, std::move_only_function<void(Status)> done);
-  // All members make the same of an entry as this program, as far as the cluster knows: what only
-  // newer ones understand may go into the log.
-  [[nodiscard]] bool is_settled() const;
-  // In what this node, or a member that it hears, is not like the cluster; one line, or empty.
+  // The core's role or membership changed.
+  void status_changed();
+  // See Node::enforce_foreign_keys() and Node::raise_version().
+  void enforce_foreign_keys(bool on, Done done);
+  void raise_version(wire::ClusterVersion version, Done done);
+  // Which flag of this node the cluster's settings override; one line, or empty.
   [[nodiscard]] std::string differs() const;
 
  private:
-  [[nodiscard]] std::optional<ClusterSettings> in_force() const;
+  // The settings in the log, or those that this node initializes them to as the leader.
+  [[nodiscard]] ClusterSettings in_force() const;
   void look();
-  void settle(const ClusterSettings& settings);
-  [[nodiscard]] bool all_have(std::uint64_t fingerprint) const;
+  // `probed`: the members when the request came. `support`: what they have answered since.
+  [[nodiscard]] Result<ClusterSettings> raised_to(wire::ClusterVersion version,
+                                                  const std::vector<raft::Member>& probed,
+                                                  const Directory::Versions& support) const;
 
   env::Env env_;
   const NodeOptions& options_;
   Consensus& consensus_;
-  const Directory& directory_;
+  Directory& directory_;
   MembershipDesk& desk_;
-  bool settling_ = false;
-  std::string said_;  // what the log says last
+  bool initializing_ = false;
+  std::string said_;                            // the last warning about flags
+  wire::ClusterVersion announced_version_ = 0;  // the last version written to the node's log
   Ticker ticker_;
   Lifeline life_;
 };

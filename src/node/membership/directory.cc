@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/rng.h"
 #include "env/slices.h"
 
 namespace lockstep::node {
@@ -18,17 +19,17 @@ constexpr Duration kProbeLook = milliseconds(20);
 
 }  // namespace
 
-Directory::Directory(env::Env env, NodeId self, std::string api_addr, std::string version,
-                     std::uint64_t fingerprint, std::function<wire::Room()> room,
+Directory::Directory(env::Env env, const NodeOptions& options, std::function<wire::Room()> room,
                      Consensus& consensus)
     : env_(env),
-      self_(std::move(self)),
-      api_addr_(std::move(api_addr)),
-      version_(std::move(version)),
-      fingerprint_(fingerprint),
+      self_(options.self),
+      api_addr_(options.api_addr),
+      version_(options.version),
+      versions_(options.versions),
       room_(std::move(room)),
       consensus_(consensus),
       ticker_(env, kDirectoryInterval, [this] { look(); }),
+      last_probe_(kRounds + Rng(options.seed).derive("probes").next() / 2),
       probe_ticker_(env, kProbeLook, [this] { look_at_probe(); }) {}
 
 void Directory::start() {
@@ -49,20 +50,37 @@ void Directory::look() {
 }
 
 void Directory::on_ask(const NodeId& from, const wire::ProbeAsk& ask) {
-  consensus_.post(from, wire::ProbeReply{ask.id, api_addr_, version_, fingerprint_, room_()});
+  consensus_.post(from, wire::ProbeReply{ask.id, api_addr_, version_, versions_, room_()});
 }
 
 void Directory::on_reply(const NodeId& from, wire::ProbeReply reply) {
   if (!consensus_.core().membership().find(from)) return;
-  const std::uint64_t id = reply.id;
-  entries_[from] = {std::move(reply.api_addr), std::move(reply.version), reply.fingerprint,
-                    reply.room, env_.clock.now()};
-  note_answer(from, id);
+  entries_[from] = {std::move(reply.api_addr), std::move(reply.version), reply.room,
+                    env_.clock.now()};
+  note_answer(from, reply.id, reply.versions);
 }
 
 void Directory::probe(std::move_only_function<void(const Answered&)> done) {
+  await_probe([done = std::move(done)](const Answered& answered, const Versions&) mutable {
+    done(answered);
+  });
+}
+
+void Directory::probe_versions(std::move_only_function<void(const Versions&)> done) {
+  ProbeDone report = [done = std::move(done)](const Answered&, const Versions& versions) mutable {
+    done(versions);
+  };
+  if (!probe_) return await_probe(std::move(report));
+  // The running probe was sent before this call.
+  await_probe([this, report = std::move(report)](const Answered&, const Versions&) mutable {
+    await_probe(std::move(report));
+  });
+}
+
+void Directory::await_probe(ProbeDone done) {
   if (!probe_) {
     probe_ = Probe{.id = ++last_probe_, .began = env_.clock.now(), .awaited = {}};
+    probe_->versions.emplace(self_, versions_);
     for (const auto& member : consensus_.core().membership().members)
       if (member.id != self_) probe_->awaited.insert(member.id);
     for (const auto& id : probe_->awaited) consensus_.post(id, wire::ProbeAsk{probe_->id});
@@ -72,9 +90,10 @@ void Directory::probe(std::move_only_function<void(const Answered&)> done) {
   look_at_probe();
 }
 
-void Directory::note_answer(const NodeId& from, std::uint64_t id) {
+void Directory::note_answer(const NodeId& from, std::uint64_t id, wire::VersionRange versions) {
   if (!probe_ || probe_->id != id || probe_->awaited.erase(from) == 0) return;
   probe_->answered.emplace(from, env_.clock.now() - probe_->began);
+  probe_->versions.emplace(from, versions);
   look_at_probe();
 }
 
@@ -89,8 +108,10 @@ void Directory::look_at_probe() {
   probe_ticker_.stop();
   // Whoever is told may probe again.
   Probe over = *std::exchange(probe_, std::nullopt);
-  env::in_slices(env_.turns, std::move(over.done),
-                 life_.guard([answered = std::move(over.answered)](auto done) { done(answered); }));
+  env::in_slices(
+      env_.turns, std::move(over.done),
+      life_.guard([answered = std::move(over.answered),
+                   versions = std::move(over.versions)](auto done) { done(answered, versions); }));
 }
 
 const Directory::Entry* Directory::find(const NodeId& id) const {

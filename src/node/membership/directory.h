@@ -1,6 +1,6 @@
-// Directory: what the members say of themselves (HTTP address, version) and when they were last
-// heard. Every node asks every other member now and then; HTTP addresses may change without a
-// change of membership.
+// Directory: what the members say of themselves (HTTP address, release, free space) and when they
+// were last heard. Every node asks every other member now and then; HTTP addresses may change
+// without a change of membership.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +13,7 @@
 
 #include "env/env.h"
 #include "node/common/lifeline.h"
+#include "node/common/options.h"
 #include "node/common/ticker.h"
 #include "node/common/types.h"
 #include "node/consensus/consensus.h"
@@ -25,49 +26,58 @@ class Directory {
   struct Entry {
     std::string api_addr;
     std::string version;
-    std::uint64_t fingerprint = 0;
     wire::Room room = {};  // that it has on its disk; {0, 0}: it has not told
     TimePoint heard;
   };
 
-  Directory(env::Env env, NodeId self, std::string api_addr, std::string version,
-            std::uint64_t fingerprint, std::function<wire::Room()> room, Consensus& consensus);
+  using Versions = std::map<NodeId, wire::VersionRange>;
+
+  Directory(env::Env env, const NodeOptions& options, std::function<wire::Room()> room,
+            Consensus& consensus);
   void start();
   void on_ask(const NodeId& from, const wire::ProbeAsk& ask);
   void on_reply(const NodeId& from, wire::ProbeReply reply);
   // See Node::probe_members(). Who asks while others wait gets the same answer.
   void probe(std::move_only_function<void(const Answered&)> done);
+  // Asks every member which cluster versions it supports. The result has this node and the members
+  // that answered a probe sent after this call.
+  void probe_versions(std::move_only_function<void(const Versions&)> done);
   // What is known of a member; nullptr if it was never heard.
   [[nodiscard]] const Entry* find(const NodeId& id) const;
   // Heard within the last few rounds.
   [[nodiscard]] bool reachable(const NodeId& id) const;
 
  private:
+  using ProbeDone = std::move_only_function<void(const Answered&, const Versions&)>;
   struct Probe {
     std::uint64_t id;
     TimePoint began;
     std::set<NodeId> awaited;
     Answered answered = {};
-    std::vector<std::move_only_function<void(const Answered&)>> done = {};
+    Versions versions = {};
+    std::vector<ProbeDone> done = {};
   };
   static constexpr std::uint64_t kRounds = 1;  // ProbeAsk::id of what is asked now and then
 
   void look();
-  void note_answer(const NodeId& from, std::uint64_t id);
+  // Starts a probe unless one is running.
+  void await_probe(ProbeDone done);
+  void note_answer(const NodeId& from, std::uint64_t id, wire::VersionRange versions);
   void look_at_probe();
 
   env::Env env_;
   const NodeId self_;
   const std::string api_addr_;
   const std::string version_;
-  const std::uint64_t fingerprint_;
+  const wire::VersionRange versions_;
   const std::function<wire::Room()> room_;  // that this node has
   Consensus& consensus_;
   std::map<NodeId, Entry> entries_;  // members only
   std::uint64_t rounds_ = 0;
   Ticker ticker_;
   std::optional<Probe> probe_;
-  std::uint64_t last_probe_ = kRounds;
+  std::uint64_t
+      last_probe_;  // starts at random, so that replies to an earlier process do not count
   Ticker probe_ticker_;
   Lifeline life_;
 };

@@ -139,8 +139,11 @@ void Founding::on_ask(const NodeId& from, const std::string& address, const wire
   if (address.empty()) return;
   if (mode_ == Mode::held) note_address(from, address);
   const auto& core = consensus_.core();
-  wire::FoundReply reply{
-      .id = ask.id, .stage = Stage::joining, .founders = core.membership(), .nonce = nonce_};
+  wire::FoundReply reply{.id = ask.id,
+                         .stage = Stage::joining,
+                         .founders = core.membership(),
+                         .nonce = nonce_,
+                         .versions = options_.versions};
   if (is_untouched()) {
     reply.stage = core.durable_index() >= LogIndex{1} ? Stage::founded : Stage::ready;
   } else if (!reply.founders.members.empty()) {
@@ -160,7 +163,8 @@ void Founding::on_reply(const NodeId& from, const std::string& address, wire::Fo
                    .member = {from, address, true},
                    .stage = reply.stage,
                    .founders = std::move(reply.founders),
-                   .nonce = reply.nonce};
+                   .nonce = reply.nonce,
+                   .versions = reply.versions};
   if (mode_ == Mode::looking) return look();
   if (mode_ == Mode::held) look_for_founders();
 }
@@ -212,13 +216,29 @@ raft::Membership Founding::proposal() const {
   const auto name = name_of(all);
   if (!name) return {};
   all.cluster = *name;
-  all.settings = encode(own_settings(options_));
-  // Since some have founded it, others may have moved: the entry stays as it is.
+  const wire::VersionRange common = common_versions();
+  const bool foreign_keys = options_.database.foreign_keys;
+  if (common.min > common.max) return {};
+  all.settings = encode(ClusterSettings{.version = common.max, .foreign_keys = foreign_keys});
+  // Since some have founded it, others may have moved or been upgraded: the entry stays as it is.
   for (const Target& target : targets_) {
     if (target.self || target.heard->stage != Stage::founded) continue;
-    if (target.heard->founders.settings == all.settings) return target.heard->founders;
+    const auto theirs = settings_of(target.heard->founders);
+    if (theirs && theirs->foreign_keys == foreign_keys &&
+        options_.versions.contains(theirs->version))
+      return target.heard->founders;
   }
   return all;
+}
+
+wire::VersionRange Founding::common_versions() const {
+  wire::VersionRange common = options_.versions;
+  for (const Target& target : targets_) {
+    if (target.self || !target.heard) continue;
+    common.min = std::max(common.min, target.heard->versions.min);
+    common.max = std::min(common.max, target.heard->versions.max);
+  }
+  return common;
 }
 
 // Who has founded already has a name for it; else all nonces together are one, the same for all who
@@ -354,10 +374,13 @@ std::string Founding::what_is_missing_at(const Target& target) const {
     return who +
            " is waiting to join an existing cluster and does not take part in the bootstrap (check "
            "its -bootstrap-expect)";
+  if (heard.versions.min > options_.versions.max || heard.versions.max < options_.versions.min)
+    return who + " supports only cluster " + describe(heard.versions) + " and this node only " +
+           describe(options_.versions);
   const bool other =
       !heard.founders.members.empty() && !mine.members.empty() && heard.founders != mine;
   if (other && heard.founders.members == mine.members && heard.founders.settings != mine.settings)
-    return who + " has different settings (-fk) or runs a different version";
+    return who + " has different settings (-fk) or another cluster version";
   if (other) return who + " expects a cluster of " + names_of(heard.founders);
   if (heard.stage == Stage::ready && heard.founders.members.empty())
     return who + " has not reached all the other nodes yet";

@@ -9,6 +9,7 @@
 // found, and counts only answers to questions of its own present life. It is
 //   ready    while it holds nothing. Once all others answer, it proposes to found a cluster of just
 //            these nodes; it founds it when every one of them proposes the very same members.
+//            The cluster starts at the highest cluster version that all of them support.
 //   founded  when the founding entry is durable: entry 1 of term 1, the same bytes everywhere. It
 //            answers consensus from here on, but calls no election before all the others have
 //            founded the same cluster, or one of them calls one.
@@ -85,6 +86,7 @@ class Founding {
     wire::FoundReply::Stage stage{};
     raft::Membership founders;
     std::uint64_t nonce = 0;
+    wire::VersionRange versions;
   };
   struct Target {
     std::string address;
@@ -109,6 +111,8 @@ class Founding {
   [[nodiscard]] bool is_current(const Target& target) const;
   // What this node would found; empty unless it knows all founders.
   [[nodiscard]] raft::Membership proposal() const;
+  // The versions that this node and all that have answered support; min > max if there is none.
+  [[nodiscard]] wire::VersionRange common_versions() const;
   [[nodiscard]] std::optional<ClusterId> name_of(const raft::Membership& founders) const;
   [[nodiscard]] std::string what_is_missing() const;
   [[nodiscard]] std::string what_is_missing_at(const Target& target) const;

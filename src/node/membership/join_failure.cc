@@ -20,8 +20,8 @@ std::string explain_missing_reply(const env::Peers& peers, const std::vector<std
   return "the join request was sent to " + connected +
          ", but no reply arrived. Members reply to this node's advertised Raft address " +
          advertised +
-         ": check that they can connect to it (-raft-adv-addr, firewall) and that they run the "
-         "same version" +
+         ": check that they can connect to it (-raft-adv-addr, firewall) and that they do not run "
+         "Lockstep 0.1.0 or earlier" +
          (errors.empty() ? "" : "; " + errors);
 }
 

@@ -192,8 +192,7 @@ void Joiner::post_ask(const std::string& address, const NodeId& to, bool as_memb
                                    .member = wanted(),
                                    .fresh = fresh_,
                                    .as_member = as_member,
-                                   .fingerprint = options_.fingerprint,
-                                   .mixed = options_.mixed_sql,
+                                   .versions = options_.versions,
                                    .echo = echo,
                                    .login = says_who ? options_.join_as() : Login{}});
 }

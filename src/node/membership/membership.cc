@@ -71,14 +71,29 @@ void MembershipDesk::submit(Change change) {
     if (auto why = loss_of_majority(change.id, std::max(*change.majority_since, lately)))
       return change.done(fail(Errc::refused, std::move(*why)));
   }
+  if (auto why = change.versions ? version_conflict(change.id, *change.versions) : std::nullopt)
+    return change.done(fail(Errc::refused, std::move(*why)));
+  std::optional<std::string> settings;
+  if (change.settings) {
+    auto wanted = change.settings();
+    if (!wanted) return change.done(std::unexpected(std::move(wanted).error()));
+    settings = encode(*wanted);
+  }
   const NodeId node = change.id;
   auto member = change.member;
   const auto name = change.name;
-  auto settings = change.settings;
   asked_.emplace(id, std::move(change));
   if (name) return consensus_.name_cluster(id, *name);
   if (settings) return consensus_.change_settings(id, std::move(*settings));
   consensus_.change_membership(id, node, std::move(member));
+}
+
+std::optional<std::string> MembershipDesk::version_conflict(const NodeId& id,
+                                                            wire::VersionRange versions) const {
+  const wire::ClusterVersion version = version_of(consensus_.core().membership());
+  if (versions.contains(version) || LOCKSTEP_BUG(version_ignored_at_join)) return std::nullopt;
+  return "the cluster is at version " + std::to_string(version) + ", but node " + id.value +
+         " supports only " + describe(versions) + ": install the release that the members run";
 }
 
 void MembershipDesk::accepted(const raft::Accepted& accepted) {
@@ -154,7 +169,7 @@ void MembershipDesk::change(NodeId id, std::optional<raft::Member> member, Done 
           .of = std::move(of)});
 }
 
-void MembershipDesk::change_settings(std::string settings, Done done) {
+void MembershipDesk::change_settings(NewSettings settings, Done done) {
   if (!leads()) return done(fail(Errc::not_leader, "not leader"));
   submit({.id = options_.self,
           .member = {},

@@ -37,6 +37,7 @@ namespace lockstep::node {
 class MembershipDesk {
  public:
   using Done = std::move_only_function<void(Status)>;
+  using NewSettings = std::function<Result<ClusterSettings>()>;
 
   MembershipDesk(env::Env env, const NodeOptions& options, Consensus& consensus,
                  Proposer& proposer);
@@ -44,8 +45,9 @@ class MembershipDesk {
   // See Node::change_membership() and Node::remove_member().
   void change(NodeId id, std::optional<raft::Member> member, Done done);
   void remove(const NodeId& id, bool force, Done done);
-  // See raft::Core::change_settings().
-  void change_settings(std::string settings, Done done);
+  // See raft::Core::change_settings(). The change may wait behind others, so `settings` is called
+  // anew for each attempt to append it; its error ends the change.
+  void change_settings(NewSettings settings, Done done);
   // This node leads, and is this member from now on, if it is one still.
   void change_itself(raft::Member member, Done done);
   // `theirs`: the asker's cluster.
@@ -82,7 +84,9 @@ class MembershipDesk {
     // The cluster gets this name, and nothing else changes.
     std::optional<ClusterId> name = {};
     // Or gets these settings.
-    std::optional<std::string> settings = {};
+    NewSettings settings = {};
+    // The cluster versions that a joining node supports: it is added only at one of them.
+    std::optional<wire::VersionRange> versions = {};
   };
   // A join this leader is busy with.
   struct Joining {
@@ -115,6 +119,8 @@ class MembershipDesk {
   void send_admission(const wire::JoinAsk& ask, raft::Position since);
   void reply_to_join(const wire::JoinAsk& ask, Answer answer, std::string reason = {});
   [[nodiscard]] std::optional<std::string> objection(const wire::JoinAsk& ask) const;
+  [[nodiscard]] std::optional<std::string> version_conflict(const NodeId& id,
+                                                            wire::VersionRange versions) const;
   void remove_when_safe(const NodeId& id, TimePoint began, Done done);
   [[nodiscard]] std::optional<std::string> loss_of_majority(const NodeId& removed,
                                                             TimePoint since) const;

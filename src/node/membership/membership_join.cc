@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/bugs.h"
-#include "node/common/settings.h"
 #include "node/membership/membership.h"
 
 namespace lockstep::node {
@@ -67,6 +66,8 @@ void MembershipDesk::heed(ClusterId theirs, const wire::JoinAsk& ask, bool may_j
     note_loss(ask);
     return reply_to_join(ask, Answer::redirect);
   }
+  if (auto why = version_conflict(ask.member.id, ask.versions))
+    return reply_to_join(ask, Answer::refused, std::move(*why));
   if (ask.as_member && !is_in(consensus_.core().membership(), ask) && !has_place(ask))
     return tell_standing(ask);
   decide(ask, may_join);
@@ -142,14 +143,7 @@ std::optional<std::string> MembershipDesk::objection(const wire::JoinAsk& ask) c
   if (taken && !ask.fresh && consensus_.address_of(id) != ask.member.address)
     return "node " + id.value + " is still responding at " + consensus_.address_of(id) +
            ": unless it has just moved from there, two nodes have the same node ID";
-  const auto settings = settings_of(core.membership());
   const bool new_here = known == nullptr || ask.fresh;
-  if (new_here && settings && settings->fingerprint != ask.fingerprint && !ask.mixed &&
-      !LOCKSTEP_BUG(fingerprint_ignored))
-    return "node " + id.value + " has SQL engine fingerprint " + fingerprint_text(ask.fingerprint) +
-           " but the cluster has " + fingerprint_text(settings->fingerprint) +
-           ", so their replicas could diverge: install the version that the members run "
-           "(-allow-mixed-sql skips this check)";
   if (!new_here || known == nullptr) return std::nullopt;
   // Its admission may have been lost on the way; but who is known to hold something, and does not
   // any more, has broken what it promised under this name.
@@ -285,7 +279,8 @@ void MembershipDesk::take_in(const wire::JoinAsk& ask, const raft::Member* known
                          done(std::move(status));
                        },
                    .of = std::move(of),
-                   .majority_since = majority_since});
+                   .majority_since = majority_since,
+                   .versions = ask.versions});
   const TimePoint give_up = env_.clock.now() + kJoinPatience;
   auto promote = [this, ask, anew, member, give_up, done = std::move(done)](Status status) mutable {
     if (!status) return done(std::move(status));
@@ -301,7 +296,11 @@ void MembershipDesk::take_in(const wire::JoinAsk& ask, const raft::Member* known
   learner.voter = false;
   learner.set_aside = known != nullptr && known->set_aside;
   if (of == learner) return promote({});
-  submit({.id = id, .member = std::move(learner), .done = std::move(promote), .of = std::move(of)});
+  submit({.id = id,
+          .member = std::move(learner),
+          .done = std::move(promote),
+          .of = std::move(of),
+          .versions = ask.versions});
 }
 
 // Second step: wait until the learner has the log up to where it was let in, then make it a voter.

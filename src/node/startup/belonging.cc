@@ -100,6 +100,15 @@ Status check_image(const raft::Recovered& log, const storage::VoteAtRest& vote,
   return database_of_another_cluster(to_string(members->cluster));
 }
 
+// A snapshot that was just installed may be ahead of the log.
+Status check_version(const raft::Recovered& log, const storage::DurableState& durable,
+                     wire::VersionRange supported) {
+  const raft::Membership& logged = newest_membership(log);
+  const auto installed = raft::decode_membership(durable.image_membership);
+  const bool is_ahead = installed && version_of(*installed) > version_of(logged);
+  return check_stored_version(is_ahead ? *installed : logged, supported);
+}
+
 }  // namespace
 
 // Entries are applied only when they are durable here, and forgotten only when the database is.
@@ -126,6 +135,7 @@ Result<OwnLog> read_log_that_belongs(env::Disk& disk, const NodeOptions& options
   auto log = storage::replay_log(disk, storage::covered_by(durable));
   if (log && log->damage) log = std::unexpected(Error(*log->damage));
   if (!log) return fail(log.error().code, "raft log: " + log.error().text);
+  TRY(check_version(log->recovered, durable, options.versions));
   if (log->segments.empty()) return OwnLog{std::move(*log)};
   TRY(check_terms(log->recovered));
   const Status remembers = check_memory(*log, *vote);

@@ -17,8 +17,8 @@ struct OwnLog {
 
 // Only reads, before the first turn. `durable`: what the manifest names. Success: the log, for
 // storage::RaftLog::open(). Errc::refused: they do not, and the text says what to do.
-// Errc::corrupt: the log is damaged (node/health/repair.h). Errc::invalid: it is of a newer
-// version.
+// Errc::corrupt: the log is damaged (node/health/repair.h). Errc::invalid: it has a newer
+// format, or a cluster version that this binary does not support.
 Result<OwnLog> read_log_that_belongs(env::Disk& disk, const NodeOptions& options,
                                      const storage::DurableState& durable);
 

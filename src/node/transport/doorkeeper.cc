@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "base/bugs.h"
+#include "node/common/settings.h"
 
 namespace lockstep::node {
 namespace {
@@ -11,11 +12,18 @@ namespace {
 constexpr Duration kSayAgainAfter = seconds(60);
 constexpr std::size_t kSaidMax = 32;
 
-bool looks_for_a_cluster(const wire::FrameBody& body) {
-  return std::holds_alternative<wire::JoinAsk>(body) ||
-         std::holds_alternative<wire::JoinReply>(body) ||
-         std::holds_alternative<wire::FoundAsk>(body) ||
-         std::holds_alternative<wire::FoundReply>(body);
+// The cluster version that an Append would put into the log, if it is above `supported`.
+std::optional<wire::ClusterVersion> raise_beyond(const wire::FrameBody& body,
+                                                 wire::VersionRange supported) {
+  const auto* message = std::get_if<raft::Message>(&body);
+  const auto* append = message != nullptr ? std::get_if<raft::Append>(&message->body) : nullptr;
+  if (append == nullptr) return std::nullopt;
+  for (const raft::Entry& entry : append->entries) {
+    if (entry.kind != raft::EntryKind::config) continue;
+    const auto membership = raft::decode_membership(entry.payload.view());
+    if (membership && version_of(*membership) > supported.max) return version_of(*membership);
+  }
+  return std::nullopt;
 }
 
 // Only a new node's questions may come without knowing whom they reach.
@@ -35,7 +43,11 @@ std::optional<wire::Frame> Doorkeeper::admit(Result<wire::Frame> decoded, const 
   claim_.reset();
   if (!decoded) {
     ++counts_.malformed;
-    say("malformed", "dropped a malformed peer message: " + decoded.error().text);
+    if (decoded.error().code == Errc::invalid) {
+      say(decoded.error().text, "ignoring peer messages: " + decoded.error().text);
+    } else {
+      say("malformed", "dropped a malformed peer message: " + decoded.error().text);
+    }
     return std::nullopt;
   }
   wire::Frame& frame = *decoded;
@@ -48,9 +60,19 @@ std::optional<wire::Frame> Doorkeeper::admit(Result<wire::Frame> decoded, const 
             "; the message was dropped. The sender has an outdated address for that node");
     return std::nullopt;
   }
-  if (frame.from == self.id || looks_for_a_cluster(frame.body)) return std::move(*decoded);
+  if (frame.from == self.id || wire::is_handshake(frame.body)) return std::move(*decoded);
   if (self.is_mending(frame)) return std::move(*decoded);
   if (is_own(frame, self)) {
+    // The binary was replaced after this node had confirmed the new version. The entries behind the
+    // raise may have formats that it cannot read, so its log must end before it.
+    if (const auto version = raise_beyond(frame.body, self.versions)) {
+      ++counts_.malformed;
+      say("raise", "ignoring log entries from " + sender_of(frame) +
+                       ": they raise the cluster version to " + std::to_string(*version) +
+                       ", but this binary supports only " + describe(self.versions) +
+                       ". Upgrade this node");
+      return std::nullopt;
+    }
     const bool means_this = raft::at_least_as_up_to_date(self.since, frame.to_since);
     if (means_this || LOCKSTEP_BUG(former_member_believed)) return std::move(*decoded);
     ++counts_.misdirected;

@@ -41,6 +41,7 @@ class Doorkeeper {
     bool was_nameless = false;
     // Whether a frame of another cluster is of one that belongs to this one, and mends its storage.
     std::function<bool(const wire::Frame&)> is_mending;
+    wire::VersionRange versions;  // that its binary supports
   };
 
   explicit Doorkeeper(env::Env env) : env_(env) {}

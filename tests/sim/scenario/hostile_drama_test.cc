@@ -196,10 +196,8 @@ TEST_F(HostileDrama, a_place_is_for_who_answers_from_it) {
   for (int each = 0; each < 200; ++each) {
     cluster_ = each % 2 == 0 ? own : ClusterId{};
     const std::string name = "ghost" + std::to_string(each) + std::string(100, 'x');
-    say_as_stranger(wire::JoinAsk{.id = 99,
-                                  .member = {NodeId{name}, name + ":4002", each % 3 == 0},
-                                  .fresh = true,
-                                  .fingerprint = 1});
+    say_as_stranger(wire::JoinAsk{
+        .id = 99, .member = {NodeId{name}, name + ":4002", each % 3 == 0}, .fresh = true});
     world->run_for(milliseconds(20));
   }
   EXPECT_EQ(core(leader_).membership().members.size(), 3u);

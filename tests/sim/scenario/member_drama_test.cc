@@ -266,49 +266,6 @@ TEST_F(MembersDrama, leader_that_is_removed_stays_out_and_says_so) {
   }
 }
 
-TEST_F(MembersDrama, node_of_another_program_is_let_in_only_if_it_is_told_so) {
-  Swarm swarm = calm_swarm();
-  swarm.nodes = 2;
-  world.emplace(1, swarm);
-  world->on_start = [](std::size_t machine, node::NodeOptions& options) {
-    if (machine == 1) options.fingerprint = 2;
-  };
-  world->start_machine(0);
-  world->start_machine(1);
-  ASSERT_TRUE(until([&] { return status(1).waits_for.contains("has SQL engine fingerprint"); }))
-      << status(1).waits_for;
-  EXPECT_EQ(core(0).membership().members.size(), 1u);
-  world->on_start = [](std::size_t machine, node::NodeOptions& options) {
-    if (machine == 1) options.fingerprint = 2;
-    if (machine == 1) options.mixed_sql = true;
-  };
-  world->crash(1, {}, milliseconds(10));
-  ASSERT_TRUE(until([&] { return runs(1) && status(1).ready && is_voter(1); }));
-  world->run_for(seconds(5));
-  EXPECT_TRUE(status(0).differs.contains("may diverge: n2")) << status(0).differs;
-  EXPECT_TRUE(status(1).differs.contains("this node's SQL engine fingerprint"))
-      << status(1).differs;
-  // The other one follows: that was the upgrade.
-  world->on_start = [](std::size_t, node::NodeOptions& options) { options.fingerprint = 2; };
-  world->crash(0, {}, milliseconds(10));
-  ASSERT_TRUE(until([&] {
-    return runs(0) && status(0).settings && status(0).settings->fingerprint == 2 &&
-           status(0).differs.empty() && status(1).differs.empty();
-  })) << status(0).differs;
-}
-
-TEST_F(MembersDrama, bug_fingerprint_ignored_lets_it_in) {
-  const BugOn bug(Bug::fingerprint_ignored);
-  Swarm swarm = calm_swarm();
-  swarm.nodes = 2;
-  world.emplace(1, swarm);
-  world->on_start = [](std::size_t machine, node::NodeOptions& options) {
-    if (machine == 1) options.fingerprint = 2;
-  };
-  world->start();
-  EXPECT_TRUE(until([&] { return is_voter(1); }));
-}
-
 TEST_F(MembersDrama, new_read_replica_that_is_told_nothing_ends_and_says_why) {
   Swarm swarm = calm_swarm();
   swarm.nodes = 2;
@@ -347,8 +304,7 @@ TEST_F(MembersDrama, id_of_a_member_that_answers_is_taken) {
       if (reply != nullptr && !reply->reason.empty()) text = reply->reason;
     });
     hand_over_to(0);
-    const wire::JoinAsk ask{
-        .id = 1, .member = {NodeId{"n2"}, "n9:4002", true}, .fresh = true, .fingerprint = 1};
+    const wire::JoinAsk ask{.id = 1, .member = {NodeId{"n2"}, "n9:4002", true}, .fresh = true};
     world->machine(0).receive(
         wire::encode_frame({.from = {"n2"}, .to = {}, .body = ask, .reply_to = "n9:4002"}));
     until([&] { return !text.empty(); }, seconds(1));

@@ -1,0 +1,70 @@
+// Upgrades: which binary each machine of a World runs, and the operator who replaces binaries and
+// raises the cluster version. A binary is this release or a simulated next one, whose frames this
+// release cannot read (wire/cluster_version.h).
+//
+// The operator is careless: it also raises the version of a mixed cluster, and downgrades a node
+// during or after a raise. Once the next version is in any log, it upgrades every node that runs
+// this release within kCorrectionMax, because such a node cannot take part any more.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <vector>
+
+#include "base/rng.h"
+#include "sim/judges/version_oracle.h"
+#include "sim/machine/machine.h"
+#include "wire/cluster_version.h"
+
+namespace lockstep::sim {
+
+class World;
+
+inline constexpr wire::VersionRange kThisRelease = wire::kReleaseVersions;
+inline constexpr wire::VersionRange kNextRelease{kThisRelease.min, wire::kNewestVersion};
+
+class Upgrades {
+ public:
+  // Draws the first binaries if the swarm has upgrade faults; otherwise all run this release.
+  // `world` owns this object, and has its swarm, random generator and violations by now.
+  explicit Upgrades(World& world);
+
+  // The binary of the machine's next process.
+  [[nodiscard]] wire::VersionRange binary_of(std::size_t machine) const {
+    return binaries_[machine];
+  }
+  // For scenario tests: sets that binary. The operator does not correct it.
+  void install(std::size_t machine, wire::VersionRange binary) { binaries_[machine] = binary; }
+  // Asks the machine's node to raise the version. Does nothing while it has such a request.
+  void raise(std::size_t machine, wire::ClusterVersion version,
+             std::function<void(const Status&)> done);
+
+  // Faults. Restarts a random machine on the other binary.
+  void swap_binary();
+  // Asks the leader to raise the version, at once or after a rolling upgrade that stops at `until`.
+  void attempt_raise(TimePoint until);
+
+  // Machine::start(), with a check that a refusal because of the version changes no file.
+  Status start(Machine& machine);
+  // Whether the machine failed to start because its binary is too old for a version in some log.
+  [[nodiscard]] bool explains(const Machine& machine, const Status& started) const;
+  void after_step(const Machine& machine);
+  [[nodiscard]] VersionOracle& oracle() { return oracle_; }
+
+ private:
+  void restart_on(std::size_t machine, wire::VersionRange binary);
+  void correct_later(std::size_t machine);
+  void upgrade_next(TimePoint until);
+  void raise_at_leader();
+  Duration draw_delay(Duration most);
+
+  World& world_;
+  Rng rng_;
+  const bool operates_;  // the swarm has upgrade faults
+  VersionOracle oracle_;
+  std::vector<wire::VersionRange> binaries_;
+  std::vector<wire::VersionRange> started_;  // of each machine's last process; {0, 0}: none yet
+  wire::ClusterVersion logged_ = wire::kFirstVersion;  // the highest that any log has held
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,52 @@
+// The cluster version says which message and file formats the members may use. It is stored in the
+// Raft log (node/common/settings.h) and only an operator raises it. A node sends and writes a
+// format only after the version that introduces it is committed, so that every member can read it
+// and the previous binary can be put back until then.
+//
+// | version | introduces                                                                   |
+// |---------|------------------------------------------------------------------------------|
+// | 1       | page replication, frame format 8                                             |
+// | 2       | simulation builds only: frame format 9, which tests mixed versions (frames.h) |
+//
+// To change a format: add a version, raise kReleaseVersions.max, keep the old encoder and decoder,
+// and choose the encoder by Consensus::cluster_version().
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace lockstep::wire {
+
+using ClusterVersion = std::uint32_t;
+
+// Also the version of a cluster whose log was written before versions existed.
+inline constexpr ClusterVersion kFirstVersion = 1;
+
+// The cluster versions at which a binary can be a member, both ends included.
+struct VersionRange {
+  ClusterVersion min = kFirstVersion;
+  ClusterVersion max = kFirstVersion;
+
+  [[nodiscard]] constexpr bool contains(ClusterVersion version) const {
+    return min <= version && version <= max;
+  }
+  friend bool operator==(const VersionRange&, const VersionRange&) = default;
+};
+
+inline constexpr VersionRange kReleaseVersions{.min = 1, .max = 1};
+
+// The highest version whose formats this build contains. A simulated node plays either this release
+// or the next one (NodeOptions::versions).
+#ifdef LOCKSTEP_SIMULATION
+inline constexpr ClusterVersion kNewestVersion = kReleaseVersions.max + 1;
+#else
+inline constexpr ClusterVersion kNewestVersion = kReleaseVersions.max;
+#endif
+
+// "version 1" or "versions 1 to 2", for messages.
+inline std::string describe(VersionRange range) {
+  if (range.min == range.max) return "version " + std::to_string(range.min);
+  return "versions " + std::to_string(range.min) + " to " + std::to_string(range.max);
+}
+
+}  // namespace lockstep::wire

@@ -1,0 +1,207 @@
+// Scenarios of the cluster version: mixed binaries, raising the version, and going back.
+#include "tests/sim/support/member_drama.h"
+
+namespace lockstep::sim {
+namespace THIS_FILE {
+
+class UpgradeScenario : public MemberDrama {
+ protected:
+  void start_with(const std::vector<wire::VersionRange>& binaries, bool together = false) {
+    Swarm swarm = calm_swarm();
+    swarm.nodes = binaries.size();
+    swarm.expect = together;
+    world.emplace(1, swarm, [this](std::string_view line) { log_ += line; });
+    for (std::size_t i = 0; i < binaries.size(); ++i) world->upgrades().install(i, binaries[i]);
+    world->start();
+  }
+  void TearDown() override { world.reset(); }
+  void settle() { ASSERT_TRUE(converge(*world, seconds(30))) << violation(); }
+  void replace(std::size_t machine, wire::VersionRange binary) {
+    world->crash(machine, {}, milliseconds(10));
+    world->upgrades().install(machine, binary);
+    world->run_for(milliseconds(20));
+  }
+  // Three nodes of the next release at the first version, led by n1.
+  void start_upgraded() {
+    start_with({kThisRelease, kNextRelease, kNextRelease});
+    settle();
+    replace(0, kNextRelease);
+    settle();
+    hand_over_to(0);
+  }
+  void request_raise(wire::ClusterVersion version) {
+    raised_.reset();
+    world->upgrades().raise(*world->leader(), version, [this](const Status& status) {
+      raised_ = status ? "" : status.error().text;
+    });
+  }
+  // The error, or "" for success.
+  std::string raise(wire::ClusterVersion version) {
+    request_raise(version);
+    until([this] { return raised_.has_value(); });
+    return raised_.value_or("no answer");
+  }
+  wire::ClusterVersion version(std::size_t machine) {
+    return node::version_of(core(machine).membership());
+  }
+
+  std::string log_;
+  std::optional<std::string> raised_;
+};
+
+TEST_F(UpgradeScenario, binaries_go_up_and_down_until_the_version_is_raised) {
+  start_with({kThisRelease, kThisRelease, kThisRelease});
+  settle();
+  for (const wire::VersionRange binary : {kNextRelease, kThisRelease, kNextRelease}) {
+    for (std::size_t i = 0; i < 3; ++i) {
+      replace(i, binary);
+      ASSERT_TRUE(set_up(*world, seconds(10))) << violation();
+      settle();
+      EXPECT_EQ(status(i).differs, "");
+    }
+    world->run_for(seconds(3));
+    EXPECT_EQ(version(0), 1u);
+  }
+  EXPECT_EQ(raise(2), "");
+  settle();
+  unsigned frames_of_version_2 = 0;
+  world->on_frame = [&](std::string_view frame) { frames_of_version_2 += frame[0] == 9 ? 1 : 0; };
+  ASSERT_TRUE(set_up(*world, seconds(10))) << violation();
+  world->on_frame = nullptr;
+  EXPECT_GT(frames_of_version_2, 0u);
+  EXPECT_EQ(raise(2), "");
+  EXPECT_EQ(raise(1), "the cluster version is 2 and cannot be lowered");
+  EXPECT_EQ(violation(), "");
+}
+
+TEST_F(UpgradeScenario, a_raise_needs_the_confirmation_of_every_member) {
+  start_upgraded();
+  replace(2, kThisRelease);
+  settle();
+  EXPECT_TRUE(raise(2).contains("node n3 supports only version 1.")) << *raised_;
+  replace(2, kNextRelease);
+  settle();
+  EXPECT_TRUE(raise(3).contains("node n1 supports only versions 1 to 2")) << *raised_;
+  world->crash(2, {}, std::nullopt);
+  EXPECT_TRUE(raise(2).contains("no response from n3")) << *raised_;
+  EXPECT_EQ(version(0), 1u);
+}
+
+TEST_F(UpgradeScenario, an_old_binary_refuses_a_directory_of_a_raised_version) {
+  start_upgraded();
+  ASSERT_EQ(raise(2), "");
+  settle();
+  replace(2, kThisRelease);
+  EXPECT_FALSE(runs(2));
+  EXPECT_TRUE(log_.contains("is at cluster version 2, but this binary supports only version 1"));
+  EXPECT_EQ(violation(), "");
+  replace(2, kNextRelease);
+  settle();
+}
+
+TEST_F(UpgradeScenario, a_binary_that_dropped_the_version_refuses_the_directory) {
+  start_with({kThisRelease});
+  settle();
+  replace(0, {2, 2});
+  EXPECT_FALSE(runs(0));
+  EXPECT_TRUE(log_.contains("raise the cluster version first")) << log_;
+  EXPECT_EQ(violation(), "");
+}
+
+TEST_F(UpgradeScenario, a_node_downgraded_during_a_raise_does_not_store_it) {
+  start_upgraded();
+  request_raise(2);
+  ASSERT_TRUE(until([this] { return version(0) == 2; }));
+  // Without n2 the raise stays uncommitted, so the leader sends it in frames that n3 can read.
+  world->crash(1, {}, milliseconds(200));
+  replace(2, kThisRelease);
+  world->run_for(seconds(3));
+  EXPECT_EQ(raised_, "");
+  EXPECT_EQ(version(2), 1u);
+  EXPECT_TRUE(log_.contains("they raise the cluster version to 2"));
+  EXPECT_TRUE(log_.contains("uses cluster version 2, which this binary does not support"));
+  replace(2, kNextRelease);
+  settle();
+}
+
+TEST_F(UpgradeScenario, a_concurrent_change_of_foreign_keys_keeps_the_raise) {
+  start_upgraded();
+  const auto enforce = [](node::Node& node) {
+    node.enforce_foreign_keys(true, [](const Status&) {});
+  };
+  request_raise(2);
+  for (int i = 0; i < 5; ++i) world->machine(0).as_step(enforce);
+  world->run_for(seconds(2));
+  EXPECT_EQ(violation(), "");
+  EXPECT_EQ(status(1).settings, (node::ClusterSettings{.version = 2, .foreign_keys = true}));
+}
+
+TEST_F(UpgradeScenario, a_node_that_lacks_the_version_cannot_join) {
+  start_with({kNextRelease, kThisRelease});
+  ASSERT_TRUE(until([this] {
+    return status(1).waits_for.contains("is at version 2, but node n2 supports only version 1");
+  })) << status(1).waits_for;
+  EXPECT_EQ(core(0).membership().members.size(), 1u);
+  replace(1, kNextRelease);
+  settle();
+}
+
+TEST_F(UpgradeScenario, a_new_cluster_starts_at_the_highest_common_version) {
+  start_with({kNextRelease, kThisRelease, kNextRelease}, true);
+  settle();
+  EXPECT_EQ(version(0), 1u);
+  start_with({kNextRelease, {2, 2}, kNextRelease}, true);
+  settle();
+  EXPECT_EQ(version(0), 2u);
+  start_with({kThisRelease, {2, 2}}, true);
+  world->run_for(seconds(3));
+  EXPECT_TRUE(status(0).waits_for.contains("supports only cluster version 2"))
+      << status(0).waits_for;
+}
+
+TEST_F(UpgradeScenario, bug_version_ignored_at_join_is_found) {
+  const BugOn bug(Bug::version_ignored_at_join);
+  start_with({kNextRelease, kThisRelease});
+  world->run_for(seconds(5));
+  EXPECT_TRUE(violation().contains("unsupported cluster version")) << violation();
+}
+
+TEST_F(UpgradeScenario, bug_version_raised_unconfirmed_is_found) {
+  const BugOn bug(Bug::version_raised_unconfirmed);
+  start_upgraded();
+  replace(2, kThisRelease);
+  world->crash(2, {}, std::nullopt);
+  raise(2);
+  EXPECT_TRUE(violation().contains("invalid cluster version change")) << violation();
+}
+
+TEST_F(UpgradeScenario, bug_new_format_too_early_is_found) {
+  const BugOn bug(Bug::new_format_too_early);
+  start_upgraded();
+  raise(2);
+  EXPECT_TRUE(violation().contains("format newer than the cluster version")) << violation();
+}
+
+TEST(ClusterSettings, those_of_release_0_1_0_mean_the_first_version) {
+  raft::Membership membership;
+  EXPECT_EQ(node::settings_of(membership), std::nullopt);
+  EXPECT_EQ(node::version_of(membership), 1u);
+  membership.settings =
+      "\x01"
+      "abcdefgh\x01";
+  EXPECT_EQ(node::settings_of(membership),
+            (node::ClusterSettings{.version = 1, .foreign_keys = true}));
+}
+
+TEST(ClusterSettings, have_a_fixed_encoding_that_later_formats_extend) {
+  const node::ClusterSettings settings{.version = 7, .foreign_keys = true};
+  raft::Membership membership;
+  membership.settings = encode(settings);
+  EXPECT_EQ(membership.settings, std::string("\x02\0\0\0\0\0\0\0\0\x01\x07\0\0\0", 14));
+  membership.settings[0] = 3;
+  membership.settings += "more";
+  EXPECT_EQ(node::settings_of(membership), settings);
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::sim
