@@ -48,7 +48,8 @@ class Agent {
         server_({.arguments = options.command,
                  .uid = options.uid,
                  .log = options.log,
-                 .keeps = bender_.descriptor()}),
+                 .keeps = bender_.descriptor(),
+                 .other_program = options.other_program}),
         disk_(options.folder, options.uid),
         firewall_(options.raft_port),
         proxy_(options.raft_port) {
@@ -123,6 +124,7 @@ class Agent {
           moved(options_.command, moved_ ? options_.address + ":" + words[1] : ""));
       return moved_ ? "port " + words[1] : "the original port";
     };
+    verbs_["swap"] = [this](const Words&) { return server_.swap_program(); };
     verbs_["said"] = [this](const Words& words) { return said(words); };
     verbs_["keep"] = [this](const Words& words) -> Result<std::string> {
       TRY(run_tool({"cp", "-r", options_.folder + "/data", words.at(1)}));
@@ -139,7 +141,8 @@ class Agent {
     if (options_.touches_network) net_ = firewall_.try_out().has_value();
     // Before the node has any connection.
     if (net_ && options_.touches_messages) messages_ = proxy_.start().has_value();
-    bends_ = Bender::can_bend(options_.command.front());
+    bends_ = Bender::can_bend(options_.command.front()) &&
+             (options_.other_program.empty() || Bender::can_bend(options_.other_program));
     if (!options_.spare) TRY(server_.start());
     return {};
   }
@@ -188,7 +191,8 @@ class Agent {
   Result<std::string> can() {
     return std::string("process processor files") + (net_ ? " net" : "") +
            (messages_ ? " messages" : "") + (disk_.own() ? " disk" : "") +
-           (options_.log.empty() ? "" : " log") + (bends_ ? " clock" : "");
+           (options_.log.empty() ? "" : " log") + (bends_ ? " clock" : "") +
+           (options_.other_program.empty() ? "" : " binaries");
   }
 
   // Never on a disk that we failed to bring back: the node would be blamed for what it finds.

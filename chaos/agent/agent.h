@@ -3,7 +3,7 @@
 // with one line, "ok ..." and what it saw, or "no ..." and why not:
 //
 //  - can: what there is to break or to read here: "process", "processor", "files", "net",
-//    "messages", "disk", "log", "clock"
+//    "messages", "disk", "log", "clock", "binaries"
 //  - start, kill, term: the node; `term` waits for its end in good order
 //  - stop, cont: SIGSTOP, SIGCONT
 //  - starve: the node runs for 2 ms in 50, until `cont`
@@ -32,6 +32,7 @@
 //    clock right: none of these, and syncs as the disk is
 //  - sync MS: each sync of the node's takes so much longer; syncs: how many did
 //  - move PORT: the node starts with this Raft port next time; 0: with its own again
+//  - swap: the node starts with the other of its two binaries from now on, also after `heal`
 //  - said TEXT: how many lines of the node's log hold this text; '|' separates alternatives
 //  - keep FOLDER: copies the data there
 //  - heal: everything; no cut, room on the disk, clocks that are right, the node runs (or, if it is
@@ -62,6 +63,7 @@ struct AgentOptions {
   std::optional<unsigned> uid;            // that the node runs as
   std::string log;                        // of the node; "": its outputs are the agent's
   std::vector<std::string> command;
+  std::string other_program;  // a second lockstepd, for upgrades; "": none
 };
 
 // A node's command, but with this address to listen at for others; "": as it was.

@@ -59,11 +59,19 @@ ServerProcess::~ServerProcess() {
   if (running()) (void)end(SIGKILL, seconds(10));
 }
 
+Result<std::string> ServerProcess::swap_program() {
+  if (command_.other_program.empty())
+    return fail(Errc::not_found, "the agent was started without --other-lockstepd");
+  swapped_ = !swapped_;
+  return swapped_ ? command_.other_program : command_.arguments.front();
+}
+
 Result<std::string> ServerProcess::start() {
   if (running()) return fail(Errc::exists, "the node is already running");
   std::vector<char*> arguments;
   for (const std::string& each : command_.arguments)
     arguments.push_back(const_cast<char*>(each.c_str()));
+  if (swapped_) arguments.front() = command_.other_program.data();
   arguments.push_back(nullptr);
   const pid_t pid = ::fork();
   if (pid < 0) return fail(Errc::io, std::string("fork: ") + std::strerror(errno));

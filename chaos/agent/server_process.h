@@ -16,9 +16,10 @@ namespace lockstep::chaos {
 
 struct ServerCommand {
   std::vector<std::string> arguments;
-  std::optional<unsigned> uid;  // and gid; none: as the agent
-  std::string log;              // where its outputs are appended; "": they are the agent's
-  int keeps = -1;               // a descriptor of ours that it has as well; -1: none
+  std::optional<unsigned> uid;     // and gid; none: as the agent
+  std::string log;                 // where its outputs are appended; "": they are the agent's
+  int keeps = -1;                  // a descriptor of ours that it has as well; -1: none
+  std::string other_program = {};  // runs instead of arguments[0] after swap_program(); "": none
 };
 
 class ServerProcess {
@@ -28,6 +29,9 @@ class ServerProcess {
   void set_arguments(std::vector<std::string> arguments) {
     command_.arguments = std::move(arguments);
   }
+  // Changes between the two programs from the next start on, and returns the path of the new one.
+  // Errc::not_found: there is no other program.
+  Result<std::string> swap_program();
   ~ServerProcess();  // kill -9
   ServerProcess(const ServerProcess&) = delete;
   ServerProcess& operator=(const ServerProcess&) = delete;
@@ -55,6 +59,7 @@ class ServerProcess {
   Result<std::string> await_state(bool stopped);
 
   ServerCommand command_;
+  bool swapped_ = false;
   pid_t pid_ = 0;
   std::string fell_;
 };

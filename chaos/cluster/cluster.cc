@@ -168,6 +168,7 @@ AgentOptions agent_of(const ClusterOptions& options, std::size_t number, const P
   agent.disk_bytes = agent.spare ? 0 : options.disk_bytes;  // No fault is meant for that one's.
   agent.does_without_disk = options.rootless;
   agent.command = {options.program};
+  agent.other_program = options.other_program;
   return agent;
 }
 

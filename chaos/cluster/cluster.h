@@ -37,6 +37,7 @@ class Cluster {
 struct ClusterOptions {
   std::size_t nodes = 3;
   std::string program;                  // lockstepd
+  std::string other_program = {};       // a second one, for upgrades; "": none
   std::vector<std::string> flags;       // of every node
   std::string folder;                   // for logs, and for data where the disks are plain folders
   std::uint64_t disk_bytes = 0;         // of a disk for each; 0: plain folders

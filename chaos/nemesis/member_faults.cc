@@ -5,6 +5,7 @@
 
 #include "chaos/cluster/http_client.h"
 #include "chaos/nemesis/nemesis.h"
+#include "chaos/util/tool.h"
 
 namespace lockstep::chaos {
 namespace {
@@ -119,6 +120,42 @@ void Nemesis::restart_all() {
         return told;
       },
       []() -> Result<std::string> { return "each node exited cleanly and became ready again"; },
+      []() -> Result<std::string> { return "nothing to heal"; });
+}
+
+// Each node keeps its new binary, so the faults that follow meet a mixed cluster, and a later swap
+// is a downgrade.
+void Nemesis::swap_binaries() {
+  if (!await_ready()) return;
+  const std::size_t nodes = cluster_.places().size();
+  const std::size_t first = any();
+  const std::size_t count = rng_.between(1, nodes);
+  std::string swapped;
+  play(
+      count == 1 ? name_of(first) : "all",
+      [&]() -> Result<std::string> {
+        for (std::size_t i = 0; i < count; ++i) {
+          const std::size_t node = (first + i) % nodes;
+          // After a kill, the new binary has to recover the log of the old one.
+          TRY(rng_.chance(1, 3) ? ask(node, "kill") : end_well(node));
+          TRY_ASSIGN(const std::string program, ask(node, "swap"));
+          TRY(ask(node, "start"));
+          swapped += (swapped.empty() ? "" : "; ") + name_of(node) + " runs " + program;
+          if (!await_ready())
+            return fail(Errc::refused, swapped + ", but the cluster did not become ready");
+        }
+        return swapped;
+      },
+      [&]() -> Result<std::string> {
+        std::string versions;
+        for (std::size_t i = 0; i < nodes; ++i) {
+          const auto words =
+              words_of(get_page(place_of(i), "/status?key=store.sqlite3.version").value_or(""));
+          if (words.empty()) return fail(Errc::refused, name_of(i) + " does not respond");
+          versions += (i == 0 ? "" : "; ") + name_of(i) + " has SQLite " + words.front();
+        }
+        return versions;
+      },
       []() -> Result<std::string> { return "nothing to heal"; });
 }
 

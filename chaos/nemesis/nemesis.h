@@ -144,6 +144,7 @@ class Nemesis {
   Result<std::string> dismiss_fourth();
   void move_port(std::size_t node);
   void restart_all();
+  void swap_binaries();
   void hand_over();
   Result<std::string> ask_to_hand_over(std::size_t node);
   void snapshot(std::size_t node);

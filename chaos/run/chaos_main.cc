@@ -69,6 +69,9 @@ int run(const std::vector<std::string_view>& arguments) {
             (options->swarm.bug.empty() ? "; build lockstepd, or give its path with --lockstepd"
                                         : "; --bug needs the build target lockstepd-with-bugs"),
         2);
+  for (const std::string& other : {options->swarm.other_program, options->agent.other_program})
+    if (!other.empty() && ::access(other.c_str(), X_OK) != 0)
+      return complain("--other-lockstepd: cannot execute " + other, 2);
   switch (options->verb) {
     case Verb::help:
       std::fputs(usage().c_str(), stdout);

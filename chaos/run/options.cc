@@ -105,6 +105,8 @@ const std::map<Text, Setter>& setters(Verb verb) {
       {"rate", number_into([](Options& o, std::uint64_t n) { o.swarm.rate = n; })},
       {"out", text_into([](Options& o) -> std::string& { return o.swarm.folder; })},
       {"lockstepd", text_into([](Options& o) -> std::string& { return o.swarm.program; })},
+      {"other-lockstepd",
+       text_into([](Options& o) -> std::string& { return o.swarm.other_program; })},
       {"bug", set_bug},
       {"nodes",
        [](Options& o, Text value) -> Status { return o.swarm.nodes = list(value), Status(); }},
@@ -119,6 +121,8 @@ const std::map<Text, Setter>& setters(Verb verb) {
       {"uid",
        number_into([](Options& o, std::uint64_t n) { o.agent.uid = static_cast<unsigned>(n); })},
       {"log", text_into([](Options& o) -> std::string& { return o.agent.log; })},
+      {"other-lockstepd",
+       text_into([](Options& o) -> std::string& { return o.agent.other_program; })},
       {"messages",
        number_into([](Options& o, std::uint64_t n) { o.agent.touches_messages = n != 0; })},
   };
@@ -271,6 +275,7 @@ Flags of run, replay and table:
   --rate=N        limit each run to N operations per second, at least 100 (default: no limit)
   --faults=A,B    run, table: inject only these faults; none gives a control run (default: all available)
   --lockstepd=F   server binary (default: the chaos build, with hooks for clock and sync faults)
+  --other-lockstepd=F   a second server binary, which the fault rolling-upgrade swaps in and out
   --bug=NAME      enable an injected bug from `lockstep-sim --list-bugs`; needs the target lockstepd-with-bugs
   --porcupine, --knossos   run, check: also use this external checker
   --out=DIR       directory for each run's report.html, history and logs (default chaos-out)
@@ -282,6 +287,7 @@ Flags of agent:
   --uid=N         run the node as this user
   --log=FILE      write the node's log to this file
   --messages=1    route the node's Raft messages through a proxy, to allow message faults
+  --other-lockstepd=F   a second server binary, to allow the fault rolling-upgrade
 
 Fault names (left) and their aliases (right):
 )" + renamed +

@@ -61,6 +61,7 @@ bool wants_messages(const SwarmOptions& options, std::uint64_t seed) {
 Result<std::unique_ptr<Cluster>> raise(const SwarmOptions& options, std::uint64_t seed,
                                        const std::string& folder) {
   ClusterOptions cluster{.program = options.program,
+                         .other_program = options.other_program,
                          .flags = draw_flags(Rng(seed).derive("flags")),
                          .folder = folder,
                          .disk_bytes = kDiskBytes,
@@ -267,6 +268,8 @@ std::string replay_command(const SwarmOptions& options, std::uint64_t seed) {
   }
   if (!options.bug.empty()) command += " --bug=" + options.bug;
   if (options.program_given) command += " --lockstepd=" + shell_quoted(options.program);
+  if (!options.other_program.empty())
+    command += " --other-lockstepd=" + shell_quoted(options.other_program);
   if (options.foreign)
     command += *options.foreign == check::Foreign::knossos ? " --knossos" : " --porcupine";
   return command;

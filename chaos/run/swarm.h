@@ -29,6 +29,7 @@ struct SwarmOptions {
   std::uint64_t rate = 0;             // operations a second in each run, at most; 0: no limit
   std::string folder = "chaos-out";
   std::string program;                                  // lockstepd
+  std::string other_program;                            // a second one, for upgrades; "": none
   std::string bug;                                      // to switch on in it
   std::vector<std::string> faults = {};                 // only these
   std::vector<std::string> nodes = {"n1", "n2", "n3"};  // agents, docker

@@ -106,6 +106,8 @@ TEST(Options, the_command_to_repeat_a_run_names_its_nodes_and_binary) {
     return replay_command(options.swarm, 7);
   };
   EXPECT_EQ(again({"run"}), "lockstep-chaos run --seed=7 --seconds=15");
+  EXPECT_EQ(again({"run", "--other-lockstepd=/y"}),
+            "lockstep-chaos run --seed=7 --seconds=15 --other-lockstepd=/y");
   EXPECT_EQ(again({"run", "--backend=agents", "--nodes=c1,c2,c3"}),
             "lockstep-chaos run --seed=7 --seconds=15 --backend=agents --nodes=c1,c2,c3");
   EXPECT_EQ(

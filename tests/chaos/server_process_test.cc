@@ -32,6 +32,17 @@ TEST(ServerProcess, tells_how_it_ended_by_itself) {
   EXPECT_EQ(process.take_fall(), "");
 }
 
+TEST(ServerProcess, swaps_between_two_programs) {
+  ServerProcess process(
+      {.arguments = {"/bin/true"}, .uid = {}, .log = {}, .other_program = "/bin/false"});
+  for (const char* ending : {"exit code 0", "exit code 1", "exit code 0"}) {
+    ASSERT_TRUE(process.start());
+    EXPECT_EQ(*process.expect_end(seconds(5)), ending);
+    ASSERT_TRUE(process.swap_program());
+  }
+  EXPECT_FALSE(ServerProcess({.arguments = {"/bin/true"}, .uid = {}, .log = {}}).swap_program());
+}
+
 TEST(ServerProcess, a_program_that_is_not_there_ends_at_once) {
   ServerProcess process({.arguments = {"/nowhere/lockstepd"}, .uid = {}, .log = {}});
   ASSERT_TRUE(process.start());
