@@ -140,10 +140,11 @@ TEST_F(ClusterTest, settings) {
   script_.status.versions = {1, 3};
   EXPECT_EQ(send("GET", "/settings").body,
             R"({"agrees":true,"cluster_version":2,"differs":"","fingerprint":"0000000000000000",)"
-R"("foreign_keys":true,"max_cluster_version":3,"min_cluster_version":1})");
+            R"("foreign_keys":true,"max_cluster_version":3,"min_cluster_version":1})");
   script_.status.settings.reset();
   script_.status.differs = "why";
-  EXPECT_EQ(send("GET", "/settings").body, R"({"agrees":false,"differs":"why","max_cluster_version":3,"min_cluster_version":1})");
+  EXPECT_EQ(send("GET", "/settings").body,
+            R"({"agrees":false,"differs":"why","max_cluster_version":3,"min_cluster_version":1})");
   EXPECT_EQ(send("POST", "/settings", R"({"foreign_keys":true})").status, 200u);
   EXPECT_EQ(script_.calls, std::vector<std::string>{"foreign keys on"});
   EXPECT_EQ(send("POST", "/settings", R"({"foreign_keys":false})").status, 200u);
@@ -159,7 +160,8 @@ R"("foreign_keys":true,"max_cluster_version":3,"min_cluster_version":1})");
 
 TEST_F(ClusterTest, settings_raise_the_cluster_version) {
   start(Standing::leader);
-  for (const char* value : {"0", "-1", "1.5", "\"2\"", "true", "4294967296", R"(2,"foreign_keys":true)"}) {
+  for (const char* value :
+       {"0", "-1", "1.5", "\"2\"", "true", "4294967296", R"(2,"foreign_keys":true)"}) {
     const std::string body = std::string(R"({"cluster_version":)") + value + "}";
     EXPECT_EQ(send("POST", "/settings", body).status, 400u) << body;
   }

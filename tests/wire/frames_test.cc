@@ -153,7 +153,8 @@ TEST(Frames, golden_found_bytes) {
   const FoundReply reply{.id = 5,
                          .stage = FoundReply::Stage::founded,
                          .founders = {{{{"a"}, "h:1", true}}},
-                         .nonce = 3, .versions = {1, 2}};
+                         .nonce = 3,
+                         .versions = {1, 2}};
   EXPECT_EQ(encode_frame({{"a"}, {"b"}, reply}).substr(64),
             std::string("\x05\0\0\0\0\0\0\0\x01\x12\0\0\0\x01\x01\0\0\0"
                         "\x01\0\0\0a\x03\0\0\0h:1\x01"
@@ -167,7 +168,8 @@ TEST(Frames, a_frame_of_release_0_1_0_is_refused_and_its_sender_named) {
   const auto decoded = decode_frame(bytes);
   ASSERT_FALSE(decoded);
   EXPECT_EQ(decoded.error().code, Errc::invalid);
-  EXPECT_TRUE(decoded.error().text.starts_with("node a at h:1 runs Lockstep 0.1.0")) << decoded.error().text;
+  EXPECT_TRUE(decoded.error().text.starts_with("node a at h:1 runs Lockstep 0.1.0"))
+      << decoded.error().text;
 }
 
 TEST(Frames, a_frame_of_the_next_version_is_readable_only_by_the_next_release) {
@@ -178,7 +180,8 @@ TEST(Frames, a_frame_of_the_next_version_is_readable_only_by_the_next_release) {
   EXPECT_EQ(decode_frame(bytes, kNewestVersion).value().version, kNewestVersion);
   const auto decoded = decode_frame(bytes, kReleaseVersions.max);
   ASSERT_FALSE(decoded);
-  EXPECT_TRUE(decoded.error().text.starts_with("node a at h:1 uses cluster version 2")) << decoded.error().text;
+  EXPECT_TRUE(decoded.error().text.starts_with("node a at h:1 uses cluster version 2"))
+      << decoded.error().text;
 }
 
 TEST(Frames, found_reply_keeps_every_field) {
