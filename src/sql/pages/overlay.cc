@@ -11,6 +11,10 @@ namespace {
 // The two bytes at kJournalAt of page 1.
 constexpr char kRollbackJournalMode = 1;
 constexpr char kWalJournalMode = 2;
+constexpr Page kZeroPage{};
+// Their shares of the disk quota (node/health/room.cc).
+constexpr std::uint64_t kPageWeight = 5;
+constexpr std::uint64_t kZeroPageWeight = 2;
 
 std::uint64_t offset_of_page(std::uint32_t number) {
   return (std::uint64_t{number} - 1) * kPageBytes;
@@ -60,15 +64,28 @@ Status Overlay::write(std::uint64_t offset, std::string_view bytes) {
   TRY(layer.file->write(offset, bytes));
   constexpr std::array kMode = {kWalJournalMode, kWalJournalMode};
   if (offset == 0) TRY(layer.file->write(kJournalAt, {kMode.data(), kMode.size()}));
-  if (pages_written_max_ != 0 && pages_written() > pages_written_max_)
+  note_zeroed(offset / kPageBytes + 1, bytes == bytes_of(kZeroPage));
+  const std::uint64_t weight =
+      (pages_written() - layer.zeroed) * kPageWeight + layer.zeroed * kZeroPageWeight;
+  if (pages_written_max_ != 0 && weight > pages_written_max_ * kPageWeight)
     return fail(Errc::refused, "database or disk is full");
   return {};
+}
+
+void Overlay::note_zeroed(std::uint64_t number, bool is_zeroed) {
+  Layer& layer = layers_.back();
+  if (is_zeroed == (number < layer.is_zeroed.size() && layer.is_zeroed[number])) return;
+  if (number >= layer.is_zeroed.size()) layer.is_zeroed.resize(number + 1);
+  layer.is_zeroed[number] = is_zeroed;
+  layer.zeroed = is_zeroed ? layer.zeroed + 1 : layer.zeroed - 1;
 }
 
 Status Overlay::truncate(std::uint64_t size) {
   Layer& layer = layers_.back();
   layer.pages = static_cast<std::uint32_t>(size / kPageBytes);
   layer.kept = std::min(layer.kept, layer.pages);
+  for (std::uint64_t gone = layer.pages + 1ULL; gone < layer.is_zeroed.size(); ++gone)
+    note_zeroed(gone, false);
   return layer.file->truncate(std::uint64_t{layer.pages} * kPageBytes);
 }
 
@@ -86,7 +103,6 @@ Status Overlay::erase_free_pages() {
   constexpr std::size_t kLeafCountAt = 4;
   constexpr std::size_t kLeavesAt = 8;
   constexpr std::uint32_t kLeavesMax = (kPageBytes - kLeavesAt) / 4;
-  static constexpr Page kZeros{};
   ScratchFile& file = *layers_.back().file;
   if (file.blocks() == 0) return {};
   Page page;
@@ -97,7 +113,8 @@ Status Overlay::erase_free_pages() {
     const std::size_t leaves = std::min(kLeavesMax, big32(page.data() + kLeafCountAt));
     for (std::size_t i = 0; i < leaves; ++i) {
       const std::uint32_t leaf = big32(page.data() + kLeavesAt + 4 * i);
-      if (leaf > 1 && file.has(leaf - 1)) TRY(file.write(offset_of_page(leaf), bytes_of(kZeros)));
+      if (leaf > 1 && file.has(leaf - 1))
+        TRY(file.write(offset_of_page(leaf), bytes_of(kZeroPage)));
     }
     trunk = big32(page.data());
   }

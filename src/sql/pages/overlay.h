@@ -8,6 +8,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "sql/pages/applied_pages.h"
 #include "sql/vfs/scratch_file.h"
@@ -30,7 +31,9 @@ class Overlay final : public env::File {
   [[nodiscard]] std::uint32_t pages() const { return layers_.back().pages; }
   // The number of pages in the top layer.
   [[nodiscard]] std::uint64_t pages_written() const { return layers_.back().file->blocks(); }
-  // A write that takes the top layer beyond this many pages is refused. 0: no limit.
+  // A write that takes the top layer beyond this many pages is refused. 0: no limit. Pages of
+  // zeros, which a deletion leaves, take no space in the temporary file or the log, and count for
+  // less.
   void limit_pages_written(std::uint64_t pages) { pages_written_max_ = pages; }
 
   // A page as it is now, and as it was before the top layer.
@@ -59,9 +62,12 @@ class Overlay final : public env::File {
     std::uint32_t pages = 0;
     std::uint32_t kept = 0;  // Pages beyond this one are zeros unless the layer has them.
     std::uint64_t transactions = 0;
+    std::vector<bool> is_zeroed = {};  // By page: the last write to it was all zeros.
+    std::uint64_t zeroed = 0;
   };
 
   [[nodiscard]] Layer new_layer(std::uint32_t pages) const;
+  void note_zeroed(std::uint64_t number, bool is_zeroed);
   // Reads through the lowest `layers` layers.
   Status read(std::size_t layers, std::uint32_t number, Page& page);
 
