@@ -124,6 +124,8 @@ void Execution::run(std::vector<Write> writes, const wire::Room& room) {
   batch.requests.reserve(batch.writes.size());
   for (const Write& write : batch.writes)
     batch.requests.push_back({.command = write.command, .demand = &batch.demands.emplace_back()});
+  for (std::size_t i = 0; i < batch.writes.size(); ++i)
+    if (batch.writes[i].is_abandoned(batch.started)) stop(i, client_disconnected());
   watcher_.start();
   start_job(
       [this, requests = std::span(batch.requests), at = batch.first, room] {

@@ -142,7 +142,10 @@ bool Proposer::can_start() const {
 }
 
 void Proposer::flush() {
-  while (auto write = backlog_.next()) queue_.push_back(std::move(*write));
+  while (auto write = backlog_.next()) {
+    queue_.push_back(std::move(*write));
+    sweeper_.start();
+  }
   if (!queue_.empty() && can_start()) start_batch();
 }
 
