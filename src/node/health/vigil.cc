@@ -53,8 +53,11 @@ void Vigil::look_at_disk() {
 }
 
 void Vigil::look_at_applier() {
-  if (applier_.is_stuck())
-    return hand_over("entry " + to_string(applier_.applied().next()) + " cannot be applied here");
+  if (applier_.is_stuck()) {
+    if (!is_alone())
+      hand_over("entry " + to_string(applier_.applied().next()) + " cannot be applied here");
+    return;
+  }
   if (proposer_.execution().stuck_for() >= kApplyPatience && !is_alone())
     hand_over("a cancelled write has not stopped for " + to_string(kApplyPatience));
   const TimePoint now = env_.clock.now();
