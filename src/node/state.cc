@@ -110,7 +110,11 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
                          read_pool.interrupt(kLongRead);
                          images.release();
                        },
-                   .job_done = [this] { admit_writes(); },
+                   .job_done =
+                       [this] {
+                         admit_writes();
+                         applier.poke();
+                       },
                    .failed = on_failure()}),
       images(env, run_number(rng), options.held_log_bytes_min, consensus, snapshotter, *database,
              on_failure()),
@@ -213,7 +217,8 @@ Applier::Listener Node::State::applier_listener() {
               },
           .space = [this](bool space) { space_changed(database_full, space); },
           .failed = on_failure(),
-          .stuck = [this](std::string why) { stop_applying(std::move(why)); }};
+          .stuck = [this](std::string why) { stop_applying(std::move(why)); },
+          .may_begin_run = [this] { return snapshotter.may_begin_run(); }};
 }
 
 void Node::State::stop_applying(std::string why) {

@@ -80,6 +80,12 @@ Result<PageEntry> decode_page_entry(std::string_view bytes) {
   return entry;
 }
 
+bool begins_run(std::string_view entry) {
+  if (entry.size() <= kPageEntryFlagsAt) return false;
+  const auto flags = static_cast<unsigned char>(entry[kPageEntryFlagsAt]);
+  return (flags & (kBeginsFlag | kCommitsFlag)) == kBeginsFlag;
+}
+
 void clear_commit_flag(std::string& entry) {
   char& flags = entry.at(kPageEntryFlagsAt);
   flags = static_cast<char>(static_cast<unsigned char>(flags) & ~kCommitsFlag);

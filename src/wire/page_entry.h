@@ -74,6 +74,9 @@ class PageEntryWriter {
 // Errc::corrupt unless the bytes are exactly one entry. The diffs are checked by apply_diff().
 Result<PageEntry> decode_page_entry(std::string_view bytes);
 
+// Whether the bytes begin a transaction that they do not commit. Reads only the flags.
+bool begins_run(std::string_view entry);
+
 // Makes an encoded entry that commits its transaction leave it open instead.
 void clear_commit_flag(std::string& entry);
 

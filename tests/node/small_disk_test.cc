@@ -17,6 +17,7 @@ TEST(SmallDisk, large_ones_change_nothing) {
   EXPECT_EQ(large.wal_bytes_max, usual.wal_bytes_max);
   EXPECT_EQ(large.log.segment_bytes, usual.log.segment_bytes);
   EXPECT_EQ(large.log_keep_entries, usual.log_keep_entries);
+  EXPECT_EQ(large.held_log_bytes_min, usual.held_log_bytes_min);
   EXPECT_EQ(large.durable_point_entries, usual.durable_point_entries);
 }
 

@@ -21,6 +21,7 @@ constexpr std::uint64_t kLogGrains = 16;
 // A follower writes a byte of an image once; one of the log to a segment that it has filled with
 // zeros, to the write-ahead file and to the database.
 constexpr std::uint64_t kEntryCost = 4;
+constexpr std::uint64_t kFreeSpaceShare = 4;
 
 }  // namespace
 
@@ -54,6 +55,13 @@ void Snapshotter::poke() {
   if (const auto job = due()) start(*job);
 }
 
+// The checkpoint of a very large run takes so long that clients would time out behind it.
+bool Snapshotter::may_begin_run() {
+  poke();
+  if (!busy_ || job_ != Job::restart_wal) return true;
+  return wal_run_bytes_ > options_.wal_bytes_max / kRestartFactor && !wal_is_full();
+}
+
 std::optional<Snapshotter::Job> Snapshotter::due() const {
   if (wal_bytes_ >= checkpoint_at_ || !asked_.empty()) {
     const bool very_long = wal_bytes_ >= kRestartFactor * options_.checkpoint_wal_bytes ||
@@ -66,6 +74,7 @@ std::optional<Snapshotter::Job> Snapshotter::due() const {
 
 void Snapshotter::start(Job job) {
   busy_ = true;
+  job_ = job;
   running_ = std::exchange(asked_, {});
   env::run_on(
       env_.lanes, {env::LaneKind::image, 0},
@@ -77,7 +86,7 @@ void Snapshotter::start(Job job) {
           status = database_.checkpoint(job == Job::restart_wal ? sql::Checkpoint::restart_wal
                                                                 : sql::Checkpoint::beside_writer);
         }
-        return Outcome{std::move(status), database_.status()};
+        return Outcome{std::move(status), database_.status(), env_.disk.space()};
       },
       life_.guard([this, job, was_full = wal_is_full()](Outcome outcome) {
         finish(job, was_full, std::move(outcome));
@@ -112,7 +121,7 @@ void Snapshotter::finish(Job job, bool was_full, Outcome outcome) {
     }
     if (wal_bytes_ < options_.wal_bytes_max) overdue_.over();
     const LogIndex first = consensus_.core().first_index();
-    compact();
+    compact(outcome.space);
     if (news || consensus_.core().first_index() > first) log_snapshot(news, is_awaited);
     answer(news);
     listener_.job_done();
@@ -184,7 +193,7 @@ void Snapshotter::hold_log(std::optional<LogIndex> at) {
 }
 
 // Legal to forget what no follower has yet: who needs it is offered an image.
-void Snapshotter::compact() {
+void Snapshotter::compact(const std::optional<env::Disk::Space>& space) {
   LogIndex limit = LOCKSTEP_BUG(compact_above_durable) ? applied_ : durable_;
   if (hold_) limit = std::min(limit, *hold_);
   const std::optional<std::uint64_t> asked = std::exchange(keep_asked_, std::nullopt);
@@ -192,7 +201,9 @@ void Snapshotter::compact() {
   LogIndex base{limit.value - keep};
   if (!asked) {
     const std::uint64_t image = std::uint64_t{database_.status().pages} * sql::kPageBytes;
-    const std::uint64_t bytes = std::max(image / kEntryCost, options_.keep_bytes_min);
+    std::uint64_t bytes = std::max(image / kEntryCost, options_.keep_bytes_min);
+    // A short statement can log many pages. Those must not take the space that later writes need.
+    if (space) bytes = std::min(bytes, space->free_bytes / kFreeSpaceShare);
     base = std::max(base, std::min(limit, log_lengths_.behind_which(bytes)));
   }
   if (base == LogIndex{}) return;

@@ -50,6 +50,9 @@ class Snapshotter {
   // A durable point and a checkpoint now; then the log keeps `keep` entries behind it, however
   // long.
   void snapshot(std::optional<std::uint64_t> keep, Done done);
+  // The WAL cannot restart inside a run, so runs that follow each other would make it grow without
+  // bound. Does what is due, and returns false if a run should wait for the job under way.
+  bool may_begin_run();
   // While set, the log keeps everything above `at`: an image that stands there is on its way.
   void hold_log(std::optional<LogIndex> at);
   // No job begins any more; `done` as soon as none is under way, maybe at once.
@@ -72,6 +75,7 @@ class Snapshotter {
   struct Outcome {
     Status status;
     sql::DatabaseStatus database;
+    std::optional<env::Disk::Space> space;
   };
   [[nodiscard]] std::optional<Job> due() const;
   void start(Job job);
@@ -79,7 +83,7 @@ class Snapshotter {
   void press();
   void count(bool is_awaited);
   void answer(const Result<bool>& result);
-  void compact();
+  void compact(const std::optional<env::Disk::Space>& space);
   void log_snapshot(bool created, bool requested);
 
   env::Env env_;
@@ -104,6 +108,7 @@ class Snapshotter {
   std::vector<Done> running_;  // wait for this one to end
   std::optional<std::uint64_t> keep_asked_;
   bool busy_ = false;
+  Job job_ = Job::durable_point;  // The last one started.
   bool halted_ = false;
   std::optional<TimePoint> logged_at_;  // When a snapshot was last logged.
   std::uint64_t unlogged_ = 0;          // Snapshots created since then.

@@ -28,6 +28,7 @@ NodeOptions fitted_to(const env::Disk::Space& space, NodeOptions options) {
   const std::uint64_t entries = std::max<std::uint64_t>(1, total / kLogShare / kBlockBytes);
   bound(options.log_keep_entries, entries / 2);
   bound(options.durable_point_entries, std::max<std::uint64_t>(1, entries / 2));
+  bound(options.held_log_bytes_min, std::max(kSegmentLeast, total / kLogShare));
   return options;
 }
 

@@ -6,6 +6,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "env/slices.h"
+#include "wire/page_entry.h"
 
 namespace lockstep::node {
 namespace {
@@ -26,6 +27,10 @@ Result<std::size_t> apply_all(sql::Database& database, std::span<const raft::Ent
     count += *more;
   }
   return count;
+}
+
+bool begins_run(const raft::Entry& entry) {
+  return entry.kind == raft::EntryKind::pages && wire::begins_run(entry.payload.view());
 }
 
 }  // namespace
@@ -91,6 +96,11 @@ void Applier::load(LogIndex first, LogIndex end) {
 
 void Applier::apply(std::vector<raft::Entry> entries) {
   CHECK(entries.front().index == applied_.next());
+  if (begins_run(entries.front()) && !halted_ && !listener_.may_begin_run()) {
+    busy_ = false;
+    return;
+  }
+  entries.erase(std::find_if(entries.begin() + 1, entries.end(), begins_run), entries.end());
   const bool is_all = entries.back().index >= consensus_.core().apply_limit();
   gather_until_ = is_all ? env_.clock.now() + options_.gather : TimePoint{};
   std::vector<Term> terms;

@@ -35,6 +35,8 @@ class Applier {
     std::function<void(Error)> failed;  // final
     // The entry after applied() does not fit the database, for this reason.
     std::function<void(std::string)> stuck;
+    // Asked before the first entry of a run (wire/page_entry.h). After false, poke() asks again.
+    std::function<bool()> may_begin_run;
   };
 
   Applier(env::Env env, Options options, Consensus& consensus, sql::Database& database,
