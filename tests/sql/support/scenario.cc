@@ -35,21 +35,26 @@ void count_crashes(const char* kind, std::uint64_t crashes) {
   crash_count->counts[kind] += crashes;
 }
 
-Scenario make_scenario(std::uint64_t seed, int entries) {
+Scenario make_scenario(std::uint64_t seed, int commands) {
   Scenario scenario;
   scenario.seed = seed;
   scenario.foreign_keys = seed % 2 == 0;
   Rng rng(seed);
-  scenario.commands = schema_commands();
-  while (static_cast<int>(scenario.commands.size()) < entries)
-    scenario.commands.push_back(random_command(rng));
-  Rig model({.seed = 77, .foreign_keys = scenario.foreign_keys}, seed);
-  scenario.content.push_back(model.content());
-  for (const auto& one : scenario.commands) {
-    const std::vector<raft::Entry> next{entry(scenario.content.size(), one)};
-    scenario.results.push_back(hash_of(model.database->apply(next).value()[0].result));
+  std::vector<std::string> all = schema_commands();
+  while (static_cast<int>(all.size()) < commands) all.push_back(random_command(rng));
+  Rig model({.seed = 77, .foreign_keys = scenario.foreign_keys, .entry_pages = 12}, seed);
+  const auto note_state = [&] {
+    const DatabaseStatus status = model.database->status();
     scenario.content.push_back(model.content());
-  }
+    scenario.hashes.push_back(status.hash);
+    scenario.settled.push_back(status.settled.value);
+  };
+  note_state();
+  model.writer->on_entry = [&](const raft::Entry& applied) {
+    scenario.entries.push_back(applied);
+    note_state();
+  };
+  for (const auto& one : all) EXPECT_TRUE(model.writer->write(one));
   return scenario;
 }
 
@@ -76,14 +81,14 @@ Life::~Life() {
 }
 
 bool Life::run() {
-  if (!run_until(scenario_.commands.size())) return false;
+  if (!run_until(scenario_.entries.size())) return false;
   release_readers();
   const auto all = [](Database& database) { return database.checkpoint(Checkpoint::restart_wal); };
   return promise(all, false);
 }
 
 bool Life::run_until(std::uint64_t limit) {
-  while (applied() < std::min<std::uint64_t>(limit, scenario_.commands.size())) {
+  while (applied() < std::min<std::uint64_t>(limit, scenario_.entries.size())) {
     if (!apply_some()) return false;
     move_readers();
     if (!image_job()) return false;
@@ -94,15 +99,10 @@ bool Life::run_until(std::uint64_t limit) {
 bool Life::apply_some() {
   const std::uint64_t before = applied();
   const std::uint64_t count =
-      std::min<std::uint64_t>(rng_.between(1, 5), scenario_.commands.size() - before);
-  std::vector<raft::Entry> entries;
-  for (std::uint64_t i = 1; i <= count; ++i)
-    entries.push_back(entry(before + i, scenario_.commands[before + i - 1]));
-  const auto results = database_.apply(entries);
-  if (!results) return false;
-  for (std::uint64_t i = 0; i < count; ++i)
-    if (hash_of((*results)[i].result) != scenario_.results[before + i])
-      story = "entry " + std::to_string(before + i + 1) + " answers differently";
+      std::min<std::uint64_t>(rng_.between(1, 5), scenario_.entries.size() - before);
+  if (!apply_all(database_, std::span(scenario_.entries).subspan(before, count))) return false;
+  if (database_.status().hash != scenario_.hashes[before + count])
+    story = "the hash differs after entry " + std::to_string(before + count);
   return story.empty();
 }
 
@@ -136,7 +136,7 @@ void Life::beside(std::string_view op, std::string_view file) {
     writer_is_free_ = false;
     return;
   }
-  if (applied() == scenario_.commands.size() || !rng_.chance(1, 4)) return;
+  if (applied() == scenario_.entries.size() || !rng_.chance(1, 4)) return;
   writer_is_free_ = false;
   const std::uint64_t before = applied();
   (void)apply_some();

@@ -16,13 +16,15 @@ namespace lockstep::sql {
 
 struct Scenario {
   std::uint64_t seed = 0;
-  std::vector<std::string> commands;
+  std::vector<raft::Entry> entries;    // Some form runs.
   std::vector<std::uint64_t> content;  // content[i]: after i entries
-  std::vector<std::uint64_t> results;  // results[i]: of entry i + 1
+  std::vector<std::uint64_t> hashes;   // hashes[i]: DatabaseStatus::hash after i entries
+  std::vector<std::uint64_t> settled;  // settled[i]: DatabaseStatus::settled after i entries
   bool foreign_keys = false;
 };
 
-Scenario make_scenario(std::uint64_t seed, int entries);
+// The entries of so many random commands.
+Scenario make_scenario(std::uint64_t seed, int commands);
 // `start` tells the starts of one process after the other apart.
 DatabaseOptions options_of(const Scenario& scenario, std::uint64_t start);
 

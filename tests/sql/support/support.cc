@@ -96,7 +96,7 @@ std::uint64_t hash_of(const CommandResult& result) {
 raft::Entry entry(std::uint64_t index, std::string payload) {
   return {.term = {1},
           .index = {index},
-          .kind = payload.empty() ? raft::EntryKind::noop : raft::EntryKind::command,
+          .kind = payload.empty() ? raft::EntryKind::noop : raft::EntryKind::pages,
           .payload = Blob(std::move(payload))};
 }
 
@@ -118,26 +118,52 @@ Rig::Rig(DatabaseOptions wanted, std::uint64_t disk_seed) : disk(Rng(disk_seed))
   reopen();
 }
 
-void Rig::reopen() {
+Status apply_all(Database& database, std::span<const raft::Entry> entries) {
+  while (!entries.empty()) {
+    TRY_ASSIGN(const std::size_t count, database.apply(entries));
+    entries = entries.subspan(count);
+  }
+  return {};
+}
+
+void Rig::new_writer() {
+  writer = std::make_unique<LocalWriter>(*database);
+  writer->on_entry = [this](const raft::Entry& applied) {
+    if (keeps_log) log.push_back(applied);
+  };
+}
+
+Status Rig::apply(std::span<const raft::Entry> entries) {
+  new_writer();
+  return apply_all(*database, entries);
+}
+
+void Rig::close() {
+  writer.reset();
   reader.reset();
   database.reset();
+}
+
+void Rig::reopen() {
+  close();
   auto opened = Database::open(disk, options);
   if (!opened) FAIL() << opened.error().text;
   database = std::move(*opened);
+  new_writer();
   auto reading = database->new_reader();
   if (!reading) FAIL() << reading.error().text;
   reader = std::move(*reading);
 }
 
 std::vector<std::string> Rig::batch(const std::vector<std::string>& commands) {
-  std::vector<raft::Entry> entries;
-  for (const auto& bytes : commands)
-    entries.push_back(entry(database->status().applied.value + entries.size() + 1, bytes));
   std::vector<std::string> shown;
-  while (shown.size() < entries.size()) {
-    const auto applied = database->apply(std::span(entries).subspan(shown.size()));
-    if (!applied) return {"failed: " + applied.error().text};
-    for (const Applied& one : *applied) shown.push_back(show(one.result));
+  while (shown.size() < commands.size()) {
+    const auto results = writer->write_batch(std::span(commands).subspan(shown.size()));
+    if (!results) {
+      shown.push_back("failed: " + results.error().text);
+      continue;
+    }
+    for (const CommandResult& result : *results) shown.push_back(show(result));
   }
   return shown;
 }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,6 +13,7 @@
 
 #include "sim/machine/disk/disk.h"
 #include "sql/database.h"
+#include "sql/local_writer.h"
 #include "wire/command.h"
 
 namespace lockstep::sql {
@@ -57,13 +59,17 @@ std::string made_by_sqlite(const std::string& sql);
 class Rig {
  public:
   explicit Rig(DatabaseOptions options = {}, std::uint64_t disk_seed = 1);
-  // Applies one command as the next entry and shows the result.
+  // Executes and applies one command, and shows the result. A local failure is "failed: text".
   std::string run(const std::vector<Text>& texts, const Options& options = {});
   std::string request(const std::vector<Text>& texts, Options options = {});
   std::string query(const std::vector<Text>& texts, Options options = {});
   bool is_read_only(const std::vector<Text>& texts);
-  // Applies several commands as one batch.
+  // Executes and applies the commands in as few batches as the executor allows.
   std::vector<std::string> batch(const std::vector<std::string>& commands);
+  // Applies entries that another database produced, and replaces `writer`.
+  Status apply(std::span<const raft::Entry> entries);
+  // Destroys the writer, the reader and the database, in that order.
+  void close();
   // Closes and opens the database at its durable point.
   void reopen();
   std::uint64_t content();
@@ -72,8 +78,19 @@ class Rig {
   DatabaseOptions options;
   std::unique_ptr<Database> database;
   std::unique_ptr<Reader> reader;
+  std::unique_ptr<LocalWriter> writer;
+  // If `keeps_log` is set, every entry that `writer` applies is appended to `log`.
+  bool keeps_log = false;
+  std::vector<raft::Entry> log;
+
+ private:
+  void new_writer();
 };
 
+// Applies all entries, in as many calls as Database::apply() needs.
+Status apply_all(Database& database, std::span<const raft::Entry> entries);
+
+// An entry of term 1: a page entry, or a no-op if the payload is empty.
 raft::Entry entry(std::uint64_t index, std::string payload);
 
 }  // namespace lockstep::sql
