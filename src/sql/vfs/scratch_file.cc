@@ -158,10 +158,11 @@ Status ScratchFile::truncate(std::uint64_t size) {
     files_.temp_space().shrank(std::exchange(counted_bytes_, 0));
   }
   // If the file grows again, the rest of its last block must read as zeros.
+  Status zeroed;
   if (size < size_ && size % kPageBytes != 0 && has(kept - 1))
-    TRY(write(size, std::string(kept * kPageBytes - size, '\0')));
+    zeroed = write(size, std::string(kept * kPageBytes - size, '\0'));
   size_ = size;
-  return {};
+  return zeroed;
 }
 
 void ScratchFile::discard(std::uint64_t offset, std::uint64_t bytes) {
