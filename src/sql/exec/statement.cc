@@ -187,7 +187,9 @@ int Preparer::next(Statement& out) {
   rest_.remove_prefix(static_cast<std::size_t>(tail - rest_.data()));
   if (text_.empty() && !at_end()) rest_ = text_ = rest_;
   // PRAGMAs act when prepared; a text of several statements is rare enough.
-  const bool worth_keeping = at_end() && whole.size() <= kCachedTextMax && out.word_ != "pragma";
+  // SQLite does not prepare an EXPLAIN again when another connection has changed the schema.
+  const bool worth_keeping =
+      at_end() && whole.size() <= kCachedTextMax && out.word_ != "pragma" && out.word_ != "explain";
   if (worth_keeping) out.cached_as_ = whole;
   return SQLITE_OK;
 }
