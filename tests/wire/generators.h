@@ -30,7 +30,7 @@ inline raft::Append any_append() {
   m.count = *rc::gen::inRange<std::uint64_t>(0, 5);
   for (std::uint64_t i = 0; i < m.count; ++i) {
     const auto term = *rc::gen::arbitrary<std::uint64_t>();
-    const auto kind = static_cast<raft::EntryKind>(*rc::gen::inRange(0, 3));
+    const auto kind = static_cast<raft::EntryKind>(*rc::gen::inRange(0, 4));
     m.entries.push_back({.term = {term},
                          .index = m.prev.index + (i + 1),
                          .kind = kind,

@@ -98,8 +98,7 @@ World make_world(Place place) {
     world.answers.push_back(hash_of(*answer));
   }
   world.content = rig.content();
-  rig.reader.reset();
-  rig.database.reset();
+  rig.close();
   for (const char* name : kFiles) world.files[name] = *rig.disk.contents(name);
   return world;
 }
@@ -112,7 +111,7 @@ bool has_error(const CommandResult& result) {
   });
 }
 
-// All queries by a reader, then all content by the writing connection.
+// All queries by a reader, then all content by another connection.
 Seen look(const World& world, Database& database, Reader& reader) {
   Seen seen = Seen::right;
   for (std::size_t i = 0; i < world.queries.size(); ++i) {

@@ -1,4 +1,4 @@
-// A crash at every disk call (every fourth with a large database) around checkpoints,
+// A crash at every disk call (every second with a large database) around checkpoints,
 // complete and partial, growing and shrinking, must leave page checksums that fit: no page that is
 // right is called bad (a false alarm), and no restart fails (unusable).
 #include <gtest/gtest.h>
@@ -49,7 +49,7 @@ Act act(Step step) {
 // A life of the process: false when the disk died.
 class Life {
  public:
-  explicit Life(Database& database) : database_(database) {
+  explicit Life(Database& database) : database_(database), writer_(database) {
     auto reader = database.new_reader();
     if (reader) reader_ = std::move(*reader);
   }
@@ -64,7 +64,7 @@ class Life {
     Connection& reading = static_cast<ConnectionReader&>(*reader_).connection();
     switch (one.step) {
       case Step::apply:
-        return apply(command({one.text}));
+        return writer_.write(command({one.text})).has_value();
       case Step::checkpoint:
         return promise(database_.checkpoint(Checkpoint::restart_wal));
       case Step::durable_point:
@@ -77,17 +77,13 @@ class Life {
     }
     return false;
   }
-  bool apply(std::string bytes) {
-    const std::vector<raft::Entry> entries{
-        entry(database_.status().applied.value + 1, std::move(bytes))};
-    return database_.apply(entries).has_value();
-  }
   bool promise(const Status& status) {
     if (status) promised = database_.durable().index.value;
     return status.has_value();
   }
 
   Database& database_;
+  LocalWriter writer_;
   std::unique_ptr<Reader> reader_;
 };
 
@@ -193,10 +189,10 @@ void judge(const Story& story, sim::SimDisk& disk, std::uint64_t promised, const
     const std::uint64_t done = found - story.entries_before;
     if (found < promised || database.content_hash() != story.content[done])
       return tally.note(tally.wrong, where + "not the state of entry " + std::to_string(found));
-    for (std::uint64_t i = done; i < story.commands.size(); ++i) {
-      const std::vector<raft::Entry> next{entry(story.entries_before + i + 1, story.commands[i])};
-      if (!database.apply(next)) return tally.note(tally.unusable, where + "replay fails");
-    }
+    LocalWriter writer(database);
+    for (std::uint64_t i = done; i < story.commands.size(); ++i)
+      if (!writer.write(story.commands[i]))
+        return tally.note(tally.unusable, where + "replay fails");
     if (!database.checkpoint(Checkpoint::restart_wal) ||
         database.content_hash() != story.content.back())
       return tally.note(tally.wrong, where + "replay ends elsewhere");
@@ -247,7 +243,7 @@ TEST(SumsCrash, leaves_checksums_that_fit_a_small_database) {
 
 TEST(SumsCrash, leaves_checksums_that_fit_a_database_of_several_chunks) {
   Story story = large_story();
-  expect_clean("large", story, 3);
+  expect_clean("large", story, 2);
   EXPECT_EQ(story.files.at(kSumsNames[0]).size(), kSumsChunkBytes);
 }
 

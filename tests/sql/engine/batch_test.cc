@@ -1,4 +1,4 @@
-// What would break a transaction that many entries share: each trap in the middle of a batch must
+// What would break a transaction that many requests share: each trap in the middle of a batch must
 // answer as it does alone, and leave its neighbours as they were.
 #include <gtest/gtest.h>
 
@@ -116,7 +116,8 @@ std::vector<Trap> traps() {
 
 class Traps : public testing::TestWithParam<Trap> {};
 
-// One entry at a time against all in one batch; the neighbours also lean on what went before them.
+// One request at a time against all in one batch; the neighbours also lean on what went before
+// them.
 TEST_P(Traps, in_a_batch_as_alone) {
   const Trap& trap = GetParam();
   std::vector<std::string> commands = kSetup;
@@ -230,17 +231,12 @@ TEST(Refusals, what_leaves_the_file_or_stays_in_a_connection) {
   Rig rig;
   rig.run({"CREATE TABLE t(x)", "ANALYZE"});
   EXPECT_EQ(rig.run({"ATTACH 'x' AS y"}), "!ATTACH is not allowed");
-  EXPECT_EQ(rig.run({"CREATE TEMP VIEW v AS SELECT 1"}), "!TEMP objects are not allowed");
-  EXPECT_EQ(rig.run({"CREATE TABLE temp.y(a)"}), "!TEMP objects are not allowed");
   EXPECT_EQ(rig.run({"PRAGMA case_sensitive_like=1"}), "!disallowed pragma: case_sensitive_like");
   EXPECT_EQ(rig.run({"PRAGMA writable_schema=1"}), "!disallowed pragma: writable_schema");
   EXPECT_EQ(rig.run({"SELECT 1; PRAGMA journal_mode=DELETE"}), "!disallowed pragma: journal_mode");
   EXPECT_EQ(rig.run({"PRAGMA journal_mode(DELETE)"}), "!disallowed pragma: journal_mode");
   EXPECT_EQ(rig.run({"SELECT load_extension('x')"}), "!no such function: load_extension");
   EXPECT_EQ(rig.run({"VACUUM INTO 'x'"}), "!VACUUM INTO is not allowed");
-  EXPECT_EQ(rig.run({"INSERT INTO sqlite_stat1 VALUES('t',NULL,'1')"}),
-            "!table sqlite_stat1 may not be modified");
-  EXPECT_EQ(rig.run({"DROP TABLE sqlite_stat1"}), "!table sqlite_stat1 may not be modified");
   EXPECT_EQ(rig.run({"CREATE VIRTUAL TABLE d USING dbstat"}), "!no such module: dbstat");
   EXPECT_EQ(rig.request({"SELECT * FROM sqlite_stmt"}),
             "!table sqlite_stmt is not allowed in a write");

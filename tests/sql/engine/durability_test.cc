@@ -24,8 +24,7 @@ TEST(Recovery, a_damaged_wal_is_corruption_and_not_a_guess) {
   for (int i = 0; i < 5; ++i) rig.run({"CREATE TABLE t" + std::to_string(i) + "(x)"});
   ASSERT_TRUE(rig.database->durable_point());
   ASSERT_GT(rig.database->durable().wal_frames, 0u);
-  rig.reader.reset();
-  rig.database.reset();
+  rig.close();
   const std::string wal = *rig.disk.contents("db.sqlite-wal");
   for (std::uint64_t at : {std::uint64_t{3}, std::uint64_t{20}, std::uint64_t{40},
                            std::uint64_t{2000}, std::uint64_t{wal.size() - 1}}) {
@@ -46,8 +45,7 @@ TEST(Recovery, missing_files_are_corruption) {
     Rig rig;
     rig.run({"CREATE TABLE t(x)"});
     ASSERT_TRUE(rig.database->durable_point());
-    rig.reader.reset();
-    rig.database.reset();
+    rig.close();
     ASSERT_TRUE(rig.disk.remove(name));
     const Error error = Database::open(rig.disk, {}).error();
     EXPECT_EQ(error.code, Errc::corrupt);
@@ -67,8 +65,7 @@ TEST(Recovery, without_a_manifest_a_database_is_left_alone) {
   Rig rig;
   rig.run({"CREATE TABLE t(x)", "INSERT INTO t VALUES(42)"});
   ASSERT_TRUE(rig.database->durable_point());
-  rig.reader.reset();
-  rig.database.reset();
+  rig.close();
   const std::string manifest = *rig.disk.contents("manifest");
   ASSERT_TRUE(rig.disk.remove("manifest"));
   const auto before = files_of(rig.disk);
@@ -92,15 +89,13 @@ TEST(Recovery, a_wal_of_no_frames_is_made_anew_and_lasts) {
   rig.run({"CREATE TABLE t(x)"});
   ASSERT_TRUE(rig.database->checkpoint(Checkpoint::restart_wal));
   ASSERT_EQ(rig.database->durable().wal_frames, 0u);
-  rig.reader.reset();
-  rig.database.reset();
+  rig.close();
   ASSERT_TRUE(rig.disk.remove("db.sqlite-wal"));
   rig.reopen();
   rig.run({"INSERT INTO t VALUES(1)"});
   ASSERT_TRUE(rig.database->durable_point());
   ASSERT_GT(rig.database->durable().wal_frames, 0u);
-  rig.reader.reset();
-  rig.database.reset();
+  rig.close();
   rig.disk.lose_power(sim::Loss::all);
   rig.reopen();
   EXPECT_EQ(rig.query({"SELECT count(*) FROM t"}), "count(*) [] 1");
@@ -144,11 +139,8 @@ TEST(Checkpoint, lets_the_wal_start_again_under_constant_writes) {
   auto opened = Database::open(disk, {});
   ASSERT_TRUE(opened);
   Database& database = **opened;
-  std::uint64_t next = 1;
-  const auto write = [&](const char* sql) {
-    const std::vector<raft::Entry> one{entry(next++, command({sql}))};
-    ASSERT_TRUE(database.apply(one));
-  };
+  LocalWriter writer(database);
+  const auto write = [&](const char* sql) { ASSERT_TRUE(writer.write(command({sql}))); };
   write("CREATE TABLE t(x)");
   bool writer_is_free = false;
   disk.before = [&](std::string_view op, std::string_view file) {
@@ -180,12 +172,10 @@ TEST(Checkpoint, keeps_the_wal_until_the_manifest_needs_it_no_more) {
   auto opened = Database::open(disk, {});
   ASSERT_TRUE(opened);
   Database& database = **opened;
-  std::uint64_t next = 1;
+  LocalWriter writer(database);
+  int tables = 0;
   const auto write = [&] {
-    const std::vector<raft::Entry> one{
-        entry(next, command({"CREATE TABLE t" + std::to_string(next) + "(x)"}))};
-    ++next;
-    ASSERT_TRUE(database.apply(one));
+    ASSERT_TRUE(writer.write(command({"CREATE TABLE t" + std::to_string(++tables) + "(x)"})));
   };
   for (int i = 0; i < 10; ++i) write();
   const std::uint64_t before = database.status().wal_bytes;

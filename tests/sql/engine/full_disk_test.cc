@@ -1,9 +1,8 @@
-// The disk is full from any disk call of a scenario on, for a while. A batch that finds no room has
-// no effect, whatever it was in the middle of; once there is room, the same entries give the same
-// answers and the same content. So it is if the process ends while the disk is full.
+// The disk is full from any disk call of a scenario on, for a while. Entries that find no room have
+// no effect, also in the middle of a run; once there is room, the same entries give the same
+// pages and the same content. So it is if the process ends while the disk is full.
 #include <gtest/gtest.h>
 
-#include "sql/vfs/wal_tail.h"
 #include "tests/sql/support/scenario.h"
 
 namespace lockstep::sql {
@@ -32,7 +31,7 @@ class FullDisk {
   // What went wrong; "" if nothing did.
   std::string run() {
     open(1);
-    while (story_.empty() && applied() < scenario_.commands.size()) step();
+    while (story_.empty() && applied() < scenario_.entries.size()) step();
     if (story_.empty() && content() != scenario_.content.back()) story_ = "ends elsewhere";
     return story_;
   }
@@ -59,10 +58,8 @@ class FullDisk {
   void step() {
     const std::uint64_t before = applied();
     const std::uint64_t count =
-        std::min<std::uint64_t>(rng_.between(1, 6), scenario_.commands.size() - before);
-    std::vector<raft::Entry> entries;
-    for (std::uint64_t i = 1; i <= count; ++i)
-      entries.push_back(entry(before + i, scenario_.commands[before + i - 1]));
+        std::min<std::uint64_t>(rng_.between(1, 6), scenario_.entries.size() - before);
+    const auto entries = std::span(scenario_.entries).subspan(before, count);
     auto results = database_->apply(entries);
     for (int tries = 0; !results && is_no_space(results.error()) && tries < 3; ++tries) {
       refuse(before);
@@ -75,9 +72,8 @@ class FullDisk {
       results = database_->apply(entries);
     }
     if (!results) return tell("apply: " + results.error().text);
-    for (std::uint64_t i = 0; i < count; ++i)
-      if (hash_of((*results)[i].result) != scenario_.results[before + i])
-        tell("entry " + std::to_string(before + i + 1) + " answers differently");
+    if (database_->status().hash != scenario_.hashes[applied()])
+      tell("the hash differs after entry " + std::to_string(applied()));
     if (rng_.chance(1, 3)) settle(database_->durable_point());
     if (rng_.chance(1, 3)) settle(database_->checkpoint(Checkpoint::restart_wal));
   }
@@ -122,7 +118,7 @@ class FullDisk {
 class Full : public testing::TestWithParam<int> {};
 
 TEST_P(Full, refuses_batches_whole_and_loses_nothing) {
-  const Scenario scenario = make_scenario(static_cast<std::uint64_t>(GetParam()) + 200, 40);
+  const Scenario scenario = make_scenario(static_cast<std::uint64_t>(GetParam()) + 200, 55);
   std::uint64_t trials = 0;
   int refused = 0;
   for (std::uint64_t after = 0;; ++after) {
@@ -140,85 +136,41 @@ TEST_P(Full, refuses_batches_whole_and_loses_nothing) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, Full, testing::Range(1, 5));
 
-// Entries that run alone commit statement by statement: from the second on nothing can be undone.
-TEST(Full, disk_in_the_middle_of_an_entry_that_runs_alone) {
-  Rig rig;
-  rig.run({"CREATE TABLE t(x)"});
-  const std::vector<raft::Entry> entries{
-      entry(2, command({"INSERT INTO t VALUES(1)", "VACUUM", "INSERT INTO t VALUES(2)",
-                        "BEGIN; INSERT INTO t VALUES(3); COMMIT"}))};
-  rig.disk.observe(
-      [&](std::string_view op, std::string_view file, std::uint64_t offset, std::string_view) {
-        // Room for the first statement's frames only.
-        if (op == "write" && file == kWalName && offset > 4 * 4120) rig.disk.set_full(true);
-      });
-  const auto applied = rig.database->apply(entries);
-  ASSERT_TRUE(applied) << applied.error().text;
-  rig.disk.observe(nullptr);
-  EXPECT_EQ(show((*applied)[0].result), "(1,1); (1,1); (2,1); (3,1)");
-  EXPECT_EQ(rig.query({"SELECT x FROM t"}), "x [] 1 / 2 / 3");
-  // What is in memory is no durable state, and nothing may follow it.
-  EXPECT_EQ(rig.database->durable_point().error().code, Errc::no_space);
-  const std::vector<raft::Entry> more{entry(3, command({"INSERT INTO t VALUES(4)"}))};
-  EXPECT_EQ(rig.database->apply(more).error().code, Errc::no_space);
-  EXPECT_EQ(rig.query({"SELECT count(*) FROM t"}), "count(*) [] 3");
-  rig.disk.set_full(false);
-  EXPECT_TRUE(rig.database->apply(more));
-  EXPECT_TRUE(rig.database->durable_point());
-  rig.reopen();
-  EXPECT_EQ(rig.query({"SELECT x FROM t"}), "x [] 1 / 2 / 3 / 4");
-}
-
-// With a small cache SQLite writes frames of an open transaction, and later writes them again.
-TEST(Full, disk_that_overwrites_nothing_at_any_write_of_an_entry_that_is_committed_in_part) {
-  const std::vector<raft::Entry> entries{
-      entry(2, command({"INSERT INTO t VALUES(0,0)", "VACUUM",
-                        "BEGIN; UPDATE t SET n=n+1; UPDATE t SET n=n+2 WHERE rowid>9; UPDATE t SET "
-                        "n=n+4; COMMIT"}))};
-  int completed = 0;
+// The request commits several SQLite transactions, and its journal, its copy for VACUUM and its
+// pages all spill. Whichever write finds the disk full, all of the request is undone.
+TEST(Full, disk_at_any_write_undoes_the_whole_request) {
+  const std::string request = command(
+      {"INSERT INTO t VALUES(0,0)", "VACUUM",
+       "BEGIN; UPDATE t SET n=n+1; UPDATE t SET n=n+2 WHERE rowid>9; UPDATE t SET n=n+4; COMMIT"},
+      {.key = "k"});
+  int refused = 0;
   for (int writes = 0, left = -1; left < 0; ++writes) {
-    DatabaseOptions options;
-    options.cache_pages = 4;
-    Rig rig(options);
+    Rig rig({.cache_pages = 4, .overlay_pages = 4, .entry_pages = 8});
     rig.run(
         {"CREATE TABLE t AS WITH RECURSIVE i(k) AS (SELECT 1 UNION ALL SELECT k+1 FROM i "
-         "WHERE k<30) SELECT 0 AS n, zeroblob(3000) AS b FROM i"});
+         "WHERE k<30) SELECT 0 AS n, randomblob(3000) AS b FROM i"});
     ASSERT_TRUE(rig.database->checkpoint(Checkpoint::restart_wal));
+    const std::uint64_t content = rig.content();
     left = writes;
-    rig.disk.observe(
-        [&](std::string_view op, std::string_view file, std::uint64_t, std::string_view) {
-          if (op == "write" && file == kWalName && left-- == 0)
-            rig.disk.set_full(true, sim::kCopyOnWrite);
-        });
-    const auto applied = rig.database->apply(entries);
+    rig.disk.observe([&](std::string_view op, std::string_view, std::uint64_t, std::string_view) {
+      if (op == "write" && left-- == 0) rig.disk.set_full(true, sim::kCopyOnWrite);
+    });
+    const auto written = rig.writer->write(request);
     rig.disk.observe(nullptr);
-    if (!applied && is_no_space(applied.error())) continue;
-    ASSERT_TRUE(applied) << writes << ": " << applied.error().text;
-    ++completed;
-    EXPECT_EQ(rig.query({"SELECT sum(n) FROM t"}), "sum(n) [] 199") << writes;
     rig.disk.set_full(false);
+    if (!written) {
+      ++refused;
+      ASSERT_TRUE(is_no_space(written.error())) << writes << ": " << written.error().text;
+      ASSERT_EQ(rig.content(), content) << writes;
+    }
+    const auto retried = rig.writer->write(request);
+    ASSERT_TRUE(retried) << writes << ": " << retried.error().text;
+    EXPECT_EQ(retried->first_done != LogIndex{}, written.has_value()) << writes;
     ASSERT_TRUE(rig.database->durable_point());
     rig.reopen();
     EXPECT_EQ(rig.query({"SELECT sum(n) FROM t"}), "sum(n) [] 199") << writes;
   }
-  EXPECT_GT(completed, 30);
-}
-
-TEST(Full, tail_takes_over_what_its_transaction_has_written_behind_it_and_nothing_older) {
-  sim::SimDisk disk{Rng(1)};
-  disk.put("wal", "aabbccddeeff");
-  const auto wal = disk.open("wal", env::OpenMode::existing).value();
-  WalTail tail;
-  tail.written_to_file(12);
-  tail.end_transaction();
-  tail.written_to_file(10);
-  ASSERT_TRUE(tail.begin_with(*wal, 6, "DD"));
-  ASSERT_TRUE(tail.begin_with(*wal, 2, "BB"));
-  std::string seen(12, '?');
-  seen.resize(tail.read(*wal, 0, seen).value());
-  EXPECT_EQ(seen, "aaBBccDDee");
-  ASSERT_TRUE(tail.flush(*wal));
-  EXPECT_EQ(disk.contents("wal").value(), "aaBBccDDeeff");
+  EXPECT_GT(refused, 20);
 }
 
 TEST(Full, table_of_row_ids_is_an_answer_and_no_full_disk) {

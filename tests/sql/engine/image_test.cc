@@ -9,15 +9,10 @@
 namespace lockstep::sql {
 namespace THIS_FILE {
 
-raft::Entry insert(std::uint64_t index) {
-  return entry(index, command({"INSERT INTO t VALUES(randomblob(3000))"}, {.seed = index}));
-}
-
 void write(Rig& rig, int count) {
-  for (int i = 0; i < count; ++i) {
-    const std::vector<raft::Entry> one{insert(rig.database->status().applied.value + 1)};
-    ASSERT_TRUE(rig.database->apply(one));
-  }
+  for (int i = 0; i < count; ++i)
+    ASSERT_TRUE(rig.writer->write(command({"INSERT INTO t VALUES(randomblob(3000))"},
+                                          {.seed = rig.database->status().applied.value})));
 }
 
 // A database whose checkpoint met the full disk, in the middle of a page if the seed will have it.
@@ -189,8 +184,7 @@ TEST(Image, replaces_a_database_that_is_damaged_or_absent) {
     ASSERT_TRUE(other.database->checkpoint(Checkpoint::beside_writer));
     other.run({"INSERT INTO old VALUES(2)"});
     ASSERT_TRUE(other.database->durable_point());
-    other.reader.reset();
-    other.database.reset();
+    other.close();
     damage(other.disk);
     ASSERT_TRUE(stage(other.disk, image));
     ASSERT_TRUE(install_image(other.disk, image.label, membership_of("a")));

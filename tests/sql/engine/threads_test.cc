@@ -1,12 +1,15 @@
-// The apply lane, the image lane and read lanes as real threads over one database: readers must
-// never see half a transaction, nor may an image hold one. Run under ThreadSanitizer it also judges
-// the locks.
+// The executor, the applier, the image lane and readers as real threads over one database: readers
+// must never see half a transaction, nor may an image hold one. Run under ThreadSanitizer it also
+// judges the locks.
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <condition_variable>
+#include <mutex>
 #include <thread>
 
 #include "tests/sql/support/image_source.h"
+#include "tests/sql/support/pipeline.h"
 #include "tests/sql/support/thread_disk.h"
 
 namespace lockstep::sql {
@@ -20,19 +23,52 @@ std::string sum_command() {
                  {.kind = wire::CommandKind::query, .transaction = true});
 }
 
-raft::Entry first_entry() {
-  return entry(1, command({"CREATE TABLE t(id INTEGER PRIMARY KEY, v, b)",
-                           "INSERT INTO t VALUES(1,0,zeroblob(3000)),(2,0,zeroblob(3000)),"
-                           "(3,0,zeroblob(3000))"}));
+std::string first_command() {
+  return command({"CREATE TABLE t(id INTEGER PRIMARY KEY, v, b)", "CREATE TABLE moves(n)",
+                  "INSERT INTO moves VALUES(0)",
+                  "INSERT INTO t VALUES(1,0,zeroblob(3000)),(2,0,zeroblob(3000)),"
+                  "(3,0,zeroblob(3000))"});
 }
 
-raft::Entry move_entry(std::uint64_t i) {
+std::string move_command(std::uint64_t i) {
   const std::string a = std::to_string(i % 3 + 1);
   const std::string b = std::to_string((i + 1) % 3 + 1);
-  return entry(i, command({"UPDATE t SET v=v+5, b=randomblob(3000) WHERE id=" + a,
-                           "UPDATE t SET v=v-5 WHERE id=" + b},
-                          {.transaction = true, .seed = i}));
+  std::vector<Text> texts{"UPDATE t SET v=v+5, b=randomblob(3000) WHERE id=" + a,
+                          "UPDATE t SET v=v-5 WHERE id=" + b, "UPDATE moves SET n=n+1"};
+  // With these the transaction is a run, and the executor reads pages that are not in any cache.
+  if (i % 7 == 0) texts.emplace_back("CREATE TABLE pad AS SELECT randomblob(60000)");
+  if (i % 7 == 3) texts.emplace_back("DROP TABLE IF EXISTS pad");
+  return command(texts, {.transaction = true, .seed = i});
 }
+
+// Stands in for the log between the executor and the applier. It holds about 8 entries.
+class EntryQueue {
+ public:
+  void push(const std::vector<raft::Entry>& entries) {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [this] { return entries_.size() < 8; });
+    entries_.insert(entries_.end(), entries.begin(), entries.end());
+    changed_.notify_all();
+  }
+  void close() {
+    const std::lock_guard lock(mutex_);
+    is_closed_ = true;
+    changed_.notify_all();
+  }
+  // Returns no entries once the queue is closed and empty.
+  std::vector<raft::Entry> take() {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [this] { return !entries_.empty() || is_closed_; });
+    changed_.notify_all();
+    return std::exchange(entries_, {});
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::vector<raft::Entry> entries_;
+  bool is_closed_ = false;
+};
 
 // What a node that received the image would answer.
 std::string installed(const Image& image) {
@@ -89,11 +125,11 @@ TEST(ReadTime, ends_a_query_that_yields_no_row_and_none_too_early) {
 class Threads : public testing::Test {
  protected:
   void SetUp() override {
-    auto opened = Database::open(disk_, {.seed = 1});
+    auto opened =
+        Database::open(disk_, {.seed = 1, .cache_pages = 4, .overlay_pages = 6, .entry_pages = 8});
     ASSERT_TRUE(opened);
     database_ = std::move(*opened);
-    const std::vector<raft::Entry> setup{first_entry()};
-    ASSERT_TRUE(database_->apply(setup));
+    ASSERT_TRUE(LocalWriter(*database_).write(first_command()));
     for (int i = 0; i < 2; ++i) {
       auto reader = database_->new_reader();
       ASSERT_TRUE(reader);
@@ -122,6 +158,25 @@ class Threads : public testing::Test {
       ++image_jobs_;
     }
   }
+  // The execute worker, which runs ahead of the applier. Returns the number of moves.
+  std::uint64_t execute_moves(Pipeline& pipeline, EntryQueue& queue) {
+    std::uint64_t moves = 0;
+    // On a busy machine it takes longer until the write-ahead file begins anew beside the reads.
+    const auto enough = [&] {
+      return moves >= 400 && reads_ >= 200 && image_jobs_ >= 24 && restarts_ > 0;
+    };
+    while (wrong_ == 0 && !enough() && moves < 400'000) {
+      const auto batch = pipeline.propose({move_command(moves + 1), move_command(moves + 2)});
+      if (!batch) {
+        ADD_FAILURE() << batch.error().text;
+        break;
+      }
+      moves += batch->results.size();
+      queue.push(batch->entries);
+    }
+    queue.close();
+    return moves;
+  }
   Status take_image() {
     TRY_ASSIGN(const ImageLabel label, database_->pin_image());
     const Image image = fetch(*database_, label, 4096, [] {});
@@ -140,26 +195,35 @@ class Threads : public testing::Test {
   std::atomic<int> restarts_ = 0;
 };
 
-TEST_F(Threads, see_whole_transactions_beside_writer_checkpoints_and_images) {
+TEST_F(Threads, see_whole_transactions_beside_executor_applier_checkpoints_and_images) {
   std::vector<std::thread> threads;
   for (auto& reader : readers_) threads.emplace_back([&] { read_all_the_time(*reader); });
   threads.emplace_back([&] { keep_durable(); });
+  EntryQueue queue;
+  std::uint64_t moves = 0;
+  threads.emplace_back([&] {
+    Pipeline pipeline(*database_, Term{1});
+    moves = execute_moves(pipeline, queue);
+  });
   std::string failed;
-  std::uint64_t last = 1;
-  // On a busy machine it takes longer until the write-ahead file begins anew beside the reads.
-  const auto enough = [&] {
-    return last >= 400 && reads_ >= 200 && image_jobs_ >= 24 && restarts_ > 0;
-  };
-  while (failed.empty() && !enough() && last < 400'000) {
-    const std::vector<raft::Entry> move{move_entry(++last)};
-    if (auto done = database_->apply(move); !done) failed = done.error().text;
-    if (database_->status().applied != LogIndex{last}) failed = "status() is behind";
+  std::uint64_t last = 0;
+  for (auto entries = queue.take(); !entries.empty(); entries = queue.take()) {
+    if (!failed.empty()) continue;
+    last = entries.back().index.value;
+    if (auto done = apply_all(*database_, entries); !done)
+      failed = done.error().text;
+    else if (database_->status().applied != LogIndex{last})
+      failed = "status() is behind";
+    if (!failed.empty()) ++wrong_;
   }
   stop_ = true;
   for (auto& thread : threads) thread.join();
   EXPECT_EQ(failed, "");
   EXPECT_EQ(wrong_, 0);
   EXPECT_GT(restarts_, 0);  // although somebody reads at any moment
+  const std::string count = command({"SELECT n FROM moves"}, {.kind = wire::CommandKind::query});
+  EXPECT_EQ(show(readers_[0]->query(count).value()), "n [] " + std::to_string(moves));
+  EXPECT_EQ(database_->counted_hash(), database_->status().hash);
   readers_.clear();
   ASSERT_TRUE(database_->durable_point());
   database_.reset();
@@ -168,8 +232,8 @@ TEST_F(Threads, see_whole_transactions_beside_writer_checkpoints_and_images) {
   EXPECT_EQ((*again)->status().applied, LogIndex{last});
 }
 
-// What statements draw and answer is the same whatever a checkpoint does to the WAL meanwhile.
-TEST(ThreadsDeterminism, answers_do_not_depend_on_checkpoints_beside) {
+// Entries give the same pages whatever a checkpoint does to the WAL meanwhile.
+TEST(ThreadsDeterminism, pages_do_not_depend_on_checkpoints_beside) {
   const Scenario scenario = make_scenario(400, 300);
   ThreadDisk disk;
   auto database = Database::open(disk, options_of(scenario, 1));
@@ -182,11 +246,9 @@ TEST(ThreadsDeterminism, answers_do_not_depend_on_checkpoints_beside) {
       if (!(*database)->checkpoint(mode)) ++failed;
     }
   });
-  for (std::uint64_t i = 0; i < scenario.commands.size(); ++i) {
-    const std::vector<raft::Entry> one{entry(i + 1, scenario.commands[i])};
-    const auto results = (*database)->apply(one);
-    if (results)
-      EXPECT_EQ(hash_of((*results)[0].result), scenario.results[i]) << "entry " << i + 1;
+  for (const raft::Entry& one : scenario.entries) {
+    if ((*database)->apply({&one, 1}))
+      EXPECT_EQ((*database)->status().hash, scenario.hashes[one.index.value]) << one.index.value;
     else
       ++failed;
   }

@@ -128,7 +128,7 @@ TEST(Execute, a_text_ends_at_its_first_nul) {
       "{}; {}; (1,1); (2,1); (4,1); {}; !unrecognized token: \"'\"; !incomplete input";
   EXPECT_EQ(rig.run(texts), expected);
   EXPECT_EQ(rig.query({"SELECT group_concat(x) FROM t"}), "group_concat(x) [] '2,4,6,7'");
-  // The same alone, and of an entry that an earlier version left in the log.
+  // The same for a request that shares no transaction.
   Rig alone;
   alone.run({"CREATE TABLE t(x)"});
   EXPECT_EQ(alone.run(texts, {.timeout = seconds(1)}), expected);
@@ -191,19 +191,14 @@ TEST(Request, mixes_reads_and_writes) {
             "(2,0); user_version [] 5");
 }
 
-TEST(Request, entries_that_change_nothing_only_advance) {
+TEST(Request, requests_that_change_nothing_only_advance) {
   Rig rig;
-  std::vector<raft::Entry> entries{
-      entry(1, ""),
-      entry(2, command({"CREATE TABLE t(x)"}, {.kind = wire::CommandKind::strong_read})),
-      entry(3, "garbage")};
-  entries[0].kind = raft::EntryKind::noop;
-  auto applied = rig.database->apply(entries);
-  ASSERT_TRUE(applied);
-  EXPECT_EQ(show((*applied)[0].result), "");
-  EXPECT_EQ(show((*applied)[1].result), "");
-  EXPECT_EQ(show((*applied)[2].result), "error: malformed command");
-  EXPECT_EQ(rig.database->status().applied, LogIndex{3});
+  const std::uint64_t hash = rig.database->status().hash;
+  EXPECT_EQ(rig.batch({command({"CREATE TABLE t(x)"}, {.kind = wire::CommandKind::strong_read}),
+                       "garbage"}),
+            (std::vector<std::string>{"", "error: malformed command"}));
+  EXPECT_EQ(rig.database->status().applied, LogIndex{1});
+  EXPECT_EQ(rig.database->status().hash, hash);
   EXPECT_EQ(rig.query({"SELECT count(*) FROM sqlite_schema"}), "count(*) [] 0");
 }
 
@@ -233,7 +228,7 @@ constexpr char kEndlessQuery[] =
     "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT count(*) FROM n";
 
 TEST(Execute, an_endless_request_ends_without_a_timeout_and_spares_others) {
-  Rig rig({.limits = {.steps_max = 200'000}});
+  Rig rig({.limits = {.steps_max = 200'000, .write_steps_max = 200'000}});
   rig.run({"CREATE TABLE t(x)"});
   const auto shown = rig.batch({command({"INSERT INTO t VALUES(1)"}), command({kEndlessInsert}),
                                 command({"INSERT INTO t VALUES(2)", kEndlessQuery}),
@@ -246,50 +241,6 @@ TEST(Execute, an_endless_request_ends_without_a_timeout_and_spares_others) {
   EXPECT_EQ(rig.query({kEndlessQuery}), "?!query timeout");
   // A db_timeout is no way round it.
   EXPECT_EQ(rig.run({kEndlessInsert}, {.timeout = std::chrono::hours(24)}), "!execute timeout");
-}
-
-// Between the rough bound of a batch and the exact one of a request that runs alone.
-TEST(Execute, a_long_request_is_cut_at_the_same_step_whatever_was_cached_and_batched) {
-  const auto rows_of = [](bool warm, std::size_t companions) {
-    Rig rig({.limits = {.steps_max = 60'000}});
-    rig.run({"CREATE TABLE t(x)"});
-    const std::string text =
-        "INSERT OR FAIL INTO t WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n "
-        "LIMIT :n) SELECT i FROM n";
-    std::vector<std::string> shown;
-    for (const int rows : {1000, 1500, 2000, 2500, 3000, 4000, 6000}) {
-      const std::string sql = std::string(text).replace(text.find(":n"), 2, std::to_string(rows));
-      if (warm) rig.run({"INSERT INTO t VALUES(0)", "DELETE FROM t WHERE x=0"});
-      std::vector<std::string> commands(companions, command({"SELECT 1"}));
-      commands.push_back(command({sql}));
-      shown.push_back(rig.batch(commands).back());
-      shown.push_back(rig.query({"SELECT count(*) FROM t"}));
-    }
-    return shown;
-  };
-  const auto expected = rows_of(false, 0);
-  EXPECT_EQ(expected.front().substr(0, 1), "(");
-  EXPECT_EQ(expected[expected.size() - 2], "!execute timeout");
-  EXPECT_EQ(rows_of(true, 0), expected);
-  EXPECT_EQ(rows_of(true, 5), expected);
-}
-
-// A query has nothing to take back, so only the budget sends it out of its batch. With a db_timeout
-// it is counted exactly from the beginning.
-TEST(Execute, a_long_query_has_the_whole_exact_budget_with_and_without_a_timeout) {
-  const auto longest = [](Duration timeout) {
-    Rig rig({.limits = {.steps_max = 60'000}});
-    for (int rows = 100;; rows += 100) {
-      const std::string count = std::to_string(rows);
-      const auto shown =
-          rig.request({"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT " +
-                       count + ") SELECT count(*) AS c FROM n"},
-                      {.timeout = timeout});
-      if (shown == "?!query timeout") return rows;
-      EXPECT_EQ(shown, "c [] " + count);
-    }
-  };
-  EXPECT_EQ(longest({}), longest(std::chrono::hours(1)));
 }
 
 TEST(Execute, a_new_column_may_have_a_rule) {

@@ -1,6 +1,5 @@
-// What a call of Database::apply() returns is bounded, whatever its entries
-// return each: it applies as many as it can keep the results of, and keeps none
-// that nobody asks for.
+// The results of a batch are bounded, whatever each request returns: the executor ends the batch
+// once it holds more than one request may return.
 #include <gtest/gtest.h>
 
 #include "tests/sql/support/support.h"
@@ -8,22 +7,14 @@
 namespace lockstep::sql {
 namespace THIS_FILE {
 
-constexpr std::size_t kEntries = 40;
-
-std::vector<raft::Entry> entries_after(const Rig& rig, const std::string& last_text) {
-  std::vector<raft::Entry> entries;
-  for (std::size_t i = 1; i <= kEntries; ++i)
-    entries.push_back(entry(
-        rig.database->status().applied.value + i,
-        command({i == kEntries ? last_text : "UPDATE t SET a=a+1 RETURNING zeroblob(30000)"})));
-  return entries;
-}
+constexpr std::size_t kRequests = 40;
+constexpr char kReturning[] = "UPDATE t SET a=a+1 RETURNING zeroblob(30000)";
 
 // Of blobs, of which there are no others.
-std::size_t bytes_of(const std::vector<Applied>& applied) {
+std::size_t bytes_of(const std::vector<CommandResult>& results) {
   std::size_t bytes = 0;
-  for (const Applied& one : applied)
-    for (const StatementResult& statement : one.result.statements)
+  for (const CommandResult& result : results)
+    for (const StatementResult& statement : result.statements)
       if (const auto* rows = std::get_if<Rows>(&statement.outcome))
         for (const Cell& cell : rows->cells) bytes += std::get<Bytes>(cell).value.size();
   return bytes;
@@ -35,35 +26,42 @@ class Results : public testing::Test {
   Rig rig{{.limits = {.result_bytes_max = 100'000}}};
 };
 
-TEST_F(Results, of_one_call_are_no_more_than_of_two_requests) {
-  const std::vector<raft::Entry> entries = entries_after(rig, "UPDATE t SET a=a+1");
+TEST_F(Results, of_one_batch_are_no_more_than_of_two_requests) {
+  const std::vector<std::string> commands(kRequests, command({kReturning}));
   std::size_t done = 0;
-  int calls = 0;
-  while (done < entries.size()) {
-    const auto applied = rig.database->apply(std::span(entries).subspan(done));
-    ASSERT_TRUE(applied);
-    ASSERT_FALSE(applied->empty());
-    EXPECT_LE(bytes_of(*applied), 200'000U);
-    for (const Applied& one : *applied) EXPECT_EQ(one.index, entries[done++].index);
-    EXPECT_EQ(rig.database->status().applied, entries[done - 1].index);
+  int batches = 0;
+  while (done < commands.size()) {
+    const auto results = rig.writer->write_batch(std::span(commands).subspan(done));
+    ASSERT_TRUE(results);
+    ASSERT_FALSE(results->empty());
+    EXPECT_LE(bytes_of(*results), 200'000U);
+    done += results->size();
     EXPECT_EQ(rig.query({"SELECT a FROM t"}), "a [] " + std::to_string(done));
-    ++calls;
+    ++batches;
   }
-  EXPECT_GT(calls, 5);
-  EXPECT_LT(calls, 20);
+  EXPECT_GT(batches, 5);
+  EXPECT_LT(batches, 20);
 }
 
-// Also where each runs alone.
-TEST_F(Results, of_entries_that_run_alone_are_bounded_too) {
-  std::vector<raft::Entry> entries;
-  for (std::size_t i = 1; i <= kEntries; ++i)
-    entries.push_back(entry(
-        rig.database->status().applied.value + i,
-        command({"UPDATE t SET a=a+1 RETURNING zeroblob(30000)"}, {.timeout = milliseconds(1)})));
-  const auto applied = rig.database->apply(entries);
-  ASSERT_TRUE(applied);
-  EXPECT_LT(applied->size(), 10U);
-  EXPECT_LE(bytes_of(*applied), 200'000U);
+TEST_F(Results, of_requests_that_run_alone_are_bounded_too) {
+  const std::vector<std::string> commands(kRequests,
+                                          command({kReturning}, {.timeout = seconds(1)}));
+  const auto results = rig.writer->write_batch(commands);
+  ASSERT_TRUE(results);
+  EXPECT_LT(results->size(), 10U);
+  EXPECT_LE(bytes_of(*results), 200'000U);
+}
+
+TEST_F(Results, that_are_too_large_undo_their_statement_only) {
+  constexpr char kTooLarge[] = "UPDATE t SET a=a+100 RETURNING zeroblob(200000)";
+  constexpr char kAdd[] = "UPDATE t SET a=a+1";
+  EXPECT_EQ(rig.batch({command({kAdd}), command({kAdd, kTooLarge, kAdd}),
+                       command({kAdd, kTooLarge}, {.transaction = true}),
+                       command({"BEGIN", kAdd, kTooLarge, "COMMIT"})}),
+            (std::vector<std::string>{"(1,1)", "(1,1); ?!result too large; (1,1)",
+                                      "(1,1); ?!result too large",
+                                      "(1,0); (1,1); ?!result too large; (1,1)"}));
+  EXPECT_EQ(rig.query({"SELECT a FROM t"}), "a [] 4");
 }
 
 }  // namespace THIS_FILE

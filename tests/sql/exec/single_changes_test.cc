@@ -1,5 +1,5 @@
-// Most entries are a single change of rows, and have no savepoint in a batch where no module has a
-// table. Whatever such a statement fails at, it leaves what it leaves with one, and by itself.
+// Most requests are a single change of rows, and share a SQLite transaction in their batch.
+// Whatever such a statement fails at, it answers and leaves the same as when it runs by itself.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -10,10 +10,9 @@
 namespace lockstep::sql {
 namespace THIS_FILE {
 
-constexpr RequestLimits kLimits{
-    .steps_max = 99'000, .memory_bytes_max = 2u << 20, .result_bytes_max = 20'000};
+constexpr RequestLimits kLimits{.result_bytes_max = 6'000};
 
-std::vector<Text> schema() {
+std::vector<Text> schema(bool defers) {
   const std::string raise =
       "SELECT CASE new.x WHEN 1 THEN RAISE(ABORT,'a') WHEN 2 THEN RAISE(FAIL,'f') WHEN 3 THEN "
       "RAISE(ROLLBACK,'r') WHEN 4 THEN RAISE(IGNORE) END; INSERT INTO log VALUES('after'); END";
@@ -25,7 +24,8 @@ std::vector<Text> schema() {
           "CREATE VIEW both AS SELECT a,b FROM u",
           "CREATE TRIGGER both_in INSTEAD OF INSERT ON both BEGIN INSERT INTO log VALUES(new.a); "
           "INSERT INTO u VALUES(new.a,new.b); END",
-          "CREATE TABLE child(p REFERENCES t DEFERRABLE INITIALLY DEFERRED)"};
+          defers ? "CREATE TABLE child(p REFERENCES t DEFERRABLE INITIALLY DEFERRED)"
+                 : "CREATE TABLE child(p REFERENCES t)"};
 }
 
 std::string random_change(Rng& rng) {
@@ -54,7 +54,7 @@ std::string random_change(Rng& rng) {
       return "INSERT INTO both VALUES(" + one + ",1),(" + two + "," + one + ")" + returning;
     case 7:
       return "INSERT INTO child VALUES(" + one + ")" + returning;
-    case 8:  // Some outgrow the batch, and some themselves.
+    case 8:
       return "INSERT INTO log WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE "
              "i<" +
              steps + ") SELECT i FROM n WHERE i%99=0" + returning;
@@ -83,58 +83,78 @@ std::string random_text(Rng& rng) {
   return text;
 }
 
-struct Life {
-  std::vector<std::string> answers;
-  std::vector<std::uint64_t> hashes;  // after every 20 entries
+struct Request {
+  std::vector<Text> texts;
+  Options options;
 };
 
-// `before`: a text that runs nothing, and has the entry be of several.
-Life live(const std::vector<std::pair<std::string, Options>>& changes, std::size_t batch_max,
-          const std::vector<Text>& before) {
+// Some requests have several statements, a transaction or a key, and some repeat an earlier one.
+std::vector<Request> random_requests(Rng& rng, bool foreign_keys) {
+  std::vector<Request> requests;
+  while (requests.size() < 200) {
+    if (!requests.empty() && rng.chance(1, 10)) {
+      Request again =
+          requests[requests.size() - 1 - rng.below(std::min<std::size_t>(requests.size(), 5))];
+      requests.push_back(std::move(again));
+      continue;
+    }
+    Request& request = requests.emplace_back();
+    do request.texts.emplace_back(random_text(rng));
+    while (rng.chance(1, 4));
+    request.options = {
+        .transaction = rng.chance(1, 5), .seed = rng.next(), .foreign_keys = foreign_keys};
+    if (rng.chance(1, 3)) request.options.key = std::to_string(requests.size());
+  }
+  return requests;
+}
+
+struct Life {
+  std::vector<std::string> answers;
+  std::vector<std::string> rows;  // after every 20 requests
+};
+
+// A request with a `timeout` never shares a transaction, not even among its own statements.
+Life live(const std::vector<Request>& requests, std::size_t batch_max, Duration timeout,
+          bool defers) {
   Rig rig({.seed = batch_max, .limits = kLimits}, batch_max);
-  rig.run(schema(), {.foreign_keys = changes[0].second.foreign_keys});
+  rig.run(schema(defers));
   Life life;
   std::vector<std::string> batch;
-  for (const auto& [text, options] : changes) {
-    std::vector<Text> texts = before;
-    texts.emplace_back(text);
-    batch.push_back(command(texts, options));
-    if (batch.size() < batch_max && (life.answers.size() + batch.size()) % 20 != 0) continue;
-    // Long answers end a batch.
-    while (!batch.empty()) {
-      const auto shown = rig.batch(batch);
-      life.answers.insert(life.answers.end(), shown.begin(), shown.end());
-      batch.erase(batch.begin(), batch.begin() + static_cast<std::ptrdiff_t>(shown.size()));
-    }
-    if (life.answers.size() % 20 == 0) life.hashes.push_back(rig.database->status().hash);
+  for (Request request : requests) {
+    request.options.timeout = timeout;
+    batch.push_back(command(request.texts, request.options));
+    if (batch.size() < batch_max) continue;
+    const auto shown = rig.batch(std::exchange(batch, {}));
+    life.answers.insert(life.answers.end(), shown.begin(), shown.end());
+    if (life.answers.size() % 20 != 0) continue;
+    life.rows.push_back(rig.query({"SELECT * FROM t", "SELECT rowid,* FROM u", "SELECT * FROM r",
+                                   "SELECT rowid,* FROM log", "SELECT * FROM child",
+                                   "SELECT name FROM sqlite_schema ORDER BY name"}));
   }
   return life;
 }
 
 class SingleChanges : public testing::TestWithParam<int> {};
 
-TEST_P(SingleChanges, are_the_same_alone_together_and_with_a_savepoint) {
+TEST_P(SingleChanges, are_the_same_in_a_batch_one_by_one_and_in_autocommit_mode) {
   Rng rng(static_cast<std::uint64_t>(GetParam()));
-  std::vector<std::pair<std::string, Options>> changes;
-  for (int i = 0; i < 200; ++i) {
-    std::string text = random_text(rng);
-    changes.emplace_back(std::move(text),
-                         Options{.seed = rng.next(), .foreign_keys = GetParam() % 2 == 0});
+  const std::vector<Request> requests = random_requests(rng, GetParam() % 2 == 0);
+  const bool defers = GetParam() % 4 < 2;
+  const Life plain = live(requests, 1, std::chrono::hours(1), defers);
+  ASSERT_EQ(plain.answers.size(), requests.size());
+  ASSERT_EQ(plain.rows.size(), 10u);
+  for (const std::size_t batch_max : {1, 20}) {
+    SCOPED_TRACE(batch_max);
+    const Life shared = live(requests, batch_max, {}, defers);
+    for (std::size_t i = 0; i < requests.size(); ++i) {
+      ASSERT_FALSE(plain.answers[i].starts_with("failed")) << plain.answers[i];
+      ASSERT_EQ(shared.answers.at(i), plain.answers[i]) << i << ": " << requests[i].texts[0].sql;
+    }
+    EXPECT_TRUE(shared.rows == plain.rows);
   }
-  const Life apart = live(changes, 1, {});
-  const Life together = live(changes, 20, {});
-  const Life saved = live(changes, 20, {""});
-  ASSERT_EQ(apart.answers.size(), changes.size());
-  for (std::size_t i = 0; i < changes.size(); ++i) {
-    ASSERT_EQ(together.answers.at(i), apart.answers[i]) << i << ": " << changes[i].first;
-    ASSERT_EQ(saved.answers.at(i), apart.answers[i]) << i << ": " << changes[i].first;
-  }
-  EXPECT_EQ(apart.hashes.size(), 10u);
-  EXPECT_EQ(together.hashes, apart.hashes);
-  EXPECT_EQ(saved.hashes, apart.hashes);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, SingleChanges, testing::Range(1, 9));
+INSTANTIATE_TEST_SUITE_P(Seeds, SingleChanges, testing::Range(1, 13));
 
 }  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -43,20 +43,19 @@ TEST_F(Vacuum, keeps_its_copy_in_a_file) {
   expect_whole();
 }
 
-// What an entry does is the same on every disk.
-TEST_F(Vacuum, does_without_the_file_where_the_disk_is_full) {
-  rig.run({"UPDATE u SET x=1"});  // what it counts is part of the content
-  content = rig.content();
+TEST_F(Vacuum, is_undone_where_the_disk_is_full_and_works_once_there_is_room) {
   std::uint64_t writes = 0;
   rig.disk.observe(
       [&](std::string_view op, std::string_view file, std::uint64_t, std::string_view) {
-        if (op == "write" && file.starts_with(kTempPrefix) && ++writes == 100)
+        if (op == "write" && file.starts_with(kTempPrefix) && ++writes == 10)
           rig.disk.set_full(true);
       });
-  EXPECT_EQ(rig.run({"UPDATE u SET x=2", "UPDATE u SET x=1", "VACUUM"}),
-            "(12000,1); (12000,1); (12000,1)");
-  EXPECT_EQ(writes, 100U);
+  const auto refused = rig.writer->write(command({"UPDATE u SET x=2", "VACUUM"}));
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, Errc::no_space);
+  EXPECT_EQ(rig.content(), content);
   rig.disk.set_full(false);
+  EXPECT_EQ(rig.run({"VACUUM"}), "(12000,6000)");
   expect_whole();
 }
 

@@ -33,10 +33,7 @@ class KeyedAnswersTest : public testing::Test {
   }
   std::string value() { return rig.query({"SELECT v FROM n"}); }
   std::uint64_t next() { return rig.database->status().applied.value + 1; }
-  CommandResult apply(const std::string& command) {
-    const raft::Entry one = entry(next(), command);
-    return rig.database->apply({&one, 1}).value().front().result;
-  }
+  CommandResult apply(const std::string& command) { return rig.writer->write(command).value(); }
   Rig rig;
 };
 
@@ -108,7 +105,7 @@ TEST_F(KeyedAnswersTest, restarts_remember) {
 }
 
 // Batches end anywhere, a table is made in the middle of one, and some entries take all back.
-TEST_F(KeyedAnswersTest, replicas_are_equal_however_entries_are_batched) {
+TEST_F(KeyedAnswersTest, answers_are_equal_however_requests_are_batched) {
   const std::vector<std::string> story = {
       command({kAdd}),
       command({"BEGIN", kAdd, "ROLLBACK", kAdd}, keyed("alone")),
@@ -136,7 +133,9 @@ TEST_F(KeyedAnswersTest, replicas_are_equal_however_entries_are_batched) {
                                                story.begin() + static_cast<std::ptrdiff_t>(end)}))
         answers += answer + "\n";
     }
-    return answers + std::to_string(replica.database->status().hash);
+    return answers +
+           replica.query({"SELECT * FROM n", "SELECT * FROM u", "SELECT * FROM f",
+                          "SELECT id,hash,key,request,stamp,answer FROM sqlite_lockstep_keys"});
   };
   const std::string one_by_one = live(1);
   EXPECT_EQ(live(3), one_by_one);

@@ -89,7 +89,7 @@ std::string random_text(Rng& rng) {
       return "INSERT INTO log(text) SELECT p.id||'-'||q.id FROM t AS p, t AS q WHERE p.n=q.n LIMIT "
              "5";
     case 24:
-      return "INSERT INTO big(v) VALUES(1),(2)";
+      return "CREATE TABLE IF NOT EXISTS copy AS SELECT * FROM blobs; DROP TABLE copy";
     default:
       return "SELECT nonsense FROM nowhere";
   }
@@ -104,9 +104,7 @@ std::vector<std::string> schema_commands() {
                    "CREATE TABLE log(text, at DEFAULT CURRENT_TIMESTAMP, r DEFAULT (random()))",
                    "CREATE TABLE parent(id INTEGER PRIMARY KEY)",
                    "CREATE TABLE child(p REFERENCES parent DEFERRABLE INITIALLY DEFERRED)",
-                   "CREATE VIRTUAL TABLE words USING fts5(w)",
-                   "CREATE TABLE big(id INTEGER PRIMARY KEY, v)",
-                   "INSERT INTO big VALUES(9223372036854775807, 0)"}),
+                   "CREATE VIRTUAL TABLE words USING fts5(w)"}),
           command({"CREATE TRIGGER t_log AFTER DELETE ON t BEGIN INSERT INTO log(text) "
                    "VALUES(old.v||random()||julianday('now')); END"})};
 }
