@@ -92,7 +92,7 @@ void use(fuzz::Replica& replica) {
     wire::CommandWriter writer(wire::CommandKind::execute, false, false, {});
     writer.key(sql);
     writer.statement(sql);
-    replica.apply({writer.take()});
+    replica.execute({writer.take()});
   }
   replica.reopen();
 }
@@ -119,7 +119,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     file[places[(change[1] + 256u * change[2]) % places.size()]] = static_cast<char>(change[3]);
   }
   const std::uint64_t before = replica->hash();
-  const std::string answer = replica->apply({load_of(file)}).at(0);
+  const std::string answer = replica->execute({load_of(file)}).at(0);
   if (!answer.empty()) {
     CHECK(answer.starts_with("error: cannot load the file: ") && replica->hash() == before);
     return 0;

@@ -1,4 +1,4 @@
-// Replicas that apply the same entries answer alike and hold the same data, whatever the statements
+// No statement ends a node, and replicas hold the same data, whatever the statements
 // and however each of them came there (sql_story.h). How many statements succeeded is said at the
 // end, and too few are a failure of the fuzzer itself.
 #include <cinttypes>

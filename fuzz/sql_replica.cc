@@ -58,35 +58,51 @@ Share share() {
 
 Replica::Replica(int cache_pages) : disk_(Rng(1)) {
   options_.cache_pages = cache_pages;
-  options_.limits.steps_max = 100'000;
+  options_.overlay_pages = static_cast<std::size_t>(cache_pages);
+  options_.entry_pages = static_cast<std::size_t>(cache_pages);
+  options_.limits.write_steps_max = 100'000;
   options_.step_limit = 3'000;
   open();
 }
 
-std::vector<std::string> Replica::apply(const std::vector<std::string>& commands) {
-  std::vector<raft::Entry> entries;
-  std::uint64_t index = database_->status().applied.value;
-  for (const std::string& command : commands)
-    entries.push_back(
-        {Term{1}, LogIndex{++index}, raft::EntryKind::command, Blob(std::string(command))});
-  const auto applied = database_->apply(entries);
-  if (!applied) {
-    std::fprintf(stderr, "an entry ends the node: %s\n", applied.error().text.c_str());
-    CHECK(applied);
-  }
+std::vector<std::string> Replica::execute(const std::vector<std::string>& commands) {
+  if (writer_ == nullptr) writer_ = std::make_unique<sql::LocalWriter>(*database_);
+  writer_->on_entry = [this](const raft::Entry& entry) { entries_.push_back(entry); };
+  entries_.clear();
   std::vector<std::string> answers;
-  for (const auto& one : *applied) {
-    answers.push_back(shown(one.result));
-    for (const auto& statement : one.result.statements) {
-      ++applied_in_all.statements;
-      applied_in_all.succeeded += std::holds_alternative<sql::SqlError>(statement.outcome) ? 0 : 1;
+  while (answers.size() < commands.size()) {
+    const auto results = writer_->write_batch(std::span(commands).subspan(answers.size()));
+    // A write that runs out of memory is undone, and the node goes on.
+    if (!results && results.error().code == Errc::busy) {
+      answers.push_back("failed: " + results.error().text);
+      continue;
+    }
+    if (!results) std::fprintf(stderr, "a write ends the node: %s\n", results.error().text.c_str());
+    CHECK(results);
+    for (const sql::CommandResult& result : *results) {
+      answers.push_back(shown(result));
+      for (const auto& statement : result.statements) {
+        ++applied_in_all.statements;
+        applied_in_all.succeeded += sql::failed(statement) ? 0 : 1;
+      }
     }
   }
   return answers;
 }
 
+void Replica::follow(const Replica& leader) {
+  writer_.reset();
+  for (std::span<const raft::Entry> left = leader.entries_; !left.empty();) {
+    const auto count = database_->apply(left);
+    if (!count) std::fprintf(stderr, "a follower stops: %s\n", count.error().text.c_str());
+    CHECK(count);
+    left = left.subspan(*count);
+  }
+}
+
 void Replica::reopen() {
   CHECK(database_->durable_point());
+  writer_.reset();
   database_.reset();
   ++options_.seed;
   open();
@@ -98,6 +114,7 @@ void Replica::become(Replica& other) {
   copy_part(*other.database_, sql::ImagePart::main, disk_, sql::kStagedMain);
   copy_part(*other.database_, sql::ImagePart::wal, disk_, sql::kStagedWal);
   other.database_->unpin_image();
+  writer_.reset();
   database_.reset();
   CHECK(sql::install_image(disk_, *label, {.members = {{.id = {"other"}, .address = "other:1"}}}));
   ++options_.seed;
@@ -107,6 +124,7 @@ void Replica::become(Replica& other) {
 std::uint64_t Replica::content() {
   const auto hash = database_->content_hash();
   CHECK(hash);
+  CHECK(database_->counted_hash() == database_->status().hash);
   return *hash;
 }
 

@@ -1,5 +1,5 @@
-// A replica's database without anything around it: entries in, answers out. It can start again, and
-// take another's place by its image, so that a history can be lived through in more than one way.
+// A replica's database without anything around it. As a leader it executes commands, and as a
+// follower it applies another replica's entries. It can restart, and install another's image.
 #pragma once
 
 #include <cstdint>
@@ -9,10 +9,11 @@
 
 #include "sim/machine/disk/disk.h"
 #include "sql/database.h"
+#include "sql/local_writer.h"
 
 namespace lockstep::fuzz {
 
-// Of all statements that replicas applied in this process.
+// Of all statements that replicas executed in this process.
 struct Share {
   std::uint64_t statements = 0;
   std::uint64_t succeeded = 0;
@@ -23,9 +24,11 @@ class Replica {
  public:
   explicit Replica(int cache_pages);
 
-  // Commands as in wire/command.h, one entry each, all in one batch; an answer for each, as text.
-  // An entry that would end the node ends the process.
-  std::vector<std::string> apply(const std::vector<std::string>& commands);
+  // Executes commands (wire/command.h) in as few batches as possible, and returns an answer for
+  // each, as text. A failure that would end the node ends the process.
+  std::vector<std::string> execute(const std::vector<std::string>& commands);
+  // Applies the entries of the leader's last execute().
+  void follow(const Replica& leader);
   // The database is opened anew from its files, after a durable point.
   void reopen();
   // What the other holds, by its image; what this one held is gone.
@@ -39,6 +42,8 @@ class Replica {
   sim::SimDisk disk_;
   sql::DatabaseOptions options_;
   std::unique_ptr<sql::Database> database_;
+  std::unique_ptr<sql::LocalWriter> writer_;  // Null unless this replica wrote last.
+  std::vector<raft::Entry> entries_;
 };
 
 }  // namespace lockstep::fuzz

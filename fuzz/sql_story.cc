@@ -1,5 +1,6 @@
 #include "fuzz/sql_story.h"
 
+#include <array>
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -17,6 +18,7 @@ namespace {
 using sim::Choices;
 
 constexpr std::size_t kStatementsMax = 60;
+constexpr std::size_t kStatementsPerLeader = 12;
 
 std::string command(const std::vector<std::string>& texts, Choices& choices, std::uint64_t seed) {
   const auto kind = choices.one_in(2) ? wire::CommandKind::execute : wire::CommandKind::request;
@@ -35,11 +37,9 @@ std::string command(const std::vector<std::string>& texts, Choices& choices, std
   return bytes;
 }
 
-[[noreturn]] void differ(const char* what, const std::vector<std::string>& texts,
-                         const std::string& first, const std::string& second) {
-  std::fprintf(stderr, "replicas differ in %s\n", what);
+[[noreturn]] void differ(const std::vector<std::string>& texts) {
+  std::fprintf(stderr, "replicas differ after these statements:\n");
   for (const std::string& text : texts) std::fprintf(stderr, "  %s\n", text.c_str());
-  std::fprintf(stderr, "evolved: %.2000s\nother:   %.2000s\n", first.c_str(), second.c_str());
   std::abort();
 }
 
@@ -70,35 +70,34 @@ std::uint64_t tell_sql_story(const std::uint8_t* data, std::size_t size) {
   Replica evolved(2000);
   Replica reopened(10);
   Replica installed(50);
+  const std::array replicas{&evolved, &reopened, &installed};
   std::uint64_t seed = 1;
   Choices none(nullptr, 0);
   for (const std::string& text : sim::grammar_schema()) {
-    const std::string one = command({text}, none, seed++);
-    evolved.apply({one});
-    reopened.apply({one});
+    evolved.execute({command({text}, none, seed++)});
+    reopened.follow(evolved);
   }
-  reopened.reopen();
   installed.become(evolved);
   RunningHash hash;
   for (std::size_t told = 0; !choices.used_up() && told < kStatementsMax;) {
     const Batch batch = next_batch(choices, seed);
     told += batch.texts.size();
-    const auto answers = evolved.apply(batch.commands);
-    const auto others = installed.apply(batch.commands);
-    for (std::size_t i = 0; i < batch.commands.size(); ++i) {
-      if (print)
-        std::fprintf(stderr, "%s\n   -> %.300s\n", batch.texts[i].c_str(), answers[i].c_str());
-      const std::string again = reopened.apply({batch.commands[i]})[0];
-      if (again != answers[i]) differ("an answer", batch.texts, answers[i], again);
-      if (others[i] != answers[i]) differ("an answer", batch.texts, answers[i], others[i]);
-      hash.add(answers[i]);
+    if (print)
+      for (const std::string& text : batch.texts) std::fprintf(stderr, "%s\n", text.c_str());
+    Replica& leader = *replicas.at(told / kStatementsPerLeader % replicas.size());
+    for (const std::string& answer : leader.execute(batch.commands)) {
+      if (print) std::fprintf(stderr, "   -> %.300s\n", answer.c_str());
+      hash.add(answer);
     }
-    const std::uint64_t content = evolved.content();
-    if (content != reopened.content() || content != installed.content())
-      differ("their data", batch.texts, "", "");
+    const std::uint64_t content = leader.content();
+    for (Replica* follower : replicas) {
+      if (follower == &leader) continue;
+      follower->follow(leader);
+      if (follower->hash() != leader.hash() || follower->content() != content) differ(batch.texts);
+    }
     hash.add(content);
     reopened.reopen();
-    if (seed % 4 == 0) installed.become(evolved);
+    if (seed % 4 == 0 && &leader != &installed) installed.become(leader);
   }
   return hash.value();
 }

@@ -1,7 +1,7 @@
-// A history of statements that several replicas live through, each in its own way: one keeps going,
-// in batches and with a large cache; one takes the entries one by one, with a cache that spills,
-// and starts again after each batch; one is given the first one's image now and then. They must
-// answer alike and hold the same data.
+// A sequence of generated statements on three replicas that take turns as the leader. One has a
+// large cache; one has a cache that spills, makes runs of entries, and restarts after each batch;
+// one is given the leader's image now and then. No statement may end a node, every entry must fit
+// every follower, and all three must hold the same pages and rows.
 #pragma once
 
 #include <cstddef>
@@ -9,9 +9,9 @@
 
 namespace lockstep::fuzz {
 
-// The statements come from a grammar (sim/clients/sql_grammar.h), each byte is a choice in it. The
-// hash of all answers and of what the replicas held: the same on every machine. Replicas that
-// differ end the process, with the statements on standard error.
+// The statements come from a grammar (sim/clients/sql_grammar.h), each byte is a choice in it.
+// Returns a hash of all answers and of what the replicas held. Replicas that differ end the
+// process, with the statements on standard error.
 std::uint64_t tell_sql_story(const std::uint8_t* choices, std::size_t size);
 
 }  // namespace lockstep::fuzz
