@@ -17,7 +17,6 @@
 #include "base/check.h"
 #include "fuzz/sql_replica.h"
 #include "sql/exec/own_tables.h"
-#include "sql/restore/loader.h"
 #include "wire/command.h"
 
 namespace {
@@ -80,7 +79,7 @@ std::vector<SoundFile> sound_files() {
 
 std::string load_of(std::string_view file) {
   wire::CommandWriter writer(wire::CommandKind::load, false, false, {});
-  writer.statement(sql::kFileV2);
+  writer.statement("file");
   writer.parameter("", wire::BlobBytes{file});
   return writer.take();
 }
