@@ -9,6 +9,7 @@
 
 #include "host/disk/posix_disk.h"
 #include "sql/database.h"
+#include "sql/local_writer.h"
 #include "tests/host/support/world.h"
 #include "wire/command.h"
 
@@ -40,13 +41,9 @@ class ForeignSqlite : public testing::Test {
   void execute(const std::string& text) {
     wire::CommandWriter writer(wire::CommandKind::execute, false, false, Duration{});
     writer.statement(text);
-    const raft::Entry entry{.term = {1},
-                            .index = database_->status().applied + 1,
-                            .kind = raft::EntryKind::command,
-                            .payload = Blob(writer.take())};
-    const auto applied = database_->apply(std::span(&entry, 1));
-    ASSERT_TRUE(applied) << applied.error().text;
-    ASSERT_EQ(applied->size(), 1u);
+    const auto written = sql::LocalWriter(*database_).write(writer.take());
+    ASSERT_TRUE(written) << written.error().text;
+    ASSERT_FALSE(sql::failed(written->statements.at(0)));
   }
   void fill() {
     execute("CREATE TABLE t(x)");
