@@ -2,6 +2,7 @@
 // right.
 #include "base/bugs.h"
 #include "sql/database.h"
+#include "sql/local_writer.h"
 #include "tests/sim/support/storage_drama.h"
 #include "wire/command.h"
 
@@ -27,15 +28,36 @@ class ComparisonDrama : public StorageDrama {
     ASSERT_EQ(machine.node().status().durable.next(), last);
     world->expect_difference(number);
     world->crash(number, {}, std::nullopt);
-
+    replace_entry(number, {last, term});
+  }
+  // The database of a machine that is off gets another write in place of the entry after its
+  // snapshot.
+  void replace_entry(std::size_t number, raft::Position entry) {
     wire::CommandWriter writer(wire::CommandKind::execute, false, false, {});
     writer.statement("INSERT OR REPLACE INTO kv(k, v) VALUES(1, 666)");
-    auto database = sql::Database::open(machine.disk(), {.seed = 7});
+    auto database = sql::Database::open(world->machine(number).disk(), {.seed = 7});
     ASSERT_TRUE(database) << database.error().text;
-    ASSERT_EQ((*database)->status().applied.next(), last);
-    const raft::Entry entry{term, last, raft::EntryKind::command, Blob(writer.take())};
-    ASSERT_TRUE((*database)->apply({&entry, 1}));
+    ASSERT_TRUE(sql::LocalWriter(**database, entry.term).write(writer.take()));
+    ASSERT_EQ((*database)->status().applied, entry.index);
     ASSERT_TRUE((*database)->durable_point());
+  }
+  // Stops the cluster after two writes. The `odd` machines cannot apply the second one.
+  void stop_before_misfit(const std::vector<std::size_t>& odd) {
+    ASSERT_TRUE(world->run_until([&] { return world->converged(); }, seconds(10)));
+    snapshot_everywhere();
+    const std::size_t leader = *world->leader();
+    const raft::Position first{core(leader).last_index().next(), core(leader).term()};
+    ASSERT_TRUE(write(leader, 1, kRight));
+    ASSERT_TRUE(write(leader, 2, kRight));
+    ASSERT_TRUE(world->run_until([&] { return world->converged(); }, seconds(10)));
+    for (std::size_t i = 0; i < world->size(); ++i) world->crash(i, {}, std::nullopt);
+    for (const std::size_t each : odd) {
+      world->expect_difference(each);
+      replace_entry(each, first);
+    }
+  }
+  bool is_stuck(std::size_t number) {
+    return runs(number) && status(number).out_of_service.contains("cannot be applied");
   }
   [[nodiscard]] bool repaired(std::uint64_t times) {
     return world->run_until([&] { return world->repairs() == times && world->converged(); },
@@ -207,6 +229,37 @@ TEST_F(ComparisonDrama, two_that_differ_stop_for_good) {
   }
   EXPECT_EQ(world->repairs(), 0u);
   EXPECT_EQ(violation(), "");
+}
+
+TEST_F(ComparisonDrama, replica_that_cannot_apply_an_entry_repairs_only_from_a_majority) {
+  begin(3);
+  stop_before_misfit({0});
+  world->start_machine(0);
+  world->start_machine(1);
+  ASSERT_TRUE(until([&] { return is_stuck(0); })) << world->progress_text() << violation();
+  world->run_for(seconds(20));
+  EXPECT_TRUE(is_stuck(0));
+  EXPECT_EQ(world->repairs(), 0u) << "one of three voters has applied the entry";
+  EXPECT_EQ(read(0, 1, check::Level::none), "");
+  EXPECT_FALSE(status(0).ready);
+  world->start_machine(2);
+  ASSERT_TRUE(repaired(1)) << violation() << world->progress_text();
+  expect_equal();
+  EXPECT_EQ(read(0, 2, check::Level::none), std::to_string(kRight));
+}
+
+TEST_F(ComparisonDrama, entry_that_no_replica_can_apply_condemns_none) {
+  begin(3);
+  stop_before_misfit({0, 1, 2});
+  for (std::size_t i = 0; i < 3; ++i) world->start_machine(i);
+  world->run_for(seconds(20));
+  EXPECT_EQ(violation(), "");
+  EXPECT_EQ(world->repairs(), 0u);
+  for (std::size_t i = 0; i < 3; ++i) {
+    EXPECT_TRUE(is_stuck(i)) << i;
+    world->crash(i, {}, std::nullopt);
+    EXPECT_TRUE(sql::Database::open(world->machine(i).disk(), {.seed = 7})) << i;
+  }
 }
 
 }  // namespace THIS_FILE

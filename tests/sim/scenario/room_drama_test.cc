@@ -43,6 +43,46 @@ TEST_F(RoomDrama, an_entry_without_room_fails_and_the_next_ones_go_on) {
   EXPECT_EQ(read(leader, 1, Level::linearizable), "5");
 }
 
+// The disks have room for a copy of an eighth of their size in the WAL, but not for five.
+TEST_F(RoomDrama, on_a_nearly_full_disk_a_large_write_fails_and_a_large_delete_works) {
+  Swarm swarm = calm_swarm();
+  swarm.node.database.overlay_pages = 64;
+  swarm.node.database.entry_pages = 64;
+  swarm.node.held_log_bytes_min = 256u << 10;
+  begin(swarm, 1);
+  const std::size_t leader = *world->leader();
+  ASSERT_TRUE(execute(leader, "CREATE TABLE kept(b)").contains("rows_affected"));
+  small_disks(16u << 20);
+  const std::string insert = "INSERT INTO kept VALUES(randomblob(500000))";
+  int rows = 0;
+  for (; execute(leader, insert).contains("rows_affected"); ++rows) {
+    ASSERT_LT(rows, 32);
+    for (std::size_t i = 0; i < world->size(); ++i)
+      world->machine(i).as_step([](node::Node& node) { node.snapshot(0, [](Result<bool>) {}); });
+    world->run_for(seconds(3));
+  }
+  ASSERT_GT(rows, 10);
+  EXPECT_TRUE(execute(leader, insert).contains("database or disk is full"));
+  const std::string deleted = execute(leader, "DELETE FROM kept WHERE rowid <= 4");
+  EXPECT_TRUE(deleted.contains(R"("rows_affected":4)")) << deleted;
+  world->run_for(seconds(3));
+  EXPECT_TRUE(execute(leader, insert).contains("rows_affected"));
+  ASSERT_TRUE(converge(*world, seconds(10))) << violation();
+}
+
+TEST_F(RoomDrama, the_log_of_updates_does_not_fill_a_small_disk) {
+  begin(1);
+  small_disks(16u << 20);
+  world->crash(0, {}, milliseconds(10));  // A node fits its limits to the disk when it starts.
+  ASSERT_TRUE(converge(*world, seconds(10))) << violation();
+  ASSERT_TRUE(execute(0, "CREATE TABLE kept AS SELECT 0 AS b").contains("results"));
+  for (int i = 0; i < 60; ++i) {
+    const std::string updated = execute(0, "UPDATE kept SET b = randomblob(400000)");
+    ASSERT_TRUE(updated.contains(R"("rows_affected":1)")) << i << ": " << updated;
+    world->run_for(milliseconds(300));
+  }
+}
+
 TEST_F(RoomDrama, bug_room_ignored_stops_all_writes) {
   const BugOn bug(Bug::room_ignored);
   begin(3);
