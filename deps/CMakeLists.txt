@@ -1,60 +1,53 @@
-# SQLite, and the mathematical functions under it, of Debian's sources (ci/sources) as static libraries.
-# What an entry does must not depend on the machine it is applied on, so nothing of them is the
-# machine's. Which options, and why: docs/internals/determinism.md.
+# The library lockstep_sqlite3: an unmodified SQLite, and the shim of include/sqlite3_shim.h.
+set(LOCKSTEP_SQLITE "debian" CACHE STRING
+    "debian (the source that ci/sources fetches), system (the installed library), or a folder with sqlite3.c and sqlite3.h")
+set(oldest_sqlite 3.46.1)
 
-# lockstep_source NAME: its folder in NAME_source, what was fetched in NAME_version and NAME_hash.
-function(lockstep_source name)
-  execute_process(COMMAND ${CMAKE_SOURCE_DIR}/ci/sources --where ${name} OUTPUT_VARIABLE folder
-                  RESULT_VARIABLE missing)
-  if(missing)
-    message(FATAL_ERROR "The source of ${name} is not there; `ci/setup build` fetches it to ${folder}")
+if(LOCKSTEP_SQLITE STREQUAL "system")
+  find_package(SQLite3 ${oldest_sqlite} REQUIRED)
+  try_run(exit_code compiled SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/check_system.c NO_CACHE
+          LINK_LIBRARIES SQLite::SQLite3 RUN_OUTPUT_VARIABLE lacking)
+  if(NOT compiled OR NOT exit_code EQUAL 0)
+    message(FATAL_ERROR "A test program could not be built and run with ${SQLite3_LIBRARIES}.")
+  elseif(lacking)
+    message(FATAL_ERROR "${SQLite3_LIBRARIES} was built without${lacking}. Use -DLOCKSTEP_SQLITE=debian.")
   endif()
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
-               ${CMAKE_SOURCE_DIR}/ci/sources ${folder}/content_hash)
-  file(STRINGS ${folder}/debian_version version)
-  file(STRINGS ${folder}/content_hash hash)
-  set(${name}_source ${folder} PARENT_SCOPE)
-  set(${name}_version ${version} PARENT_SCOPE)
-  set(${name}_hash ${hash} PARENT_SCOPE)
-endfunction()
-lockstep_source(sqlite)
-lockstep_source(musl)
+  set(sqlite_version ${SQLite3_VERSION})
+  add_library(lockstep_sqlite3 STATIC shim_public.c)
+  target_link_libraries(lockstep_sqlite3 PUBLIC SQLite::SQLite3)
+  target_include_directories(lockstep_sqlite3 SYSTEM INTERFACE ${CMAKE_CURRENT_SOURCE_DIR}/include)
+  target_compile_definitions(lockstep_sqlite3 PRIVATE LOCKSTEP_SQLITE_PACKAGE="system")
+  return()
+endif()
 
-# Their warnings are their authors' business. A product and a sum are rounded as written, also where the
-# processor would do both at once; nothing else about a number is left to the compiler's choice.
-set(foreign -w -fno-strict-aliasing -ffp-contract=off)
+if(LOCKSTEP_SQLITE STREQUAL "debian")
+  execute_process(COMMAND ${CMAKE_SOURCE_DIR}/ci/sources --where OUTPUT_VARIABLE folder RESULT_VARIABLE missing)
+  if(missing)
+    message(FATAL_ERROR "The source of SQLite is not in ${folder}. Run `ci/sources` to fetch it.")
+  endif()
+else()
+  cmake_path(ABSOLUTE_PATH LOCKSTEP_SQLITE BASE_DIRECTORY ${CMAKE_SOURCE_DIR} OUTPUT_VARIABLE folder)
+  if(NOT EXISTS ${folder}/sqlite3.c OR NOT EXISTS ${folder}/sqlite3.h)
+    message(FATAL_ERROR "LOCKSTEP_SQLITE must be debian, system, or a folder with sqlite3.c and sqlite3.h. "
+                        "It is ${LOCKSTEP_SQLITE}.")
+  endif()
+endif()
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
+             ${CMAKE_SOURCE_DIR}/ci/sources ${folder}/sqlite3.c shim_internal.c)
+file(STRINGS ${folder}/sqlite3.h sqlite_version REGEX "^#define SQLITE_VERSION ")
+string(REGEX MATCH "[0-9][0-9.]+" sqlite_version "${sqlite_version}")
+if(NOT sqlite_version VERSION_GREATER_EQUAL oldest_sqlite)
+  message(FATAL_ERROR "${folder} has SQLite ${sqlite_version}, and Lockstep needs ${oldest_sqlite} or later.")
+endif()
+set(package local)
+if(EXISTS ${folder}/debian_version)
+  file(STRINGS ${folder}/debian_version package)
+endif()
 
-file(GLOB math_sources ${musl_source}/*.c)
-add_library(lockstep_math STATIC ${math_sources})
-target_include_directories(lockstep_math PRIVATE ${musl_source})
-# Where a processor multiplies and adds in one step, musl would use it, and round once less.
-target_compile_options(lockstep_math PRIVATE ${foreign} -U__FP_FAST_FMA -Dhidden=
-                       -include ${CMAKE_CURRENT_SOURCE_DIR}/math_names.h)
+set(options
+  LOCKSTEP_SQLITE_PACKAGE="${package}"
 
-# With bounds where SQLite has none: on nesting, and on what a step of the machine goes through uncounted.
-find_program(patch_program patch REQUIRED)
-set(patched ${CMAKE_CURRENT_BINARY_DIR}/sqlite3_patched.c)
-add_custom_command(OUTPUT ${patched} VERBATIM
-  COMMAND ${patch_program} --silent --fuzz=0 --output=${patched} ${sqlite_source}/sqlite3.c
-          ${CMAKE_CURRENT_SOURCE_DIR}/sqlite3.patch
-  DEPENDS ${sqlite_source}/sqlite3.c sqlite3.patch)
-file(SHA256 ${CMAKE_CURRENT_SOURCE_DIR}/sqlite3.patch sqlite_patch_hash)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/sqlite3.patch)
-
-add_library(lockstep_sqlite3 STATIC sqlite3.c)
-set_source_files_properties(sqlite3.c PROPERTIES OBJECT_DEPENDS ${patched})
-target_include_directories(lockstep_sqlite3 PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
-target_include_directories(lockstep_sqlite3 SYSTEM PUBLIC ${sqlite_source} INTERFACE ${CMAKE_CURRENT_SOURCE_DIR}/include)
-target_compile_options(lockstep_sqlite3 PRIVATE ${foreign})
-target_link_libraries(lockstep_sqlite3 PRIVATE lockstep_math m)
-target_compile_definitions(lockstep_sqlite3 PRIVATE
-  LOCKSTEP_SQLITE_PACKAGE="${sqlite_version}"
-  LOCKSTEP_SQLITE_HASH="${sqlite_hash}"
-  LOCKSTEP_SQLITE_PATCH_HASH="${sqlite_patch_hash}"
-  LOCKSTEP_MATH_PACKAGE="${musl_version}"
-  LOCKSTEP_MATH_HASH="${musl_hash}"
-
-  # What SQL can use: all that rqlite offers and Debian's library had.
+  # What SQL can use: all that rqlite and earlier releases offer.
   SQLITE_ENABLE_FTS3
   SQLITE_ENABLE_FTS3_PARENTHESIS
   SQLITE_ENABLE_FTS4
@@ -64,31 +57,30 @@ target_compile_definitions(lockstep_sqlite3 PRIVATE
   SQLITE_ENABLE_MATH_FUNCTIONS
   SQLITE_ENABLE_DBSTAT_VTAB
   SQLITE_ENABLE_STMTVTAB
-  SQLITE_ENABLE_UPDATE_DELETE_LIMIT
   SQLITE_SOUNDEX
-  # The parser's stack, and with it how deep queries nest: each level takes some places on it. As deep
-  # as SQLite lets expressions be (1,000 calls in each other).
-  YYSTACKDEPTH=3100
   SQLITE_DQS=3
-  # What the node can use, now or soon.
+  # Release 0.1.0 had 3,100 places on the parser's stack, and a stored schema may need them.
+  SQLITE_MAX_PARSER_DEPTH=3200
+  # What the node can use, now or soon. Backups read pages through sqlite_dbpage.
+  SQLITE_ENABLE_DBPAGE_VTAB
   SQLITE_ENABLE_SESSION
   SQLITE_ENABLE_PREUPDATE_HOOK
   SQLITE_ENABLE_COLUMN_METADATA
 
-  # The same everywhere: long double has 64, 80 or 128 bits.
+  # SQLite 3.46 would otherwise convert numbers with long double, which differs between processors.
   LONGDOUBLE_TYPE=double
   # Nothing that a statement does is spread over threads.
   SQLITE_MAX_WORKER_THREADS=0
   # No statement reaches another library.
   SQLITE_OMIT_LOAD_EXTENSION
 
-  # A connection belongs to one thread at a time, as sql/ has it; locks within it would be idle.
+  # A connection belongs to one thread at a time, so it needs no mutex.
   SQLITE_THREADSAFE=2
-  # Counted in sql/limits/memory.h, as far as anybody asks.
+  # sql/limits/memory.h counts memory.
   SQLITE_DEFAULT_MEMSTATUS=0
   SQLITE_OMIT_SHARED_CACHE
   SQLITE_OMIT_DEPRECATED
-  # Files are read through the VFS, which checks sums; never mapped.
+  # Files are read through the VFS, which verifies checksums; never mapped.
   SQLITE_MAX_MMAP_SIZE=0
   SQLITE_USE_ALLOCA
 
@@ -100,3 +92,37 @@ target_compile_definitions(lockstep_sqlite3 PRIVATE
   HAVE_LOCALTIME_R=1
   HAVE_ISNAN=1
   HAVE_STRCHRNUL=1)
+# UPDATE and DELETE with LIMIT need a parser that was generated for them. The amalgamation of sqlite.org has none.
+file(STRINGS ${folder}/sqlite3.c has_limit_parser REGEX "^#define SQLITE_UDL_CAPABLE_PARSER" LIMIT_COUNT 1)
+if(has_limit_parser)
+  list(APPEND options SQLITE_ENABLE_UPDATE_DELETE_LIMIT)
+else()
+  message(WARNING "${folder}/sqlite3.c was generated without SQLITE_ENABLE_UPDATE_DELETE_LIMIT, so UPDATE and DELETE "
+                  "will not accept ORDER BY or LIMIT.")
+endif()
+
+# A later SQLite may rename what the shim uses. The build must not fail for that.
+file(SHA256 ${folder}/sqlite3.c source_hash)
+file(SHA256 ${CMAKE_CURRENT_SOURCE_DIR}/shim_internal.c shim_hash)
+if(NOT LOCKSTEP_SHIM_CHECKED STREQUAL "${source_hash}${shim_hash}")
+  list(TRANSFORM options PREPEND -D OUTPUT_VARIABLE definitions)
+  execute_process(COMMAND ${CMAKE_C_COMPILER} -fsyntax-only -Werror=implicit-function-declaration -Werror=int-conversion
+                          -Werror=incompatible-pointer-types ${definitions} -isystem ${folder}
+                          ${CMAKE_CURRENT_SOURCE_DIR}/shim_internal.c
+                  RESULT_VARIABLE failed ERROR_FILE ${CMAKE_CURRENT_BINARY_DIR}/shim_check.log)
+  set(LOCKSTEP_SHIM_FAILED "${failed}" CACHE INTERNAL "")
+  set(LOCKSTEP_SHIM_CHECKED "${source_hash}${shim_hash}" CACHE INTERNAL "")
+endif()
+if(LOCKSTEP_SHIM_FAILED)
+  message(WARNING "deps/shim_internal.c does not compile with SQLite ${sqlite_version} (see "
+                  "${CMAKE_CURRENT_BINARY_DIR}/shim_check.log). Using only SQLite's public API instead, with fewer "
+                  "defences against hostile SQL: see deps/include/sqlite3_shim.h.")
+  add_library(lockstep_sqlite3 STATIC ${folder}/sqlite3.c shim_public.c)
+else()
+  add_library(lockstep_sqlite3 STATIC shim_internal.c)
+endif()
+target_include_directories(lockstep_sqlite3 SYSTEM PUBLIC ${folder} INTERFACE ${CMAKE_CURRENT_SOURCE_DIR}/include)
+# Without contraction, a product and a sum are rounded alike on every processor.
+target_compile_options(lockstep_sqlite3 PRIVATE -w -fno-strict-aliasing -ffp-contract=off)
+target_compile_definitions(lockstep_sqlite3 PRIVATE ${options})
+target_link_libraries(lockstep_sqlite3 PRIVATE m)
