@@ -22,6 +22,9 @@ struct Forward {
   std::string body;
 };
 
+// The status of a ForwardReply that is not the final one: the leader is still serving the request.
+inline constexpr std::uint16_t kStillRunning = 102;
+
 struct ForwardReply {
   std::uint64_t id = 0;
   // The receiver does not lead and did nothing: the sender may choose another node.

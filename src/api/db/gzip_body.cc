@@ -50,22 +50,6 @@ std::string gzip_prefix(std::string_view body, std::size_t bytes) {
   return GzipReader().read(body, bytes).value_or("");
 }
 
-Result<std::string> gunzip(std::string_view body, std::size_t bytes_max) {
-  GzipReader reader;
-  std::string content;
-  for (;;) {
-    TRY_ASSIGN(const std::string chunk, reader.read(body, kGunzipChunkBytes));
-    if (chunk.empty()) break;
-    if (content.size() + chunk.size() > bytes_max)
-      return fail(Errc::refused, "request too large: it decompresses to more than " +
-                                     std::to_string(bytes_max >> 20) +
-                                     " MiB of SQL text; load a SQLite file instead");
-    content += chunk;
-  }
-  TRY(reader.finish());
-  return content;
-}
-
 std::shared_ptr<BodyRest> gunzip_stream(std::string begins, std::shared_ptr<BodyRest> rest) {
   return std::make_shared<GunzipStream>(std::move(begins), std::move(rest));
 }

@@ -16,10 +16,6 @@ bool is_gzip(std::string_view body);
 // Returns at most the first `bytes` of the content; fewer if `body` is incomplete or corrupt.
 std::string gzip_prefix(std::string_view body, std::size_t bytes);
 
-// Returns the whole content. Errc::invalid: corrupt or truncated. Errc::refused: the content is
-// longer than `bytes_max`.
-Result<std::string> gunzip(std::string_view body, std::size_t bytes_max);
-
 // Streams the content of a body of which `begins` has arrived and `rest` is to come (null: nothing
 // is). It holds one chunk of the content at a time, and fails with Errc::invalid if the data is
 // corrupt or truncated. Event-loop thread only.

@@ -1,17 +1,18 @@
 #include "api/db/load.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "api/db/gzip_body.h"
-#include "api/db/load_text.h"
 #include "api/db/staged_load.h"
 #include "api/db/statements.h"
+#include "api/http/url.h"
 #include "api/json/json_request.h"
 #include "api/request/aside.h"
 #include "api/request/forwarding.h"
 #include "api/request/replies.h"
+#include "sql/restore/load_errors.h"
 #include "sql/restore/loader.h"
-#include "sql/restore/refusal_text.h"
 
 namespace lockstep::api {
 namespace {
@@ -29,81 +30,109 @@ bool is_file(const Exchange& exchange) {
   return exchange.request.body.starts_with(kFileBegins) || is_gzipped_file(exchange.request);
 }
 
-// A compressed file is always staged, because its size is not known.
+// Compressed content is always uploaded in pieces, because its size is not known.
 bool is_staged(const Context& context, const Exchange& exchange) {
   return exchange.request.rest != nullptr || is_gzip(exchange.request.body) ||
          exchange.request.body.size() > context.options.staged_from;
 }
 
-std::string command_of(std::string_view file) {
-  wire::CommandWriter writer(wire::CommandKind::load, false, false, {});
-  writer.statement("file");
-  writer.parameter("", wire::BlobBytes{file});
-  return writer.take();
+bool asks_to_replace(const Request& request) {
+  const auto target = parse_target(request.target);
+  if (!target) return false;
+  const auto values = parse_query(target->raw_query);
+  return values && values->contains("replace");
 }
 
-Response refusal_of_file(const node::Answer& answer) {
-  return text_response(500,
-                       sql::explain_refusal(answer.result.error.substr(0, kErrorTextBytesMax)));
+bool is_form_upload(const Request& request) {
+  return request.body.starts_with("--") && std::ranges::any_of(request.headers, [](auto& header) {
+           return header.first == "content-type" && header.second.starts_with("multipart/");
+         });
+}
+
+// Errc::invalid with the text of a 400 response.
+Result<wire::LoadOptions> options_of_load(const Exchange& exchange) {
+  TRY_ASSIGN(std::string key, key_of(exchange.request));
+  if (is_file(exchange)) return wire::LoadOptions{.key = std::move(key)};
+  if (is_form_upload(exchange.request))
+    return fail(Errc::invalid,
+                "the request body is a multipart form (curl -F); send the file itself, with curl "
+                "--data-binary @FILE");
+  const bool replaces = asks_to_replace(exchange.request);
+  return wire::LoadOptions{
+      .form = replaces ? wire::LoadForm::replacing_script : wire::LoadForm::script,
+      .transaction = exchange.params.transaction && !replaces,
+      .db_timeout = exchange.params.db_timeout,
+      .key = std::move(key)};
+}
+
+// Returns nullopt if the error belongs into an ordinary response with results.
+std::optional<Response> refusal_of_load(const sql::CommandResult& result, wire::LoadForm form) {
+  const std::string_view error = std::string_view(result.error).substr(0, kErrorTextBytesMax);
+  if (error.empty() || result.key_taken) return std::nullopt;
+  if (error == sql::kUploadLost || error == sql::kTooManyUploads) return text_response(503, error);
+  if (error.starts_with(sql::kTextRefused))
+    return text_response(400, error.substr(sql::kTextRefused.size()));
+  if (form == wire::LoadForm::script) return std::nullopt;
+  return text_response(500, error);
 }
 
 void answer_boot(Context& context, ExchangePtr exchange, Result<node::Answer> answer) {  // NOLINT
-  if (answer && answer->result.error.empty()) {
-    Response response = empty_response(200);
-    add_served_by(context, *exchange, response);
-    return exchange->responder.answer(std::move(response));
-  }
-  exchange->responder.answer(answer ? refusal_of_file(*answer)
-                                    : text_response(503, verdict_on_write(answer.error()).text));
-}
-
-void answer_load(Context& context, ExchangePtr exchange, Result<node::Answer> answer) {
-  if (answer && !answer->result.error.empty())
-    return exchange->responder.answer(refusal_of_file(*answer));
-  answer_write(context, std::move(exchange), std::move(answer));
+  Response response =
+      answer ? empty_response(200) : text_response(503, verdict_on_write(answer.error()).text);
+  if (answer) add_served_by(context, *exchange, response);
+  exchange->responder.answer(std::move(response));
 }
 
 using Answered = void (*)(Context&, ExchangePtr, Result<node::Answer>);
 
-void load_file(Context& context, ExchangePtr exchange, Answered answered) {
-  exchange->is_write = true;
-  with_body(context, std::move(exchange), &command_of,
-            [&context, answered](ExchangePtr asked, std::string command) {
-              auto done = [&context, answered,
-                           waits = std::move(asked)](Result<node::Answer> answer) mutable {
-                answered(context, std::move(waits), std::move(answer));
-              };
-              context.node.write(std::move(command), context.life.guard(std::move(done)));
-            });
+// Unlike other writes, an upload cannot be served again from the start.
+node::AnswerFn responder_of_load(Context& context, ExchangePtr exchange, wire::LoadForm form,
+                                 bool is_upload, Answered answered) {
+  return [&context, form, is_upload, answered,
+          exchange = std::move(exchange)](Result<node::Answer> answer) mutable {
+    if (auto refusal = answer ? refusal_of_load(answer->result, form) : std::nullopt)
+      return exchange->responder.answer(std::move(*refusal));
+    if (answer || !is_upload || answer.error().code == Errc::unknown)
+      return answered(context, std::move(exchange), std::move(answer));
+    const unsigned status = answer.error().code == Errc::invalid ? 400 : 503;
+    exchange->responder.answer(text_response(status, answer.error().text));
+  };
 }
 
-// Unlike others it cannot be served again from the start.
-void answer_staged(Context& context, ExchangePtr exchange, Answered answered,
-                   Result<node::Answer> answer) {
-  if (answer || answer.error().code == Errc::unknown)
-    return answered(context, std::move(exchange), std::move(answer));
-  const unsigned status = answer.error().code == Errc::invalid ? 400 : 503;
-  exchange->responder.answer(text_response(status, answer.error().text));
+void load_whole(Context& context, ExchangePtr exchange, const wire::LoadOptions& options,
+                Answered answered) {
+  exchange->await_write();
+  with_body(
+      context, std::move(exchange),
+      [options](const std::string& body) { return wire::encode_load(options, body); },
+      [&context, answered, form = options.form](ExchangePtr asked, std::string command) {
+        auto client = asked->request.demand;
+        context.node.write(
+            std::move(command),
+            context.life.guard(responder_of_load(context, std::move(asked), form, false, answered)),
+            std::move(client));
+      });
 }
 
-void load_staged(Context& context, ExchangePtr exchange, Answered answered) {
-  exchange->is_write = true;
-  // What any node can tell needs no log.
+void load_staged(Context& context, ExchangePtr exchange, const wire::LoadOptions& options,
+                 Answered answered) {
   const std::string& body = exchange->request.body;
   const bool is_compressed = is_gzip(body);
-  const std::string header =
-      is_compressed ? gzip_prefix(body, kFileHeaderBytes) : body.substr(0, kFileHeaderBytes);
-  if (auto why = sql::refused_file(header))
-    return exchange->responder.answer(
-        text_response(500, "cannot load the file: " + sql::explain_refusal(*why)));
-  std::string begins = std::exchange(exchange->request.body, {});
-  auto rest = std::exchange(exchange->request.rest, nullptr);
-  if (is_compressed) rest = gunzip_stream(std::exchange(begins, {}), std::move(rest));
-  load_in_pieces(
-      context, std::move(begins), std::move(rest),
-      [&context, answered, exchange = std::move(exchange)](Result<node::Answer> answer) mutable {
-        answer_staged(context, std::move(exchange), answered, std::move(answer));
-      });
+  if (options.form == wire::LoadForm::file) {
+    const std::string header =
+        is_compressed ? gzip_prefix(body, kFileHeaderBytes) : body.substr(0, kFileHeaderBytes);
+    if (auto why = sql::refused_file(header))
+      return exchange->responder.answer(text_response(500, std::string(sql::kFileRefused) + *why));
+  }
+  exchange->await_write();
+  Upload upload{.begins = std::exchange(exchange->request.body, {}),
+                .rest = std::exchange(exchange->request.rest, nullptr),
+                .options = options,
+                .client = exchange->request.demand};
+  if (is_compressed)
+    upload.rest = gunzip_stream(std::exchange(upload.begins, {}), std::move(upload.rest));
+  load_in_pieces(context, std::move(upload),
+                 responder_of_load(context, std::move(exchange), options.form, true, answered));
 }
 
 }  // namespace
@@ -115,18 +144,17 @@ bool may_come_in_parts(std::string_view method, std::string_view target) {
 
 bool comes_in_parts(const Request& request) {
   return may_come_in_parts(request.method, request.target) &&
-         (request.body.starts_with(kFileMagic) || is_gzipped_file(request));
+         (request.target.starts_with("/db/load") || request.body.starts_with(kFileMagic) ||
+          is_gzipped_file(request));
 }
 
 void serve_load(Context& context, ExchangePtr exchange) {
-  if (!is_file(*exchange)) return load_text(context, std::move(exchange), serve_load);
-  if (is_staged(context, *exchange)) {
-    if (context.leads() || !exchange->params.redirect)
-      return load_staged(context, std::move(exchange), answer_load);
-    return pass_on(context, std::move(exchange));
-  }
-  if (context.leads()) return load_file(context, std::move(exchange), answer_load);
+  const auto options = options_of_load(*exchange);
+  if (!options) return exchange->responder.answer(text_response(400, options.error().text));
   exchange->is_write = true;
+  if (is_staged(context, *exchange) && (context.leads() || !exchange->params.redirect))
+    return load_staged(context, std::move(exchange), *options, answer_write);
+  if (context.leads()) return load_whole(context, std::move(exchange), *options, answer_write);
   pass_on(context, std::move(exchange));
 }
 
@@ -140,8 +168,9 @@ void serve_boot(Context& context, ExchangePtr exchange) {
     return refuse(400, "invalid SQLite data");
   if (!context.leads()) return refuse(503, "not leader");
   if (context.node.core().membership().members.size() > 1) return refuse(503, "not single-node");
-  if (is_staged(context, *exchange)) return load_staged(context, std::move(exchange), answer_boot);
-  load_file(context, std::move(exchange), answer_boot);
+  exchange->is_write = true;
+  const auto load = is_staged(context, *exchange) ? load_staged : load_whole;
+  load(context, std::move(exchange), {}, answer_boot);
 }
 
 }  // namespace lockstep::api

@@ -1,5 +1,6 @@
-// POST /db/load and /boot: a whole database, or the SQL text that makes one, as one log entry; a
-// long database as many (staged_load.h).
+// POST /db/load and /boot. A SQLite file replaces the database. SQL text runs against the existing
+// database, as in rqlite; with `?replace` it builds a database that replaces it. The leader does
+// the work (sql/restore/loader.h). Long content is uploaded to it in pieces (staged_load.h).
 #pragma once
 
 #include "api/request/context.h"

@@ -27,14 +27,16 @@ namespace {
 
 // A client whose write does not fit waits, as it does for rqlite, and looks this often.
 constexpr Duration kFullPause = milliseconds(10);
-// For the leader's word on a batch, and as much longer as it takes to get there. What comes later
-// is asked for again.
+// A batch is sent again if the leader neither answers nor reports that it is still running it for
+// this long, plus the time that the batch takes to get there.
 constexpr Duration kLeaderWait = seconds(5);
 constexpr std::size_t kSlowestBytesPerMs = 1'000;
 // On a batch, which is of many clients: its sender has users, and has judged each.
 constexpr char kJudgedHeader[] = "lockstep-judged";
 // Of a leader's word on a batch, where a statement takes a few bytes.
 constexpr std::size_t kLongReply = 16u << 10;
+// Between nodes: the batch was cancelled or ran out of time, and was rolled back.
+constexpr unsigned kBatchStopped = 409;
 // Each may be kilobytes in JSON.
 constexpr std::size_t kFewFailures = 16;
 
@@ -51,6 +53,8 @@ Response queued_response(const Context& context, const Exchange& exchange, std::
     body += ",\"errors\":" + std::to_string(outcome->errors);
     append_json_string(body += ",\"first_error\":", outcome->first_error);
   }
+  if (outcome != nullptr && outcome->is_dropped)
+    append_json_string(body += ",\"error\":", outcome->first_error);
   Response response = json_page(exchange, body + "}");
   add_served_by(context, exchange, response);
   return response;
@@ -100,10 +104,11 @@ void put(Context& context, ExchangePtr exchange, std::string command) {
 }
 
 // What a leader says of another node's batch: the entry that did it, and the answer.
-std::string encode_reply(const node::Answer& answer) {
+// Only the errors are sent, except for a load, whose client sees the counters.
+std::string encode_reply(const node::Answer& answer, bool is_load) {
   Encoder out;
   out.u64(answer.raft_index.value);
-  out.string(sql::encode_errors(answer.result));
+  out.string(is_load ? sql::encode_answer(answer.result) : sql::encode_errors(answer.result));
   return out.take();
 }
 
@@ -122,6 +127,7 @@ Result<node::Answer> answer_of(const Result<wire::ForwardReply>& reply) {
   if (reply->status == 200) return decode_reply(reply->body);
   std::string text = reply->body;
   while (text.ends_with('\n')) text.pop_back();
+  if (reply->status == kBatchStopped) return fail(Errc::invalid, std::move(text));
   return fail(Errc::unknown, text.empty() ? "the leader responded with HTTP status " +
                                                 std::to_string(reply->status)
                                           : std::move(text));
@@ -148,19 +154,27 @@ bool is_authorized(const Context& context, const Request& batch, Permission need
 }
 
 void write_batch(Context& context, ExchangePtr exchange, std::string command) {
+  auto client = exchange->request.demand;
+  const bool is_load = wire::is_of_kind(command, wire::CommandKind::stage);
   context.node.write(
-      std::move(command), context.life.guard([&context, exchange = std::move(exchange)](
-                                                 Result<node::Answer> answer) mutable {
-        if (!answer) return exchange->responder.answer(text_response(503, answer.error().text));
-        const bool is_long = sql::is_long(answer->result);
-        work_then(
-            context, is_long, [whole = std::move(*answer)] { return encode_reply(whole); },
-            [asked = std::move(exchange)](std::string body) {
-              Response response = empty_response(200);
-              response.body = std::move(body);
-              asked->responder.answer(std::move(response));
-            });
-      }));
+      std::move(command),
+      context.life.guard(
+          [&context, is_load, exchange = std::move(exchange)](Result<node::Answer> answer) mutable {
+            if (!answer) {
+              const unsigned status = answer.error().code == Errc::invalid ? kBatchStopped : 503;
+              return exchange->responder.answer(text_response(status, answer.error().text));
+            }
+            const bool is_long = sql::is_long(answer->result);
+            work_then(
+                context, is_long,
+                [is_load, whole = std::move(*answer)] { return encode_reply(whole, is_load); },
+                [asked = std::move(exchange)](std::string body) {
+                  Response response = empty_response(200);
+                  response.body = std::move(body);
+                  asked->responder.answer(std::move(response));
+                });
+          }),
+      std::move(client));
 }
 
 void write_in_order(Context& context, ExchangePtr exchange, std::string command) {
@@ -265,8 +279,10 @@ void serve_queue(Context& context, ExchangePtr exchange) {
             });
 }
 
-void carry_out(Context& context, std::string command, node::AnswerFn done) {
-  if (context.leads()) return context.node.write(std::move(command), std::move(done));
+void carry_out(Context& context, std::string command, node::AnswerFn done,
+               std::shared_ptr<sql::Demand> client) {
+  if (context.leads())
+    return context.node.write(std::move(command), std::move(done), std::move(client));
   const Duration wait = kLeaderWait + milliseconds(command.size() / kSlowestBytesPerMs);
   wire::Forward request;
   request.method = "POST";
@@ -281,7 +297,8 @@ void carry_out(Context& context, std::string command, node::AnswerFn done) {
             work_then(
                 context, is_long, [whole = std::move(reply)] { return answer_of(whole); },
                 std::move(done));
-          }));
+          }),
+      std::move(client), node::ForwardLimit::silence);
 }
 
 void take_batches(Context& context, WriteQueue& queue) {

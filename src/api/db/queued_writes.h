@@ -20,7 +20,9 @@ void take_batches(Context& context, WriteQueue& queue);
 
 // Has a command carried out by whoever leads, once at most: by this node, or passed on as a batch
 // of a queue is. The errors of its answer alone come back. unknown, timeout: it may have happened.
-void carry_out(Context& context, std::string command, node::AnswerFn done);
+// Errc::invalid and `client` are as for node::Node::write().
+void carry_out(Context& context, std::string command, node::AnswerFn done,
+               std::shared_ptr<sql::Demand> client = nullptr);
 
 // What GET /status shows of it as `http.queue._default`.
 std::string queue_json(const WriteQueue& queue);

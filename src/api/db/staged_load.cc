@@ -1,5 +1,7 @@
 #include "api/db/staged_load.h"
 
+#include <zlib.h>
+
 #include <algorithm>
 #include <deque>
 #include <utility>
@@ -8,7 +10,8 @@
 #include "api/request/write_queue.h"
 #include "base/check.h"
 #include "base/hash.h"
-#include "sql/restore/uploads.h"
+#include "node/write/write.h"
+#include "sql/restore/load_errors.h"
 #include "wire/compression.h"
 #include "wire/staged_file.h"
 
@@ -17,28 +20,26 @@ namespace {
 
 // Pieces under way: while one is written to the disks, another one travels and a third is applied.
 constexpr std::size_t kPiecesMax = 16;
-// Another file may be coming, and then each piece is refused by an entry of its length: so the
-// first is short, and goes alone.
+// The leader may refuse the upload, so the first piece is short and goes alone.
 constexpr std::size_t kFirstPieceBytes = 4u << 10;
 constexpr Duration kLookInterval = seconds(1);
 constexpr Duration kPause = milliseconds(100);
 constexpr std::size_t kTakenBeforeWider = 32;
 // A client that sends nothing for so long has gone, and a cluster that takes nothing has no leader.
 constexpr Duration kPatience = seconds(60);
-// The log is to hear of the file more often than sql::StagedPieces::kPatienceMs, however slow its
+// The leader drops an upload that it does not hear of (sql::Uploads::kAgeMax), however slow its
 // client is.
 constexpr Duration kLongestSilence = seconds(20);
-// The whole file is looked at before it is loaded, on each node.
-constexpr std::uint64_t kSlowestLoadBytesPerMs = 1'000;
 
 class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
  public:
-  StagedLoad(Context& context, std::string begins, std::shared_ptr<BodyRest> rest,
-             node::AnswerFn done)
+  StagedLoad(Context& context, Upload upload, node::AnswerFn done)
       : context_(context),
         name_(draw_name(context)),
-        rest_(std::move(rest)),
-        gathered_(std::move(begins)),
+        options_(std::move(upload.options)),
+        client_(std::move(upload.client)),
+        rest_(std::move(upload.rest)),
+        gathered_(std::move(upload.begins)),
         done_(std::move(done)),
         heard_(context.clock.now()),
         moved_(heard_),
@@ -109,10 +110,12 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
     struct Aside {
       std::string plain;
       std::uint64_t hash = 0;
+      std::uint64_t crc = 0;
       std::string command;
     };
     const auto aside = std::make_shared<Aside>();
     aside->hash = hash_;
+    aside->crc = crc_;
     // Blocks of one length, of which each fits into the hole that the one before has left.
     aside->plain = gathered_.substr(0, whole);
     gathered_.erase(0, whole);
@@ -125,7 +128,10 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
     const bool would_wait = pieces_.size() >= kPiecesMax * 3 / 4 &&
                             context_.node.core().membership().members.size() > 1;
     context_.node.aside(
-        [aside, name = name_, offset, would_wait] {
+        [aside, name = name_, offset, would_wait, has_key = !options_.key.empty()] {
+          if (has_key)
+            aside->crc = crc32_z(aside->crc, reinterpret_cast<const Bytef*>(aside->plain.data()),
+                                 aside->plain.size());
           aside->hash = hash64(aside->plain, aside->hash);
           const auto packed = would_wait ? wire::compress_if_it_pays(aside->plain) : std::nullopt;
           aside->command = wire::encode_staged(
@@ -137,6 +143,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
         guard([aside, offset](StagedLoad& self) {
           self.packing_ = false;
           self.hash_ = aside->hash;
+          self.crc_ = aside->crc;
           self.pieces_.push_back({.offset = offset, .command = std::move(aside->command)});
           self.go_on();
         }));
@@ -165,9 +172,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
     const bool is_missing = answer && answer->result.error == sql::kPieceMissing;
     if (answer && !is_missing && !answer->result.error.empty()) return end(std::move(answer));
     if (is_missing && piece->was_first)
-      return give_up({Errc::refused,
-                      "the load was cancelled because no chunk was committed for 60 s; nothing was "
-                      "loaded. Send the file again"});
+      return give_up({Errc::refused, std::string(sql::kUploadLost)});
     if (answer && !is_missing) {
       moved_ = context_.clock.now();
       widen();
@@ -206,13 +211,32 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   // It has a key: however often it is sent, the file is loaded once, and the answer is the first.
   void finish() {
     finishing_ = true;
-    carry_out(context_,
-              wire::encode_staged(wire::StagedFile{.load = name_, .bytes = bytes_, .hash = hash_}),
+    const wire::StagedFile file{.load = name_,
+                                .bytes = bytes_,
+                                .hash = hash_,
+                                .digest = crc_ ^ (bytes_ << 32U),
+                                .options = options_};
+    carry_out(context_, wire::encode_staged(file),
               guard([](StagedLoad& self, Result<node::Answer> answer) {
                 if (answer) return self.end(std::move(answer));
-                self.why_ = std::move(answer).error();
-                self.later(kPause, [](StagedLoad& again) { again.finish(); });
-              }));
+                self.finish_failed(std::move(answer).error());
+              }),
+              client_);
+  }
+
+  void finish_failed(Error error) {
+    const TimePoint now = context_.clock.now();
+    const bool has_run = error.code == Errc::invalid || node::failed_in_execution(error);
+    if (!has_run && (error.code == Errc::unknown || error.code == Errc::timeout))
+      may_be_loaded_ = true;
+    if (!retries_end_) retries_end_ = now + kPatience;
+    if (!has_run && now < *retries_end_)
+      return later(kPause, [](StagedLoad& self) { self.finish(); });
+    if (may_be_loaded_)
+      error.code = Errc::unknown;
+    else if (error.code == Errc::unknown)
+      error.code = Errc::busy;
+    give_up(std::move(error));
   }
 
   void look() {
@@ -224,16 +248,12 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
 
   void judge() {
     const TimePoint now = context_.clock.now();
-    if (finishing_) {
-      const Duration length = milliseconds(bytes_ / kSlowestLoadBytesPerMs);
-      if (now < moved_ + kPatience + length) return;
-      return end(fail(Errc::unknown, why_.text));
-    }
+    if (finishing_) return;
     if (reading_ && pieces_.empty() && now >= heard_ + kPatience)
       return give_up({Errc::timeout, "the client sent no data for 60 s; nothing was loaded"});
     if (!pieces_.empty() && now >= std::max(moved_, heard_) + kPatience)
       return give_up({Errc::busy, why_.text.empty()
-                                      ? "the cluster committed no chunk of the file for 60 s; "
+                                      ? "the leader accepted no chunk of the file for 60 s; "
                                         "nothing was loaded. Check that it has a leader"
                                       : why_.text});
     if (now >= sent_ + kLongestSilence) pack(true);
@@ -245,7 +265,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
     const bool is_loaded = answer && answer->result.error.empty();
     const bool may_be = !answer && answer.error().code == Errc::unknown;
     if (!is_loaded && !may_be && bytes_ > 0) {
-      // If nobody hears it, the log's time does the same.
+      // If this is lost, the leader drops the upload after a while.
       carry_out(context_, wire::encode_staged(wire::StagedDrop{name_}),
                 [](const Result<node::Answer>&) {});
     }
@@ -255,12 +275,15 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
 
   Context& context_;
   const std::string name_;
+  const wire::LoadOptions options_;
+  const std::shared_ptr<sql::Demand> client_;
   std::shared_ptr<BodyRest> rest_;  // null: all has come
   std::string gathered_;            // has come and is in no piece yet
   node::AnswerFn done_;             // null: it is over
   std::deque<Piece> pieces_;        // from the first that is not known to be taken
   std::uint64_t bytes_ = 0;         // of all pieces so far
   std::uint64_t hash_ = 0;
+  std::uint64_t crc_ = 0;  // Unlike the hash, it does not depend on where the pieces end.
   std::size_t under_way_ = 0;
   std::size_t window_ = 1;                // so many may be under way
   std::size_t safe_window_ = kPiecesMax;  // half of that at the last refusal
@@ -269,18 +292,18 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   bool packing_ = false;
   bool pausing_ = false;  // something went wrong: nothing is sent until all are answered
   bool finishing_ = false;
-  Error why_{Errc::busy, ""};  // what went wrong last
-  TimePoint heard_;            // of the client
-  TimePoint moved_;            // a piece was taken
-  TimePoint sent_;             // a piece was sent
+  bool may_be_loaded_ = false;
+  std::optional<TimePoint> retries_end_;  // Of the last step.
+  Error why_{Errc::busy, ""};             // what went wrong last
+  TimePoint heard_;                       // of the client
+  TimePoint moved_;                       // a piece was taken
+  TimePoint sent_;                        // a piece was sent
 };
 
 }  // namespace
 
-void load_in_pieces(Context& context, std::string begins, std::shared_ptr<BodyRest> rest,
-                    node::AnswerFn done) {
-  std::make_shared<StagedLoad>(context, std::move(begins), std::move(rest), std::move(done))
-      ->begin();
+void load_in_pieces(Context& context, Upload upload, node::AnswerFn done) {
+  std::make_shared<StagedLoad>(context, std::move(upload), std::move(done))->begin();
 }
 
 }  // namespace lockstep::api

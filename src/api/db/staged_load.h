@@ -1,20 +1,26 @@
-// A file that is too long for one log entry, carried into the log as it comes from its client: in
-// pieces, of which a few are under way at a time, by any node. No more than those is held. What
-// gets lost on the way is sent again; a piece that comes twice does no harm (wire/staged_file.h).
+// Uploads a long file or SQL text to the leader as it comes from its client, and has it loaded. Any
+// node can do that. It holds only the few pieces that are under way. A lost piece is sent again,
+// and one that comes twice does no harm (wire/staged_file.h).
 #pragma once
 
 #include <memory>
 #include <string>
 
 #include "api/request/context.h"
+#include "wire/staged_file.h"
 
 namespace lockstep::api {
 
-// `begins`: what has come of the file; `rest`: what is to come, null if that is all. `done` gets
-// the answer to the entry that has the file loaded, or to the piece that was refused;
-// Errc::unknown: it may be loaded yet; any other error: it certainly is not. Not called if the
-// handler is destroyed first. Precondition: HandlerOptions::turns.
-void load_in_pieces(Context& context, std::string begins, std::shared_ptr<BodyRest> rest,
-                    node::AnswerFn done);
+struct Upload {
+  std::string begins;              // What has arrived of the content.
+  std::shared_ptr<BodyRest> rest;  // What is still to come; null if that is all.
+  wire::LoadOptions options;
+  std::shared_ptr<sql::Demand> client;  // Ending it cancels the load. May be null.
+};
+
+// `done` gets the result of the load, or of the piece that was refused. Errc::unknown: the content
+// may have been loaded. Any other error: it certainly was not. `done` is not called if the handler
+// is destroyed first. Precondition: HandlerOptions::turns.
+void load_in_pieces(Context& context, Upload upload, node::AnswerFn done);
 
 }  // namespace lockstep::api

@@ -59,9 +59,10 @@ bool needs_leader(const Context& context, const Exchange& exchange, node::ReadLe
 }
 
 node::ReadLevel level_of(const Context& context, const Exchange& exchange) {
-  // It matters to one level only, and takes a search.
-  const bool voter = exchange.params.level == Level::automatic &&
-                     context.node.core().membership().is_voter(context.self);
+  // It matters to one level only, and takes a search. Only a voter forwards a read at that level.
+  const bool voter =
+      exchange.params.level == Level::automatic &&
+      (exchange.forwarded || context.node.core().membership().is_voter(context.self));
   return resolve_level(exchange.params.level, voter);
 }
 
@@ -105,7 +106,6 @@ std::optional<Response> refusal_of(const Result<std::string>& command) {
 void answer_write(Context& context, ExchangePtr exchange, Result<node::Answer> answer) {
   if (answer && answer->result.key_taken)
     return exchange->responder.answer(text_response(422, answer->result.error));
-  if (answer && exchange->is_dump) sql::blame_statement(answer->result);
   if (answer) return answer_results(context, std::move(exchange), std::move(*answer));
   const Errc code = answer.error().code;
   if (LOCKSTEP_BUG(failed_but_proposed) && (code == Errc::unknown || code == Errc::timeout)) {
@@ -119,6 +119,7 @@ namespace {
 
 void write(Context& context, ExchangePtr exchange, std::string command) {
   exchange->is_write = true;
+  exchange->await_write();
   auto client = exchange->request.demand;
   auto done = [exchange = std::move(exchange)](Result<node::Answer>&& answer) mutable {
     Context& its_context = exchange->context;

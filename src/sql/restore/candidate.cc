@@ -1,7 +1,6 @@
 #include "sql/restore/candidate.h"
 
 #include <sqlite3.h>
-#include <sqlite3_work.h>
 
 #include <algorithm>
 #include <cstring>
@@ -15,17 +14,31 @@
 namespace lockstep::sql {
 namespace {
 
-// Some ten seconds, and more for a long file: 128 MiB of short rows take 254 million steps, with
-// five indexes or without. Computed columns and partial indexes take steps for each row, and no
-// bytes; but a short file has no right to keep all writes waiting as a long one does.
-std::uint64_t steps_for(std::uint64_t bytes) {
-  return std::min(20'000'000 + 32 * bytes, 600'000'000 + 2 * bytes);
+std::unexpected<Error> no_memory_to_load() {
+  return fail(Errc::busy, "server busy: not enough memory to load the database; try again later");
 }
-constexpr int kGranularity = 1'000;
-// As much as an entry's statements may hold.
-constexpr std::uint64_t kMemoryBytesMax = 192u << 20;
 
 }  // namespace
+
+bool LoadContext::keep_going() const {
+  connection.budget().pause();
+  return !interruption.asked();
+}
+
+Status LoadContext::check_resources() const {
+  if (connection.is_fatal(SQLITE_OK)) return std::unexpected(connection.failure());
+  if (refused_allocations() != refused_before) return no_memory_to_load();
+  return {};
+}
+
+Result<std::unique_ptr<env::File>> scratch_file_with(const LoadContext& context,
+                                                     std::string_view bytes) {
+  constexpr std::size_t kStepBytes = 1U << 20U;
+  auto file = new_scratch_file(context.connection.files());
+  for (std::size_t at = 0; at < bytes.size(); at += kStepBytes)
+    TRY(file->write(at, bytes.substr(at, kStepBytes)));
+  return file;
+}
 
 bool has_native_format(std::string_view header) {
   constexpr std::size_t kLargestRootAt = 52;  // 0: without a pointer map
@@ -44,66 +57,67 @@ std::string empty_native_file() {
   return page;
 }
 
-bool Candidate::open(const char* name, int flags, Connection& like) {
+Candidate::Candidate(const LoadContext& context)
+    : context_(context), chance_{.rng = Rng(context.command.seed)}, db_(nullptr, sqlite3_close) {}
+
+Result<std::unique_ptr<Candidate>> Candidate::open(const LoadContext& context,
+                                                   std::unique_ptr<env::File> file, FileSize size) {
+  TRY(file->write(kJournalAt, "\1\1"));  // It has no WAL.
+  context.connection.vfs().set_candidate({.file = std::move(file), .bytes = size.bytes});
+  std::unique_ptr<Candidate> candidate(new Candidate(context));
+  if (!candidate->connect()) {
+    TRY(context.check_resources());
+    return no_memory_to_load();
+  }
+  candidate->configure(size);
+  return candidate;
+}
+
+bool Candidate::connect() {
+  constexpr int kFlags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_PRIVATECACHE;
   sqlite3* opened = nullptr;
-  const char* const vfs = like.vfs().name();
-  // SQLite reads the first page at once.
-  const int code = sqlite3_open_v2(name, &opened, SQLITE_OPEN_READWRITE | flags, vfs);
-  db_ = Handle(opened, sqlite3_close);
+  const int code =
+      sqlite3_open_v2(kCandidateName, &opened, kFlags, context_.connection.vfs().name());
+  db_.reset(opened);
   if (code != SQLITE_OK) return false;
-  // What comes from memory that a connection has already would not be counted.
-  CHECK(sqlite3_db_config(opened, SQLITE_DBCONFIG_LOOKASIDE, nullptr, 0, 0) == SQLITE_OK);
   authorizer_ = std::make_unique<Authorizer>(opened);
-  is_open_ = Connection::equip(opened, chance_, budget_);
-  return is_open_;
+  return true;
 }
 
-Candidate::Candidate(FileSize size, Connection& like, std::uint64_t seed)
-    : chance_{.rng = Rng(seed)}, db_(nullptr, sqlite3_close) {
-  if (!open(kCandidateName, SQLITE_OPEN_PRIVATECACHE, like)) return;
-  budget_.start(steps_for(size.bytes), kGranularity);
-  sqlite3_progress_handler(handle(), kGranularity, &StepBudget::on_step, &budget_);
-  meter_.leave_out(lockstep_sqlite3_main_cache(handle()));
-  check_nesting();
-  // Whoever finds a mistake gives all of it up: nothing has to be undone.
-  CHECK(sqlite3_db_config(handle(), SQLITE_DBCONFIG_DEFENSIVE, 0, nullptr) == SQLITE_OK);
-  std::string ignored;
-  ask("PRAGMA journal_mode=OFF", ignored);
-  CHECK(sqlite3_db_config(handle(), SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr) == SQLITE_OK);
-  // Looked at by the way, its pages are read in their order; fully, each index in that of its rows.
-  const std::uint32_t pages = (size.bytes > kCheckedFully ? 200 : 2000) * kPageBytes /
-                              std::max(kPageBytes, size.page_bytes);
-  ask(("PRAGMA cache_size=" + std::to_string(pages)).c_str(), ignored);
-  meter_.start(kMemoryBytesMax);
-}
-
-void Candidate::check_nesting() {
-  meter_.start(kMemoryBytesMax);
-  too_deep_ = try_out([](sqlite3* db, Authorizer& authorizer) {
+void Candidate::configure(FileSize size) {
+  const RequestLimits& limits = context_.options.limits;
+  budget_.start(limits.write_steps_max, StepBudget::kUntimed);
+  budget_.watch(&context_.interruption);
+  budget_.offer_processor(context_.options.yield_in_write);
+  sqlite3_progress_handler(handle(), StepBudget::kUntimed, &StepBudget::on_step, &budget_);
+  meter_.watch(&context_.interruption);
+  meter_.leave_out(main_cache_of(handle()));
+  meter_.start(limits.memory_bytes_max);
+  schema_problem_ = try_out([](sqlite3* db, Authorizer& authorizer) {
     const TrustScope trust(authorizer, Trust::host);
     return too_deep_schema(db);
   });
-}
-
-std::string Candidate::ask(const char* sql, std::string& problem) {
-  std::string value;
-  if (problem.empty()) problem = too_deep_;
-  if (!problem.empty()) return value;
-  sqlite3_stmt* statement = nullptr;
-  int code = sqlite3_prepare_v2(db_.get(), sql, -1, &statement, nullptr);
-  if (code == SQLITE_OK) code = sqlite3_step(statement);
-  if (code == SQLITE_ROW) {
-    const auto* text = reinterpret_cast<const char*>(sqlite3_column_text(statement, 0));
-    if (text != nullptr) value = text;
-  } else if (code != SQLITE_DONE) {
-    problem = sqlite3_errmsg(db_.get());
+  if (!schema_problem_.empty()) return;
+  // This may load the schema.
+  if (!Connection::equip(handle(), chance_, budget_)) {
+    schema_problem_ = sqlite3_errmsg(handle());
+    return;
   }
-  sqlite3_finalize(statement);
-  return value;
+  // A quick check reads the pages in order, and a full one jumps about in each index.
+  const std::uint32_t pages = (size.bytes > kCheckedFully ? 200 : 2000) * kPageBytes /
+                              std::max(kPageBytes, size.page_bytes);
+  // After an error the whole file is discarded, so it needs no journal. If these statements fail,
+  // so does the check.
+  const std::string settings =
+      "PRAGMA journal_mode=OFF; PRAGMA cache_size=" + std::to_string(pages);
+  CHECK(sqlite3_db_config(handle(), SQLITE_DBCONFIG_DEFENSIVE, 0, nullptr) == SQLITE_OK);
+  sqlite3_exec(handle(), settings.c_str(), nullptr, nullptr, nullptr);
+  CHECK(sqlite3_db_config(handle(), SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr) == SQLITE_OK);
+  meter_.start(limits.memory_bytes_max);
 }
 
 std::string Candidate::try_out(const std::function<std::string(sqlite3*, Authorizer&)>& look) {
-  if (!too_deep_.empty()) return too_deep_;
+  if (!schema_problem_.empty()) return schema_problem_;
   const TrustScope trust(*authorizer_, Trust::alone);
   authorizer_->begin_statement("pragma");
   const MeterScope metered(meter_);
@@ -112,11 +126,11 @@ std::string Candidate::try_out(const std::function<std::string(sqlite3*, Authori
   std::string said = look(db_.get(), *authorizer_);
   budget_.arm(false);
   if (meter_.ran_out_of_stack()) return kNestedTooDeeply;
-  return budget_.spent() ? "to check it takes too long" : said;
+  return budget_.spent() || context_.interruption.must_end() ? "execute timeout" : said;
 }
 
 int Candidate::move_into(sqlite3* target) {
-  constexpr int kSteps = 32;
+  constexpr int kPagesPerStep = 1024;
   sqlite3_file* file = nullptr;
   CHECK(sqlite3_file_control(handle(), "main", SQLITE_FCNTL_FILE_POINTER, &file) == SQLITE_OK);
   sqlite3_backup* const copy = sqlite3_backup_init(target, "main", handle(), "main");
@@ -127,7 +141,7 @@ int Candidate::move_into(sqlite3* target) {
     // The overlay grows into the room, on the disk and in its cache, that this one leaves.
     const int pages = sqlite3_backup_pagecount(copy);
     discard_temp_pages(file, static_cast<std::uint64_t>(pages - sqlite3_backup_remaining(copy)));
-    code = sqlite3_backup_step(copy, pages / kSteps + 1);
+    code = context_.keep_going() ? sqlite3_backup_step(copy, kPagesPerStep) : SQLITE_INTERRUPT;
   }
   sqlite3_backup_finish(copy);
   return code;

@@ -1,6 +1,6 @@
-// Candidate: a database file that somebody has sent, opened to be looked at before it takes the
-// place of ours. It is in a temporary file. Its schema and its tables' own expressions are as
-// hostile as any statement, so they see the request's time and random numbers, and have bounds.
+// Candidate: a database in a temporary file of the executor, opened to be checked or built before
+// it replaces ours. Its schema is as untrusted as any statement, so it gets the request's time,
+// random numbers and limits, and is interrupted with the request.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "sql/exec/connection.h"
+#include "sql/limits/memory.h"
 #include "sql/limits/meter.h"
 #include "sql/sandbox/authorizer.h"
 #include "sql/sandbox/functions.h"
@@ -18,8 +19,26 @@
 
 namespace lockstep::sql {
 
-// All writes wait while a file is looked at. Where that would take ten seconds for each gigabyte,
-// what is looked for is what a node would suffer from; an index that lacks rows is not.
+// What a load uses of the executor. All of it outlives the load.
+struct LoadContext {
+  Connection& connection;
+  const DatabaseOptions& options;
+  Interruption& interruption;
+  const wire::Command& command;
+  wire::Room room;
+  std::uint64_t refused_before = refused_allocations();
+
+  // For long work outside SQLite. False: the load was cancelled.
+  [[nodiscard]] bool keep_going() const;
+  // Fails if the disk or the memory has failed the load, whatever SQLite has reported instead.
+  [[nodiscard]] Status check_resources() const;
+};
+
+Result<std::unique_ptr<env::File>> scratch_file_with(const LoadContext& context,
+                                                     std::string_view bytes);
+
+// A larger file gets PRAGMA quick_check, which misses only an index that lacks rows. Writes wait
+// during the check, and PRAGMA integrity_check takes about ten seconds a gigabyte.
 inline constexpr std::uint64_t kCheckedFully = 128u << 20;
 
 // Whether a file with this header can be used as it is: pages of 4,096 bytes, none of them
@@ -30,20 +49,17 @@ std::string empty_native_file();
 
 class Candidate {
  public:
-  // Opens the file of this size that the VFS of `like` has as kCandidateName. `like` is entered,
-  // and outlives this. It is not open if memory is not enough.
-  Candidate(FileSize size, Connection& like, std::uint64_t seed);
+  // Precondition: the context's connection is entered.
+  static Result<std::unique_ptr<Candidate>> open(const LoadContext& context,
+                                                 std::unique_ptr<env::File> file, FileSize size);
   Candidate(const Candidate&) = delete;
   Candidate& operator=(const Candidate&) = delete;
 
-  // False: it could not be read, and nothing else may be asked.
-  [[nodiscard]] bool is_open() const { return is_open_; }
   [[nodiscard]] sqlite3* handle() const { return db_.get(); }
+  [[nodiscard]] StepBudget& budget() { return budget_; }
 
-  // The first value of the first row, or SQLite's error in `problem`; nothing if there is one
-  // already. A statement of ours, which may take what it takes.
-  std::string ask(const char* sql, std::string& problem);
-  // What `look` says, which sets to work what the file brings along: within the bounds.
+  // Calls `look`, which may evaluate the file's expressions, within the request's limits. Returns
+  // its error, or "".
   std::string try_out(const std::function<std::string(sqlite3*, Authorizer&)>& look);
   // Makes it the content of that database, in one transaction, and is used up by that. SQLITE_DONE,
   // or why not.
@@ -51,18 +67,19 @@ class Candidate {
 
  private:
   using Handle = std::unique_ptr<sqlite3, int (*)(sqlite3*)>;
-  bool open(const char* name, int flags, Connection& like);
-  void check_nesting();
+  explicit Candidate(const LoadContext& context);
+  bool connect();
+  void configure(FileSize size);
 
-  bool is_open_ = false;
+  const LoadContext& context_;
   Chance chance_;
   StepBudget budget_;
   Meter meter_;
   Handle db_;
   std::unique_ptr<Authorizer> authorizer_;
-  // Why SQLite must not load the schema, or "". ask() and try_out() then report this and do
+  // Why SQLite must not or cannot load the schema, or "". try_out() then reports this and does
   // nothing.
-  std::string too_deep_;
+  std::string schema_problem_;
 };
 
 }  // namespace lockstep::sql

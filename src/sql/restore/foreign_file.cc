@@ -10,13 +10,13 @@
 
 #include "base/check.h"
 #include "sql/checksum/page_hash.h"
+#include "sql/exec/computed_indexes.h"
 #include "sql/exec/connection.h"
 #include "sql/idempotency/carried_answers.h"
 #include "sql/restore/candidate.h"
 #include "sql/restore/copy_rows.h"
 #include "sql/restore/foreign_schema.h"
 #include "sql/restore/loader.h"
-#include "sql/restore/refusal_text.h"
 #include "sql/util/big_endian.h"
 #include "sql/util/file_header.h"
 #include "sql/vfs/vfs.h"
@@ -34,7 +34,7 @@ constexpr std::string_view kRollbackMode("\1\1", 2);
 constexpr std::string_view kWalMode("\2\2", 2);
 
 std::unexpected<Error> refused(std::string why) {
-  return fail(Errc::refused, explain_refusal(std::move(why)));
+  return fail(Errc::refused, std::move(why));
 }
 
 // What SQLite itself finds wrong is the file's fault, unless it was the disk.
@@ -68,6 +68,7 @@ Status check(Connection& connection) {
   const TrustScope trust(connection.authorizer(), Trust::host);
   if (std::string why = schema_objection(connection.handle()); !why.empty())
     return refused(std::move(why));
+  refresh_computed_indexes(connection.handle());
   const std::string found = content_objection(connection.handle(), connection.authorizer());
   if (found.empty()) return {};
   const Errc code = connection.failure().code;

@@ -1,21 +1,18 @@
 #include "sql/restore/foreign_schema.h"
+#include "sql/restore/freelist_check.h"
 
 #include <sqlite3.h>
 
-#include <cstdint>
 #include <optional>
 #include <set>
 
 #include "sql/backup/module_table.h"
-#include "sql/exec/connection.h"
 
 namespace lockstep::sql {
 namespace {
 
-// Every connection of a node has the schema in memory, at some thirty times the length of its text.
-constexpr auto kSchemaBytesMax = static_cast<std::int64_t>(Connection::kSchemaBytesMax);
-constexpr const char* kBytes =
-    "SELECT coalesce(sum(length(CAST(sql AS BLOB))),0) FROM sqlite_schema";
+constexpr const char* kNotBySqlite =
+    " that SQLite would not have written; sqlite_schema was edited or is corrupt";
 // What SQLite itself writes begins so, and it fails halfway when it is to change other texts.
 constexpr const char* kOddText =
     "SELECT name FROM sqlite_schema WHERE NOT coalesce(CASE type "
@@ -52,21 +49,11 @@ constexpr const char* kStrayIndex =
 // Tables that stand before SQLite's own of that name, which are asked here: full text ones take
 // arguments as those do.
 constexpr const char* kHiding =
-    "SELECT name FROM sqlite_schema WHERE lower(name) IN "
-    "('pragma_foreign_key_list','pragma_module_list') LIMIT 1";
+    "SELECT name FROM sqlite_schema WHERE lower(name)='pragma_module_list' LIMIT 1";
 // SQLite reads all of them whenever it reads the schema, whatever they are of.
 constexpr const char* kOddStatistics =
     "SELECT name FROM sqlite_schema WHERE name LIKE 'sqlite!_stat1' ESCAPE '!' AND "
     "sql<>'CREATE TABLE sqlite_stat1(tbl,idx,stat)'";
-constexpr const char* kHasStatistics = "SELECT 1 FROM sqlite_schema WHERE name='sqlite_stat1'";
-constexpr const char* kStatisticsBytes =
-    "SELECT sum(16+coalesce(length(CAST(tbl AS BLOB)),0)+coalesce(length(CAST(idx AS BLOB)),0)+"
-    "coalesce(length(CAST(stat AS BLOB)),0)) FROM sqlite_stat1";
-// No statement can make one (sqlite3CreateForeignKey() in deps/sqlite3.patch).
-constexpr const char* kReferring =
-    "SELECT s.name FROM sqlite_schema s, pragma_foreign_key_list(s.name) f WHERE s.type='table' "
-    "AND "
-    "f.\"table\" LIKE 'sqlite!_lockstep!_%' ESCAPE '!' LIMIT 1";
 
 // The first row's value, if there is a row: what is odd may have no name.
 std::optional<std::string> ask(sqlite3* db, const char* sql, std::string& problem) {
@@ -121,35 +108,21 @@ std::optional<std::string> table_of_odd_module(sqlite3* db, std::string& problem
   return odd;
 }
 
-std::string statistics_objection(sqlite3* db, std::string& problem) {
-  if (ask(db, kOddStatistics, problem)) return "its sqlite_stat1 is not that table";
-  if (!ask(db, kHasStatistics, problem)) return "";
-  const std::string bytes = ask(db, kStatisticsBytes, problem).value_or("");
-  if (bytes.empty() || std::stoll(bytes) <= kSchemaBytesMax) return "";
-  return "its statistics have " + bytes + " bytes; the limit is " + std::to_string(kSchemaBytesMax);
-}
-
 }  // namespace
 
 std::string schema_objection(sqlite3* db) {
   std::string problem;
-  const std::string bytes = ask(db, kBytes, problem).value_or("");
-  if (!problem.empty()) return problem;
-  if (std::stoll(bytes) > kSchemaBytesMax)
-    return "its schema has " + bytes + " bytes of text; the limit is " +
-           std::to_string(kSchemaBytesMax);
   if (const auto odd = ask(db, kOddText, problem))
-    return "its schema has a text for " + *odd + " that SQLite does not write";
+    return "its schema has a CREATE statement for " + *odd + kNotBySqlite;
   for (const char* question : {kOddRow, kStrayIndex})
     if (const auto odd = ask(db, question, problem))
-      return "its schema has a row for " + *odd + " that SQLite does not write";
+      return "its schema has a row for " + *odd + kNotBySqlite;
   if (const auto hiding = ask(db, kHiding, problem))
-    return "its table " + *hiding + " hides what SQLite has under that name";
+    return "its table " + *hiding + " has the name of a built-in table. Rename it";
   if (const auto shows = table_of_odd_module(db, problem))
-    return "its schema has table " + *shows + " of a module that has no tables";
-  if (std::string why = statistics_objection(db, problem); !why.empty()) return why;
-  if (const auto referring = ask(db, kReferring, problem))
-    return "its schema has table " + *referring + " refer to a table of the node's own";
+    return "its schema has table " + *shows + " of an unsupported virtual table module. Drop it";
+  if (ask(db, kOddStatistics, problem))
+    return "its sqlite_stat1 table has a non-standard definition. Drop it";
   return problem;
 }
 
@@ -195,7 +168,9 @@ std::string content_objection(sqlite3* db, Authorizer& authorizer, bool quick) {
   }
   if (code != SQLITE_ROW && code != SQLITE_DONE) objection = sqlite3_errmsg(db);
   sqlite3_finalize(statement);
-  return objection;
+  if (!objection.empty()) return objection;
+  const TrustScope trust(authorizer, Trust::host);
+  return freelist_objection(db);
 }
 
 }  // namespace lockstep::sql

@@ -7,22 +7,21 @@
 #include <optional>
 
 #include "base/check.h"
+#include "sql/exec/computed_indexes.h"
 #include "sql/exec/own_tables.h"
 #include "sql/idempotency/carried_answers.h"
-#include "sql/limits/memory.h"
-#include "sql/restore/candidate.h"
 #include "sql/restore/copy_rows.h"
 #include "sql/restore/foreign_schema.h"
+#include "sql/restore/load_errors.h"
+#include "sql/restore/script_loader.h"
 #include "sql/util/big_endian.h"
 #include "sql/util/file_header.h"
 
 namespace lockstep::sql {
 namespace {
 
-CommandResult refusal(std::string text) {
-  CommandResult result;
-  result.error = "cannot load the file: " + std::move(text);
-  return result;
+CommandResult refusal(std::string_view reason) {
+  return whole_error(std::string(kFileRefused) += reason);
 }
 
 // The error, or "".
@@ -36,119 +35,106 @@ std::string check(Candidate& candidate, bool quick) {
   });
   if (problem.empty())
     problem = candidate.try_out([quick](sqlite3* db, Authorizer& authorizer) {
+      // An index that cannot be rebuilt is left to the check.
+      refresh_computed_indexes(db);
       return content_objection(db, authorizer, quick);
     });
   return problem;
 }
 
-// The machine's failure, and no answer.
-std::unexpected<Error> no_memory() {
-  return fail(Errc::busy, "server busy: not enough memory to load the database; try again later");
-}
-
-// Why a candidate did not open.
-std::unexpected<Error> not_open(Connection& connection) {
-  return connection.is_fatal(SQLITE_OK) ? std::unexpected(connection.failure()) : no_memory();
-}
-
-// The next Candidate of the connection opens this file, which has no write-ahead file.
-Status offer(Connection& connection, std::unique_ptr<env::File> file, std::uint64_t bytes) {
-  TRY(file->write(kJournalAt, "\1\1"));
-  connection.vfs().set_candidate({.file = std::move(file), .bytes = bytes});
-  return {};
-}
-
-Result<std::unique_ptr<env::File>> file_of(Connection& connection, std::string_view bytes) {
-  constexpr std::size_t kStepBytes = 1u << 20;
-  auto file = new_scratch_file(connection.files());
-  for (std::size_t at = 0; at < bytes.size(); at += kStepBytes)
-    TRY(file->write(at, bytes.substr(at, kStepBytes)));
-  return file;
+// Copies the rows of `source`, a file of `bytes`, into `copy`. Returns the error, or "".
+std::string convert(const LoadContext& context, Candidate& source, std::uint64_t bytes,
+                    Candidate& copy) {
+  Vfs& vfs = context.connection.vfs();
+  // With another page size the file may become many times as long.
+  if (context.room.pages_max != 0)
+    vfs.limit_temp_files(bytes + std::uint64_t{context.room.pages_max} * kPageBytes);
+  std::string problem = copy.try_out([&source](sqlite3* db, Authorizer& authorizer) {
+    const TrustScope trust(authorizer, Trust::host);
+    return copy_rows(source.handle(), db);
+  });
+  vfs.limit_temp_files(~std::uint64_t{0});
+  return problem;
 }
 
 // `converts`: the rows are copied into a file of the native format first.
-Result<CommandResult> take_over(Connection& connection, FileSize size, bool converts,
-                                const wire::Command& command, LogIndex at) {
-  const std::uint64_t refused_before = refused_allocations();
-  Candidate source(size, connection, command.seed);
-  if (!source.is_open()) return not_open(connection);
-  std::string problem = check(source, size.bytes > kCheckedFully);
-  std::optional<Candidate> copy;
+Result<CommandResult> take_over(const LoadContext& context, std::unique_ptr<env::File> file,
+                                FileSize size, bool converts, LogIndex at) {
+  Connection& connection = context.connection;
+  TRY_ASSIGN(auto candidate, Candidate::open(context, std::move(file), size));
+  std::string problem = check(*candidate, size.bytes > kCheckedFully);
   if (problem.empty() && converts) {
-    TRY_ASSIGN(auto empty, file_of(connection, empty_native_file()));
-    TRY(offer(connection, std::move(empty), kPageBytes));
-    // Inserting rows and building indexes takes more steps than checking them.
-    constexpr std::uint64_t kMoreWork = 8;
-    copy.emplace(FileSize{.bytes = kMoreWork * size.bytes, .page_bytes = kPageBytes}, connection,
-                 command.seed);
-    if (!copy->is_open()) return not_open(connection);
-    // With other pages it may become many times as long.
-    if (command.room.pages_max != 0)
-      connection.vfs().limit_temp_files(size.bytes +
-                                        std::uint64_t{command.room.pages_max} * kPageBytes);
-    problem = copy->try_out([&source](sqlite3* db, Authorizer& authorizer) {
-      const TrustScope trust(authorizer, Trust::host);
-      return copy_rows(source.handle(), db);
-    });
-    connection.vfs().limit_temp_files(~std::uint64_t{0});
+    TRY_ASSIGN(auto empty, scratch_file_with(context, empty_native_file()));
+    TRY_ASSIGN(auto copy, Candidate::open(context, std::move(empty),
+                                          {.bytes = kPageBytes, .page_bytes = kPageBytes}));
+    problem = convert(context, *candidate, size.bytes, *copy);
+    candidate = std::move(copy);
   }
-  Candidate& candidate = copy ? *copy : source;
-  if (problem.empty()) problem = carry_answers(connection.handle(), candidate.handle(), at);
-  // Our own answers could not be read: damage, which is mended, and no answer either.
-  if (connection.is_fatal(SQLITE_OK)) return std::unexpected(connection.failure());
-  if (refused_allocations() != refused_before) return no_memory();
-  if (!problem.empty()) return refusal(std::move(problem));
+  if (problem.empty()) problem = carry_answers(connection.handle(), candidate->handle(), at);
+  TRY(context.check_resources());
+  if (!problem.empty()) return refusal(problem);
   const CountersKept counters(connection.handle());
-  const int code = candidate.move_into(connection.handle());
+  const int code = candidate->move_into(connection.handle());
   if (connection.is_fatal(code)) return std::unexpected(connection.failure());
   TRY(connection.check_rolled_back());
   return code == SQLITE_DONE ? CommandResult{} : refusal(sqlite3_errstr(code));
 }
 
-// Errc::invalid: the command names no file.
-Result<std::unique_ptr<env::File>> file_in(Connection& connection, Uploads& uploads,
-                                           const wire::Command& command) {
-  if (command.kind == wire::CommandKind::stage) {
-    const auto step = wire::staged_step(command);
-    if (step && std::holds_alternative<wire::StagedFile>(*step))
-      return uploads.take(std::get<wire::StagedFile>(*step));
-  } else if (command.statements.size() == 1 && command.statements[0].parameters.size() == 1) {
-    const wire::Value& value = command.statements[0].parameters[0].value;
-    if (const auto* const blob = std::get_if<wire::BlobBytes>(&value))
-      return file_of(connection, blob->bytes);
+Result<CommandResult> replace_with(const LoadContext& context, std::unique_ptr<env::File> file,
+                                   LogIndex at) {
+  std::string header(kHeaderBytes, '\0');
+  TRY_ASSIGN(const std::size_t got, file->read(0, header));
+  header.resize(got);
+  if (const auto refused = refused_file(header)) return refusal(*refused);
+  TRY_ASSIGN(const std::uint64_t bytes, file->size());
+  const FileSize size{.bytes = bytes, .page_bytes = page_bytes_of(header)};
+  // SQLite would read zeros there, and find no fault with them in the middle of a value.
+  if (size.bytes % size.page_bytes != 0) return refusal(kCutShort);
+  return take_over(context, std::move(file), size, !has_native_format(header), at);
+}
+
+// Errc::invalid: the text is refused.
+Result<CommandResult> load_content(const LoadContext& context, RequestRunner& runner,
+                                   std::unique_ptr<env::File> content, LogIndex at) {
+  const auto form = wire::load_form(context.command);
+  if (form == wire::LoadForm::script) return run_script(context, runner, *content);
+  if (form == wire::LoadForm::replacing_script) {
+    TRY_ASSIGN(content, database_from_script(context, *content));
   }
-  return fail(Errc::invalid, "malformed command");
+  return replace_with(context, std::move(content), at);
 }
 
 }  // namespace
 
 std::optional<std::string> refused_file(std::string_view bytes) {
-  if (bytes.size() < kHeaderBytes || !bytes.starts_with(kMagic)) return "it is no SQLite database";
+  if (bytes.size() < kHeaderBytes || !bytes.starts_with(kMagic))
+    return "it is not a SQLite database";
   if (page_bytes_of(bytes) < kPageBytesMin || !std::has_single_bit(page_bytes_of(bytes)))
-    return "its header names no size that pages can have";
+    return "its header has an invalid page size";
   constexpr std::uint32_t kLastEncoding = 3;  // UTF-16be
   if (big32(bytes.data() + kEncodingAt) <= kLastEncoding) return std::nullopt;
   return "its header has an invalid text encoding";
 }
 
-Result<CommandResult> load_database(Connection& connection, Uploads& uploads,
-                                    const wire::Command& command, LogIndex at) {
+Result<CommandResult> load_database(const LoadContext& context, RequestRunner& runner,
+                                    Uploads& uploads, LogIndex at) {
+  Connection& connection = context.connection;
+  const wire::Command& command = context.command;
   CHECK(connection.role() == Role::executor && !connection.in_transaction());
   const TrustScope trust(connection.authorizer(), Trust::host);
   connection.enter(command.stamp, command.seed);
-  auto file = file_in(connection, uploads, command);
-  if (!file && file.error().code == Errc::invalid) return refusal(std::move(file).error().text);
-  if (!file) return std::unexpected(std::move(file).error());
-  std::string header(kHeaderBytes, '\0');
-  TRY_ASSIGN(const std::size_t got, (*file)->read(0, header));
-  header.resize(got);
-  if (auto refused = refused_file(header)) return refusal(std::move(*refused));
-  TRY_ASSIGN(const std::uint64_t bytes, (*file)->size());
-  const FileSize size{.bytes = bytes, .page_bytes = page_bytes_of(header)};
-  // SQLite would read zeros there, and find no fault with them in the middle of a value.
-  if (size.bytes % size.page_bytes != 0) return refusal(kCutShort);
-  TRY(offer(connection, std::move(*file), bytes));
-  return take_over(connection, size, !has_native_format(header), command, at);
+  std::unique_ptr<env::File> content;
+  if (const auto step = wire::staged_step(command)) {
+    content = uploads.take(std::get<wire::StagedFile>(*step));
+    if (content == nullptr) return whole_error(std::string(kUploadLost));
+  } else if (const auto bytes = wire::content_of_load(command)) {
+    TRY_ASSIGN(content, scratch_file_with(context, *bytes));
+  } else {
+    return refusal("malformed command");
+  }
+  auto result = load_content(context, runner, std::move(content), at);
+  if (result || result.error().code != Errc::invalid) return result;
+  return whole_error(std::string(kTextRefused) + result.error().text);
 }
 
 }  // namespace lockstep::sql

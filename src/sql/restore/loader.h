@@ -1,11 +1,9 @@
-// Loads a whole SQLite database in place of what there is, in one transaction of the executor. A
-// command of kind `load` has one statement, "file", whose parameter is the file. A longer one has
-// been uploaded before (sql/restore/uploads.h).
+// Executes the command that loads a SQLite file or SQL text (wire/staged_file.h). The content is in
+// the command, or has been uploaded before (sql/restore/uploads.h).
 //
-// What is taken is checked first, for a file that SQLite finds malformed might end every node
-// later; and it becomes what this project's own databases are: of pages of 4,096 bytes, without a
-// pointer map. What was answered to requests with a key is kept, here and in the file
-// (sql/idempotency/keyed_answers.h).
+// A file replaces the database in one transaction. It is checked first, because a malformed
+// database could later stop every node, and is converted to 4,096-byte pages without a pointer map.
+// The idempotency keys of both databases are kept (sql/idempotency/carried_answers.h).
 #pragma once
 
 #include <cstdint>
@@ -13,7 +11,8 @@
 #include <string>
 #include <string_view>
 
-#include "sql/exec/connection.h"
+#include "sql/exec/request_runner.h"
+#include "sql/restore/candidate.h"
 #include "sql/restore/uploads.h"
 #include "wire/command.h"
 
@@ -22,10 +21,10 @@ namespace lockstep::sql {
 // Why the bytes cannot be a database file, as far as its beginning and its length tell.
 std::optional<std::string> refused_file(std::string_view bytes);
 
-// Of kind `load`, or `stage` with a wire::StagedFile.
-// Precondition: the connection is the executor's, in no transaction. The result: no statement, or
-// an error. `at`: of the transaction's first entry.
-Result<CommandResult> load_database(Connection& connection, Uploads& uploads,
-                                    const wire::Command& command, LogIndex at);
+// Preconditions: the command has a wire::load_form(), and the connection is the executor's, in no
+// transaction. A load that is refused has an error of sql/restore/load_errors.h. `at` is the index
+// of the transaction's first entry.
+Result<CommandResult> load_database(const LoadContext& context, RequestRunner& runner,
+                                    Uploads& uploads, LogIndex at);
 
 }  // namespace lockstep::sql

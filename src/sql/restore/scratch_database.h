@@ -1,32 +1,23 @@
-// Runs an SQL script in an empty in-memory database, before anything is proposed. This is how a
-// dump replaces the database in one log entry, and how a dump of the sqlite3 shell, which writes
-// virtual tables straight into the schema and their shadow tables, becomes loadable.
+// Runs an SQL script in an empty database in a temporary file. This is how a dump replaces the
+// database, and how a dump of the sqlite3 shell, which writes virtual tables straight into the
+// schema and their shadow tables, becomes loadable.
 //
-// The script may do what a request may do, and can reach no file. The database may grow to
-// kScratchBytesMax; memory and work are bounded too. Any worker thread.
+// The script may do what a request may do, and only the disk bounds its database. Executor's worker
+// only.
 #pragma once
 
-#include <cstdint>
-#include <string>
-#include <string_view>
+#include <memory>
 
-#include "base/result.h"
-#include "base/time.h"
+#include "sql/restore/candidate.h"
+#include "sql/restore/dump_text.h"
 
 namespace lockstep::sql {
 
-inline constexpr std::uint64_t kScratchBytesMax = 512u << 20;
-
-// What the date and time functions and random() see.
-struct ScriptContext {
-  WallTime now;
-  std::uint64_t seed = 0;
-};
-
-// Errc::invalid: a statement failed, and the text names it and its line. Errc::busy: out of memory.
+// Errc::invalid: a statement failed, and the text names it and its line. Errc::refused: the
+// database exceeds the disk quota.
 // Returns the database file that the script builds.
-Result<std::string> file_from_script(std::string_view script, const ScriptContext& context);
+Result<std::unique_ptr<env::File>> file_from_script(const LoadContext& context, DumpReader& script);
 // Returns a dump of that database (sql/backup/dump.h), which an ordinary request can execute.
-Result<std::string> dump_from_script(std::string_view script, const ScriptContext& context);
+Result<std::unique_ptr<env::File>> dump_from_script(const LoadContext& context, DumpReader& script);
 
 }  // namespace lockstep::sql

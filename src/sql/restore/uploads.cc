@@ -3,40 +3,38 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "sql/restore/load_errors.h"
 
 namespace lockstep::sql {
 namespace {
 
 constexpr std::size_t kUploadMemoryPages = 256;
-constexpr std::size_t kUploadsMax = 8;
 
 }  // namespace
 
-Result<CommandResult> Uploads::add(const wire::StagedPiece& piece, WallTime now,
-                                   const wire::Room& room) {
+Result<CommandResult> Uploads::add(const wire::StagedPiece& piece, const wire::Room& room) {
   auto found = uploads_.find(piece.load);
   if (found == uploads_.end() && piece.offset == 0) {
-    if (uploads_.size() == kUploadsMax)
-      return whole_error("cannot load the file: " + std::to_string(kUploadsMax) +
-                         " other files are being uploaded; try again later");
+    if (uploads_.size() == kUploadsMax) return whole_error(std::string(kTooManyUploads));
     Upload upload{.file = std::make_unique<ScratchFile>(files_, kUploadMemoryPages)};
     found = uploads_.emplace(piece.load, std::move(upload)).first;
   }
   if (found == uploads_.end() || piece.offset > found->second.bytes)
     return whole_error(std::string(kPieceMissing));
   Upload& upload = found->second;
-  upload.last_chunk = now;
+  upload.age = 0;
   if (piece.offset < upload.bytes) return CommandResult{};
   std::string unpacked;
   const auto bytes = wire::unpack(piece, unpacked);
-  if (!bytes) return whole_error("cannot load the file: " + bytes.error().text);
+  if (!bytes) return whole_error(std::string(kFileRefused) + bytes.error().text);
   // Loading the file will write all its pages.
   const bool fits = room.writes_max == 0 || piece.offset / kPageBytes < room.writes_max;
   if (Status written = fits ? upload.file->write(piece.offset, *bytes) : fail(Errc::no_space, "");
       !written) {
     uploads_.erase(found);
     if (written.error().code != Errc::no_space) return std::unexpected(std::move(written).error());
-    return whole_error("database or disk is full: no room for the file");
+    return whole_error(
+        "database or disk is full: the nodes do not have enough free disk space for the file");
   }
   upload.bytes += bytes->size();
   upload.hash = hash64(*bytes, upload.hash);
@@ -47,19 +45,17 @@ void Uploads::drop(std::string_view name) {
   if (const auto found = uploads_.find(name); found != uploads_.end()) uploads_.erase(found);
 }
 
-void Uploads::expire(WallTime now) {
-  std::erase_if(uploads_, [now](const auto& each) {
-    return now.unix_ms - each.second.last_chunk.unix_ms > kIdleMsMax;
-  });
+bool Uploads::age() {
+  for (auto& [name, upload] : uploads_) ++upload.age;
+  std::erase_if(uploads_, [](const auto& each) { return each.second.age >= kAgeMax; });
+  return !uploads_.empty();
 }
 
-Result<std::unique_ptr<env::File>> Uploads::take(const wire::StagedFile& file) {
+std::unique_ptr<env::File> Uploads::take(const wire::StagedFile& file) {
   const auto found = uploads_.find(file.load);
-  if (found == uploads_.end())
-    return fail(Errc::invalid, "the upload was lost, as when the leader changes; send it again");
+  if (found == uploads_.end()) return nullptr;
   Upload upload = std::move(uploads_.extract(found).mapped());
-  if (upload.bytes != file.bytes || upload.hash != file.hash)
-    return fail(Errc::invalid, "the upload is incomplete or corrupt; send it again");
+  if (upload.bytes != file.bytes || upload.hash != file.hash) return nullptr;
   return std::move(upload.file);
 }
 

@@ -8,38 +8,37 @@
 #include <memory>
 #include <string>
 
-#include "base/time.h"
 #include "sql/result.h"
 #include "sql/vfs/scratch_file.h"
 #include "wire/staged_file.h"
 
 namespace lockstep::sql {
 
-// The error of a chunk that comes before its predecessor, or after its upload was dropped.
-inline constexpr std::string_view kPieceMissing = "a piece before this one is missing";
-
 class Uploads {
  public:
-  // An upload is dropped when no chunk of it has come for this long.
-  static constexpr std::int64_t kIdleMsMax = 60'000;
+  static constexpr std::size_t kUploadsMax = 8;
+  // An upload is dropped after this many calls of age() without a chunk.
+  static constexpr unsigned kAgeMax = 8;
 
   // `files` outlives it.
   explicit Uploads(DatabaseFiles& files) : files_(files) {}
 
-  // Returns a result without statements, or with an error. A chunk that comes twice is ignored.
-  // Errc::io is final.
-  Result<CommandResult> add(const wire::StagedPiece& piece, WallTime now, const wire::Room& room);
+  // Returns a result without statements, or with an error (sql/restore/load_errors.h). A chunk that
+  // comes twice is ignored. Errc::io is final.
+  Result<CommandResult> add(const wire::StagedPiece& piece, const wire::Room& room);
   void drop(std::string_view name);
-  void expire(WallTime now);
-  // Removes the upload and returns its content. Errc::invalid: it is missing or incomplete.
-  Result<std::unique_ptr<env::File>> take(const wire::StagedFile& file);
+  [[nodiscard]] bool empty() const { return uploads_.empty(); }
+  // Returns whether any upload is left.
+  bool age();
+  // Removes the upload and returns its content; null if it is missing or incomplete.
+  std::unique_ptr<env::File> take(const wire::StagedFile& file);
 
  private:
   struct Upload {
     std::unique_ptr<ScratchFile> file;
     std::uint64_t bytes = 0;
     std::uint64_t hash = 0;
-    WallTime last_chunk = {};
+    unsigned age = 0;
   };
 
   DatabaseFiles& files_;

@@ -1,0 +1,57 @@
+// SQL text for /db/load, as the sqlite3 and rqlite shells write it. It is read twice: once to
+// refuse it before anything runs, and once to get statements that a request may execute.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "sql/restore/statement_reader.h"
+
+namespace lockstep::sql {
+
+struct DumpFacts {
+  bool is_dump = false;  // It starts with kDumpFirstLine.
+  bool was_converted_to_crlf = false;
+  // It creates virtual tables by inserting into the schema table, which no request may do.
+  bool edits_schema = false;
+  bool starts_with_disallowed_pragma = false;
+};
+
+// Errc::invalid, naming the cause: StatementReader refuses the file, it has no statement, one is
+// nested too deeply, or it ends with ROLLBACK or inside a transaction. Errc::timeout: `keep_going`,
+// which is called for each statement, returned false.
+Result<DumpFacts> check_dump(env::File& file, const std::function<bool()>& keep_going);
+
+// Returns the statements of a checked file, with these changes:
+// - Rows of sqlite_stat1 and sqlite_stat4 give way to one ANALYZE.
+// - `PRAGMA writable_schema` is left out.
+// - unistr('...'), which sqlite3 3.50 and later writes, becomes a plain literal.
+// - A dump that was converted to CRLF gets its line ends back.
+class DumpReader {
+ public:
+  // `file` outlives it.
+  DumpReader(env::File& file, const DumpFacts& facts) : reader_(file), facts_(facts) {}
+  DumpReader(const DumpReader&) = delete;
+  DumpReader& operator=(const DumpReader&) = delete;
+
+  // The statement is valid until the next call. Nullopt: the end.
+  Result<std::optional<ScriptStatement>> next();
+  // What next() returned last, and its place as place_of() formats it.
+  [[nodiscard]] const std::optional<ScriptStatement>& current() const { return current_; }
+  [[nodiscard]] std::string place() const;
+
+ private:
+  bool is_skipped(const ScriptStatement& statement);
+  void rewrite(std::string text);
+
+  StatementReader reader_;
+  const DumpFacts facts_;
+  std::optional<ScriptStatement> current_;
+  std::optional<ScriptStatement> held_back_;  // The COMMIT that ANALYZE was put before.
+  std::string rewritten_;
+  bool owes_analyze_ = false;
+  bool has_autoincrement_ = false;
+};
+
+}  // namespace lockstep::sql
