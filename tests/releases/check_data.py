@@ -2,7 +2,9 @@
 """Checks that the data directories written by earlier releases open whole.
 
 A fixture is whole if every node returns the rows that the release returned, both before and after
-one more write. The exit code is 1 if a fixture has an unexpected outcome.
+one more write. A `*-killed-edges` fixture may instead ask for the migration step, without changing
+its files; with --previous the step is then carried out.
+The exit code is 1 if a fixture has an unexpected outcome.
 """
 import argparse
 import json
@@ -12,12 +14,7 @@ import tempfile
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from nodes import RELEASES, ROOT, Failure, running  # noqa: E402
-
-# Release 8a8b329 used SQLite 3.40.1, and these fixtures hold SQL whose effect depends on the
-# version of SQLite. They cannot be whole while the log carries statements.
-EXPECTED_FAILURES = {"8a8b329/one-stopped-edges", "8a8b329/one-killed-edges",
-                     "8a8b329/three-killed-edges"}
+from nodes import RELEASES, ROOT, Failure, NeedsMigrationStep, running  # noqa: E402
 
 
 class WrongData(Failure):
@@ -73,33 +70,59 @@ def verify(nodes, expected):
     compare_rows(nodes, expected["queries"])
 
 
-def check(binaries, fixture):
+def contents(folder):
+    return {path: path.read_bytes() for path in folder.glob("*/**/*") if path.is_file()}
+
+
+def run_migration_step(previous, scratch, flags):
+    """Starts the previous release, waits until it has applied its log, and stops it cleanly."""
+    with running(previous, scratch, flags) as nodes:
+        for node in nodes:
+            if code := node.terminate():
+                raise Failure(f"the previous release exited with {code} after SIGTERM")
+
+
+def check(binaries, fixture, previous):
+    """Returns a description of the outcome, if it is an allowed one."""
     expected = json.loads((fixture / "expected.json").read_text())
-    with tempfile.TemporaryDirectory(prefix="lockstep-release.") as scratch:
+    with tempfile.TemporaryDirectory(prefix="lockstep-release.") as name:
+        scratch = Path(name)
         with tarfile.open(fixture / "data.tar.xz") as archive:
             archive.extraction_filter = getattr(tarfile, "data_filter", None)
             archive.extractall(scratch)
-        with running(binaries, Path(scratch), expected["flags"]) as nodes:
+        before = contents(scratch)
+        try:
+            with running(binaries, scratch, expected["flags"]) as nodes:
+                verify(nodes, expected)
+            return "whole"
+        except NeedsMigrationStep:
+            if not fixture.name.endswith("-killed-edges"):
+                raise
+        after = contents(scratch)
+        if changed := [path.name for path, data in before.items() if after.get(path) != data]:
+            raise Failure(f"the refused start changed {', '.join(changed)}")
+        if previous is None:
+            return "asks for the migration step"
+        run_migration_step(previous, scratch, expected["flags"])
+        with running(binaries, scratch, expected["flags"]) as nodes:
             verify(nodes, expected)
+        return "whole after the migration step"
 
 
-def outcome(binaries, name, fixture):
-    """Returns whether the outcome is the expected one, and its description."""
+def outcome(binaries, fixture, previous):
+    """Returns whether the outcome is an allowed one, and its description."""
     try:
-        check(binaries, fixture)
+        return True, check(binaries, fixture, previous)
     except Failure as failure:
-        if name in EXPECTED_FAILURES and isinstance(failure, WrongData):
-            return True, f"expected failure ({str(failure).splitlines()[0]})"
         return False, f"FAILED: {failure}"
-    if name in EXPECTED_FAILURES:
-        return False, "FAILED: the fixture is whole now; remove it from EXPECTED_FAILURES"
-    return True, "whole"
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--bin", type=Path, default=ROOT / "build/release/bin")
     parser.add_argument("--releases", type=Path, default=RELEASES)
+    parser.add_argument("--previous", type=Path, metavar="DIR",
+                        help="the folder with the lockstepd of RELEASE")
     parser.add_argument("prefix", nargs="?", default="", help="RELEASE or RELEASE/FIXTURE")
     options = parser.parse_args()
     fixtures = {str(path.parent.relative_to(options.releases)): path.parent
@@ -109,7 +132,8 @@ def main():
         parser.error(f"no fixture in {options.releases} starts with '{options.prefix}'")
     failures = 0
     for name in chosen:
-        as_expected, text = outcome(options.bin.resolve(), name, fixtures[name])
+        as_expected, text = outcome(options.bin.resolve(), fixtures[name],
+                                    options.previous and options.previous.resolve())
         failures += not as_expected
         print(f"{name}: {text}", flush=True)
     print(f"{len(chosen) - failures} of {len(chosen)} fixtures have the expected outcome")

@@ -10,10 +10,15 @@ from pathlib import Path
 RELEASES = Path(__file__).resolve().parent
 ROOT = RELEASES.parent.parent
 TIMEOUT = 60  # seconds, for every wait
+MIGRATION_WAIT = 15  # seconds for which a node that asks for the step may still get a snapshot
 
 
 class Failure(Exception):
     """A node did not behave as expected."""
+
+
+class NeedsMigrationStep(Failure):
+    """A node cannot confirm the state of a crashed directory of release 0.1.0 or earlier."""
 
 
 def flag_value(flags, name):
@@ -75,12 +80,17 @@ class Node:
         return {member["id"]: member["voter"] for member in members}
 
     def wait_until(self, problem, condition):
-        deadline = time.monotonic() + TIMEOUT
+        start = time.monotonic()
         while not condition():
-            if self.process.poll() is not None or time.monotonic() > deadline:
-                last = "".join(self.log.read_text(errors="replace").strip().splitlines()[-1:])
-                raise Failure(f"{self.name} {problem} (exit code {self.process.poll()}; "
-                              f"last log line: {last})")
+            has_exited = self.process.poll() is not None
+            waited = time.monotonic() - start
+            log = self.log.read_text(errors="replace")
+            asks = "start this release again" in log and (has_exited or waited > MIGRATION_WAIT)
+            if asks or has_exited or waited > TIMEOUT:
+                last = "".join(log.strip().splitlines()[-1:])
+                raise (NeedsMigrationStep if asks else Failure)(
+                    f"{self.name} {problem} (exit code {self.process.poll()}; "
+                    f"last log line: {last})")
             time.sleep(0.1)
 
     def terminate(self):

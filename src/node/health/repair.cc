@@ -82,12 +82,18 @@ Result<std::unique_ptr<Repair>> Repair::plan(env::Env env, const NodeOptions& op
   TRY_ASSIGN(const auto names, env.disk.list());
   if (std::ranges::find(names, storage::VoteFile::kName) == names.end())
     return std::unexpected(std::move(original));
-  TRY_ASSIGN(const auto vote, storage::VoteFile::open(env.disk, options.self));
-  repair->since_ = vote->since();
+  TRY_ASSIGN(const auto vote, storage::look_at_vote(env.disk));
+  TRY(storage::check_owner(vote.owner, options.self));
+  repair->since_ = vote.since;
   // What the log can be read for may be of before the last recovery.
-  const auto& kept = vote->cluster();
+  const auto& kept = vote.cluster;
   if (kept.recovering) repair->cluster_ = kept.recovered_from;
   if (!kept.id.is_nil()) repair->cluster_ = kept.id;
+  if (original.code == Errc::stale) {
+    TRY(repair->plan_migration(options));
+    return repair;
+  }
+  TRY(storage::VoteFile::open(env.disk, options.self));
   // A start that met damage has written nothing, and the log is about to rely on the manifest.
   if (storage::look_at_manifest(env.disk)) TRY(storage::Manifest::open(env.disk));
   auto found = look_at_log(env.disk);
@@ -121,6 +127,11 @@ Result<std::unique_ptr<Repair>> Repair::plan(env::Env env, const NodeOptions& op
 
 void Repair::start(DoneFn done, Duration pause) {
   done_ = std::move(done);
+  if (migration_) {
+    env_.log.write(LogLevel::info, "migration",
+                   "waiting for the other nodes, because " + migration_->obstacle());
+    return ticker_.poke();
+  }
   env_.log.write(
       LogLevel::warning, "repair",
       damage_ ? "requesting the damaged Raft log entries from other nodes: " + damage_->text
@@ -131,8 +142,13 @@ void Repair::start(DoneFn done, Duration pause) {
 
 bool Repair::receive(std::string_view bytes) {
   auto frame = wire::decode_frame(bytes, newest_version_);
-  if (!frame || frame->to != self_ || frame->cluster != cluster_ || finished_) return false;
-  if (!note_sender(*frame)) return false;
+  if (!frame || frame->to != self_ || finished_) return false;
+  // A cluster of release 8a8b329 gets its ID from the first leader after the migration.
+  if (migration_ && cluster_.is_nil() &&
+      std::ranges::find(peers_, frame->from, &Peer::id) != peers_.end())
+    cluster_ = frame->cluster;
+  if (frame->cluster != cluster_ || !note_sender(*frame)) return false;
+  if (migration_) on_migration_frame(*frame);
   if (auto* reply = std::get_if<wire::ImageReply>(&frame->body))
     fetcher_.on_reply(frame->from, std::move(*reply));
   if (auto* reply = std::get_if<wire::LogReply>(&frame->body)) on_entries(std::move(*reply));
@@ -207,6 +223,7 @@ void Repair::go_on() {
   if (working_ && LOCKSTEP_BUG(repair_timer_lost)) ticker_.stop();
   if (working_) return;
   look_for_the_moved();
+  if (migration_) return migrate();
   say_what_is_missing();
   if (!damage_ && !database_damaged_) return finish({});
   const bool nobody_has_them = damage_ && (damage_->count == 0 || without_ >= 2 * peers_.size());
@@ -279,6 +296,7 @@ void Repair::fetch_image() {
 
 void Repair::image_fetched(Result<ImageFetcher::Fetched> fetched) {
   if (!fetched) return;  // The next peer is asked after a while.
+  if (migration_ && (working_ || finished_)) return;
   working_ = true;
   env::run_on(
       env_.lanes, {env::LaneKind::image, 0},
@@ -293,6 +311,7 @@ void Repair::image_fetched(Result<ImageFetcher::Fetched> fetched) {
           return env_.log.write(LogLevel::error, "snapshot",
                                 "could not install the snapshot: " + status.error().text);
         if (!status) return finish(std::move(status));
+        if (migration_) return finish({});
         database_damaged_ = false;
         look();
       }));

@@ -7,6 +7,9 @@
 //
 // What cannot be repaired from peers is not: a vote file with both copies damaged, a log whose
 // damaged entries no peer holds. The node then stays down, and says so.
+//
+// A member whose directory of release 0.1.0 cannot be migrated without its peers waits here too
+// (node/startup/migration.h), until a majority reports the same log or a peer sends a snapshot.
 #pragma once
 
 #include <functional>
@@ -21,6 +24,7 @@
 #include "node/common/ticker.h"
 #include "node/common/types.h"
 #include "node/snapshot/image_fetcher.h"
+#include "node/startup/migration.h"
 #include "node/transport/freight.h"
 #include "storage/log/raft_log.h"
 
@@ -31,9 +35,10 @@ class Repair {
   // Everything mended: open the node again. Or a final failure of the disk.
   using DoneFn = std::function<void(Status)>;
 
-  // After Node::open() failed with Errc::corrupt, or a running node ended with End::Kind::repair
-  // (`damaged_database`: true for the latter). Looks at the disk, synchronously, before any turn.
-  // Fails with `original` if there is nobody to ask or nothing that peers could mend.
+  // After Node::open() failed with Errc::corrupt or Errc::stale, or a running node ended with
+  // End::Kind::repair (`damaged_database`: true for the latter). Looks at the disk, synchronously,
+  // before any turn. Fails with `original` if there is nobody to ask or nothing that peers could
+  // mend.
   static Result<std::unique_ptr<Repair>> plan(env::Env env, const NodeOptions& options,
                                               bool damaged_database, Error original);
   ~Repair();
@@ -55,6 +60,9 @@ class Repair {
   };
   Repair(env::Env env, const NodeOptions& options);
 
+  Status plan_migration(const NodeOptions& options);
+  void migrate();
+  void on_migration_frame(const wire::Frame& frame);
   void look();
   void go_on();
   void look_for_the_moved();
@@ -84,6 +92,8 @@ class Repair {
   Freight freight_;        // of a long batch
   TimePoint fed_until_{};  // by its pieces: nobody is asked meanwhile
   DoneFn done_;
+  std::optional<Migration> migration_;
+  unsigned announcements_ = 0;
   bool database_damaged_ = false;
   std::optional<storage::LogDamage> damage_;
   storage::Covered durable_;  // by the database, as far as its manifest can be read

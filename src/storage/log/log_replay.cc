@@ -103,6 +103,7 @@ void Replayer::start(const SegmentHeader& header, bool membership_lost) {
   out_.map.start(header);
   out_.membership_lost = membership_lost;
   out_.recovered = {};
+  out_.has_commands = false;
   last_term_ = header.previous.term;
   out_.tail.reset();
 }
@@ -222,6 +223,7 @@ Status Replayer::take_entries(const BatchHeader& header, const std::vector<Entry
     last_term_ = entry.term;
     recovered.terms.push_back(entry.term);
     recovered.sizes.push_back(static_cast<std::uint32_t>(entry.payload.size()));
+    if (entry.kind == raft::EntryKind::command) out_.has_commands = true;
     if (entry.kind != raft::EntryKind::config) continue;
     auto membership = raft::decode_membership(entry.payload);
     if (!membership) return corrupt("entry " + to_string(entry.index) + ": bad membership");

@@ -54,6 +54,9 @@ struct Replayed {
   // The log begins behind a lost change of the membership, so that what is in force at its base is
   // not known; at the index that the image covers, it is.
   bool membership_lost = false;
+  // It has, or had before a truncation, entries of a kind that only release 0.1.0 and earlier
+  // wrote.
+  bool has_commands = false;
 };
 
 // `durable`: LogOptions. Damage is part of the answer. Errc::invalid: a newer version.

@@ -100,11 +100,13 @@ class RaftLog {
   // or the new one. Success: durable. Failure is final, as for append(): no_space means that
   // nothing has changed.
   Status reset(raft::Position at, const raft::Membership& membership);
+  // Like reset(), but keeps the entries that follow the image, and updates `recovered`, which must
+  // describe this log. Precondition: the image is not before the log's base.
+  Status begin_at_image(const Covered& image, raft::Recovered& recovered);
 
  private:
   struct State;
   explicit RaftLog(std::unique_ptr<State> state);
-  Status begin_at_image(const Covered& image, raft::Recovered& recovered);
   std::unique_ptr<State> state_;
 };
 

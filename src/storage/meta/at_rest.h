@@ -21,6 +21,7 @@ struct VoteAtRest {
   Term term;
   SegmentMark newest;
   raft::Position fence = {};
+  raft::Position since = {};
   VoteFile::Cluster cluster = {};
   std::optional<ClusterId> forgot_in = {};
   bool untouched = true;  // nothing that was stored there is a promise

@@ -136,6 +136,7 @@ Result<VoteAtRest> look_at_vote(env::Disk& disk) {
       .term = kept.hard.term,
       .newest = kept.newest,
       .fence = kept.fence,
+      .since = kept.since,
       .cluster = kept.cluster,
       .forgot_in = kept.forgot_in,
       .untouched = encode(kept) == encode(Kept{.self = kept.self, .newest = kept.newest})};
