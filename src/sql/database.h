@@ -41,6 +41,13 @@ struct RequestLimits {
   std::uint64_t result_bytes_max = 64u << 20;
 };
 
+// The newest `count_min` idempotency keys are kept, and up to `count_max` for `age_ms`.
+struct KeyRetention {
+  std::int64_t count_min = 10'000;
+  std::int64_t count_max = 1'000'000;
+  std::int64_t age_ms = std::int64_t{24} * 3'600'000;
+};
+
 struct DatabaseOptions {
   std::uint64_t seed = 0;        // WAL salts and SQLite's own generator; differs per start
   bool foreign_keys = false;     // for commands that do not say it (entries of 0.1.0)
@@ -48,6 +55,8 @@ struct DatabaseOptions {
   std::uint64_t step_limit = 0;  // virtual machine steps a statement may take when the command has
                                  // a db_timeout; 0: default
   RequestLimits limits{};
+  KeyRetention keys{};
+  int float_digits = 15;  // See sql/exec/float_text.h. Only an import changes it.
   // A transaction keeps this many changed pages in memory, and the rest in a temporary file.
   std::size_t overlay_pages = 2048;
   // A transaction becomes a run of entries beyond this many bytes of diffs, or changed pages.
@@ -165,6 +174,8 @@ struct DatabaseStatus {
   LogIndex settled;
   // It was written by release 0.1.0 or earlier, and the next transaction has to carry every page.
   bool needs_all_pages = false;
+  // Another version of SQLite wrote it last, so indexes on expressions may be stale.
+  bool is_of_other_sqlite = false;
   LogIndex durable;                   // of the manifest: a restart begins here
   std::uint64_t wal_bytes = 0;        // of WAL in use since it last restarted
   std::uint64_t wal_file_bytes = 0;   // that the file takes, in use or not

@@ -30,7 +30,9 @@ struct WriteRequest {
 struct ExecutedBatch {
   // The results of the first requests, possibly of none. The other requests had no effect.
   std::vector<CommandResult> results;
-  std::uint64_t result_bytes = 0;  // Their approximate size in memory.
+  std::uint64_t result_bytes = 0;          // Their approximate size in memory.
+  std::vector<std::string> warnings = {};  // For the node's log.
+  bool holds_uploads = false;              // See Executor::age_uploads().
 };
 
 struct SealedEntry {
@@ -47,8 +49,9 @@ class Executor {
  public:
   virtual ~Executor() = default;
 
-  // These three, and destruction, belong to the execute worker.
-  // Executes a prefix of `requests`, which may be empty. `at` is the index that the next entry is
+  // These four, and destruction, belong to the execute worker.
+  // Executes a prefix of `requests`. An empty batch rebuilds the indexes that another version of
+  // SQLite has left stale (sql/exec/computed_indexes.h). `at` is the index that the next entry is
   // expected to get, and `room` is the disk quota. A user's SQL error is a result. A failure that
   // is not final concerns the first request only: it was undone, stored no idempotency key, and
   // there is nothing to seal. Errc::timeout: it was cancelled. Errc::no_space, Errc::busy: it found
@@ -59,6 +62,10 @@ class Executor {
   virtual Result<SealedEntry> seal(LogIndex at) = 0;
   // Frees the memory and temporary files of transactions that have been applied.
   virtual void release_applied() = 0;
+  // Call this every kUploadAgeInterval while uploads are held, to drop abandoned ones. Returns
+  // whether any is left.
+  virtual bool age_uploads() = 0;
+  static constexpr Duration kUploadAgeInterval = seconds(10);
 
   // The rest may be called from any thread.
   // The position in its batch of the request that is running or ran last.

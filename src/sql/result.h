@@ -1,5 +1,5 @@
 // What SQL answers: values of one statement, in the form rqlite's API shows them (api/json renders
-// it). Everything in here that an applied entry produced is the same on every replica.
+// it).
 #pragma once
 
 #include <cstdint>

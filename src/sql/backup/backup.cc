@@ -1,9 +1,9 @@
 #include "sql/backup/backup.h"
 
 #include <sqlite3.h>
-#include <sqlite3_work.h>
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "base/check.h"
@@ -24,15 +24,22 @@ BackupEnd write_file(Connection& connection, bool has_rollback_journal, const Pu
   if (!count) return {.code = sqlite3_extended_errcode(connection.handle()), .error = {}};
   if (!connection.in_transaction()) return {.code = SQLITE_IOERR, .error = {}};  // see is_fatal()
   if (count->empty()) return {.code = SQLITE_NOMEM, .error = {}};
-  const auto pages = static_cast<unsigned>(std::stoul(*count));
   const ReadsAhead reads_ahead(connection.handle());
+  sqlite3_stmt* statement = nullptr;
+  int code = sqlite3_prepare_v2(connection.handle(), "SELECT data FROM sqlite_dbpage", -1,
+                                &statement, nullptr);
+  const std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> owned(statement, &sqlite3_finalize);
+  if (code != SQLITE_OK) return {.code = code, .error = {}};
+  const auto pages = static_cast<unsigned>(std::stoul(*count));
   std::string piece;
   for (unsigned page = 1; page <= pages; ++page) {
+    code = sqlite3_step(statement);
+    if (code != SQLITE_ROW)
+      return {.code = code == SQLITE_DONE ? SQLITE_CORRUPT : code, .error = {}};
+    const auto* const bytes = static_cast<const char*>(sqlite3_column_blob(statement, 0));
+    if (bytes == nullptr) return {.code = SQLITE_NOMEM, .error = {}};
     piece.reserve(kPieceBytes);
-    const std::size_t at = piece.size();
-    piece.resize(at + kPageBytes);
-    const int code = lockstep_sqlite3_read_page(connection.handle(), page, piece.data() + at);
-    if (code != SQLITE_OK) return {.code = code, .error = {}};
+    piece.append(bytes, static_cast<std::size_t>(sqlite3_column_bytes(statement, 0)));
     if (page == 1 && has_rollback_journal)
       piece[kJournalAt] = piece[kJournalAt + 1] = kRollbackJournal;
     if (piece.size() < kPieceBytes && page < pages) continue;

@@ -217,7 +217,7 @@ class Dump {
     const std::string name = name_in_quotes(table.name);
     if (!write_virtual(table)) return;
     if (table.made_with.keeps_no_text())
-      return write(comment_line(name + " keeps no text: its index is not in this dump"));
+      return write(comment_line(name + " is contentless, so its index is not in this dump"));
     const std::string fault = queries_.fault_of(name, "SELECT * FROM main." + name);
     write(fault.empty()
               ? "INSERT INTO " + name + '(' + name + ") VALUES('rebuild');\n"

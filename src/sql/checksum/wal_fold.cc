@@ -69,6 +69,17 @@ Status check_page_size(env::File& main, std::uint32_t page_bytes) {
 
 }  // namespace
 
+Result<WalExpectation> find_committed_frames(env::File& wal) {
+  TRY_ASSIGN(const Committed found, find_committed(wal));
+  if (found.frames == 0) return WalExpectation{};
+  char header[kWalHeaderBytes];
+  TRY(env::read_exactly(wal, 0, header));
+  return WalExpectation{.page_bytes = found.page_bytes,
+                        .salt1 = big32(header + 16),
+                        .salt2 = big32(header + 20),
+                        .frames = found.frames};
+}
+
 Result<std::uint64_t> fold_wal(env::File& main, env::File& wal) {
   TRY_ASSIGN(const Committed found, find_committed(wal));
   if (found.frames == 0) return 0;

@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "env/disk.h"
+#include "sql/checksum/wal_format.h"
 
 namespace lockstep::sql {
 
@@ -14,5 +15,8 @@ namespace lockstep::sql {
 // was. What follows them in the file is of no transaction, or of an earlier use. Errc::corrupt:
 // `main` has pages of another size.
 Result<std::uint64_t> fold_wal(env::File& main, env::File& wal);
+
+// The frames that fold_wal() would copy. Only reads.
+Result<WalExpectation> find_committed_frames(env::File& wal);
 
 }  // namespace lockstep::sql

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/check.h"
 #include "sql/long_result.h"
 
@@ -58,14 +59,41 @@ Result<ExecutedBatch> BatchExecutor::execute(std::span<const WriteRequest> reque
   overlay_.limit_pages_written(room.writes_max);
   must_end_ = false;
   batch_ = {.at = at, .room = room};
-  auto executed = latched(execute_prefix(requests));
+  auto executed = latched(requests.empty() ? refresh_indexes() : execute_prefix(requests));
   share_.end();
   overlay_.limit_pages_written(0);
   if (!executed) return executed;
+  executed->holds_uploads = !uploads_.empty();
   if (session_ != nullptr) counters_ = session_->counters();
   ++transactions_;
   sealer_.emplace(overlay_, digest_);
   has_sealed_ = false;
+  return executed;
+}
+
+Status BatchExecutor::open_session() {
+  if (session_ != nullptr) return {};
+  TRY_ASSIGN(session_, WriteSession::open({files_, options_, overlay_, interruption_, share_,
+                                           uploads_, key_index_},
+                                          counters_));
+  return {};
+}
+
+// A rebuild that does not fit is given up, because it would block the writes that free space.
+Result<ExecutedBatch> BatchExecutor::refresh_indexes() {
+  ExecutedBatch executed;
+  if (!shared_.status().is_of_other_sqlite) return executed;
+  Status done = open_session();
+  if (done) done = session_->refresh_indexes(executed.warnings);
+  if (done) done = overlay_.erase_free_pages();
+  if (done) return executed;
+  undo_batch();
+  const Error& error = done.error();
+  if (is_final_failure(error) || interruption_.asked()) return std::unexpected(error);
+  executed.warnings = {
+      "could not check the indexes on expressions, which another version of "
+      "SQLite has written: " +
+      error.text + ". Run REINDEX"};
   return executed;
 }
 
@@ -111,19 +139,14 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
   while (results.size() < requests.size()) {
     const std::size_t at = results.size();
     const auto command = wire::decode_command(requests[at].command);
-    const bool is_load = command && replaces_database(*command);
+    const bool is_load = command && wire::load_form(*command);
     if (at > 0 && (is_load || (is_first_try && must_end_) || is_full(out, keyed_bytes))) break;
     position_ = at;
     if (!command || command->kind == wire::CommandKind::strong_read) {
       results.push_back(command ? CommandResult{} : whole_error("malformed command"));
       continue;
     }
-    uploads_.expire(command->stamp);
-    if (session_ == nullptr) {
-      TRY_ASSIGN(session_, WriteSession::open({files_, options_, overlay_, interruption_, share_,
-                                               uploads_, key_index_},
-                                              counters_));
-    }
+    TRY(open_session());
     bool shares = at >= alone_until &&
                   (requests.size() > 1 || command->statements.size() > 1 || !command->key.empty());
     if (shares) {
@@ -146,7 +169,8 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
     if (is_load) break;
   }
   if (session_ != nullptr) TRY(session_->commit());
-  return batch_.rolled_back ? overlay_.erase_free_pages() : Status();
+  const bool must_erase = batch_.rolled_back && !LOCKSTEP_BUG(rolled_back_rows_logged);
+  return must_erase ? overlay_.erase_free_pages() : Status();
 }
 
 Result<SealedEntry> BatchExecutor::seal(LogIndex at) {

@@ -22,6 +22,7 @@ class BatchExecutor final : public Executor {
                                 const wire::Room& room) override;
   Result<SealedEntry> seal(LogIndex at) override;
   void release_applied() override { overlay_.drop_applied_layers(); }
+  bool age_uploads() override { return uploads_.age(); }
   [[nodiscard]] std::size_t position() const override { return position_; }
   void tell_time(TimePoint now) override { interruption_.tell_time(now); }
   void end_batch() override { must_end_ = true; }
@@ -29,6 +30,8 @@ class BatchExecutor final : public Executor {
   void retire() override { interruption_.ask_for_good(); }
 
  private:
+  Status open_session();
+  Result<ExecutedBatch> refresh_indexes();
   Result<ExecutedBatch> execute_prefix(std::span<const WriteRequest> requests);
   Status run_requests(std::span<const WriteRequest> requests, bool is_first_try,
                       ExecutedBatch& out);

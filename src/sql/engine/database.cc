@@ -16,6 +16,7 @@
 #include "sql/exec/content_hash.h"
 #include "sql/exec/counters.h"
 #include "sql/pages/page_applier.h"
+#include "sql/util/file_header.h"
 
 namespace lockstep::sql {
 namespace {
@@ -54,6 +55,7 @@ class SqliteDatabase final : public Database {
   Status open_pages(const storage::DurableState& state, const WalContents& frames);
   Status check_hash(const storage::DurableState& state);
   void stand_at(const raft::Position& applied);
+  bool is_of_other_sqlite();
   [[nodiscard]] std::uint64_t hash(std::optional<std::uint64_t> page_sum) const;
 
   const DatabaseOptions options_;
@@ -187,10 +189,18 @@ Result<std::size_t> SqliteDatabase::apply(std::span<const raft::Entry> entries) 
   return count;
 }
 
+// A new database has version 0. If the page cannot be read, the next reader or writer reports that.
+bool SqliteDatabase::is_of_other_sqlite() {
+  Page first;
+  if (!pages_->read(1, first)) return false;
+  const std::uint32_t version = big32(first.data() + kSqliteVersionAt);
+  return version != 0 && std::cmp_not_equal(version, sqlite3_libversion_number());
+}
+
 // Holder of the gate.
 void SqliteDatabase::stand_at(const raft::Position& applied) {
   applied_ = applied.index;
-  if (!applier_->is_in_run() || LOCKSTEP_BUG(loose_pieces_durable)) shared_.settled = applied;
+  if (!applier_->is_in_run() || LOCKSTEP_BUG(snapshot_inside_run)) shared_.settled = applied;
   shared_.state = pages_->state();
   const WalIndex wal = files_.wal_index();
   shared_.set_frames(wal.frames, wal.backfilled);
@@ -199,6 +209,7 @@ void SqliteDatabase::stand_at(const raft::Position& applied) {
                        .pages = shared_.state.pages,
                        .settled = shared_.settled.index,
                        .needs_all_pages = !shared_.state.hash,
+                       .is_of_other_sqlite = is_of_other_sqlite(),
                        .durable = {},
                        .wal_file_bytes = wal_->file_bytes(),
                        .wal_run_bytes = applier_->largest_run() * kFrameBytes});

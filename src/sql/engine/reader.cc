@@ -95,7 +95,8 @@ Result<CommandResult> ConnectionReader::query(std::string_view bytes, const Aske
 // on this connection. So that is done outside of them. A failure is for the next query to meet.
 bool ConnectionReader::finds_new_schema() {
   const auto version = connection_->value_of("PRAGMA schema_version");
-  if (!version || *version == schema_version_ || !connection_->load_schema()) return false;
+  if (!version || *version == schema_version_) return false;
+  if (!connection_->value_of("SELECT count(*) FROM sqlite_schema")) return false;
   schema_version_ = *version;
   return true;
 }
@@ -106,6 +107,10 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
   if (auto refusal = refused_whole(*command))
     return CommandResult{.statements = {}, .error = std::move(*refusal)};
   if (asker.trial_steps > 0 && command->kind == wire::CommandKind::backup) return not_short();
+  if (const Status restored = restore_settings(); !restored) {
+    if (connection_->is_fatal(SQLITE_ERROR)) return std::unexpected(restored.error());
+    return whole_error(restored.error().text);
+  }
   const QueryScope scope(interruption_, command->db_timeout, asker.demand);
   const bool shares = in_row_ && is_single_select(*command);
   const bool foreign_keys = command->foreign_keys.value_or(connection_->foreign_keys());
@@ -148,6 +153,13 @@ Status ConnectionReader::end_row() {
 
 Status ConnectionReader::end_transaction() {
   return connection_->in_transaction() ? connection_->run(HostSql::rollback) : Status();
+}
+
+// Undoes the PRAGMAs of the previous request.
+Status ConnectionReader::restore_settings() {
+  if (!connection_->authorizer().changed_connection()) return {};
+  TRY(end_transaction());
+  return connection_->restore_pragmas();
 }
 
 Status ConnectionReader::read_statements(const wire::Command& command, Found& found) {
@@ -243,6 +255,8 @@ Result<StatementResult> ConnectionReader::failed_read(int code, const Found& fou
 
 Result<StatementResult> ConnectionReader::read_text(const wire::Statement& text, Found& found) {
   if (auto bad_name = check_names(text.parameters)) return read_error(std::move(*bad_name));
+  // A PRAGMA that finds nothing to check in an outdated schema does not notice that it is outdated.
+  if (begins_with_word(text.sql, "pragma")) finds_new_schema();
   Preparer preparer(*connection_, &cache_, text.sql);
   Statement statement;
   std::size_t start = 0;
@@ -341,7 +355,7 @@ Result<bool> ConnectionReader::classify(std::string_view bytes, const Asker& ask
   // Refused by whoever runs it: a reader does that without a log entry.
   if (refused_whole(*command)) return true;
   // Some PRAGMAs act as they are prepared, and otherwise in a transaction.
-  if (!end_transaction()) return false;
+  if (!end_transaction() || !restore_settings()) return false;
   const QueryScope scope(interruption_, Duration::zero(), asker.demand);
   const MeterScope meter(connection_->meter());
   limit(command->db_timeout, asker);
@@ -375,8 +389,6 @@ bool ConnectionReader::text_is_read_only(std::string_view sql) {
     if (preparer.next(statement) != SQLITE_OK) return false;
     if (statement.get() == nullptr) continue;
     if (!statement.is_read_only() && !statement.is_explain()) return false;
-    // Only whoever runs writes can tell whether it is set for anybody.
-    if (connection_->authorizer().foreign_keys_asked()) return false;
   }
   return true;
 }

@@ -63,6 +63,7 @@ class ConnectionReader final : public Reader {
   bool finds_new_schema();
   void limit(Duration timeout, const Asker& asker);
   Status end_transaction();
+  Status restore_settings();
   Status read_statements(const wire::Command& command, Found& found);
   Result<StatementResult> read_text(const wire::Statement& text, Found& found);
   bool covers_columns(const Rows& rows, Found& found);

@@ -3,7 +3,10 @@
 #include <string>
 #include <utility>
 
+#include "base/bugs.h"
+#include "sql/exec/computed_indexes.h"
 #include "sql/exec/own_tables.h"
+#include "sql/restore/load_errors.h"
 #include "sql/restore/loader.h"
 
 namespace lockstep::sql {
@@ -24,9 +27,7 @@ Status make_readers_reload_schema(Connection& connection) {
 }  // namespace
 
 bool replaces_database(const wire::Command& command) {
-  if (command.kind != wire::CommandKind::stage) return command.kind == wire::CommandKind::load;
-  const auto step = wire::staged_step(command);
-  return step && std::holds_alternative<wire::StagedFile>(*step);
+  return wire::load_form(command).value_or(wire::LoadForm::script) != wire::LoadForm::script;
 }
 
 Result<std::unique_ptr<WriteSession>> WriteSession::open(const Context& context,
@@ -47,14 +48,15 @@ Status WriteSession::connect(CounterState counters) {
   connection_->meter().watch(&context_.interruption);
   set_counters(connection_->handle(), counters);
   runner_.emplace(*connection_, context_.options.limits, context_.share);
-  keys_.emplace(*connection_, context_.key_index);
+  keys_.emplace(*connection_, context_.key_index, context_.options.keys);
   return {};
 }
 
 // TEMP objects and the settings of PRAGMAs end with their request.
 Status WriteSession::reset_connection() {
   TRY(commit());
-  const bool has_new_statistics = connection_->authorizer().changed_statistics();
+  const bool has_new_statistics =
+      connection_->authorizer().changed_statistics() && !LOCKSTEP_BUG(schema_not_reloaded);
   keys_->begin();
   TRY(connect(counters()));
   return has_new_statistics ? make_readers_reload_schema(*connection_) : Status();
@@ -105,7 +107,7 @@ Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& reque
                                                        bool may_postpone, Batch& batch) {
   if (shares) TRY(begin());
   const bool has_key = !command.key.empty();
-  const std::uint64_t digest = has_key ? wire::digest_of(request.command) : 0;
+  const std::uint64_t digest = has_key ? wire::request_digest(command, request.command) : 0;
   if (has_key) {
     TRY_ASSIGN(auto known, find_key(command, digest));
     if (known) return known;
@@ -131,8 +133,10 @@ Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& reque
   }
   const bool resets = connection_->authorizer().changed_connection() || replaces_database(command);
   if (resets) TRY(reset_connection());
-  if (has_key) {
+  // The client sends a lost upload again, with the same key.
+  if (has_key && (*result)->error != kUploadLost) {
     batch.changed_keys = true;
+    TRY(ignore_references_to_keys());
     TRY(begin());
     TRY_ASSIGN(const std::int64_t row, keys_->remember(command, digest, batch.at, **result));
     batch.key_rows.push_back(row);
@@ -152,20 +156,52 @@ Result<std::optional<CommandResult>> WriteSession::carry_out(const wire::Command
 }
 
 Result<CommandResult> WriteSession::upload(const wire::Command& command, const Batch& batch) {
-  if (replaces_database(command)) {
-    context_.key_index.reset();
-    return load_database(*connection_, context_.uploads, command, batch.at);
+  if (wire::load_form(command)) {
+    if (replaces_database(command)) context_.key_index.reset();
+    const LoadContext load{.connection = *connection_,
+                           .options = context_.options,
+                           .interruption = context_.interruption,
+                           .command = command,
+                           .room = batch.room};
+    return load_database(load, *runner_, context_.uploads, batch.at);
   }
   const auto step = wire::staged_step(command);
   if (!step) return whole_error("malformed command");
   if (const auto* const piece = std::get_if<wire::StagedPiece>(&*step))
-    return context_.uploads.add(*piece, command.stamp, batch.room);
+    return context_.uploads.add(*piece, batch.room);
   context_.uploads.drop(std::get<wire::StagedDrop>(*step).load);
   return CommandResult{};
 }
 
+Status WriteSession::refresh_indexes(std::vector<std::string>& warnings) {
+  const CountersKept counters(connection_->handle());
+  const TrustScope trust(connection_->authorizer(), Trust::host);
+  connection_->limit_write(Duration::zero());
+  connection_->budget().arm(true);
+  IndexRefresh refresh = refresh_computed_indexes_of_other_version(connection_->handle());
+  connection_->budget().arm(false);
+  if (connection_->is_fatal(refresh.code)) return std::unexpected(connection_->failure());
+  if (refresh.code != SQLITE_OK) return fail(Errc::busy, sqlite3_errstr(refresh.code));
+  warnings = std::move(refresh.problems);
+  for (const std::string& index : refresh.rebuilt)
+    warnings.push_back("rebuilt the index " + index +
+                       ", because this version of SQLite evaluates its expression differently");
+  runner_->forget_schema();
+  return connection_->check_rolled_back();
+}
+
+// A user's foreign key may name the table of idempotency keys, and must not fail its writes.
+Status WriteSession::ignore_references_to_keys() {
+  if (!connection_->foreign_keys()) return {};
+  TRY_ASSIGN(const bool is_referenced, runner_->schema_names_keys());
+  if (!is_referenced) return {};
+  TRY(commit());
+  return connection_->use_foreign_keys(false);
+}
+
 Status WriteSession::move_keys(Batch& batch, LogIndex at) {
   batch.at = at;
+  TRY(ignore_references_to_keys());
   TRY(begin());
   for (const std::int64_t row : batch.key_rows) TRY(keys_->move(row, at));
   return commit();

@@ -53,6 +53,8 @@ class WriteSession {
   Result<std::optional<CommandResult>> run(const WriteRequest& request,
                                            const wire::Command& command, bool shares,
                                            bool may_postpone, Batch& batch);
+  // See sql/exec/computed_indexes.h. Adds a sentence to `warnings` for each stale index.
+  Status refresh_indexes(std::vector<std::string>& warnings);
   // Commits the shared transaction, if one is open.
   Status commit();
   // Makes the batch's idempotency keys name another log index.
@@ -68,6 +70,7 @@ class WriteSession {
                                                  const Batch& batch);
   Result<CommandResult> upload(const wire::Command& command, const Batch& batch);
   Status reset_connection();
+  Status ignore_references_to_keys();
 
   const Context context_;
   VirtualFile file_;

@@ -1,8 +1,6 @@
 #include "sql/exec/connection.h"
 
 #include <sqlite3.h>
-#include <sqlite3_inside.h>
-#include <sqlite3_work.h>
 
 #include <algorithm>
 #include <ctime>
@@ -10,9 +8,12 @@
 
 #include "base/check.h"
 #include "sql/exec/counters.h"
+#include "sql/exec/float_text.h"
 #include "sql/limits/memory.h"
 #include "sql/pragmas.h"
 #include "sql/sandbox/bounded.h"
+#include "sql/sandbox/bounded_text.h"
+#include "sql/sandbox/pragma_policy.h"
 #include "sql/sandbox/schema_nesting.h"
 
 namespace lockstep::sql {
@@ -31,6 +32,8 @@ constexpr const char* kHostSql[] = {"BEGIN IMMEDIATE",
                                     "RELEASE lockstep_statement",
                                     "ROLLBACK TO lockstep_statement"};
 
+constexpr int kOldestSqlite = 3'046'001;
+
 struct Limit {
   int id;
   int value;
@@ -41,8 +44,8 @@ constexpr Limit kLimits[] = {{SQLITE_LIMIT_LENGTH, 64 << 20},
                              {SQLITE_LIMIT_EXPR_DEPTH, 1000},
                              {SQLITE_LIMIT_COMPOUND_SELECT, 500},
                              {SQLITE_LIMIT_VDBE_OP, 250'000'000},
-                             {SQLITE_LIMIT_FUNCTION_ARG, 127},
-                             {SQLITE_LIMIT_ATTACHED, 1},  // VACUUM's own
+                             {SQLITE_LIMIT_FUNCTION_ARG, 1000},
+                             {SQLITE_LIMIT_ATTACHED, 10},
                              {SQLITE_LIMIT_LIKE_PATTERN_LENGTH, 50'000},
                              {SQLITE_LIMIT_VARIABLE_NUMBER, 32'766},
                              {SQLITE_LIMIT_TRIGGER_DEPTH, 1000},
@@ -75,7 +78,6 @@ constexpr Switch kSwitches[] = {{SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1},
 // What differs from how our SQLite is compiled (deps/CMakeLists.txt); each costs a tenth of what
 // opening a connection does.
 // secure_delete: deleted rows stay neither in the file nor in backups.
-// (PRAGMA case_sensitive_like would put SQLite's own LIKE before ours, see sql/sandbox/bounded.h.)
 constexpr const char* kPragmas =
     "PRAGMA temp_store=1;PRAGMA synchronous=0;PRAGMA recursive_triggers=0;PRAGMA secure_delete=1";
 // Nobody else writes the virtual file, so the page cache stays valid between transactions.
@@ -86,8 +88,8 @@ constexpr const char* kExecutorPragmas =
 
 void initialise_sqlite() {
   [[maybe_unused]] static const bool done = [] {
-    // The machine may have another SQLite, and its header.
-    CHECK(sqlite3_libversion_number() == SQLITE_VERSION_NUMBER);
+    // The system's library may have been updated since the build.
+    CHECK(sqlite3_libversion_number() >= kOldestSqlite);
     watch_allocations();
     CHECK(sqlite3_initialize() == SQLITE_OK);
     bound_functions();
@@ -212,11 +214,13 @@ bool Connection::equip(sqlite3* db, Chance& chance, StepBudget& budget) {
   for (const Limit& limit : kLimits) sqlite3_limit(db, limit.id, limit.value);
   for (const Switch& entry : kSwitches)
     CHECK(sqlite3_db_config(db, entry.id, entry.on, nullptr) == SQLITE_OK);
+  set_float_digits(db);
   return install_functions(db, chance) == SQLITE_OK && bound_connection(db, budget) == SQLITE_OK;
 }
 
 Status Connection::configure(const DatabaseOptions& options) {
   if (!equip(db_, chance_, budget_)) return std::unexpected(failure());
+  set_float_digits(db_, options.float_digits);
   // A reader that met the WAL-index half written looks again holding the writer's lock, for a
   // moment in which the writer may want it.
   const Pragmas& pragmas = role_ == Role::reader ? kReaderPragmas : kWriterPragmas;
@@ -233,6 +237,7 @@ Status Connection::configure(const DatabaseOptions& options) {
                                         &host_statements_[i], nullptr);
     if (code != SQLITE_OK) return std::unexpected(failure());
   }
+  meter_.leave_out(main_cache_of(db_));
   return {};
 }
 
@@ -298,6 +303,13 @@ Status Connection::use_foreign_keys(bool on) {
   return {};
 }
 
+Status Connection::restore_pragmas() {
+  TRY(exec(pragmas_to_restore(foreign_keys_).c_str()));
+  replace_like_again(db_);
+  authorizer_->connection_restored();
+  return {};
+}
+
 Status Connection::check_rolled_back() {
   if (is_fatal(SQLITE_OK)) return std::unexpected(failure());
   sqlite3_file* journal = nullptr;
@@ -306,11 +318,6 @@ Status Connection::check_rolled_back() {
   if (journal->pMethods != nullptr) journal->pMethods->xFileSize(journal, &bytes);
   if (bytes == 0) return {};
   return fail(Errc::busy, "server busy: the write failed and was undone; try again later");
-}
-
-Status Connection::load_schema() {
-  TRY(value_of("SELECT count(*) FROM sqlite_schema"));
-  return {};
 }
 
 Error Connection::failure() {

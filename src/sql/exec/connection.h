@@ -88,10 +88,9 @@ class Connection {
   void limit_read(Duration timeout);
   static constexpr std::uint64_t kReadShare = 14;
   static constexpr std::uint64_t kReadMemoryShare = 2;
-  // Around sqlite3_prepare(): allocations count, against the budget of steps, and names and
-  // literals that are longer than a page, as so many of them. Returns how many there were.
+  // Around sqlite3_prepare(), which runs no steps: its allocations are charged instead.
   void begin_prepare();
-  std::uint64_t end_prepare();
+  void end_prepare();
 
   // Statements of ours. Any failure is final.
   Status run(HostSql which);
@@ -104,13 +103,10 @@ class Connection {
   Result<std::string> value_of(const char* sql);
   // What the cluster has settled on, from the next statement on. Not inside a transaction.
   Status use_foreign_keys(bool on);
+  // Undoes the PRAGMAs that last for a request. Not inside a transaction.
+  Status restore_pragmas();
   // Fails if SQLite could not finish a rollback. Precondition: an executor in no transaction.
   Status check_rolled_back();
-  // Loads the schema, if it is not loaded, uncounted.
-  Status load_schema();
-  // Every connection has the schema in memory, and reads it again whenever it may have changed: so
-  // much of its text no file that is loaded goes beyond.
-  static constexpr std::uint64_t kSchemaBytesMax = 4 << 20;
   // True if an operation's failure is the machine's and not the statement's: nothing may be
   // answered. On a reader only what the VFS has noted is: damage, and a disk that fails. A read
   // depends on nobody and nobody on it, so whatever else SQLite says, memory or a malformed shadow
@@ -139,9 +135,7 @@ class Connection {
   std::unique_ptr<Authorizer> authorizer_;
   StepBudget budget_;
   Meter meter_;
-  std::uint64_t allocations_before_ = 0;  // left at begin_prepare()
-  std::uint64_t moved_before_ = 0;        // bytes, of this thread, by then
-  std::uint64_t refused_before_ = 0;      // refused_allocations() at enter()
+  std::uint64_t refused_before_ = 0;  // refused_allocations() at enter()
   sqlite3_stmt* host_statements_[static_cast<unsigned>(HostSql::count_)] = {};
 };
 

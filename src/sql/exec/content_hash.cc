@@ -59,7 +59,8 @@ Result<std::uint64_t> hash_content(Connection& connection) {
   // Virtual tables are views of their shadow tables, which are ordinary ones.
   TRY(each_row(connection,
                "SELECT name, wr FROM pragma_table_list WHERE schema='main' AND type IN "
-               "('table','shadow') AND name<>'sqlite_schema' ORDER BY name",
+               "('table','shadow') AND name NOT IN ('sqlite_schema','sqlite_lockstep_load') "
+               "ORDER BY name",
                [&](sqlite3_stmt* row) {
                  tables.push_back(
                      {.name = text_at(row, 0), .has_row_id = sqlite3_column_int(row, 1) == 0});
@@ -70,9 +71,10 @@ Result<std::uint64_t> hash_content(Connection& connection) {
     const std::string columns = is_schema          ? "type,name,tbl_name,sql"
                                 : table.has_row_id ? "rowid,*"
                                                    : "*";
+    const std::string filter = is_schema ? " WHERE tbl_name<>'sqlite_lockstep_load'" : "";
     std::uint64_t sum = 0;
     std::uint64_t count = 0;
-    TRY(each_row(connection, "SELECT " + columns + " FROM main." + quoted(table.name),
+    TRY(each_row(connection, "SELECT " + columns + " FROM main." + quoted(table.name) + filter,
                  [&](sqlite3_stmt* row) {
                    sum += hash_row(row);
                    ++count;

@@ -3,30 +3,23 @@
 #include <sqlite3.h>
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "base/bugs.h"
 #include "base/check.h"
 #include "sql/exec/counters.h"
-#include "sql/util/script.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
 namespace {
 
-using namespace std::string_view_literals;
-
 constexpr std::string_view kResultTooLarge = "result too large";
-// Statements that begin with these words leave the schema and the transaction alone.
-constexpr std::array kRowWords = {"insert"sv, "update"sv, "delete"sv, "replace"sv,
-                                  "select"sv, "with"sv,   "values"sv};
 
 bool is_one_row_statement(const wire::Statement& statement) {
   const std::string_view sql = statement.sql;
   const std::size_t end = sql.find(';');
   return (end == std::string_view::npos || is_blank(sql.substr(end + 1))) &&
-         std::ranges::any_of(kRowWords, [sql](auto word) { return begins_with_word(sql, word); });
+         is_row_word(first_word(sql));
 }
 
 // Whether the statement's result is the rows it returns, rather than its counters.
@@ -36,6 +29,10 @@ bool returns_rows(const wire::Command& command, const Statement& statement) {
   // ALTER has the columns of an internal query, and no rows.
   const bool is_internal = statement.word() == "pragma" || statement.word() == "alter";
   return sqlite3_column_count(statement.get()) > 0 && !is_internal && !command.no_parse;
+}
+
+Trust trust_of(const wire::Command& command) {
+  return command.transaction ? Trust::alone_in_transaction : Trust::alone;
 }
 
 std::string timeout_error(bool is_read) {
@@ -69,7 +66,7 @@ RequestRunner::~RequestRunner() {
 // the two responses differ.
 void RequestRunner::forget_schema() {
   cache_.clear();
-  commit_work_.reset();
+  schema_facts_.reset();
 }
 
 Result<bool> RequestRunner::can_share(const wire::Command& command, bool foreign_keys) {
@@ -77,14 +74,25 @@ Result<bool> RequestRunner::can_share(const wire::Command& command, bool foreign
   if (command.db_timeout > Duration::zero() ||
       !std::ranges::all_of(command.statements, is_one_row_statement))
     return false;
-  if (!commit_work_) {
-    TRY_ASSIGN(const std::string found,
-               connection_.value_of("SELECT coalesce(max(rootpage=0)||max(instr(lower(sql),"
-                                    "'deferred')>0),'00') FROM sqlite_schema WHERE type='table'"));
-    commit_work_ = {.virtual_tables = found != "00" && found != "01",
-                    .deferred_constraints = found != "00" && found != "10"};
-  }
-  return !commit_work_->virtual_tables && !(foreign_keys && commit_work_->deferred_constraints);
+  TRY_ASSIGN(const SchemaFacts facts, schema_facts());
+  return !facts.virtual_tables && !(foreign_keys && facts.deferred_constraints);
+}
+
+Result<bool> RequestRunner::schema_names_keys() {
+  TRY_ASSIGN(const SchemaFacts facts, schema_facts());
+  return facts.names_keys;
+}
+
+Result<RequestRunner::SchemaFacts> RequestRunner::schema_facts() {
+  if (schema_facts_) return *schema_facts_;
+  TRY_ASSIGN(const std::string found,
+             connection_.value_of(
+                 "SELECT coalesce(max(rootpage=0)||max(instr(lower(sql),'deferred')>0)||"
+                 "max(instr(lower(sql),'sqlite_lockstep_keys')>0),'000') FROM sqlite_schema "
+                 "WHERE type='table' AND name<>'sqlite_lockstep_keys'"));
+  return schema_facts_.emplace(SchemaFacts{.virtual_tables = found.at(0) == '1',
+                                           .deferred_constraints = found.at(1) == '1',
+                                           .names_keys = found.at(2) == '1'});
 }
 
 Result<std::optional<CommandResult>> RequestRunner::run_shared(const wire::Command& command) {
@@ -101,6 +109,17 @@ Result<CommandResult> RequestRunner::run_alone(const wire::Command& command) {
   is_shared_ = false;
   if (command.transaction) TRY(connection_.run(HostSql::begin_write));
   TRY_ASSIGN(CommandResult result, run_texts(command));
+  TRY_ASSIGN(result, end_transaction(command, std::move(result)));
+  TRY(connection_.check_rolled_back());
+  return result;
+}
+
+Result<CommandResult> RequestRunner::run_alone(const wire::Command& command,
+                                               const NextSqlFn& next) {
+  CHECK(!connection_.in_transaction());
+  is_shared_ = false;
+  if (command.transaction) TRY(connection_.run(HostSql::begin_write));
+  TRY_ASSIGN(CommandResult result, run_script(command, next));
   TRY_ASSIGN(result, end_transaction(command, std::move(result)));
   TRY(connection_.check_rolled_back());
   return result;
@@ -124,15 +143,32 @@ Result<CommandResult> RequestRunner::end_transaction(const wire::Command& comman
   return result;
 }
 
-Result<CommandResult> RequestRunner::run_texts(const wire::Command& command) {
-  const MeterScope meter(connection_.meter());
-  const TrustScope trust(connection_.authorizer(),
-                         command.transaction ? Trust::alone_in_transaction : Trust::alone);
+void RequestRunner::begin_request(const wire::Command& command) {
   connection_.enter(command.stamp, command.seed);
   connection_.limit_write(command.db_timeout);
   needs_alone_ = false;
-  statements_ = 0;
   result_bytes_ = 0;
+}
+
+Result<CommandResult> RequestRunner::run_script(const wire::Command& command,
+                                                const NextSqlFn& next) {
+  const MeterScope meter(connection_.meter());
+  const TrustScope trust(connection_.authorizer(), trust_of(command));
+  begin_request(command);
+  CommandResult result;
+  StatementResult& last = result.statements.emplace_back();
+  while (!failed(last)) {
+    TRY_ASSIGN(const std::string_view sql, next());
+    if (sql.empty()) break;
+    TRY_ASSIGN(last, run_text(command, {.sql = sql, .parameters = {}}, nullptr));
+  }
+  return result;
+}
+
+Result<CommandResult> RequestRunner::run_texts(const wire::Command& command) {
+  const MeterScope meter(connection_.meter());
+  const TrustScope trust(connection_.authorizer(), trust_of(command));
+  begin_request(command);
   CommandResult result;
   for (const wire::Statement& text : command.statements) {
     if (text.sql.empty()) continue;  // rqlite's response has no entry for it.
@@ -140,13 +176,11 @@ Result<CommandResult> RequestRunner::run_texts(const wire::Command& command) {
     if (result_bytes_ > limits_.result_bytes_max) {
       one = error_result(std::string(kResultTooLarge), false);
     } else {
-      TRY_ASSIGN(one, run_text(command, text));
+      TRY_ASSIGN(one, run_text(command, text, &cache_));
       result_bytes_ += bytes_of_texts(one);
       share_.in_results(result_bytes_);
     }
-    auto* const error = std::get_if<SqlError>(&one.outcome);
-    if (error == nullptr) continue;
-    add_place(error->text, text.sql, statements_);
+    if (!failed(one)) continue;
     if (command.transaction) needs_alone_ = is_shared_;
     if (command.transaction || needs_alone_) break;
   }
@@ -154,14 +188,14 @@ Result<CommandResult> RequestRunner::run_texts(const wire::Command& command) {
 }
 
 Result<StatementResult> RequestRunner::run_text(const wire::Command& command,
-                                                const wire::Statement& text) {
+                                                const wire::Statement& text,
+                                                StatementCache* cache) {
   if (auto bad_name = check_names(text.parameters))
     return error_result(std::move(*bad_name), false);
   StatementResult result;
-  Preparer preparer(connection_, &cache_, text.sql);
+  Preparer preparer(connection_, cache, text.sql);
   for (std::size_t bound = 0; !preparer.at_end() && !failed(result);) {
     Statement statement;
-    ++statements_;
     const int code = preparer.next(statement);
     if (connection_.is_fatal(code)) return std::unexpected(connection_.failure());
     if (code != SQLITE_OK) {
@@ -243,7 +277,7 @@ Result<StatementResult> RequestRunner::run_statement(const wire::Command& comman
                connection_.try_run(HostSql::release_statement));
     if (error.empty()) error = refusal.value_or("");
   }
-  if (std::ranges::find(kRowWords, statement.word()) == kRowWords.end()) forget_schema();
+  if (!is_row_word(statement.word())) forget_schema();
   if (!error.empty() || statement.word() == "rollback") rolled_back_ = true;
   if (!error.empty()) {
     // Inside a transaction, SQLite undoes just the statement only for a failed constraint.

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -33,20 +34,31 @@ class RequestRunner {
   Result<std::optional<CommandResult>> run_shared(const wire::Command& command);
   // Precondition: no transaction is open. None is afterwards.
   Result<CommandResult> run_alone(const wire::Command& command);
+  // The same for a script, which has one result: that of its last or first failed statement.
+  // `next` returns its statements in order, and "" at the end.
+  using NextSqlFn = std::function<Result<std::string_view>()>;
+  Result<CommandResult> run_alone(const wire::Command& command, const NextSqlFn& next);
   // Whether anything may have been rolled back since the last call.
   bool take_rolled_back() { return std::exchange(rolled_back_, false); }
+  // Whether a user's table mentions the table of idempotency keys.
+  Result<bool> schema_names_keys();
   // The caller has changed the schema.
   void forget_schema();
 
  private:
-  // What SQLite does at commit time for this schema, and not after each statement.
-  struct CommitWork {
+  struct SchemaFacts {
+    // For these, SQLite does work at commit time, and not after each statement.
     bool virtual_tables = false;
     bool deferred_constraints = false;
+    bool names_keys = false;
   };
 
+  Result<SchemaFacts> schema_facts();
+  void begin_request(const wire::Command& command);
   Result<CommandResult> run_texts(const wire::Command& command);
-  Result<StatementResult> run_text(const wire::Command& command, const wire::Statement& text);
+  Result<CommandResult> run_script(const wire::Command& command, const NextSqlFn& next);
+  Result<StatementResult> run_text(const wire::Command& command, const wire::Statement& text,
+                                   StatementCache* cache);
   Result<StatementResult> run_statement(const wire::Command& command, Statement statement);
   int step(Statement& statement, std::optional<Rows>& rows, std::string& error);
   Status undo(Statement& statement, bool has_savepoint);
@@ -56,12 +68,11 @@ class RequestRunner {
   const RequestLimits limits_;
   WriteShare& share_;
   StatementCache cache_;
-  std::optional<CommitWork> commit_work_;  // nullopt: not known.
+  std::optional<SchemaFacts> schema_facts_;  // nullopt: not known.
   bool rolled_back_ = false;
   // Of the running request.
   bool is_shared_ = false;
   bool needs_alone_ = false;
-  std::uint64_t statements_ = 0;
   std::size_t result_bytes_ = 0;
 };
 

@@ -132,6 +132,11 @@ Rows Statement::no_rows() {
   if (prepared_.renewals != renewals) {
     prepared_.columns = columns_of(prepared_.statement);
     prepared_.renewals = renewals;
+    // SQLite names the column after the value if the file answers (sql/vfs/virtual_file.cc).
+    const std::string& pragma = authorizer_->pragma();
+    if (!prepared_.columns.empty() && !is_explain() &&
+        (pragma == "journal_mode" || pragma == "locking_mode"))
+      prepared_.columns = Columns(std::vector<Column>{{.name = pragma, .type = {}, .table = {}}});
   }
   return {.columns = prepared_.columns};
 }
@@ -155,6 +160,8 @@ bool Preparer::at_end() const {
 int Preparer::next(Statement& out) {
   out.release();
   out.word_ = first_word(rest_);
+  // Cached statements were prepared without this request's settings.
+  if (connection_.authorizer().changed_connection()) cache_ = nullptr;
   out.cache_ = cache_;
   out.cached_as_ = {};
   out.authorizer_ = &connection_.authorizer();
@@ -164,7 +171,6 @@ int Preparer::next(Statement& out) {
   if (cache_ != nullptr) {
     out.prepared_ = cache_->take(rest_);
     if (out.prepared_.statement != nullptr) {
-      connection_.budget().spend(out.prepared_.allocations * StepBudget::kStepsPerAllocation);
       out.cached_as_ = std::exchange(rest_, {});
       return SQLITE_OK;
     }
@@ -177,7 +183,7 @@ int Preparer::next(Statement& out) {
   connection_.begin_prepare();
   const int code = sqlite3_prepare_v3(connection_.handle(), rest_.data(), static_cast<int>(bytes),
                                       SQLITE_PREPARE_PERSISTENT, &out.prepared_.statement, &tail);
-  out.prepared_.allocations = connection_.end_prepare();
+  connection_.end_prepare();
   // The cut is inside the body of a trigger.
   if (is_cut_ && std::string_view(sqlite3_errmsg(connection_.handle())) == "incomplete input")
     return connection_.authorizer().refuse_too_deep();
@@ -186,10 +192,10 @@ int Preparer::next(Statement& out) {
   const std::string_view whole = rest_;
   rest_.remove_prefix(static_cast<std::size_t>(tail - rest_.data()));
   if (text_.empty() && !at_end()) rest_ = text_ = rest_;
-  // PRAGMAs act when prepared; a text of several statements is rare enough.
-  // SQLite does not prepare an EXPLAIN again when another connection has changed the schema.
-  const bool worth_keeping =
-      at_end() && whole.size() <= kCachedTextMax && out.word_ != "pragma" && out.word_ != "explain";
+  // A cached statement is not authorized again. PRAGMAs act when they are prepared, and whether
+  // COMMIT is allowed depends on the request. SQLite does not prepare an EXPLAIN again after
+  // another connection has changed the schema. A text of several statements is rare enough.
+  const bool worth_keeping = at_end() && whole.size() <= kCachedTextMax && is_row_word(out.word_);
   if (worth_keeping) out.cached_as_ = whole;
   return SQLITE_OK;
 }

@@ -26,8 +26,7 @@ class StatementCache {
   ~StatementCache();
   struct Prepared {
     sqlite3_stmt* statement = nullptr;
-    std::uint64_t allocations = 0;  // that preparing it took
-    Columns columns{};              // as they were
+    Columns columns{};     // as they were
     int renewals = -1;     // when SQLite had prepared it anew so often; -1: they are not known
     int measured_at = -1;  // so many renewals: it was not too long then
   };

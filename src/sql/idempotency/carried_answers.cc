@@ -122,7 +122,8 @@ std::string carry_rows(sqlite3* from, sqlite3* to) {
 }  // namespace
 
 std::string carry_answers(sqlite3* from, sqlite3* to, LogIndex at) {
-  if (!is_clean(to)) return "what it calls sqlite_lockstep_keys or _load is not that table";
+  if (!is_clean(to))
+    return "it has an object whose name starts with sqlite_lockstep, which is reserved";
   const ReservedNames names(to);
   const auto run = [to](const char* sql) {
     return sqlite3_exec(to, sql, nullptr, nullptr, nullptr) == SQLITE_OK;
@@ -143,7 +144,7 @@ std::string carry_answers(sqlite3* from, sqlite3* to, LogIndex at) {
       "INSERT INTO main.sqlite_lockstep_keys(hash,key,request,stamp,entry,answer) SELECT hash,key,"
       "request,stamp," +
       to_string(at) + ",answer FROM temp.own WHERE rowid>(SELECT max(rowid) FROM temp.own)-" +
-      std::to_string(KeyedAnswers::kKeptMax) + " ORDER BY rowid; DROP TABLE temp.own";
+      std::to_string(KeyRetention{}.count_max) + " ORDER BY rowid; DROP TABLE temp.own";
   if (brings_some && !run(moved.c_str())) return failure();
   if (carries_some)
     if (std::string why = carry_rows(from, to); !why.empty()) return why;

@@ -28,9 +28,6 @@ constexpr const char* kSql[] = {
 constexpr std::uint32_t kPagesMax = KeyedAnswers::kAnswerBytesMax / 4096 + 64;
 // More than one, so that they become fewer after many came at once.
 constexpr int kForgottenAtOnce = 3;
-// A sender's row is moved to the end when so many are behind it: before it stands among the oldest,
-// which are forgotten one after the other, and not at each command, as ids count all keys.
-constexpr std::int64_t kMovedBehind = KeyedAnswers::kKeptMin / 2;
 
 constexpr char kKeyTaken[] = "the Idempotency-Key was already used for a different request";
 
@@ -49,8 +46,9 @@ std::uint64_t hash_of_key(std::string_view key) {
   return wire::is_numbered(key) ? hash64(wire::sender_part(key)) : hash64(key);
 }
 
-KeyedAnswers::KeyedAnswers(Connection& connection, std::optional<KeyIndex>& index)
-    : connection_(connection), index_(index) {
+KeyedAnswers::KeyedAnswers(Connection& connection, std::optional<KeyIndex>& index,
+                           KeyRetention retention)
+    : connection_(connection), retention_(retention), index_(index) {
   sqlite3_rollback_hook(connection.handle(), &on_rollback, this);
 }
 
@@ -179,7 +177,9 @@ Result<std::optional<std::int64_t>> KeyedAnswers::row_to_replace(const wire::Com
   TRY_ASSIGN(const std::int64_t id, look_up(command));
   sqlite3_reset(statements_[by_id]);
   if (id == 0) return std::nullopt;
-  if (index_->newest() - id < kMovedBehind) return id;
+  // The row moves to the end before it is among the oldest, but not at each command, because ids
+  // count all keys.
+  if (index_->newest() - id < retention_.count_min / 2) return id;
   TRY(forget_row(id));
   return std::nullopt;
 }
@@ -233,8 +233,10 @@ Status KeyedAnswers::forget_oldest(WallTime now) {
     const auto first = index_->oldest();
     CHECK(first);
     const std::int64_t behind = index_->newest() - first->id;
-    const bool is_old = now.unix_ms > kKeptMs && first->stamp < now.unix_ms - kKeptMs;
-    if (behind < kKeptMin || (!is_old && behind < kKeptMax)) return {};
+    const bool is_old =
+        now.unix_ms > retention_.age_ms && first->stamp < now.unix_ms - retention_.age_ms;
+    const bool is_recent = behind < retention_.count_min && !LOCKSTEP_BUG(keys_expire_early);
+    if (behind == 0 || is_recent || (!is_old && behind < retention_.count_max)) return {};
     TRY(forget_row(first->id));
   }
   return {};

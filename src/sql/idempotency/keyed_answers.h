@@ -4,8 +4,7 @@
 // as they have its effect.
 //
 // The table is made with the first such entry. SQLite keeps its name from users' statements, and
-// the authorizer its rows; anybody may read them. Forgotten is by what the log says alone: the
-// newest kKeptMin are kept, and as long as they are not kKeptMax, those of the last 24 hours.
+// the authorizer its rows; anybody may read them. They are forgotten as KeyRetention says.
 // Where the rows of a key are is known in memory (sql/idempotency/key_index.h), from the first key
 // of a life on.
 //
@@ -33,15 +32,12 @@ std::uint64_t hash_of_key(std::string_view key);
 
 class KeyedAnswers {
  public:
-  static constexpr std::int64_t kKeptMin = 10'000;
-  static constexpr std::int64_t kKeptMax = 1'000'000;
-  static constexpr std::int64_t kKeptMs = 24 * 3'600'000;
   // A longer answer is not kept, only that there was one.
   static constexpr std::size_t kAnswerBytesMax = 1u << 20;
 
   // The connection is the executor's. `index` describes the table, if it has a value; both outlive
   // it. Precondition: no statement of the command's is under way. Failures are Connection's.
-  KeyedAnswers(Connection& connection, std::optional<KeyIndex>& index);
+  KeyedAnswers(Connection& connection, std::optional<KeyIndex>& index, KeyRetention retention);
   ~KeyedAnswers();
   KeyedAnswers(const KeyedAnswers&) = delete;
   KeyedAnswers& operator=(const KeyedAnswers&) = delete;
@@ -82,6 +78,7 @@ class KeyedAnswers {
   static void on_rollback(void* self);
 
   Connection& connection_;
+  const KeyRetention retention_;
   std::array<sqlite3_stmt*, count_> statements_{};
   bool has_table_ = false;  // false: not known to be there
   std::optional<KeyIndex>& index_;

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/no_memory.h"
 #include "sql/limits/meter.h"
+#include "sql/limits/per_thread.h"
 #include "sql/util/vfs_locks.h"
 
 namespace lockstep::sql {
@@ -129,13 +130,33 @@ sqlite3_pcache_page* fetch_page(sqlite3_pcache* cache, unsigned key, int create)
   return watch().caches.xFetch(cache, key, create);
 }
 
+const sqlite3_pcache*& first_shrunk_cache() {
+  return per_thread<const sqlite3_pcache>();
+}
+
+void shrink_cache(sqlite3_pcache* cache) {
+  if (first_shrunk_cache() == nullptr) first_shrunk_cache() = cache;
+  watch().caches.xShrink(cache);
+}
+
 }  // namespace
+
+// SQLite has no call that returns the cache, but it shrinks the main file's first.
+const sqlite3_pcache* main_cache_of(sqlite3* db) {
+  first_shrunk_cache() = nullptr;
+  sqlite3_db_release_memory(db);
+  return first_shrunk_cache();
+}
 
 void watch_allocations() {
   CHECK(sqlite3_config(SQLITE_CONFIG_MALLOC, &kMemoryMethods) == SQLITE_OK);
+  // Otherwise every allocation takes a mutex.
+  if (sqlite3_compileoption_used("DEFAULT_MEMSTATUS=0") == 0)
+    CHECK(sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0) == SQLITE_OK);
   CHECK(sqlite3_config(SQLITE_CONFIG_GETPCACHE2, &watch().caches) == SQLITE_OK);
   sqlite3_pcache_methods2 watched = watch().caches;
   watched.xFetch = &fetch_page;
+  watched.xShrink = &shrink_cache;
   CHECK(sqlite3_config(SQLITE_CONFIG_PCACHE2, &watched) == SQLITE_OK);
 }
 

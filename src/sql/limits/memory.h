@@ -1,15 +1,18 @@
 // SQLite's memory, watched. SQLite says "out of memory" for two reasons: the machine gave none, or
 // the request is beyond what SQLite may ask a machine for, as of json_array() over long values. The
-// second follows from a statement and its data alone, on every replica alike.
+// second follows from a statement and its data alone.
 #pragma once
 
 #include <cstdint>
+
+struct sqlite3;
+struct sqlite3_pcache;
 
 namespace lockstep::sql {
 
 // The largest piece of memory that SQLite gets, many times the largest value. Its own bound is 2
 // GiB less a little: short of that its modules add up lengths in an int that overflows, as
-// snippet() of FTS4 does, and then write where they should not. Part of what an entry means.
+// snippet() of FTS4 does, and then write where they should not.
 inline constexpr int kAllocationBytesMax = 1 << 30;
 
 // Once per process, before SQLite is initialised.
@@ -17,5 +20,8 @@ void watch_allocations();
 // How often so far the machine refused SQLite memory, on any lane, but for reads, which say so
 // themselves.
 std::uint64_t refused_allocations();
+// The page cache of the connection's main file, for Meter::leave_out(). This empties the cache, so
+// call it once, when SQLite has read the file's page size.
+const sqlite3_pcache* main_cache_of(sqlite3* db);
 
 }  // namespace lockstep::sql

@@ -1,6 +1,6 @@
 // MemoryBudget: what the clients of one process may make it hold, all together (-max-memory). Three
 // draw on it: connections, for requests and answers; heavy reads (sql/limits/read_share.h); and the
-// writes that are being applied (sql/limits/write_share.h).
+// writes that are being executed (sql/limits/write_share.h).
 #pragma once
 
 #include <cstdint>
@@ -32,7 +32,7 @@ class MemoryBudget {
   // Likewise where another request is to be let in: beside the writes, too. No answer is cut for
   // those, which are soon over.
   [[nodiscard]] std::uint64_t left_for_requests(std::uint64_t pieces = 0) const;
-  // The writes that are being applied hold so many bytes from now on. Apply lane.
+  // The writes that are being executed hold so many bytes from now on. Executor's lane.
   void writes_hold(std::uint64_t bytes) { writes_ = bytes; }
   // A read that has `before` bytes wants `after` instead. False: they do not fit. The only heavy
   // one gets them, too: it might never run otherwise, if only for its own request. Any lane.

@@ -1,10 +1,9 @@
 #include "sql/limits/meter.h"
 
-#include <sqlite3_work.h>
-
-#include <algorithm>
+#include <utility>
 
 #include "base/check.h"
+#include "sql/limits/per_thread.h"
 #include "sql/limits/read_share.h"
 #include "sql/limits/write_share.h"
 #include "sql/util/lane_locks.h"
@@ -37,13 +36,16 @@ void Meter::start(std::uint64_t bytes_max) {
 }
 
 Meter* Meter::in_force() {
-  return static_cast<Meter*>(*lockstep_sqlite3_counter());
+  return per_thread<Meter>();
+}
+
+Meter* Meter::exchange_in_force(Meter* meter) {
+  return std::exchange(per_thread<Meter>(), meter);
 }
 
 bool Meter::has_stack() {
   const auto here = reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0));
-  const std::uint64_t allowed = armed_ ? armed_stack_bytes_max_ : kStackBytesMax;
-  if (here + allowed >= stack_base_) return true;
+  if (here + kStackBytesMax >= stack_base_) return true;
   ran_out_of_stack_ = true;
   return false;
 }
@@ -62,45 +64,24 @@ bool Meter::resize(std::uint64_t before, std::uint64_t after) {
   return true;
 }
 
-void Meter::allow(std::uint64_t allocations) {
-  allocations_left_ = allocations;
-  comparisons_ = lockstep_sqlite3_comparisons();
-}
-
-std::uint64_t Meter::allocations_left() {
-  count_comparisons();
-  return allocations_left_;
-}
-
-void Meter::count_comparisons() {
-  const std::uint64_t as_allocations =
-      (lockstep_sqlite3_comparisons() - comparisons_) / kComparisonsPerAllocation;
-  comparisons_ += as_allocations * kComparisonsPerAllocation;
-  allocations_left_ -= std::min(allocations_left_, as_allocations);
-}
-
 bool Meter::refuses(std::uint64_t bytes, std::uint64_t beside) {
+  if (allocations_left_ == 0) return true;
+  --allocations_left_;
   if (beside > bytes_max_ || bytes > bytes_max_ - beside) return true;
   if (share_ != nullptr && !share_->covers(beside + bytes)) return true;
   if (write_share_ != nullptr) write_share_->in_sqlite(beside + bytes);
-  if (allocations_left_ != kAnyNumber) {
-    count_comparisons();
-    if (allocations_left_ == 0) return true;
-    --allocations_left_;
-  }
   if (interruption_ == nullptr) return false;
   if (++allocations_to_look_ < kAllocationsPerLook && bytes < kBytesWorthALook) return false;
   allocations_to_look_ = 0;
   return interruption_->must_end();
 }
 
-MeterScope::MeterScope(Meter& meter) : before_(Meter::in_force()) {
-  *lockstep_sqlite3_counter() = &meter;
+MeterScope::MeterScope(Meter& meter) : before_(Meter::exchange_in_force(&meter)) {
   meter.stack_base_ = reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0));
 }
 
 MeterScope::~MeterScope() {
-  *lockstep_sqlite3_counter() = before_;
+  Meter::exchange_in_force(before_);
 }
 
 }  // namespace lockstep::sql

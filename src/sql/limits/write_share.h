@@ -1,7 +1,7 @@
-// WriteShare: what the writes that are being applied have of the memory for clients
-// (sql/limits/memory_budget.h), in SQLite and in the rows that they return. Every replica has to do
-// the same with an entry, so they are refused nothing within their limits (sql::RequestLimits): it
-// is for long requests and heavy reads to wait meanwhile.
+// WriteShare: what the writes that are being executed hold of the memory for clients
+// (sql/limits/memory_budget.h), in SQLite and in the rows that they return. A write is refused
+// nothing within its own limits (sql::RequestLimits); large requests and heavy reads wait
+// meanwhile.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 namespace lockstep::sql {
 
-// Apply lane. It grows with the most of each kind, until end().
+// For the executor's lane. It grows with the most of each kind, until end().
 class WriteShare {
  public:
   // `budget` outlives it; null: there is none.

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/bugs.h"
 #include "wire/command.h"
 
 namespace lockstep::sql {
@@ -50,7 +51,7 @@ Result<std::size_t> PageApplier::apply(std::span<const raft::Entry> entries) {
   const raft::Entry& first = entries.front();
   TRY_ASSIGN(const std::optional<wire::PageEntry> decoded, pages_in(first));
   const bool begins = decoded && decoded->header.begins;
-  if (run_ && (begins || first.term != run_->term)) {
+  if (run_ && (begins || first.term != run_->term) && !LOCKSTEP_BUG(abandoned_run_reused)) {
     wal_.discard();
     run_.reset();
   }
@@ -96,6 +97,11 @@ Status PageApplier::apply_in_run(const raft::Entry& entry, const wire::PageEntry
     largest_run_ = std::max(largest_run_, frames);
     run_.reset();
     return {};
+  }
+  if (LOCKSTEP_BUG(run_visible_early)) {
+    state.pages = digest.pages;
+    TRY(commit(state, changed));
+    changed.clear();
   }
   if (!changed.empty()) TRY(stage(changed, 0));
   if (!run_) run_ = Run{.term = entry.term, .digest = {}, .frame_of = {}};
@@ -151,7 +157,8 @@ Result<PageDigest> PageApplier::patch(LogIndex index, const wire::PageEntry& ent
     return does_not_fit(index, "it should give the database hash " + hex_of(header.hash_after) +
                                    ", but gives " + hex_of(digest.hash));
   changed.erase(changed.upper_bound(kept), changed.end());
-  for (const auto& [number, page] : patched) changed.erase(number);
+  if (!LOCKSTEP_BUG(replica_applies_differently))
+    for (const auto& [number, page] : patched) changed.erase(number);
   changed.merge(patched);
   return digest;
 }

@@ -40,6 +40,13 @@ void store_shared(Word* at, Word value) {
   __atomic_store_n(at, value, __ATOMIC_RELAXED);
 }
 
+// SQLite reads the header with memcmp() and validates it afterwards. Its own writer is hidden from
+// the thread sanitizer in the same way.
+__attribute__((no_sanitize("thread"))) void store_header_word(volatile std::uint32_t* at,
+                                                              std::uint32_t value) {
+  *at = value;
+}
+
 template <class Word>
 Word load_shared(const Word* at) {
   return __atomic_load_n(at, __ATOMIC_RELAXED);
@@ -173,7 +180,7 @@ void WalWriter::write_header() {
   while (!locks.lock_slots(locks_, kWriteLock, 1, true)) pause_lane(microseconds(10));
   for (std::uint32_t* const copy : {words + kHeaderWords, words}) {
     locks.barrier();
-    for (std::size_t i = 0; i < kHeaderWords; ++i) store_shared(copy + i, source.at(i));
+    for (std::size_t i = 0; i < kHeaderWords; ++i) store_header_word(copy + i, source.at(i));
   }
   locks.unlock_slots(locks_, kWriteLock, 1);
 }

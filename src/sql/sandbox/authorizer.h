@@ -1,15 +1,16 @@
-// What SQL text may do, decided by SQLite's authorizer callback statement by statement: nothing
-// that leaves the database file (ATTACH) or that changes how it is kept. It notes what a write
-// leaves in the connection. Decides by allow-list for PRAGMAs and virtual tables.
+// Decides, in SQLite's authorizer callback, what a client's SQL may do. It refuses what reaches
+// outside the database, and notes when a request leaves state in the connection, so that the owner
+// can remove that state before the next request. PRAGMAs follow sql/sandbox/pragma_policy.h.
 //
-// Modules of SQLite (full text, R-trees) run statements of their own while one of the user's is
-// under way. These are judged, too, for their text may name tables that the user chose; but what a
-// module needs for itself is allowed: PRAGMA data_version, BEGIN and SAVEPOINT.
+// SQLite asks only while it prepares a statement. So a statement may be cached only if the decision
+// is the same for every request and nothing has to be noted (sql/exec/statement.cc).
+//
+// Modules of SQLite (full text, R-trees) run statements of their own during a client's. These are
+// checked too, because they may name tables that the client chose, but may use BEGIN and SAVEPOINT.
 #pragma once
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -30,9 +31,6 @@ enum class Trust {
   alone_in_transaction,  // a write, inside the transaction it asked for
 };
 
-// False: the authorizer lets it through, for SQLite does nothing by this name. `name`: lower case.
-[[nodiscard]] bool knows_pragma(std::string_view name);
-
 class Authorizer {
  public:
   // Becomes the connection's authorizer; outlives the connection's use.
@@ -44,18 +42,20 @@ class Authorizer {
   [[nodiscard]] Trust trust() const { return trust_; }
   // Before each prepare: the statement's first word in lower case.
   void begin_statement(std::string first_word);
-  // Whether a write has prepared a statement that leaves state in the connection, such as a TEMP
-  // table or a setting; and one that changes the query planner's statistics.
+  // Whether a client has prepared a statement that leaves state in the connection, such as a TEMP
+  // table or a setting (for a reader, only a setting); and one that changes the query planner's
+  // statistics.
   [[nodiscard]] bool changed_connection() const { return changed_connection_; }
   [[nodiscard]] bool changed_statistics() const { return changed_statistics_; }
-  // What PRAGMA foreign_keys of the statement is to set; nothing if it has none.
-  [[nodiscard]] std::optional<bool> foreign_keys_asked() const { return foreign_keys_asked_; }
+  void connection_restored() { changed_connection_ = false; }
+  // The name of the PRAGMA, in lower case, if the statement is one; otherwise "".
+  [[nodiscard]] const std::string& pragma() const { return pragma_; }
   // Why the statement was refused, for a person; "" if it was not.
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
   // The statement that is stepped or ended, whoever asks for that; nullptr: none.
   void set_running(sqlite3_stmt* statement) { running_ = statement; }
   [[nodiscard]] sqlite3_stmt* running() const { return running_; }
-  // VACUUM attaches a database of its own; nothing else may.
+  // VACUUM runs statements of its own on a database that it attaches.
   void set_vacuuming(bool vacuuming) { vacuuming_ = vacuuming; }
   // Refuses the statement without showing it to SQLite. Returns SQLite's code for a refusal.
   int refuse_too_deep();
@@ -65,9 +65,9 @@ class Authorizer {
     int code;
     std::string_view first;
     std::string_view second;
+    bool has_first;
     bool has_second;
     std::string_view database;
-    std::string_view trigger;
   };
   static int callback(void* self, int code, const char* first, const char* second,
                       const char* database, const char* trigger);
@@ -75,16 +75,13 @@ class Authorizer {
   int decide_pragma(const Action& action);
   int decide_transaction(const Action& action);
   int decide_modules_transaction(const Action& action);
-  int decide_function(const Action& action);
+  int decide_attach(const Action& action);
   int decide_table(const Action& action);
-  int decide_temp_pragma(const Action& action, const std::string& name);
   // Adds the view or table that the action uses to the statement's depth. False: it is too deep.
   bool add_depth(const Action& action);
   // What is being prepared is a module's own statement, prepared as the user's is under way.
   [[nodiscard]] bool is_modules() const;
-  [[nodiscard]] bool asks_module() const;
   int refuse(std::string why);
-  int refuse_change(std::string why);
   int allow_for_request();
   int allow_statistics();
 
@@ -94,9 +91,8 @@ class Authorizer {
   bool vacuuming_ = false;
   bool changed_connection_ = false;
   bool changed_statistics_ = false;
-  std::optional<bool> foreign_keys_asked_;
   std::string first_word_;
-  std::string pragma_;  // the first one asked about since begin_statement()
+  std::string pragma_;
   std::string refusal_;
   std::uint64_t depth_ = 0;                         // of the definitions that the statement uses
   std::set<std::string, std::less<>> definitions_;  // their names

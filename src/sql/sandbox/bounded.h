@@ -1,11 +1,11 @@
-// SQL functions whose work is bounded. One call of a function is one step of SQLite's machine, and
-// nothing looks in between: SQLite's own instr(), LIKE, trim(), unhex(), json_patch(), highlight()
-// and others multiply the lengths of their arguments, which can take a day. Put before them here
-// are functions that answer the same wherever SQLite answers soon, and that either need no more
-// than the sum of the lengths or give up after so many steps: a matter of the arguments alone,
-// the same on every replica. What a call works on counts for its statement's steps (StepBudget).
+// Limits on single calls of SQL functions. SQLite cannot interrupt a call, and the time of its
+// instr(), LIKE, trim(), unhex(), json_patch(), highlight() and others is the product of the
+// lengths of their arguments, which can be a day. The replacements here give the same results. They
+// either take linear time or return an error when the work would exceed a limit. A call on long
+// values also checks for an interruption, and counts for the statement's steps (StepBudget).
 //
-// What an entry means follows from this: raise kSqlVersion with any change of a bound.
+// Without access to SQLite's internals (deps/include/sqlite3_shim.h), only instr(), replace(),
+// trim() and unhex() are replaced. The others need SQLite's own code, or would lose their indexes.
 #pragma once
 
 #include <cstdint>
@@ -33,9 +33,6 @@ inline constexpr std::uint64_t kFullTextRowBytesMax = 16 << 20;
 
 // Once per process, after SQLite is initialised and before its first connection.
 void bound_functions();
-// Random bits, without which a client could choose words that full text takes hours to tell apart.
-// They change nothing but time. While no connection is open.
-void hash_words_by(std::uint64_t secret);
 // The functions and modules that every connection has for itself; before any statement of it.
 // `budget` outlives the connection. Returns SQLite's result code.
 int bound_connection(sqlite3* db, StepBudget& budget);

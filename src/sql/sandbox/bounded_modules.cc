@@ -1,7 +1,7 @@
 #include "sql/sandbox/bounded_modules.h"
 
 #include <sqlite3.h>
-#include <sqlite3_inside.h>
+#include <sqlite3_shim.h>
 
 #include <algorithm>
 #include <array>

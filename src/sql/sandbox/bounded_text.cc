@@ -1,7 +1,7 @@
 #include "sql/sandbox/bounded_text.h"
 
 #include <sqlite3.h>
-#include <sqlite3_inside.h>
+#include <sqlite3_shim.h>
 
 #include <algorithm>
 #include <array>
@@ -9,7 +9,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/check.h"
 #include "sql/sandbox/text_match.h"
 
 namespace lockstep::sql {
@@ -55,16 +54,28 @@ bool is_blob(sqlite3_value* value) {
   return sqlite3_value_type(value) == SQLITE_BLOB;
 }
 
+bool has_null(int count, sqlite3_value** arguments) {
+  return std::any_of(arguments, arguments + count,
+                     [](sqlite3_value* value) { return sqlite3_value_type(value) == SQLITE_NULL; });
+}
+
+// Whether to call SQLite's own function, which is faster when the product of the lengths is small.
+bool prefers_original(Which which, std::uint64_t product) {
+  return originals[which] != nullptr && product <= kSoonDoneMax;
+}
+
 void give(sqlite3_context* context, std::string_view text) {
-  sqlite3_result_text64(context, text.data(), text.size(), SQLITE_TRANSIENT, SQLITE_UTF8);
+  sqlite3_result_text64(context, text.empty() ? "" : text.data(), text.size(), SQLITE_TRANSIENT,
+                        SQLITE_UTF8);
 }
 
 void instr(sqlite3_context* context, int count, sqlite3_value** arguments) {
   const std::uint64_t haystack_bytes = length(arguments[0]);
   const std::uint64_t needle_bytes = length(arguments[1]);
   if (!charge(context, haystack_bytes + needle_bytes)) return;
-  if (haystack_bytes * needle_bytes <= kSoonDoneMax)
+  if (prefers_original(kInstr, haystack_bytes * needle_bytes))
     return originals[kInstr](context, count, arguments);
+  if (has_null(count, arguments)) return;
   if (needle_bytes == 0) return sqlite3_result_int(context, 1);
   const bool text = !is_blob(arguments[0]) || !is_blob(arguments[1]);
   const auto bytes = [&](sqlite3_value* v) { return text ? text_and_length(v) : blob_of(v); };
@@ -73,6 +84,7 @@ void instr(sqlite3_context* context, int count, sqlite3_value** arguments) {
   // A blob of zeros gets its bytes only now.
   if (needle.data() == nullptr || (haystack_bytes > 0 && haystack.data() == nullptr))
     return sqlite3_result_error_nomem(context);
+  if (haystack.empty()) return sqlite3_result_int(context, 0);
   sqlite3_result_int64(context, place_of(haystack, needle, text));
 }
 
@@ -82,13 +94,15 @@ void replace(sqlite3_context* context, int count, sqlite3_value** arguments) {
   if (!charge(context, bytes + from_bytes + length(arguments[2]))) return;
   // It looks at each place once, and at as many bytes there as `from` has.
   constexpr std::uint64_t kShort = 16;
-  if (bytes * from_bytes <= kSoonDoneMax || from_bytes <= kShort)
+  if (prefers_original(kReplace, from_bytes <= kShort ? 0 : bytes * from_bytes))
     return originals[kReplace](context, count, arguments);
   const std::string_view text = text_and_length(arguments[0]);
   const std::string_view from = text_and_length(arguments[1]);
   const std::string_view to = text_and_length(arguments[2]);
-  if (text.data() == nullptr || from.data() == nullptr || from[0] == '\0' || to.data() == nullptr)
-    return originals[kReplace](context, count, arguments);
+  // A null pointer is NULL, or a lack of memory, which SQLite has noted.
+  if (text.data() == nullptr || from.data() == nullptr) return;
+  if (from.empty() || from[0] == '\0') return give(context, text);
+  if (to.data() == nullptr) return;
   const int bytes_max = sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LENGTH, -1);
   // SQLite wants room for one more, whatever the result.
   if (bytes + 1 > static_cast<std::uint64_t>(bytes_max))
@@ -141,10 +155,11 @@ void trim(sqlite3_context* context, int count, sqlite3_value** arguments) {
   const std::uint64_t set_bytes = length(arguments[1]);
   // SQLite makes a table of the set, however short the text is.
   if (!charge(context, bytes + 4 * set_bytes)) return;
+  if (prefers_original(kWhich, bytes * set_bytes))
+    return originals[kWhich](context, count, arguments);
   const char* const set = text_of(arguments[1]);
   const std::string_view text = text_and_length(arguments[0]);
-  if (bytes * set_bytes <= kSoonDoneMax || set == nullptr || text.data() == nullptr)
-    return originals[kWhich](context, count, arguments);
+  if (set == nullptr || text.data() == nullptr) return;
   Work work(kCallStepsMax + 4 * (bytes + set_bytes));
   const auto left = trimmed(text, set, kSide, work);
   if (!charge(context, work.done() * 4)) return;
@@ -156,10 +171,11 @@ void unhex(sqlite3_context* context, int count, sqlite3_value** arguments) {
   const std::uint64_t bytes = length(arguments[0]);
   const std::uint64_t passed_bytes = length(arguments[1]);
   if (!charge(context, bytes + 4 * passed_bytes)) return;
+  if (prefers_original(kUnhex, bytes * passed_bytes))
+    return originals[kUnhex](context, count, arguments);
   const char* const hex = text_of(arguments[0]);
   const std::string_view passed = text_and_length(arguments[1]);
-  if (bytes * passed_bytes <= kSoonDoneMax || hex == nullptr || passed.data() == nullptr)
-    return originals[kUnhex](context, count, arguments);
+  if (hex == nullptr || passed.data() == nullptr) return;
   const auto blob = unhexed(hex, passed);
   if (!blob) return;  // NULL
   sqlite3_result_blob64(context, blob->empty() ? "" : blob->data(), blob->size(), SQLITE_TRANSIENT);
@@ -194,27 +210,46 @@ struct Row {
   const char* name;
   int arguments;
   SqlFunction bounded;
+  bool needs_original = false;
 };
 constexpr std::array<Row, kCount> kRows = {{{"instr", 2, &instr},
                                             {"replace", 3, &replace},
-                                            {"like", 2, &match_by<kLike>},
-                                            {"like", 3, &match_by<kLikeEscape>},
-                                            {"glob", 2, &match_by<kGlob>},
+                                            {"like", 2, &match_by<kLike>, true},
+                                            {"like", 3, &match_by<kLikeEscape>, true},
+                                            {"glob", 2, &match_by<kGlob>, true},
                                             {"trim", 2, &trim<kTrim, Side::both>},
                                             {"ltrim", 2, &trim<kLeftTrim, Side::left>},
                                             {"rtrim", 2, &trim<kRightTrim, Side::right>},
                                             {"unhex", 2, &unhex},
-                                            {"json_patch", 2, &patch<kJsonPatch>},
-                                            {"jsonb_patch", 2, &patch<kJsonbPatch>},
-                                            {"strftime", -1, &strftime}}};
+                                            {"json_patch", 2, &patch<kJsonPatch>, true},
+                                            {"jsonb_patch", 2, &patch<kJsonbPatch>, true},
+                                            {"strftime", -1, &strftime, true}}};
 
 }  // namespace
 
-void bound_text_functions() {
+void replace_text_functions(sqlite3* db) {
   for (std::size_t i = 0; i < kRows.size(); ++i) {
-    originals[i] = lockstep_sqlite3_replace(kRows[i].name, kRows[i].arguments, kRows[i].bounded);
-    CHECK(originals[i] != nullptr);
+    const Row& row = kRows[i];
+    originals[i] = lockstep_sqlite3_replace(db, row.name, row.arguments, row.bounded);
   }
+}
+
+void replace_like_again(sqlite3* db) {
+  for (const Row& row : kRows)
+    if (std::string_view(row.name) == "like")
+      lockstep_sqlite3_replace(db, row.name, row.arguments, row.bounded);
+}
+
+int override_text_functions(sqlite3* db) {
+  constexpr int kFlags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
+  for (std::size_t i = 0; i < kRows.size(); ++i) {
+    const Row& row = kRows[i];
+    if (originals[i] != nullptr || row.needs_original) continue;
+    const int code = sqlite3_create_function_v2(db, row.name, row.arguments, kFlags, nullptr,
+                                                row.bounded, nullptr, nullptr, nullptr);
+    if (code != SQLITE_OK) return code;
+  }
+  return SQLITE_OK;
 }
 
 SqlFunction own_text_function(const char* name, int arguments) {

@@ -1,7 +1,7 @@
 #include "sql/sandbox/fts5_highlight.h"
 
 #include <sqlite3.h>
-#include <sqlite3_inside.h>
+#include <sqlite3_shim.h>
 
 #include <algorithm>
 #include <cstring>

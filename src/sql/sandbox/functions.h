@@ -1,6 +1,6 @@
-// SQL functions that stock SQLite answers from a connection's own state, replaced so that an entry
-// has the same effect on every replica: random() and randomblob() draw from the entry's seed,
-// total_changes() counts nothing.
+// SQL functions that stock SQLite answers from a connection's own state. They are replaced so that
+// a request can be repeated: random() and randomblob() draw from its seed, and total_changes()
+// counts nothing.
 #pragma once
 
 #include "base/rng.h"

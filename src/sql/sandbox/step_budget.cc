@@ -1,43 +1,23 @@
 #include "sql/sandbox/step_budget.h"
 
 #include <sqlite3.h>
-#include <sqlite3_work.h>
 
 #include "sql/util/lane_locks.h"
 
 namespace lockstep::sql {
-
-void StepBudget::arm(bool armed) {
-  if (armed_ && !armed) count();
-  armed_ = armed;
-  moved_ = lockstep_sqlite3_moved();
-  comparisons_ = lockstep_sqlite3_comparisons();
-}
-
-// What was moved and compared since the last time.
-void StepBudget::count() {
-  const std::uint64_t moved = lockstep_sqlite3_moved();
-  spend((moved - moved_) / kBytesPerStep);
-  moved_ = moved;
-  // Of statements that the one under way prepares, as ALTER and tables of PRAGMAs do.
-  const std::uint64_t steps = (lockstep_sqlite3_comparisons() - comparisons_) / kComparisonsPerStep;
-  spend(steps);
-  comparisons_ += steps * kComparisonsPerStep;
-}
 
 int StepBudget::on_step(void* self) {
   auto& budget = *static_cast<StepBudget*>(self);
   // Statements of ours are not to fail for what is asked of the user's: a rollback least of all.
   if (!budget.armed_) return 0;
   budget.pause();
-  if (budget.interrupted()) return 1;
-  budget.count();
   budget.spend(static_cast<std::uint64_t>(budget.granularity()));
   return budget.is_over() ? 1 : 0;
 }
 
+// SQLite also calls the progress handler after a statement has committed.
 bool StepBudget::is_over() const {
-  if (left_ > 0) return false;
+  if (!is_late()) return false;
   sqlite3_stmt* const running = authorizer_ == nullptr ? nullptr : authorizer_->running();
   return running == nullptr || sqlite3_stmt_busy(running) != 0;
 }

@@ -1,5 +1,5 @@
-// How long a command may take: in steps, which every replica counts alike, and, for a query, until
-// it is interrupted (sql/util/lane_locks.h). Belongs to one connection, and its lane.
+// How long a command may take: a number of steps, or until it is interrupted
+// (sql/util/lane_locks.h). Belongs to one connection, and its lane.
 #pragma once
 
 #include <cstdint>
@@ -10,32 +10,20 @@ namespace lockstep::sql {
 
 class Interruption;
 
-// A bound on a command's work, in virtual machine steps: the same on every node, unlike time. What
-// is no step is counted as so many: an allocation in preparing, bytes of long values that are
-// moved, and what functions read (sql/sandbox/bounded.h). An exact one is the same on every node to
-// the step, on a loner's connection; a rough one spares caches and is only good to find out that an
-// exact one is needed.
+// A bound on a command's work, in virtual machine steps, for callers that have no clock. Functions
+// that read long values charge for them too (sql/sandbox/bounded.h).
 class StepBudget {
  public:
-  // About what a core of 2020 does in that time. Every node must count alike, so these are
-  // constants of the format.
-  static constexpr std::uint64_t kStepsPerMicrosecond = 70;
   static constexpr std::uint64_t kStepsPerAllocation = 4;
   static constexpr std::uint64_t kBytesPerStep = 16;
-  static constexpr std::uint64_t kComparisonsPerStep = 2;
-  // To read the schema again, for each byte of its text.
-  static constexpr std::uint64_t kStepsPerSchemaByte = 12;
 
   // How many steps lie between two looks at what is left, and at the interruption.
-  static constexpr int kExact = 1;
-  static constexpr int kRough = 100;
   static constexpr int kTimed = 100;  // a query, by a clock: a step may be a long one
   static constexpr int kUntimed = 1000;
   void start(std::uint64_t steps, int granularity) {
     left_ = steps;
     granularity_ = granularity;
   }
-  [[nodiscard]] bool exact() const { return granularity_ == kExact; }
   [[nodiscard]] bool spent() const { return left_ == 0; }
   // The steps are spent, or the time is up.
   [[nodiscard]] bool is_late() const { return spent() || interrupted(); }
@@ -45,7 +33,7 @@ class StepBudget {
   // to end, as on_step() would say.
   bool charge(std::uint64_t steps);
   // Counts, and ends a statement, only between these.
-  void arm(bool armed);
+  void arm(bool armed) { armed_ = armed; }
   // Asks whether the query is to end, too.
   void watch(Interruption* interruption) { interruption_ = interruption; }
   // See DatabaseOptions::offer_processor: it is called between steps, and by pause().
@@ -62,17 +50,14 @@ class StepBudget {
 
  private:
   [[nodiscard]] bool interrupted() const;
-  void count();
   [[nodiscard]] bool is_over() const;
 
   std::uint64_t left_ = 1;
-  int granularity_ = kRough;
+  int granularity_ = kTimed;
   bool armed_ = false;
   Interruption* interruption_ = nullptr;
   void (*offer_)() = nullptr;
   const Authorizer* authorizer_ = nullptr;
-  std::uint64_t moved_ = 0;        // bytes that were counted
-  std::uint64_t comparisons_ = 0;  // that were
 };
 
 }  // namespace lockstep::sql

@@ -17,11 +17,11 @@ inline constexpr std::size_t kJournalAt = 18;
 inline constexpr std::size_t kReservedAt = 20;
 inline constexpr std::size_t kPagesAt = 28;
 inline constexpr std::size_t kEncodingAt = 56;
+inline constexpr std::size_t kSqliteVersionAt = 96;
 inline constexpr std::uint32_t kUtf8 = 1;  // 0 is that of an empty database
 
-inline constexpr char kCutShort[] = "it is cut short: it does not end with a whole page";
-inline constexpr char kOnlyUtf8[] =
-    "its text is UTF-16; only UTF-8 is taken (sqlite3 OLD .dump | sqlite3 NEW makes it so)";
+inline constexpr char kCutShort[] =
+    "it is truncated: its size is not a multiple of its page size. Copy or download it again";
 
 inline constexpr std::uint32_t kPageBytesMin = 512;
 // What the header says, of which `file` has all; it may be nonsense.

@@ -149,8 +149,7 @@ class DepthCounter {
 
   // True if the rest of the statement cannot change the verdict.
   [[nodiscard]] bool is_decided() const {
-    return parentheses_ > limits_.parentheses_seen ||
-           scopes_.size() * limits_.operator_weight > limits_.depth_max;
+    return scopes_.size() * limits_.operator_weight > limits_.depth_max;
   }
 
   void add(Lexeme lexeme) {

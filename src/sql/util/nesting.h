@@ -26,26 +26,18 @@ struct NestingLimits {
   std::uint64_t collate_weight;
   std::uint64_t depth_max;
   std::uint64_t definitions_max;  // `name AS (...)` in one statement
-  std::size_t parentheses_seen;   // with more open at once, SQLite's parser reports the error
 };
 
 // What a node accepts from a client.
-inline constexpr NestingLimits kAdmittedNesting{.operator_weight = 1,
-                                                .collate_weight = 1,
-                                                .depth_max = 10'000,
-                                                .definitions_max = 5'000,
-                                                .parentheses_seen = SIZE_MAX};
-// What is given to SQLite, wherever it comes from. Log entries of release 0.1.0 were never checked,
+inline constexpr NestingLimits kAdmittedNesting{
+    .operator_weight = 1, .collate_weight = 1, .depth_max = 10'000, .definitions_max = 5'000};
+// What is given to SQLite, wherever it comes from. Schemas of release 0.1.0 were never checked,
 // so this lies above what that release could run on its 8 MiB stack: 175,000 COLLATE clauses or
-// 19,400 evaluated operators. Every replica must decide alike, so these are part of the format.
-inline constexpr NestingLimits kExecutedNesting{.operator_weight = 8,
-                                                .collate_weight = 1,
-                                                .depth_max = 180'000,
-                                                .definitions_max = UINT64_MAX,
-                                                .parentheses_seen = 3'100};
+// 19,400 evaluated operators.
+inline constexpr NestingLimits kExecutedNesting{
+    .operator_weight = 8, .collate_weight = 1, .depth_max = 180'000, .definitions_max = UINT64_MAX};
 
-// The error of a statement beyond kExecutedNesting, or too deep with the schema it uses. It can be
-// stored as the answer to an Idempotency-Key, so it is part of the format too.
+// The error of a statement beyond kExecutedNesting, or too deep with the schema it uses.
 inline constexpr char kNestedTooDeeply[] =
     "statement is nested too deeply, counting the views, triggers and generated columns it uses; "
     "simplify it or store intermediate results in a table";

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/utf8.h"
+#include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
 namespace {
@@ -26,7 +27,8 @@ std::optional<ScriptStatement> Script::next() {
   bool trigger_ended = false;  // The body of a trigger has semicolons, and ends with "; END".
   for (std::size_t count = 0; !token.empty(); token = tokens_.next(), ++count) {
     end = tokens_.end();
-    if (token == ";" && (trigger_ended || !creates_trigger(statement))) break;
+    statement.has_semicolon = token == ";" && (trigger_ended || !creates_trigger(statement));
+    if (statement.has_semicolon) break;
     if (count < statement.first.size()) statement.first.at(count) = token;
     trigger_ended = after_semicolon && is_named(token, "end");
     after_semicolon = token == ";";
@@ -35,13 +37,9 @@ std::optional<ScriptStatement> Script::next() {
   return statement;
 }
 
-std::size_t line_at(std::string_view text, std::size_t offset) {
-  return 1 + static_cast<std::size_t>(std::ranges::count(text.substr(0, offset), '\n'));
-}
-
-std::string place_of(std::string_view script, const ScriptStatement& statement) {
-  std::string place = "line " + std::to_string(line_at(script, statement.offset)) + ": ";
-  const std::string_view text = statement.text;
+std::string place_of(std::uint64_t line, std::string_view statement) {
+  std::string place = "line " + std::to_string(line) + ": ";
+  const std::string_view text = statement.substr(0, kQuotedStatementBytes + 4);
   std::size_t at = 0;
   while (at < std::min(text.size(), kQuotedStatementBytes)) {
     const std::size_t length = utf8_length(text, at);
@@ -55,14 +53,25 @@ std::string place_of(std::string_view script, const ScriptStatement& statement) 
   return at < text.size() ? place + "..." : place;
 }
 
-void add_place(std::string& error, std::string_view script, std::uint64_t number) {
-  if (!script.starts_with(kScriptMark)) return;
-  Script statements(script);
-  while (const auto statement = statements.next()) {
-    if (--number != 0) continue;
-    error += " (" + place_of(script, *statement) + ')';
-    return;
+std::string name_created_by(const ScriptStatement& statement) {
+  Tokens tokens(statement.text);
+  std::string_view token = tokens.next();
+  const auto skip_past = [&](std::initializer_list<std::string_view> words) {
+    const auto is_token = [&token](std::string_view word) { return is_named(token, word); };
+    while (!token.empty() && std::ranges::none_of(words, is_token)) token = tokens.next();
+    token = tokens.next();
+  };
+  if (statement.edits_schema()) {
+    skip_past({"values"});
+    skip_past({","});
+  } else if (statement.has(0, "create")) {
+    skip_past({"table", "index", "view", "trigger"});
+    if (to_lower(token) == "if") skip_past({"exists"});
+  } else {
+    return "";
   }
+  if (token.size() >= 2 && !is_in_name(token.front())) token = token.substr(1, token.size() - 2);
+  return to_lower(token);
 }
 
 }  // namespace lockstep::sql

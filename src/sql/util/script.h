@@ -17,6 +17,7 @@ struct ScriptStatement {
   std::string_view text;                    // from its first token to its semicolon, if it has one
   std::size_t offset = 0;                   // of `text` in the script
   std::array<std::string_view, 6> first{};  // its first tokens; "" where it has fewer
+  bool has_semicolon = false;
 
   // Whether token number `at` is this keyword or name, which is given in lower case.
   [[nodiscard]] bool has(std::size_t at, std::string_view word) const {
@@ -43,15 +44,10 @@ class Script {
   Tokens tokens_;
 };
 
-// Returns the number, from 1, of the line that holds the byte at `offset`.
-std::size_t line_at(std::string_view text, std::size_t offset);
 // Returns "line 13: INSERT INTO t VALUES(...", with at most 60 bytes of the statement.
-std::string place_of(std::string_view script, const ScriptStatement& statement);
-
-// An SQL text that starts with this comment asks for the place of the failing statement in its
-// error. Log entries of earlier releases do not have it, so their errors stay as they were.
-inline constexpr std::string_view kScriptMark = "/*lockstep:script*/";
-// Appends the place of statement `number` (from 1) to `error` if `script` starts with kScriptMark.
-void add_place(std::string& error, std::string_view script, std::uint64_t number);
+std::string place_of(std::uint64_t line, std::string_view statement);
+// Returns the name, in lower case and without its quotes, of the table, index, view or trigger that
+// the statement creates, also by a row of the schema table; "" if it creates none.
+std::string name_created_by(const ScriptStatement& statement);
 
 }  // namespace lockstep::sql

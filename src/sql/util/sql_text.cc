@@ -69,6 +69,11 @@ bool begins_with_word(std::string_view sql, std::string_view word) {
          (sql.size() == word.size() || !is_word(sql[word.size()]));
 }
 
+bool is_row_word(std::string_view word) {
+  return word == "insert" || word == "select" || word == "update" || word == "delete" ||
+         word == "replace" || word == "with" || word == "values";
+}
+
 bool is_blank(std::string_view sql) {
   return skip_blank(sql).empty();
 }

@@ -64,6 +64,17 @@ int virtual_is_reserved(sqlite3_file* /*base*/, int* out) {
   return SQLITE_OK;
 }
 
+// Clients read the modes of the real database, not those of the executor's connection.
+int virtual_control(sqlite3_file* /*base*/, int operation, void* argument) {
+  if (operation != SQLITE_FCNTL_PRAGMA) return SQLITE_NOTFOUND;
+  const std::span<char*, 3> pragma(static_cast<char**>(argument), 3);  // Result, name and value.
+  const bool is_journal = sqlite3_stricmp(pragma[1], "journal_mode") == 0;
+  if (pragma[2] != nullptr || (!is_journal && sqlite3_stricmp(pragma[1], "locking_mode") != 0))
+    return SQLITE_NOTFOUND;
+  pragma[0] = sqlite3_mprintf("%s", is_journal ? "wal" : "normal");
+  return pragma[0] != nullptr ? SQLITE_OK : SQLITE_NOMEM;
+}
+
 // The file has one connection and is never durable, so locks and syncs do nothing.
 constexpr sqlite3_io_methods kVirtualMethods{
     .iVersion = 1,
@@ -76,7 +87,7 @@ constexpr sqlite3_io_methods kVirtualMethods{
     .xLock = [](sqlite3_file*, int) { return SQLITE_OK; },
     .xUnlock = [](sqlite3_file*, int) { return SQLITE_OK; },
     .xCheckReservedLock = &virtual_is_reserved,
-    .xFileControl = [](sqlite3_file*, int, void*) { return SQLITE_NOTFOUND; },
+    .xFileControl = &virtual_control,
     .xSectorSize = [](sqlite3_file*) { return 0; },
     .xDeviceCharacteristics =
         [](sqlite3_file*) { return SQLITE_IOCAP_POWERSAFE_OVERWRITE | SQLITE_IOCAP_SAFE_APPEND; },

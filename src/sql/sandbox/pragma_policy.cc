@@ -1,0 +1,98 @@
+#include "sql/sandbox/pragma_policy.h"
+
+#include <algorithm>
+#include <array>
+
+namespace lockstep::sql {
+namespace {
+
+using namespace std::string_view_literals;
+
+// The argument of these only names what to look at.
+constexpr std::array kInspectingPragmas = {
+    "foreign_key_check"sv, "foreign_key_list"sv, "index_info"sv, "index_list"sv, "index_xinfo"sv,
+    "integrity_check"sv,   "quick_check"sv,      "table_info"sv, "table_list"sv, "table_xinfo"sv};
+
+// These can be read. Setting them is ignored.
+constexpr std::array kFixedPragmas = {"auto_vacuum"sv,
+                                      "busy_timeout"sv,
+                                      "cache_size"sv,
+                                      "cache_spill"sv,
+                                      "cell_size_check"sv,
+                                      "checkpoint_fullfsync"sv,
+                                      "collation_list"sv,
+                                      "compile_options"sv,
+                                      "data_version"sv,
+                                      "database_list"sv,
+                                      "empty_result_callbacks"sv,
+                                      "encoding"sv,
+                                      "freelist_count"sv,
+                                      "fullfsync"sv,
+                                      "function_list"sv,
+                                      "hard_heap_limit"sv,
+                                      "journal_mode"sv,
+                                      "journal_size_limit"sv,
+                                      "locking_mode"sv,
+                                      "max_page_count"sv,
+                                      "mmap_size"sv,
+                                      "module_list"sv,
+                                      "page_count"sv,
+                                      "page_size"sv,
+                                      "pragma_list"sv,
+                                      "read_uncommitted"sv,
+                                      "schema_version"sv,
+                                      "secure_delete"sv,
+                                      "soft_heap_limit"sv,
+                                      "synchronous"sv,
+                                      "temp_store"sv,
+                                      "threads"sv,
+                                      "wal_autocheckpoint"sv,
+                                      "writable_schema"sv};
+
+struct RequestFlag {
+  std::string_view name;
+  bool is_on;  // On a new connection.
+};
+constexpr auto kRequestFlags = std::to_array<RequestFlag>({{"automatic_index", true},
+                                                           {"case_sensitive_like", false},
+                                                           {"count_changes", false},
+                                                           {"full_column_names", false},
+                                                           {"ignore_check_constraints", false},
+                                                           {"legacy_alter_table", false},
+                                                           {"recursive_triggers", false},
+                                                           {"reverse_unordered_selects", false},
+                                                           {"short_column_names", true},
+                                                           {"trusted_schema", true}});
+
+constexpr std::array kWriteRequestPragmas = {"analysis_limit"sv, "defer_foreign_keys"sv,
+                                             "query_only"sv};
+
+bool lists(const auto& names, std::string_view name) {
+  return std::ranges::find(names, name) != names.end();
+}
+
+}  // namespace
+
+PragmaRule rule_of_pragma(std::string_view name, bool has_value) {
+  const auto if_set = [has_value](PragmaRule rule) { return has_value ? rule : PragmaRule::run; };
+  if (lists(kInspectingPragmas, name)) return PragmaRule::run;
+  if (lists(kFixedPragmas, name)) return if_set(PragmaRule::ignore);
+  if (lists(kWriteRequestPragmas, name)) return if_set(PragmaRule::for_write_request);
+  if (name == "foreign_keys" ||
+      std::ranges::find(kRequestFlags, name, &RequestFlag::name) != kRequestFlags.end())
+    return if_set(PragmaRule::for_request);
+  if (name == "application_id" || name == "user_version") return if_set(PragmaRule::write);
+  if (name == "incremental_vacuum") return PragmaRule::write;
+  if (name == "optimize") return PragmaRule::optimize;
+  if (name == "temp_store_directory") return PragmaRule::refuse;
+  return PragmaRule::ignore;
+}
+
+std::string pragmas_to_restore(bool foreign_keys) {
+  std::string sql = foreign_keys ? "PRAGMA foreign_keys=1" : "PRAGMA foreign_keys=0";
+  for (const RequestFlag& flag : kRequestFlags)
+    sql.append(";PRAGMA ").append(flag.name).append(flag.is_on ? "=1" : "=0");
+  return sql;
+}
+
+}  // namespace lockstep::sql
