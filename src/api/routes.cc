@@ -4,6 +4,7 @@
 
 #include "api/admin/cluster.h"
 #include "api/admin/licenses.h"
+#include "api/admin/running.h"
 #include "api/db/backup.h"
 #include "api/db/load.h"
 #include "api/db/queued_writes.h"
@@ -53,6 +54,7 @@ constexpr Route kRoutes[] = {
      "remote_stepdowns",
      {},
      observed_stepdown},
+    {kRunningPath, false, "GET DELETE", true, {status, query}, serve_running},
     {"/readyz", false, "GET", false, ready, serve_readyz, "num_readyz"},
     {"/licenses", true, "GET", false, status, serve_licenses},
     {"/debug/vars", true, "", true, status, serve_debug_vars},
@@ -107,6 +109,7 @@ Rule rule_of(const Route& route, std::string_view method, const Params& params) 
   if (route.path == "/status") return {.all = route.needs, .or_any = kAnyJoin};
   // It changes what writes do, on all nodes.
   if (route.path == "/settings" && method != "GET") return {.all = leader_ops};
+  if (route.path == kRunningPath && method != "GET") return {.all = leader_ops};
   return {.all = route.needs};
 }
 

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "node/startup/adoption.h"
 #include "node/startup/belonging.h"
+#include "node/startup/migration.h"
 #include "node/startup/recovery.h"
 #include "node/startup/small_disk.h"
 #include "node/state.h"
@@ -91,6 +92,15 @@ Status begin_log_at_image(const storage::DurableState& state, Storage& storage) 
   return {};
 }
 
+Result<OwnLog> read_and_migrate(env::Disk& disk, const NodeOptions& options,
+                                const std::optional<storage::DurableState>& found) {
+  const storage::DurableState durable = found.value_or(storage::DurableState{});
+  TRY_ASSIGN(auto log, read_log_that_belongs(disk, options, durable));
+  if (!found || durable.page_sum) return log;
+  TRY_ASSIGN(const auto migrated, migrate_alone(disk, options, durable, log.replayed));
+  return read_log_that_belongs(disk, options, migrated);
+}
+
 Status check_agreement(Storage& storage) {
   const storage::DurableState state = storage.database->durable();
   const bool from_image =
@@ -138,12 +148,13 @@ Result<std::unique_ptr<Node>> Node::open(env::Env env, NodeOptions options) {
   TRY_ASSIGN(auto found, storage::check_folder(env.disk, options.recover_members.has_value()));
   if (const auto space = env.disk.space()) options = fitted_to(*space, std::move(options));
   TRY(adopt_database(env.disk, options, found));
-  TRY_ASSIGN(auto log,
-             read_log_that_belongs(env.disk, options, found.value_or(storage::DurableState{})));
+  TRY_ASSIGN(auto log, read_and_migrate(env.disk, options, found));
+  const bool is_old = log.replayed.has_commands;
   Storage storage;
   TRY(open_database(env, options, storage));
   TRY(open_log(env.disk, options, storage.database->durable(), std::move(log), storage));
   TRY(check_agreement(storage));
+  if (is_old) TRY(drop_old_entries(env.log, storage));
   TRY(options.recover_members ? recover(*options.recover_members, options.new_cluster, storage)
                               : end_recovery(storage));
   TRY(check_cluster(storage));
@@ -168,12 +179,20 @@ void Node::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand
   state_->proposer.write(std::move(command), std::move(done), std::move(client));
 }
 
-std::vector<WriteStatus> Node::writes() const {
+std::vector<RequestStatus> Node::writes() const {
   return state_->proposer.writes();
 }
 
 bool Node::cancel_write(std::uint64_t id) {
   return state_->proposer.cancel(id);
+}
+
+std::vector<RequestStatus> Node::slow_reads() const {
+  return state_->read_pool.slow_reads();
+}
+
+bool Node::cancel_read(std::uint64_t id) {
+  return state_->read_pool.cancel(id);
 }
 
 void Node::read(ReadLevel level, std::string command, Duration wait, AnswerFn done,
@@ -199,9 +218,9 @@ void Node::discard(sql::CommandResult result) {
 }
 
 void Node::forward(wire::Forward request, Duration timeout, ForwardFn done,
-                   std::shared_ptr<sql::Demand> demand) {
+                   std::shared_ptr<sql::Demand> demand, ForwardLimit limit) {
   if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
-  state_->forwarder.forward(std::move(request), timeout, std::move(demand), std::move(done));
+  state_->forwarder.forward(std::move(request), timeout, limit, std::move(demand), std::move(done));
 }
 
 void Node::change_membership(NodeId id, std::optional<raft::Member> member,

@@ -45,9 +45,13 @@ class Node {
   // cancel_write() or NodeOptions::write_timeout.
   void write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client = nullptr);
   // The writes that this leader is executing, and the first of those that wait for it.
-  [[nodiscard]] std::vector<WriteStatus> writes() const;
+  [[nodiscard]] std::vector<RequestStatus> writes() const;
   // Rolls one of them back, unless it finishes first. False: there is no such write any more.
   bool cancel_write(std::uint64_t id);
+  // The reads on this node that have taken more than 10 ms so far.
+  [[nodiscard]] std::vector<RequestStatus> slow_reads() const;
+  // Ends one of them, unless it finishes first. False: there is no such read any more.
+  bool cancel_read(std::uint64_t id);
   // Reads at `level` with a command of kind `query`. none: any node, its applied state. weak: the
   // leader by its own belief. linearizable: any node, after a quorum round of the leader. strong:
   // the leader, through the log. Errors as for write(); a read that fails has no effect. `wait`
@@ -68,7 +72,8 @@ class Node {
   // `timeout`, or leadership moved meanwhile. The leader is told when there is no `demand` for the
   // answer any more (null: there always is).
   void forward(wire::Forward request, Duration timeout, ForwardFn done,
-               std::shared_ptr<sql::Demand> demand = nullptr);
+               std::shared_ptr<sql::Demand> demand = nullptr,
+               ForwardLimit limit = ForwardLimit::total);
   // Leader only: adds, changes or (member empty) removes a member, whatever becomes of the
   // cluster. Since when it is one (raft::Member::since) is the leader's to say, and a new one is a
   // learner, who asks to be a voter once it is there. Done once the change is committed.

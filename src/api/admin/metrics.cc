@@ -118,10 +118,12 @@ void write_queue(MetricsText& out, const WriteQueue::Status& status) {
             status.requests);
   out.gauge("lockstep_queue_bytes", "Size of the statements and parameters in the write queue.",
             status.bytes);
-  out.counter("lockstep_queue_written_total", "Queued write requests that have been applied.",
+  out.counter("lockstep_queue_written_total",
+              "Queued write requests that have finished, with or without an error.",
               status.written);
   out.counter("lockstep_queue_failed_total",
-              "Applied queued write requests in which a statement failed.", status.failed);
+              "Queued write requests in which a statement failed, or that were rolled back.",
+              status.failed);
   out.counter("lockstep_queue_retries_total", "Retries of batches of queued writes.",
               status.retries);
 }

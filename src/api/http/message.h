@@ -41,6 +41,9 @@ struct Request {
   std::shared_ptr<const std::string> client = nullptr;
   // `body` is its beginning. Null: it is whole.
   std::shared_ptr<BodyRest> rest = nullptr;
+  // The handler sets it once the client waits for a write. The server must not evict such a client,
+  // because that would roll the write back. May be null.
+  std::shared_ptr<bool> awaits_write = nullptr;
 };
 // A request may come without the end of its body: with `method` and `target` it may become one, and
 // does if the body, as far as it has come, begins so.

@@ -47,9 +47,9 @@ struct HandlerOptions {
   std::size_t counted_from = 4u << 10;
   // A long answer goes out in pieces of about this size.
   std::size_t piece_bytes = 256u << 10;
-  // A file to load that is longer than this, or comes in parts, becomes pieces of this length, each
-  // an entry of the log (wire/staged_file.h).
-  std::size_t staged_from = 127u << 20;
+  // Content to load that is longer than this, or comes in parts, is uploaded to the leader in
+  // pieces of this length (wire/staged_file.h).
+  std::size_t staged_from = (4u << 20) - 1;
   std::size_t staged_piece_bytes = 256u << 10;
   // For what is written later; it outlives one node, so that a node that is opened again goes on
   // with it. Needs `turns`. Null: POST /db/execute?queue is answered 501.

@@ -190,6 +190,7 @@ Result<Params> parse_params(std::string_view raw_query) {
   params.freshness = duration_of(values["freshness"]).value_or(Duration::zero());
   params.db_timeout = duration_of(values["db_timeout"]).value_or(Duration::zero());
   params.timeout = duration_of(values["timeout"]).value_or(params.timeout);
+  params.has_timeout = duration_of(values["timeout"]).has_value();
   params.linearizable_timeout = duration_of(values["linearizable_timeout"]);
   // Without one it is the configured number, as in rqlite.
   params.trailing_logs = number_of(values["trailing_logs"]);

@@ -38,6 +38,7 @@ struct Params {
   Duration freshness{};            // 0: any age
   Duration db_timeout{};           // 0: none; never negative
   Duration timeout = seconds(30);  // for another node's answer
+  bool has_timeout = false;        // the client has set it
   std::optional<Duration> linearizable_timeout;
 
   std::optional<std::uint64_t> trailing_logs;  // POST /snapshot; nothing: as configured

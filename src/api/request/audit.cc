@@ -19,8 +19,8 @@ std::string_view kind_of(std::string_view path, std::string_view method) {
        {"/db/load", "load"},
        {"/boot", "load"},
        {"/remove", "membership"}}};
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 2> kChanges{
-      {{"/leader", "leadership"}, {"/settings", "settings"}}};
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kChanges{
+      {{"/leader", "leadership"}, {"/settings", "settings"}, {"/statements", "cancel"}}};
   for (const auto& [at, kind] : kAlways)
     if (path == at) return kind;
   for (const auto& [at, kind] : kChanges)

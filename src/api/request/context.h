@@ -60,7 +60,6 @@ struct Exchange {
   bool is_write = false;    // may change something
   unsigned attempts = 0;    // how often it was passed on, or looked for a leader in vain
   bool sent_again = false;  // only with the bug forward_retried
-  bool is_dump = false;     // SQL text that is loaded
   std::string user = {};    // whose password this node has checked; "": nobody's
   std::optional<ReadAt> read_at = {};
   std::shared_ptr<JsonStream> stream = {};  // of the read under way
@@ -69,6 +68,10 @@ struct Exchange {
   // Nobody wants the answer any more.
   [[nodiscard]] bool client_left() const {
     return request.demand != nullptr && request.demand->has_ended();
+  }
+  // See Request::awaits_write.
+  void await_write() const {
+    if (request.awaits_write != nullptr) *request.awaits_write = true;
   }
 };
 

@@ -21,6 +21,10 @@ TimePoint deadline_of(const Exchange& exchange) {
   return exchange.started + exchange.params.timeout;
 }
 
+bool has_results(const Exchange& exchange) {
+  return exchange.destination->route->path.starts_with("/db/");
+}
+
 // Serves the request from the start, after a pause: meanwhile this node may have become the leader
 // itself. Nothing was executed so far.
 void try_again(Context& context, ExchangePtr exchange, std::string_view why) {
@@ -53,10 +57,9 @@ void undecided(Context& context, ExchangePtr exchange, const Error& error) {
       context.node.applied().value < exchange->params.min_index)
     return exchange->responder.answer(text_response(503, kMinIndexTimeout));
   // Where no statements are answered, the status alone says how it went.
-  const bool has_results = exchange->destination->route->path.starts_with("/db/");
-  auto verdict =
-      exchange->is_write || !has_results ? verdict_on_write(error) : verdict_on_read(error);
-  if (!has_results) return exchange->responder.answer(text_response(500, verdict.text));
+  auto verdict = exchange->is_write || !has_results(*exchange) ? verdict_on_write(error)
+                                                               : verdict_on_read(error);
+  if (!has_results(*exchange)) return exchange->responder.answer(text_response(500, verdict.text));
   exchange->responder.answer(
       results_response(context, *exchange, nullptr, std::move(verdict.text)));
 }
@@ -106,17 +109,23 @@ wire::Forward forward_of(const Exchange& exchange, std::string body) {
 }
 
 void send(Context& context, ExchangePtr exchange, std::string body) {
-  const Duration left = deadline_of(*exchange) - context.clock.now();
+  // A write takes as long as it takes, unless its client has set a limit.
+  const bool is_write = exchange->is_write && has_results(*exchange);
+  const bool is_unlimited = is_write && !exchange->params.has_timeout;
+  const Duration left =
+      is_unlimited ? exchange->params.timeout : deadline_of(*exchange) - context.clock.now();
+  if (is_write) exchange->await_write();
   context.options.counters->passed_on(exchange->route);
   auto forward = forward_of(*exchange, std::move(body));
   auto demand = exchange->request.demand;
-  context.node.forward(std::move(forward), left,
-                       context.life.guard([&context, asked = context.node.core().leader(),
-                                           exchange = std::move(exchange)](
-                                              Result<wire::ForwardReply> reply) mutable {
-                         on_reply(context, std::move(exchange), asked, std::move(reply));
-                       }),
-                       std::move(demand));
+  context.node.forward(
+      std::move(forward), left,
+      context.life.guard(
+          [&context, asked = context.node.core().leader(),
+           exchange = std::move(exchange)](Result<wire::ForwardReply> reply) mutable {
+            on_reply(context, std::move(exchange), asked, std::move(reply));
+          }),
+      std::move(demand), is_unlimited ? node::ForwardLimit::silence : node::ForwardLimit::total);
 }
 
 }  // namespace

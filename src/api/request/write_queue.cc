@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <ranges>
 #include <string_view>
 #include <utility>
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "node/write/write.h"
 #include "sql/long_result.h"
+#include "sql/util/sql_text.h"
 #include "wire/joined_command.h"
 
 namespace lockstep::api {
@@ -34,17 +37,30 @@ std::uint64_t errors_in(const sql::CommandResult& result) {
   return static_cast<std::uint64_t>(std::ranges::count_if(result.statements, &sql::failed));
 }
 
-// Whether a statement might reach beyond its request in a transaction that others share: SAVEPOINT,
-// RELEASE, ROLLBACK TO, PRAGMA. The words may also be a value's, which costs little; so does a long
-// command that nobody looks through.
+// Whether `word`, in lower case, occurs in `text` and is not the beginning of a longer word.
+bool has_word(std::string_view text, std::string_view word) {
+  const auto same = [](char a, char lower) { return a == lower || a == lower - 'a' + 'A'; };
+  while (true) {
+    const auto found = std::ranges::search(text, word, same);
+    if (found.empty()) return false;
+    text = {found.end(), text.end()};
+    if (text.empty() || !sql::is_word(text.front())) return true;
+  }
+}
+
+// Whether a statement might affect other requests of its batch, which share one transaction and one
+// connection: SAVEPOINT, RELEASE, ROLLBACK TO, PRAGMA, ATTACH, CREATE TEMP. The words may also be a
+// value's, which costs little; so does a long command that is not searched.
 bool may_reach_others(std::string_view command) {
   constexpr std::size_t kLookedThrough = 64 << 10;
   constexpr std::array kWords = {"savepoint"sv, "release"sv, "rollback"sv, "pragma"sv};
   if (command.size() > kLookedThrough) return true;
   const auto same = [](char a, char lower) { return a == lower || a == lower - 'a' + 'A'; };
-  return std::ranges::any_of(kWords, [&](std::string_view word) {
+  const auto contains = [&](std::string_view word) {
     return !std::ranges::search(command, word, same).empty();
-  });
+  };
+  return std::ranges::any_of(kWords, contains) || has_word(command, "attach") ||
+         (has_word(command, "create") && contains("temp"));
 }
 
 }  // namespace
@@ -184,7 +200,9 @@ void WriteQueue::send() {
   if (!asks) return answered(node::Answer{});
   if (tries_ == 0 || LOCKSTEP_BUG(batch_renumbered)) ++number_;
   if (tries_++ > 0) ++status_.retries;
-  send_joined(batch);
+  if (!given_up_) return send_joined(batch);
+  send_(wire::join_commands({}, wire::numbered_key(options_.name, number_), false),
+        attached_->guard([this](Result<node::Answer> answer) { answered(std::move(answer)); }));
 }
 
 void WriteQueue::run(bool is_long, env::Task work, env::Task done) {
@@ -215,17 +233,40 @@ void WriteQueue::send_joined(const Items& batch) {
 
 void WriteQueue::answered(Result<node::Answer> answer) {
   CHECK(sent_);
-  if (!answer) {
-    sent_ = false;
-    status_.waits_for = answer.error().text;
-    next_try_ = clock_->now() + pause_after(tries_);
-    return look_at(next_try_);
-  }
+  if (!answer) return retry(answer.error());
+  if (given_up_) return fenced(answer->result.key_taken);
   const bool is_long = sql::is_long(answer->result);
   const auto summary = std::make_shared<Summary>();
   run(
       is_long, [summary, whole = std::move(*answer)] { *summary = summary_of(whole); },
       [this, summary] { conclude(*summary); });
+}
+
+void WriteQueue::retry(const Error& error) {
+  const bool is_final =
+      error.code == Errc::invalid ||
+      (node::failed_in_execution(error) && ++execution_failures_ >= kExecutionFailuresMax);
+  if (is_final && !given_up_) given_up_ = error.text;
+  sent_ = false;
+  status_.waits_for = error.text;
+  next_try_ = clock_->now() + pause_after(tries_);
+  look_at(next_try_);
+}
+
+void WriteQueue::fenced(bool was_applied) {
+  std::string why = std::exchange(given_up_, std::nullopt).value_or("");
+  if (was_applied) {
+    // Sending the batch again returns the stored result.
+    sent_ = false;
+    return look_at(clock_->now());
+  }
+  Items batch = take_batch();
+  if (batch.size() == 1)
+    return settle(
+        std::move(batch),
+        {.raft_index = {}, .errors = 1, .first_error = std::move(why), .is_dropped = true});
+  for (Item& item : batch | std::views::reverse)
+    batches_.emplace_front().push_back(std::move(item));
 }
 
 WriteQueue::Summary WriteQueue::summary_of(const node::Answer& answer) {
@@ -236,14 +277,20 @@ WriteQueue::Summary WriteQueue::summary_of(const node::Answer& answer) {
           .first_error = std::string(first_error(answer.result).substr(0, kErrorBytesMax))};
 }
 
-void WriteQueue::conclude(const Summary& summary) {
+// Removes the first batch, whose outcome is known.
+WriteQueue::Items WriteQueue::take_batch() {
   sent_ = false;
   status_.waits_for.clear();
   next_try_ = {};
-  tries_ = 0;
+  tries_ = execution_failures_ = 0;
   Items batch = std::move(batches_.front());
   batches_.pop_front();
   look_at(clock_->now());
+  return batch;
+}
+
+void WriteQueue::conclude(const Summary& summary) {
+  Items batch = take_batch();
   if (batch.size() > 1 && summary.errors > 0)
     split(std::move(batch), summary);
   else
@@ -293,7 +340,8 @@ void WriteQueue::settle(Items batch, const Summary& summary) {
     return Outcome{.sequence = item.sequence,
                    .raft_index = summary.raft_index,
                    .errors = summary.errors,
-                   .first_error = summary.first_error};
+                   .first_error = summary.first_error,
+                   .is_dropped = summary.is_dropped};
   };
   if (summary.errors > 0) {
     CHECK(batch.size() == 1);

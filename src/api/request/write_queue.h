@@ -10,6 +10,11 @@
 // often leaders change. The queue is memory only: what has not been written when the process dies
 // is lost, but it outlives a node that is opened again (attach(), detach()).
 //
+// A batch that is cancelled, exceeds -write-timeout, or fails kExecutionFailuresMax times for lack
+// of memory or disk space is given up. Each of its requests then runs alone, and one that is given
+// up alone is dropped and reported as failed. An earlier copy of the batch may have been applied,
+// or may still arrive. So an empty batch with the same number, the fence, is committed first.
+//
 // Turns only.
 #pragma once
 
@@ -48,6 +53,7 @@ class WriteQueue {
     LogIndex raft_index;       // of the entry that did it; {0}: it asked for nothing
     std::uint64_t errors = 0;  // statements that failed, or 1 if the request failed as a whole
     std::string first_error;
+    bool is_dropped = false;  // it was given up, and has had no effect
   };
   struct Status {
     std::uint64_t requests = 0;       // that are not written yet
@@ -56,7 +62,7 @@ class WriteQueue {
     std::uint64_t taken = 0;          // since the start, with those below
     std::uint64_t written = 0;
     std::uint64_t failed = 0;   // written, with errors
-    std::uint64_t batches = 0;  // log entries that did it
+    std::uint64_t batches = 0;  // batches that did it
     std::uint64_t retries = 0;  // a batch was sent once more
     std::string waits_for;      // why the first batch was not written yet; empty: no reason
   };
@@ -94,6 +100,7 @@ class WriteQueue {
   [[nodiscard]] const std::deque<Outcome>& failures() const { return failures_; }
   static constexpr std::size_t kFailuresMax = 256;
   static constexpr std::size_t kErrorBytesMax = 500;  // a longer text is cut
+  static constexpr unsigned kExecutionFailuresMax = 10;
 
  private:
   struct Item {
@@ -111,6 +118,7 @@ class WriteQueue {
     bool failed_whole = false;
     std::uint64_t errors = 0;
     std::string first_error;
+    bool is_dropped = false;
   };
 
   void look();
@@ -121,6 +129,9 @@ class WriteQueue {
   void send_joined(const Items& batch);
   void answered(Result<node::Answer> answer);
   static Summary summary_of(const node::Answer& answer);
+  void retry(const Error& error);
+  void fenced(bool was_applied);
+  Items take_batch();
   void conclude(const Summary& summary);
   void split(Items batch, const Summary& summary);
   void settle(Items batch, const Summary& summary);
@@ -136,10 +147,12 @@ class WriteQueue {
   bool closed_ = false;
   std::function<void()> empty_;
 
-  std::deque<Items> batches_;  // the first is under way; what was split off from it follows
-  std::uint64_t number_ = 0;   // of the first
-  unsigned tries_ = 0;         // of the first
-  bool sent_ = false;          // and its answer is awaited
+  std::deque<Items> batches_;        // the first is under way; what was split off from it follows
+  std::uint64_t number_ = 0;         // of the first
+  unsigned tries_ = 0;               // of the first
+  unsigned execution_failures_ = 0;  // of the first
+  std::optional<std::string> given_up_;  // why the first is; its fence is sent in its place
+  bool sent_ = false;                    // and its answer is awaited
   TimePoint next_try_{};
 
   const env::Clock* clock_ = nullptr;  // of the node that is attached, as the rest

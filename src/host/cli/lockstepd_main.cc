@@ -52,11 +52,9 @@ int fatal(const char* text) {
 
 // Before any thread exists: the environment and signal actions are the process's.
 void prepare_process() {
-  // SQLite's 'localtime' must mean the same on every replica.
+  // SQLite's 'localtime' must mean the same on every node.
   (void)::setenv("TZ", "UTC", 1);
   ::tzset();
-  std::random_device chance;
-  lockstep::sql::hash_words_by(std::uint64_t{chance()} << 32 | chance());
   // A connection that breaks is an error of its write, not the end of the process.
   (void)std::signal(SIGPIPE, SIG_IGN);
   // A write beyond `ulimit -f` then fails with EFBIG instead of killing the process.
@@ -94,11 +92,9 @@ void print_version() {
   std::printf("%s %s linux sqlite%s (commit %s, compiler %s)\n",
               is_rqlited ? "rqlited" : "lockstepd", lockstep::kVersion, build.version.c_str(),
               lockstep::kCommit, __VERSION__);
-  std::printf("Debian package sqlite3 %s, source %s\n", build.package.c_str(),
-              build.source_id.c_str());
-  std::printf("math functions from Debian package musl %s\n", build.math_package.c_str());
+  std::printf("sqlite3 package %s, source %s\n", build.package.c_str(), build.source_id.c_str());
   std::printf("supports cluster %s\n", describe(lockstep::wire::kReleaseVersions).c_str());
-  std::printf("fingerprint %s\n", to_string(lockstep::sql::fingerprint()).c_str());
+  std::printf("fingerprint %s\n", build.fingerprint.c_str());
 }
 
 std::string from_environment(const char* name) {

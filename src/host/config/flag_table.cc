@@ -160,8 +160,8 @@ std::vector<Flag> client_security_flags() {
            "allowed.",
            &Config::auth),
       text("audit-log", "file",
-           "File that records refused logins, backups, restores, and changes of membership, "
-           "leadership and settings. Reopened on SIGHUP.",
+           "File that records refused logins, backups, restores, cancelled statements, and "
+           "changes of membership, leadership and settings. Reopened on SIGHUP.",
            &Config::audit_log),
       text("http-cert", "file",
            "PEM certificate of the HTTP API. The port then accepts only HTTPS.",
@@ -223,9 +223,13 @@ std::vector<Flag> timeout_flags() {
                "is the timeout.",
                &Config::raft_election_timeout),
       duration("raft-apply-timeout",
-               "Time that a write waits to be applied. After that the client is told that the "
-               "outcome is unknown.",
+               "Time that a write, once executed, waits to be committed and applied. After that "
+               "the client is told that the outcome is unknown.",
                &Config::raft_apply_timeout),
+      duration("write-timeout",
+               "Time after which the leader rolls back a write request that is still running. 0 "
+               "means no limit.",
+               &Config::write_timeout),
       positive(
           duration("cluster-connect-timeout", "Timeout of one attempt to connect to another node.",
                    &Config::cluster_connect_timeout),
@@ -268,7 +272,7 @@ std::vector<Flag> queue_flags() {
              "Maximum number of requests in the queue of POST /db/execute?queue. Further requests "
              "wait for space.",
              &Config::write_queue_capacity),
-      number("write-queue-batch-size", "Maximum number of queued requests in one Raft log entry.",
+      number("write-queue-batch-size", "Maximum number of queued requests in one transaction.",
              &Config::write_queue_batch_size),
       duration("write-queue-timeout",
                "Time after which an incomplete batch is written. With 0, a batch waits until it is "

@@ -56,6 +56,7 @@ struct Config {
   Duration raft_heartbeat_timeout = milliseconds(300);
   Duration raft_election_timeout = milliseconds(300);
   Duration raft_apply_timeout = seconds(10);
+  Duration write_timeout = std::chrono::minutes(10);  // 0: no limit
   Duration cluster_connect_timeout = seconds(2);
   std::uint64_t raft_snap = 8192;
   std::uint64_t raft_snap_wal_size = 4u << 20;  // 0: never for that reason

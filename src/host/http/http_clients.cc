@@ -138,7 +138,7 @@ void HttpClients::watch_memory() {
     const TimePoint long_ago = self->loop.now() - self->options.wait_when_full;
     if (*self->short_since_ <= long_ago)
       for (const auto& session : self->all({Doing::waiting}))
-        if (session->asked_at() <= long_ago) session->close();
+        if (session->asked_at() <= long_ago && !session->awaits_write()) session->close();
     self->watch_memory();
   });
 }
@@ -190,7 +190,7 @@ std::vector<HttpSession*> HttpClients::lingerers() {
   dismissed_at_ = loop.now();
   for (HttpSession* each : list(Doing::waiting)) {
     if (loop.now() - each->asked_at() < options.wait_when_full) break;
-    if (!each->is_fed() && !each->has_left()) found.push_back(each);
+    if (!each->is_fed() && !each->has_left() && !each->awaits_write()) found.push_back(each);
   }
   return found;
 }

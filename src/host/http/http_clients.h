@@ -1,7 +1,7 @@
 // HttpClients: the connections of one HTTP server, by what their clients are doing, and what they
 // make this process hold together. It says who goes when others need the room: whoever asks for
 // nothing, before whoever has not finished asking, before who has waited long for a read or an
-// index. Strand thread.
+// index. A client that waits for a write is never evicted. Strand thread.
 #pragma once
 
 #include <array>

@@ -254,6 +254,7 @@ void HttpSession::dispatch() {
   HttpParser& parser = connection_->parser;
   clients_->loop.begin_turn();
   change(Doing::waiting);
+  *awaits_write_ = false;
   deadline_ = kNever;
   keep_alive_ = parser.keep_alive();
   http_1_0_ = parser.http_1_0();
@@ -276,6 +277,7 @@ void HttpSession::hand_over() {
       [self = shared_from_this()](api::Response&& response) { self->answer(std::move(response)); },
       is_head_ ? nullptr : outlet_);
   parser.request().demand = demand_;
+  parser.request().awaits_write = awaits_write_;
   if (clients_->options.audit != nullptr) parser.request().client = connection_->client_name();
   parser.request().rest = body_rest_;
   clients_->handle(std::move(parser.request()), std::move(responder));

@@ -51,6 +51,7 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   [[nodiscard]] int socket() const;
   void client_left() { demand_->end(); }
   [[nodiscard]] bool has_left() const { return demand_->has_ended(); }
+  [[nodiscard]] bool awaits_write() const { return *awaits_write_; }
 
  private:
   using Doing = HttpClients::Doing;
@@ -84,6 +85,7 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   std::shared_ptr<HttpClients> clients_;
   std::unique_ptr<HttpConnection> connection_;
   const std::shared_ptr<sql::Demand> demand_ = std::make_shared<sql::Demand>();
+  const std::shared_ptr<bool> awaits_write_ = std::make_shared<bool>();  // See api::Request.
   Doing doing_ = Doing::idle;
   HttpClients::List::iterator place_;
   std::shared_ptr<HttpOutlet> outlet_;   // for the request in work

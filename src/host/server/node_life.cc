@@ -222,7 +222,7 @@ void NodeLife::resolve_and_join() {
 }
 
 void NodeLife::cannot_open(const Error& error) {
-  if (error.code == Errc::corrupt) return repair(error);
+  if (error.code == Errc::corrupt || error.code == Errc::stale) return repair(error);
   // Whoever starts a node is told at once. One that was running waits for room, as it would have
   // without the image or the repair.
   const bool waits = error.code == Errc::no_space && (lives_ > 1 || life_->resolver != nullptr);
@@ -257,8 +257,10 @@ void NodeLife::repair(const Error& damage) {
   // The disk has not let it look.
   if (!planned && (planned.error().code == Errc::no_space || planned.error().code == Errc::io))
     return cannot_open(planned.error());
+  const bool migrates = damage.code == Errc::stale;
+  if (!planned && migrates) return events_.failed(planned.error());
   if (!planned) return events_.failed({damage.code, damage.text + advice(disk_, damage)});
-  log_.write(LogLevel::warning, "repair", "damaged storage: " + damage.text);
+  if (!migrates) log_.write(LogLevel::warning, "repair", "damaged storage: " + damage.text);
   life_->repair = std::move(*planned);
   repairs_ = damage.text;
   const Duration pause = repair_pace_.pause_before(loop_.now());
@@ -268,17 +270,18 @@ void NodeLife::repair(const Error& damage) {
                "next repair begins in " +
                    std::to_string(pause / seconds(1)) + " s");
   life_->repair->start(
-      [this](const Status& status) {
+      [this, migrates](const Status& status) {
         // Not inside the call, which belongs to what is destroyed now.
-        loop_.post(alive_.guard([this, status] { repaired(status); }));
+        loop_.post(alive_.guard([this, status, migrates] { repaired(status, migrates); }));
       },
       pause);
   if (!options_.config.join.empty()) look_for_others();
 }
 
-void NodeLife::repaired(const Status& status) {
+void NodeLife::repaired(const Status& status, bool was_migration) {
   if (life_ == nullptr) return;  // Stopped meanwhile.
   if (!status) return events_.failed(status.error());
+  if (was_migration) return open_again();
   log_.write(LogLevel::info, "repair", "repair finished; reopening the database");
   damage_.reset();
   repair_pace_.ended(loop_.now());

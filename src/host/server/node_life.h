@@ -97,7 +97,7 @@ class NodeLife {
   [[nodiscard]] Duration time_to_form() const;
   void cannot_open(const Error& error);
   void repair(const Error& damage);
-  void repaired(const Status& status);
+  void repaired(const Status& status, bool was_migration);
   void serve();
   void ended(const node::End& end);
   [[nodiscard]] node::NodeOptions options_of_this_life() const;

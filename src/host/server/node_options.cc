@@ -62,6 +62,7 @@ node::NodeOptions node_options(const Config& config, const Advertised& advertise
   options.checkpoint_wal_bytes = config.raft_snap_wal_size;
   options.wal_bytes_max = config.db_wal_max_size;
   options.apply_timeout = config.raft_apply_timeout;
+  options.write_timeout = config.write_timeout;
   options.scrub_interval = config.scrub_interval;
   return options;
 }

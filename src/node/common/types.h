@@ -35,8 +35,15 @@ using ForwardFn = std::move_only_function<void(Result<wire::ForwardReply>)>;
 using ServeForwardFn = std::function<void(wire::Forward, std::shared_ptr<sql::Demand>,
                                           std::move_only_function<void(wire::ForwardReply)>)>;
 
-// A write that the leader is executing, or that waits for the executor.
-struct WriteStatus {
+// What the timeout of a forwarded request limits.
+enum class ForwardLimit : std::uint8_t {
+  total,    // The whole wait for the response.
+  silence,  // The time since the leader last reported that it is still serving the request.
+};
+
+// A write that the leader is executing or that waits for the executor, or a slow read.
+struct RequestStatus {
+  static constexpr std::size_t kSqlBytesMax = 1024;
   std::uint64_t id = 0;
   bool is_running = false;
   Duration age{};   // Since it arrived.

@@ -57,6 +57,7 @@ void ReadPool::query(std::string command, ReadTerms&& terms, LogIndex raft_index
   auto job = std::make_unique<Job>(
       Query{std::move(command), std::move(terms), raft_index, std::move(done)});
   job->number = ++asked_;
+  job->arrived = env_.clock.now();
   first ? queue_.push_front(std::move(job)) : queue_.push_back(std::move(job));
   pump();
 }
@@ -70,6 +71,7 @@ void ReadPool::classify(std::string command, std::shared_ptr<sql::Demand> demand
                                          .done = nullptr,
                                          .classified = std::move(done)});
   job->number = ++asked_;
+  job->arrived = env_.clock.now();
   queue_.push_back(std::move(job));
   pump();
 }
@@ -268,6 +270,8 @@ void ReadPool::finish(unsigned number) {
     if (std::exchange(job->seat, Job::Seat::none) == Job::Seat::held) seats_->give_back();
     const Result<sql::CommandResult>& result = *query->result;
     if (result || result.error().code == Errc::out_of_service) continue;
+    const bool is_fatal = result.error().code == Errc::corrupt || result.error().code == Errc::io;
+    if (job->is_cancelled && !is_fatal) continue;
     job->ran = std::max(job->ran, env_.clock.now() - batch->since);
     if (!queue_again(job, result.error().code, batch->on_trial)) return failed_(result.error());
   }
@@ -283,6 +287,7 @@ void ReadPool::answer(Job& job) {
   auto* const query = std::get_if<Query>(&job.task);
   if (query == nullptr) return std::get<Aside>(job.task).done();
   Result<sql::CommandResult>& result = *query->result;
+  if (job.is_cancelled) result = fail(Errc::invalid, "the read was cancelled by an operator");
   if (query->classified) {
     Result<bool> verdict =
         result ? Result<bool>(query->read_only) : std::unexpected(result.error());

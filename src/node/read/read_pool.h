@@ -62,6 +62,9 @@ class ReadPool {
   void run(std::move_only_function<void()> work, std::move_only_function<void()> done);
   // Ends the queries of jobs that have been running for `age` or longer.
   void interrupt(Duration age);
+  // See Node::slow_reads() and Node::cancel_read().
+  [[nodiscard]] std::vector<RequestStatus> slow_reads() const;
+  bool cancel(std::uint64_t id);
   // Ends all queries for good, those to come as well.
   void retire();
 
@@ -89,6 +92,8 @@ class ReadPool {
     bool tried_again = false;
     std::uint64_t number = 0;  // of a query, in the order of their coming
     Duration ran{};            // its longest run so far
+    TimePoint arrived{};
+    bool is_cancelled = false;
   };
   using Jobs = std::deque<std::unique_ptr<Job>>;
   // What a lane was given. The turns may take back what it has not begun.
@@ -146,6 +151,7 @@ class ReadPool {
   void dismiss(unsigned number);
   static void end_stream(const Lane& lane);
   void drop_unwanted();
+  [[nodiscard]] Job* slow_read_of(const Lane& lane) const;
 
   env::Env env_;
   const Options options_;

@@ -30,6 +30,54 @@ void ReadPool::interrupt(Duration age) {
   }
 }
 
+ReadPool::Job* ReadPool::slow_read_of(const Lane& lane) const {
+  const std::size_t begun = is_long(lane) ? lane.batch->row.begun() : 0;
+  Job* const job = begun == 0 ? nullptr : lane.batch->jobs[begun - 1].get();
+  return job != nullptr && std::holds_alternative<Query>(job->task) ? job : nullptr;
+}
+
+std::vector<RequestStatus> ReadPool::slow_reads() const {
+  constexpr std::size_t kListedMax = 1000;
+  std::vector<RequestStatus> all;
+  const auto add = [&](const Job* job, bool is_running) {
+    if (job == nullptr || all.size() >= kListedMax) return;
+    const std::string_view sql = wire::first_sql_of(std::get<Query>(job->task).command);
+    all.push_back({.id = job->number,
+                   .is_running = is_running,
+                   .age = env_.clock.now() - job->arrived,
+                   .sql = std::string(sql.substr(0, RequestStatus::kSqlBytesMax))});
+  };
+  for (const auto* lanes : {&lanes_, &parked_})
+    for (const Lane& lane : *lanes) add(slow_read_of(lane), true);
+  for (const Jobs* jobs : {&put_off_, &lengthy_})
+    for (const std::unique_ptr<Job>& job : *jobs) add(job.get(), false);
+  return all;
+}
+
+bool ReadPool::cancel(std::uint64_t id) {
+  for (auto* lanes : {&lanes_, &parked_}) {
+    for (Lane& lane : *lanes) {
+      Job* const job = slow_read_of(lane);
+      if (job == nullptr || job->number != id) continue;
+      // After this no other read can start on the lane, and be interrupted in its place.
+      take_back(lane);
+      if (slow_read_of(lane) != job) return false;
+      job->is_cancelled = true;
+      lane.reader->interrupt();
+      end_stream(lane);
+      return true;
+    }
+  }
+  for (Jobs* jobs : {&put_off_, &lengthy_}) {
+    const auto found = std::ranges::find(*jobs, id, &Job::number);
+    if (found == jobs->end()) continue;
+    (*found)->is_cancelled = true;
+    drop_unwanted();
+    return true;
+  }
+  return false;
+}
+
 void ReadPool::retire() {
   retired_ = true;
   for (const auto* lanes : {&lanes_, &parked_}) {
@@ -155,7 +203,7 @@ void ReadPool::drop_unwanted() {
             "query cancelled: the client disconnected, or the request was evicted under load";
         query.result = sql::whole_error(kUnwanted);
         if (query.classified) query.result = fail(Errc::out_of_service, kUnwanted);
-      } else if (query.deadline <= env_.clock.now()) {
+      } else if (job->is_cancelled || query.deadline <= env_.clock.now()) {
         query.result = std::move(query.too_late);
       } else {
         continue;

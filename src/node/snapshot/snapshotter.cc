@@ -58,16 +58,22 @@ void Snapshotter::poke() {
 // The checkpoint of a very large run takes so long that clients would time out behind it.
 bool Snapshotter::may_begin_run() {
   poke();
-  if (!busy_ || job_ != Job::restart_wal) return true;
-  return wal_run_bytes_ > options_.wal_bytes_max / kRestartFactor && !wal_is_full();
+  if (halted_ || retry_.running()) return true;
+  if (wal_run_bytes_ > options_.wal_bytes_max / kRestartFactor && !wal_is_full()) return true;
+  // A checkpoint that began inside the last run has not seen its frames.
+  const bool is_untried = wal_is_very_long() && restart_tried_at_ != applied_;
+  if (is_untried && !busy_) start(Job::restart_wal);
+  return !busy_ || (job_ != Job::restart_wal && !is_untried);
+}
+
+bool Snapshotter::wal_is_very_long() const {
+  return wal_bytes_ >=
+         std::min(kRestartFactor * options_.checkpoint_wal_bytes, options_.wal_bytes_max);
 }
 
 std::optional<Snapshotter::Job> Snapshotter::due() const {
-  if (wal_bytes_ >= checkpoint_at_ || !asked_.empty()) {
-    const bool very_long = wal_bytes_ >= kRestartFactor * options_.checkpoint_wal_bytes ||
-                           wal_bytes_ >= options_.wal_bytes_max;
-    return very_long ? Job::restart_wal : Job::checkpoint;
-  }
+  if (wal_bytes_ >= checkpoint_at_ || !asked_.empty())
+    return wal_is_very_long() ? Job::restart_wal : Job::checkpoint;
   if (settled_ - durable_point_ >= options_.durable_point_entries) return Job::durable_point;
   return std::nullopt;
 }
@@ -75,6 +81,7 @@ std::optional<Snapshotter::Job> Snapshotter::due() const {
 void Snapshotter::start(Job job) {
   busy_ = true;
   job_ = job;
+  if (job == Job::restart_wal) restart_tried_at_ = applied_;
   running_ = std::exchange(asked_, {});
   env::run_on(
       env_.lanes, {env::LaneKind::image, 0},

@@ -78,6 +78,7 @@ class Snapshotter {
     std::optional<env::Disk::Space> space;
   };
   [[nodiscard]] std::optional<Job> due() const;
+  [[nodiscard]] bool wal_is_very_long() const;
   void start(Job job);
   void finish(Job job, bool was_full, Outcome outcome);
   void press();
@@ -94,6 +95,7 @@ class Snapshotter {
   LogLengths log_lengths_;
   LogIndex durable_;
   LogIndex applied_;
+  LogIndex restart_tried_at_;  // The applied index when Job::restart_wal last began.
   LogIndex settled_;
   LogIndex durable_point_;  // the last that was made for its entries, or awaited
   LogIndex counted_;        // the last of made_

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/check.h"
 #include "base/duration.h"
 #include "wire/page_entry.h"
@@ -32,12 +33,15 @@ struct Execution::Step {
   Result<sql::SealedEntry> sealed = {};
 };
 
-WriteStatus status_of(const Write& write, TimePoint now, bool is_running) {
-  constexpr std::size_t kSqlBytesMax = 1024;
+RequestStatus status_of(const Write& write, TimePoint now, bool is_running) {
+  // Uploads and the entries of strong reads hold no SQL.
+  const bool has_sql = wire::is_of_kind(write.command, wire::CommandKind::execute) ||
+                       wire::is_of_kind(write.command, wire::CommandKind::request);
+  const std::string_view sql = has_sql ? wire::first_sql_of(write.command) : "";
   return {.id = write.id,
           .is_running = is_running,
           .age = now - write.arrived,
-          .sql = std::string(wire::first_sql_of(write.command).substr(0, kSqlBytesMax))};
+          .sql = std::string(sql.substr(0, RequestStatus::kSqlBytesMax))};
 }
 
 Execution::Execution(env::Env env, Duration time_limit, Consensus& consensus,
@@ -47,7 +51,11 @@ Execution::Execution(env::Env env, Duration time_limit, Consensus& consensus,
       consensus_(consensus),
       database_(database),
       listener_(std::move(listener)),
-      watcher_(env, kWatchInterval, [this] { watch(); }) {}
+      watcher_(env, kWatchInterval, [this] { watch(); }),
+      upload_ager_(env, sql::Executor::kUploadAgeInterval, [this] {
+        owes_aging_ = true;
+        poke();
+      }) {}
 
 template <class Work, class Done>
 void Execution::start_job(Work work, Done done) {
@@ -71,13 +79,15 @@ bool Execution::is_ready() const {
 // Once an entry of its own term is applied, a leader has applied everything that came before.
 bool Execution::may_open() const {
   const raft::Core& core = consensus_.core();
-  return core.role() == raft::Role::leader && applied_term_ == core.term() && unapplied_.empty();
+  const bool is_current = applied_term_ == core.term() || LOCKSTEP_BUG(executor_opens_early);
+  return core.role() == raft::Role::leader && is_current && unapplied_.empty();
 }
 
 void Execution::poke() {
   if (is_busy_ || is_shut_down_) return;
   if (is_discarded_) {
     is_open_ = is_discarded_ = owes_entry_ = holds_run_ = false;
+    upload_ager_.stop();
     batch_.reset();
     const auto close = [this] {
       executor_.reset();
@@ -91,6 +101,8 @@ void Execution::poke() {
     if (has_room())
       start_job([this, at] { return executor_->seal(at); },
                 [this, at](Result<sql::SealedEntry> sealed) { on_sealed(std::move(sealed), at); });
+  } else if (std::exchange(owes_aging_, false)) {
+    age_uploads();
   } else if (holds_run_ && unapplied_.empty()) {
     holds_run_ = false;
     const auto release = [this] {
@@ -103,6 +115,19 @@ void Execution::poke() {
   }
 }
 
+void Execution::age_uploads() {
+  start_job([this] { return executor_->age_uploads(); },
+            [this](bool any_left) {
+              if (!any_left) upload_ager_.stop();
+            });
+}
+
+bool Execution::is_refreshing() const {
+  const bool is_pending = !is_open_ || owes_entry_ || !unapplied_.empty();
+  return consensus_.core().role() == raft::Role::leader && is_pending &&
+         database_.status().is_of_other_sqlite;
+}
+
 void Execution::open() {
   const Term term = consensus_.core().term();
   start_job(
@@ -112,7 +137,8 @@ void Execution::open() {
       },
       [this](const sql::DatabaseStatus& status) {
         is_open_ = true;
-        owes_entry_ = status.needs_all_pages || status.settled != status.applied;
+        owes_entry_ =
+            status.needs_all_pages || status.is_of_other_sqlite || status.settled != status.applied;
       });
 }
 
@@ -146,12 +172,15 @@ void Execution::on_executed(Step step) {
     // An interrupted write that nobody has stopped runs again.
     Error& error = step.executed.error();
     if (!batch_->writes.empty() && error.code != Errc::timeout && !batch_->writes.front().stop)
-      batch_->writes.front().stop = std::move(error);
+      batch_->writes.front().stop = as_execution_failure(std::move(error));
     give_back(0, std::nullopt);
     batch_.reset();
     return;
   }
   if (!is_discarded_) give_back(step.executed->results.size(), std::nullopt);
+  for (const std::string& warning : step.executed->warnings)
+    env_.log.write(LogLevel::warning, "sql", warning);
+  if (step.executed->holds_uploads) upload_ager_.start();
   batch_->executed = std::move(*step.executed);
   on_sealed(std::move(step.sealed), batch_->first);
 }
@@ -162,7 +191,7 @@ void Execution::on_sealed(Result<sql::SealedEntry> sealed, LogIndex expected) {
     return listener_.failed(std::move(sealed).error());
   }
   if (is_discarded_) return;
-  if (!sealed) return discard(sealed.error());
+  if (!sealed) return discard(as_execution_failure(sealed.error()));
   // A slow write is alone in its batch, and can be stopped until its last entry is proposed.
   if (batch_->writes.size() == 1 && batch_->writes.front().stop)
     return discard(*batch_->writes.front().stop);
@@ -172,10 +201,15 @@ void Execution::on_sealed(Result<sql::SealedEntry> sealed, LogIndex expected) {
   }
   const std::uint64_t bytes = sealed->payload.size() + sealed->diffs * wire::kPageSize +
                               (sealed->commits ? batch_->executed->result_bytes : 0);
+  raft::Proposal proposal{.id = kProposalId,
+                          .payload = Blob(std::move(sealed->payload)),
+                          .kind = raft::EntryKind::pages};
+  if (LOCKSTEP_BUG(statements_replicated) && sealed->commits && batch_->writes.size() == 1)
+    proposal = {.id = kProposalId,
+                .payload = Blob(std::string(batch_->writes.front().command)),
+                .kind = raft::EntryKind::command};
   outcome_.reset();
-  consensus_.propose({{.id = kProposalId,
-                       .payload = Blob(std::move(sealed->payload)),
-                       .kind = raft::EntryKind::pages}});
+  consensus_.propose({std::move(proposal)});
   CHECK(outcome_ && !is_discarded_);
   const Result<raft::Position> at = *outcome_;
   if (!at) return discard(at.error());
@@ -229,6 +263,7 @@ void Execution::discard(const Error& error) {
 void Execution::leadership_lost() {
   unapplied_.clear();
   unapplied_bytes_ = unapplied_pages_ = 0;
+  if (LOCKSTEP_BUG(executor_outlives_term) && !batch_) return;
   if (is_open_ || is_busy_) discard({Errc::not_leader, "not leader"});
   poke();
 }
@@ -279,7 +314,7 @@ void Execution::watch() {
   }
 }
 
-void Execution::list(std::vector<WriteStatus>& out) const {
+void Execution::list(std::vector<RequestStatus>& out) const {
   if (!batch_ || is_discarded_) return;
   const TimePoint now = env_.clock.now();
   for (std::size_t i = 0; i < batch_->writes.size(); ++i)

@@ -41,9 +41,11 @@ class Execution {
   [[nodiscard]] bool is_ready() const;
   // Precondition: is_ready(), and the commands are stamped. `writes` may be empty.
   void run(std::vector<Write> writes, const wire::Room& room);
-  // The log needs an entry even if no write comes: to end an abandoned run, or to convert a
-  // database of release 0.1.0.
+  // The log needs an entry even if no write comes: to end an abandoned run, to convert a
+  // database of release 0.1.0, or to rebuild indexes that another version of SQLite has written.
   [[nodiscard]] bool owes_entry() const { return owes_entry_; }
+  // Whether reads could use a stale index that this leader is about to rebuild.
+  [[nodiscard]] bool is_refreshing() const;
   [[nodiscard]] bool is_running() const { return batch_.has_value(); }
   // The number of pages that proposed entries will still write.
   [[nodiscard]] std::uint64_t unapplied_pages() const { return unapplied_pages_; }
@@ -57,7 +59,7 @@ class Execution {
   // Stops the running write for good, so that its worker can be joined.
   void shut_down();
 
-  void list(std::vector<WriteStatus>& out) const;
+  void list(std::vector<RequestStatus>& out) const;
   // Returns false if the running batch has no such write.
   bool cancel(std::uint64_t id);
   // For how long the executor has failed to react to a request to stop.
@@ -92,6 +94,7 @@ class Execution {
   void hand_over(raft::Position at);
   void give_back(std::size_t first, const std::optional<Error>& error);
   void discard(const Error& error);
+  void age_uploads();
   void watch();
   void stop(std::size_t position, Error why);
 
@@ -107,7 +110,8 @@ class Execution {
   bool is_discarded_ = false;  // The executor is to be destroyed.
   bool is_shut_down_ = false;
   bool owes_entry_ = false;
-  bool holds_run_ = false;  // The executor may keep a large temporary file.
+  bool holds_run_ = false;   // The executor may keep a large temporary file.
+  bool owes_aging_ = false;  // See sql::Executor::age_uploads().
   Term applied_term_;
   std::optional<Batch> batch_;
   std::optional<Result<raft::Position>> outcome_;  // Of the proposal being made.
@@ -115,10 +119,11 @@ class Execution {
   std::uint64_t unapplied_bytes_ = 0;
   std::uint64_t unapplied_pages_ = 0;
   Ticker watcher_;
+  Ticker upload_ager_;  // While the executor holds uploads.
   Lifeline life_;
 };
 
 // What /status shows of a write.
-WriteStatus status_of(const Write& write, TimePoint now, bool is_running);
+RequestStatus status_of(const Write& write, TimePoint now, bool is_running);
 
 }  // namespace lockstep::node

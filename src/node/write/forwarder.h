@@ -4,6 +4,9 @@
 // Frames may be doubled and late, and a write must not run twice. The receiver remembers the ids it
 // has seen; what its memory cannot cover, because it may have led and restarted since, it does not
 // serve (and does not call "not leader" either: an earlier copy may have been executed).
+//
+// A write can run for minutes, and a frame can be lost. So the leader reports every second which
+// requests it is still serving, and the sender can tell a slow request from a lost one.
 #pragma once
 
 #include <map>
@@ -25,8 +28,8 @@ class Forwarder {
   Forwarder(env::Env env, NodeId self, std::uint32_t run, Term started_in, Consensus& consensus);
 
   // See Node::forward().
-  void forward(wire::Forward request, Duration timeout, std::shared_ptr<sql::Demand> demand,
-               ForwardFn done);
+  void forward(wire::Forward request, Duration timeout, ForwardLimit limit,
+               std::shared_ptr<sql::Demand> demand, ForwardFn done);
   void on_reply(wire::ForwardReply reply);
   // The client whose request another node passed here has gone.
   void on_drop(const NodeId& from, const wire::ForwardDrop& drop);
@@ -39,24 +42,31 @@ class Forwarder {
   struct Pending {
     Term term;
     TimePoint deadline;
+    Duration extension;  // Of the deadline, from each report of the leader; zero: none.
     std::shared_ptr<sql::Demand> demand;  // null: there always is
     ForwardFn done;
     bool is_dropped = false;  // the leader was told
   };
+  struct Served {
+    std::shared_ptr<sql::Demand> demand;
+    bool is_slow = false;  // It was already there at the last round of reports.
+  };
   void sweep();
+  void report_served();
 
   env::Env env_;
   const NodeId self_;
   const Term started_in_;
   Consensus& consensus_;
   std::map<std::uint64_t, Pending> pending_;
-  std::map<std::pair<NodeId, std::uint64_t>, std::shared_ptr<sql::Demand>> served_;
+  std::map<std::pair<NodeId, std::uint64_t>, Served> served_;
   std::uint64_t last_id_;
   // Long requests are of a run of their own: so many short ones may overtake one that it would be
   // taken for seen.
   std::uint64_t last_long_id_;
   SeenRequests seen_;
-  Ticker sweeper_;  // while something is pending
+  Ticker sweeper_;   // while something is pending
+  Ticker reporter_;  // while something is served
   Lifeline life_;
 };
 

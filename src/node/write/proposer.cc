@@ -17,6 +17,8 @@ namespace {
 constexpr Duration kProposalSweepInterval = milliseconds(50);
 // A batch waits for more at most this many turns.
 constexpr unsigned kGatherTurnsMax = 16;
+// This many writes are executed while the log is still syncing the previous batch.
+constexpr std::size_t kWritesWorthABatch = 16;
 constexpr raft::RequestId kPaddingId = Execution::kProposalId + 1;
 constexpr std::size_t kListedWritesMax = 1000;
 
@@ -34,6 +36,12 @@ Error refusal_error(raft::Refusal reason) {
       return {Errc::refused, "invalid membership change"};
   }
   return {Errc::refused, "refused"};
+}
+
+bool changed_no_row(const sql::CommandResult& result) {
+  return result.statements.size() == 1 &&
+         std::holds_alternative<sql::Counters>(result.statements.front().outcome) &&
+         std::get<sql::Counters>(result.statements.front().outcome).rows_affected == 0;
 }
 
 }  // namespace
@@ -138,7 +146,8 @@ void Proposer::gather(unsigned turns_left) {
 }
 
 bool Proposer::can_start() const {
-  return !is_paused_ && execution_.is_ready() && consensus_.disk_idle();
+  return !is_paused_ && execution_.is_ready() &&
+         (consensus_.disk_idle() || queue_.size() >= kWritesWorthABatch);
 }
 
 void Proposer::flush() {
@@ -168,7 +177,9 @@ void Proposer::start_batch() {
   const std::optional<bool> foreign_keys = consensus_.foreign_keys();
   std::vector<Write> batch;
   batch.reserve(std::min<std::size_t>(queue_.size(), options_.batch_entries_max));
-  for (std::uint64_t bytes = 0; !queue_.empty() && batch.size() < options_.batch_entries_max;) {
+  // An owed entry goes first and alone, so that no write meets a stale index.
+  const std::uint64_t writes_max = execution_.owes_entry() ? 0 : options_.batch_entries_max;
+  for (std::uint64_t bytes = 0; !queue_.empty() && batch.size() < writes_max;) {
     bytes += queue_.front().bytes;
     if (!batch.empty() && bytes > options_.batch_bytes_max) break;
     Write& write = batch.emplace_back(std::move(queue_.front()));
@@ -189,6 +200,11 @@ void Proposer::on_proposed(raft::Position at, std::vector<Write> writes,
     if (LOCKSTEP_BUG(ack_before_commit)) {
       ended(write.bytes);
       write.done(Answer{std::move(results[i]), at.index});
+      continue;
+    }
+    if (LOCKSTEP_BUG(unchanged_result_unconfirmed) && changed_no_row(results[i])) {
+      ended(write.bytes);
+      write.done(Answer{std::move(results[i]), database_.status().applied});
       continue;
     }
     add({.index = at.index,
@@ -273,8 +289,8 @@ void Proposer::applied(raft::Position at) {
   }
 }
 
-std::vector<WriteStatus> Proposer::writes() const {
-  std::vector<WriteStatus> all;
+std::vector<RequestStatus> Proposer::writes() const {
+  std::vector<RequestStatus> all;
   execution_.list(all);
   for (std::size_t i = 0; i < queue_.size() && all.size() < kListedWritesMax; ++i)
     all.push_back(status_of(queue_[i], env_.clock.now(), false));

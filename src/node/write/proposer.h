@@ -1,9 +1,10 @@
 // Proposer: queues client writes, has them executed in batches, and answers each once its fate is
 // certain: applied, or certainly not; else, when time is up, "may or may not".
 //
-// A batch starts when the executor and the log are idle, so that all writes that arrived meanwhile
-// share one entry. Its results are then pending at that entry's position. If the entry applied at
-// that index has the same term, they are released; if not, the writes can never take effect.
+// A batch starts when the executor is idle and the log is too, or many writes wait. All writes that
+// arrived meanwhile share one entry. Its results are then pending at that entry's position. If the
+// entry applied at that index has the same term, they are released; if not, the writes can never
+// take effect.
 #pragma once
 
 #include <deque>
@@ -66,8 +67,9 @@ class Proposer {
   void applied(raft::Position at);
 
   [[nodiscard]] Execution& execution() { return execution_; }
+  [[nodiscard]] bool is_refreshing() const { return !closed_ && execution_.is_refreshing(); }
   // See Node::writes() and Node::cancel_write().
-  [[nodiscard]] std::vector<WriteStatus> writes() const;
+  [[nodiscard]] std::vector<RequestStatus> writes() const;
   bool cancel(std::uint64_t id);
   // How far the newest stamp is ahead of the wall clock, which has been set back; zero if it is
   // not.

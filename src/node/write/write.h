@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "node/common/types.h"
 
@@ -31,6 +32,18 @@ inline Error client_disconnected() {
 }
 inline Error write_cancelled() {
   return {Errc::invalid, "the write was cancelled by an operator and rolled back"};
+}
+
+// Errc::busy and Errc::no_space can mean that the leader takes no writes at present, or that this
+// write ran and found no memory or disk space. The second kind may recur at every retry. Its mark
+// is in the text, so that it survives forwarding.
+inline constexpr std::string_view kFailedInExecution = " (rolled back)";
+inline Error as_execution_failure(Error error) {
+  if (error.code == Errc::busy || error.code == Errc::no_space) error.text += kFailedInExecution;
+  return error;
+}
+inline bool failed_in_execution(const Error& error) {
+  return error.text.ends_with(kFailedInExecution);
 }
 
 }  // namespace lockstep::node
