@@ -6,8 +6,11 @@
 #include "migration/inflate.h"
 #include "migration/snapshots.h"
 #include "migration/tail.h"
+#include "migration/version_risks.h"
 #include "sql/checksum/wal_fold.h"
+#include "sql/fingerprint.h"
 #include "sql/restore/foreign_file.h"
+#include "sql/util/file_header.h"
 #include "storage/meta/at_rest.h"
 #include "wire/command.h"
 
@@ -49,31 +52,76 @@ Result<Plan> plan_from(const Snapshots& snapshots, const RqliteLog& log, std::si
 }
 
 // These are requests that were carried out before: here they have no bounds.
-sql::DatabaseOptions database_options(const Options& options, bool* asked_chance) {
+// `sqlite_version` is the one whose conversion of REAL to TEXT they are to get; 0: ours.
+sql::DatabaseOptions database_options(const Options& options, bool* asked_chance,
+                                      std::uint32_t sqlite_version = 0) {
   constexpr std::uint64_t kAny = std::uint64_t{1} << 40;
   sql::DatabaseOptions database;
   database.seed = options.seed;
   database.foreign_keys = options.foreign_keys.value_or(false);
   database.cache_pages = 20'000;
   database.limits = {.steps_max = kAny, .memory_bytes_max = kAny, .result_bytes_max = kAny};
+  database.float_digits = float_digits_of(sqlite_version);
   database.asked_chance = asked_chance;
   return database;
 }
 
-Result<bool> has_foreign_keys(sql::Database& database) {
+// Returns the first column of a query.
+Result<std::vector<std::string>> texts_of(sql::Database& database, std::string_view select) {
   TRY_ASSIGN(const auto reader, database.new_reader());
   wire::CommandWriter question(wire::CommandKind::query, false, false, {});
-  question.statement("SELECT 1 FROM sqlite_schema WHERE sql LIKE '%references%' LIMIT 1");
+  question.statement(select);
   TRY_ASSIGN(const sql::CommandResult answer, reader->query(question.take()));
   const auto* rows = answer.statements.empty()
                          ? nullptr
                          : std::get_if<sql::Rows>(&answer.statements.front().outcome);
   if (rows == nullptr) return fail(Errc::io, "the schema cannot be read");
-  return !rows->cells.empty();
+  std::vector<std::string> texts;
+  for (const sql::Cell& cell : rows->cells)
+    if (const auto* const text = std::get_if<std::string>(&cell)) texts.push_back(*text);
+  return texts;
+}
+
+Result<bool> has_foreign_keys(sql::Database& database) {
+  TRY_ASSIGN(const auto tables,
+             texts_of(database, "SELECT name FROM sqlite_schema WHERE sql LIKE '%references%'"));
+  return !tables.empty();
+}
+
+// Triggers, defaults and generated columns ran as part of the replayed statements.
+Status doubt_schema(sql::Database& database, bool same_sqlite, Doubts& doubts) {
+  TRY_ASSIGN(const auto objects,
+             texts_of(database, "SELECT sql FROM sqlite_schema WHERE type IN ('table','trigger')"));
+  for (const std::string& object : objects) {
+    const std::string risk = version_risk(object, same_sqlite);
+    if (risk.empty()) continue;
+    doubts.add("a table or trigger " + risk + ", which may have given another result in rqlite");
+    break;
+  }
+  return {};
+}
+
+// The version of SQLite that last wrote rqlite's live database; 0 if that is not known.
+std::uint32_t sqlite_version_in(Source& from) {
+  const auto file = from.open(sql::kMainName);
+  std::string header(sql::kHeaderBytes, '\0');
+  if (!file || !env::read_exactly(**file, 0, header) || !header.starts_with(sql::kMagic)) return 0;
+  return sql::big32(header.data() + sql::kSqliteVersionAt);
+}
+
+// Indexes on expressions must follow our conversion of REAL to TEXT, not the replay's.
+Status rebuild_indexes(env::Disk& into, const Options& options, Doubts& doubts) {
+  TRY_ASSIGN(const auto database, sql::Database::open(into, database_options(options, nullptr)));
+  wire::CommandWriter command(wire::CommandKind::execute, false, true, {});
+  command.statement("REINDEX");
+  TRY_ASSIGN(const sql::CommandResult result, sql::LocalWriter(*database).write(command.take()));
+  if (const auto* const error = std::get_if<sql::SqlError>(&result.statements.at(0).outcome))
+    doubts.add("the indexes could not be rebuilt: " + error->text);
+  return database->checkpoint(sql::Checkpoint::restart_wal);
 }
 
 // The file db.sqlite of a new folder, taken in if there is anything in it.
-Status take_in(env::Disk& into, const Options& options) {
+Status take_in(env::Disk& into, const Options& options, std::uint32_t sqlite_version = 0) {
   options.begin("checking the database");
   std::uint64_t bytes = 0;
   {
@@ -81,7 +129,7 @@ Status take_in(env::Disk& into, const Options& options) {
     TRY_ASSIGN(bytes, file->size());
   }
   if (bytes == 0) return into.remove(sql::kMainName);
-  return sql::adopt_file(into, database_options(options, nullptr));
+  return sql::adopt_file(into, database_options(options, nullptr, sqlite_version));
 }
 
 // What a person knows it by.
@@ -102,19 +150,25 @@ Status leave_ownerless(env::Disk& into) {
 }
 
 Status replay(const RqliteLog& log, LogIndex begin, env::Disk& into, const Options& options,
-              Report& report) {
+              std::uint32_t sqlite_version, Report& report) {
   options.begin("replaying the log from entry " + to_string(begin));
   bool asked_chance = false;
   TRY_ASSIGN(const auto database,
-             sql::Database::open(into, database_options(options, &asked_chance)));
+             sql::Database::open(into, database_options(options, &asked_chance, sqlite_version)));
   TRY_ASSIGN(const bool had_foreign_keys, has_foreign_keys(*database));
-  Replay replay(*database, asked_chance, options.foreign_keys.value_or(false), report.doubts);
+  const bool same_sqlite = is_same_sqlite(sqlite_version, sql::sqlite_build().version_number);
+  Replay replay(*database, asked_chance, options.foreign_keys.value_or(false), same_sqlite,
+                report.doubts);
   const auto carry_out = [&replay](const Record& record) -> Result<bool> {
     TRY(replay.apply(record));
     return true;
   };
   TRY(log.each(begin, carry_out));
   report.carried_out = replay.carried_out();
+  if (replay.carried_out() > 0 &&
+      float_digits_of(sqlite_version) > float_digits_of(sql::sqlite_build().version_number))
+    report.doubts.add("rqlite's SQLite converts REAL to TEXT with more digits than this build can");
+  if (replay.carried_out() > 0) TRY(doubt_schema(*database, same_sqlite, report.doubts));
   TRY_ASSIGN(const bool has_them, has_foreign_keys(*database));
   const bool matter = replay.carried_out() > 0 && (had_foreign_keys || has_them);
   if (matter && !options.foreign_keys)
@@ -226,11 +280,14 @@ Result<Report> convert_folder(Source& from, env::Disk& into, const Options& opti
       continue;
     }
     TRY(unpacked);
-    if (const Status taken = take_in(into, options); !taken)
+    const std::uint32_t sqlite_version = sqlite_version_in(from);
+    if (const Status taken = take_in(into, options, sqlite_version); !taken)
       return fail(taken.error().code, name_of(*planned) + ": " + taken.error().text);
     Report report = report_of(from, snapshots, *planned);
     report.passed_over = passed_over;
-    TRY(replay(log, planned->tail.begin, into, options, report));
+    TRY(replay(log, planned->tail.begin, into, options, sqlite_version, report));
+    if (float_digits_of(sqlite_version) != float_digits_of(0))
+      TRY(rebuild_indexes(into, options, report.doubts));
     TRY(leave_ownerless(into));
     return report;
   }

@@ -13,17 +13,27 @@
 namespace lockstep::migration {
 namespace {
 
-constexpr std::array<std::string_view, 20> kSameEverywhere = {
-    "constraint failed",   "no such column",
-    "no such index",       "no such view",
-    "no such trigger",     "already exists",
-    "already another",     "incomplete input",
-    "has no column named", "values were supplied",
-    "values for",          "duplicate column",
-    "datatype mismatch",   "unrecognized token",
-    "not enough args",     "ambiguous column name",
-    "already indexed",     "more than one primary",
-    "cannot add a",        "does not begin with a letter"};
+constexpr std::array<std::string_view, 21> kSameEverywhere = {"constraint failed",
+                                                              "no such column",
+                                                              "no such index",
+                                                              "no such view",
+                                                              "no such trigger",
+                                                              "already exists",
+                                                              "already another",
+                                                              "incomplete input",
+                                                              "has no column named",
+                                                              "values were supplied",
+                                                              "values for",
+                                                              "duplicate column",
+                                                              "datatype mismatch",
+                                                              "unrecognized token",
+                                                              "not enough args",
+                                                              "ambiguous column name",
+                                                              "already indexed",
+                                                              "more than one primary",
+                                                              "cannot add a",
+                                                              "does not begin with a letter",
+                                                              "cannot VACUUM from within"};
 
 // Statements for which SQLite has learnt other forms since our version ("Release History").
 bool may_be_newer(std::string_view sql) {

@@ -1,5 +1,7 @@
 #include "migration/replay.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <span>
 #include <string_view>
@@ -7,6 +9,7 @@
 
 #include "base/check.h"
 #include "migration/own_errors.h"
+#include "migration/version_risks.h"
 #include "wire/command.h"
 
 namespace lockstep::migration {
@@ -58,6 +61,16 @@ void Replay::judge(const Record& record, const RqliteCommand& command, const Tra
     doubts_.add(entry + " uses the current time or a random number, so its replay may differ");
   if (const std::string error = own_error(carried_out, result); !error.empty())
     doubts_.add(entry + " fails in Lockstep but may have succeeded in rqlite: " + error);
+  if (translated.has_timeout)
+    doubts_.add(entry + " has a db_timeout, so rqlite may have rolled it back");
+  const auto decoded = wire::decode_command(carried_out);
+  CHECK(decoded.has_value());
+  for (const wire::Statement& statement : decoded->statements) {
+    const std::string risk = version_risk(statement.sql, same_sqlite_);
+    if (risk.empty()) continue;
+    doubts_.add(fmt::format("{} {}, which may have given another result in rqlite", entry, risk));
+    break;
+  }
   if (translated.ambiguous)
     doubts_.add(entry +
                 " has several statements in one text, and rqlite may have executed only the last");

@@ -28,12 +28,14 @@ struct Doubts {
 class Replay {
  public:
   // All outlive it. `asked_chance`: what the database was opened with
-  // (DatabaseOptions::asked_chance).
-  Replay(sql::Database& database, bool& asked_chance, bool foreign_keys, Doubts& doubts)
+  // (DatabaseOptions::asked_chance). `same_sqlite`: rqlite ran the version that this build has.
+  Replay(sql::Database& database, bool& asked_chance, bool foreign_keys, bool same_sqlite,
+         Doubts& doubts)
       : database_(database),
         writer_(database),
         asked_chance_(asked_chance),
         foreign_keys_(foreign_keys),
+        same_sqlite_(same_sqlite),
         doubts_(doubts) {}
 
   // Entries in their order. Errc::corrupt: it is malformed. Other failures are the database's.
@@ -52,6 +54,7 @@ class Replay {
   sql::LocalWriter writer_;
   bool& asked_chance_;
   const bool foreign_keys_;
+  const bool same_sqlite_;
   Doubts& doubts_;
   std::uint64_t carried_out_ = 0;
   bool foreign_keys_were_set_ = false;

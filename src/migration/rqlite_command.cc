@@ -125,8 +125,10 @@ Result<Translated> translate(const RqliteCommand& command) {
              request_in(command.compressed ? inflated : command.body));
   Translated translated;
   ProtobufReader in(request);
-  while (in.next())
+  while (in.next()) {
     if (in.field() == 1) translated.transaction = in.number() != 0;
+    if (in.field() == 3) translated.has_timeout = in.number() != 0;
+  }
   if (!in.ok()) return malformed("request");
   // Nobody waits for rows, and reads among writes change nothing.
   wire::CommandWriter out(wire::CommandKind::execute, translated.transaction, true, {});

@@ -40,6 +40,7 @@ struct Translated {
   bool ambiguous = false;
   // One of them speaks of PRAGMA foreign_keys, which rqlite's connections keep.
   bool sets_foreign_keys = false;
+  bool has_timeout = false;  // rqlite may have ended it early (db_timeout).
 };
 Result<Translated> translate(const RqliteCommand& command);
 
