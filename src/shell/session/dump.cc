@@ -96,7 +96,7 @@ Part part_of(const Object& table, const DumpedSchema& schema, bool exact) {
     const std::string name = quoted_name(table.name);
     // An index of another table's text is made anew from it; one without any text cannot be.
     const bool no_text = has_option(module, "content=''") || has_option(module, "content=\"\"");
-    part.tail = no_text ? "-- " + name + " keeps no text: its index is not in this dump\n"
+    part.tail = no_text ? "-- " + name + " is contentless, so its index is not in this dump\n"
                         : "INSERT INTO " + name + '(' + name + ") VALUES('rebuild');\n";
     return part;
   }

@@ -32,6 +32,15 @@ std::string in_seconds(std::string_view number) {
   return text;
 }
 
+bool may_return_rows(const std::string& sql) {
+  return kind_of(sql) == Kind::read || is_pragma(sql);
+}
+
+Error with_dump_advice(Error error) {
+  if (error.text.contains("HTTP 413")) error.text += "; .restore loads a dump of any size";
+  return error;
+}
+
 // Shows what the statements of one request answer.
 class Shown final : public Results {
  public:
@@ -144,6 +153,10 @@ void Runner::run(const Statement& statement) {
     foreign_keys_ = kind == Kind::foreign_keys_on;
   } else if (const std::string obstacle = obstacle_in(statement.sql); !obstacle.empty()) {
     session_.report_error(obstacle);
+  } else if (creates_temp_object(statement.sql)) {
+    session_.report_error(
+        "a TEMP object lasts for one request, so the next statement would not see it; create and "
+        "use it between BEGIN and COMMIT");
   } else {
     run_alone(statement.sql, kind == Kind::read && !session_.settings.force_writes
                                  ? client::Repeat::safely
@@ -186,7 +199,9 @@ void Runner::keep(const Statement& statement, Kind kind) {
   transaction_->bytes += sql.size();
   if (const std::string obstacle = obstacle_in(sql); !obstacle.empty()) spoil(obstacle);
   if (transaction_->bytes > kTransactionBytesMax && !transaction_->is_spoilt)
-    spoil("the transaction exceeds the request limit of 256 MiB; split it into smaller ones");
+    spoil(
+        "the transaction exceeds the request limit of 256 MiB; split it, or use .restore for a "
+        "dump");
   if (!transaction_->is_spoilt) {
     transaction_->statements.push_back(sql);
     transaction_->lines.push_back(statement.line);
@@ -236,7 +251,7 @@ void Runner::commit() {
   shown.statements = transaction.statements;
   shown.places = transaction.places;
   const Status sent = session_.send(batch, shown);
-  if (!sent) return session_.report_failure(sent.error());
+  if (!sent) return session_.report_failure(with_dump_advice(sent.error()));
   if (shown.failed())
     return session_.report_error("statement " + std::to_string(shown.count()) + " of " +
                                  std::to_string(batch.statements.size()) +
@@ -249,10 +264,15 @@ void Runner::commit() {
 // COMMIT; what its statements find and change is not told.
 void Runner::commit_as_text(const Transaction& transaction) {
   const auto outcome = run_transaction(session_, transaction.statements, foreign_keys_);
+  if (outcome.status && std::ranges::any_of(transaction.statements, may_return_rows))
+    session_.note(
+        "Warning: after PRAGMA foreign_keys, the queries and checks in a transaction show no "
+        "results. Run them again now.");
   if (outcome.status)
     return session_.output.write(counted(transaction.statements.size(), "statement") +
                                  " executed\n");
-  if (!outcome.is_sql_error) return session_.report_failure(outcome.status.error());
+  if (!outcome.is_sql_error)
+    return session_.report_failure(with_dump_advice(outcome.status.error()));
   const std::string place = session_.place;
   if (outcome.failed_statement) session_.place = transaction.places[*outcome.failed_statement];
   session_.report_error(outcome.status.error().text + "; the transaction was rolled back");

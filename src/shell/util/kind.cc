@@ -114,6 +114,14 @@ bool fills_internal_table(std::string_view sql) {
   return is_one_of(table, {"sqlite_schema", "sqlite_master", "sqlite_stat1", "sqlite_stat4"});
 }
 
+bool is_pragma(std::string_view sql) {
+  return same_word(next_token(sql), "pragma");
+}
+
+bool creates_temp_object(std::string_view sql) {
+  return same_word(next_token(sql), "create") && is_one_of(next_token(sql), {"temp", "temporary"});
+}
+
 std::string terminable(const std::string& sql) {
   // A line feed is added only where it is needed, because the schema would keep it.
   return sql.find("--", sql.rfind('\n') + 1) == std::string::npos ? sql : sql + '\n';

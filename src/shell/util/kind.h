@@ -25,6 +25,9 @@ Kind kind_of(std::string_view sql);
 bool changes_rows(std::string_view sql);
 // Whether it inserts into SQLite's schema or statistics, as dumps of the sqlite3 shell do.
 bool fills_internal_table(std::string_view sql);
+bool is_pragma(std::string_view sql);
+// Whether it creates a TEMP table, view or trigger, which lasts only for its request.
+bool creates_temp_object(std::string_view sql);
 // Returns the statement in a form that a semicolon can follow without becoming part of a comment.
 std::string terminable(const std::string& sql);
 // A statement of kind foreign_keys_on or foreign_keys_off.
