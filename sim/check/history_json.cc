@@ -201,8 +201,9 @@ std::string to_jsonl(const History& history) {
   if (history.unit == TimeUnit::nanosecond) out += "{\"kind\":\"unit\",\"value\":\"nanosecond\"}\n";
   for (const Operation& o : history.operations) out += line_of(o);
   for (const LoggedWrite& w : history.log) {
-    out += fmt::format("{{\"kind\":\"commit\",\"index\":{},\"key\":{},\"value\":{}}}\n", w.index,
-                       json_string(w.key), quoted_value(w.value));
+    out += fmt::format("{{\"kind\":\"commit\",\"index\":{},\"key\":{},\"value\":{}{}}}\n", w.index,
+                       json_string(w.key), quoted_value(w.value),
+                       w.request == 0 ? "" : fmt::format(",\"request\":{}", w.request));
   }
   return out;
 }
@@ -223,7 +224,10 @@ Result<History> parse_jsonl(std::string_view text) {
         f.note(fmt::format("commit index {} follows index {}; commits must be in log order", index,
                            out.log.back().index));
       }
-      out.log.push_back({.index = index, .key = f.text("key"), .value = f.value("value")});
+      out.log.push_back({.index = index,
+                         .key = f.text("key"),
+                         .value = f.value("value"),
+                         .request = f.number("request", 0)});
     } else {
       out.operations.push_back(operation_of(f));
       check_members(out.operations.back(), f);

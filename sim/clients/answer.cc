@@ -1,4 +1,5 @@
 #include "sim/clients/answer.h"
+#include "node/write/write.h"
 #include "sim/machine/util/excluded.h"
 #include "sql/database.h"
 
@@ -12,10 +13,11 @@ namespace {
 
 namespace json = boost::json;
 
-// In an envelope (status 200) only this one promises "certainly not executed"
+// In an envelope (status 200) only these promise "certainly not executed"
 // (docs/guide/consistency.md).
 bool is_certain(std::string_view error) {
-  return error == "leader not found";
+  return error == "leader not found" || error.ends_with("(-write-timeout) and was rolled back") ||
+         error == node::write_cancelled().text;
 }
 
 check::Value cell_text(const json::value& cell) {
@@ -156,6 +158,10 @@ void take_lack_of_room_for_failure(Answer& answer) {
   const bool lacked = answer.first_error.starts_with(kFull) || says(answer, kFull);
   if (lacked && answer.outcome == check::Outcome::ok && excluded("writes that fail on a full disk"))
     answer.outcome = check::Outcome::fail;
+}
+
+void take_db_timeout_for_failure(Answer& answer) {
+  if (says(answer, "execute timeout")) answer.outcome = check::Outcome::fail;
 }
 
 void take_interruption_for_failure(Answer& answer) {

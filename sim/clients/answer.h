@@ -42,6 +42,8 @@ std::vector<std::string> results_in(const std::string& body);
 // In a world where disks fill up: what had no room for one of its statements had no effect at all.
 // (One statement, or a transaction.)
 void take_lack_of_room_for_failure(Answer& answer);
+// For a write with a db_timeout that has one statement or is a transaction.
+void take_db_timeout_for_failure(Answer& answer);
 
 // In a world where the write-ahead file has little room: a read that was ended for it has told
 // nothing.

@@ -119,7 +119,12 @@ Task Client::draw_task() {
   if (task.value % 4 == 0) task.min_index = newest_index_;
   const std::size_t bytes = world_.swarm().long_write_bytes;
   if (bytes > 0 && rng_.chance(1, 20)) task.bytes = bytes;
-  task.has_key = can_have_key(task.act) && rng_.chance(1, 3);
+  task.has_key = can_have_key(task.act) && rng_.chance(1, 3) && !world_.swarm().expires_keys;
+  const bool may_be_slow = task.act == Act::transfer || task.act == Act::insert_random;
+  if (may_be_slow && rng_.chance(world_.swarm().slow_writes_per_100, 100)) {
+    task.rounds = rng_.between(50, 400);
+    if (rng_.chance(1, 4)) task.db_timeout = milliseconds(rng_.between(1, 100));
+  }
   task.by_backup = task.act == Act::read_bank && rng_.chance(1, 4);
   if (task.act == Act::read_many && task.value % 5 == 0) {
     task.by_backup = true;
@@ -142,7 +147,23 @@ void Client::act() {
   const bool unified = rng_.chance(1, 4);
   call.request =
       make_request(call.task, world_.swarm().keys, world_.swarm().client_timeout, unified);
+  if (call.task.rounds > 0 && rng_.chance(1, 5)) cancel_a_write_soon();
   send(std::move(call));
+}
+
+// As an operator would, it cancels one of the writes that the leader lists, of any client.
+void Client::cancel_a_write_soon() {
+  const auto span = static_cast<std::uint64_t>(world_.swarm().lanes.statement_pause_max.count());
+  const Duration delay(rng_.below(3 * span));
+  world_.queue().after(delay, [&world = world_, choice = rng_.next()] {
+    const auto leader = world.leader();
+    if (!leader) return;
+    world.machine(*leader).as_step([&world, choice](node::Node& node) {
+      const auto writes = node.writes();
+      if (!writes.empty() && node.cancel_write(writes[choice % writes.size()].id))
+        world.trace().count(Sign::cancelled_write);
+    });
+  });
 }
 
 void Client::add_request_in_flight(Record& record) const {
@@ -177,6 +198,7 @@ void Client::answered(Call call, const Exchange& exchange) {
   if (world_.swarm().draws(Fault::full_disk)) take_lack_of_room_for_failure(answer);
   if (world_.swarm().node.wal_bytes_max < node::NodeOptions().wal_bytes_max)
     take_interruption_for_failure(answer);
+  if (call.task.db_timeout > Duration::zero()) take_db_timeout_for_failure(answer);
   if (world_.swarm().scarcity) take_lack_of_memory_for_failure(answer);
   // What is refused now may have been carried out when it was sent before.
   if (call.may_have_happened && answer.outcome == check::Outcome::fail)

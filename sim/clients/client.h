@@ -42,6 +42,7 @@ class Client {
     std::uint64_t starts = 0;  // of all machines, until then
   };
   void act();
+  void cancel_a_write_soon();
   void send(Call call);
   Task draw_task();
   std::size_t draw_machine();

@@ -48,7 +48,7 @@ std::string Writer::select(int depth) {
            ") FROM t ORDER BY id"});
     case 4:
       return joined({"WITH RECURSIVE w(i,s) AS (SELECT 1,'x' UNION ALL SELECT i+1,",
-                     pick({"s||i", "s", "i*i"}), " FROM w WHERE i<",
+                     pick({"substr(s||i,-300)", "s", "i*i"}), " FROM w WHERE i<",
                      pick({"5", "30", "300", "100000000"}),
                      ") SELECT max(i),count(*),max(length(s)) FROM w"});
     case 5:

@@ -25,7 +25,7 @@ api::Request post(std::string target, std::string body) {
           .body = std::move(body)};
 }
 
-// Some commands are longer than a sector or a block, so that a torn write can hit their middle.
+// Some entries are longer than a sector or a block, so that a torn write can hit their middle.
 std::string padding(const Task& task) {
   const std::int64_t value = task.value;
   const char letter = static_cast<char>('a' + value % 26);
@@ -35,12 +35,22 @@ std::string padding(const Task& task) {
   return std::string(length, letter);
 }
 
+// An expression with the value 0.
+std::string slow_zero(const Task& task) {
+  if (task.rounds == 0) return "0";
+  return fmt::format(
+      "(WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < {0}) "
+      "SELECT max(i) - {0} FROM c)",
+      task.rounds);
+}
+
 std::string body_of(const Task& task, std::size_t keys) {
   switch (task.act) {
     case Act::write:
-      return fmt::format(R"j([["INSERT INTO kv(k, v) /*{}*/ VALUES(?, ?) )j"
-                         R"j(ON CONFLICT(k) DO UPDATE SET v = excluded.v", {}, {}]])j",
-                         padding(task), task.key, task.value);
+      return fmt::format(
+          R"j([["INSERT INTO kv(k, v, p) VALUES(?, ?, '{}') )j"
+          R"j(ON CONFLICT(k) DO UPDATE SET v = excluded.v, p = excluded.p", {}, {}]])j",
+          padding(task), task.key, task.value);
     case Act::cas:
       return fmt::format(R"([["UPDATE kv SET v = ? WHERE k = ? AND v = ?", {}, {}, {}]])",
                          task.value, task.key, task.expected);
@@ -52,15 +62,16 @@ std::string body_of(const Task& task, std::size_t keys) {
       return fmt::format(R"(["UPDATE counter SET n = n + 1 WHERE id = {}"])", task.has_key ? 2 : 1);
     case Act::transfer:
       // Who gives may have too little: then nobody may have got anything.
-      return fmt::format(R"([["UPDATE bank SET balance = balance + ? WHERE id = ?", {0}, {1}],)"
-                         R"(["UPDATE bank SET balance = balance - ? WHERE id = ?", {0}, {2}]])",
-                         task.value % 10 + 1, task.key, task.key % kAccounts + 1);
+      return fmt::format(
+          R"([["UPDATE bank SET balance = balance + ? WHERE id = ?", {0}, {1}],)"
+          R"(["UPDATE bank SET balance = balance - ? - {3} WHERE id = ?", {0}, {2}]])",
+          task.value % 10 + 1, task.key, task.key % kAccounts + 1, slow_zero(task));
     case Act::read_bank:
       return R"(["SELECT balance FROM bank"])";
     case Act::insert_random:
       return fmt::format(
-          R"j([["INSERT INTO noise(tag, p, s) VALUES(?, ?, abs(random()) % 1000)", {}, "{}"]])j",
-          task.value, padding(task));
+          R"j([["INSERT INTO noise(tag, p, s) VALUES(?, ?, abs(random()) % 1000 + {})", {}, "{}"]])j",
+          slow_zero(task), task.value, padding(task));
     case Act::evolve:
       return evolution_step(task.seed);
     case Act::transaction:
@@ -167,7 +178,8 @@ std::optional<std::string> add_any(const Observed& seen, Record& record) {
   const bool is_judged =
       asked.is_judged && answer.raft_index && answer.outcome == check::Outcome::ok;
   if (is_judged)
-    record.given[*answer.raft_index] = {task.act, task.seed, seen.exchange.response.body};
+    record.given.emplace(*answer.raft_index,
+                         GivenAnswer{task.act, task.seed, seen.exchange.response.body});
   return std::nullopt;
 }
 
@@ -182,7 +194,7 @@ std::uint64_t Record::operations() const {
 api::Request setup_request() {
   return post(
       "/db/execute?transaction&timeout=1s",
-      R"j(["CREATE TABLE IF NOT EXISTS kv(k INTEGER PRIMARY KEY, v INTEGER)",
+      R"j(["CREATE TABLE IF NOT EXISTS kv(k INTEGER PRIMARY KEY, v INTEGER, p TEXT)",
 "CREATE TABLE IF NOT EXISTS counter(id INTEGER PRIMARY KEY, n INTEGER)",
 "CREATE TABLE IF NOT EXISTS bank(id INTEGER PRIMARY KEY, balance INTEGER CHECK(balance >= 70))",
 "CREATE TABLE IF NOT EXISTS noise(id INTEGER PRIMARY KEY, tag INTEGER, s INTEGER, p TEXT, )j"
@@ -238,6 +250,8 @@ api::Request make_request(const Task& task, std::size_t keys, Duration timeout, 
     if (task.min_index > 0) target += fmt::format("&min_index={}", task.min_index);
   }
   if (task.act == Act::transfer) target += "&transaction";
+  if (task.db_timeout > Duration::zero())
+    target += "&db_timeout=" + milliseconds_text(task.db_timeout);
   api::Request request = post(std::move(target), body_of(task, keys));
   if (task.has_key)
     request.headers.emplace_back("idempotency-key", fmt::format("task {}", task.value));

@@ -55,9 +55,9 @@ struct GivenRead {
 struct Record {
   check::History history{.operations = {}, .log = {}, .unit = check::TimeUnit::nanosecond};
   check::ListHistory lists{.transactions = {}, .names = {}, .unit = check::TimeUnit::nanosecond};
-  std::vector<Tag> tags;                       // rows inserted into noise
-  std::vector<Tag> queued;                     // rows inserted into queued
-  std::map<std::uint64_t, GivenAnswer> given;  // by the index of the entry
+  std::vector<Tag> tags;                            // rows inserted into noise
+  std::vector<Tag> queued;                          // rows inserted into queued
+  std::multimap<std::uint64_t, GivenAnswer> given;  // by the index of the entry
   std::vector<GivenRead> reads;
   Increments increments;        // of the first counter
   Increments keyed_increments;  // of the second one, for requests with a key
@@ -85,6 +85,9 @@ struct Task {
   bool by_backup = false;       // it reads a table as /db/backup gives it
   Duration freshness{};         // of a read at `none`; zero: any age
   bool strict = false;          // with that
+  // A transfer or an insert counts to this number in its last statement, so that it pauses there.
+  std::uint64_t rounds = 0;
+  Duration db_timeout{};  // Of such a write; zero: none.
   // Its request has an Idempotency-Key, and is sent again until it is answered.
   bool has_key = false;
 };

@@ -1,13 +1,12 @@
 #include "sim/judges/committed_log.h"
 
 #include <algorithm>
-#include <span>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
 
 #include "sim/judges/differential.h"
-#include "sim/machine/disk/disk.h"
 #include "wire/command.h"
 
 namespace lockstep::sim {
@@ -43,66 +42,46 @@ void apply(const wire::Statement& statement, std::uint64_t index, CommittedLog& 
   }
 }
 
-constexpr std::string_view kFull = "database or disk is full";
-
-bool lacks_room(const sql::StatementResult& result) {
-  const auto* error = std::get_if<sql::SqlError>(&result.outcome);
-  return error != nullptr && error->text == kFull;
+bool has_error(const sql::CommandResult& result, std::string_view text) {
+  return result.error.starts_with(text) ||
+         std::ranges::any_of(result.statements, [text](const sql::StatementResult& each) {
+           const auto* error = std::get_if<sql::SqlError>(&each.outcome);
+           return error != nullptr && error->text == text;
+         });
 }
 
-bool has_room(const raft::Entry& entry) {
-  if (entry.kind != raft::EntryKind::command) return true;
-  const auto command = wire::decode_command(entry.payload.view());
-  return command && is_plenty(command->room);
-}
-
-// Those that came to nothing. (Clients of this world send one statement, or a transaction.)
-Result<std::set<LogIndex>> without_room(std::span<const raft::Entry> entries,
-                                        const sql::DatabaseOptions& options) {
-  while (!entries.empty() && has_room(entries.back())) entries = entries.first(entries.size() - 1);
-  if (entries.empty()) return std::set<LogIndex>();
-  SimDisk disk(Rng(1));
-  TRY_ASSIGN(const auto database, sql::Database::open(disk, options));
-  std::set<LogIndex> failed;
-  constexpr std::size_t kAtOnce = 64;
-  while (!entries.empty()) {
-    TRY_ASSIGN(const auto applied,
-               database->apply(entries.first(std::min(kAtOnce, entries.size()))));
-    entries = entries.subspan(applied.size());
-    for (const sql::Applied& each : applied)
-      if (each.result.error.starts_with(kFull) ||
-          std::ranges::any_of(each.result.statements, &lacks_room))
-        failed.insert(each.index);
-  }
-  return failed;
+// Such a request has no effect, because clients send one statement or a transaction. The leader's
+// result is believed only if the request has the limit that it names.
+bool hit_a_limit(const wire::Command& command, const sql::CommandResult& result) {
+  return (!is_plenty(command.room) && has_error(result, "database or disk is full")) ||
+         (command.db_timeout > Duration::zero() && has_error(result, "execute timeout"));
 }
 
 }  // namespace
 
 Result<CommittedLog> replay_committed(const RaftOracle& raft, const WireOracle& wire,
-                                      const sql::DatabaseOptions* full_disks) {
-  std::vector<raft::Entry> entries;
-  for (std::size_t i = 0; i < raft.committed().size(); ++i) {
-    const LogIndex index{i + 1};
-    const raft::Entry* entry = wire.entry(index, raft.committed()[i].term);
-    if (entry == nullptr)
-      return fail(Errc::not_found, "index " + to_string(index) +
-                                       " is committed, but no node wrote or sent that entry");
-    entries.push_back(*entry);
-  }
-  std::set<LogIndex> failed;
-  if (full_disks != nullptr) {
-    TRY_ASSIGN(failed, without_room(entries, *full_disks));
-  }
+                                      const WriteOracle& writes) {
   CommittedLog log;
   std::set<std::string, std::less<>> keys;
-  for (const raft::Entry& entry : entries) {
-    if (entry.kind != raft::EntryKind::command || failed.contains(entry.index)) continue;
-    TRY_ASSIGN(const wire::Command command, wire::decode_command(entry.payload.view()));
-    // What has a key happens once.
-    if (!command.key.empty() && !keys.emplace(command.key).second) continue;
-    for (const wire::Statement& statement : command.statements)
-      apply(statement, entry.index.value, log);
+  for (std::size_t i = 0; i < raft.committed().size(); ++i) {
+    const LogIndex index{i + 1};
+    const Term term = raft.committed()[i].term;
+    if (wire.entry(index, term) == nullptr)
+      return fail(Errc::not_found, "index " + to_string(index) +
+                                       " is committed, but no node wrote or sent that entry");
+    std::uint64_t request = 0;
+    for (const ExecutedWrite& write : writes.writes(index, term)) {
+      TRY_ASSIGN(const wire::Command command, wire::decode_command(write.command));
+      if (hit_a_limit(command, write.result)) continue;
+      // What has a key happens once.
+      if (!command.key.empty() && !keys.emplace(command.key).second) continue;
+      const std::size_t before = log.writes.size();
+      for (const wire::Statement& statement : command.statements)
+        apply(statement, index.value, log);
+      for (std::size_t each = before; each < log.writes.size(); ++each)
+        log.writes[each].request = request;
+      ++request;
+    }
   }
   return log;
 }

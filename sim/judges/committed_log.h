@@ -1,19 +1,18 @@
 // CommittedLog: the workload's state as the committed entries make it, computed beside SQLite: what
 // the tables must hold at the end, and in which order values were written, for the judges of
-// histories. Entries come from what was seen on wires and disks, never from a node's answers.
+// histories. The requests come from WriteOracle, never from a node's responses.
 #pragma once
 
 #include <array>
 #include <cstdint>
 #include <map>
-#include <set>
 #include <vector>
 
 #include "base/result.h"
 #include "sim/check/history/history.h"
 #include "sim/judges/raft_oracle.h"
 #include "sim/judges/wire_oracle.h"
-#include "sql/database.h"
+#include "sim/judges/write_oracle.h"
 
 namespace lockstep::sim {
 
@@ -24,10 +23,8 @@ struct CommittedLog {
   std::vector<std::int64_t> tags;  // inserted into noise, in order
 };
 
-// Errc::not_found: the content of a committed entry is not known. `full_disks`: some disks filled
-// up, and entries that needed more room than all had failed alike; which ones, a database that is
-// opened with these options for the purpose says. Null: none did.
+// Errc::not_found: the content of a committed entry is not known.
 Result<CommittedLog> replay_committed(const RaftOracle& raft, const WireOracle& wire,
-                                      const sql::DatabaseOptions* full_disks);
+                                      const WriteOracle& writes);
 
 }  // namespace lockstep::sim

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "sim/machine/util/excluded.h"
-#include "wire/joined_command.h"
+#include "wire/staged_file.h"
 
 namespace lockstep::sim {
 namespace {
@@ -54,6 +54,10 @@ bool met_a_bound(const std::string& answer) {
          answer.contains("database or disk is full") || answer.contains("rolled back (");
 }
 
+bool is_load(const wire::Command& command) {
+  return wire::load_form(command).has_value();
+}
+
 }  // namespace
 
 bool is_all_or_nothing(const wire::Command& command) {
@@ -77,52 +81,61 @@ Differential::Differential(Violations& violations, TimePoint now,
                            const sql::DatabaseOptions& options)
     : violations_(violations),
       now_(now),
-      has_few_steps_(options.limits.steps_max < sql::RequestLimits{}.steps_max) {
+      has_few_steps_(options.limits.write_steps_max < sql::RequestLimits{}.write_steps_max),
+      keys_(violations, now, options.keys) {
   auto opened = sql::Database::open(disk_, options);
   CHECK(opened.has_value());  // The disk is empty, and nothing of it fails.
   database_ = std::move(*opened);
   plain_.emplace();
 }
 
-Result<sql::Applied> Differential::apply(const raft::Entry& entry) {
-  TRY_ASSIGN(auto applied, database_->apply({&entry, 1}));
-  if (entry.kind == raft::EntryKind::command) {
-    TRY_ASSIGN(const wire::Command command, wire::decode_command(entry.payload.view()));
-    TRY(follow(command, applied.front()));
+Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWrite> writes) {
+  TRY(database_->apply({&entry, 1}));
+  Unknown unknown = Unknown::nothing;
+  for (const ExecutedWrite& write : writes) {
+    TRY_ASSIGN(const wire::Command command, wire::decode_command(write.command));
+    if (!is_executed(command, write.result)) continue;
+    // The replica has no state between two requests of a batch that plain SQLite could go on from.
+    unknown =
+        unknown == Unknown::nothing ? follow(command, write.result, entry.index) : Unknown::all;
   }
-  return std::move(applied.front());
+  if (unknown == Unknown::nothing) return {};
+  return unknown == Unknown::all ? take_all() : take_counters();
 }
 
-Status Differential::follow(const wire::Command& command, const sql::Applied& applied) {
+bool Differential::is_executed(const wire::Command& command, const sql::CommandResult& result) {
+  if (is_load(command)) return result.error.empty();
   if (command.kind != wire::CommandKind::execute && command.kind != wire::CommandKind::request)
-    return {};
-  const std::string said = text_of(applied.result);
+    return false;
+  const bool was_stored = result.first_done != LogIndex{};
+  if (is_plenty(command.room) || command.key.empty() || was_stored || !met_a_bound(text_of(result)))
+    return keys_.executes(command, result);
+  keys_.skip(command);
+  return true;
+}
+
+Differential::Unknown Differential::follow(const wire::Command& command,
+                                           const sql::CommandResult& result, LogIndex index) {
+  if (is_load(command)) return Unknown::all;
+  const std::string said = text_of(result);
   // That it has met a bound is not taken on the node's word alone.
-  const bool has_room = is_plenty(command.room);
-  const bool is_bounded = has_few_steps_ || command.db_timeout > Duration::zero() || !has_room;
-  if ((!has_room && said.contains("no room to remember")) || !is_first_time(command.key)) return {};
+  const bool is_bounded =
+      has_few_steps_ || command.db_timeout > Duration::zero() || !is_plenty(command.room);
   if (is_bounded && met_a_bound(said) && excluded("writes that hit a resource limit"))
-    return is_all_or_nothing(command) ? take_counters() : take_all();
+    return is_all_or_nothing(command) ? Unknown::counters : Unknown::all;
   const std::string right = text_of(plain_->run(command));
-  if (plain_->met_held_back_text() && excluded("timing of full-text index flushes"))
-    return take_all();
+  const auto optimizes = [](const wire::Statement& each) { return each.sql == "PRAGMA optimize"; };
+  if (std::ranges::any_of(command.statements, optimizes) && excluded("query plans of writes"))
+    return Unknown::all;
   const auto vacuums = [](const wire::Statement& each) { return each.sql == "VACUUM"; };
   if (std::ranges::any_of(command.statements, vacuums) && excluded("the last row ID after VACUUM"))
-    return command.statements.size() == 1 ? take_counters() : take_all();
+    return command.statements.size() == 1 ? Unknown::counters : Unknown::all;
   violations_.judged("write result differs from plain SQLite");
   if (said != right)
-    violations_.report(now_, "write result differs from plain SQLite",
-                       fmt::format("index {}: {}: {}", applied.index.value, text_of(command),
-                                   difference(said, right)));
-  return {};
-}
-
-bool Differential::is_first_time(std::string_view key) {
-  if (key.empty()) return true;
-  std::string& newest = keys_[std::string(wire::is_numbered(key) ? wire::sender_part(key) : key)];
-  if (key <= newest) return false;
-  newest = key;
-  return true;
+    violations_.report(
+        now_, "write result differs from plain SQLite",
+        fmt::format("index {}: {}: {}", index.value, text_of(command), difference(said, right)));
+  return Unknown::nothing;
 }
 
 Result<std::string> Differential::file() {
@@ -147,6 +160,8 @@ Status Differential::compare_rows() {
   TRY_ASSIGN(std::string bytes, file());
   auto found = PlainSqlite(std::move(bytes)).tables();
   for (const auto& [name, rows] : plain_->tables()) {
+    // Its rows are taken from queries without ORDER BY (sim/clients/evolution.h).
+    if (name == "er" && excluded("query plans of writes")) continue;
     violations_.judged("rows differ from plain SQLite");
     const std::string said = text_of(found[name]);
     const std::string right = text_of(rows);

@@ -1,14 +1,17 @@
-// Differential: entries are applied to a database of the node's kind and to plain SQLite
-// (plain_sqlite.h), one by one. Both must give the same answers, and end with the same rows.
+// Differential: a replica applies the page entries of the log, and plain SQLite (plain_sqlite.h)
+// executes the requests that they stand for. The leader's results must be those of plain SQLite,
+// and both databases must end with the same rows.
 #pragma once
 
-#include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 
+#include "sim/judges/key_oracle.h"
 #include "sim/judges/plain_sqlite.h"
 #include "sim/judges/violation.h"
+#include "sim/judges/write_oracle.h"
 #include "sim/machine/disk/disk.h"
 #include "sql/database.h"
 
@@ -27,9 +30,9 @@ class Differential {
   // Differences are reported to `violations`, which outlives it, as found at `now`.
   Differential(Violations& violations, TimePoint now, const sql::DatabaseOptions& options);
 
-  // The next entry, from index 1 on; what the node's database answers. Failure: that one's, final.
-  // Precondition: no file takes the database's place by it.
-  Result<sql::Applied> apply(const raft::Entry& entry);
+  // The next entry, from index 1 on, with the requests that it commits. A failure is the
+  // replica's, and final.
+  Status apply(const raft::Entry& entry, std::span<const ExecutedWrite> writes);
   // Failure: as above.
   Status compare_rows();
   [[nodiscard]] sql::DatabaseStatus status() const { return database_->status(); }
@@ -37,8 +40,10 @@ class Differential {
   [[nodiscard]] PlainSqlite& plain() { return *plain_; }
 
  private:
-  Status follow(const wire::Command& command, const sql::Applied& applied);
-  bool is_first_time(std::string_view key);
+  // What plain SQLite has to copy from the replica, after a request that it cannot reproduce.
+  enum class Unknown : std::uint8_t { nothing, counters, all };
+  Unknown follow(const wire::Command& command, const sql::CommandResult& result, LogIndex index);
+  bool is_executed(const wire::Command& command, const sql::CommandResult& result);
   Result<std::string> file();
   // Plain SQLite goes on from what the node's database has.
   Status take_all();
@@ -50,8 +55,7 @@ class Differential {
   SimDisk disk_{Rng(1)};
   std::unique_ptr<sql::Database> database_;
   std::optional<PlainSqlite> plain_;
-  // The newest key of each sender that numbers them; any other key is its own sender.
-  std::map<std::string, std::string> keys_;
+  KeyOracle keys_;
 };
 
 }  // namespace lockstep::sim

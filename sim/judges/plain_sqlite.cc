@@ -1,7 +1,7 @@
 #include "sim/judges/plain_sqlite.h"
 
 #include <sqlite3.h>
-#include <sqlite3_work.h>
+#include <sqlite3_shim.h>
 
 #include <algorithm>
 #include <cctype>
@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/rng.h"
+#include "sql/exec/float_text.h"
 
 namespace lockstep::sim {
 namespace {
@@ -112,22 +113,14 @@ sql::StatementResult error(std::string text) {
 struct PlainSqlite::State {
   sqlite3* db = nullptr;
   Rng rng{0};
-  bool began = false;  // the request is one transaction, and is in it
-  bool met_held_back_text = false;
-  bool plans_may_change = false;           // by the last statement
-  std::string forbidden;                   // why the last statement was not prepared
-  std::optional<bool> foreign_keys_asked;  // by the last statement
+  bool began = false;             // the request is one transaction, and is in it
+  bool plans_may_change = false;  // by the last statement
+  std::string forbidden;          // why the last statement was not prepared
 
   void must(const char* text) const {
     CHECK(sqlite3_exec(db, text, nullptr, nullptr, nullptr) == SQLITE_OK);
   }
   [[nodiscard]] bool in_transaction() const { return sqlite3_get_autocommit(db) == 0; }
-  // -1 leaves them as they are.
-  bool foreign_keys(int set = -1) const {
-    int on = 0;
-    sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, set, &on);
-    return on != 0;
-  }
   static int watch(void* self, int action, const char* what, const char* value, const char*,
                    const char*);
   sql::StatementResult run_text(const wire::Command& command, const wire::Statement& text);
@@ -136,11 +129,9 @@ struct PlainSqlite::State {
   std::string end_transaction(const wire::Command& command, const sql::CommandResult& result) const;
 };
 
-int PlainSqlite::State::watch(void* self, int action, const char* what, const char* value,
-                              const char*, const char*) {
+int PlainSqlite::State::watch(void* self, int action, const char* what, const char*, const char*,
+                              const char*) {
   State& state = *static_cast<State*>(self);
-  if (action == SQLITE_PRAGMA && value != nullptr && lower(what) == "foreign_keys")
-    state.foreign_keys_asked = lower(value) == "1" || lower(value) == "on";
   const bool of_schema =
       action == SQLITE_ANALYZE || action == SQLITE_CREATE_INDEX || action == SQLITE_DROP_INDEX;
   if (of_schema) state.plans_may_change = true;
@@ -164,7 +155,7 @@ sql::StatementResult PlainSqlite::State::step(const wire::Command& command,
     for (int i = 0; i < columns; ++i) rows.cells.push_back(cell_of(statement, i));
   if (code != SQLITE_ROW && code != SQLITE_DONE) return error(sqlite3_errmsg(db));
   if (!shows_rows)
-    return {.outcome = sql::Counters{sqlite3_last_insert_rowid(db), sqlite3_changes64(db)}};
+    return {.outcome = sql::Counters{sqlite3_last_insert_rowid(db), lockstep_sqlite3_changes(db)}};
   if (columns == 0) return {};
   std::vector<sql::Column> all;
   for (int i = 0; i < columns; ++i) {
@@ -183,19 +174,14 @@ sql::StatementResult PlainSqlite::State::run_text(const wire::Command& command,
   sql::StatementResult result;
   std::size_t used = 0;
   for (const char* rest = whole.c_str(); *rest != '\0' && !sql::failed(result);) {
-    if (lockstep_sqlite3_has_modules_under_way(db) != 0) met_held_back_text = true;
     // Plans follow from the file alone, not from what this connection has done before.
     if (std::exchange(plans_may_change, false) || whole.starts_with("PRAGMA optimize"))
       must("PRAGMA writable_schema=RESET; SELECT 1 FROM sqlite_schema LIMIT 0");
-    const auto asked_before = std::exchange(foreign_keys_asked, std::nullopt);
     sqlite3_stmt* statement = nullptr;
     if (sqlite3_prepare_v2(db, rest, -1, &statement, &rest) != SQLITE_OK)
       return error(forbidden.empty() ? sqlite3_errmsg(db) : std::exchange(forbidden, {}));
     const Prepared owned(statement, &sqlite3_finalize);
-    if (statement == nullptr) {
-      foreign_keys_asked = asked_before;
-      continue;
-    }
+    if (statement == nullptr) continue;
     const auto places = static_cast<std::size_t>(sqlite3_bind_parameter_count(statement));
     if (used + places > text.parameters.size())
       return error("not enough args to execute query: want " + std::to_string(places) + " got " +
@@ -203,15 +189,13 @@ sql::StatementResult PlainSqlite::State::run_text(const wire::Command& command,
     bind_places(statement, text.parameters, used);
     used += places;
     result = step(command, statement);
-    if (foreign_keys_asked && *foreign_keys_asked != foreign_keys())
-      return error("PRAGMA foreign_keys cannot be changed inside a transaction");
   }
   return result;
 }
 
 sql::StatementResult PlainSqlite::State::read(const wire::Statement& select, int steps_max) {
   const sqlite3_int64 row = sqlite3_last_insert_rowid(db);
-  const sqlite3_int64 changes = sqlite3_changes64(db);
+  const sqlite3_int64 changes = lockstep_sqlite3_changes(db);
   sqlite3_set_last_insert_rowid(db, 0);
   lockstep_sqlite3_set_changes(db, 0);
   // Counted here: statements that full text tables keep bring the steps of their past along.
@@ -256,6 +240,7 @@ PlainSqlite::PlainSqlite(std::string file) : state_(std::make_unique<State>()) {
   }
   state_->must("PRAGMA temp_store=MEMORY");
   sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
+  sql::set_float_digits(db);
   sqlite3_set_authorizer(db, &State::watch, state_.get());
   const auto define = [&](const char* name, int arguments, auto function) {
     sqlite3_create_function(db, name, arguments, SQLITE_UTF8 | SQLITE_INNOCUOUS, &state_->rng,
@@ -274,11 +259,11 @@ sql::CommandResult PlainSqlite::run(const wire::Command& command) {
   State& s = *state_;
   Clock::of_process().now = command.stamp;
   s.rng = Rng(command.seed);
-  const bool enforced = s.foreign_keys(command.foreign_keys.value_or(false) ? 1 : 0);
+  sqlite3_db_config(s.db, SQLITE_DBCONFIG_ENABLE_FKEY, command.foreign_keys.value_or(false) ? 1 : 0,
+                    nullptr);
   // Were the schema read later, that would be a transaction, and end what a PRAGMA has deferred.
   s.must("PRAGMA defer_foreign_keys=0; SELECT 1 FROM sqlite_schema LIMIT 0");
   if (command.transaction) s.must("BEGIN");
-  s.met_held_back_text = false;
   s.began = command.transaction;
   sql::CommandResult result;
   for (const wire::Statement& text : command.statements) {
@@ -287,13 +272,8 @@ sql::CommandResult PlainSqlite::run(const wire::Command& command) {
     if (command.transaction && sql::failed(result.statements.back())) break;
   }
   s.began = false;
-  if (s.foreign_keys_asked && s.foreign_keys() != enforced &&
-      !sql::failed(result.statements.back()))
-    result.statements.back() = error(
-        "PRAGMA foreign_keys holds for the statements that follow it in its own request, and "
-        "there are none; no SQL sets it for good");
   // What full text tables write as they commit is no statement of the client's.
-  const sql::Counters counters{sqlite3_last_insert_rowid(s.db), sqlite3_changes64(s.db)};
+  const sql::Counters counters{sqlite3_last_insert_rowid(s.db), lockstep_sqlite3_changes(s.db)};
   if (s.in_transaction()) result.error = s.end_transaction(command, result);
   set_counters(counters);
   if (!result.error.empty()) result.statements.clear();
@@ -311,10 +291,6 @@ bool PlainSqlite::is_long(const wire::Statement& select) {
   const auto* const failure = std::get_if<sql::SqlError>(&result.outcome);
   return failure != nullptr &&
          (failure->text == "interrupted" || failure->text.contains("too big"));
-}
-
-bool PlainSqlite::met_held_back_text() const {
-  return state_->met_held_back_text;
 }
 
 void PlainSqlite::set_counters(const sql::Counters& counters) {

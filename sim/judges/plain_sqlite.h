@@ -28,9 +28,6 @@ class PlainSqlite {
   sql::StatementResult read(const wire::Statement& select);
   // It takes many steps, or handles long values: a node may have ended it for its cost.
   bool is_long(const wire::Statement& select);
-  // A statement of the last command began while a full text table held back what an earlier one
-  // had written. When that is written out shows in changes(), and nothing says when it is to be.
-  [[nodiscard]] bool met_held_back_text() const;
   // What last_insert_rowid() and changes() answer from here on.
   void set_counters(const sql::Counters& counters);
   // The rows of the schema and of each table that a client made, by the table's name.

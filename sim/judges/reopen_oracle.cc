@@ -50,7 +50,7 @@ void ReopenOracle::compare(TimePoint now, Machine& machine, const node::NodeOpti
   for (std::span<const raft::Entry> left = entries; !left.empty();) {
     const auto applied = database.apply(left);
     if (!applied) return fails(applied.error());
-    left = left.subspan(applied->size());
+    left = left.subspan(*applied);
   }
   // Legal: a durable point of what the node has applied and does not know of yet.
   if (database.status().applied != point.index) return;

@@ -39,6 +39,9 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "vote cast too early after disk loss",
     "acknowledged entries lost",
     "log matching violated",
+    "SQL statement in the log",
+    "rolled-back row in the log",
+    // sim/judges/write_oracle.h
     "entry timestamp decreased",
     // sim/judges/conduct_oracle.h
     "invalid vote or vote request",
@@ -103,6 +106,10 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     // sim/judges/differential.h
     "write result differs from plain SQLite",
     "rows differ from plain SQLite",
+    // sim/judges/key_oracle.h
+    "idempotency key kept for the wrong time",
+    // sim/clients/dump_loader.h
+    "part of a transaction is visible",
     // sim/run/seed/replayed_reads.h
     "query result differs from plain SQLite",
     // sim/clients/client.h

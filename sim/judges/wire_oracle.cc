@@ -8,8 +8,8 @@
 
 #include "sim/judges/majority.h"
 
+#include "sim/judges/write_oracle.h"
 #include "storage/log/log_format.h"
-#include "wire/command.h"
 
 namespace lockstep::sim {
 
@@ -110,12 +110,7 @@ void WireOracle::on_ack(std::size_t from, Term term, LogIndex match) {
 
 void WireOracle::on_entry(TimePoint now, const raft::Entry& entry) {
   const auto [found, fresh] = entries_.emplace(std::pair(entry.index, entry.term), entry);
-  if (fresh) {
-    const raft::Entry* before = this->entry(LogIndex{entry.index.value - 1}, entry.term);
-    const raft::Entry* after = this->entry(entry.index.next(), entry.term);
-    if (before != nullptr) check_stamps(now, *before, entry);
-    if (after != nullptr) check_stamps(now, entry, *after);
-  }
+  if (fresh) judge_content(violations_, now, entry);
   if (!fresh) violations_.judged("log matching violated");
   if (fresh || found->second == entry) return;
   if (!anybody_led_ && entry.index == LogIndex{1}) {
@@ -126,21 +121,6 @@ void WireOracle::on_entry(TimePoint now, const raft::Entry& entry) {
       now, "log matching violated",
       fmt::format("two different entries were written or sent with index {} and term {}",
                   entry.index.value, entry.term.value));
-}
-
-// CURRENT_TIMESTAMP does not go back while one leader leads, whatever its clock does.
-void WireOracle::check_stamps(TimePoint now, const raft::Entry& earlier, const raft::Entry& later) {
-  if (earlier.kind != raft::EntryKind::command || later.kind != raft::EntryKind::command) return;
-  const auto first = wire::decode_command(earlier.payload.view());
-  const auto second = wire::decode_command(later.payload.view());
-  if (!first || !second) return;
-  violations_.judged("entry timestamp decreased");
-  if (first->stamp <= second->stamp) return;
-  violations_.report(
-      now, "entry timestamp decreased",
-      fmt::format(
-          "the timestamp of entry {} (term {}) is {} ms earlier than that of the entry before it",
-          later.index.value, later.term.value, first->stamp.unix_ms - second->stamp.unix_ms));
 }
 
 std::vector<raft::Position> WireOracle::stored(TimePoint now, std::string_view bytes) {

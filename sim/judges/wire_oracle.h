@@ -66,7 +66,6 @@ class WireOracle {
                const NodeId& candidate);
   void on_ack(std::size_t from, Term term, LogIndex match);
   void on_entry(TimePoint now, const raft::Entry& entry);
-  void check_stamps(TimePoint now, const raft::Entry& earlier, const raft::Entry& later);
 
   Violations& violations_;
   std::vector<Promised> promises_;

@@ -8,7 +8,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "sql/limits/job_counts.h"
+#include "sql/limits/meter.h"
+#include "sql/util/nesting.h"
 #include "sql/util/vfs_locks.h"
 
 #if defined(__SANITIZE_ADDRESS__)
@@ -27,7 +28,7 @@ namespace lockstep::sim {
 namespace {
 
 // As a thread has. Only what is used takes memory.
-constexpr std::size_t kStackBytes = 8u << 20;
+constexpr std::size_t kStackBytes = sql::kStackBytes;
 constexpr std::size_t kGuardBytes = 4096;
 
 // Stacks of fibers that are gone: a run makes some thousands.
@@ -116,16 +117,16 @@ struct Fiber::State {
   char* stack = nullptr;
   env::Task* work = nullptr;
   Duration wait{};
-  sql::JobCounts counts;
-  State* outer = nullptr;  // the fiber that started this one, if any did
+  sql::Meter* meter = nullptr;  // in force in this fiber
+  State* outer = nullptr;       // the fiber that started this one, if any did
 
   static State* running;
 
   void enter() {
     outer = std::exchange(running, this);
-    counts.swap();
+    sql::Meter* const callers = sql::Meter::exchange_in_force(meter);
     caller.go_to(own);
-    counts.swap();
+    meter = sql::Meter::exchange_in_force(callers);
     running = outer;
   }
   [[noreturn]] static void loop() {

@@ -35,7 +35,8 @@ SimLanes::Lane& SimLanes::lane_of(env::LaneId id) {
   lane.kind = id.kind;
   lane.pauses_per_1k = options_.pauses_per_1k;
   if (id.kind == env::LaneKind::read) lane.pauses_per_1k += options_.read_pauses_per_1k;
-  if (options_.pauses_per_1k > 0) lane.fiber = std::make_unique<Fiber>();
+  if (options_.pauses_per_1k > 0 || id.kind == env::LaneKind::execute)
+    lane.fiber = std::make_unique<Fiber>();
   return lane;
 }
 
@@ -71,11 +72,13 @@ void SimLanes::work(Lane& lane) {
 
 void SimLanes::go_on(Lane& lane) {
   running_ = &lane;
+  if (lane.kind == env::LaneKind::execute) executing_ = this;
   if (lane.fiber->idle())
     lane.fiber->start(lane.jobs.front().work);
   else
     lane.fiber->resume();
   running_ = nullptr;
+  executing_ = nullptr;
   if (options_.died()) return;
   if (lane.fiber->idle()) return worked(lane);
   const Duration wait = lane.fiber->wait() + options_.take_disk_time();
@@ -91,18 +94,33 @@ void SimLanes::may_pause() {
   CHECK(Fiber::pause(wait));
 }
 
-void SimLanes::end_jobs() {
+void SimLanes::pause_in_statement() {
+  SimLanes* const self = executing_;
+  if (self == nullptr) return;
+  Duration wait{};
+  if (!self->ending_) {
+    self->trace_.count(Sign::paused_statement);
+    wait = draw_up_to(self->running_->rng, self->options_.statement_pause_max);
+  }
+  CHECK(Fiber::pause(wait));
+}
+
+void SimLanes::end_jobs(const std::function<void()>& interrupt) {
   CHECK(!gate_->alive());
   ending_ = true;
   // One may wait for what another one has.
   constexpr int kRoundsMax = 1'000'000;
+  constexpr int kRoundsUntilInterrupt = 1'000;
   bool any = true;
   for (int round = 0; any; ++round) {
     CHECK(round < kRoundsMax);
+    if (round == kRoundsUntilInterrupt) interrupt();
     any = false;
     for (auto& [key, lane] : lanes_) {
       if (!lane.fiber || lane.fiber->idle()) continue;
+      if (lane.kind == env::LaneKind::execute) executing_ = this;
       lane.fiber->resume();
+      executing_ = nullptr;
       any = true;
     }
   }

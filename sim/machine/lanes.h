@@ -29,6 +29,8 @@ class SimLanes final : public env::Lanes {
     unsigned pauses_per_1k = 0;
     unsigned read_pauses_per_1k = 0;  // so many more on read lanes, which seldom come to the disk
     Duration pause_max = milliseconds(1);
+    // A write pauses for up to this long each time SQLite calls its progress handler.
+    Duration statement_pause_max = microseconds(50);
     // What the last job's disk operations took.
     std::function<Duration()> take_disk_time;
     // Asked after each work: has the disk died? If so the process is dead already.
@@ -44,9 +46,12 @@ class SimLanes final : public env::Lanes {
   void stall(env::LaneKind kind, TimePoint until) { stalled_[kind] = until; }
   // Inside a job, before an operation of its disk.
   void may_pause();
+  // For DatabaseOptions::yield_in_write. Does nothing outside a job of an execute lane.
+  static void pause_in_statement();
   // The process is dead, and its disk does nothing any more: jobs that pause run to their end,
-  // which nobody will hear of. Before anything that they use is destroyed.
-  void end_jobs();
+  // which nobody will hear of. Before anything that they use is destroyed. `interrupt` is called if
+  // a statement does not end by itself.
+  void end_jobs(const std::function<void()>& interrupt = [] {});
   // Jobs given and not yet done.
   [[nodiscard]] std::size_t jobs() const;
 
@@ -81,6 +86,7 @@ class SimLanes final : public env::Lanes {
   std::map<env::LaneKind, TimePoint> stalled_;
   Lane* running_ = nullptr;  // a job of it is under way in this moment
   bool ending_ = false;
+  static inline SimLanes* executing_ = nullptr;  // Its execute lane is running in this moment.
 };
 
 }  // namespace lockstep::sim

@@ -165,6 +165,7 @@ Status Machine::start_node() {
   const env::Env env{clock_, *p.turns, *p.lanes, disk_, *p.peers, *p.log};
   auto options = node_template_(starts_);
   options.was_member = was_member_;
+  options.database.yield_in_write = &SimLanes::pause_in_statement;
   scarcity_.govern(options);
   auto opened = node::Node::open(env, std::move(options));
   take_disk_time();
@@ -284,7 +285,9 @@ void Machine::destroy_process() {
   process_->gate->kill();
   disk_.kill_process();
   disk_.crash_after(0);
-  process_->lanes->end_jobs();
+  process_->lanes->end_jobs([this] {
+    if (process_->node) process_->node->end_reads();
+  });
   disk_.crash_after(std::nullopt);
   process_->turns.reset();
   process_->lanes.reset();

@@ -8,32 +8,34 @@
 namespace lockstep::sim {
 
 enum class Sign : std::uint8_t {
-  killed,          // a living process was ended from outside
-  died_in_job,     // one ended between two operations of its disk
-  lost_write,      // a power loss met operations that were not synced
-  held_step,       // a paused process did not do what was due
-  cut_frame,       // a frame met a cut link
-  foreign_frame,   // came to a node of another cluster
-  clogged_frame,   // or one that holds everything back
-  lost_frame,      //
-  doubled_frame,   //
-  late_frame,      // came again long after it was sent
-  slow_sync,       // 20 ms and longer
-  paused_job,      // other lanes went on in the middle of it
-  stalled_job,     // waited for its lane, while all else went on
-  bent_clock,      // of a living process
-  failed_sync,     // of a file or of the folder
-  failed_write,    //
-  no_room,         // something did not fit on a disk
-  hung,            // a process waited for a disk until it was killed
-  moved,           // a machine was reached at its new address
-  crossed_frame,   // reached another cluster, at an address that has changed hands
-  opened_slowly,   // a node heard nothing until long after it had read its disk
-  went_back,       // a leader noticed that a member's disk is older than it was
-  damaged_beside,  // a machine lost something while another one was not yet mended
-  rot_at_rest,     // on the disk of a machine that is off
-  rot_in_use,      // while a node or a repair works with it
-  rotten_slot,     // of the two of vote or manifest
+  killed,            // a living process was ended from outside
+  died_in_job,       // one ended between two operations of its disk
+  lost_write,        // a power loss met operations that were not synced
+  held_step,         // a paused process did not do what was due
+  cut_frame,         // a frame met a cut link
+  foreign_frame,     // came to a node of another cluster
+  clogged_frame,     // or one that holds everything back
+  lost_frame,        //
+  doubled_frame,     //
+  late_frame,        // came again long after it was sent
+  slow_sync,         // 20 ms and longer
+  paused_job,        // other lanes went on in the middle of it
+  paused_statement,  // the node went on in the middle of a write statement
+  cancelled_write,   //
+  stalled_job,       // waited for its lane, while all else went on
+  bent_clock,        // of a living process
+  failed_sync,       // of a file or of the folder
+  failed_write,      //
+  no_room,           // something did not fit on a disk
+  hung,              // a process waited for a disk until it was killed
+  moved,             // a machine was reached at its new address
+  crossed_frame,     // reached another cluster, at an address that has changed hands
+  opened_slowly,     // a node heard nothing until long after it had read its disk
+  went_back,         // a leader noticed that a member's disk is older than it was
+  damaged_beside,    // a machine lost something while another one was not yet mended
+  rot_at_rest,       // on the disk of a machine that is off
+  rot_in_use,        // while a node or a repair works with it
+  rotten_slot,       // of the two of vote or manifest
   rotten_slot_in_use,
   misplaced_write,  // a block holds what was meant for another one
   vanished_write,   // or what it held before it was written
@@ -74,6 +76,8 @@ inline constexpr std::array<const char*, kSigns> kSignNames = {
     "old message delivered again",
     "sync took 20 ms or more",
     "worker job preempted",
+    "write paused inside a statement",
+    "write cancelled",
     "job queued on a stalled worker",
     "clock skewed",
     "sync failed",

@@ -22,6 +22,12 @@ class TurnWatch {
   TurnWatch(const TurnWatch&) = delete;
   TurnWatch& operator=(const TurnWatch&) = delete;
 
+  // Runs the work of an oracle, which a real node would not do.
+  static void unwatched(const auto& work) {
+    const Duration before = charged_;
+    work();
+    charged_ = before;
+  }
   // About what a core of 2020 takes for a block, and to fill pages that are new.
   static void taken(std::size_t bytes) { charged_ += kPerBlock + nanoseconds(bytes); }
   static void given_back() { charged_ += kPerBlock; }

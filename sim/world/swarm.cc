@@ -156,6 +156,17 @@ void draw_node(Rng rng, Swarm& swarm) {
   swarm.answer_piece_bytes = pick<std::size_t>(rng, {1, 100, 256u << 10});
 }
 
+// Small limits make spills and runs of entries common. A slow write lasts for a few pauses, which
+// may be longer than a batch, the write time limit or a client's patience.
+void draw_executor(Rng rng, Swarm& swarm) {
+  sql::DatabaseOptions& database = swarm.node.database;
+  database.overlay_pages = pick<std::size_t>(rng, {1, 3, 2'048});
+  database.entry_bytes = pick<std::size_t>(rng, {100, 3'000, 512u << 10, 512u << 10});
+  database.entry_pages = pick<std::size_t>(rng, {1, 3, 1'024, 1'024});
+  swarm.slow_writes_per_100 = pick(rng, {0u, 20u, 80u});
+  swarm.lanes.statement_pause_max = pick(rng, {1, 20, 150}) * milliseconds(1);
+}
+
 // Links that carry less in an election timeout than a row may be long, and pieces that fit.
 void draw_speed(Rng rng, Swarm& swarm) {
   if (!rng.chance(1, 6)) return;
@@ -208,6 +219,27 @@ void draw_ballast(Rng rng, Swarm& swarm) {
   swarm.loads = swarm.reopens = swarm.tries_power_losses = false;
   swarm.lanes.pauses_per_1k = 0;
   swarm.node.image_piece_bytes = 256u << 10;
+  swarm.node.database.entry_bytes = 512u << 10;
+  swarm.node.database.entry_pages = 256;
+}
+
+// The limit includes the time to replicate a run, and must let the set-up through.
+void draw_write_timeout(Rng rng, Swarm& swarm) {
+  if (!rng.chance(1, 2) || swarm.ballast_bytes > 0 || swarm.long_write_bytes > 0) return;
+  const sql::DatabaseOptions& database = swarm.node.database;
+  const bool is_slow = database.entry_pages < 1'024 || database.entry_bytes < (512u << 10) ||
+                       swarm.lanes.pauses_per_1k > 0;
+  swarm.node.write_timeout = milliseconds(is_slow ? 1'500 : pick(rng, {100, 400}));
+}
+
+// The other workloads with keys count on them for longer.
+void draw_key_expiry(Rng rng, Swarm& swarm) {
+  if (!rng.chance(1, 6) || swarm.loads || swarm.draws(Act::queue) || swarm.draws(Act::order))
+    return;
+  swarm.expires_keys = true;
+  swarm.node.database.keys = {.count_min = pick<std::int64_t>(rng, {2, 10}),
+                              .count_max = pick<std::int64_t>(rng, {10, 40}),
+                              .age_ms = pick<std::int64_t>(rng, {300, 3'000})};
 }
 
 }  // namespace
@@ -258,6 +290,7 @@ Swarm draw_swarm(Rng rng) {
   draw_network(rng.derive("network"), swarm);
   draw_machine(rng.derive("machine"), swarm);
   draw_node(rng.derive("node"), swarm);
+  draw_executor(rng.derive("executor"), swarm);
   draw_clients(rng.derive("clients"), swarm);
   draw_speed(rng.derive("speed"), swarm);
   Rng evolution = rng.derive("evolution");
@@ -275,7 +308,8 @@ Swarm draw_swarm(Rng rng) {
     swarm.acts[static_cast<std::size_t>(Act::any)] = 20;
     // Some statements of the grammar are endless. These bounds are the cluster's, and all tables
     // have them.
-    swarm.node.database.limits.steps_max = 600'000;
+    swarm.node.database.limits.steps_max = swarm.node.database.limits.write_steps_max = 600'000;
+    swarm.lanes.statement_pause_max = milliseconds(1);
     swarm.node.database.step_limit = 3'000;
   }
   if (rng.derive("orders").chance(1, 12)) swarm.acts[static_cast<std::size_t>(Act::order)] = 60;
@@ -296,7 +330,10 @@ Swarm draw_swarm(Rng rng) {
   if (Rng scrub = rng.derive("scrub"); scrub.chance(1, 3))
     swarm.node.scrub_interval = draw_between(scrub, seconds(10), seconds(40));
   draw_scarcity(rng.derive("scarcity"), swarm);
+  draw_key_expiry(rng.derive("key expiry"), swarm);
+  swarm.has_calm = swarm.any_fault() && rng.derive("calm").chance(1, 3);
   draw_ballast(rng.derive("ballast"), swarm);
+  draw_write_timeout(rng.derive("write timeout"), swarm);
   return swarm;
 }
 

@@ -131,11 +131,15 @@ struct Swarm {
   unsigned client_loss_per_10k = 50;
   // Now and then a write is so long that a slow network needs longer for it than an election waits.
   std::size_t long_write_bytes = 0;
+  unsigned slow_writes_per_100 = 0;             // Of transfers and inserts (Task::rounds).
   std::size_t ballast_bytes = 0;                // of a row that the database has from its set-up on
   std::size_t answer_piece_bytes = 256u << 10;  // of a long answer
   // A file to load that is longer comes in pieces of this length.
   std::size_t staged_piece_bytes = 1u << 20;
-  bool loads = false;                    // files are loaded (clients/loader.h, run/last_load.h)
+  bool loads = false;  // See clients/loader.h, dump_loader.h and run/seed/last_load.h.
+  // Idempotency keys expire within the run, and only clients/key_sender.h sends any.
+  bool expires_keys = false;
+  bool has_calm = false;  // The faults pause once, until every node has made progress.
   api::WriteQueue::Options write_queue;  // its name is filled in per start
   std::int64_t drift_ppm_max = 0;
 

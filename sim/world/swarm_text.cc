@@ -98,6 +98,7 @@ std::string describe(const Swarm& swarm) {
     if (damages && swarm.damaged_max > 1) faults += " (up to two nodes)";
   }
   if (swarm.scarcity) faults += ", memory pressure and slow clients";
+  if (swarm.has_calm) faults += "; one calm period";
   const node::NodeOptions& node = swarm.node;
   return fmt::format(
       "cluster: nodes {}{}{}, clients {}, keys {}, faults for {} s{}\n"
@@ -106,6 +107,8 @@ std::string describe(const Swarm& swarm) {
       "election timeout {} ms, heartbeat {} ms\n"
       "limits: message {} B, log segment {} B, batch {} entries or {} B, snapshot every {} "
       "entries, checkpoint at {} B of WAL, {} trailing log entries\n"
+      "executor: overlay {} pages, entry {} B or {} pages, {}% slow writes that pause for up to {} "
+      "ms, time limit {} ms\n"
       "faults (every {} ms, lasting up to {} ms): {}",
       swarm.nodes, swarm.learner ? " and a learner" : "",
       swarm.expect ? " (-bootstrap-expect)" : "", swarm.clients, swarm.keys,
@@ -120,6 +123,8 @@ std::string describe(const Swarm& swarm) {
       ms(node.raft.election_timeout), ms(node.raft.heartbeat_interval), node.raft.message_bytes_max,
       node.log.segment_bytes, node.batch_entries_max, node.batch_bytes_max,
       node.durable_point_entries, node.checkpoint_wal_bytes, node.log_keep_entries,
+      node.database.overlay_pages, node.database.entry_bytes, node.database.entry_pages,
+      swarm.slow_writes_per_100, ms(swarm.lanes.statement_pause_max), ms(node.write_timeout),
       ms(swarm.fault_interval), ms(swarm.fault_length_max), faults.empty() ? "none" : faults);
 }
 

@@ -134,9 +134,11 @@ void World::add_machine(std::size_t number) {
                            .staged_piece_bytes = swarm_.staged_piece_bytes,
                            .write_queue = swarm_.write_queue,
                            .scarcity = swarm_.scarcity};
-  machines_.push_back(std::make_unique<Machine>(
-      queue_, trace_, network_, *this, rng, std::move(options),
-      [this, number](std::uint64_t start_number) { return node_options(number, start_number); }));
+  machines_.push_back(
+      std::make_unique<Machine>(queue_, trace_, network_, *this, rng, std::move(options),
+                                [this, number](std::uint64_t start_number) {
+                                  return observed(number, node_options(number, start_number));
+                                }));
   machines_.back()->disk().garble_overwrites(swarm_.garbles_overwrites);
   network_.add_machine(machines_.back()->raft_address());
 }

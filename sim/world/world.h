@@ -22,6 +22,7 @@
 #include "sim/judges/standing_oracle.h"
 #include "sim/judges/violation.h"
 #include "sim/judges/wire_oracle.h"
+#include "sim/judges/write_oracle.h"
 #include "sim/machine/event_queue.h"
 #include "sim/machine/machine.h"
 #include "sim/machine/network.h"
@@ -149,6 +150,7 @@ class World final : public MachineHost {
   [[nodiscard]] Violations& violations() { return violations_; }
   [[nodiscard]] const RaftOracle& raft_oracle() const { return *raft_oracle_; }
   [[nodiscard]] const WireOracle& wire_oracle() const { return wire_oracle_; }
+  [[nodiscard]] const WriteOracle& write_oracle() const { return write_oracle_; }
   [[nodiscard]] const HashOracle& hash_oracle() const { return *hash_oracle_; }
   [[nodiscard]] const ReopenOracle& reopen_oracle() const { return *reopen_oracle_; }
   [[nodiscard]] const StandingOracle& standing() const { return standing_; }
@@ -226,6 +228,7 @@ class World final : public MachineHost {
   [[nodiscard]] ClientLink::Options client_options() const;
   void add_machine(std::size_t number);
   node::NodeOptions node_options(std::size_t number, std::uint64_t start) const;
+  node::NodeOptions observed(std::size_t number, node::NodeOptions options);
   void watch_frame(std::size_t from, std::string_view bytes);
   void ask_for_ground(Machine& machine, const wire::Frame& frame, Promise promise);
   [[nodiscard]] bool may_copy_disk(std::size_t machine) const;
@@ -254,6 +257,7 @@ class World final : public MachineHost {
   EventQueue queue_;
   SimNetwork network_;
   WireOracle wire_oracle_;
+  WriteOracle write_oracle_{violations_};
   StandingOracle standing_;
   ConductOracle conduct_;
   PowerOracle power_oracle_;

@@ -32,7 +32,6 @@ enum class Bug {
   reset_removes_log_first,   // M23 a log reset removes the old log before the new one is durable
   applied_apart_from_data,   // M25 applied index stored apart from the data
   failed_but_proposed,       // M28 client told "failed" for a write that may commit
-  random_not_seeded,         // M29 SQL random() not the same on every replica
   stamps_go_back,            // entries are stamped by a clock that jumps
   torn_tail_accepted,        // M30 torn tail batch accepted
   middle_corruption_cut,     // M31 bad batch in the middle taken for the end of the log
@@ -69,7 +68,7 @@ enum class Bug {
   held_elections_leak,    // a founder that hears a leader never calls an election again
   hung_disk_leads,        // a leader whose disk hangs leads on
   ready_before_voter,     // a joiner is ready before it is the member it asked to be
-  schema_not_reloaded,    // what was planned with before lives on in memory
+  schema_not_reloaded,    // readers keep the statistics from before an ANALYZE
   replica_applies_differently,  // one replica makes something else of an entry than the others
   leader_is_right,              // whoever differs from the leader takes itself for damaged
   ready_behind_image,           // ready is who has applied what the image held
@@ -78,7 +77,6 @@ enum class Bug {
   room_ignored,                 // an entry may need more of the disk than there is
   recovery_by_majority,         // a majority of those that peers.json names elects who goes on
   late_join_believed,           // a node that was removed is let in by what it asked before
-  rough_budget_final,           // what a batch counts roughly decides what becomes of an entry
   failed_transaction_kept,      // of a transaction that fails, what came before the failure stays
   judge_skips_nil_reads,        // the judge of registers takes "nothing there" for "not known"
   judge_forgets_acks,           // the judge of read levels does not ask what was acknowledged
@@ -105,13 +103,20 @@ enum class Bug {
   write_error_ignored,      // a batch of the log that was not written is taken for done
   log_not_synced,           // a batch of the log is written, and not synced
   keys_forgotten,           // a request that is sent again under its key is executed again
-  staged_file_remembered,   // pieces of a file to load are known to be there when they were undone
   batch_renumbered,         // a batch of queued writes that is sent again passes for another one
   leads_alone,              // a leader that nobody follows any more leads on
   freshness_ignored,        // a read that is to be fresh is answered by whoever is asked
   lag_ignored,              // one that is to be strictly so, by who has not applied for long
   keys_left_by_load,        // a file that is loaded takes the place of the remembered answers, too
-  loose_pieces_durable,     // a durable point passes pieces of a file that are in no database
+  snapshot_inside_run,
+  executor_opens_early,
+  executor_outlives_term,
+  unchanged_result_unconfirmed,
+  run_visible_early,
+  abandoned_run_reused,
+  statements_replicated,
+  rolled_back_rows_logged,
+  keys_expire_early,
 };
 
 // The bug's name as --bug takes it, e.g. "commit_older_term"; and back.

@@ -73,7 +73,8 @@ struct Operation {
 struct LoggedWrite {
   std::uint64_t index = 0;
   std::string key;
-  Value value;  // nothing: deleted
+  Value value;                // nothing: deleted
+  std::uint64_t request = 0;  // Its position, where an entry commits several requests.
 
   friend bool operator==(const LoggedWrite&, const LoggedWrite&) = default;
 };

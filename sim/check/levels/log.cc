@@ -56,9 +56,11 @@ void LogView::read_log(const History& history, const Value& initial) {
   const auto close = [&](const std::string& key, const Current& c, Place end) {
     if (c.from < end) where_[{key, c.value}].push_back({c.from, end});
   };
+  std::uint64_t request = 0;
   for (const LoggedWrite& w : history.log) {
-    // Entries are told apart by their index; index 0 would be the initial state's.
-    if (indexes_.size() == 1 || w.index != indexes_.back()) indexes_.push_back(w.index);
+    // Requests are told apart by their index and position; index 0 would be the initial state's.
+    const bool is_next = std::exchange(request, w.request) != w.request;
+    if (indexes_.size() == 1 || w.index != indexes_.back() || is_next) indexes_.push_back(w.index);
     const Place place = end();
     Current& c = current.try_emplace(w.key, Current{initial, 0}).first->second;
     close(w.key, c, place);
@@ -121,7 +123,8 @@ void LogView::match_write(const History& history, std::uint32_t operation,
   if (!o.index || o.outcome != Outcome::ok || writes_of(o).empty()) return;
   const auto at = std::ranges::lower_bound(indexes_.begin() + 1, indexes_.end(), *o.index);
   if (at != indexes_.end() && *at == *o.index) {
-    places_[operation] = static_cast<Place>(at - indexes_.begin());
+    const auto place = static_cast<Place>(at - indexes_.begin());
+    if (place == up_to(*o.index)) places_[operation] = place;
   } else {
     accuse(Fault::lost, "acknowledged, but the log has no write at that index");
   }

@@ -1,5 +1,5 @@
 // The log as a sequence of states, and what is known of each entry's write: when it was asked for
-// and when it was acknowledged. Positions count entries: S(0) is the initial state.
+// and when it was acknowledged. Positions count the requests of entries: S(0) is the initial state.
 #pragma once
 
 #include <cstdint>

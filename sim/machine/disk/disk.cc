@@ -62,8 +62,11 @@ Status SimDisk::State::write(FileImage& file, std::uint64_t offset, std::string_
 
 Status SimDisk::State::sync(FileImage& file) {
   if (!begin()) return dead_disk();
-  if (failing_syncs > 0) {
-    --failing_syncs;
+  // The host reports ENOSPC from a sync as Errc::io, because the data may be gone.
+  const bool no_room = full && full_for.has(Refusal::full_sync) && rng.chance(1, 8) &&
+                       is_full_for(Refusal::full_sync);
+  if (failing_syncs > 0 || no_room) {
+    if (!no_room) --failing_syncs;
     tell("sync failed", file.name(), 0);
     file.sync_badly(rng);
     return fail(Errc::io, "simulated sync error");

@@ -32,6 +32,7 @@ enum class Refusal : std::uint8_t {
   full_overwrite,
   full_create,
   full_rename,
+  full_sync,      // ENOSPC from a sync, as with delayed allocation or thin provisioning
   full_sync_dir,  // no room where none was needed so far
   rename,
   sync_dir,
@@ -60,9 +61,9 @@ inline constexpr RefusalSet kCopyOnWrite = {Refusal::full_overwrite, Refusal::fu
                                             Refusal::full_rename};
 
 inline constexpr std::array<const char*, kRefusals> kRefusalNames = {
-    "unreadable block",      "disk full on overwrite",      "disk full on file creation",
-    "disk full on rename",   "disk full on directory sync", "rename failed",
-    "directory sync failed", "directory listing failed",
+    "unreadable block",    "disk full on overwrite", "disk full on file creation",
+    "disk full on rename", "disk full on sync",      "disk full on directory sync",
+    "rename failed",       "directory sync failed",  "directory listing failed",
 };
 
 class SimDisk final : public env::Disk {

@@ -272,8 +272,7 @@ void run_finale(World& world, Record& record, bool is_set_up) {
   if (world.violations().any()) return;
   const auto tables = compare_tables(world);
   if (tables) judge_tables(world, record, *tables);
-  const bool any = world.swarm().draws(Act::any) || world.swarm().draws(Act::order);
-  if (any && !world.violations().any()) judge_replay(world, record);
+  if (!world.violations().any()) judge_replay(world, record);
 }
 
 }  // namespace lockstep::sim

@@ -75,9 +75,7 @@ void judge_isolation(World& world, const check::ListHistory& lists) {
 
 Result<CommittedLog> committed_log(World& world) {
   world.violations().judged("committed entry never written");
-  const bool full_disks = world.swarm().draws(Fault::full_disk);
-  return replay_committed(world.raft_oracle(), world.wire_oracle(),
-                          full_disks ? &world.swarm().node.database : nullptr);
+  return replay_committed(world.raft_oracle(), world.wire_oracle(), world.write_oracle());
 }
 
 void judge_against_log(World& world, const Tables& tables) {

@@ -16,6 +16,7 @@ namespace {
 
 constexpr Duration kLastLoadBound = seconds(90);
 constexpr Duration kLoadBound = seconds(120);
+constexpr Duration kFullDiskSpan = seconds(2);
 constexpr Rule kRule{"restore outcome contradicts response"};
 
 enum class Told : std::uint8_t { loaded, refused, nothing };
@@ -111,6 +112,13 @@ void run_last_load(World& world) {
   std::optional<Exchange> answer;
   world.clients().send(rng.below(world.size()), load_request(std::move(copy->body)), kLoadBound,
                        [&answer](Exchange exchange) { answer = std::move(exchange); });
+  if (world.swarm().draws(Fault::full_disk)) {
+    const std::size_t machine = rng.below(world.size());
+    const Duration start = milliseconds(rng.below(300));
+    world.queue().after(start, [&world, machine] { world.set_full(machine, true); });
+    world.queue().after(start + (kFullDiskSpan - start) * static_cast<int>(rng.below(8)) / 8,
+                        [&world, machine] { world.set_full(machine, false); });
+  }
   const std::uint64_t deaths = rng.below(3);
   for (std::uint64_t i = 0; i < deaths && !answer; ++i) {
     world.run_for(milliseconds(rng.below(400)));
@@ -118,6 +126,8 @@ void run_last_load(World& world) {
       world.crash(*leader, {.power = true, .loss = Loss::all}, milliseconds(rng.below(500)));
   }
   world.run_until([&answer] { return answer.has_value(); }, kLoadBound + seconds(1));
+  world.run_for(kFullDiskSpan);
+  world.heal();
   if (world.violations().any() || !answer || !converge(world, kLastLoadBound)) return;
   judge(world, *answer);
   // Else the file may take the place of all between two looks.

@@ -1,5 +1,6 @@
 // The last deed of a run with loads: a copy of the database takes its place, in pieces, while
-// leaders die. What came of it is the same everywhere, and what the client was told.
+// leaders die and disks fill up. What came of it is the same everywhere, and what the client was
+// told.
 #pragma once
 
 #include "sim/world/world.h"

@@ -71,8 +71,10 @@ void Nemesis::start(TimePoint until) {
 }
 
 void Nemesis::schedule() {
+  is_scheduled_ = true;
   const Duration wait = draw_up_to(2 * world_.swarm().fault_interval);
   world_.queue().after(wait, [this] {
+    is_scheduled_ = false;
     if (!active()) return;
     std::uint64_t sum = 0;
     for (const unsigned weight : world_.swarm().faults) sum += weight;

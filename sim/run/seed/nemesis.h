@@ -23,6 +23,11 @@ class Nemesis {
   void start(TimePoint until);
   // From here on nothing begins.
   void stop() { until_ = world_.now(); }
+  // After stop(): strikes again, until `until`.
+  void resume(TimePoint until) {
+    until_ = until;
+    if (!is_scheduled_) schedule();
+  }
   // Before the machines start: what happens while the founders find each other.
   void begin_founding();
   // One fault, now.
@@ -82,6 +87,7 @@ class Nemesis {
   std::uint64_t strikes_ = 0;
   std::uint64_t cuts_ = 0;
   std::vector<std::size_t> damaged_;
+  bool is_scheduled_ = false;
   bool goes_back_ = false;  // a disk is about to
 };
 

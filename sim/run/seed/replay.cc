@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <span>
 #include <string>
 
+#include "api/json/json_request.h"
 #include "api/json/json_response.h"
 #include "sim/clients/any_request.h"
 #include "sim/judges/differential.h"
@@ -12,17 +15,34 @@
 namespace lockstep::sim {
 namespace {
 
-void judge_answer(World& world, const GivenAnswer& given, const sql::Applied& applied) {
+bool has_statements_of(const wire::Command& command, const AnyRequest& asked) {
+  const auto bytes = api::parse_statements(asked.request.body, {});
+  if (!bytes) return true;
+  return std::ranges::equal(command.statements, wire::decode_command(*bytes).value().statements, {},
+                            &wire::Statement::sql, &wire::Statement::sql);
+}
+
+// The response must be the result of a request with the same statements in the entry it names.
+void judge_answer(World& world, const GivenAnswer& given, LogIndex index,
+                  std::span<const ExecutedWrite> writes) {
   const AnyRequest asked = any_request(given.act, given.request, seconds(1));
-  const auto right =
-      api::render({.result = &applied.result, .error = {}, .time = {}, .raft_index = applied.index},
-                  asked.render);
+  std::string right = "no response, because the entry does not hold this request";
+  for (const ExecutedWrite& write : writes) {
+    const wire::Command command = wire::decode_command(write.command).value();
+    if (!has_statements_of(command, asked)) continue;
+    // A strong read has its place in the log, and may see what came after that, too.
+    if (command.kind == wire::CommandKind::strong_read) return;
+    right = api::render({.result = &write.result, .error = {}, .time = {}, .raft_index = index},
+                        asked.render)
+                .value_or("a value that JSON cannot represent");
+    if (right == given.body) break;
+  }
   world.violations().judged("response differs from log replay");
   if (right == given.body) return;
   world.violations().report(
       world.now(), "response differs from log replay",
-      fmt::format("index {}: {}: {}", applied.index.value, asked.request.body.substr(0, 1'000),
-                  difference(given.body, right.value_or("a value that JSON cannot represent"))));
+      fmt::format("index {}: {}: {}", index.value, asked.request.body.substr(0, 1'000),
+                  difference(given.body, right)));
 }
 
 }  // namespace
@@ -42,16 +62,12 @@ void judge_replay(World& world, const Record& record) {
     const raft::Entry* entry = world.wire_oracle().entry(LogIndex{i + 1}, committed[i].term);
     if (entry == nullptr)
       return fails({Errc::not_found, "no node wrote or sent entry " + std::to_string(i + 1)});
-    const auto applied = database.apply(*entry);
-    if (!applied) return fails(applied.error());
-    reads.judge_after(*entry, database.plain());
-    const auto given = record.given.find(i + 1);
-    if (given == record.given.end()) continue;
-    const auto command = wire::decode_command(entry->payload.view());
-    if (!command) return fails(command.error());
-    // A strong read has its place in the log, and may see what came after that, too.
-    const bool is_write = command->kind != wire::CommandKind::strong_read;
-    if (is_write) judge_answer(world, given->second, *applied);
+    const auto writes = world.write_oracle().writes(entry->index, entry->term);
+    if (const Status applied = database.apply(*entry, writes); !applied)
+      return fails(applied.error());
+    reads.judge_after(entry->index, writes, database.plain());
+    for (auto [given, end] = record.given.equal_range(i + 1); given != end; ++given)
+      judge_answer(world, given->second, entry->index, writes);
   }
   if (const Status compared = database.compare_rows(); !compared) return fails(compared.error());
   for (std::size_t i = 0; i < world.size(); ++i) {

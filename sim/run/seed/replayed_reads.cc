@@ -85,24 +85,17 @@ bool ReplayedReads::is_right(Read& read, PlainSqlite& plain) {
   return read.said.size() == asked.size();
 }
 
-bool ReplayedReads::is_excused(const Read& read) const {
-  if (read.follows_plans && has_statistics_) return excluded("nondeterministic reads");
-  return read.met_several_commits && excluded("reads during a non-transactional request");
-}
-
-void ReplayedReads::judge_after(const raft::Entry& entry, PlainSqlite& plain) {
-  bool commits_once = true;
-  if (entry.kind == raft::EntryKind::command) {
-    const wire::Command command = wire::decode_command(entry.payload.view()).value();
-    commits_once = is_all_or_nothing(command);
+void ReplayedReads::judge_after(LogIndex index, std::span<const ExecutedWrite> writes,
+                                PlainSqlite& plain) {
+  for (const ExecutedWrite& write : writes) {
+    const wire::Command command = wire::decode_command(write.command).value();
     if (std::ranges::any_of(command.statements, &makes_statistics)) has_statistics_ = true;
   }
   open_.remove_if([&](Read& read) {
-    if (entry.index < read.first) return false;
-    if (entry.index > read.first && !commits_once) read.met_several_commits = true;
+    if (index < read.first) return false;
     const bool right = is_right(read, plain);
-    if (!right && entry.index < read.last) return false;
-    if (is_excused(read)) return true;
+    if (!right && index < read.last) return false;
+    if (read.follows_plans && has_statistics_ && excluded("nondeterministic reads")) return true;
     violations_.judged("query result differs from plain SQLite");
     if (!right)
       violations_.report(now_, "query result differs from plain SQLite",

@@ -11,6 +11,7 @@
 #include "sim/clients/workload.h"
 #include "sim/judges/plain_sqlite.h"
 #include "sim/judges/violation.h"
+#include "sim/judges/write_oracle.h"
 
 namespace lockstep::sim {
 
@@ -19,8 +20,8 @@ class ReplayedReads {
   // Differences are reported to `violations`, which outlives it, as found at `now`.
   ReplayedReads(Violations& violations, TimePoint now, const std::vector<GivenRead>& reads);
 
-  // `plain` has just carried this entry out. For each one, from index 1 on.
-  void judge_after(const raft::Entry& entry, PlainSqlite& plain);
+  // `plain` has just executed the requests of this entry. For each entry, from index 1 on.
+  void judge_after(LogIndex index, std::span<const ExecutedWrite> writes, PlainSqlite& plain);
 
  private:
   struct Read {
@@ -30,12 +31,10 @@ class ReplayedReads {
     api::RenderOptions render;
     std::vector<std::string> said;  // of each statement
     bool follows_plans = false;
-    bool met_several_commits = false;
     std::size_t right = 0;       // so many statements are
     std::string objection = {};  // to the next one
   };
   static bool is_right(Read& read, PlainSqlite& plain);
-  [[nodiscard]] bool is_excused(const Read& read) const;
 
   Violations& violations_;
   TimePoint now_;

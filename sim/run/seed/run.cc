@@ -6,7 +6,10 @@
 #include <vector>
 
 #include "sim/clients/client.h"
+#include "sim/clients/dump_loader.h"
+#include "sim/clients/key_sender.h"
 #include "sim/clients/loader.h"
+#include "sim/run/seed/calm.h"
 #include "sim/run/seed/final_record.h"
 #include "sim/run/seed/finale.h"
 #include "sim/run/seed/last_load.h"
@@ -59,10 +62,15 @@ Clients safety_phase(World& world, Nemesis& nemesis, Record& record) {
     clients.push_back(std::make_unique<Client>(world, record, i));
     clients.back()->start(end + load);
   }
+  if (swarm.has_calm && !swarm.faults_from_start) {
+    world.run_for(Duration(rng.below(static_cast<std::uint64_t>(swarm.safety.count()))));
+    run_calm_period(world, nemesis, end);
+  }
   if (goes_on)
-    world.run_for(swarm.safety);
+    world.run_for(end - std::min(end, world.now()));
   else
-    world.run_until([&clients] { return all_idle(clients); }, idle_bound(swarm, end - world.now()));
+    world.run_until([&clients] { return all_idle(clients); },
+                    idle_bound(swarm, end - std::min(end, world.now())));
   return clients;
 }
 
@@ -81,7 +89,14 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
   const bool is_set_up = begin(world, nemesis);
   Clients clients;
   Loader loader(world);
-  if (is_set_up && world.swarm().loads) loader.start(world.now() + world.swarm().safety);
+  DumpLoader dump_loader(world);
+  KeySender key_sender(world);
+  const TimePoint faults_end = world.now() + world.swarm().safety;
+  if (is_set_up && world.swarm().loads) loader.start(faults_end);
+  // Generated SQL has step limits that no dump fits.
+  if (is_set_up && world.swarm().loads && !world.swarm().draws(Act::any))
+    dump_loader.start(faults_end);
+  if (is_set_up && world.swarm().expires_keys) key_sender.start(faults_end);
   if (is_set_up && !world.violations().any()) clients = safety_phase(world, nemesis, record);
   if (!world.violations().any()) {
     // A cluster that has not formed in time is healed before its faults are over.

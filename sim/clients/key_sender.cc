@@ -1,0 +1,29 @@
+#include "sim/clients/key_sender.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace lockstep::sim {
+
+void KeySender::start(TimePoint until) {
+  const TimePoint next = world_.now() + milliseconds(rng_.below(150) + 1);
+  if (next < until) world_.queue().at(next, [this, until] { send(until); });
+}
+
+void KeySender::send(TimePoint until) {
+  const auto kept_max = static_cast<std::uint64_t>(world_.swarm().node.database.keys.count_max);
+  const bool repeats = keys_ > 0 && rng_.chance(1, 3);
+  const std::uint64_t key = repeats ? keys_ - rng_.below(std::min(keys_, 2 * kept_max)) : ++keys_;
+  world_.clients().send(
+      rng_.below(world_.size()),
+      {.method = "POST",
+       .target = "/db/execute?transaction&timeout=1s",
+       .headers = {{"content-type", "application/json"},
+                   {"idempotency-key", fmt::format("expiring {}", key)}},
+       .body = fmt::format(
+           R"j(["CREATE TABLE IF NOT EXISTS keyed(k)", "INSERT INTO keyed VALUES({})"])j", key)},
+      world_.swarm().client_timeout, [this, until](const Exchange&) { start(until); });
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,45 @@
+// The log holds pages, not requests. WriteOracle records which requests each proposed entry
+// commits, and their results, as the leader reports them (node::WriteObserver). Other oracles
+// replay those requests. It also checks that timestamps never decrease within a term.
+#pragma once
+
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "raft/messages.h"
+#include "sim/judges/violation.h"
+#include "sql/result.h"
+
+namespace lockstep::sim {
+
+struct ExecutedWrite {
+  std::string command;  // A stamped wire::Command.
+  sql::CommandResult result;
+};
+
+// Clients write this text only in transactions that they roll back.
+inline constexpr std::string_view kRolledBackText = "rolled back row ";
+
+// Checks that an entry of any node's log holds neither SQL nor kRolledBackText.
+void judge_content(Violations& violations, TimePoint now, const raft::Entry& entry);
+
+class WriteOracle {
+ public:
+  explicit WriteOracle(Violations& violations) : violations_(violations) {}
+
+  // A leader has proposed the entry at `at`, and this is the next request of its batch.
+  void proposed(TimePoint now, raft::Position at, ExecutedWrite write);
+  // The requests that an entry commits, in the order of execution.
+  [[nodiscard]] std::span<const ExecutedWrite> writes(LogIndex index, Term term) const;
+
+ private:
+  Violations& violations_;
+  std::map<std::pair<LogIndex, Term>, std::vector<ExecutedWrite>> batches_;
+  std::map<Term, WallTime> stamps_;  // The latest in each term.
+};
+
+}  // namespace lockstep::sim
