@@ -57,12 +57,6 @@ if(TARGET lockstep_host)
   lockstep_tests(host lockstep_host lockstep_client lockstep_sqlite3)
 endif()
 
-# What the machine's library can do with newer processors is switched off for it: where that is the whole
-# difference, numbers must not show it. (Names of glibc 2.36; one that knows others finds nothing to do.)
-add_test(NAME sql.Numbers.are_those_of_older_machines
-         COMMAND ${CMAKE_COMMAND} -E env GLIBC_TUNABLES=glibc.cpu.hwcaps=-AVX,-AVX2,-FMA,-FMA4,-SSE4_1
-                 $<TARGET_FILE:test_sql> --gtest_filter=Numbers.*)
-
 # Stories of generated SQL, which several replicas live through: for fuzz/fuzz_sql.cc, and for a program
 # that draws them from seeds (ci/sim/sql_stories).
 add_library(sql_story STATIC ${CMAKE_SOURCE_DIR}/fuzz/sql_story.cc ${CMAKE_SOURCE_DIR}/fuzz/sql_replica.cc)

@@ -65,7 +65,7 @@ TEST_F(AccessTest, strangers_are_refused_before_anything_is_done) {
       "/db/execute", "/db/query",     "/db/request", "/db/backup", "/db/load",  "/db/sql",
       "/db/hash",    "/boot",         "/snapshot",   "/reap",      "/remove",   "/status",
       "/nodes",      "/settings",     "/leader",     "/readyz",    "/licenses", "/metrics",
-      "/debug/vars", "/debug/pprof/", "/console/"};
+      "/debug/vars", "/debug/pprof/", "/console/",   "/statements"};
   for (const char* path : kGuarded) {
     for (const char* method : {"GET", "POST", "DELETE"}) {
       const auto refused = send(method, path, "[\"SELECT 1\"]");

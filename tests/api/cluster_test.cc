@@ -77,7 +77,7 @@ TEST_F(ClusterTest, status_has_what_clients_look_for) {
   EXPECT_EQ(sqlite.at("version").as_string(), sql::sqlite_build().version.c_str());
   EXPECT_EQ(sqlite.at("package").as_string(), sql::sqlite_build().package.c_str());
   EXPECT_EQ(sqlite.at("source_id").as_string(), sql::sqlite_build().source_id.c_str());
-  EXPECT_EQ(sqlite.at("fingerprint").as_string(), to_string(sql::fingerprint()).c_str());
+  EXPECT_EQ(sqlite.at("fingerprint").as_string(), sql::sqlite_build().fingerprint.c_str());
   EXPECT_EQ(sqlite.at("compile_options").as_array().size(), sql::sqlite_build().options.size());
   EXPECT_EQ(json.at("store").at("disk_full"), false);
   EXPECT_EQ(json.at("store").at("trailing_logs"), 10240);

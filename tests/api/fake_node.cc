@@ -145,9 +145,25 @@ Result<std::unique_ptr<Node>> Node::open(env::Env env, NodeOptions) {
       new State{*api::pending.script, *api::pending.clock, std::move(core)})));
 }
 
-void Node::write(std::string command, AnswerFn done) {
+void Node::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand>) {
   record(state_->script, "write", std::move(command));
   give(state_->script, std::move(done));
+}
+
+std::vector<RequestStatus> Node::writes() const {
+  return state_->script.writes;
+}
+
+bool Node::cancel_write(std::uint64_t id) {
+  return std::erase_if(state_->script.writes, [id](auto& each) { return each.id == id; }) > 0;
+}
+
+std::vector<RequestStatus> Node::slow_reads() const {
+  return state_->script.slow_reads;
+}
+
+bool Node::cancel_read(std::uint64_t id) {
+  return std::erase_if(state_->script.slow_reads, [id](auto& each) { return each.id == id; }) > 0;
 }
 
 void Node::read(ReadLevel level, std::string command, Duration wait, AnswerFn done,
@@ -180,8 +196,10 @@ void Node::aside(std::move_only_function<void()> work, std::move_only_function<v
 
 void Node::discard(sql::CommandResult) {}
 
-void Node::forward(wire::Forward request, Duration, ForwardFn done, std::shared_ptr<sql::Demand>) {
+void Node::forward(wire::Forward request, Duration, ForwardFn done, std::shared_ptr<sql::Demand>,
+                   ForwardLimit limit) {
   auto& script = state_->script;
+  script.forward_limit = limit;
   script.calls.push_back("forward " + request.method + " " + request.target);
   script.forwarded_headers = request.headers;
   CHECK(!script.replies.empty());

@@ -27,6 +27,9 @@ struct Script {
   Headers forwarded_headers;             // of the last request that was passed on
   bool hold_answers = false;             // keep the callbacks instead of calling them
   std::vector<node::AnswerFn> held;
+  node::ForwardLimit forward_limit = node::ForwardLimit::total;  // of the last forwarded request
+  std::vector<node::RequestStatus> writes;                       // cancelling one removes it
+  std::vector<node::RequestStatus> slow_reads;
   bool read_only = true;
   bool applied_in_time = true;
   Status membership_result;

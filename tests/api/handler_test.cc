@@ -88,7 +88,7 @@ TEST_F(HandlerTest, what_is_wrong_with_a_statement_is_said_of_what_was_sent) {
 TEST_F(HandlerTest, licences_are_told) {
   start(Standing::leader);
   const std::string text = get("/licenses").body;
-  for (const char* part : {"MIT License", "SQLite 3.", "public domain", "musl as a whole"})
+  for (const char* part : {"MIT License", "SQLite 3.", "public domain"})
     EXPECT_NE(text.find(part), std::string::npos) << part;
 }
 

@@ -3,9 +3,7 @@
 #include "base/hash.h"
 #include "base/rng.h"
 #include "handler_fixture.h"
-#include "sql/restore/loader.h"
-#include "sql/restore/staged_pieces.h"
-#include "sql/util/script.h"
+#include "sql/restore/load_errors.h"
 #include "wire/staged_file.h"
 
 namespace lockstep::api {
@@ -21,7 +19,7 @@ TEST_F(Load, a_file_is_one_command) {
   EXPECT_EQ(post("/db/load", kFile).body, R"({"results":[]})");
   const wire::Command& command = script_.commands.back();
   EXPECT_EQ(command.kind, wire::CommandKind::load);
-  EXPECT_EQ(command.statements.at(0).sql, sql::kFileV2);
+  EXPECT_EQ(wire::load_form(command), wire::LoadForm::file);
   EXPECT_EQ(std::get<wire::BlobBytes>(command.statements.at(0).parameters.at(0).value).bytes,
             kFile);
 }
@@ -29,18 +27,9 @@ TEST_F(Load, a_file_is_one_command) {
 TEST_F(Load, text_is_one_statement_whatever_its_type) {
   start(Standing::leader);
   EXPECT_EQ(post("/db/load", "BEGIN; COMMIT;").body, kOneRow);
-  EXPECT_EQ(script_.commands.back().statements.at(0).sql,
-            std::string(sql::kScriptMark) + "BEGIN; COMMIT;");
+  EXPECT_EQ(wire::load_form(script_.commands.back()), wire::LoadForm::script);
+  EXPECT_EQ(wire::content_of_load(script_.commands.back()), "BEGIN; COMMIT;");
   EXPECT_TRUE(script_.commands.back().no_parse) << "RETURNING would answer rows";
-}
-
-TEST_F(Load, text_that_fails_has_the_error_as_its_one_result) {
-  start(Standing::leader);
-  sql::CommandResult failed;
-  failed.statements.push_back(sql::error_result("no such table: t", false));
-  script_.answers.emplace_back(node::Answer{sql::left_open(failed), {}});
-  EXPECT_EQ(post("/db/load", "BEGIN; DROP TABLE t; COMMIT;").body,
-            R"({"results":[{"error":"no such table: t"}]})");
 }
 
 TEST_F(Load, says_why_it_failed) {
@@ -106,8 +95,7 @@ TEST_F(Load, a_gzipped_file_is_sent_decompressed) {
     std::string sent;
     for (std::size_t i = 0; i < 4; ++i) sent += piece_of(script_.commands[i]);
     EXPECT_EQ(sent, file);
-    const auto last = std::get<wire::StagedFile>(wire::staged_step(script_.commands[4]).value());
-    EXPECT_EQ(sql::version_of_staged(last.load), sql::LoadVersion::v2);
+    EXPECT_EQ(wire::load_form(script_.commands[4]), wire::LoadForm::file);
   }
 }
 
@@ -126,20 +114,30 @@ TEST_F(Load, truncated_gzip_data_is_refused) {
 
 TEST_F(Load, gzipped_text_is_executed) {
   start(Standing::leader);
+  script_.answers.emplace_back(node::Answer{});
   EXPECT_EQ(post("/db/load", gzipped("DROP TABLE t;")).body, kOneRow);
-  EXPECT_TRUE(script_.commands.back().statements.at(0).sql.ends_with("DROP TABLE t;"));
+  EXPECT_EQ(piece_of(script_.commands.front()), "DROP TABLE t;");
+  EXPECT_EQ(wire::load_form(script_.commands.back()), wire::LoadForm::script);
 }
 
-TEST_F(Load, text_that_replaces_the_database_is_proposed_as_a_file) {
+TEST_F(Load, text_that_the_leader_refuses_is_a_bad_request) {
   start(Standing::leader);
-  const Response failed = post("/db/load?replace", "CREATE TABLE t(v);\nINSERT INTO u VALUES(1);");
+  node::Answer refused;
+  refused.result.error = std::string(sql::kTextRefused) + "no such table: u";
+  script_.answers.emplace_back(refused);
+  const Response failed = post("/db/load?replace", "INSERT INTO u VALUES(1);");
   EXPECT_EQ(failed.status, 400u);
-  EXPECT_EQ(failed.body, "no such table: u (line 2: INSERT INTO u VALUES(1);)\n");
-  EXPECT_EQ(post("/db/load", "").status, 400u);
-  EXPECT_TRUE(script_.commands.empty());
-  for (int i = 0; i < 20; ++i) script_.answers.emplace_back(node::Answer{});
-  EXPECT_EQ(post("/db/load?replace", "CREATE TABLE t(v);").body, R"({"results":[]})");
-  EXPECT_TRUE(piece_of(script_.commands.front()).starts_with("SQLite format 3"));
+  EXPECT_EQ(failed.body, "no such table: u\n");
+  EXPECT_EQ(wire::load_form(script_.commands.back()), wire::LoadForm::replacing_script);
+}
+
+TEST_F(Load, a_cancelled_load_is_not_tried_again) {
+  start(Standing::leader);
+  for (int i = 0; i < 4; ++i) script_.answers.emplace_back(node::Answer{});
+  script_.answers.emplace_back(fail(Errc::invalid, "cancelled"));
+  EXPECT_EQ(post("/db/load", long_file()).body, "cancelled\n");
+  EXPECT_TRUE(
+      std::holds_alternative<wire::StagedDrop>(wire::staged_step(script_.commands.at(5)).value()));
 }
 
 // A piece may be lost, or be there without anybody saying so, and so may the last word.
@@ -157,10 +155,10 @@ TEST_F(Load, what_gets_lost_of_a_long_file_is_sent_again) {
 TEST_F(Load, a_long_file_that_is_refused_is_dropped) {
   start(Standing::leader);
   node::Answer refused;
-  refused.result.error = "another file is being loaded; try again later";
+  refused.result.error = sql::kTooManyUploads;
   script_.answers = {refused, node::Answer{}};
   const Response response = post("/db/load", long_file());
-  EXPECT_EQ(response.status, 500u);
+  EXPECT_EQ(response.status, 503u);
   EXPECT_EQ(response.body, refused.result.error + "\n");
   EXPECT_TRUE(
       std::holds_alternative<wire::StagedDrop>(wire::staged_step(script_.commands.back()).value()));
@@ -171,11 +169,11 @@ TEST_F(Load, a_long_file_costs_a_page_where_another_is_coming) {
   staged_piece_bytes_ = 1u << 20;
   start(Standing::leader);
   node::Answer refused;
-  refused.result.error = "another file is being loaded; try again later";
+  refused.result.error = sql::kTooManyUploads;
   script_.answers = {refused, node::Answer{}};
   std::string file = long_file();
   file.resize(3u << 20);
-  EXPECT_EQ(post("/db/load", file).status, 500u);
+  EXPECT_EQ(post("/db/load", file).status, 503u);
   ASSERT_EQ(script_.commands.size(), 2u);
   EXPECT_EQ(piece_of(script_.commands[0]).size(), 4096u);
 }

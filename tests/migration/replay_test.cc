@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "sql/fingerprint.h"
 #include "tests/migration/support.h"
 
 namespace lockstep::migration::test {
@@ -20,6 +21,7 @@ class Replayed : public testing::Test {
       entries.push_back({.index = entries.size() + 1, .data = each, .unix_seconds = kThen});
     MemorySource source;
     source.files["raft.db"] = bolt_file(entries);
+    if (!live_database_.empty()) source.files["db.sqlite"] = live_database_;
     disk_ = std::make_unique<sim::SimDisk>(Rng(1));
     Options options;
     options.foreign_keys = foreign_keys;
@@ -31,7 +33,15 @@ class Replayed : public testing::Test {
   }
   std::string rows(const std::string& sql) { return test::rows(*disk_, sql); }
 
+  // The version in the header of its live database.
+  void rqlite_had(std::uint32_t sqlite_version) {
+    live_database_ = std::string("SQLite format 3") + std::string(81, '\0');
+    for (const unsigned shift : {24U, 16U, 8U, 0U})
+      live_database_ += static_cast<char>(sqlite_version >> shift);
+  }
+
  private:
+  std::string live_database_;
   std::unique_ptr<sim::SimDisk> disk_;
 };
 
@@ -46,16 +56,40 @@ TEST_F(Replayed, errors_of_the_statements_alone_are_no_doubt) {
 }
 
 TEST_F(Replayed, what_a_newer_sqlite_or_an_extension_would_have_done_is_a_doubt) {
-  for (const char* sql :
-       {"INSERT INTO t SELECT value FROM generate_series(1,3)",
-        "INSERT INTO t SELECT value FROM jsonb_each('[1]')", "ALTER TABLE t ALTER v SET NOT NULL",
-        "CREATE TRIGGER g BEFORE INSERT ON t BEGIN SELECT RAISE(ABORT,'bad: '||new.v); END"})
+  for (const char* sql : {"INSERT INTO t SELECT value FROM generate_series(1,3)",
+                          "INSERT INTO t VALUES(vec_length('[1]'))"})
     EXPECT_TRUE(doubts({execute({"CREATE TABLE t(v)"}), execute({sql})})
                     .starts_with("entry 2 fails in Lockstep"))
         << sql;
   EXPECT_EQ(doubts({execute({"DELETE FROM u", "UPDATE \"U\" SET v=1", "DROP TABLE u",
                              "CREATE INDEX i ON u(v)"})}),
             "");
+}
+
+TEST_F(Replayed, a_function_that_sqlite_has_changed_is_a_doubt_under_another_version) {
+  const std::vector log{execute({"CREATE TABLE t(v)"}),
+                        execute({"INSERT INTO t VALUES(concat_ws(',','','a'))"})};
+  rqlite_had(3'044'000);
+  EXPECT_TRUE(doubts(log).starts_with("entry 2 calls concat_ws()"));
+  rqlite_had(sql::sqlite_build().version_number);
+  EXPECT_EQ(doubts(log), "");
+}
+
+TEST_F(Replayed, a_real_becomes_text_as_in_the_sqlite_of_rqlite) {
+  const std::vector log{execute({"CREATE TABLE t(v TEXT)"}),
+                        execute({"INSERT INTO t VALUES(1234567.123456789)"})};
+  rqlite_had(3'046'000);
+  EXPECT_EQ(doubts(log), "");
+  EXPECT_TRUE(rows("SELECT v FROM t").contains("1234567.12345679"));
+  if (sql::sqlite_build().version_number < 3'053'000) GTEST_SKIP() << "it has only 15 digits";
+  rqlite_had(3'053'000);
+  EXPECT_EQ(doubts(log), "");
+  EXPECT_TRUE(rows("SELECT v FROM t").contains("1234567.123456789"));
+}
+
+TEST_F(Replayed, a_write_with_a_timeout_is_a_doubt) {
+  EXPECT_EQ(doubts({execute({"CREATE TABLE t(v)"}, {.timeout_ns = 1'000'000})}),
+            "entry 1 has a db_timeout, so rqlite may have rolled it back\n");
 }
 
 TEST_F(Replayed, the_time_is_when_the_leader_had_the_entry) {

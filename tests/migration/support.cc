@@ -193,6 +193,7 @@ std::string execute(const std::vector<std::string>& texts, Form form) {
   std::string request = form.transaction ? number(1, 1) : "";
   for (const std::string& sql : texts)
     request += message(2, message(1, sql) + (form.returns_rows ? number(3, 1) : ""));
+  if (form.timeout_ns != 0) request += number(3, form.timeout_ns);
   return number(1, form.request ? 6 : 2) + message(2, message(1, request));
 }
 

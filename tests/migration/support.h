@@ -44,6 +44,7 @@ struct Form {
   bool transaction = false;
   bool request = false;
   bool returns_rows = false;
+  std::uint64_t timeout_ns = 0;
 };
 std::string execute(const std::vector<std::string>& texts, Form form = {});
 // That loads a file.

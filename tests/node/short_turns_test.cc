@@ -12,7 +12,9 @@ constexpr std::size_t kLong = 6'000'000;
 class ShortTurns : public Drama {
  protected:
   void SetUp() override {
-    begin(3);
+    Swarm swarm = calm_swarm();
+    swarm.staged_piece_bytes = api::HandlerOptions{}.staged_piece_bytes;
+    begin(swarm, 3);
     expect_short("/db/execute", R"j(["CREATE TABLE IF NOT EXISTS t(v)"])j", "results");
   }
 

@@ -169,6 +169,19 @@ TEST(Runner, a_savepoint_that_begins_a_transaction_ends_it) {
   EXPECT_EQ(world.server.asked().size(), 3U);
 }
 
+TEST(Runner, a_temp_table_outside_a_transaction_is_refused) {
+  ShellWorld world(says(kWrite));
+  world.run("create TEMP table w(k);");
+  EXPECT_TRUE(world.errors.contains("between BEGIN and COMMIT")) << world.errors;
+  EXPECT_TRUE(world.server.asked().empty());
+}
+
+TEST(Runner, a_check_whose_result_is_not_shown_gets_a_warning) {
+  ShellWorld world(says(R"({"results":[{},{}]})"));
+  world.run("PRAGMA foreign_keys=OFF; BEGIN; DROP TABLE a; PRAGMA foreign_key_check; COMMIT;");
+  EXPECT_TRUE(world.errors.starts_with("Warning: after PRAGMA foreign_keys")) << world.errors;
+}
+
 TEST(Runner, what_makes_no_transaction_is_an_error) {
   ShellWorld world(says(kWrite));
   world.run("COMMIT;");

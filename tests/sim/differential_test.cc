@@ -5,6 +5,7 @@
 #include "api/json/json_request.h"
 #include "base/bugs.h"
 #include "sim/clients/any_request.h"
+#include "tests/sim/support/lone_leader.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {
@@ -14,7 +15,9 @@ class Both {
  public:
   explicit Both(bool foreign_keys) : foreign_keys_(foreign_keys) {}
 
-  void ask(std::string_view target, std::string_view body) {
+  // `lie` replaces the result that the leader reports.
+  void ask(std::string_view target, std::string_view body,
+           const std::optional<sql::CommandResult>& lie = {}) {
     auto command = api::parse_statements(
         body, {.kind = target.contains("execute") ? wire::CommandKind::execute
                                                   : wire::CommandKind::request,
@@ -24,7 +27,9 @@ class Both {
     ASSERT_TRUE(command.has_value()) << body;
     last_ = last_.next();
     wire::stamp_command(*command, {{1'700'000'000'123}, last_.value, foreign_keys_});
-    ASSERT_TRUE(differential_.apply({Term{1}, last_, raft::EntryKind::command, Blob(*command)}));
+    ExecutedWrite write = leader_.execute(*command);
+    if (lie) write.result = *lie;
+    leader_.report(write, differential_);
   }
   // Empty: they agree.
   std::string verdict() {
@@ -36,8 +41,10 @@ class Both {
   bool foreign_keys_;
   LogIndex last_;
   Violations violations_;
-  Differential differential_{
-      violations_, {}, {.step_limit = 3'000, .limits = {.steps_max = 600'000}}};
+  const sql::DatabaseOptions options_{.step_limit = 3'000,
+                                      .limits = {.steps_max = 600'000, .write_steps_max = 600'000}};
+  LoneLeader leader_{options_};
+  Differential differential_{violations_, {}, options_};
 };
 
 std::string verdict_on_grammar(Act act, std::uint64_t seed) {
@@ -86,9 +93,9 @@ std::string verdict_with(Bug bug, std::string_view body) {
 }
 
 TEST(Differential, a_wrong_answer_is_seen) {
-  EXPECT_TRUE(
-      verdict_with(Bug::random_not_seeded, R"j(["INSERT INTO t VALUES(random()) RETURNING a"])j")
-          .starts_with("write result differs from plain SQLite"));
+  Both both(false);
+  both.ask("execute", R"j(["CREATE TABLE t(a)"])j", sql::whole_error("something else"));
+  EXPECT_TRUE(both.verdict().starts_with("write result differs from plain SQLite"));
 }
 
 TEST(Differential, wrong_rows_behind_a_right_answer_are_seen) {

@@ -74,7 +74,7 @@ TEST(WireOracle, a_restart_must_remember_term_vote_and_acknowledged_entries) {
 TEST(WireOracle, an_entry_has_one_content_whether_sent_or_stored) {
   const auto entry = [](const char* payload) {
     return raft::Entry{
-        .term = {2}, .index = {7}, .kind = raft::EntryKind::command, .payload = Blob(payload)};
+        .term = {2}, .index = {7}, .kind = raft::EntryKind::pages, .payload = Blob(payload)};
   };
   const auto append = [&entry](const char* payload) {
     return raft::Append{.prev = {{6}, {1}}, .count = 1, .entries = {entry(payload)}};

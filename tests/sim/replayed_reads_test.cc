@@ -5,6 +5,7 @@
 #include "api/json/json_request.h"
 #include "sim/clients/any_request.h"
 #include "sim/judges/differential.h"
+#include "tests/sim/support/lone_leader.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {
@@ -26,15 +27,15 @@ bool passes(const std::string& one, const std::string& two, bool transaction = f
       R"(["SELECT * FROM buyer ORDER BY id","SELECT * FROM buyer ORDER BY id"])", transaction);
   const std::string body = R"({"results":[)" + one + "," + two + "]}";
   Violations violations;
+  LoneLeader leader({});
   Differential both(violations, {}, {});
   ReplayedReads reads(violations, {}, {{{Act::order, seed, body}, LogIndex{2}, LogIndex{3}}});
   for (std::uint64_t index = 1; index <= 4; ++index) {
     const char* const text = index == 1 ? "CREATE TABLE buyer(id INT); INSERT INTO buyer VALUES(1)"
                                         : "UPDATE buyer SET id = id + 1";
-    const raft::Entry entry{Term{1}, LogIndex{index}, raft::EntryKind::command,
-                            Blob(api::single_statement(text, {}))};
-    EXPECT_TRUE(both.apply(entry));
-    reads.judge_after(entry, both.plain());
+    const ExecutedWrite write = leader.execute(api::single_statement(text, {}));
+    leader.report(write, both);
+    reads.judge_after(LogIndex{index}, {&write, 1}, both.plain());
   }
   return !violations.any();
 }

@@ -233,15 +233,17 @@ DurableState manifest_state() {
 TEST(Golden, manifest) {
   SimDisk disk(Rng(1));
   DurableState state = manifest_state();
-  state.page_sum = 0x1112131415161718;
   state.condemned = true;
-  SimDisk second(Rng(1));  // Version 2 knew no stamp.
-  second.put("manifest", golden("manifest-2.hex"));
-  EXPECT_EQ(Manifest::open(second).value()->current(), state);
+  SimDisk earlier(Rng(1));  // Version 2 knew no stamp, and the page sum of both is dropped.
+  earlier.put("manifest", golden("manifest-2.hex"));
+  EXPECT_EQ(Manifest::open(earlier).value()->current(), state);
   state.sums_stamp = 0x21222324;
+  earlier.put("manifest", golden("manifest-3.hex"));
+  EXPECT_EQ(Manifest::open(earlier).value()->current(), state);
+  state.page_sum = 0x1112131415161718;
   ASSERT_TRUE((*Manifest::open(disk))->store(state));
   SimDisk old(Rng(1));
-  old.put("manifest", compare("manifest-3.hex", *disk.contents("manifest")));
+  old.put("manifest", compare("manifest-4.hex", *disk.contents("manifest")));
   const auto read = Manifest::open(old);
   ASSERT_TRUE(read) << read.error().text;
   EXPECT_EQ((*read)->current(), state);

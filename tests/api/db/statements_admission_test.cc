@@ -1,7 +1,6 @@
 // What the endpoints do with SQL before the node sees it.
 #include "api/db/statements_admission.h"
 
-#include "sql/util/temp_pragmas.h"
 #include "tests/api/handler_fixture.h"
 #include "tests/sql/support/deep_sql.h"
 
@@ -29,20 +28,6 @@ TEST_F(Admission, deep_sql_is_neither_proposed_nor_run_nor_forwarded) {
     EXPECT_EQ(text.value_or(Response{}).status, 400U);
   }
   EXPECT_TRUE(script_.calls.empty());
-}
-
-TEST_F(Admission, only_a_text_that_reads_the_temp_schema_is_marked) {
-  start(Standing::leader);
-  const Headers key{{"idempotency-key", "k"}};
-  send("POST", "/db/execute?transaction",
-       R"j([["INSERT INTO temp VALUES(?)", "pragma"], "pragma Temp.index_list(t)"])j", key);
-  const wire::Command& command = script_.commands.at(0);
-  EXPECT_TRUE(command.transaction);
-  EXPECT_EQ(command.key, "k");
-  EXPECT_EQ(command.statements.at(0).sql, "INSERT INTO temp VALUES(?)");
-  EXPECT_EQ(command.statements.at(0).parameters.size(), 1U);
-  EXPECT_EQ(command.statements.at(1).sql,
-            std::string(sql::kTempPragmaMark) + "pragma Temp.index_list(t)");
 }
 
 }  // namespace THIS_FILE

@@ -27,7 +27,7 @@ TEST_F(HttpServerTest, a_file_to_load_is_taken_as_it_comes) {
   EXPECT_LT(requests_[0].body.size(), 5u << 20);
   EXPECT_LT(server_->held_bytes(), 1u << 20);
   const std::string text(9u << 20, 'S');
-  client.send(loop_, "POST /db/load HTTP/1.1\r\nHost: a\r\nContent-Length: " +
+  client.send(loop_, "POST /boot HTTP/1.1\r\nHost: a\r\nContent-Length: " +
                          std::to_string(text.size()) + "\r\n\r\n" + text);
   EXPECT_TRUE(until([&] { return count(client.received(), "HTTP/1.1 413 ") == 1; }));
 }

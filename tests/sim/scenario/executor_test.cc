@@ -7,7 +7,7 @@ namespace THIS_FILE {
 
 class ExecutorScenario : public WriteDrama {
  protected:
-  std::vector<node::WriteStatus> writes() { return world->machine(leader_).node().writes(); }
+  std::vector<node::RequestStatus> writes() { return world->machine(leader_).node().writes(); }
   bool cancel(std::uint64_t id) {
     bool found = false;
     world->machine(leader_).as_step([&](node::Node& node) { found = node.cancel_write(id); });

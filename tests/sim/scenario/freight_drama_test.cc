@@ -137,6 +137,7 @@ TEST_F(FreightDrama, a_long_request_that_thousands_have_passed_is_served) {
   Swarm swarm = calm_swarm();
   swarm.network.bytes_per_second_min = swarm.network.bytes_per_second_max = 2'000'000;
   swarm.node.piece_bytes = 2'000;
+  swarm.node.apply_timeout = seconds(20);
   begin(swarm, 1);
   const std::size_t follower = (*world->leader() + 1) % 3;
   const Task heavy{

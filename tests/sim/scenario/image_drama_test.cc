@@ -274,6 +274,8 @@ TEST_F(ImageDrama, slow_link_carries_each_piece_once) {
   Swarm swarm = calm_swarm();
   swarm.network.bytes_per_second_min = swarm.network.bytes_per_second_max = 40'000;
   swarm.node.image_piece_bytes = 48u << 10;
+  swarm.node.piece_bytes = 1'000;
+  swarm.node.apply_timeout = seconds(60);
   begin(swarm, 1);
   const std::size_t lagging = follower();
   world->crash(lagging, {}, std::nullopt);
@@ -283,7 +285,7 @@ TEST_F(ImageDrama, slow_link_carries_each_piece_once) {
                   .target = "/db/execute",
                   .headers = {},
                   .body = R"j(["CREATE TABLE heavy AS SELECT randomblob(800000) AS v"])j"},
-                 seconds(2));
+                 seconds(60));
   ASSERT_FALSE(filled.value().body.contains("error")) << filled->body;
   write_many(*world->leader(), 50);
   snapshot_everywhere();

@@ -100,6 +100,7 @@ TEST_F(LargeTransaction, commits_around_a_membership_change_and_keeps_its_key) {
   begin_with_table();
   const Reply large = begin_run("key");
   const LogIndex inside = core(leader_).last_index();
+  hold_run(milliseconds(200));
   world->change_member(follower(), Membership::learner);
   ASSERT_EQ(outcome(large), "ok");
   EXPECT_GT(core(leader_).membership_index(), inside);
@@ -181,6 +182,7 @@ TEST_F(LargeTransaction, after_another_without_a_pause_keeps_the_wal_bounded) {
   Swarm swarm = with_small_entries();
   swarm.node.checkpoint_wal_bytes = 64u << 10;
   swarm.node.wal_bytes_max = 2u << 20;
+  swarm.node.batch_entries_max = 1;
   begin_with_table(swarm);
   std::vector<Reply> replies(60);
   for (Reply& reply : replies) reply = send(leader_, "INSERT INTO big(b) VALUES(randomblob(1e5))");

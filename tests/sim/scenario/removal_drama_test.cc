@@ -161,6 +161,7 @@ TEST_F(RemovalDrama, late_word_to_the_old_place_keeps_nobody_out_of_the_new_one)
   world->crash(2, {}, std::nullopt);
   world->change_member(2, Membership::none);
   ASSERT_TRUE(until([&] { return core(0).membership().find(id(2)) == nullptr; }));
+  world->run_for(seconds(1));
   world->start_machine(2);
   const raft::Position end{core(2).last_index(), *core(2).term_at(core(2).last_index())};
   ASSERT_TRUE(until([&] { return core(0).membership().find(id(2)) != nullptr; }));

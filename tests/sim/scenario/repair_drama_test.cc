@@ -114,6 +114,7 @@ TEST_F(RepairDrama, takes_a_long_batch_in_pieces_and_once) {
   Swarm swarm = calm_swarm();
   swarm.network.bytes_per_second_min = swarm.network.bytes_per_second_max = 50'000;
   swarm.node.piece_bytes = 2'000;
+  swarm.node.database.entry_bytes = 4u << 20;
   begin(swarm, 1);
   const std::size_t bad = follower();
   const std::size_t leader = *world->leader();

@@ -62,7 +62,8 @@ TEST_F(RoomDrama, on_a_nearly_full_disk_a_large_write_fails_and_a_large_delete_w
     world->run_for(seconds(3));
   }
   ASSERT_GT(rows, 10);
-  EXPECT_TRUE(execute(leader, insert).contains("database or disk is full"));
+  const std::string refused = execute(leader, insert);
+  EXPECT_TRUE(refused.contains("disk is full")) << refused;
   const std::string deleted = execute(leader, "DELETE FROM kept WHERE rowid <= 4");
   EXPECT_TRUE(deleted.contains(R"("rows_affected":4)")) << deleted;
   world->run_for(seconds(3));
@@ -89,7 +90,8 @@ TEST_F(RoomDrama, bug_room_ignored_stops_all_writes) {
   const std::size_t leader = *world->leader();
   ASSERT_TRUE(execute(leader, "CREATE TABLE kept(b)").contains("rows_affected"));
   small_disks(16u << 20);
-  EXPECT_FALSE(execute(leader, kEndless).contains("database or disk is full"));
+  const std::string large = "INSERT INTO kept VALUES(randomblob(7000000))";
+  EXPECT_FALSE(execute(leader, large).contains("database or disk is full"));
   EXPECT_FALSE(write(leader, 1, 5));
 }
 

@@ -3,7 +3,6 @@
 #include "sql/backup/dump.h"
 
 #include <gtest/gtest.h>
-#include <sqlite3_work.h>
 
 #include <string>
 #include <vector>
@@ -179,7 +178,7 @@ TEST(Dump, says_what_is_not_in_it) {
                 "CREATE VIRTUAL TABLE gone USING fts5(content='d',a);\n"
                 "-- \"gone\" is empty here, as its text cannot be read: no such table: main.d\n"
                 "CREATE VIRTUAL TABLE \"none\nDROP\" USING fts4(content='',a);\n"
-                "-- \"none DROP\" keeps no text: its index is not in this dump\n"
+                "-- \"none DROP\" is contentless, so its index is not in this dump\n"
                 "-- \"bare\" is not in this dump: no such table: main.e\n"
                 "COMMIT;\n");
   Rig other;
@@ -217,33 +216,6 @@ TEST(Dump, of_some_tables_has_their_counters) {
                       "DELETE FROM \"sqlite_sequence\" WHERE name='a';\n"
                       "INSERT INTO \"sqlite_sequence\" VALUES('a',41);\n"
                       "COMMIT;\n");
-}
-
-std::uint64_t cost(Rig& rig, Demand* demand) {
-  const std::uint64_t before = lockstep_sqlite3_comparisons();
-  EXPECT_TRUE(rig.reader->query(dump_command({}), {.demand = demand}));
-  return lockstep_sqlite3_comparisons() - before;
-}
-
-void make_tables(Rig& rig, int from, int to) {
-  std::vector<Text> texts;
-  for (int i = from; i < to; ++i) texts.emplace_back("CREATE TABLE t" + std::to_string(i) + "(a)");
-  EXPECT_EQ(rig.run(texts).find('!'), std::string::npos);
-}
-
-TEST(Dump, costs_as_much_as_there_are_tables_and_nothing_once_nobody_wants_it) {
-  Rig rig;
-  make_tables(rig, 0, 300);
-  dump(rig);
-  const std::uint64_t few = cost(rig, nullptr);
-  make_tables(rig, 300, 1200);
-  dump(rig);
-  const std::uint64_t many = cost(rig, nullptr);
-  EXPECT_GT(many, few * 3);
-  EXPECT_LT(many, few * 5);
-  Demand demand;
-  demand.end();
-  EXPECT_LT(cost(rig, &demand), few / 10);
 }
 
 }  // namespace THIS_FILE

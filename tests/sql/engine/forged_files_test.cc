@@ -54,7 +54,7 @@ TEST_F(ForgedFiles, rows_of_the_schema_are_as_sqlite_writes_them) {
   for (const auto& [change, name] : changes)
     EXPECT_EQ(load(made_by_sqlite(rows + std::string(change))),
               "error: cannot load the file: its schema has a row for " + std::string(name) +
-                  " that SQLite does not write");
+                  " that SQLite would not have written; sqlite_schema was edited or is corrupt");
 }
 
 // It is the first that is found, and its name was taken for nothing found.
@@ -65,11 +65,8 @@ TEST_F(ForgedFiles, what_has_no_name_hides_nothing) {
   EXPECT_EQ(load(made_by_sqlite(rows)), "");
   EXPECT_EQ(load(made_by_sqlite(rows + nameless +
                                 "UPDATE sqlite_schema SET name='T', tbl_name='T' WHERE name='t'")),
-            "error: cannot load the file: its schema has a row for  that SQLite does not write");
-  EXPECT_EQ(load(made_by_sqlite(rows + "UPDATE sqlite_schema SET sql=replace(sql,'S x','S "
-                                       "sqlite_lockstep_keys(key)')")),
-            "error: cannot load the file: its schema has table  refer to a table of the node's "
-            "own");
+            "error: cannot load the file: its schema has a row for "
+            " that SQLite would not have written; sqlite_schema was edited or is corrupt");
   EXPECT_EQ(load(made_by_sqlite(rows + "INSERT INTO sqlite_schema VALUES('table',char(0),char(0),0,"
                                        "'CREATE VIRTUAL TABLE \"\" USING sqlite_stmt')"))
                 .substr(0, 6),
@@ -93,39 +90,30 @@ TEST_F(ForgedFiles, names_in_any_quotes_are_taken) {
 
 // They show what one node has done.
 TEST_F(ForgedFiles, tables_of_modules_that_have_none_are_refused) {
-  for (const std::string module :
-       {"sqlite_stmt", "\"SQLite_Stmt\"", "dbstat", "json_each", "pragma_user_version"})
+  for (const std::string module : {"sqlite_stmt", "\"SQLite_Stmt\"", "pragma_user_version"})
     EXPECT_EQ(load(made_by_sqlite("CREATE TABLE t(a); PRAGMA writable_schema=1; INSERT INTO "
                                   "sqlite_schema VALUES('table','s','s',0,'CREATE VIRTUAL TABLE s "
                                   "USING " +
                                   module + "')")),
-              "error: cannot load the file: its schema has table s of a module that has no tables")
+              "error: cannot load the file: its schema has table s of an unsupported virtual table "
+              "module. Drop it")
         << module;
 }
 
-// A foreign key that refers to a table of the node's own would not be found.
 TEST_F(ForgedFiles, tables_that_hide_what_is_asked_of_sqlite_are_refused) {
-  EXPECT_EQ(load(made_by_sqlite(
-                "CREATE VIRTUAL TABLE Pragma_foreign_key_list USING fts5(\"table\"); CREATE TABLE "
-                "t(a REFERENCES x); PRAGMA writable_schema=1; UPDATE sqlite_schema SET "
-                "sql='CREATE TABLE t(a REFERENCES sqlite_lockstep_keys(nosuch))' WHERE name='t'")),
-            "error: cannot load the file: its table Pragma_foreign_key_list hides what SQLite has "
-            "under that name");
+  EXPECT_EQ(load(made_by_sqlite("CREATE VIRTUAL TABLE Pragma_module_list USING fts5(name)")),
+            "error: cannot load the file: its table Pragma_module_list has the name of a built-in "
+            "table. Rename it");
 }
 
 // They are read with the schema, after each change of it.
-TEST_F(ForgedFiles, statistics_are_few_and_not_computed) {
+TEST_F(ForgedFiles, statistics_are_not_computed) {
   const std::string name =
       "PRAGMA writable_schema=1; UPDATE sqlite_schema SET name='sqlite_stat1', "
       "tbl_name='sqlite_stat1', sql=replace(sql,'x(','sqlite_stat1(')";
-  EXPECT_EQ(load(made_by_sqlite("CREATE TABLE x(tbl, idx, stat AS (hex(tbl)));" + name)),
-            "error: cannot load the file: its sqlite_stat1 is not that table");
   EXPECT_EQ(
-      load(made_by_sqlite(
-          "CREATE TABLE x(tbl,idx,stat); INSERT INTO x WITH RECURSIVE n(i) AS (SELECT 1 UNION "
-          "ALL SELECT i+1 FROM n WHERE i<300000) SELECT 't',NULL,1 FROM n;" +
-          name)),
-      "error: cannot load the file: its statistics have 5400000 bytes; the limit is 4194304");
+      load(made_by_sqlite("CREATE TABLE x(tbl, idx, stat AS (hex(tbl)));" + name)),
+      "error: cannot load the file: its sqlite_stat1 table has a non-standard definition. Drop it");
 }
 
 // Each is looked for among all of its hash: of a million that somebody has given the same one, the

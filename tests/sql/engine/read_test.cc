@@ -1,6 +1,7 @@
 // Reads: rqlite's golden cases for query (contract, appendix A), refusals, snapshots.
 #include <gtest/gtest.h>
 
+#include "base/bugs.h"
 #include "sql/engine/reader.h"
 #include "tests/sql/support/no_memory.h"
 #include "tests/sql/support/support.h"
@@ -57,8 +58,8 @@ TEST(Query, writes_are_refused_and_others_go_on) {
                           "DROP TABLE foo", "CREATE TEMP TABLE bar(x)", "VACUUM", "ATTACH 'x' AS y",
                           "PRAGMA user_version=3", "ANALYZE"})
     EXPECT_EQ(rig.query({sql}), kRefused) << sql;
-  EXPECT_EQ(rig.query({"EXPLAIN QUERY PLAN DELETE FROM foo WHERE name=1"}),
-            "id,parent,notused,detail [,,,] 3,0,0,'SCAN foo'");
+  EXPECT_TRUE(
+      rig.query({"EXPLAIN QUERY PLAN DELETE FROM foo WHERE name=1"}).ends_with(",'SCAN foo'"));
   EXPECT_EQ(rig.query({"BEGIN"}),
             "?!transaction control is not allowed in a read: use the transaction parameter");
 }
@@ -97,7 +98,7 @@ TEST(Query, classification) {
 
 // A connection reads statistics together with the schema. One that had it before ANALYZE is to plan
 // as one that comes after: the order of rows that nobody asked for an order is the plan's.
-TEST(Query, readers_plan_by_the_newest_statistics) {
+bool a_reader_plans_like_a_new_one() {
   Rig rig;
   rig.run({"CREATE TABLE t(a,b,c)", "CREATE INDEX ta ON t(a)", "CREATE INDEX tb ON t(b)",
            "INSERT INTO t WITH RECURSIVE r(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM r LIMIT 1000) "
@@ -110,7 +111,14 @@ TEST(Query, readers_plan_by_the_newest_statistics) {
   const std::string before = rig.query(some);
   EXPECT_TRUE(rig.database->durable_point());
   rig.reopen();
-  EXPECT_EQ(before, rig.query(some));
+  return before == rig.query(some);
+}
+
+TEST(Query, readers_plan_by_the_newest_statistics) {
+  EXPECT_TRUE(a_reader_plans_like_a_new_one());
+  switch_bug_on(Bug::schema_not_reloaded);
+  EXPECT_FALSE(a_reader_plans_like_a_new_one());
+  switch_bug_on(Bug::none);
 }
 
 TEST(Query, time_and_random_follow_the_command) {

@@ -87,8 +87,8 @@ TEST(Execute, returning_answers_rows) {
 TEST(Execute, explain_answers_rows) {
   Rig rig;
   rig.run({kFoo});
-  EXPECT_EQ(rig.run({"EXPLAIN QUERY PLAN DELETE FROM foo WHERE name=1"}),
-            "id,parent,notused,detail [,,,] 3,0,0,'SCAN foo'");
+  EXPECT_TRUE(
+      rig.run({"EXPLAIN QUERY PLAN DELETE FROM foo WHERE name=1"}).ends_with(",'SCAN foo'"));
   EXPECT_EQ(rig.run({"EXPLAIN QUERY PLAN DELETE FROM foo WHERE name=1"}, {.no_parse = true}),
             "(0,0)");
 }

@@ -7,13 +7,19 @@
 namespace lockstep::sql {
 namespace THIS_FILE {
 
-TEST(Sqlite, is_the_pinned_one) {
-  EXPECT_STREQ(sqlite3_libversion(), "3.46.1");
-  EXPECT_STREQ(sqlite3_libversion(), SQLITE_VERSION);
-  EXPECT_STREQ(sqlite3_sourceid(),
-               "2024-08-13 09:16:08 "
-               "c9c2ab54ba1f5f46360f1b4f35d849cd3f080e6fc2b6c60e91b16c63f69aalt1");
-  EXPECT_STREQ(sqlite3_sourceid(), SQLITE_SOURCE_ID);
+TEST(Sqlite, converts_a_real_to_text_with_15_digits_in_any_version) {
+  Rig rig;
+  EXPECT_EQ(rig.query({"SELECT ''||1234567.123456789 AS s"}), "s [] '1234567.12345679'");
+  EXPECT_EQ(rig.request({"SELECT ''||(0.1+0.2) AS s"}), "s [] '0.3'");
+}
+
+TEST(Sqlite, gives_no_client_access_to_raw_pages_or_files) {
+  Rig rig;
+  EXPECT_TRUE(
+      rig.query({"SELECT * FROM sqlite_dbpage"}).ends_with("!no such table: sqlite_dbpage"));
+  EXPECT_EQ(rig.run({"UPDATE sqlite_dbpage SET data=zeroblob(4096)"}).front(), '!');
+  EXPECT_EQ(rig.run({"SELECT load_extension('x')"}), "!no such function: load_extension");
+  EXPECT_EQ(rig.run({"VACUUM INTO 'x'"}), "!VACUUM INTO is not allowed");
 }
 
 TEST(Sqlite, has_the_options_we_chose) {
@@ -40,9 +46,8 @@ TEST(Sqlite, has_the_options_we_chose) {
                            "MAX_MMAP_SIZE=0"}) {
     EXPECT_TRUE(has(name)) << name;
   }
-  // As rqlite has it; and another two would reach beyond the database.
-  for (const char* name : {"LIKE_DOESNT_MATCH_BLOBS", "ENABLE_DBPAGE_VTAB", "USE_URI"})
-    EXPECT_FALSE(has(name)) << name;
+  // As rqlite has it; and the other would reach beyond the database.
+  for (const char* name : {"LIKE_DOESNT_MATCH_BLOBS", "USE_URI"}) EXPECT_FALSE(has(name)) << name;
 }
 
 TEST(Sqlite, knows_what_it_learned_since_2022) {

@@ -163,10 +163,10 @@ TEST_F(KeyedAnswersTest, nobody_takes_its_name_before_it_is_there) {
 }
 
 TEST_F(KeyedAnswersTest, the_oldest_are_forgotten_by_the_time_of_the_log) {
-  constexpr std::int64_t kDay = KeyedAnswers::kKeptMs;
+  constexpr std::int64_t kDay = KeyRetention{}.age_ms;
   constexpr std::int64_t kBegin = 1'700'000'000'000;
   std::vector<std::string> many;
-  for (std::int64_t i = 0; i < KeyedAnswers::kKeptMin + 5; ++i)
+  for (std::int64_t i = 0; i < KeyRetention{}.count_min + 5; ++i)
     many.push_back(command({"SELECT 1"}, keyed(std::to_string(i), {.stamp = kBegin + i})));
   rig.batch(many);
   const auto count = [this] {
@@ -222,7 +222,7 @@ TEST_F(KeyedAnswersTest, senders_are_told_apart) {
 TEST_F(KeyedAnswersTest, a_sender_that_goes_on_is_not_among_the_oldest) {
   rig.run({kAdd}, numbered(1));
   std::vector<std::string> many;
-  const std::int64_t half = KeyedAnswers::kKeptMin / 2;
+  const std::int64_t half = KeyRetention{}.count_min / 2;
   for (std::int64_t i = 1; i < half; ++i)
     many.push_back(command({"SELECT 1"}, keyed(std::to_string(i))));
   rig.batch(many);
@@ -267,6 +267,15 @@ TEST(AnswerCodec, refuses_what_is_no_answer) {
   EXPECT_EQ(hash_of(*again), hash_of(answer));
   for (std::size_t n = 0; n < bytes.size(); ++n) EXPECT_FALSE(decode_answer(bytes.substr(0, n)));
   EXPECT_FALSE(decode_answer(bytes + '\0'));
+}
+
+TEST(KeyExpiry, is_not_blocked_by_a_foreign_key) {
+  Rig rig({.foreign_keys = true, .keys = {.count_min = 1, .count_max = 1}});
+  rig.run({"CREATE TABLE t(k REFERENCES sqlite_lockstep_keys(id))"}, {.key = "a"});
+  EXPECT_EQ(rig.run({"INSERT INTO t VALUES(1)"}), "(1,1)");
+  EXPECT_EQ(rig.run({"INSERT INTO t VALUES(NULL)"}, {.key = "b"}), "(2,1)");
+  EXPECT_EQ(rig.query({"SELECT id FROM sqlite_lockstep_keys"}), "id [integer] 2");
+  EXPECT_EQ(rig.run({"INSERT INTO t VALUES(9)"}), "!FOREIGN KEY constraint failed");
 }
 
 }  // namespace THIS_FILE

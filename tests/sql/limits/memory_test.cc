@@ -105,7 +105,7 @@ TEST(Memory, what_the_machine_refuses_is_no_answer) {
   ASSERT_EQ(setrlimit(RLIMIT_AS, &tight), 0);
   const std::string shown = rig.run({kTooMuch});
   ASSERT_EQ(setrlimit(RLIMIT_AS, &free), 0);
-  EXPECT_EQ(shown, "failed: SQLite: out of memory");
+  EXPECT_EQ(shown, "failed: server busy: not enough memory for this write; try again later");
   EXPECT_GT(refused_allocations(), before);
 }
 
@@ -121,15 +121,13 @@ TEST(Memory, loads_that_lack_it_end_no_process) {
     Rig rig;
     rig.run({"CREATE TABLE old(v)"});
     ASSERT_TRUE(rig.database->durable_point());
-    const std::vector<raft::Entry> entries{
-        entry(2, command({Text("file", {{"", wire::BlobBytes{file}}})}, load))};
+    const std::string bytes = command({Text("file", {{"", wire::BlobBytes{file}}})}, load);
     const bool done = [&] {
       const NoMemory limit(left);
-      const auto applied = rig.database->apply(entries);
-      return applied && (*applied)[0].result.error.empty();
+      const auto applied = rig.writer->write(bytes);
+      return applied && applied->error.empty();
     }();
     failed += done ? 0 : 1;
-    if (!done) rig.reopen();
     const char* const now = done ? "SELECT count(*) AS n FROM t" : "SELECT 1 AS n, v FROM old";
     EXPECT_EQ(rig.query({now}), done ? "n [] 1" : "n,v [,]") << left;
   }

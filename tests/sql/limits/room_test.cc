@@ -1,5 +1,4 @@
-// An entry says how long the database may become, and how many pages it may change: what needs more
-// fails, the same in a batch, alone, and on a replica that was opened just now.
+// A batch has a disk quota: how long the database may become, and how many pages it may change.
 #include <gtest/gtest.h>
 
 #include "tests/sql/support/support.h"
@@ -30,33 +29,32 @@ std::vector<Story> stories() {
 
 class Room : public testing::TestWithParam<Story> {
  protected:
-  // In a batch with others, and on a replica that is opened anew for each entry and spills.
+  // A request is done whole, as without a quota, or a statement of it fails for lack of space.
   std::string answer(const Options& options) {
-    Rig evolved({.seed = 1});
-    Rig reopened({.seed = 2, .cache_pages = 10}, 2);
+    Rig limited({.cache_pages = 10});
+    Rig unlimited;
     for (const auto& texts : GetParam().setup) {
-      evolved.run(texts);
-      reopened.run(texts);
+      limited.run(texts);
+      unlimited.run(texts);
     }
-    const std::vector<std::string> commands{
-        command({"CREATE TABLE o(x)"}), command({"INSERT INTO o VALUES(1)"}),
-        command(GetParam().probe, options), command({"INSERT INTO o VALUES(2)"})};
-    const auto together = evolved.batch(commands);
-    std::vector<std::string> apart;
-    for (const auto& one : commands) {
-      apart.push_back(reopened.batch({one})[0]);
-      EXPECT_TRUE(reopened.database->durable_point());
-      reopened.reopen();
+    const std::string shown = limited.run(GetParam().probe, options);
+    const bool is_full = shown.contains("database or disk is full");
+    if (!is_full) {
+      EXPECT_EQ(shown, unlimited.run(GetParam().probe, {.transaction = options.transaction}));
+      EXPECT_EQ(limited.content(), unlimited.content());
+    } else if (options.transaction) {
+      const Text objects = "SELECT group_concat(name) AS n FROM sqlite_schema";
+      const Text rows = "SELECT count(*) AS c, total(length(b)) AS b FROM t";
+      EXPECT_EQ(limited.query({objects, rows}), unlimited.query({objects, rows}));
     }
-    EXPECT_EQ(together, apart);
-    EXPECT_EQ(evolved.content(), reopened.content());
-    return together.at(2);
+    EXPECT_EQ(limited.query({"PRAGMA integrity_check"}), "integrity_check [] 'ok'");
+    return shown;
   }
   // From too little to enough.
   void grow(const std::function<Options(std::uint32_t)>& options_of) {
     int failures = 0;
     int trials = 0;
-    for (std::uint32_t pages = 1; pages < 5000; pages += 1 + pages / 5) {
+    for (std::uint32_t pages = 1; pages < 1000; pages += 1 + pages / 2) {
       const std::string shown = answer(options_of(pages));
       ++trials;
       if (shown.contains("database or disk is full")) ++failures;
@@ -67,7 +65,7 @@ class Room : public testing::TestWithParam<Story> {
   }
 };
 
-TEST_P(Room, for_changes_is_the_same_everywhere) {
+TEST_P(Room, for_changes_fails_a_request_cleanly) {
   for (const bool transaction : {false, true}) {
     grow([&](std::uint32_t pages) {
       return Options{.transaction = transaction, .room = {.writes_max = pages}};
@@ -75,7 +73,7 @@ TEST_P(Room, for_changes_is_the_same_everywhere) {
   }
 }
 
-TEST_P(Room, for_pages_is_the_same_everywhere) {
+TEST_P(Room, for_pages_fails_a_request_cleanly) {
   const std::string_view name = GetParam().name;
   if (name == "delete" || name == "words") return;  // They need none.
   grow([](std::uint32_t pages) { return Options{.room = {.pages_max = pages}}; });

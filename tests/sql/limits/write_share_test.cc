@@ -20,7 +20,7 @@ class HeavyWrites : public testing::Test {
 
   const std::shared_ptr<MemoryBudget> memory_ = std::make_shared<MemoryBudget>(kBudget);
   std::uint64_t most_ = 0;  // that was missing while the disk was used
-  Rig rig_{{.memory = memory_}};
+  Rig rig_{{.cache_pages = 10, .overlay_pages = 1, .memory = memory_}};
 };
 
 TEST_F(HeavyWrites, count_with_what_sqlite_holds) {
@@ -32,7 +32,8 @@ TEST_F(HeavyWrites, count_with_what_sqlite_holds) {
 }
 
 TEST_F(HeavyWrites, and_with_the_rows_of_the_whole_batch) {
-  const std::vector<Text> texts(20, "INSERT INTO t VALUES(1) RETURNING hex(zeroblob(100000))");
+  const std::vector<Text> texts(
+      20, "INSERT INTO t VALUES(zeroblob(9000)) RETURNING hex(zeroblob(100000))");
   EXPECT_EQ(rig_.batch({command(texts), command(texts), command(texts)}).size(), 3u);
   EXPECT_GE(most_, 10'000'000u);
   EXPECT_TRUE(memory_->is_unused());
@@ -44,15 +45,13 @@ TEST_F(HeavyWrites, are_applied_whatever_others_hold) {
   EXPECT_EQ(rig_.run({"INSERT INTO t VALUES(randomblob(5000000))"}), "(1,1)");
 }
 
-TEST(Applier, leaves_entries_for_later_once_errors_or_columns_take_much) {
+TEST(Executor, leaves_requests_for_later_once_errors_or_columns_take_much) {
   for (const char* sql : {"INSERT INTO t SELECT json_extract('{}', hex(zeroblob(300000)))",
                           "DELETE FROM t WHERE 0 RETURNING v, v, v, v, v, v"}) {
     Rig rig({.limits = {.result_bytes_max = 1u << 20}});
     rig.run({"CREATE TABLE t(v " + std::string(100'000, 't') + ")"});
-    std::vector<raft::Entry> entries;
-    for (std::uint64_t index = 2; index < 12; ++index)
-      entries.push_back(entry(index, command({sql})));
-    EXPECT_EQ(rig.database->apply(entries).value().size(), 2u) << sql;
+    const std::vector<std::string> commands(10, command({sql}));
+    EXPECT_EQ(rig.writer->write_batch(commands).value().size(), 2u) << sql;
   }
 }
 

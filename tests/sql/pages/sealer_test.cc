@@ -138,8 +138,8 @@ TEST_F(Sealing, a_large_transaction_is_a_run_of_bounded_entries) {
 // ANALYZE itself leaves the schema cookie alone once sqlite_stat1 exists.
 TEST_F(Sealing, analyze_makes_the_readers_of_a_follower_plan_anew) {
   rig.run({"CREATE TABLE p(a,b)", "CREATE INDEX pa ON p(a)", "CREATE INDEX pb ON p(b)",
-           "INSERT INTO p WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 500) "
-           "SELECT i,0 FROM n",
+           ("INSERT INTO p WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 500) "
+            "SELECT i,0 FROM n"),
            "ANALYZE"});
   Rig follower({}, 2);
   const auto plan = [&] {

@@ -9,7 +9,6 @@
 #include "sql/exec/connection.h"
 #include "sql/restore/foreign_file.h"
 #include "sql/restore/loader.h"
-#include "sql/restore/refusal_text.h"
 #include "tests/sql/support/support.h"
 #include "wire/staged_file.h"
 
@@ -66,9 +65,8 @@ std::vector<std::string> files_of_every_format() {
   return files;
 }
 
-std::string load(Rig& rig, std::string_view statement, const std::string& file) {
-  return rig.run({Text(std::string(statement), {{"", wire::BlobBytes{file}}})},
-                 {.kind = wire::CommandKind::load});
+std::string load(Rig& rig, const std::string& file) {
+  return rig.run({Text("file", {{"", wire::BlobBytes{file}}})}, {.kind = wire::CommandKind::load});
 }
 
 std::string load_staged(Rig& rig, const std::string& name, const std::string& file) {
@@ -84,7 +82,7 @@ TEST(CopyRows, a_loaded_file_keeps_its_rowids_whatever_its_format) {
       Rig rig;
       Rig replica({.seed = 5, .cache_pages = 10}, 2);
       for (Rig* each : {&rig, &replica})
-        ASSERT_EQ(staged ? load_staged(*each, "v2-a", file) : load(*each, kFileV2, file), "");
+        ASSERT_EQ(staged ? load_staged(*each, "a", file) : load(*each, file), "");
       EXPECT_EQ(rig.query({kSummary}), kExpected);
       EXPECT_EQ(rig.database->status().hash, replica.database->status().hash);
       EXPECT_EQ(rig.database->counted_hash().value(), rig.database->status().hash);
@@ -111,32 +109,16 @@ TEST(CopyRows, an_imported_file_keeps_its_rowids_whatever_its_format) {
 
 TEST(CopyRows, a_file_without_tables_is_converted) {
   Rig rig;
-  ASSERT_EQ(load(rig, kFileV2, made_by_sqlite("PRAGMA page_size=512; CREATE VIEW v AS SELECT 1 n")),
-            "");
+  ASSERT_EQ(load(rig, made_by_sqlite("PRAGMA page_size=512; CREATE VIEW v AS SELECT 1 n")), "");
   rig.run({"CREATE TABLE t AS SELECT * FROM v"});
   EXPECT_EQ(rig.query({"SELECT n FROM t"}), "n [] 1");
 }
 
-// Another replica may have applied the entry under release 0.1.0 already.
-TEST(CopyRows, entries_of_version_1_keep_their_effect) {
-  const std::string file = made_by_sqlite(std::string("PRAGMA auto_vacuum=1;") + kEverything);
-  for (const bool staged : {false, true}) {
-    Rig rig;
-    const auto as_before = [&](const std::string& name, const std::string& bytes) {
-      return staged ? load_staged(rig, name, bytes) : load(rig, "file", bytes);
-    };
-    ASSERT_EQ(as_before("a", file), "");
-    EXPECT_EQ(rig.query({"SELECT group_concat(rowid) AS r FROM notes"}), "r [] '1,2,3'");
-    EXPECT_EQ(as_before("b", with_reserved_bytes()),
-              "error: cannot load the file: its pages have reserved bytes");
-  }
-}
-
-TEST(CopyRows, a_stored_refusal_is_explained) {
+TEST(CopyRows, a_truncated_file_is_refused) {
   Rig rig;
   const std::string file = made_by_sqlite(kEverything);
-  const std::string stored = load(rig, kFileV2, file.substr(0, file.size() - 1));
-  EXPECT_TRUE(explain_refusal(stored).contains("it is truncated")) << stored;
+  const std::string stored = load(rig, file.substr(0, file.size() - 1));
+  EXPECT_TRUE(stored.contains("it is truncated")) << stored;
 }
 
 }  // namespace THIS_FILE

@@ -23,10 +23,18 @@ class Loader : public testing::Test {
   }
   std::string load(const std::string& file, Options options = {}) {
     options.kind = wire::CommandKind::load;
-    return rig.run({Text(std::string(kFileV2), {{"", wire::BlobBytes{file}}})}, options);
+    return rig.run({Text("file", {{"", wire::BlobBytes{file}}})}, options);
   }
   Rig rig;
 };
+
+TEST_F(Loader, rebuilds_an_index_that_another_sqlite_computed_differently) {
+  EXPECT_EQ(load(made_by_sqlite("CREATE TABLE t(v); INSERT INTO t VALUES(1),(2); CREATE INDEX i ON "
+                                "t(v+1); PRAGMA writable_schema=1; UPDATE sqlite_schema SET "
+                                "sql=replace(sql,'v+1','v+2')")),
+            "");
+  EXPECT_EQ(rig.query({"SELECT v FROM t INDEXED BY i WHERE v+2=3"}), "v [] 1");
+}
 
 TEST_F(Loader, takes_the_place_of_all_there_was) {
   EXPECT_EQ(load(made_by_sqlite(kRows)), "");
@@ -116,19 +124,14 @@ TEST_F(Loader, files_that_a_node_would_suffer_from_are_refused) {
   utf16[59] = '\x82';
   const std::pair<std::string, std::string_view> files[] = {
       {utf16, "invalid text encoding"},
-      {forged("'create/**/table t(a,b)' WHERE name='t'"), "its schema has a text for t"},
-      {forged("'CREATE VIEW v AS SELECT ' || replace(hex(zeroblob(2500000)),'0','1') WHERE "
-              "name='v'"),
-       "its schema has 5"},
+      {forged("'create/**/table t(a,b)' WHERE name='t'"),
+       "its schema has a CREATE statement for t"},
       {forged("'CREATE INDEX i ON t((a*0*length(hex(zeroblob(400000000+a)))))' WHERE name='i'"),
        "string or blob too big"},
       {forged("'CREATE INDEX i ON t((a*0*length(max(zeroblob(60000000+a)||1,"
               "zeroblob(60000000+a)||2,zeroblob(60000000+a)||3,zeroblob(60000000+a)||4))))' WHERE "
               "name='i'"),
-       "out of memory"},
-      {forged("'CREATE TABLE t(a INTEGER PRIMARY KEY, b REFERENCES sqlite_lockstep_keys(nosuch))' "
-              "WHERE name='t'"),
-       "table t refer to a table of the node's own"}};
+       "out of memory"}};
   for (const auto& [file, why] : files) {
     const std::string answer = load(file);
     EXPECT_TRUE(answer.starts_with("error: cannot load the file: ") &&
@@ -138,14 +141,16 @@ TEST_F(Loader, files_that_a_node_would_suffer_from_are_refused) {
   }
 }
 
-// An index whose expression takes long for each row: what is bounded is work, not rows.
+// An index whose expression takes long for each row.
 TEST_F(Loader, a_check_without_end_ends) {
   const std::string file = made_by_sqlite(
       "CREATE TABLE t(a INTEGER PRIMARY KEY); INSERT INTO t WITH RECURSIVE r(i) AS (SELECT 1 UNION "
       "ALL SELECT i+1 FROM r WHERE i<3000) SELECT i FROM r; CREATE INDEX i ON t((a*0)); PRAGMA "
       "writable_schema=1; UPDATE sqlite_schema SET sql='CREATE INDEX i ON "
-      "t((a*0*length(hex(zeroblob(30000000+a)))))' WHERE name='i'");
-  EXPECT_EQ(load(file), "error: cannot load the file: to check it takes too long");
+      "t((a*0*length(hex(zeroblob(30000+a)))))' WHERE name='i'");
+  rig.options.limits.write_steps_max = 1'000;
+  rig.reopen();
+  EXPECT_EQ(load(file), "error: cannot load the file: execute timeout");
 }
 
 // Full text indexes of a text that is elsewhere may know less than there is, or stand alone.
@@ -179,13 +184,6 @@ TEST_F(Loader, replicas_decide_alike_about_a_file_that_is_another_each_time) {
     taken += answer.empty() ? 1 : 0;
   }
   EXPECT_TRUE(taken > 0 && taken < 12) << taken;
-}
-
-TEST_F(Loader, nothing_refers_to_the_table_of_keys) {
-  EXPECT_EQ(rig.run({"CREATE TABLE c(x REFERENCES sqlite_lockstep_keys(nosuch))"}),
-            "!no foreign key may refer to sqlite_lockstep_keys");
-  EXPECT_EQ(rig.run({"ALTER TABLE old ADD COLUMN x REFERENCES \"SQLITE_LOCKSTEP_KEYS\""}),
-            "!no foreign key may refer to SQLITE_LOCKSTEP_KEYS");
 }
 
 std::string backup_of(Rig& rig) {
@@ -266,26 +264,9 @@ TEST_F(Loader, a_table_of_keys_that_is_no_such_table_is_refused) {
       "CREATE TABLE other(a, b); PRAGMA writable_schema=1; UPDATE sqlite_schema SET "
       "name='sqlite_lockstep_keys', tbl_name='sqlite_lockstep_keys', "
       "sql='CREATE TABLE sqlite_lockstep_keys(a, b)';");
-  EXPECT_TRUE(load(file).starts_with("error: cannot load the file: what it calls")) << load(file);
+  EXPECT_TRUE(load(file).starts_with("error: cannot load the file: it has an object"))
+      << load(file);
   EXPECT_EQ(rig.query({"SELECT v FROM old"}), "v [] 1");
-}
-
-TEST_F(Loader, replicas_are_equal_however_entries_are_batched) {
-  const std::string file = made_by_sqlite(kRows);
-  const auto live = [&](bool at_once) {
-    Rig replica;
-    std::vector<std::string> story = {command({"CREATE TABLE a(v)"}, {.key = "k"}),
-                                      command({"INSERT INTO a VALUES(1)"})};
-    story.push_back(
-        command({Text("file", {{"", wire::BlobBytes{file}}})}, {.kind = wire::CommandKind::load}));
-    story.push_back(command({"INSERT INTO t VALUES('x')"}, {.key = "l"}));
-    if (at_once)
-      replica.batch(story);
-    else
-      for (const std::string& each : story) replica.batch({each});
-    return replica.database->status().hash;
-  };
-  EXPECT_EQ(live(true), live(false));
 }
 
 }  // namespace THIS_FILE

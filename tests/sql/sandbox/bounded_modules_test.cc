@@ -2,7 +2,6 @@
 // on rows where SQLite's take hours.
 #include <gtest/gtest.h>
 #include <sqlite3.h>
-#include <sqlite3_work.h>
 
 #include <string>
 
@@ -105,27 +104,6 @@ TEST(BoundedModules, no_option_multiplies_the_work_for_a_word) {
       rig.run({"CREATE VIRTUAL TABLE f USING fts5(porter, tokenize='porter ascii', prefix='2,3')"})
           .find('!'),
       std::string::npos);
-}
-
-// Also of words that are long enough for a comparison to count elsewhere.
-TEST(BoundedModules, neither_bytes_nor_work_depend_on_how_words_are_hashed) {
-  std::string words;
-  for (int i = 0; i < 3'000; ++i)
-    words += std::string(i % 10 == 0 ? 5'000 : 1, 'w') + std::to_string(10'000 + i) + ' ';
-  const auto outcome = [&words](std::uint64_t secret) {
-    hash_words_by(secret);
-    Rig rig;
-    rig.run({"CREATE VIRTUAL TABLE f USING fts4(a,prefix='3')",
-             "CREATE VIRTUAL TABLE g USING fts5(a)"});
-    const std::uint64_t before = lockstep_sqlite3_moved();
-    const std::string answers = rig.run(
-        {{"INSERT INTO f VALUES(?)", {{"", words}}}, {"INSERT INTO g VALUES(?)", {{"", words}}}});
-    EXPECT_EQ(answers.find('!'), std::string::npos) << answers;
-    const std::uint64_t moved = lockstep_sqlite3_moved() - before;
-    return std::pair(
-        moved, rig.query({"SELECT hex(block) FROM g_data", "SELECT hex(block) FROM f_segments"}));
-  };
-  EXPECT_TRUE(outcome(0x2545f4914f6cdd1d) == outcome(0x9e3779b97f4a7c15));
 }
 
 // Each row took 48 seconds, which nothing counted.

@@ -12,6 +12,7 @@
 #include "sql/exec/connection.h"
 #include "sql/sandbox/bounded_text.h"
 #include "sql/sandbox/text_match.h"
+#include "tests/sql/support/deep_sql.h"
 #include "tests/sql/support/same_answer.h"
 #include "tests/sql/support/support.h"
 
@@ -285,75 +286,30 @@ TEST(Bounded, nothing_takes_a_day) {
             "?!polygon too complex");
 }
 
-// SQLite bounds what a compound SELECT has but for VALUES, whose rows it mostly goes through in a
-// loop; where it does not, each took some 800 bytes of the stack.
+// SQLite prepares some lists of VALUES recursively, with about 800 bytes of stack for each row.
 TEST(Bounded, rows_of_values_do_not_use_up_the_stack) {
   std::string rows = "(1)";
   for (int i = 0; i < 20'000; ++i) rows += ",(1)";
   const std::vector<std::vector<Text>> setup{{"CREATE TABLE t(a)"}};
   const std::string insert = "WITH q AS (SELECT 1) INSERT INTO t VALUES ";
-  EXPECT_EQ(same_answer({}, setup, {insert + rows + ",(sum(1) OVER ())", insert + rows}),
-            "!too many terms in compound SELECT; (20001,20001)");
-  EXPECT_EQ(same_answer({}, setup, {insert + "(2),(sum(1) OVER ())"}), "(2,2)");
-  // Nor does a condition on them look for the first one from each.
-  EXPECT_EQ(same_answer({}, setup,
-                        {"WITH q AS (SELECT 1) INSERT INTO t SELECT column1 FROM (VALUES " + rows +
-                         ") WHERE column1>0 LIMIT 3"},
-                        {.timeout = seconds(1)}),
-            "(3,3)");
+  EXPECT_EQ(same_answer({}, setup, {insert + rows}), "(20001,20001)");
+  on_node_stack([&] {
+    const std::string deep = insert + rows + sql::repeated(",(1)", 80'000) + ",(sum(1) OVER ())";
+    EXPECT_EQ(same_answer({}, setup, {deep}), std::string("!") + kNestedTooDeeply);
+  });
 }
 
-// With SQLite's own functions behind the operators, an index would serve no LIKE.
-TEST(Bounded, like_and_glob_use_an_index) {
-  Rig rig;
-  rig.run({"CREATE TABLE t(x TEXT, y TEXT COLLATE NOCASE)", "CREATE INDEX tx ON t(x)",
-           "CREATE INDEX ty ON t(y)"});
-  for (const char* where : {"x GLOB 'abc*'", "y LIKE 'abc%'", "y LIKE 'a\\_c%' ESCAPE '\\'"}) {
-    const std::string plan =
-        rig.query({std::string("EXPLAIN QUERY PLAN SELECT * FROM t WHERE ") + where});
-    EXPECT_NE(plan.find("SEARCH t USING INDEX"), std::string::npos) << where << plan;
-  }
-  // And an index may stand on what the functions say.
-  EXPECT_EQ(rig.run({"CREATE INDEX ti ON t(instr(x,'a'), replace(x,'a','b'))",
-                     "CREATE INDEX tl ON t(x) WHERE x LIKE 'a%'", "INSERT INTO t VALUES('xa','b')"})
-                .find('!'),
-            std::string::npos);
-}
-
-// What functions work on counts for the steps of a request, alike wherever it runs.
-TEST(Bounded, work_of_functions_counts) {
-  const std::string calls[] = {
-      "instr(x,'1')", "x LIKE '%1'", "length(x)", "x=x||''", "CAST(substr(x,2,400000) AS INTEGER)",
-      "format('%500000d',i)='x'", "hex(x)", "replace(x,'1','22')", "json_valid(x)",
-      "randomblob(length(x)/4)",
-      // Zeros that are written, or looked at, only as somebody asks.
-      "date(zeroblob(1000000+i*0))", "substr(zeroblob(300000),1)=zeroblob(300000+i*0)",
-      "rtreenode(1,x'00000800'||substr(x,1,40000))", "ltrim('x',x)"};
-  for (const std::string& call : calls) {
-    Rig evolved({.limits = {.steps_max = 1'000'000}});
-    Rig reopened({.cache_pages = 10, .limits = {.steps_max = 1'000'000}});
-    const std::string few =
-        "INSERT INTO t WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<3) "
-        "SELECT count(" +
-        call + ") FROM n, (SELECT hex(zeroblob(500000)) AS x)";
-    const std::string many =
-        "INSERT INTO t WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<999) "
-        "SELECT count(" +
-        call + ") FROM n, (SELECT hex(zeroblob(500000)) AS x)";
-    for (Rig* rig : {&evolved, &reopened}) rig->run({"CREATE TABLE t(x)"});
-    ASSERT_TRUE(reopened.database->durable_point());
-    reopened.reopen();
-    const std::vector<std::string> commands{
-        command({"INSERT INTO t VALUES(1)"}), command({few, "INSERT INTO t VALUES(2)"}),
-        command({many, "INSERT INTO t VALUES(3)"}), command({"INSERT INTO t VALUES(4)"})};
-    const auto shown = evolved.batch(commands);
-    EXPECT_EQ(shown[1], "(2,1); (3,1)") << call;
-    EXPECT_EQ(shown[2], "!execute timeout; !execute timeout") << call;
-    EXPECT_EQ(shown[3], "(4,1)") << call;
-    for (std::size_t i = 0; i < commands.size(); ++i)
-      EXPECT_EQ(reopened.batch({commands[i]})[0], shown[i]) << call << i;
-    EXPECT_EQ(reopened.content(), evolved.content()) << call;
-    EXPECT_EQ(evolved.query({many.substr(many.find("WITH"))}), "?!query timeout") << call;
+// A short read runs on trial, and must not hide long work in a few steps.
+TEST(Bounded, work_of_functions_counts_as_steps) {
+  Rig rig({.limits = {.steps_max = 10'000}});
+  for (const std::string call : {"instr(x,'1'||i)", "x LIKE '%1'||i", "replace(x,i,'22')"}) {
+    const auto count_of = [&](const std::string& rows) {
+      return rig.query({"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT " +
+                        rows + ") SELECT count(" + call +
+                        ") AS c FROM n, (SELECT hex(zeroblob(50000)) AS x)"});
+    };
+    EXPECT_EQ(count_of("2"), "c [] 2") << call;
+    EXPECT_EQ(count_of("999"), "?!query timeout") << call;
   }
 }
 

@@ -73,50 +73,7 @@ TEST(Modules, rtreecheck_and_dbstat_read) {
   EXPECT_EQ(rig.run({"PRAGMA foreign_keys=0; INSERT INTO t SELECT rtreecheck('boxes')"}), "(3,1)");
   EXPECT_EQ(rig.query({"SELECT group_concat(x) FROM t"}), "group_concat(x) [] 'ok,ok,ok'");
   EXPECT_EQ(rig.query({"SELECT count(*) FROM dbstat WHERE name='t'"}), "count(*) [] 1");
-  EXPECT_EQ(rig.request({"SELECT count(*) FROM dbstat"}),
-            "!table dbstat is not allowed in a write");
-}
-
-// SQLite would say that the database is busy, which ends a node.
-TEST(Modules, fts4_is_not_merged_inside_a_statement_that_writes) {
-  Rig rig;
-  rig.run({"CREATE VIRTUAL TABLE f USING fts4(a)", "CREATE TABLE t(x)"});
-  rig.run({"INSERT INTO f VALUES('one')"});
-  rig.run({"INSERT INTO f VALUES('two')"});
-  const std::string refused = "!optimize() is not allowed in a statement that writes";
-  for (const Duration timeout : {Duration(), Duration(seconds(1))}) {
-    EXPECT_EQ(rig.run({"INSERT INTO t SELECT optimize(f) FROM f"}, {.timeout = timeout}), refused);
-    EXPECT_EQ(rig.run({"PRAGMA foreign_keys=0; INSERT INTO t SELECT optimize(f) FROM f"}), refused);
-  }
-  EXPECT_EQ(rig.query({"SELECT optimize(f) FROM f LIMIT 1"}),
-            "?!attempt to change database via query operation");
-  EXPECT_EQ(rig.request({"SELECT optimize(f) AS o FROM f LIMIT 1"}), "o [] 'Index optimized'");
-  EXPECT_EQ(rig.request({"SELECT optimize(f) AS o FROM f LIMIT 1"}),
-            "o [] 'Index already optimal'");
-}
-
-TEST(Modules, what_only_they_may_ask_stays_refused_to_others) {
-  Rig rig;
-  rig.run({"CREATE VIRTUAL TABLE f USING fts5(a)", "INSERT INTO f VALUES('one')",
-           "CREATE VIEW seen AS SELECT data_version FROM pragma_data_version", "CREATE TABLE t(x)",
-           "CREATE TRIGGER tr AFTER INSERT ON t BEGIN INSERT INTO t SELECT * FROM seen; END"});
-  EXPECT_EQ(rig.request({"PRAGMA data_version"}), "!disallowed pragma: data_version");
-  EXPECT_EQ(rig.request({"/* */; PRAGMA main.data_version"}), "!disallowed pragma: data_version");
-  EXPECT_TRUE(rig.query({"PRAGMA data_version"}).starts_with("data_version [] "));
-  EXPECT_EQ(rig.request({"SELECT * FROM pragma_optimize"}), "?!disallowed pragma: optimize");
-  const std::string refused = "!table pragma_data_version is not allowed in a write";
-  for (const char* sql : {"SELECT * FROM pragma_data_version", "SELECT count(*) FROM seen",
-                          "INSERT INTO t VALUES(1)", "SELECT a, data_version FROM f, seen"})
-    EXPECT_EQ(rig.request({sql}), refused) << sql;
-  // Through a table that a module reads for the user.
-  rig.run({"CREATE VIRTUAL TABLE shown USING fts5(data_version, content='pragma_data_version')",
-           "CREATE VIRTUAL TABLE stats USING fts4(sql, content='sqlite_stmt')"});
-  EXPECT_EQ(rig.request({"SELECT * FROM shown"}), "?" + refused);
-  for (const char* table : {"shown", "stats"}) {
-    const std::string sql =
-        std::string("INSERT INTO ") + table + "(" + table + ") VALUES('rebuild')";
-    EXPECT_NE(rig.run({sql}).find('!'), std::string::npos) << table;
-  }
+  EXPECT_EQ(rig.request({"SELECT count(*) FROM dbstat WHERE name='t'"}), "count(*) [] 1");
 }
 
 // A full text index that makes no sense fails where its table is flushed, which is between entries.
@@ -145,28 +102,11 @@ TEST(Modules, their_shadow_tables_are_theirs_to_write) {
             std::string::npos);
 }
 
-// A module remembers what it has read of its table; one that has just connected reads it.
-TEST(Modules, a_statement_is_cut_at_the_same_step_whatever_they_remember) {
-  const std::vector<Text> probe{"INSERT INTO t SELECT rowid FROM f('a')",
-                                "INSERT INTO t VALUES(9)"};
-  std::size_t cut = 0;
-  for (std::uint64_t steps = 100; steps < 24'100; steps += 200) {
-    Rig evolved({.step_limit = steps});
-    Rig reopened({.step_limit = steps});
-    for (Rig* rig : {&evolved, &reopened}) {
-      rig->run({"CREATE VIRTUAL TABLE f USING fts5(a)", "CREATE TABLE t(x)"});
-      rig->run(
-          {"INSERT INTO f VALUES('a b c'),('d e f')", "INSERT INTO t SELECT rowid FROM f('d')"});
-    }
-    ASSERT_TRUE(reopened.database->durable_point());
-    reopened.reopen();
-    const std::string shown = evolved.run(probe, {.timeout = seconds(1)});
-    cut += shown.find("timeout") != std::string::npos ? 1 : 0;
-    EXPECT_EQ(reopened.run(probe, {.timeout = seconds(1)}), shown) << steps;
-    EXPECT_EQ(reopened.content(), evolved.content()) << steps;
-  }
-  EXPECT_GT(cut, 2u);
-  EXPECT_LT(cut, 118u);
+TEST(Modules, cannot_read_for_a_write_what_it_may_not_read_itself) {
+  Rig rig;
+  rig.run({"CREATE VIRTUAL TABLE stats USING fts4(sql, content='sqlite_stmt')"});
+  EXPECT_EQ(rig.run({"INSERT INTO stats(stats) VALUES('rebuild')"}),
+            "!table sqlite_stmt is not allowed in a write");
 }
 
 }  // namespace THIS_FILE

@@ -1,80 +1,37 @@
-// PRAGMAs as clients send them: answered as SQLite does, without effect, for one request, or
-// refused with the reason. None changes a connection for the next request.
+// PRAGMAs, TEMP objects and ATTACH as clients send them: answered as by SQLite, in effect for one
+// request, or without effect. None changes a connection for the next request.
 #include <gtest/gtest.h>
 
-#include "sql/sandbox/authorizer.h"
-#include "sql/util/sql_text.h"
-#include "sql/util/temp_pragmas.h"
 #include "tests/sql/support/support.h"
 
 namespace lockstep::sql {
 namespace THIS_FILE {
 
-// A PRAGMA that a new SQLite brings has to be judged.
-TEST(Pragmas, each_that_sqlite_knows_is_known) {
-  Rig rig;
-  const auto result = rig.reader->query(
-      command({"SELECT name FROM pragma_pragma_list"}, {.kind = wire::CommandKind::query}));
-  const auto& rows = std::get<Rows>(result.value().statements.at(0).outcome);
-  EXPECT_GT(rows.cells.size(), 50u);
-  for (const Cell& name : rows.cells)
-    EXPECT_TRUE(knows_pragma(to_lower(std::get<std::string>(name)))) << std::get<std::string>(name);
+// The result of the last statement.
+std::string last_of(const std::string& shown) {
+  const std::size_t at = shown.rfind("; ");
+  return at == std::string::npos ? shown : shown.substr(at + 2);
 }
 
-TEST(Pragmas, what_drivers_ask_is_answered) {
+TEST(Pragmas, reads_and_writes_see_the_released_values) {
   Rig rig({.foreign_keys = true});
-  for (const auto& [name, value] : {std::pair("read_uncommitted", "0"),
+  for (const auto& [name, value] : {std::pair<std::string, std::string>("read_uncommitted", "0"),
                                     {"cache_size", "2000"},
-                                    {"busy_timeout", "5000"},
                                     {"foreign_keys", "1"},
                                     {"trusted_schema", "1"},
-                                    {"threads", "0"}}) {
-    const bool renamed = name == std::string("busy_timeout");
-    const std::string shown = (renamed ? "timeout" : std::string(name)) + " [] " + value;
-    EXPECT_EQ(rig.query({"PRAGMA " + std::string(name)}), shown);
-    EXPECT_EQ(rig.request({"PRAGMA " + std::string(name)}), shown);
-    EXPECT_EQ(rig.run({"PRAGMA " + std::string(name)}), "(0,0)") << name;
+                                    {"journal_mode", "'wal'"},
+                                    {"locking_mode", "'normal'"}}) {
+    const std::string shown = name + " [] " + value;
+    for (const std::string& sql :
+         {"PRAGMA " + name, "PRAGMA main." + name, "SELECT * FROM pragma_" + name}) {
+      EXPECT_EQ(rig.query({sql}), shown) << sql;
+      EXPECT_EQ(rig.request({sql}), shown) << sql;
+    }
+    EXPECT_EQ(rig.run({"PRAGMA " + name}), "(0,0)") << name;
   }
-  EXPECT_EQ(rig.query({"PRAGMA main.journal_mode"}), "journal_mode [] 'wal'");
-  EXPECT_TRUE(rig.query({"PRAGMA data_version"}).starts_with("data_version [] "));
-  EXPECT_TRUE(rig.query({"PRAGMA soft_heap_limit"}).starts_with("soft_heap_limit [] "));
-  EXPECT_EQ(rig.request({"PRAGMA data_version"}), "!disallowed pragma: data_version");
 }
 
-TEST(Pragmas, the_temp_schema_can_be_read_and_is_empty) {
-  Rig rig;
-  rig.run({"CREATE TABLE t(a UNIQUE REFERENCES t(a))"});
-  for (const char* text :
-       {"PRAGMA temp.table_info(t)", "PRAGMA TEMP.table_xinfo('t')", "PRAGMA temp.index_list(t)",
-        "PRAGMA \"temp\".index_info(sqlite_autoindex_t_1)", "PRAGMA temp.foreign_key_list(t)",
-        "PRAGMA temp.index_xinfo(sqlite_autoindex_t_1)", "PRAGMA temp.foreign_key_check",
-        "SELECT name FROM pragma_table_info('t', 'temp')"}) {
-    EXPECT_TRUE(has_temp_pragma(text)) << text;
-    const std::string read = rig.query({text});
-    EXPECT_TRUE(read.ends_with("]")) << read;
-    EXPECT_TRUE(rig.is_read_only({text})) << text;
-    EXPECT_EQ(rig.request({std::string(kTempPragmaMark) + text}, {.transaction = true}), read);
-  }
-  for (const char* text : {"PRAGMA temp.table_list", "PRAGMA temp.quick_check",
-                           "PRAGMA temp.user_version", "PRAGMA temp.schema_version"}) {
-    const std::string read = rig.query({text});
-    EXPECT_FALSE(read.contains('!')) << read;
-    EXPECT_EQ(rig.request({std::string(kTempPragmaMark) + text}), read);
-  }
-  EXPECT_EQ(rig.request({std::string(kTempPragmaMark) + "PRAGMA temp.user_version=1"}),
-            "!disallowed pragma: temp.user_version");
-}
-
-TEST(Pragmas, an_entry_of_0_1_0_that_read_the_temp_schema_still_rolls_back) {
-  Rig rig;
-  rig.run({"CREATE TABLE t(a)"});
-  EXPECT_EQ(
-      rig.run({"INSERT INTO t VALUES(1)", "PRAGMA temp.table_info(t)"}, {.transaction = true}),
-      "(1,1); !disallowed pragma: temp.table_info");
-  EXPECT_EQ(rig.query({"SELECT count(*) AS c FROM t"}), "c [] 0");
-}
-
-TEST(Pragmas, what_sqlite_does_not_know_does_nothing) {
+TEST(Pragmas, an_unknown_one_does_nothing) {
   Rig rig;
   for (const char* sql : {"PRAGMA nosuch", "PRAGMA nosuch=1", "PRAGMA main.nosuch('a')"}) {
     EXPECT_EQ(rig.query({sql}), "{}") << sql;
@@ -84,41 +41,161 @@ TEST(Pragmas, what_sqlite_does_not_know_does_nothing) {
   }
 }
 
-TEST(Pragmas, advice_is_accepted_without_effect) {
+TEST(Pragmas, storage_settings_are_accepted_without_effect) {
   Rig rig;
   rig.run({"CREATE TABLE t(x)"});
-  for (const auto& [name, value] : {std::pair("cache_size", "cache_size [] 2000"),
-                                    {"busy_timeout", "timeout [] 5000"},
-                                    {"read_uncommitted", "read_uncommitted [] 0"},
-                                    {"temp_store", "temp_store [] 2"},
-                                    {"secure_delete", "secure_delete [] 1"},
-                                    {"automatic_index", "automatic_index [] 1"},
-                                    {"analysis_limit", "analysis_limit [] 0"}}) {
-    for (const char* form : {"=0", "=1", "(7)", "=-1"}) {
-      const std::string sql = "PRAGMA " + std::string(name) + form;
-      EXPECT_EQ(rig.query({sql}), "{}") << sql;
-      EXPECT_EQ(rig.request({sql, "PRAGMA " + std::string(name)}), std::string("{}; ") + value);
-    }
-    // Reads may use temporary files.
-    const bool is_temp = std::string_view(name) == "temp_store";
-    EXPECT_EQ(rig.query({"PRAGMA " + std::string(name)}), is_temp ? "temp_store [] 1" : value);
+  for (const auto& [name, value] : {std::pair<std::string, std::string>("page_size", "1024"),
+                                    {"auto_vacuum", "1"},
+                                    {"encoding", "'UTF-16'"},
+                                    {"journal_mode", "off"},
+                                    {"locking_mode", "exclusive"},
+                                    {"synchronous", "2"},
+                                    {"max_page_count", "3"},
+                                    {"writable_schema", "1"},
+                                    {"secure_delete", "0"},
+                                    {"cache_size", "1"},
+                                    {"hard_heap_limit", "1000"}}) {
+    const std::string get = "PRAGMA " + name;
+    const std::string set = get + "(" + value + ")";
+    const std::string in_read = rig.query({get});
+    const std::string in_write = rig.request({get});
+    EXPECT_EQ(rig.query({set, get}), "{}; " + in_read);
+    EXPECT_EQ(last_of(rig.request({set, "VACUUM", get})), in_write);
   }
-  EXPECT_EQ(rig.query({"PRAGMA shrink_memory"}), "{}");
-  EXPECT_EQ(rig.run({"INSERT INTO t VALUES(1)"}), "(1,1)");
+  EXPECT_EQ(last_of(rig.run({"PRAGMA journal_mode(off)", "BEGIN; INSERT INTO t VALUES(1); ROLLBACK",
+                             "INSERT INTO t VALUES(2)"})),
+            "(1,1)");
+  EXPECT_EQ(rig.query({"PRAGMA query_only(0)", "PRAGMA query_only"}), "{}; query_only [] 1");
+  EXPECT_EQ(rig.run({"PRAGMA journal_mode=off"}), "error: disallowed pragma");
+  EXPECT_EQ(rig.run({"PRAGMA temp_store_directory='x'"}),
+            "!disallowed pragma: temp_store_directory");
 }
 
-TEST(Pragmas, that_change_what_statements_mean_are_refused) {
+TEST(Pragmas, max_page_count_does_not_lift_the_disk_quota) {
   Rig rig;
-  for (const char* name :
-       {"recursive_triggers", "case_sensitive_like", "ignore_check_constraints", "writable_schema",
-        "trusted_schema", "legacy_alter_table", "max_page_count", "encoding", "page_size",
-        "auto_vacuum", "locking_mode", "reverse_unordered_selects", "full_column_names",
-        "temp_store_directory", "count_changes"}) {
-    const std::string sql = "PRAGMA " + std::string(name) + "(1)";
-    const std::string refused = "!disallowed pragma: " + std::string(name);
-    EXPECT_EQ(rig.query({sql}), "?" + refused);
-    EXPECT_EQ(rig.run({sql}), refused);
+  rig.run({"CREATE TABLE t(x)"});
+  const std::string shown =
+      rig.run({"PRAGMA max_page_count=1000000", "INSERT INTO t VALUES(zeroblob(1000000))"},
+              {.room = {.pages_max = 50}});
+  EXPECT_TRUE(shown.ends_with("!database or disk is full")) << shown;
+}
+
+TEST(Pragmas, a_connection_setting_lasts_for_its_request_only) {
+  Rig rig;
+  for (const auto& [name, on] : {std::pair<std::string, bool>("automatic_index", true),
+                                 {"count_changes", false},
+                                 {"foreign_keys", false},
+                                 {"full_column_names", false},
+                                 {"ignore_check_constraints", false},
+                                 {"legacy_alter_table", false},
+                                 {"recursive_triggers", false},
+                                 {"reverse_unordered_selects", false},
+                                 {"short_column_names", true},
+                                 {"trusted_schema", true}}) {
+    const std::string get = "PRAGMA " + name;
+    const std::string set = get + (on ? "=OFF" : "=ON");
+    const std::string usual = name + (on ? " [] 1" : " [] 0");
+    const std::string changed = "{}; " + name + (on ? " [] 0" : " [] 1");
+    EXPECT_EQ(rig.query({set, get}), changed);
+    EXPECT_EQ(rig.query({get}), usual);
+    EXPECT_EQ(rig.request({set, get}), changed);
+    EXPECT_EQ(rig.request({get}), usual);
+    // These two only prepare the PRAGMA, which is when it acts.
+    EXPECT_TRUE(rig.is_read_only({set}));
+    EXPECT_EQ(rig.query({get}), usual);
+    rig.request({"EXPLAIN " + set});
+    rig.request({"EXPLAIN " + set});
+    EXPECT_EQ(rig.request({get}), usual);
   }
+}
+
+TEST(Pragmas, a_cached_statement_follows_the_settings_of_each_request) {
+  Rig rig;
+  rig.run({"CREATE TABLE t(x CHECK(x > 0)); INSERT INTO t VALUES(1),(2)"});
+  const std::string read = "SELECT x + 0 AS x FROM t LIMIT 1";
+  const std::string write = "INSERT INTO t VALUES(0)";
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_EQ(rig.query({read}), "x [] 1");
+    EXPECT_EQ(rig.query({"PRAGMA reverse_unordered_selects=1; " + read}), "x [] 2");
+  }
+  const auto shown = rig.batch(
+      {command({write}), command({"PRAGMA ignore_check_constraints=1", write}), command({write})});
+  EXPECT_EQ(shown.at(0), "!CHECK constraint failed: x > 0");
+  EXPECT_EQ(last_of(shown.at(1)), "(3,1)");
+  EXPECT_EQ(shown.at(2), shown.at(0));
+}
+
+TEST(Pragmas, a_commit_that_was_prepared_earlier_cannot_end_a_transaction_request) {
+  Rig rig;
+  rig.run({"CREATE TABLE t(x)"});
+  // With so short a timeout the statement is prepared but not run.
+  for (const int nanos : {1, 30, 100, 300, 1000, 3000}) {
+    rig.run({"COMMIT"}, {.timeout = std::chrono::nanoseconds(nanos)});
+    EXPECT_EQ(rig.run({"INSERT INTO t VALUES(1)", "COMMIT"}, {.transaction = true}),
+              "(1,1); !COMMIT is not allowed in a transaction request");
+  }
+}
+
+TEST(TempObjects, last_for_their_request_only) {
+  Rig rig;
+  rig.run({"CREATE TABLE t(x); CREATE TABLE log(x)"});
+  for (const char* create :
+       {"CREATE TEMP TABLE k(x)", "CREATE TABLE temp.k(x)",
+        "CREATE TEMP VIEW k AS SELECT 1 WHERE 0", "CREATE VIRTUAL TABLE temp.k USING fts5(x)",
+        "ATTACH '' AS a; CREATE TABLE a.k(x)",
+        "ATTACH ':memory:' AS a; ATTACH '' AS b; CREATE TABLE b.k(x); VACUUM"}) {
+    const Options mixed{.kind = wire::CommandKind::request};
+    const std::string count = "SELECT count(*) AS n FROM k";
+    const auto shown = rig.batch({command({create, count}, mixed), command({count}, mixed)});
+    EXPECT_EQ(last_of(shown.at(0)), "n [] 0") << create << ": " << shown.at(0);
+    EXPECT_EQ(shown.at(1), "!no such table: k") << create;
+    EXPECT_FALSE(rig.is_read_only({create})) << create;
+    EXPECT_EQ(rig.query({create}), "?!attempt to change database via query operation") << create;
+  }
+  rig.batch({command({"CREATE TEMP TRIGGER g AFTER INSERT ON t BEGIN INSERT INTO log VALUES(new.x);"
+                      " END; INSERT INTO t VALUES(1)"}),
+             command({"INSERT INTO t VALUES(2)"})});
+  EXPECT_EQ(rig.query({"SELECT group_concat(x) AS x FROM log"}), "x [] '1'");
+  EXPECT_EQ(last_of(rig.request({"PRAGMA temp.user_version=5", "PRAGMA temp.user_version"})),
+            "user_version [] 5");
+  EXPECT_EQ(rig.request({"PRAGMA temp.user_version"}), "user_version [] 0");
+}
+
+TEST(TempObjects, the_temp_schema_can_be_inspected_in_a_read) {
+  Rig rig;
+  rig.run({"CREATE TABLE t(a UNIQUE REFERENCES t(a))"});
+  for (const char* text : {"PRAGMA temp.table_info(t)", "PRAGMA TEMP.index_list('t')",
+                           "SELECT name FROM pragma_table_info('t', 'temp')"}) {
+    const std::string read = rig.query({text});
+    EXPECT_TRUE(read.ends_with("]")) << read;
+    EXPECT_TRUE(rig.is_read_only({text})) << text;
+    EXPECT_EQ(rig.request({text}, {.transaction = true}), read);
+  }
+}
+
+TEST(TempObjects, no_file_can_be_attached) {
+  Rig rig;
+  for (const char* name : {"'other.db'", "'other' || '.db'", "'file::memory:'", "other"})
+    EXPECT_TRUE(rig.run({"ATTACH " + std::string(name) + " AS a"})
+                    .starts_with("!ATTACH is not allowed for a file"))
+        << name;
+  EXPECT_EQ(rig.run({"VACUUM INTO 'other.db'"}), "!VACUUM INTO is not allowed");
+}
+
+TEST(Pragmas, their_tables_and_dbstat_can_be_used_in_a_write) {
+  Rig rig;
+  for (const char* sql :
+       {"CREATE TABLE a AS SELECT * FROM pragma_table_list", "CREATE VIRTUAL TABLE s USING dbstat",
+        "CREATE TABLE b AS SELECT * FROM pragma_foreign_key_check",
+        "CREATE TABLE c AS SELECT name FROM dbstat", "INSERT INTO c SELECT name FROM s",
+        "INSERT INTO c SELECT * FROM pragma_integrity_check", "ANALYZE", "DELETE FROM sqlite_stat1",
+        "DROP TABLE sqlite_stat1"}) {
+    const std::string shown = rig.run({sql});
+    EXPECT_TRUE(shown.starts_with("(")) << sql << ": " << shown;
+  }
+  const std::string refused = "!no such table: sqlite_dbpage";
+  EXPECT_EQ(rig.query({"SELECT count(*) FROM sqlite_dbpage"}), "?" + refused);
+  EXPECT_EQ(rig.run({"INSERT INTO c SELECT data FROM sqlite_dbpage"}), refused);
 }
 
 class ForeignKeys : public testing::TestWithParam<bool> {
@@ -126,50 +203,55 @@ class ForeignKeys : public testing::TestWithParam<bool> {
   void SetUp() override {
     rig_.run({"CREATE TABLE p(id INTEGER PRIMARY KEY)", "CREATE TABLE c(id REFERENCES p(id))"});
   }
+  // Whether the last statement failed for its foreign key.
+  bool is_enforced(const std::vector<Text>& texts, const Options& options = {}) {
+    const std::string shown = rig_.run(texts, options);
+    const bool enforced = shown.ends_with("!FOREIGN KEY constraint failed");
+    EXPECT_EQ(std::ranges::count(shown, '!'), enforced ? 1 : 0) << shown;
+    return enforced;
+  }
   Rig rig_{{.foreign_keys = GetParam()}};
-  const std::string same_ = GetParam() ? "ON" : "OFF";
-  const std::string other_ = GetParam() ? "off" : "1";
+  const std::string flip_ = GetParam() ? "PRAGMA foreign_keys=off" : "PRAGMA foreign_keys=1";
+  const std::string insert_ = "INSERT INTO c VALUES(7)";
 };
 
-TEST_P(ForeignKeys, set_for_no_statement_are_refused_with_the_reason) {
-  const std::string refused =
-      "!PRAGMA foreign_keys holds for the statements that follow it in its own request, and there "
-      "are none; no SQL sets it for good";
-  EXPECT_EQ(rig_.run({"PRAGMA foreign_keys=" + other_}), refused);
-  EXPECT_EQ(rig_.request({"SELECT 1", "PRAGMA foreign_keys(" + other_ + ")"}),
-            "1 [] 1; " + refused);
-  EXPECT_EQ(rig_.run({"PRAGMA foreign_keys=" + other_, "PRAGMA foreign_keys=" + same_}),
-            "(0,0); (0,0)");
-  EXPECT_EQ(rig_.run({"PRAGMA foreign_keys=" + same_}), "(0,0)");
-  EXPECT_EQ(rig_.query({"PRAGMA foreign_keys=" + other_}), "{}");      // rqlite's answer
-  EXPECT_FALSE(rig_.is_read_only({"PRAGMA foreign_keys=" + other_}));  // at /db/request
-  EXPECT_TRUE(rig_.is_read_only({"PRAGMA foreign_keys"}));
+TEST_P(ForeignKeys, set_on_their_own_succeed_and_leave_nothing_behind) {
+  EXPECT_EQ(rig_.run({flip_}), "(0,0)");
+  EXPECT_EQ(rig_.query({flip_}), "{}");
+  EXPECT_EQ(is_enforced({insert_}), GetParam());
   EXPECT_EQ(rig_.query({"PRAGMA foreign_keys"}),
             std::string("foreign_keys [] ") + (GetParam() ? "1" : "0"));
 }
 
-TEST_P(ForeignKeys, set_for_the_statements_that_follow_hold_for_these) {
-  const std::string insert = "INSERT INTO c VALUES(7)";
-  const std::string violated = "!FOREIGN KEY constraint failed";
-  EXPECT_EQ(rig_.run({"PRAGMA foreign_keys=" + other_, insert}),
-            "(0,0); " + (GetParam() ? std::string("(1,1)") : violated));
-  EXPECT_EQ(rig_.run({"PRAGMA foreign_keys=" + other_ + "; " + insert}),
-            GetParam() ? std::string("(2,1)") : violated);
-  EXPECT_EQ(rig_.run({insert}), GetParam() ? violated : std::string("(1,1)"));
+TEST_P(ForeignKeys, hold_for_the_statements_that_follow) {
+  EXPECT_NE(is_enforced({flip_, insert_}), GetParam());
+  EXPECT_NE(is_enforced({flip_ + "; " + insert_}), GetParam());
+  EXPECT_EQ(is_enforced({insert_}), GetParam());
 }
 
-TEST_P(ForeignKeys, cannot_be_changed_inside_a_transaction) {
-  const std::string refused = "!PRAGMA foreign_keys cannot be changed inside a transaction";
-  const Options transaction{.transaction = true};
-  EXPECT_EQ(rig_.run({"INSERT INTO p VALUES(1)", "PRAGMA foreign_keys=" + other_}, transaction),
-            "(1,1); " + refused);
-  EXPECT_EQ(rig_.query({"SELECT count(*) FROM p"}), "count(*) [] 0");
-  const std::string by_hand = "BEGIN; PRAGMA foreign_keys=" + other_ + "; COMMIT";
-  EXPECT_TRUE(rig_.run({by_hand, "ROLLBACK"}).starts_with(refused + "; ("));
-  EXPECT_EQ(rig_.run({"PRAGMA foreign_keys=" + same_}, transaction).find('!'), std::string::npos);
+TEST_P(ForeignKeys, set_inside_a_transaction_do_nothing) {
+  EXPECT_EQ(is_enforced({flip_, insert_}, {.transaction = true}), GetParam());
+  EXPECT_EQ(is_enforced({"BEGIN; " + flip_ + "; COMMIT", insert_}), GetParam());
 }
 
 INSTANTIATE_TEST_SUITE_P(Pragmas, ForeignKeys, testing::Bool());
+
+TEST(Pragmas, case_sensitive_like_lasts_for_its_request) {
+  Rig rig;
+  const Text like = "SELECT 'a' LIKE 'A' AS v";
+  EXPECT_TRUE(rig.query({"PRAGMA case_sensitive_like=1", like}).ends_with("v [] 0"));
+  EXPECT_EQ(rig.query({like}), "v [] 1");
+  EXPECT_TRUE(rig.request({"PRAGMA case_sensitive_like=1", like}).ends_with("v [] 0"));
+  EXPECT_EQ(rig.request({like}), "v [] 1");
+}
+
+TEST(Pragmas, a_check_sees_the_newest_schema) {
+  Rig rig;
+  rig.query({"SELECT * FROM sqlite_schema"});
+  rig.run({"CREATE TABLE p(id INTEGER PRIMARY KEY)", "CREATE TABLE c(p REFERENCES p)",
+           "INSERT INTO c VALUES(9)"});
+  EXPECT_TRUE(rig.query({"PRAGMA foreign_key_check"}).ends_with("'c',1,'p',0"));
+}
 
 }  // namespace THIS_FILE
 }  // namespace lockstep::sql

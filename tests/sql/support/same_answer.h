@@ -1,5 +1,4 @@
-// Two replicas of one history that remember different things: whether they answer and hold the
-// same.
+// Checks that a request's result depends neither on its batch nor on what the executor has cached.
 #pragma once
 
 #include <string>

@@ -127,7 +127,7 @@ Status apply_all(Database& database, std::span<const raft::Entry> entries) {
 }
 
 void Rig::new_writer() {
-  writer = std::make_unique<LocalWriter>(*database);
+  writer = std::make_unique<LocalWriter>(*database, std::max(Term{1}, database->durable().term));
   writer->on_entry = [this](const raft::Entry& applied) {
     if (keeps_log) log.push_back(applied);
   };

@@ -1,0 +1,94 @@
+// What the write queue does with a batch that is cancelled, times out or keeps failing, and with
+// requests that leave state in the connection.
+#include "node/write/write.h"
+#include "tests/api/request/write_queue_fixture.h"
+
+namespace lockstep::api {
+namespace THIS_FILE {
+
+class WriteQueueFailures : public WriteQueueTest {
+ protected:
+  void send_batch(const Strings& requests) {
+    begin({.batch_size = requests.size()});
+    for (const std::string& text : requests) put({text});
+    turns_.run_for(Duration::zero());
+  }
+  void refuse(Error error) {
+    answer(std::unexpected(std::move(error)));
+    turns_.run_for(seconds(1));
+  }
+};
+
+TEST_F(WriteQueueFailures,
+       a_stopped_batch_runs_singly_and_only_the_request_stopped_again_is_dropped) {
+  send_batch({"a", "slow", "c"});
+  refuse(node::write_cancelled());
+  answer_ok(0, 5);
+  answer_ok(1, 6);
+  refuse(node::write_cancelled());
+  answer_ok(0, 7);
+  answer_ok(1, 8);
+  EXPECT_EQ(texts(), (Strings{"!a slow c", "", "a", "slow", "", "c"}));
+  EXPECT_EQ(sent(1).key, sent(0).key);
+  EXPECT_GT(sent(2).key, sent(1).key);
+  ASSERT_EQ(outcomes_.size(), 3U);
+  EXPECT_EQ(outcomes_[0].errors + outcomes_[2].errors, 0U);
+  EXPECT_TRUE(outcomes_[1].is_dropped);
+  EXPECT_EQ(outcomes_[1].first_error, node::write_cancelled().text);
+  EXPECT_EQ(outcomes_[1].raft_index, LogIndex{});
+  EXPECT_EQ(queue_->status().failed, 1U);
+  EXPECT_EQ(queue_->status().requests, 0U);
+}
+
+TEST_F(WriteQueueFailures, a_stopped_batch_whose_earlier_copy_was_applied_does_not_run_again) {
+  send_batch({"a", "b"});
+  refuse({Errc::unknown, "leadership lost"});
+  refuse(node::write_cancelled());
+  refuse({Errc::not_leader, "not leader"});
+  node::Answer taken;
+  taken.result.key_taken = true;
+  answer(std::move(taken));
+  answer_ok(2, 9);
+  EXPECT_EQ(texts(), (Strings{"!a b", "!a b", "", "", "!a b"}));
+  EXPECT_EQ(sent_.back(), sent_.front());
+  ASSERT_EQ(outcomes_.size(), 2U);
+  EXPECT_EQ(outcomes_[1].raft_index, LogIndex{9});
+  EXPECT_EQ(queue_->status().failed, 0U);
+}
+
+TEST_F(WriteQueueFailures, a_request_that_never_finds_disk_space_is_dropped) {
+  send_batch({"big"});
+  for (unsigned i = 0; i < WriteQueue::kExecutionFailuresMax; ++i) {
+    EXPECT_EQ(texts().back(), "big");
+    refuse(node::as_execution_failure({Errc::no_space, "no space"}));
+  }
+  EXPECT_EQ(texts().back(), "");
+  answer_ok(0, 5);
+  ASSERT_EQ(outcomes_.size(), 1U);
+  EXPECT_TRUE(outcomes_[0].is_dropped);
+  EXPECT_EQ(outcomes_[0].first_error, "no space (rolled back)");
+}
+
+TEST_F(WriteQueueFailures, a_request_waits_for_as_long_as_the_leader_takes_no_writes) {
+  send_batch({"a"});
+  for (unsigned i = 0; i < 3 * WriteQueue::kExecutionFailuresMax; ++i)
+    refuse({Errc::no_space, "disk is full"});
+  EXPECT_EQ(texts().back(), "a");
+  answer_ok(1, 5);
+  EXPECT_EQ(outcomes_.at(0).errors, 0U);
+}
+
+TEST_F(WriteQueueFailures, temp_objects_and_attachments_are_not_shared_with_other_requests) {
+  send_batch(
+      {"attachments(created,temp)", "b", "Create Temp TABLE x(a)", "c", "ATTACH'' AS x", "d"});
+  turns_.run_for(seconds(1));
+  while (!answers_.empty()) {
+    answer_ok(1, 5);
+    turns_.run_for(seconds(1));
+  }
+  EXPECT_EQ(texts(), (Strings{"!attachments(created,temp) b", "Create Temp TABLE x(a)", "c",
+                              "ATTACH'' AS x", "d"}));
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::api
