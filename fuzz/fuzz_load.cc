@@ -17,7 +17,6 @@
 #include "base/check.h"
 #include "fuzz/sql_replica.h"
 #include "sql/exec/own_tables.h"
-#include "sql/restore/loader.h"
 #include "wire/command.h"
 
 namespace {
@@ -80,7 +79,7 @@ std::vector<SoundFile> sound_files() {
 
 std::string load_of(std::string_view file) {
   wire::CommandWriter writer(wire::CommandKind::load, false, false, {});
-  writer.statement(sql::kFileV2);
+  writer.statement("file");
   writer.parameter("", wire::BlobBytes{file});
   return writer.take();
 }
@@ -92,7 +91,7 @@ void use(fuzz::Replica& replica) {
     wire::CommandWriter writer(wire::CommandKind::execute, false, false, {});
     writer.key(sql);
     writer.statement(sql);
-    replica.apply({writer.take()});
+    replica.execute({writer.take()});
   }
   replica.reopen();
 }
@@ -119,7 +118,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     file[places[(change[1] + 256u * change[2]) % places.size()]] = static_cast<char>(change[3]);
   }
   const std::uint64_t before = replica->hash();
-  const std::string answer = replica->apply({load_of(file)}).at(0);
+  const std::string answer = replica->execute({load_of(file)}).at(0);
   if (!answer.empty()) {
     CHECK(answer.starts_with("error: cannot load the file: ") && replica->hash() == before);
     return 0;

@@ -39,6 +39,9 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "vote cast too early after disk loss",
     "acknowledged entries lost",
     "log matching violated",
+    "SQL statement in the log",
+    "rolled-back row in the log",
+    // sim/judges/write_oracle.h
     "entry timestamp decreased",
     // sim/judges/conduct_oracle.h
     "invalid vote or vote request",
@@ -56,6 +59,11 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     // sim/judges/power_oracle.h
     "node cannot start after power loss",
     "state not durable across power loss",
+    // sim/judges/version_oracle.h
+    "format newer than the cluster version",
+    "invalid cluster version change",
+    "member at an unsupported cluster version",
+    "refused start changed the data directory",
     // Databases.
     "replicas differ",
     "database copy does not open",
@@ -98,6 +106,10 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     // sim/judges/differential.h
     "write result differs from plain SQLite",
     "rows differ from plain SQLite",
+    // sim/judges/key_oracle.h
+    "idempotency key kept for the wrong time",
+    // sim/clients/dump_loader.h
+    "part of a transaction is visible",
     // sim/run/seed/replayed_reads.h
     "query result differs from plain SQLite",
     // sim/clients/client.h

@@ -147,9 +147,10 @@ Status Machine::start() {
     auto repairs =
         start_repair(started ? Error{Errc::corrupt, "the database is damaged"} : started.error());
     if (repairs) return {};
-    // The disk did not let it look: another try may.
+    // The disk did not let it look, or the binary is too old: another try may succeed.
     const Errc why = repairs.error().code;
-    if (why == Errc::io || why == Errc::no_space) started = std::move(repairs);
+    if (why == Errc::io || why == Errc::no_space || why == Errc::invalid)
+      started = std::move(repairs);
   }
   if (!started || disk_.dead() || repair_next_) {
     const bool died = disk_.dead();
@@ -164,6 +165,7 @@ Status Machine::start_node() {
   const env::Env env{clock_, *p.turns, *p.lanes, disk_, *p.peers, *p.log};
   auto options = node_template_(starts_);
   options.was_member = was_member_;
+  options.database.yield_in_write = &SimLanes::pause_in_statement;
   scarcity_.govern(options);
   auto opened = node::Node::open(env, std::move(options));
   take_disk_time();
@@ -283,7 +285,9 @@ void Machine::destroy_process() {
   process_->gate->kill();
   disk_.kill_process();
   disk_.crash_after(0);
-  process_->lanes->end_jobs();
+  process_->lanes->end_jobs([this] {
+    if (process_->node) process_->node->end_reads();
+  });
   disk_.crash_after(std::nullopt);
   process_->turns.reset();
   process_->lanes.reset();

@@ -48,6 +48,8 @@ constexpr std::array<const char*, kFaults> kFaultNames = {
     "slow start-up",
     "address swap with another cluster",
     "stalled worker",
+    "upgrade or downgrade",
+    "cluster version raise",
 };
 constexpr std::array<const char*, kActs> kActNames = {
     "write",
@@ -96,28 +98,33 @@ std::string describe(const Swarm& swarm) {
     if (damages && swarm.damaged_max > 1) faults += " (up to two nodes)";
   }
   if (swarm.scarcity) faults += ", memory pressure and slow clients";
+  if (swarm.has_calm) faults += "; one calm period";
   const node::NodeOptions& node = swarm.node;
   return fmt::format(
       "cluster: nodes {}{}{}, clients {}, keys {}, faults for {} s{}\n"
-      "network: delay {} to {} ms; of 10000 messages {} lost, {} duplicated, {} late; {}{}\n"
-      "timing: sync up to {} ms, {} of 1000 disk operations preempted for up to {} ms, "
+      "network: delay {} to {} ms; messages {:g}% lost, {:g}% duplicated, {:g}% late; {}{}\n"
+      "timing: sync up to {} ms, {:g}% of disk operations preempted for up to {} ms, "
       "election timeout {} ms, heartbeat {} ms\n"
       "limits: message {} B, log segment {} B, batch {} entries or {} B, snapshot every {} "
       "entries, checkpoint at {} B of WAL, {} trailing log entries\n"
+      "executor: overlay {} pages, entry {} B or {} pages, {}% slow writes that pause for up to {} "
+      "ms, time limit {} ms\n"
       "faults (every {} ms, lasting up to {} ms): {}",
       swarm.nodes, swarm.learner ? " and a learner" : "",
       swarm.expect ? " (-bootstrap-expect)" : "", swarm.clients, swarm.keys,
       swarm.safety / seconds(1), swarm.faults_from_start ? ", also during bootstrap" : "",
-      ms(swarm.network.delay_min), ms(swarm.network.delay_max), swarm.network.loss_per_10k,
-      swarm.network.double_per_10k, swarm.network.straggler_per_10k,
+      ms(swarm.network.delay_min), ms(swarm.network.delay_max), swarm.network.loss_per_10k / 100.0,
+      swarm.network.double_per_10k / 100.0, swarm.network.straggler_per_10k / 100.0,
       swarm.network.in_order ? "in order" : "any order",
       swarm.network.bytes_per_second_max == 0
           ? ""
           : fmt::format(", bandwidth from {} B/s", swarm.network.bytes_per_second_min),
-      ms(swarm.disk_speed.sync_max), swarm.lanes.pauses_per_1k, ms(swarm.lanes.pause_max),
+      ms(swarm.disk_speed.sync_max), swarm.lanes.pauses_per_1k / 10.0, ms(swarm.lanes.pause_max),
       ms(node.raft.election_timeout), ms(node.raft.heartbeat_interval), node.raft.message_bytes_max,
       node.log.segment_bytes, node.batch_entries_max, node.batch_bytes_max,
       node.durable_point_entries, node.checkpoint_wal_bytes, node.log_keep_entries,
+      node.database.overlay_pages, node.database.entry_bytes, node.database.entry_pages,
+      swarm.slow_writes_per_100, ms(swarm.lanes.statement_pause_max), ms(node.write_timeout),
       ms(swarm.fault_interval), ms(swarm.fault_length_max), faults.empty() ? "none" : faults);
 }
 

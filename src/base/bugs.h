@@ -32,7 +32,6 @@ enum class Bug {
   reset_removes_log_first,   // M23 a log reset removes the old log before the new one is durable
   applied_apart_from_data,   // M25 applied index stored apart from the data
   failed_but_proposed,       // M28 client told "failed" for a write that may commit
-  random_not_seeded,         // M29 SQL random() not the same on every replica
   stamps_go_back,            // entries are stamped by a clock that jumps
   torn_tail_accepted,        // M30 torn tail batch accepted
   middle_corruption_cut,     // M31 bad batch in the middle taken for the end of the log
@@ -44,21 +43,23 @@ enum class Bug {
   ack_of_lost_disk,  // what a member acknowledged before it lost its disk counts for its successor
   wal_not_synced,    // durable point without a WAL sync
   main_not_synced,   // checkpoint complete without a sync of the main file
-  partial_checkpoint_done,  // a checkpoint that readers made partial is taken for complete
-  install_without_sync,     // M23 an image is installed before its files are durable
-  image_label_of_file,      // an image is as long as its file, though a full disk cut a page off
-  log_let_go_with_image,    // the log above an image is kept only while pieces are asked for
-  repair_timer_lost,        // a repair asks no more once its timer has met a job under way
-  page_sums_ignored,        // a page that does not match its checksum is served
-  sums_after_manifest,      // page checksums synced after the manifest that names them
-  ack_before_commit,        // M48 write acknowledged before it is committed
-  forward_retried,          // M49 a forwarded write is sent twice
-  dirty_read,               // `none` reads see the apply transaction before it commits
-  foreign_frames_believed,  // a frame of another cluster is taken for one of the own
-  founding_forgotten,       // who founded alone is sure of its place once it is restarted
-  copies_believed,          // a node is heeded wherever it speaks from, two of one name too
-  fingerprint_ignored,      // a node whose program makes other bytes of an entry is let in
-  stale_leader_admits,      // a node is let in by one that has not proven that it leads
+  partial_checkpoint_done,     // a checkpoint that readers made partial is taken for complete
+  install_without_sync,        // M23 an image is installed before its files are durable
+  image_label_of_file,         // an image is as long as its file, though a full disk cut a page off
+  log_let_go_with_image,       // the log above an image is kept only while pieces are asked for
+  repair_timer_lost,           // a repair asks no more once its timer has met a job under way
+  page_sums_ignored,           // a page that does not match its checksum is served
+  sums_after_manifest,         // page checksums synced after the manifest that names them
+  ack_before_commit,           // M48 write acknowledged before it is committed
+  forward_retried,             // M49 a forwarded write is sent twice
+  dirty_read,                  // `none` reads see the apply transaction before it commits
+  foreign_frames_believed,     // a frame of another cluster is taken for one of the own
+  founding_forgotten,          // who founded alone is sure of its place once it is restarted
+  copies_believed,             // a node is heeded wherever it speaks from, two of one name too
+  version_ignored_at_join,     // a node that does not support the cluster version may join
+  version_raised_unconfirmed,  // the cluster version is raised although a member did not respond
+  new_format_too_early,        // a version's formats are used before the version is committed
+  stale_leader_admits,         // a node is let in by one that has not proven that it leads
   removed_is_promoted,    // a promotion that waits does not ask whether its node is a member still
   removal_from_belief,    // "removed" is answered from a membership that is not committed
   lost_tail_ignored,      // a member that lost what it acknowledged is refused for ever, and counts
@@ -67,7 +68,7 @@ enum class Bug {
   held_elections_leak,    // a founder that hears a leader never calls an election again
   hung_disk_leads,        // a leader whose disk hangs leads on
   ready_before_voter,     // a joiner is ready before it is the member it asked to be
-  schema_not_reloaded,    // what was planned with before lives on in memory
+  schema_not_reloaded,    // readers keep the statistics from before an ANALYZE
   replica_applies_differently,  // one replica makes something else of an entry than the others
   leader_is_right,              // whoever differs from the leader takes itself for damaged
   ready_behind_image,           // ready is who has applied what the image held
@@ -76,7 +77,6 @@ enum class Bug {
   room_ignored,                 // an entry may need more of the disk than there is
   recovery_by_majority,         // a majority of those that peers.json names elects who goes on
   late_join_believed,           // a node that was removed is let in by what it asked before
-  rough_budget_final,           // what a batch counts roughly decides what becomes of an entry
   failed_transaction_kept,      // of a transaction that fails, what came before the failure stays
   judge_skips_nil_reads,        // the judge of registers takes "nothing there" for "not known"
   judge_forgets_acks,           // the judge of read levels does not ask what was acknowledged
@@ -103,13 +103,20 @@ enum class Bug {
   write_error_ignored,      // a batch of the log that was not written is taken for done
   log_not_synced,           // a batch of the log is written, and not synced
   keys_forgotten,           // a request that is sent again under its key is executed again
-  staged_file_remembered,   // pieces of a file to load are known to be there when they were undone
   batch_renumbered,         // a batch of queued writes that is sent again passes for another one
   leads_alone,              // a leader that nobody follows any more leads on
   freshness_ignored,        // a read that is to be fresh is answered by whoever is asked
   lag_ignored,              // one that is to be strictly so, by who has not applied for long
   keys_left_by_load,        // a file that is loaded takes the place of the remembered answers, too
-  loose_pieces_durable,     // a durable point passes pieces of a file that are in no database
+  snapshot_inside_run,
+  executor_opens_early,
+  executor_outlives_term,
+  unchanged_result_unconfirmed,
+  run_visible_early,
+  abandoned_run_reused,
+  statements_replicated,
+  rolled_back_rows_logged,
+  keys_expire_early,
 };
 
 // The bug's name as --bug takes it, e.g. "commit_older_term"; and back.

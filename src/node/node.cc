@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "node/startup/adoption.h"
 #include "node/startup/belonging.h"
+#include "node/startup/migration.h"
 #include "node/startup/recovery.h"
 #include "node/startup/small_disk.h"
 #include "node/state.h"
@@ -91,6 +92,15 @@ Status begin_log_at_image(const storage::DurableState& state, Storage& storage) 
   return {};
 }
 
+Result<OwnLog> read_and_migrate(env::Disk& disk, const NodeOptions& options,
+                                const std::optional<storage::DurableState>& found) {
+  const storage::DurableState durable = found.value_or(storage::DurableState{});
+  TRY_ASSIGN(auto log, read_log_that_belongs(disk, options, durable));
+  if (!found || durable.page_sum) return log;
+  TRY_ASSIGN(const auto migrated, migrate_alone(disk, options, durable, log.replayed));
+  return read_log_that_belongs(disk, options, migrated);
+}
+
 Status check_agreement(Storage& storage) {
   const storage::DurableState state = storage.database->durable();
   const bool from_image =
@@ -129,7 +139,7 @@ Status check_cluster(Storage& storage) {
 }  // namespace
 
 ClusterSettings own_settings(const NodeOptions& options) {
-  return {.fingerprint = options.fingerprint, .foreign_keys = options.database.foreign_keys};
+  return {.version = options.versions.max, .foreign_keys = options.database.foreign_keys};
 }
 
 Result<std::unique_ptr<Node>> Node::open(env::Env env, NodeOptions options) {
@@ -138,12 +148,13 @@ Result<std::unique_ptr<Node>> Node::open(env::Env env, NodeOptions options) {
   TRY_ASSIGN(auto found, storage::check_folder(env.disk, options.recover_members.has_value()));
   if (const auto space = env.disk.space()) options = fitted_to(*space, std::move(options));
   TRY(adopt_database(env.disk, options, found));
-  TRY_ASSIGN(auto log,
-             read_log_that_belongs(env.disk, options, found.value_or(storage::DurableState{})));
+  TRY_ASSIGN(auto log, read_and_migrate(env.disk, options, found));
+  const bool is_old = log.replayed.has_commands;
   Storage storage;
   TRY(open_database(env, options, storage));
   TRY(open_log(env.disk, options, storage.database->durable(), std::move(log), storage));
   TRY(check_agreement(storage));
+  if (is_old) TRY(drop_old_entries(env.log, storage));
   TRY(options.recover_members ? recover(*options.recover_members, options.new_cluster, storage)
                               : end_recovery(storage));
   TRY(check_cluster(storage));
@@ -160,18 +171,28 @@ void Node::start(ServeForwardFn serve, std::function<void(End)> ended) {
 }
 
 bool Node::receive(std::string_view frame) {
-  return state_->receive(wire::decode_frame(frame));
+  return state_->receive(wire::decode_frame(frame, state_->options.versions.max));
 }
 
-void Node::write(std::string command, AnswerFn done) {
+void Node::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client) {
   if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
-  // To an earlier program it is malformed, and its replica would be another one.
-  if (wire::is_of_new_form(command) && state_->consensus.core().role() == raft::Role::leader &&
-      !state_->agreement.is_settled())
-    return done(fail(Errc::refused,
-                     "Idempotency-Key and database file loads are unavailable until all members "
-                     "run the same version"));
-  state_->proposer.write(std::move(command), std::move(done));
+  state_->proposer.write(std::move(command), std::move(done), std::move(client));
+}
+
+std::vector<RequestStatus> Node::writes() const {
+  return state_->proposer.writes();
+}
+
+bool Node::cancel_write(std::uint64_t id) {
+  return state_->proposer.cancel(id);
+}
+
+std::vector<RequestStatus> Node::slow_reads() const {
+  return state_->read_pool.slow_reads();
+}
+
+bool Node::cancel_read(std::uint64_t id) {
+  return state_->read_pool.cancel(id);
 }
 
 void Node::read(ReadLevel level, std::string command, Duration wait, AnswerFn done,
@@ -197,9 +218,9 @@ void Node::discard(sql::CommandResult result) {
 }
 
 void Node::forward(wire::Forward request, Duration timeout, ForwardFn done,
-                   std::shared_ptr<sql::Demand> demand) {
+                   std::shared_ptr<sql::Demand> demand, ForwardLimit limit) {
   if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
-  state_->forwarder.forward(std::move(request), timeout, std::move(demand), std::move(done));
+  state_->forwarder.forward(std::move(request), timeout, limit, std::move(demand), std::move(done));
 }
 
 void Node::change_membership(NodeId id, std::optional<raft::Member> member,
@@ -216,6 +237,11 @@ void Node::remove_member(const NodeId& id, bool force, std::move_only_function<v
 void Node::enforce_foreign_keys(bool on, std::move_only_function<void(Status)> done) {
   if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
   state_->agreement.enforce_foreign_keys(on, std::move(done));
+}
+
+void Node::raise_version(wire::ClusterVersion version, std::move_only_function<void(Status)> done) {
+  if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
+  state_->agreement.raise_version(version, std::move(done));
 }
 
 void Node::recovery_finished() {
@@ -247,6 +273,7 @@ void Node::probe_members(std::move_only_function<void(const Answered&)> done) {
 
 void Node::end_reads() {
   state_->read_pool.retire();
+  state_->proposer.execution().shut_down();
 }
 
 NodeStatus Node::status() const {

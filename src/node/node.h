@@ -41,8 +41,17 @@ class Node {
 
   // Proposes a command (kind execute or request). not_leader, no_leader, busy, refused: certainly
   // not executed. unknown, timeout: may or may not take effect. Only the leader proposes; see
-  // forward().
-  void write(std::string command, AnswerFn done);
+  // forward(). invalid: it was rolled back, because `client` ended (null: it never does), or by
+  // cancel_write() or NodeOptions::write_timeout.
+  void write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client = nullptr);
+  // The writes that this leader is executing, and the first of those that wait for it.
+  [[nodiscard]] std::vector<RequestStatus> writes() const;
+  // Rolls one of them back, unless it finishes first. False: there is no such write any more.
+  bool cancel_write(std::uint64_t id);
+  // The reads on this node that have taken more than 10 ms so far.
+  [[nodiscard]] std::vector<RequestStatus> slow_reads() const;
+  // Ends one of them, unless it finishes first. False: there is no such read any more.
+  bool cancel_read(std::uint64_t id);
   // Reads at `level` with a command of kind `query`. none: any node, its applied state. weak: the
   // leader by its own belief. linearizable: any node, after a quorum round of the leader. strong:
   // the leader, through the log. Errors as for write(); a read that fails has no effect. `wait`
@@ -63,7 +72,8 @@ class Node {
   // `timeout`, or leadership moved meanwhile. The leader is told when there is no `demand` for the
   // answer any more (null: there always is).
   void forward(wire::Forward request, Duration timeout, ForwardFn done,
-               std::shared_ptr<sql::Demand> demand = nullptr);
+               std::shared_ptr<sql::Demand> demand = nullptr,
+               ForwardLimit limit = ForwardLimit::total);
   // Leader only: adds, changes or (member empty) removes a member, whatever becomes of the
   // cluster. Since when it is one (raft::Member::since) is the leader's to say, and a new one is a
   // learner, who asks to be a voter once it is there. Done once the change is committed.
@@ -76,8 +86,12 @@ class Node {
   // Otherwise as above.
   void remove_member(const NodeId& id, bool force, std::move_only_function<void(Status)> done);
   // Leader only: whether foreign keys are enforced, from an entry on; done once it is committed.
-  // refused: not now. Otherwise as change_membership().
+  // Failures as change_membership().
   void enforce_foreign_keys(bool on, std::move_only_function<void(Status)> done);
+  // Leader only: raises the cluster version (wire/cluster_version.h); done once that is committed.
+  // invalid: the version is lower than the cluster's, or a member does not support it. refused: a
+  // member did not respond, or the membership changed. Otherwise as change_membership().
+  void raise_version(wire::ClusterVersion version, std::move_only_function<void(Status)> done);
   // Nobody asks for recover_members any more, and status().recovering was false.
   void recovery_finished();
   // Other members may be found at these Raft addresses.
@@ -104,8 +118,8 @@ class Node {
   // lately it waits a second, for others a moment.
   void probe_members(std::move_only_function<void(const Answered&)> done);
 
-  // Ends the reads that are under way and wait, so that the lanes' owner need not wait for them.
-  // What they answer is worth nothing: the node's destruction comes next.
+  // Ends the reads and the write that are under way, so that the lanes' owner need not wait for
+  // them. What they answer is worth nothing: the node's destruction comes next.
   void end_reads();
 
   [[nodiscard]] NodeStatus status() const;

@@ -48,11 +48,13 @@ NodeStatus Node::State::status() const {
   status.recovering = consensus.is_recovering();
   if (const auto error = out_of_service()) status.out_of_service = error->text;
   const bool settled = joiner.is_settled() || LOCKSTEP_BUG(ready_before_voter);
-  status.ready = is_in_touch() && readiness.caught_up() && settled && !out_of_service();
+  status.ready = is_in_touch() && readiness.caught_up() && settled && !out_of_service() &&
+                 !proposer.is_refreshing();
   status.comparison = comparison_status();
   status.scrub = scrubber.status();
   status.waits_for = waits_for();
   status.settings = settings_of(core.membership());
+  status.versions = options.versions;
   status.differs = agreement.differs();
   const auto& counts = doorkeeper.counts();
   status.turned_away = {counts.malformed, counts.misdirected, counts.foreign,
@@ -139,7 +141,8 @@ void Node::State::hash_at(std::optional<LogIndex> index, Duration wait,
 }
 
 std::optional<Error> Node::State::out_of_service() const {
-  const bool doubted = !comparison.in_doubt().empty() || !condemned_why.empty();
+  const bool doubted =
+      !comparison.in_doubt().empty() || !condemned_why.empty() || !stuck_why.empty();
   if (!is_cast_out() && !doubted) return std::nullopt;  // Asked with every frame and request.
   const std::string node = "node " + options.self.value;
   if (contradicted)
@@ -150,6 +153,12 @@ std::optional<Error> Node::State::out_of_service() const {
             "so a majority has lost acknowledged writes (were disks restored from older copies?). "
             "Decide which history to keep, force a recovery with raft/peers.json on only the nodes "
             "that have it, then start the others with empty data directories and -join"};
+  if (!claims.by() && !stuck_why.empty() && condemned_why.empty())
+    return Error{
+        Errc::out_of_service,
+        node + " is out of service: " + stuck_why +
+            ". It installs a snapshot once a majority of voters has applied that entry. If "
+            "no node can apply it, restore the cluster from a backup"};
   if (!claims.by())
     return Error{Errc::out_of_service, condemned_why.empty()
                                            ? node + " is out of service: " + comparison.in_doubt()
@@ -233,6 +242,8 @@ std::string Node::State::waits_for() const {
                ? "the leader's commit index"
                : "entry " + to_string(readiness.target()) +
                      " to be applied; the applied index is " + to_string(applier.applied());
+  if (proposer.is_refreshing())
+    return "a check of the indexes on expressions, which another version of SQLite has written";
   if (const auto rivals = joiner.rivals(); !rivals.empty())
     return "an operator to decide which of two clusters to keep: " + rivals;
   return "";

@@ -177,6 +177,13 @@ void stamp_command(std::string& command, const Stamp& stamp) {
   overwrite(command, kWritesAt, stamp.room.writes_max);
 }
 
+std::string_view first_sql_of(std::string_view bytes) {
+  Decoder in(bytes);
+  in.bytes(kHeaderSize);
+  if (!key_of(bytes).empty()) in.string();
+  return in.string();
+}
+
 void set_command_kind(std::string& command, CommandKind kind) {
   CHECK(command.size() >= kHeaderSize);
   overwrite(command, kKindAt, static_cast<std::uint8_t>(kind));
@@ -217,10 +224,6 @@ std::string_view key_of(std::string_view bytes) {
 bool has_key(std::string_view command) {
   CHECK(command.size() >= kHeaderSize);
   return command[kVersionAt] == static_cast<char>(kVersionWithKey);
-}
-
-bool is_of_new_form(std::string_view command) {
-  return has_key(command) || command[kKindAt] >= static_cast<char>(CommandKind::load);
 }
 
 std::uint64_t digest_of(std::string_view command) {

@@ -71,8 +71,10 @@ void Nemesis::start(TimePoint until) {
 }
 
 void Nemesis::schedule() {
+  is_scheduled_ = true;
   const Duration wait = draw_up_to(2 * world_.swarm().fault_interval);
   world_.queue().after(wait, [this] {
+    is_scheduled_ = false;
     if (!active()) return;
     std::uint64_t sum = 0;
     for (const unsigned weight : world_.swarm().faults) sum += weight;
@@ -209,6 +211,10 @@ void Nemesis::strike(Fault fault) {
       const std::size_t machine = draw_machine();
       return world_.trade_address(machine, draw_restart());
     }
+    case Fault::replace_binary:
+      return world_.upgrades().swap_binary();
+    case Fault::raise_version:
+      return world_.upgrades().attempt_raise(until_);
     default:  // One that nothing brings about shows in the table of the sweep.
       return;
   }

@@ -71,6 +71,14 @@ void write_node(MetricsText& out, const node::NodeStatus& status) {
              "first contact.");
   if (status.leader_contact_age && status.role != raft::Role::leader)
     out.sample(*status.leader_contact_age);
+  out.family(
+      "lockstep_cluster_version", "gauge",
+      "Cluster version in this node's Raft log. Absent until the node has joined a cluster.");
+  if (status.settings) out.sample(std::uint64_t{status.settings->version});
+  out.gauge("lockstep_cluster_version_min", "Lowest cluster version that this binary supports.",
+            std::uint64_t{status.versions.min});
+  out.gauge("lockstep_cluster_version_max", "Highest cluster version that this binary supports.",
+            std::uint64_t{status.versions.max});
   out.family("lockstep_member_reachable", "gauge",
              "1 if this node can reach the member, otherwise 0, by member id and suffrage (voter "
              "or nonvoter).");
@@ -110,10 +118,12 @@ void write_queue(MetricsText& out, const WriteQueue::Status& status) {
             status.requests);
   out.gauge("lockstep_queue_bytes", "Size of the statements and parameters in the write queue.",
             status.bytes);
-  out.counter("lockstep_queue_written_total", "Queued write requests that have been applied.",
+  out.counter("lockstep_queue_written_total",
+              "Queued write requests that have finished, with or without an error.",
               status.written);
   out.counter("lockstep_queue_failed_total",
-              "Applied queued write requests in which a statement failed.", status.failed);
+              "Queued write requests in which a statement failed, or that were rolled back.",
+              status.failed);
   out.counter("lockstep_queue_retries_total", "Retries of batches of queued writes.",
               status.retries);
 }

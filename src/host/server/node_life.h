@@ -70,6 +70,9 @@ class NodeLife {
   [[nodiscard]] node::Node* node() const;
   [[nodiscard]] api::Handler* handler() const;
 
+  // The id of the member with this Raft address. Empty if there is none, or if no node runs.
+  [[nodiscard]] std::string member_at(const std::string& address) const;
+
   // Why no node runs, if its storage is being repaired; else empty.
   [[nodiscard]] std::string damage() const;
 
@@ -94,7 +97,7 @@ class NodeLife {
   [[nodiscard]] Duration time_to_form() const;
   void cannot_open(const Error& error);
   void repair(const Error& damage);
-  void repaired(const Status& status);
+  void repaired(const Status& status, bool was_migration);
   void serve();
   void ended(const node::End& end);
   [[nodiscard]] node::NodeOptions options_of_this_life() const;

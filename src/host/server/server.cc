@@ -141,10 +141,12 @@ Status Server::State::set_up() {
     TRY_ASSIGN(audit, AuditLog::open(loop, log, {.path = config.audit_log}));
   }
   TRY_ASSIGN(disk, open_data_folder(config.data_folder));
+  disk->report_file_size_limit(log);
   TRY(open_ports());
   watch_credentials();
   TRY(read_recovery());
   make_life();
+  links->peers().name_members([this](const auto& address) { return life->member_at(address); });
   // Registered last, so that a SIGHUP sent during start-up first reaches the files to reload.
   hangups.emplace(loop, [this] {
     log.write(LogLevel::info, "node",

@@ -35,6 +35,26 @@ using ForwardFn = std::move_only_function<void(Result<wire::ForwardReply>)>;
 using ServeForwardFn = std::function<void(wire::Forward, std::shared_ptr<sql::Demand>,
                                           std::move_only_function<void(wire::ForwardReply)>)>;
 
+// What the timeout of a forwarded request limits.
+enum class ForwardLimit : std::uint8_t {
+  total,    // The whole wait for the response.
+  silence,  // The time since the leader last reported that it is still serving the request.
+};
+
+// A write that the leader is executing or that waits for the executor, or a slow read.
+struct RequestStatus {
+  static constexpr std::size_t kSqlBytesMax = 1024;
+  std::uint64_t id = 0;
+  bool is_running = false;
+  Duration age{};   // Since it arrived.
+  std::string sql;  // The beginning of its first statement.
+};
+
+// Is told of each write that a proposed entry commits, in the order of execution. The entry may
+// never be committed. The command is stamped.
+using WriteObserver = std::function<void(raft::Position entry, std::string_view command,
+                                         const sql::CommandResult& result)>;
+
 struct PeerStatus {
   raft::Member member;
   std::string api_addr;  // "" until it is known
@@ -116,6 +136,7 @@ struct NodeStatus {
   std::string waits_for;
   FramesTurnedAway turned_away;
   std::optional<ClusterSettings> settings;  // that the cluster has settled on
+  wire::VersionRange versions;              // that this node supports
   std::string differs;                      // see Agreement::differs()
   std::optional<Duration> leader_contact_age;
   std::vector<PeerStatus> members;

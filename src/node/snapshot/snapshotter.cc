@@ -21,6 +21,7 @@ constexpr std::uint64_t kLogGrains = 16;
 // A follower writes a byte of an image once; one of the log to a segment that it has filled with
 // zeros, to the write-ahead file and to the database.
 constexpr std::uint64_t kEntryCost = 4;
+constexpr std::uint64_t kFreeSpaceShare = 4;
 
 }  // namespace
 
@@ -47,23 +48,40 @@ void Snapshotter::poke() {
   applied_ = status.applied;
   settled_ = status.settled;
   wal_bytes_ = status.wal_bytes;
+  wal_run_bytes_ = status.wal_run_bytes;
+  if (!wal_is_full()) was_left_full_ = false;
   log_lengths_.note(applied_, consensus_.log_bytes_written());
   if (busy_ || halted_ || retry_.running()) return;
   if (const auto job = due()) start(*job);
 }
 
+// The checkpoint of a very large run takes so long that clients would time out behind it.
+bool Snapshotter::may_begin_run() {
+  poke();
+  if (halted_ || retry_.running()) return true;
+  if (wal_run_bytes_ > options_.wal_bytes_max / kRestartFactor && !wal_is_full()) return true;
+  // A checkpoint that began inside the last run has not seen its frames.
+  const bool is_untried = wal_is_very_long() && restart_tried_at_ != applied_;
+  if (is_untried && !busy_) start(Job::restart_wal);
+  return !busy_ || (job_ != Job::restart_wal && !is_untried);
+}
+
+bool Snapshotter::wal_is_very_long() const {
+  return wal_bytes_ >=
+         std::min(kRestartFactor * options_.checkpoint_wal_bytes, options_.wal_bytes_max);
+}
+
 std::optional<Snapshotter::Job> Snapshotter::due() const {
-  if (wal_bytes_ >= checkpoint_at_ || !asked_.empty()) {
-    const bool very_long = wal_bytes_ >= kRestartFactor * options_.checkpoint_wal_bytes ||
-                           wal_bytes_ >= options_.wal_bytes_max;
-    return very_long ? Job::restart_wal : Job::checkpoint;
-  }
+  if (wal_bytes_ >= checkpoint_at_ || !asked_.empty())
+    return wal_is_very_long() ? Job::restart_wal : Job::checkpoint;
   if (settled_ - durable_point_ >= options_.durable_point_entries) return Job::durable_point;
   return std::nullopt;
 }
 
 void Snapshotter::start(Job job) {
   busy_ = true;
+  job_ = job;
+  if (job == Job::restart_wal) restart_tried_at_ = applied_;
   running_ = std::exchange(asked_, {});
   env::run_on(
       env_.lanes, {env::LaneKind::image, 0},
@@ -75,13 +93,16 @@ void Snapshotter::start(Job job) {
           status = database_.checkpoint(job == Job::restart_wal ? sql::Checkpoint::restart_wal
                                                                 : sql::Checkpoint::beside_writer);
         }
-        return Outcome{std::move(status), database_.status()};
+        return Outcome{std::move(status), database_.status(), env_.disk.space()};
       },
-      life_.guard([this, job](Outcome outcome) { finish(job, std::move(outcome)); }));
+      life_.guard([this, job, was_full = wal_is_full()](Outcome outcome) {
+        finish(job, was_full, std::move(outcome));
+      }));
 }
 
-void Snapshotter::finish(Job job, Outcome outcome) {
+void Snapshotter::finish(Job job, bool was_full, Outcome outcome) {
   busy_ = false;
+  was_left_full_ = was_full;
   if (!outcome.status && outcome.status.error().code != Errc::no_space)
     return listener_.failed(std::move(outcome.status).error());
   if (!outcome.status) {
@@ -107,7 +128,7 @@ void Snapshotter::finish(Job job, Outcome outcome) {
     }
     if (wal_bytes_ < options_.wal_bytes_max) overdue_.over();
     const LogIndex first = consensus_.core().first_index();
-    compact();
+    compact(outcome.space);
     if (news || consensus_.core().first_index() > first) log_snapshot(news, is_awaited);
     answer(news);
     listener_.job_done();
@@ -179,7 +200,7 @@ void Snapshotter::hold_log(std::optional<LogIndex> at) {
 }
 
 // Legal to forget what no follower has yet: who needs it is offered an image.
-void Snapshotter::compact() {
+void Snapshotter::compact(const std::optional<env::Disk::Space>& space) {
   LogIndex limit = LOCKSTEP_BUG(compact_above_durable) ? applied_ : durable_;
   if (hold_) limit = std::min(limit, *hold_);
   const std::optional<std::uint64_t> asked = std::exchange(keep_asked_, std::nullopt);
@@ -187,7 +208,9 @@ void Snapshotter::compact() {
   LogIndex base{limit.value - keep};
   if (!asked) {
     const std::uint64_t image = std::uint64_t{database_.status().pages} * sql::kPageBytes;
-    const std::uint64_t bytes = std::max(image / kEntryCost, options_.keep_bytes_min);
+    std::uint64_t bytes = std::max(image / kEntryCost, options_.keep_bytes_min);
+    // A short statement can log many pages. Those must not take the space that later writes need.
+    if (space) bytes = std::min(bytes, space->free_bytes / kFreeSpaceShare);
     base = std::max(base, std::min(limit, log_lengths_.behind_which(bytes)));
   }
   if (base == LogIndex{}) return;

@@ -50,6 +50,9 @@ class Snapshotter {
   // A durable point and a checkpoint now; then the log keeps `keep` entries behind it, however
   // long.
   void snapshot(std::optional<std::uint64_t> keep, Done done);
+  // The WAL cannot restart inside a run, so runs that follow each other would make it grow without
+  // bound. Does what is due, and returns false if a run should wait for the job under way.
+  bool may_begin_run();
   // While set, the log keeps everything above `at`: an image that stands there is on its way.
   void hold_log(std::optional<LogIndex> at);
   // No job begins any more; `done` as soon as none is under way, maybe at once.
@@ -60,22 +63,28 @@ class Snapshotter {
   // shortens the write-ahead file is none.
   [[nodiscard]] std::uint64_t made() const { return made_; }
   [[nodiscard]] std::uint64_t wal_bytes() const { return wal_bytes_; }
-  // The WAL outgrew even what ending readers and images can cure: no more writes for now.
-  [[nodiscard]] bool wal_is_full() const { return wal_bytes_ >= 2 * options_.wal_bytes_max; }
+  // The WAL has twice its length, not counting its largest transaction: writes wait.
+  [[nodiscard]] bool wal_is_full() const {
+    return wal_bytes_ >= 2 * options_.wal_bytes_max + wal_run_bytes_;
+  }
+  // And a checkpoint has not cured that: no more writes for now.
+  [[nodiscard]] bool wal_stays_full() const { return wal_is_full() && was_left_full_; }
 
  private:
   enum class Job : std::uint8_t { durable_point, checkpoint, restart_wal };
   struct Outcome {
     Status status;
     sql::DatabaseStatus database;
+    std::optional<env::Disk::Space> space;
   };
   [[nodiscard]] std::optional<Job> due() const;
+  [[nodiscard]] bool wal_is_very_long() const;
   void start(Job job);
-  void finish(Job job, Outcome outcome);
+  void finish(Job job, bool was_full, Outcome outcome);
   void press();
   void count(bool is_awaited);
   void answer(const Result<bool>& result);
-  void compact();
+  void compact(const std::optional<env::Disk::Space>& space);
   void log_snapshot(bool created, bool requested);
 
   env::Env env_;
@@ -86,11 +95,14 @@ class Snapshotter {
   LogLengths log_lengths_;
   LogIndex durable_;
   LogIndex applied_;
+  LogIndex restart_tried_at_;  // The applied index when Job::restart_wal last began.
   LogIndex settled_;
   LogIndex durable_point_;  // the last that was made for its entries, or awaited
   LogIndex counted_;        // the last of made_
   std::uint64_t made_ = 0;
   std::uint64_t wal_bytes_ = 0;
+  std::uint64_t wal_run_bytes_ = 0;
+  bool was_left_full_ = false;  // by the last job, which found it so
   // A checkpoint that could not finish is tried again only after this much more WAL.
   std::uint64_t checkpoint_at_ = 0;
   std::optional<LogIndex> hold_;
@@ -98,6 +110,7 @@ class Snapshotter {
   std::vector<Done> running_;  // wait for this one to end
   std::optional<std::uint64_t> keep_asked_;
   bool busy_ = false;
+  Job job_ = Job::durable_point;  // The last one started.
   bool halted_ = false;
   std::optional<TimePoint> logged_at_;  // When a snapshot was last logged.
   std::uint64_t unlogged_ = 0;          // Snapshots created since then.

@@ -1,14 +1,12 @@
 #include "sql/exec/statement.h"
 
 #include <sqlite3.h>
-#include <sqlite3_inside.h>
 
 #include <utility>
 
 #include "base/check.h"
 #include "sql/util/nesting.h"
 #include "sql/util/sql_text.h"
-#include "sql/util/temp_pragmas.h"
 
 namespace lockstep::sql {
 namespace {
@@ -124,10 +122,7 @@ bool Statement::is_explain() const {
 
 int Statement::step() {
   const RunningScope running(*authorizer_, prepared_.statement);
-  const int code = sqlite3_step(prepared_.statement);
-  // It may have rolled itself back, or to a savepoint.
-  if (code != SQLITE_ROW) lockstep_sqlite3_mend_wal(sqlite3_db_handle(prepared_.statement));
-  return code;
+  return sqlite3_step(prepared_.statement);
 }
 
 // They change only where SQLite prepares it anew.
@@ -137,13 +132,17 @@ Rows Statement::no_rows() {
   if (prepared_.renewals != renewals) {
     prepared_.columns = columns_of(prepared_.statement);
     prepared_.renewals = renewals;
+    // SQLite names the column after the value if the file answers (sql/vfs/virtual_file.cc).
+    const std::string& pragma = authorizer_->pragma();
+    if (!prepared_.columns.empty() && !is_explain() &&
+        (pragma == "journal_mode" || pragma == "locking_mode"))
+      prepared_.columns = Columns(std::vector<Column>{{.name = pragma, .type = {}, .table = {}}});
   }
   return {.columns = prepared_.columns};
 }
 
 Preparer::Preparer(Connection& connection, StatementCache* cache, std::string_view sql)
     : connection_(connection), cache_(cache), rest_(sql.substr(0, sql.find('\0'))) {
-  connection_.authorizer().allow_temp_pragmas(rest_.starts_with(kTempPragmaMark));
   const int length_max = sqlite3_limit(connection_.handle(), SQLITE_LIMIT_SQL_LENGTH, -1);
   if (rest_.size() > static_cast<std::size_t>(length_max)) return;  // next() refuses all of it.
   // The statements before it run, as they do before any other error.
@@ -158,25 +157,20 @@ bool Preparer::at_end() const {
   return !is_cut_ && is_blank(rest_);
 }
 
-const std::string& Preparer::next_word() {
-  if (word_.empty()) word_ = first_word(rest_);
-  return word_;
-}
-
 int Preparer::next(Statement& out) {
   out.release();
-  out.word_ = word_.empty() ? first_word(rest_) : std::exchange(word_, {});
+  out.word_ = first_word(rest_);
+  // Cached statements were prepared without this request's settings.
+  if (connection_.authorizer().changed_connection()) cache_ = nullptr;
   out.cache_ = cache_;
   out.cached_as_ = {};
   out.authorizer_ = &connection_.authorizer();
   connection_.authorizer().begin_statement(out.word_);
   connection_.meter().begin_statement();
   if (is_cut_ && is_blank(rest_)) return connection_.authorizer().refuse_too_deep();
-  connection_.forget_views();
   if (cache_ != nullptr) {
     out.prepared_ = cache_->take(rest_);
     if (out.prepared_.statement != nullptr) {
-      connection_.budget().spend(out.prepared_.allocations * StepBudget::kStepsPerAllocation);
       out.cached_as_ = std::exchange(rest_, {});
       return SQLITE_OK;
     }
@@ -189,7 +183,7 @@ int Preparer::next(Statement& out) {
   connection_.begin_prepare();
   const int code = sqlite3_prepare_v3(connection_.handle(), rest_.data(), static_cast<int>(bytes),
                                       SQLITE_PREPARE_PERSISTENT, &out.prepared_.statement, &tail);
-  out.prepared_.allocations = connection_.end_prepare();
+  connection_.end_prepare();
   // The cut is inside the body of a trigger.
   if (is_cut_ && std::string_view(sqlite3_errmsg(connection_.handle())) == "incomplete input")
     return connection_.authorizer().refuse_too_deep();
@@ -198,8 +192,10 @@ int Preparer::next(Statement& out) {
   const std::string_view whole = rest_;
   rest_.remove_prefix(static_cast<std::size_t>(tail - rest_.data()));
   if (text_.empty() && !at_end()) rest_ = text_ = rest_;
-  // PRAGMAs act when prepared; a text of several statements is rare enough.
-  const bool worth_keeping = at_end() && whole.size() <= kCachedTextMax && out.word_ != "pragma";
+  // A cached statement is not authorized again. PRAGMAs act when they are prepared, and whether
+  // COMMIT is allowed depends on the request. SQLite does not prepare an EXPLAIN again after
+  // another connection has changed the schema. A text of several statements is rare enough.
+  const bool worth_keeping = at_end() && whole.size() <= kCachedTextMax && is_row_word(out.word_);
   if (worth_keeping) out.cached_as_ = whole;
   return SQLITE_OK;
 }

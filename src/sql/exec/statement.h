@@ -26,8 +26,7 @@ class StatementCache {
   ~StatementCache();
   struct Prepared {
     sqlite3_stmt* statement = nullptr;
-    std::uint64_t allocations = 0;  // that preparing it took
-    Columns columns{};              // as they were
+    Columns columns{};     // as they were
     int renewals = -1;     // when SQLite had prepared it anew so often; -1: they are not known
     int measured_at = -1;  // so many renewals: it was not too long then
   };
@@ -90,8 +89,6 @@ class Preparer {
   Preparer& operator=(const Preparer&) = delete;
   // Nothing but white space and comments is left.
   [[nodiscard]] bool at_end() const;
-  // The next statement's first word, lower case.
-  [[nodiscard]] const std::string& next_word();
   // Prepares the next statement, which is counted, also when it comes from the cache. Not
   // SQLITE_OK: its code; then error_text() says why.
   // Precondition: !at_end().
@@ -101,7 +98,6 @@ class Preparer {
   Connection& connection_;
   StatementCache* cache_;
   std::string_view rest_;
-  std::string word_;  // the first one of that; empty: not looked for
   // What is left after the first statement, if anything, ended by a NUL: of a text without one
   // SQLite makes a copy for each statement, and of all that follow it.
   std::string text_;

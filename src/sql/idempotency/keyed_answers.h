@@ -4,8 +4,7 @@
 // as they have its effect.
 //
 // The table is made with the first such entry. SQLite keeps its name from users' statements, and
-// the authorizer its rows; anybody may read them. Forgotten is by what the log says alone: the
-// newest kKeptMin are kept, and as long as they are not kKeptMax, those of the last 24 hours.
+// the authorizer its rows; anybody may read them. They are forgotten as KeyRetention says.
 // Where the rows of a key are is known in memory (sql/idempotency/key_index.h), from the first key
 // of a life on.
 //
@@ -33,41 +32,37 @@ std::uint64_t hash_of_key(std::string_view key);
 
 class KeyedAnswers {
  public:
-  static constexpr std::int64_t kKeptMin = 10'000;
-  static constexpr std::int64_t kKeptMax = 1'000'000;
-  static constexpr std::int64_t kKeptMs = 24 * 3'600'000;
   // A longer answer is not kept, only that there was one.
   static constexpr std::size_t kAnswerBytesMax = 1u << 20;
 
-  // The connection is a writer, and outlives it. Preconditions, but for forget(): it is in a
-  // transaction, and no statement of the command's is under way. All failures are final, as
-  // Connection's are.
-  explicit KeyedAnswers(Connection& connection);
+  // The connection is the executor's. `index` describes the table, if it has a value; both outlive
+  // it. Precondition: no statement of the command's is under way. Failures are Connection's.
+  KeyedAnswers(Connection& connection, std::optional<KeyIndex>& index, KeyRetention retention);
   ~KeyedAnswers();
   KeyedAnswers(const KeyedAnswers&) = delete;
   KeyedAnswers& operator=(const KeyedAnswers&) = delete;
 
   // A transaction is to begin: the one before is committed, or SQLite has rolled it back.
   void begin();
-  // Another database has taken the place of this one.
-  void forget();
 
-  // A command with this key comes soon; it may be empty. Changes nothing but how long find() takes.
-  void expect(std::string_view key) const;
   // The answer to a command that is not to be carried out: it was before, its key is another
-  // one's, or there is no room to remember it. `digest`: wire::digest_of() it.
-  Result<std::optional<CommandResult>> find(const wire::Command& command, std::uint64_t digest);
-  // Whether there is a table. It has to be there before a command with a key is carried out, so
-  // that its pages lie in one place everywhere.
+  // one's, or there is no room to remember it. `digest`: wire::digest_of() it. `pages`: the size
+  // of the database.
+  Result<std::optional<CommandResult>> find(const wire::Command& command, std::uint64_t digest,
+                                            std::uint64_t pages);
+  // Whether there is a table. It has to be there before a command with a key is carried out.
   [[nodiscard]] bool has_table();
   // The schema has changed.
   Status make_table();
-  // The command was carried out by the entry at `at`, as find() has let it.
-  Status remember(const wire::Command& command, std::uint64_t digest, LogIndex at,
-                  const CommandResult& answer);
+  // The command was carried out by the entry at `at`, as find() has let it. Returns the id of its
+  // row. Precondition: a transaction is open.
+  Result<std::int64_t> remember(const wire::Command& command, std::uint64_t digest, LogIndex at,
+                                const CommandResult& answer);
+  // The entry that carries out the command of this row has another index after all.
+  Status move(std::int64_t row, LogIndex at);
 
  private:
-  enum Which : std::uint8_t { all, by_id, insert, replace, remove, count_ };
+  enum Which : std::uint8_t { all, by_id, insert, replace, remove, set_entry, count_ };
   // Prepared and reset.
   Result<sqlite3_stmt*> statement(Which which);
   // SQLITE_ROW or SQLITE_DONE.
@@ -83,9 +78,10 @@ class KeyedAnswers {
   static void on_rollback(void* self);
 
   Connection& connection_;
+  const KeyRetention retention_;
   std::array<sqlite3_stmt*, count_> statements_{};
   bool has_table_ = false;  // false: not known to be there
-  std::optional<KeyIndex> index_;
+  std::optional<KeyIndex>& index_;
 };
 
 }  // namespace lockstep::sql
