@@ -64,8 +64,7 @@ bool is_own(std::string_view error, const wire::Command& command) {
                                [&](const auto& each) { return is_so(each.sql); });
   };
   constexpr std::string_view kNoTable = "no such table: ";
-  // That PRAGMA is looked at for all entries together.
-  if (error.empty() || error.starts_with("PRAGMA foreign_keys")) return false;
+  if (error.empty()) return false;
   if (error.starts_with(kNoTable))
     return !any(
         [&](std::string_view sql) { return names_as_target(sql, error.substr(kNoTable.size())); });

@@ -16,8 +16,8 @@ constexpr std::int64_t kCarriedBytesMax = 64 << 20;
 
 using Prepared = std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)>;
 
-// Whatever a file calls by the name of a table of ours must be that table: an entry that could not
-// write there would stop every replica.
+// An object in the file that has one of our reserved names must have our definition. Otherwise the
+// leader could not record idempotency keys in it.
 bool is_clean(sqlite3* db) {
   constexpr const char* kForeign =
       "SELECT 1 FROM sqlite_schema WHERE (name LIKE 'sqlite!_lockstep%' ESCAPE '!' OR tbl_name "
