@@ -92,6 +92,16 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
     options.histories = value;
     return {};
   }
+  if (name == "--junit") {
+    if (value.empty()) return fail(Errc::invalid, "--junit needs a file name");
+    options.junit = value;
+    return {};
+  }
+  if (name == "--failures") {
+    if (value.empty()) return fail(Errc::invalid, "--failures needs a directory name");
+    options.failures = value;
+    return {};
+  }
   const auto number = to_number(value);
   if (!number)
     return fail(Errc::invalid, fmt::format("{} {}: expected a non-negative integer", name, value));
@@ -116,7 +126,7 @@ bool takes_value(std::string_view name) {
   return name == "--seed" || name == "--seeds" || name == "--jobs" || name == "--bug" ||
          name == "--scale" || name == "--limit" || name == "--shard" || name == "--histories" ||
          name == "--scenario" || name == "--find-scenario" || name == "--write-scenario" ||
-         name == "--soak";
+         name == "--soak" || name == "--junit" || name == "--failures";
 }
 
 }  // namespace
@@ -150,6 +160,10 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
       options.foreign = check::Foreign::porcupine;
     } else if (!value && name == "--twice") {
       options.twice = true;
+    } else if (!value && name == "--json") {
+      options.json = true;
+    } else if (!value && name == "--fail-fast") {
+      options.fail_fast = true;
     } else {
       return fail(Errc::invalid, "unknown option " + arguments[i]);
     }
@@ -167,6 +181,15 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
                 "--soak cannot be combined with a scenario, --histories, --knossos, --porcupine or "
                 "--scale");
   }
+  const bool has_results = options.json || !options.junit.empty();
+  if (has_results && options.foreign)
+    return fail(Errc::invalid,
+                "--json and --junit do not include the verdict of --knossos or --porcupine; run "
+                "the external checker in a separate command");
+  if ((has_results || !options.failures.empty()) && !options.found_story_file.empty())
+    return fail(Errc::invalid,
+                "--json, --junit and --failures cannot be combined with --write-scenario or "
+                "--find-scenario");
   if (options.shards > 1) TRY(take_share(options));
   return options;
 }
@@ -184,6 +207,10 @@ faults, and checks invariants. The same binary and seed always produce the same 
   --jobs N               use N processes (default: one per CPU)
   --shard I/N            split the seeds into N parts and run part I, counted from 0
   --twice                run each seed twice and fail if the trace hashes differ
+  --fail-fast            stop at the first failing seed
+  --json                 print the results as one JSON document instead of text
+  --junit FILE           write the results to FILE as JUnit XML, with one test case per seed
+  --failures DIR         write the report of each failing seed to DIR/seed-N.txt
   --verbose              with --seed: print every event to standard error
   --scale N              make the fault phase of each run N times longer
   --soak H               simulate H hours per seed, with a burst of faults and of requests with
@@ -206,11 +233,13 @@ faults, and checks invariants. The same binary and seed always produce the same 
   -h, --help             print this help
 
 Exit status: 0 no violation; 1 a violation (the last lines give the seed and the replay command),
-or a sweep of 1000 or more seeds left something unexercised; 2 bad usage.
+or a sweep of 1000 or more seeds left something unexercised; 2 bad usage, or an output file
+cannot be written.
 With --knossos or --porcupine also: 1 the external checker disagrees, 2 it reached no verdict,
 3 it could not be run.
 
-See docs/testing/simulator.md, and docs/testing/chaos.md for the scenario format.
+See docs/testing/simulator.md, docs/testing/ci.md for sweeps in CI, and docs/testing/chaos.md for
+the scenario format.
 )";
 }
 

@@ -41,6 +41,10 @@ struct SimOptions {
   bool draws_stories = false;
   std::string histories;                  // a folder for what clients saw; "": nobody wants it
   std::optional<check::Foreign> foreign;  // to be asked, too
+  bool json = false;                      // Print one JSON document instead of text.
+  bool fail_fast = false;                 // Stop at the first failing seed.
+  std::string junit;                      // File for the results as JUnit XML; empty: none.
+  std::string failures;                   // Directory for the report of each failing seed.
   std::function<void(World&)> watch;      // as RunOptions::watch
 };
 

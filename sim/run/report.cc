@@ -102,9 +102,8 @@ void SweepReport::add(const SeedReport& report) {
     staleness.reads[i] += report.staleness.reads[i];
     staleness.stale[i] += report.staleness.stale[i];
   }
-  if (!report.violation) return;
-  violated.emplace(report.seed, report.violation->rule);
-  if (!first_violated || report.seed < first_violated->seed) first_violated = report;
+  last_hash = report.hash;
+  if (report.violation) violated.emplace(report.seed, report.violation->rule);
 }
 
 std::vector<std::string> SweepReport::missing() const {

@@ -29,7 +29,7 @@ struct SweepReport {
   Duration virtual_time{};
   std::array<Record::Count, kActs> counts{};
   Staleness staleness;
-  std::optional<SeedReport> first_violated;  // the smallest seed
+  std::uint64_t last_hash = 0;  // Of the seed that was added last.
 
   void add(const SeedReport& report);
   // What so many seeds should have tried and have not: faults without any effect, rules never

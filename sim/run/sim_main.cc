@@ -8,7 +8,6 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
-#include <optional>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -17,11 +16,10 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/version.h"
-#include "sim/run/histories.h"
 #include "sim/run/options.h"
 #include "sim/run/report.h"
 #include "sim/run/story_search.h"
-#include "sim/run/sweep.h"
+#include "sim/run/sweep_command.h"
 
 namespace {
 
@@ -35,57 +33,9 @@ void list_bugs() {
 
 int run(const sim::SimOptions& options) {
   if (options.bug != Bug::none) switch_bug_on(options.bug);
-  const bool shows_progress = !options.single && sim::has_terminal();
-  sim::SweepReport sum;
-  sum.tries_all = options.hours == 0;
-  sim::run_sweep(options, [&](const sim::SeedReport& report) {
-    sum.add(report);
-    if (options.single) fmt::print("{}", sim::describe(report));
-    if (!options.single && report.violation) {
-      fmt::print("{}{}", shows_progress ? "\r" : "", sim::describe_briefly(report));
-      std::fflush(stdout);
-    }
-    if (shows_progress && sum.seeds % 10 == 0) {
-      fmt::print("\r{} of {} seeds, {} failed", sum.seeds,
-                 options.last_seed - options.first_seed + 1, sum.violated.size());
-      std::fflush(stdout);
-    }
-    // With a bug switched on, one finding is what was asked for.
-    return options.bug == Bug::none || !report.violation;
-  });
-  if (shows_progress) fmt::print("\r");
-  if (!options.single) fmt::print("{}", sim::describe(sum));
-  const int opinion = options.foreign ? sim::ask_about_histories(options) : 0;
-  if (sum.first_violated) {
-    fmt::print("{}", sim::describe_violation(*sum.first_violated, options));
-    return 1;
-  }
-  if (opinion != 0) return opinion;
-  return options.bug == Bug::none && !sum.missing().empty() ? 1 : 0;
-}
-
-// What a story has shown. A sweep's table of what was tried says nothing of it.
-int tell(const sim::SimOptions& options) {
-  if (options.bug != Bug::none) switch_bug_on(options.bug);
-  std::uint64_t worlds = 0;
-  std::uint64_t broken = 0;
-  std::uint64_t missed = 0;
-  std::optional<sim::SeedReport> first;
-  sim::run_sweep(options, [&](const sim::SeedReport& report) {
-    ++worlds;
-    missed += report.swarm.empty() ? 0 : 1;
-    if (options.single) fmt::print("{}", sim::describe(report));
-    if (!report.violation) return true;
-    ++broken;
-    if (!first || report.seed < first->seed) first = report;
-    return true;
-  });
-  fmt::print("the scenario violated an invariant in {} of {} runs\n", broken, worlds);
-  if (missed > 0)
-    fmt::print("in {} runs a step was not triggered; run one seed with --seed to see which step\n",
-               missed);
-  if (first) fmt::print("{}", sim::describe_violation(*first, options));
-  return first ? 1 : 0;
+  const auto status = sim::run_sweep_command(options);
+  if (!status) fmt::print(stderr, "lockstep-sim: {}\n", status.error().text);
+  return status.value_or(2);
 }
 
 int seek_story(const sim::SimOptions& options) {
@@ -131,7 +81,7 @@ int read_and_tell(sim::SimOptions options) {
     return 2;
   }
   options.story = std::move(*story);
-  return tell(options);
+  return run(options);
 }
 
 // Foreign judges read files; where nobody wants to keep them, their folder is gone afterwards.

@@ -46,6 +46,10 @@ TEST(SimOptions, refuses_what_it_does_not_know) {
            {"--bug", "no_such_bug", "--seed", "1"},
            {"--jobs", "0", "--seed", "1"},
            {"--frob"},
+           {"--seed", "1", "--junit="},
+           {"--seed", "1", "--failures="},
+           {"--seed", "1", "--json", "--porcupine"},
+           {"--seed", "1", "--junit", "a", "--write-scenario", "b"},
            {"--seeds", "1..2", "--verbose"},
            {"--seeds", "1..9", "--shard", "4/4"},
            {"--seeds", "1..9", "--story", ""},
@@ -101,7 +105,7 @@ TEST(SweepReport, keeps_the_smallest_violated_seed_and_warns_without_teeth) {
     sum.add(report);
   }
   EXPECT_EQ(sum.violated.size(), 2U);
-  EXPECT_EQ(sum.first_violated->seed, 17U);
+  EXPECT_EQ(sum.violated.begin()->first, 17U);
   EXPECT_NE(describe(sum).find("failing seeds:\n  seed 17: r\n  seed 90: r\n"), std::string::npos);
   EXPECT_NE(describe(sum).find("warning: no stale read"), std::string::npos);
 }

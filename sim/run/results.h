@@ -1,0 +1,37 @@
+// The results of a sweep in the formats that CI systems read: one JSON document, and JUnit XML.
+// Both are well-formed whatever bytes a violation's text holds. docs/testing/ci.md describes them.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "sim/run/options.h"
+#include "sim/run/report.h"
+
+namespace lockstep::sim {
+
+// A seed that violated an invariant, crashed or timed out.
+struct FailedSeed {
+  Violation violation;
+  std::uint64_t hash = 0;
+  std::string settings;
+  std::string report;  // The text that `--seed` prints for it.
+  std::string file;    // Where --failures saved the report; empty without that flag.
+};
+
+struct SweepResults {
+  SweepReport totals;
+  std::vector<std::uint64_t> passed;  // In the order of completion; filled only for --junit.
+  std::map<std::uint64_t, FailedSeed> failed;
+  std::vector<std::string> unexercised;  // Coverage gaps that fail the sweep.
+
+  [[nodiscard]] bool ok() const { return failed.empty() && unexercised.empty(); }
+};
+
+std::string results_json(const SweepResults& results, const SimOptions& options);
+// One test case for each seed that ran, in ascending order, and one for coverage gaps if any.
+std::string results_junit(const SweepResults& results, const SimOptions& options);
+
+}  // namespace lockstep::sim

@@ -1,0 +1,126 @@
+#include "sim/run/sweep_command.h"
+
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <cstdio>
+#include <string>
+#include <utility>
+
+#include "sim/run/histories.h"
+#include "sim/run/output_files.h"
+#include "sim/run/report.h"
+#include "sim/run/results.h"
+#include "sim/run/sweep.h"
+
+namespace lockstep::sim {
+namespace {
+
+class SweepCommand {
+ public:
+  explicit SweepCommand(const SimOptions& options)
+      : options_(options),
+        has_scenario_(!options.story_file.empty()),
+        shows_progress_(!options.single && !options.json && has_terminal()) {
+    results_.totals.tries_all = options.hours == 0 && !has_scenario_;
+  }
+
+  Result<int> run() {
+    if (!options_.failures.empty()) TRY(make_output_directory("--failures", options_.failures));
+    // This also keeps an interrupted sweep from leaving the results of an earlier one.
+    if (!options_.junit.empty()) TRY(write_output_file("--junit", options_.junit, ""));
+    run_sweep(options_, [this](const SeedReport& report) { return take(report); });
+    if (shows_progress_) fmt::print("\r");
+    if (options_.bug == Bug::none && !stopped_early_)
+      results_.unexercised = results_.totals.missing();
+    else
+      results_.totals.tries_all = false;
+    const int external = options_.json ? print_json() : print_text();
+    if (!options_.junit.empty())
+      TRY(write_output_file("--junit", options_.junit, results_junit(results_, options_)));
+    TRY(saved_);
+    if (results_.failed.empty() && external != 0) return external;
+    return results_.ok() ? 0 : 1;
+  }
+
+ private:
+  // Returns whether the sweep continues.
+  bool take(const SeedReport& report) {
+    results_.totals.add(report);
+    if (has_scenario_ && !report.swarm.empty()) ++untriggered_;
+    print_progress(report);
+    if (!report.violation) {
+      if (!options_.junit.empty()) results_.passed.push_back(report.seed);
+      return true;
+    }
+    keep_failure(report);
+    // One violation proves that an injected bug is found, but a scenario is rated by how many
+    // runs it fails.
+    stopped_early_ = options_.fail_fast || (options_.bug != Bug::none && !has_scenario_);
+    return !stopped_early_;
+  }
+
+  void keep_failure(const SeedReport& report) {
+    FailedSeed failed{.violation = *report.violation,
+                      .hash = report.hash,
+                      .settings = report.swarm,
+                      .report = describe_violation(report, options_),
+                      .file = {}};
+    if (!options_.failures.empty()) {
+      const std::string path = fmt::format("{}/seed-{}.txt", options_.failures, report.seed);
+      const Status saved = write_output_file("--failures", path, failed.report);
+      if (saved) failed.file = path;
+      if (saved_) saved_ = saved;
+    }
+    results_.failed.emplace(report.seed, std::move(failed));
+  }
+
+  void print_progress(const SeedReport& report) const {
+    if (options_.json) return;
+    if (options_.single) fmt::print("{}", describe(report));
+    if (!options_.single && !has_scenario_ && report.violation)
+      fmt::print("{}{}", shows_progress_ ? "\r" : "", describe_briefly(report));
+    if (shows_progress_ && results_.totals.seeds % 10 == 0)
+      fmt::print("\r{} of {} seeds, {} failed", results_.totals.seeds,
+                 options_.last_seed - options_.first_seed + 1, results_.totals.violated.size());
+    std::fflush(stdout);
+  }
+
+  [[nodiscard]] int print_json() const {
+    fmt::print("{}", results_json(results_, options_));
+    return 0;
+  }
+
+  // Returns the exit status of the external checker, or 0 without one.
+  [[nodiscard]] int print_text() const {
+    if (has_scenario_) {
+      fmt::print("the scenario violated an invariant in {} of {} runs\n", results_.failed.size(),
+                 results_.totals.seeds);
+      if (untriggered_ > 0)
+        fmt::print(
+            "in {} runs a step was not triggered; run one seed with --seed to see which step\n",
+            untriggered_);
+    } else if (!options_.single) {
+      fmt::print("{}", describe(results_.totals));
+    }
+    const int external = options_.foreign && !has_scenario_ ? ask_about_histories(options_) : 0;
+    if (!results_.failed.empty()) fmt::print("{}", results_.failed.begin()->second.report);
+    return external;
+  }
+
+  const SimOptions& options_;
+  const bool has_scenario_;
+  const bool shows_progress_;
+  SweepResults results_;
+  std::uint64_t untriggered_ = 0;  // Runs in which a step of the scenario never got its moment.
+  bool stopped_early_ = false;
+  Status saved_;  // The first failure to save a report.
+};
+
+}  // namespace
+
+Result<int> run_sweep_command(const SimOptions& options) {
+  return SweepCommand(options).run();
+}
+
+}  // namespace lockstep::sim
