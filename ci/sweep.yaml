@@ -1,7 +1,7 @@
 # The simulator's seeds, spread over the machines of a Kubernetes cluster: each pod takes its part of them.
 # Run `ci/images sim`, load the image into the cluster (or push it to your own registry and change `image`), then:
 #   kubectl apply -f ci/sweep.yaml
-# A pod that fails has found something: kubectl logs -l job-name=lockstep-sweep --tail=5 tells the seed.
+# A pod fails if one of its seeds does, and its log ends with the failure report. See docs/testing/ci.md.
 # Anywhere else: lockstep-sim --seeds 1..1000000 --shard I/16 on machine I = 0 to 15.
 apiVersion: batch/v1
 kind: Job
@@ -21,6 +21,6 @@ spec:
         - name: sim
           image: localhost/lockstep/sim:latest
           imagePullPolicy: IfNotPresent
-          args: ["--seeds=1..1000000", "--shard=$(JOB_COMPLETION_INDEX)/16", "--jobs=2"]
+          args: ["--seeds=1..1000000", "--shard=$(JOB_COMPLETION_INDEX)/16", "--jobs=2", "--fail-fast"]
           resources:
             requests: {cpu: "2", memory: 1Gi}

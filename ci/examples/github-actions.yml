@@ -1,0 +1,85 @@
+# Simulator sweeps on GitHub Actions. Copy this file to .github/workflows/lockstep-sim.yml.
+# One job builds lockstep-sim, and four jobs share the seeds. See docs/testing/ci.md.
+name: lockstep-sim
+
+on:
+  push:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+env:
+  LOCKSTEP_DIR: .  # The Lockstep source tree in your repository, such as a submodule.
+  SEEDS: "2000"  # Seeds per run, over all shards. Each run continues with the next seeds.
+  SIM_FLAGS: ""  # Try "--bug vote_not_persisted" to see a failure.
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  build:
+    runs-on: ubuntu-latest
+    container: buildpack-deps:bookworm-scm
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          submodules: true
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/ccache
+            ~/.cache/lockstep
+          key: lockstep-sim-${{ github.sha }}
+          restore-keys: lockstep-sim-
+      - name: Build the simulator
+        run: |
+          "$LOCKSTEP_DIR/ci/build" lockstep-sim
+          "$LOCKSTEP_DIR/ci/examples/bundle" lockstep-sim.tar
+      - uses: actions/upload-artifact@v4
+        with:
+          name: lockstep-sim
+          path: lockstep-sim.tar
+
+  sweep:
+    needs: build
+    runs-on: ubuntu-latest
+    container: buildpack-deps:bookworm-scm
+    timeout-minutes: 60
+    permissions:
+      checks: write
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [0, 1, 2, 3]
+    env:
+      SHARD: ${{ strategy.job-index }}/${{ strategy.job-total }}
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: lockstep-sim
+      - name: Run the seeds
+        run: |
+          tar -xf lockstep-sim.tar
+          last=$((GITHUB_RUN_NUMBER * SEEDS))
+          lockstep-sim/run --seeds "$((last - SEEDS + 1))..$last" --shard "$SHARD" \
+            --fail-fast --junit junit.xml --failures failures $SIM_FLAGS
+      - name: Show the failure report in the summary
+        if: failure()
+        run: sed 's/^/    /' failures/*.txt >>"$GITHUB_STEP_SUMMARY"
+      - name: Keep the results and failure reports
+        if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: sweep-${{ matrix.shard }}
+          path: |
+            junit.xml
+            failures
+      - name: Publish the JUnit results
+        if: always()
+        uses: mikepenz/action-junit-report@v5
+        with:
+          check_name: lockstep-sim shard ${{ matrix.shard }}
+          report_paths: junit.xml

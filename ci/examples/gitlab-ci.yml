@@ -1,0 +1,52 @@
+# Simulator sweeps on GitLab. Copy this file to .gitlab-ci.yml, or include it from there.
+# One job builds lockstep-sim, and four jobs share the seeds. See docs/testing/ci.md.
+variables:
+  LOCKSTEP_DIR: .  # The Lockstep source tree in your repository, such as a submodule.
+  SEEDS: "2000"  # Seeds per pipeline, over all shards. Each pipeline continues with the next seeds.
+  SIM_FLAGS: ""  # Try "--bug vote_not_persisted" to see a failure.
+
+lockstep-build:
+  stage: build
+  image: buildpack-deps:bookworm-scm
+  timeout: 1h
+  variables:
+    GIT_SUBMODULE_STRATEGY: normal
+    XDG_CACHE_HOME: $CI_PROJECT_DIR/.cache  # GitLab caches only paths inside the project.
+  cache:
+    key: lockstep-sim
+    paths:
+      - .cache/ccache
+      - .cache/lockstep
+  script:
+    - '"$LOCKSTEP_DIR/ci/build" lockstep-sim'
+    - '"$LOCKSTEP_DIR/ci/examples/bundle" lockstep-sim.tar'
+  artifacts:
+    expire_in: 30 days
+    paths:
+      - lockstep-sim.tar
+
+lockstep-sweep:
+  stage: test
+  needs: [lockstep-build]
+  image: buildpack-deps:bookworm-scm
+  timeout: 1h
+  parallel: 4
+  variables:
+    GIT_STRATEGY: none
+  script:
+    - rm -rf failures  # Without a checkout, a runner keeps the files of its previous job.
+    - tar -xf lockstep-sim.tar
+    - last=$((CI_PIPELINE_IID * SEEDS))
+    # GitLab counts parallel jobs from 1, and --shard counts from 0.
+    - >-
+      lockstep-sim/run --seeds "$((last - SEEDS + 1))..$last"
+      --shard "$((CI_NODE_INDEX - 1))/$CI_NODE_TOTAL"
+      --fail-fast --junit junit.xml --failures failures $SIM_FLAGS
+  artifacts:
+    when: always
+    expire_in: 30 days
+    paths:
+      - junit.xml
+      - failures
+    reports:
+      junit: junit.xml
