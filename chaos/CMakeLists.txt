@@ -1,5 +1,4 @@
-# lockstep-chaos, which judges with the simulator's code; and the nodes that it breaks, none of which is ever
-# installed.
+# lockstep-chaos, which judges with the simulator's code; and the variants of lockstepd that it runs.
 file(GLOB_RECURSE chaos_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER chaos_sources EXCLUDE REGEX "_main\\.cc$|/shim/[^/]*$")
 # The format of links between nodes, which the proxy reads, needs nothing else of the host's.
@@ -8,6 +7,7 @@ lockstep_batch_by_folder(lockstep_chaos)
 target_link_libraries(lockstep_chaos PUBLIC lockstep_sim Threads::Threads)
 add_executable(lockstep-chaos run/chaos_main.cc)
 target_link_libraries(lockstep-chaos PRIVATE lockstep_chaos)
+lockstep_install_program(lockstep-chaos tools)
 
 # A lockstepd of the very objects that run in production, but for one: the linker finds clocks and syncs here
 # before it looks for src/host/os/hardware.cc in the library.
@@ -17,6 +17,9 @@ target_include_directories(lockstepd-bent PRIVATE ${CMAKE_SOURCE_DIR})
 set_target_properties(lockstepd-bent PROPERTIES OUTPUT_NAME lockstepd
                       RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/chaos)
 add_dependencies(lockstep-chaos lockstepd-bent)
+lockstep_link_runtime(lockstepd-bent)
+# Not in the PATH, so that it is never run by mistake. run/options.cc looks for it here.
+install(TARGETS lockstepd-bent DESTINATION ${CMAKE_INSTALL_BINDIR}/../libexec/lockstep/chaos COMPONENT tools)
 
 # The same with the switchable bugs, which must be found out (ci/faults/chaos_teeth). It is built when it is asked for.
 set(CMAKE_UNITY_BUILD OFF)

@@ -1,6 +1,4 @@
 # tests/ROOM/*_test.cc become one program test_ROOM. Rooms below host/ are tested in their simulation flavour.
-find_package(GTest REQUIRED)
-find_library(RAPIDCHECK rapidcheck REQUIRED)
 include(GoogleTest)
 set(CMAKE_UNITY_BUILD OFF)
 

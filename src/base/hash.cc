@@ -5,17 +5,27 @@
 #include "base/hash_stream.h"
 
 #define XXH_STATIC_LINKING_ONLY  // for the size of its state
-// On x86 the library's plain functions are compiled for the oldest processor: a page takes them
-// 1.3 us. These choose by what the processor has, to the same result in 0.1 us.
-#ifdef __x86_64__
-#include <xxh_x86dispatch.h>
-#else
 #include <xxhash.h>
+
+// On x86 the library is compiled for the oldest processor, and a page takes it 1.3 us. These
+// functions of deps/xxhash_vector.c give the same results in as little as 0.1 us.
+#ifdef __x86_64__
+extern "C" {
+std::uint64_t lockstep_xxh3_avx2(const void* bytes, std::size_t size, std::uint64_t seed);
+std::uint64_t lockstep_xxh3_avx512f(const void* bytes, std::size_t size, std::uint64_t seed);
+void lockstep_xxh3_update_avx2(void* state, const void* bytes, std::size_t size);
+void lockstep_xxh3_update_avx512f(void* state, const void* bytes, std::size_t size);
+}
 #endif
 
 namespace lockstep {
 
 std::uint64_t hash64(std::string_view bytes, std::uint64_t seed) {
+#ifdef __x86_64__
+  if (__builtin_cpu_supports("avx512f"))
+    return lockstep_xxh3_avx512f(bytes.data(), bytes.size(), seed);
+  if (__builtin_cpu_supports("avx2")) return lockstep_xxh3_avx2(bytes.data(), bytes.size(), seed);
+#endif
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
 }
 
@@ -25,8 +35,14 @@ HashStream::HashStream() {
 }
 
 void HashStream::add(std::string_view bytes) {
-  XXH3_64bits_update(std::launder(reinterpret_cast<XXH3_state_t*>(state_)), bytes.data(),
-                     bytes.size());
+  auto* const state = std::launder(reinterpret_cast<XXH3_state_t*>(state_));
+#ifdef __x86_64__
+  if (__builtin_cpu_supports("avx512f"))
+    return lockstep_xxh3_update_avx512f(state, bytes.data(), bytes.size());
+  if (__builtin_cpu_supports("avx2"))
+    return lockstep_xxh3_update_avx2(state, bytes.data(), bytes.size());
+#endif
+  XXH3_64bits_update(state, bytes.data(), bytes.size());
 }
 
 std::uint64_t HashStream::value() const {
@@ -41,7 +57,7 @@ std::string hex_of(std::uint64_t hash) {
 }
 
 void RunningHash::add(std::uint64_t v) {
-  state_ = XXH3_64bits_withSeed(&v, sizeof v, state_);
+  state_ = hash64({reinterpret_cast<const char*>(&v), sizeof v}, state_);
 }
 
 void RunningHash::add(std::string_view bytes) {
