@@ -262,7 +262,9 @@ std::vector<Flag> storage_flags() {
              &Config::db_wal_max_size),
       custom("max-memory", "bytes",
              "Memory budget for the requests, reads and responses of all clients together.",
-             set_max_memory, "a quarter of the machine's or cgroup's memory, at least 256 MiB"),
+             set_max_memory,
+             "a quarter of the machine's or cgroup's memory; below 1 GiB, half of it, at most 256 "
+             "MiB"),
   };
 }
 

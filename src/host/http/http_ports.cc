@@ -6,6 +6,7 @@
 
 #include "host/http/http_message.h"
 #include "host/os/client_memory.h"
+#include "host/os/resources.h"
 
 namespace lockstep::host {
 
@@ -68,6 +69,8 @@ Result<std::unique_ptr<HttpPorts>> HttpPorts::open(Loop& loop, LogSink& log, con
   std::unique_ptr<HttpPorts> ports(new HttpPorts);
   for (const std::string& warning : {doubt_about_limits(), file_size_limit_warning()})
     if (!warning.empty()) log.write(LogLevel::warning, "node", warning);
+  for (const std::string& warning : resource_warnings(process_resources(), config.max_memory))
+    log.write(LogLevel::warning, "node", warning);
   ports->budget_ = std::make_shared<sql::MemoryBudget>(config.max_memory);
   TRY_ASSIGN(ports->credentials_, open_credentials(log, config));
   TRY_ASSIGN(const HostPort address, parse_host_port(config.http_addr));

@@ -1,18 +1,14 @@
 #include "host/os/client_memory.h"
 
-#include <unistd.h>
-
 #include <sys/resource.h>
 #include <algorithm>
-#include <fstream>
+
+#include "host/os/resources.h"
 
 namespace lockstep::host {
 namespace {
 
 constexpr std::uint64_t kClientsMin = 256u << 20;
-// Of a control group, in its second version and in its first. Inside a container they are its own.
-constexpr const char* kLimits[] = {"/sys/fs/cgroup/memory.max",
-                                   "/sys/fs/cgroup/memory/memory.limit_in_bytes"};
 
 std::uint64_t address_limit() {
   std::uint64_t bytes = UINT64_MAX;
@@ -26,14 +22,7 @@ std::uint64_t address_limit() {
 }  // namespace
 
 std::uint64_t machine_memory() {
-  std::uint64_t bytes = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
-                        static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-  for (const char* name : kLimits) {
-    std::uint64_t limit = 0;
-    // The word "max" is no number, and no limit.
-    if (std::ifstream(name) >> limit) bytes = std::min(bytes, limit);
-  }
-  return std::min(bytes, address_limit());
+  return std::min(process_resources().memory_bytes, address_limit());
 }
 
 std::uint64_t body_bytes_by_limits() {
@@ -45,9 +34,7 @@ std::uint64_t spare_threads_by_limits() {
   std::uint64_t threads = address_limit() / kAddressesEach;
   if (rlimit limit{}; ::getrlimit(RLIMIT_NPROC, &limit) == 0)
     threads = std::min<std::uint64_t>(threads, limit.rlim_cur);
-  for (const char* name : {"/sys/fs/cgroup/pids.max", "/sys/fs/cgroup/pids/pids.max"})
-    if (std::uint64_t limit = 0; std::ifstream(name) >> limit) threads = std::min(threads, limit);
-  return threads / 4;
+  return std::min(threads, process_resources().tasks.value_or(threads)) / 4;
 }
 
 std::string doubt_about_limits() {
@@ -68,7 +55,7 @@ std::string file_size_limit_warning() {
 }
 
 std::uint64_t memory_for_clients(std::uint64_t machine) {
-  return std::max(machine / 4, kClientsMin);
+  return std::max(machine / 4, std::min(machine / 2, kClientsMin));
 }
 
 }  // namespace lockstep::host

@@ -23,7 +23,7 @@ std::string doubt_about_limits();
 // The warning for the log if this process has a file size limit, or "".
 std::string file_size_limit_warning();
 
-// A quarter of that, at least 256 MiB.
+// The default of -max-memory: a quarter of `machine`, raised to 256 MiB, but at most half of it.
 std::uint64_t memory_for_clients(std::uint64_t machine);
 
 }  // namespace lockstep::host

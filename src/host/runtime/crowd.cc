@@ -5,6 +5,8 @@
 #include <thread>
 #include <utility>
 
+#include "host/os/resources.h"
+
 namespace lockstep::host {
 namespace {
 
@@ -48,7 +50,7 @@ Pace pace_in(unsigned crowd, unsigned few) {
 
 void rest_in_crowd(std::chrono::steady_clock::time_point now) {
   if (own_place.crowd == nullptr) return;
-  static const unsigned few = std::max(2 * std::thread::hardware_concurrency(), 4u);
+  static const unsigned few = std::max(2 * process_resources().cpus(), 4u);
   const Pace pace = pace_in(*own_place.crowd, few);
   if (now - own_place.rested < pace.slice) return;
   own_place.computed += pace.slice;

@@ -5,18 +5,17 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <map>
 #include <string_view>
-#include <thread>
 
 #include "api/json/json_object.h"
 #include "api/json/json_response.h"
 #include "api/text/go_time.h"
 #include "base/duration.h"
 #include "base/version.h"
+#include "host/os/resources.h"
 #include "host/server/node_options.h"
 
 namespace lockstep::host {
@@ -55,9 +54,10 @@ std::string runtime_json(const HostFacts& facts) {
       .text("GOARCH", machine)
       .text("GOOS", "linux")
       .boolean("kubernetes_hint", std::getenv("KUBERNETES_SERVICE_HOST") != nullptr)
+      .raw("limits", resources_json(process_resources()))
       .text("longest_turn", to_string(facts.longest_turn))
       .text("longest_turn_cpu", to_string(facts.longest_turn_cpu))
-      .number("num_cpu", std::max(1u, std::thread::hardware_concurrency()))
+      .number("num_cpu", process_resources().schedulable_cpus)
       .text("version", "lockstep " + std::string(kVersion))
       .print();
 }

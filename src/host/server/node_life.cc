@@ -1,13 +1,13 @@
 #include "host/server/node_life.h"
 
 #include <algorithm>
-#include <thread>
 #include <utility>
 
 #include "base/check.h"
 #include "base/rng.h"
 #include "host/os/client_memory.h"
 #include "host/os/descriptors.h"
+#include "host/os/resources.h"
 #include "host/runtime/loop.h"
 #include "host/runtime/thread_lanes.h"
 #include "host/runtime/turn_queue.h"
@@ -21,17 +21,14 @@ namespace lockstep::host {
 namespace {
 
 constexpr Duration kFullDiskPause = seconds(2);
-// Lanes that read at once, by the machine's processors; and so many more to take the place of those
-// that are busy with long reads.
-constexpr unsigned kReadsAtOnceMin = 2;
-constexpr unsigned kReadsAtOnceMax = 8;
+// Extra readers that take the place of those that are busy with long reads.
 constexpr unsigned kReserveLanes = 6;
 constexpr Duration kTimeToMeetStrangers = seconds(3);
 // Those who have moved all at once may be started one after another.
 constexpr Duration kLookForOthers = std::chrono::hours(24);
 
 unsigned reads_at_once() {
-  return std::clamp(std::thread::hardware_concurrency(), kReadsAtOnceMin, kReadsAtOnceMax);
+  return process_resources().concurrent_reads();
 }
 
 // For answers whose clients are slow. They leave a part of the memory to everybody else.
