@@ -95,6 +95,7 @@ struct AuditLog::State {
   std::deque<Line> waiting;   // mutex, as what follows
   std::uint64_t missing = 0;  // lines that were left out, or could not be written
   bool reopens = false;
+  bool is_reopening = false;
   bool stopping = false;
 
   // The thread's.
@@ -110,6 +111,7 @@ void AuditLog::State::serve() {
     wake_up.wait(lock, [this] { return !waiting.empty() || reopens || stopping; });
     if (waiting.empty() && !reopens) return;
     const bool opens = std::exchange(reopens, false);
+    is_reopening = opens;
     const auto lines = std::exchange(waiting, {});
     lock.unlock();
     if (opens) open_again();
@@ -117,6 +119,7 @@ void AuditLog::State::serve() {
     for (const Line& line : lines) lost += write(line.text) ? 0 : line.events;
     lock.lock();
     missing += lost;
+    is_reopening = false;
   }
 }
 
@@ -194,6 +197,11 @@ void AuditLog::note(api::AuditEvent event) {
     state.waiting.push_back({.text = std::move(line)});
   }
   state.wake_up.notify_one();
+}
+
+bool AuditLog::is_reloading() const {
+  const std::scoped_lock lock(state_->mutex);
+  return state_->reopens || state_->is_reopening;
 }
 
 void AuditLog::reopen() {

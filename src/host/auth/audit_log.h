@@ -35,6 +35,8 @@ class AuditLog final : public api::Audit {
   void note(api::AuditEvent event) override;
   // Strand thread. Soon.
   void reopen();
+  // True from reopen() until the file has been opened again, or that has failed.
+  [[nodiscard]] bool is_reloading() const;
 
  private:
   struct State;

@@ -30,6 +30,7 @@ class Authenticator final : public api::Access {
   [[nodiscard]] bool may(const api::Rule& rule, std::string_view user) const override;
   // Soon. If the file cannot be used, the users stay as they are, and the log says why.
   void reload();
+  [[nodiscard]] bool is_reloading() const { return reading_; }
   // Nothing: this node is nobody.
   [[nodiscard]] std::optional<api::Login> own_login() const;
 

@@ -46,9 +46,11 @@ struct CredentialsWatch::State {
     std::unique_lock lock(mutex);
     while (!stopped) {
       const bool in_any_case = std::exchange(asked, false);
+      is_reading = in_any_case;
       lock.unlock();
       for (Watched& each : watched) look(each, in_any_case);
       lock.lock();
+      is_reading = false;
       called.wait_for(lock, interval, [this] { return stopped || asked; });
     }
   }
@@ -74,6 +76,8 @@ struct CredentialsWatch::State {
   std::condition_variable called;
   bool asked = false;    // mutex: to read in any case
   bool stopped = false;  // mutex
+  // Under the mutex: a read that `asked` requested is under way.
+  bool is_reading = false;
   std::thread thread;
 };
 
@@ -90,6 +94,11 @@ CredentialsWatch::CredentialsWatch(Loop& loop, LogSink& log,
       }) {}
 
 CredentialsWatch::~CredentialsWatch() = default;
+
+bool CredentialsWatch::is_reloading() const {
+  const std::scoped_lock lock(state_->mutex);
+  return state_->asked || state_->is_reading;
+}
 
 std::optional<std::string> expiry_warning(const std::string& name, std::optional<WallTime> expires,
                                           WallTime now) {

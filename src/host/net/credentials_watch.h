@@ -25,6 +25,9 @@ class CredentialsWatch {
   CredentialsWatch(const CredentialsWatch&) = delete;
   CredentialsWatch& operator=(const CredentialsWatch&) = delete;
 
+  // True from a SIGHUP until all files have been read again.
+  [[nodiscard]] bool is_reloading() const;
+
  private:
   struct State;
   const std::unique_ptr<State> state_;
