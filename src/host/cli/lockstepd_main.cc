@@ -16,7 +16,6 @@
 #include <random>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 #include "base/bugs.h"
@@ -102,10 +101,27 @@ std::string from_environment(const char* name) {
   return value != nullptr ? value : "";
 }
 
-int run(const std::vector<std::string_view>& arguments, const lockstep::host::Fallback& fallback) {
+// As process 1 of a container, the node would ignore SIGTERM and SIGINT in a plain sleep.
+bool is_stopped_during(lockstep::Duration delay) {
+  sigset_t stops;
+  (void)::sigemptyset(&stops);
+  (void)::sigaddset(&stops, SIGTERM);
+  (void)::sigaddset(&stops, SIGINT);
+  const timespec timeout{.tv_sec = delay.count() / 1'000'000'000,
+                         .tv_nsec = delay.count() % 1'000'000'000};
+  (void)::pthread_sigmask(SIG_BLOCK, &stops, nullptr);
+  const bool stopped = ::sigtimedwait(&stops, nullptr, &timeout) > 0;
+  (void)::pthread_sigmask(SIG_UNBLOCK, &stops, nullptr);
+  return stopped;
+}
+
+// `container` is empty except for `lockstepd run`.
+int run(std::vector<std::string_view> arguments, const lockstep::host::Container& container) {
   using namespace lockstep::host;
-  auto line = parse_command_line(arguments, fallback);
-  if (!line) return fatal(line.error().text.c_str());
+  arguments.insert(arguments.begin(), container.flags.begin(), container.flags.end());
+  Launch launch = container.launch;
+  auto line = parse_command_line(arguments, container.fallback);
+  if (!line) return fatal(launch.name_variable(line.error().text).c_str());
   switch (line->want) {
     case Want::help:
       std::fputs(help_text().c_str(), stdout);
@@ -116,20 +132,23 @@ int run(const std::vector<std::string_view>& arguments, const lockstep::host::Fa
     case Want::run:
       break;
   }
+  if (is_stopped_during(container.start_delay)) return 0;
+  if (!container.data_warning.empty() && line->config.data_folder == container.fallback.data_folder)
+    launch.warnings.push_back(container.data_warning);
+  launch.notify_socket = from_environment("NOTIFY_SOCKET");
   keep_memory_reserve();
-  return Server(std::move(line->config)).run();
+  return Server(std::move(line->config), std::move(launch)).run();
 }
 
 int run_in_container(std::vector<std::string_view> arguments) {
   using namespace lockstep::host;
-  const auto container = read_container(from_environment, short_host_name(), full_host_name());
+  const ContainerHost host{short_host_name(), full_host_name(), default_data_directory("")};
+  const auto container = read_container(from_environment, host, arguments);
   if (!container) return fatal(container.error().text.c_str());
   // rqlite's image has `run` as its command, ours as its entry point: who says it again means the
   // same.
   if (!arguments.empty() && arguments.front() == "run") arguments.erase(arguments.begin());
-  arguments.insert(arguments.begin(), container->flags.begin(), container->flags.end());
-  std::this_thread::sleep_for(container->start_delay);
-  return run(arguments, container->fallback);
+  return run(std::move(arguments), *container);
 }
 
 #ifdef LOCKSTEP_SIMULATION

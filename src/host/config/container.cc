@@ -4,51 +4,102 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
+#include <cctype>
+#include <charconv>
+#include <optional>
 #include <utility>
 
 #include "base/duration.h"
+#include "host/config/flag_kinds.h"
 
 namespace lockstep::host {
 
 namespace {
 
-// A plain number means seconds, as for sleep(1), which reads it in rqlite's image.
+// rqlite's image passes START_DELAY to sleep(1): a decimal number with an optional s, m, h or d.
+std::optional<double> parse_sleep_seconds(std::string_view text) {
+  constexpr std::array<std::pair<std::string_view, double>, 5> kUnits{
+      {{"", 1}, {"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86400}}};
+  double number = 0;
+  const auto [rest, error] = std::from_chars(text.begin(), text.end(), number);
+  if (error != std::errc()) return std::nullopt;
+  for (const auto& [unit, unit_seconds] : kUnits)
+    if (std::string_view(rest, text.end()) == unit) return number * unit_seconds;
+  return std::nullopt;
+}
+
 Result<Duration> parse_delay(const std::string& text) {
+  constexpr double kSecondsMax = 9e9;  // what a Duration holds
   if (text.empty()) return Duration{};
-  const bool plain = text.find_first_not_of("0123456789") == std::string::npos;
-  auto parsed = parse_duration(plain ? text + "s" : text);
-  if (!parsed || *parsed < Duration{})
-    return fail(Errc::invalid, "START_DELAY: \"" + text + "\" is not a valid duration");
-  return parsed;
+  if (const auto duration = parse_duration(text)) return duration;
+  if (const auto delay = parse_sleep_seconds(text); delay && *delay >= 0 && *delay <= kSecondsMax)
+    return std::chrono::round<Duration>(std::chrono::duration<double>(*delay));
+  return fail(Errc::invalid,
+              "START_DELAY: \"" + text + "\" is not a valid duration (examples: 5, 0.5, 500ms)");
+}
+
+// In rqlite's image any value turns foreign keys on. The spellings of false keep them off here,
+// because release 0.1.0 accepted them with that meaning.
+void read_enable_fk(const std::string& value, Container& container) {
+  if (value.empty()) return;
+  const bool enabled = flag_kinds::parse_boolean(value).value_or(true);
+  container.flags.emplace_back(enabled ? "-fk=true" : "-fk=false");
+  std::string lower = value;
+  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  constexpr std::array<std::string_view, 6> kPlainlyOn{"1", "t", "true", "y", "yes", "on"};
+  if (std::ranges::find(kPlainlyOn, lower) != kPlainlyOn.end()) return;
+  container.launch.warnings.push_back(
+      "ENABLE_FK=" + value +
+      (enabled ? " turns foreign keys on, as any value does in rqlite's image. Unset it to leave "
+                 "them off"
+               : " leaves foreign keys off, but in rqlite's image any value turns them on. Set "
+                 "ENABLE_FK=true to enforce them, or unset it"));
+}
+
+bool has_flag(std::span<const std::string_view> arguments, std::string_view flag) {
+  return std::ranges::any_of(arguments, [flag](std::string_view argument) {
+    if (argument.starts_with("--")) argument.remove_prefix(1);
+    return argument.substr(0, argument.find('=')) == flag;
+  });
 }
 
 }  // namespace
 
-Result<Container> read_container(const Lookup& lookup, const std::string& short_name,
-                                 const std::string& full_name) {
+Result<Container> read_container(const Lookup& lookup, const ContainerHost& host,
+                                 std::span<const std::string_view> arguments) {
   for (const char* name : {"SQLITE_EXTENSIONS", "CUSTOM_SQLITE_EXTENSIONS_PATH"}) {
     if (!lookup(name).empty())
       return fail(Errc::invalid, std::string(name) + ": SQLite extensions are not supported yet");
   }
-  const auto or_else = [&lookup](const char* name, const std::string& otherwise) {
-    std::string value = lookup(name);
-    return value.empty() ? otherwise : value;
+  struct Variable {
+    const char* name;
+    std::string flag;
+    std::string otherwise;
   };
+  const std::array<Variable, 5> variables{{{"NODE_ID", "-node-id", host.short_name},
+                                           {"HTTP_ADDR", "-http-addr", "0.0.0.0:4001"},
+                                           {"RAFT_ADDR", "-raft-addr", "0.0.0.0:4002"},
+                                           {"HTTP_ADV_ADDR", "-http-adv-addr", ""},
+                                           {"RAFT_ADV_ADDR", "-raft-adv-addr", ""}}};
   Container container;
-  container.flags = {"-node-id=" + or_else("NODE_ID", short_name),
-                     "-http-addr=" + or_else("HTTP_ADDR", "0.0.0.0:4001"),
-                     "-raft-addr=" + or_else("RAFT_ADDR", "0.0.0.0:4002")};
-  constexpr std::array<std::pair<const char*, const char*>, 3> kOptional{
-      {{"HTTP_ADV_ADDR", "-http-adv-addr="},
-       {"RAFT_ADV_ADDR", "-raft-adv-addr="},
-       {"ENABLE_FK", "-fk="}}};
-  for (const auto& [name, flag] : kOptional) {
-    if (const std::string value = lookup(name); !value.empty())
-      container.flags.push_back(flag + value);
+  for (const auto& [name, flag, otherwise] : variables) {
+    if (has_flag(arguments, flag)) continue;
+    const std::string value = lookup(name);
+    if (!value.empty()) container.launch.variables.push_back({name, "flag " + flag + ":"});
+    if (!value.empty() || !otherwise.empty())
+      container.flags.push_back(flag + "=" + (value.empty() ? otherwise : value));
   }
-  container.fallback = {.data_folder = or_else("DATA_DIR", "/lockstep/file/data"),
-                        .host = full_name};
+  if (!has_flag(arguments, "-fk")) read_enable_fk(lookup("ENABLE_FK"), container);
+  container.fallback = {.data_folder = lookup("DATA_DIR"), .host = host.full_name};
+  if (container.fallback.data_folder.empty()) {
+    container.fallback.data_folder = host.data.path;
+    container.data_warning = host.data.warning;
+  } else {
+    container.launch.variables.push_back(
+        {"DATA_DIR", "data directory " + container.fallback.data_folder + " "});
+  }
   TRY_ASSIGN(container.start_delay, parse_delay(lookup("START_DELAY")));
   return container;
 }

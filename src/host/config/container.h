@@ -5,28 +5,40 @@
 #pragma once
 
 #include <functional>
+#include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
 #include "base/time.h"
+#include "host/config/container_data.h"
 #include "host/config/flags.h"
+#include "host/config/launch.h"
 
 namespace lockstep::host {
 
 // The value of an environment variable; "" if it is not set, or empty.
 using Lookup = std::function<std::string(const char* name)>;
 
-struct Container {
-  std::vector<std::string> flags;  // to stand before those of the command line, which then win
-  Fallback fallback;
-  Duration start_delay{};
+struct ContainerHost {
+  std::string short_name;  // as `hostname` prints it
+  std::string full_name;   // as `hostname -f` prints it
+  DefaultDataDirectory data;
 };
 
-// `short_name` and `full_name`: of this machine, as hostname and hostname -f print them.
-// Errc::invalid: a variable whose meaning we do not have, or a delay that is none.
-Result<Container> read_container(const Lookup& lookup, const std::string& short_name,
-                                 const std::string& full_name);
+struct Container {
+  std::vector<std::string> flags;  // to stand before those of the command line
+  Fallback fallback;
+  Duration start_delay{};
+  Launch launch;
+  std::string data_warning;  // to log if the node uses fallback.data_folder
+};
+
+// A variable is ignored if `arguments`, the command line, has its flag. Errc::invalid names a
+// variable that is not supported, or an invalid delay.
+Result<Container> read_container(const Lookup& lookup, const ContainerHost& host,
+                                 std::span<const std::string_view> arguments);
 
 // `hostname` and `hostname -f`: the latter is what a stateful set's nodes know each other by.
 std::string short_host_name();

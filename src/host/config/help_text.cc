@@ -50,11 +50,14 @@ constexpr std::string_view kHelpEnd =
     "  RAFT_ADV_ADDR\n"
     "      Sets -raft-adv-addr. (default as for HTTP_ADV_ADDR)\n"
     "  DATA_DIR\n"
-    "      Sets the data directory. (default /lockstep/file/data)\n"
+    "      Sets the data directory. The default is /rqlite/file/data instead if that holds data or "
+    "/rqlite/file is a mounted volume, unless /lockstep/file/data already holds data. (default "
+    "/lockstep/file/data)\n"
     "  ENABLE_FK\n"
-    "      Sets -fk. (default false)\n"
+    "      Sets -fk. Any value turns it on, except false, f and 0. (default false)\n"
     "  START_DELAY\n"
-    "      Delay before the node starts, in seconds or as a duration. (default 0)\n";
+    "      Delay before the node starts, in seconds (5, 0.5) or as a duration (500ms). (default "
+    "0)\n";
 
 }  // namespace
 

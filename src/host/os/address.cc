@@ -70,6 +70,14 @@ bool is_wildcard(const HostPort& address) {
   return address.host.empty() || address.host == "0.0.0.0" || address.host == "::";
 }
 
+Result<std::string> advertised_address(const std::string& flag, const std::string& bind,
+                                       std::uint16_t port) {
+  if (!flag.empty()) return flag;
+  TRY_ASSIGN(HostPort address, parse_host_port(bind));
+  address.port = port;
+  return to_string(address);
+}
+
 std::string without_credentials(std::string_view text) {
   const std::size_t at = text.rfind('@');
   if (at == std::string_view::npos) return std::string(text);

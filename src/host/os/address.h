@@ -15,6 +15,10 @@ namespace lockstep::host {
 // True for "", "0.0.0.0" and "::": good to bind, useless to tell others.
 bool is_wildcard(const HostPort& address);
 
+// The address to advertise: `flag` if it is set, else `bind` with the port that was bound.
+Result<std::string> advertised_address(const std::string& flag, const std::string& bind,
+                                       std::uint16_t port);
+
 // `text` with the "user:password" before an @ replaced by ***, for use in a message.
 std::string without_credentials(std::string_view text);
 

@@ -1,22 +1,17 @@
 #include "host/server/server.h"
 
-#include <unistd.h>
-
-#include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <optional>
-#include <random>
 #include <utility>
 
 #include "api/db/queued_writes.h"
 #include "api/handler.h"
 #include "api/request/write_queue.h"
 #include "api/text/user_text.h"
-#include "base/rng.h"
 #include "host/auth/audit_log.h"
 #include "host/auth/authenticator.h"
 #include "host/disk/posix_disk.h"
@@ -27,6 +22,7 @@
 #include "host/os/address.h"
 #include "host/os/client_memory.h"
 #include "host/os/descriptors.h"
+#include "host/os/entropy.h"
 #include "host/os/process_facts.h"
 #include "host/peer/node_links.h"
 #include "host/runtime/hangups.h"
@@ -38,6 +34,8 @@
 #include "host/server/join_resolver.h"
 #include "host/server/node_life.h"
 #include "host/server/recovery_file.h"
+#include "host/server/service_notifier.h"
+#include "host/server/service_status.h"
 
 namespace lockstep::host {
 
@@ -45,26 +43,6 @@ namespace {
 
 constexpr Duration kReadyPollInterval = milliseconds(20);
 constexpr Duration kRecoveryPollInterval = milliseconds(100);
-
-std::uint64_t draw_seed() {
-  std::random_device device;
-  const std::uint64_t high = device();
-  return (high << 32) | device();
-}
-
-// What others are told: the flag if given; else the bound address with the port that port 0 became.
-Result<std::string> advertise(const std::string& flag, const std::string& bind,
-                              std::uint16_t port) {
-  if (!flag.empty()) return flag;
-  TRY_ASSIGN(HostPort address, parse_host_port(bind));
-  address.port = port;
-  return to_string(address);
-}
-
-// 128 bits of its own: a seed of 64 would be drawn twice too soon.
-ClusterId draw_cluster() {
-  return {draw_seed(), draw_seed()};
-}
 
 // The name is in the replicated data: nobody else may ever have it.
 std::shared_ptr<api::WriteQueue> make_write_queue(const Config& config) {
@@ -80,8 +58,9 @@ std::shared_ptr<api::WriteQueue> make_write_queue(const Config& config) {
 }  // namespace
 
 struct Server::State {
-  explicit State(Config given)
+  State(Config given, Launch given_launch)
       : config(std::move(given)),
+        launch(std::move(given_launch)),
         log({.raft = config.raft_log_level}, config.log_json ? LogFormat::json : LogFormat::text),
         signals(loop.io()) {
     if (config.max_memory == 0) config.max_memory = memory_for_clients(machine_memory());
@@ -105,8 +84,13 @@ struct Server::State {
   void fatal(const Error& error);
   void take_apart();
   [[nodiscard]] std::string where() const;
+  [[nodiscard]] bool is_reloading() const {
+    return (users && users->is_reloading()) || (audit && audit->is_reloading()) ||
+           (watch && watch->is_reloading());
+  }
 
   Config config;
+  const Launch launch;
   Loop loop;
   StderrLog log;
   boost::asio::signal_set signals;
@@ -130,10 +114,16 @@ struct Server::State {
   std::shared_ptr<api::WriteQueue> write_queue = make_write_queue(config);
   std::unique_ptr<GracefulStop> stop;
   int exit_code = 0;
+  ServiceNotifier notifier{loop,
+                           log,
+                           {.address = launch.notify_socket,
+                            .status = [this] { return service_status(*life); },
+                            .is_reloading = [this] { return is_reloading(); }}};
 };
 
 Status Server::State::set_up() {
   for (const std::string& note : config.notes) log.write(LogLevel::info, "flags", note);
+  for (const std::string& warning : launch.warnings) log.write(LogLevel::warning, "flags", warning);
   if (!config.auth.empty()) {
     TRY_ASSIGN(users, Authenticator::open(loop, log, config.auth, config.join_as));
   }
@@ -149,6 +139,7 @@ Status Server::State::set_up() {
   links->peers().name_members([this](const auto& address) { return life->member_at(address); });
   // Registered last, so that a SIGHUP sent during start-up first reaches the files to reload.
   hangups.emplace(loop, [this] {
+    notifier.reloading();
     log.write(LogLevel::info, "node",
               users || audit || watch
                   ? "received SIGHUP: reloading the users, TLS and audit files in use"
@@ -167,9 +158,10 @@ Status Server::State::open_ports() {
              NodeLinks::open(
                  loop, log, config, {.links_max = shares.links, .seed = seed, .audit = audit.get()},
                  [this](std::string_view frame) { return life && life->receive(frame); }));
-  TRY_ASSIGN(advertised.http_addr, advertise(config.http_adv_addr, config.http_addr, http->port()));
+  TRY_ASSIGN(advertised.http_addr,
+             advertised_address(config.http_adv_addr, config.http_addr, http->port()));
   TRY_ASSIGN(advertised.raft_addr,
-             advertise(config.raft_adv_addr, config.raft_addr, links->port()));
+             advertised_address(config.raft_adv_addr, config.raft_addr, links->port()));
   return {};
 }
 
@@ -328,6 +320,7 @@ void Server::State::wait_for_signal() {
 void Server::State::begin_stop(const std::string& why, bool leave_cluster) {
   if (stop) return;
   log.write(LogLevel::info, "node", why);
+  notifier.stopping();
   life->be_the_last();
   stop = std::make_unique<GracefulStop>(
       loop, log, http->api(), [this] { return life->node(); },
@@ -343,6 +336,7 @@ void Server::State::begin_stop(const std::string& why, bool leave_cluster) {
 
 // A job that is under way on a thread of the loop would keep it from ending.
 void Server::State::end_loop() {
+  notifier.stopping();
   if (life && life->node()) life->node()->end_reads();
   end_soon(exit_code);
   loop.stop();
@@ -372,7 +366,8 @@ void Server::State::take_apart() {
   loop.drop_tasks();
 }
 
-Server::Server(Config config) : state_(std::make_unique<State>(std::move(config))) {}
+Server::Server(Config config, Launch launch)
+    : state_(std::make_unique<State>(std::move(config), std::move(launch))) {}
 
 Server::~Server() {
   state_->take_apart();
@@ -384,11 +379,14 @@ int Server::run() {
   state.signals.add(SIGTERM, error);
   state.signals.add(SIGINT, error);
   if (const auto done = state.set_up(); !done) {
-    state.fatal(done.error());
+    state.fatal({done.error().code, state.launch.name_variable(done.error().text)});
     return state.exit_code;
   }
   state.wait_for_signal();
-  state.loop.post([&state] { state.life->begin(); });
+  state.loop.post([&state] {
+    state.life->begin();
+    state.notifier.started();
+  });
   state.loop.run();
   // Taking apart waits for jobs that are running, though not for long. Who has no time for that
   // sends another signal, which means what it always does from here on.

@@ -11,12 +11,13 @@
 #include <memory>
 
 #include "host/config/flags.h"
+#include "host/config/launch.h"
 
 namespace lockstep::host {
 
 class Server {
  public:
-  explicit Server(Config config);
+  Server(Config config, Launch launch);
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;

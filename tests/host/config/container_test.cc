@@ -9,18 +9,19 @@ namespace THIS_FILE {
 
 using Variables = std::map<std::string, std::string>;
 
-Result<Container> container_of(const Variables& variables) {
+Result<Container> container_of(const Variables& variables,
+                               std::span<const std::string_view> arguments = {}) {
   return read_container(
       [&variables](const char* name) {
         const auto it = variables.find(name);
         return it == variables.end() ? std::string() : it->second;
       },
-      "n1", "n1.lockstep.svc");
+      {"n1", "n1.lockstep.svc", {"/lockstep/file/data", "two volumes"}}, arguments);
 }
 
 // As the main does: the container's flags first.
 Result<CommandLine> line_of(const Variables& variables, std::vector<std::string_view> arguments) {
-  const auto container = container_of(variables);
+  const auto container = container_of(variables, arguments);
   if (!container) return std::unexpected(container.error());
   arguments.insert(arguments.begin(), container->flags.begin(), container->flags.end());
   return parse_command_line(arguments, container->fallback);
@@ -68,11 +69,53 @@ TEST(Container, a_delay_is_in_seconds_unless_it_says_otherwise) {
   EXPECT_FALSE(container_of({{"START_DELAY", "soon"}}));
 }
 
+TEST(Container, a_delay_may_be_written_as_for_sleep) {
+  const std::map<std::string, Duration> delays{
+      {"0.5", milliseconds(500)}, {".25", milliseconds(250)}, {"2.", seconds(2)},
+      {"1e1", seconds(10)},       {"1.5m", seconds(90)},      {"0.5d", seconds(43200)}};
+  for (const auto& [text, delay] : delays)
+    EXPECT_EQ(container_of({{"START_DELAY", text}}).value().start_delay, delay) << text;
+  for (const char* text : {"-1", "inf", "nan", "1e30", "1w", "1,5"})
+    EXPECT_FALSE(container_of({{"START_DELAY", text}})) << text;
+}
+
+TEST(Container, any_enable_fk_but_false_turns_foreign_keys_on) {
+  struct Case {
+    const char* value;
+    bool enabled;
+    std::size_t warnings;
+  };
+  for (const Case& each : {Case{"", false, 0},
+                           {"true", true, 0},
+                           {"1", true, 0},
+                           {"YES", true, 0},
+                           {"no", true, 1},
+                           {"false", false, 1},
+                           {"0", false, 1}}) {
+    const Variables variables{{"ENABLE_FK", each.value}};
+    EXPECT_EQ(line_of(variables, {}).value().config.foreign_keys, each.enabled) << each.value;
+    EXPECT_EQ(container_of(variables)->launch.warnings.size(), each.warnings) << each.value;
+  }
+  EXPECT_FALSE(line_of({{"ENABLE_FK", "yes"}}, {"-fk=false"}).value().config.foreign_keys);
+}
+
+TEST(Container, data_dir_silences_the_warning_about_the_default_directory) {
+  EXPECT_EQ(container_of({})->data_warning, "two volumes");
+  EXPECT_EQ(container_of({{"DATA_DIR", "d"}})->data_warning, "");
+}
+
+TEST(Container, an_error_names_the_variable_only_if_it_set_the_flag) {
+  const Variables variables{{"HTTP_ADDR", "x"}};
+  const std::string error = "flag -http-addr: wrong";
+  EXPECT_EQ(container_of(variables)->launch.name_variable(error), "HTTP_ADDR: " + error);
+  const std::vector<std::string_view> arguments{"--http-addr=y"};
+  EXPECT_EQ(container_of(variables, arguments)->launch.name_variable(error), error);
+}
+
 TEST(Container, what_has_no_meaning_here_is_refused_by_name) {
   const auto container = container_of({{"SQLITE_EXTENSIONS", "icu"}});
   ASSERT_FALSE(container);
   EXPECT_NE(container.error().text.find("SQLITE_EXTENSIONS"), std::string::npos);
-  EXPECT_NE(line_of({{"ENABLE_FK", "perhaps"}}, {}).error().text.find("-fk"), std::string::npos);
 }
 
 TEST(Container, this_machine_has_names) {
