@@ -1,6 +1,7 @@
 # Three nodes in a Kubernetes cluster, each with a disk of its own: kubectl apply -f ci/nodes.yaml
 # Clients go to the service lockstep-http, port 4001; any node takes any request.
-# Load the image into the cluster first, or push it to your own registry and change `image` (docs/operations/deploy.md).
+# Load the image into the cluster first, or push it to your own registry and change `image`.
+# It needs Kubernetes 1.30 or later. For TLS, passwords and scaling, use the Helm chart (docs/operations/kubernetes.md).
 apiVersion: v1
 kind: Service
 metadata:
@@ -23,6 +24,15 @@ spec:
   ports:
     - {name: http, port: 4001}
 ---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: lockstep
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: lockstep}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -38,8 +48,17 @@ spec:
     metadata:
       labels: {app: lockstep}
     spec:
-      terminationGracePeriodSeconds: 15
+      terminationGracePeriodSeconds: 30
       securityContext: {runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000}
+      # A preference only, so that the manifest also runs on a single machine.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: lockstep}
       containers:
         - name: lockstep
           image: localhost/lockstep/lockstep:latest
@@ -60,6 +79,11 @@ spec:
             initialDelaySeconds: 30
             periodSeconds: 10
             timeoutSeconds: 5
+          # A terminating pod keeps serving until lockstep-http no longer routes to it.
+          lifecycle:
+            preStop: {sleep: {seconds: 5}}
+          resources:
+            requests: {cpu: 100m, memory: 512Mi}
           volumeMounts:
             - {name: file, mountPath: /lockstep/file}
   volumeClaimTemplates:
