@@ -14,6 +14,7 @@
 
 #include "tls/pem_file.h"
 #include "tls/secret.h"
+#include "tls/system_roots.h"
 #include "tls/trouble.h"
 
 namespace lockstep::tls {
@@ -173,7 +174,7 @@ Status Context::use_files() {
     // Clients with several certificates are told whose are wanted.
     if (side == Side::server)
       SSL_CTX_set_client_CA_list(context_, SSL_load_client_CA_file(ca.c_str()));
-  } else if (verify && SSL_CTX_set_default_verify_paths(context_) != 1) {
+  } else if (verify && !trust_system_roots(context_)) {
     return fail(Errc::invalid, "cannot load the system CA certificates: " + latest_trouble());
   }
   return {};
