@@ -19,7 +19,7 @@ set_target_properties(lockstepd-bent PROPERTIES OUTPUT_NAME lockstepd
 add_dependencies(lockstep-chaos lockstepd-bent)
 lockstep_link_runtime(lockstepd-bent)
 # Not in the PATH, so that it is never run by mistake. run/options.cc looks for it here.
-install(TARGETS lockstepd-bent DESTINATION ${CMAKE_INSTALL_BINDIR}/../libexec/lockstep/chaos COMPONENT tools)
+install(TARGETS lockstepd-bent DESTINATION ${tools_folder}/chaos COMPONENT tools)
 
 # The same with the switchable bugs, which must be found out (ci/faults/chaos_teeth). It is built when it is asked for.
 set(CMAKE_UNITY_BUILD OFF)

@@ -181,8 +181,10 @@ Status take(Options& options, Text argument) {
 // is, it is broken in all other ways.
 std::string program_beside(const std::string& folder, bool with_bugs) {
   if (with_bugs) return folder + "/../chaos/with-bugs/lockstepd";
-  const std::string bent = folder + "/../chaos/lockstepd";
-  return std::filesystem::exists(bent) ? bent : folder + "/lockstepd";
+  // In a build tree, and in an installation.
+  for (const char* bent : {"/../chaos/lockstepd", "/../libexec/lockstep/chaos/lockstepd"})
+    if (std::filesystem::exists(folder + bent)) return folder + bent;
+  return folder + "/lockstepd";
 }
 
 }  // namespace

@@ -41,14 +41,15 @@ struct Program {
 constexpr Program kPorcupine{
     .variable = "LOCKSTEP_PORCUPINE",
     .missing =
-        "lockstep-porcupine was not found next to this program. Build it with ci/sim/porcupine "
-        "(needs Go), or set LOCKSTEP_PORCUPINE to a command that runs it.",
+        "lockstep-porcupine was not found next to this program. Build it with ci/sim/porcupine in "
+        "Lockstep's source (needs Go), or set LOCKSTEP_PORCUPINE to a command that runs it.",
     .verdicts = {": valid", ": invalid", ": unknown"}};
 constexpr Program kKnossos{
     .variable = "LOCKSTEP_KNOSSOS",
     .missing =
-        "Knossos was not found. Install Java and Leiningen (https://leiningen.org) and run "
-        "'cd jepsen/knossos && lein deps', or set LOCKSTEP_KNOSSOS to a command that runs it.",
+        "Knossos was not found. Install Java and Leiningen (https://leiningen.org), which fetches "
+        "it on first use or with 'lein deps' in jepsen/knossos, or set LOCKSTEP_KNOSSOS to a "
+        "command that runs it.",
     .verdicts = {":valid? true", ":valid? false", ":valid? :unknown"}};
 
 const Program& program_of(Foreign judge) {
@@ -71,8 +72,8 @@ bool is_in_path(const std::string& program) {
   return false;
 }
 
-// For the shell; nothing: there is none.
-std::optional<std::string> command_of(Foreign judge) {
+// The shell command that runs the checker, if there is one. It may use files in `scratch`.
+std::optional<std::string> command_of(Foreign judge, const std::filesystem::path& scratch) {
   if (const char* given = std::getenv(program_of(judge).variable);
       given != nullptr && *given != '\0') {
     return given;
@@ -83,12 +84,17 @@ std::optional<std::string> command_of(Foreign judge) {
     if (::access(beside.c_str(), X_OK) != 0) return std::nullopt;
     return "'" + beside + "'";
   }
+  if (!is_in_path("lein")) return std::nullopt;
+  std::error_code problem;
+  // Leiningen writes into the project, so an installed one is copied.
+  const auto installed = folder.parent_path() / "libexec" / "lockstep" / "knossos";
+  if (std::filesystem::exists(installed / "project.clj", problem)) {
+    return fmt::format("cp -R '{0}' '{1}' && cd '{1}' && lein run --", installed.string(),
+                       (scratch / "knossos").string());
+  }
   // build/PRESET/bin/lockstep-check; jepsen/knossos.
   const auto project = folder.parent_path().parent_path().parent_path() / "jepsen" / "knossos";
-  std::error_code problem;
-  if (!std::filesystem::exists(project / "project.clj", problem) || !is_in_path("lein")) {
-    return std::nullopt;
-  }
+  if (!std::filesystem::exists(project / "project.clj", problem)) return std::nullopt;
   return fmt::format("cd '{}' && lein run --", project.string());
 }
 
@@ -106,6 +112,8 @@ class Scratch {
   }
   Scratch(const Scratch&) = delete;
   Scratch& operator=(const Scratch&) = delete;
+
+  const std::filesystem::path& folder() const { return folder_; }
 
   std::string put(const std::string& name, const std::string& text) {
     std::ofstream file(folder_ / name, std::ios::binary);
@@ -197,9 +205,9 @@ Opinion run(const std::string& command, const Program& program,
 Opinion ask(Foreign judge, std::vector<std::string> arguments,
             const std::vector<std::string>& texts, const char* ending, unsigned seconds) {
   if (texts.empty()) return {.exit = kUnknown, .words = "there is no history to check\n"};
-  const auto command = command_of(judge);
-  if (!command) return {.exit = kNone, .words = std::string(program_of(judge).missing) + "\n"};
   Scratch scratch;
+  const auto command = command_of(judge, scratch.folder());
+  if (!command) return {.exit = kNone, .words = std::string(program_of(judge).missing) + "\n"};
   for (std::size_t i = 0; i < texts.size(); ++i) {
     arguments.push_back(scratch.put(fmt::format("{}.{}", i + 1, ending), texts[i]));
   }
