@@ -17,17 +17,24 @@ make_root() {
   # In a mount namespace, so that an interrupted run leaves no mount behind.
   unshare --mount debootstrap --variant=minbase "$@" "$suite" "$folder" ${mirror:+"$mirror"} >"$folder.log" 2>&1 ||
     die "debootstrap of $suite failed: $(tail -n 3 "$folder.log")"
+  # An installer would write this file.
+  printf '127.0.0.1 localhost %s\n' "$HOSTNAME" >"$folder/etc/hosts"
 }
 
 # Pairs of OUTSIDE INSIDE: folders that in_root mounts.
 root_mounts=()
+# If true, in_root provides only a loopback interface of its own.
+root_is_offline=false
 
 # in_root FOLDER SCRIPT: runs a bash script in the system, with a clean environment. Its mounts and processes end with it.
 in_root() {
+  local namespaces=(--mount --pid)
+  if $root_is_offline; then namespaces+=(--net); fi
   # shellcheck disable=SC2016 # The inner shell expands these.
-  unshare --mount --pid --fork --kill-child bash -ec '
+  unshare "${namespaces[@]}" --fork --kill-child bash -ec '
     root=$1 script=$2
-    shift 2
+    if $3; then ip link set lo up; fi
+    shift 3
     mount --bind "$root" "$root"
     mount -t proc proc "$root/proc"
     mount --rbind /dev "$root/dev"
@@ -37,5 +44,17 @@ in_root() {
       shift 2
     done
     exec chroot "$root" env -i HOME=/root PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 \
-      DEBIAN_FRONTEND=noninteractive bash -euo pipefail -c "$script"' in_root "$1" "$2" "${root_mounts[@]}"
+      DEBIAN_FRONTEND=noninteractive bash -euo pipefail -c "$script"' in_root "$1" "$2" "$root_is_offline" "${root_mounts[@]}"
+}
+
+# boot_root FOLDER ARGUMENT...: boots the system's systemd in a container without a network, for at most two minutes.
+# The ARGUMENTs are its kernel command line. It uses the system's own systemd-nspawn (package systemd-container), because
+# installing that package on this machine would start a service.
+boot_root() {
+  local root=$1 options=(--quiet --register=no --private-network --console=pipe --link-journal=no) loader
+  shift
+  [[ -d /run/systemd/system ]] || options+=(--keep-unit)
+  loader=$(compgen -G "$root/usr/lib/*/ld-linux-*.so.?" | sed -n 1p)
+  timeout -k 10 120 "$loader" --library-path "${loader%/*}:${loader%/*}/systemd" "$root/usr/bin/systemd-nspawn" \
+    "${options[@]}" --machine="lockstep-$$" --directory="$root" --boot -- "$@" </dev/null
 }
