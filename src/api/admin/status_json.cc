@@ -9,7 +9,7 @@
 #include "base/hash.h"
 #include "sql/fingerprint.h"
 #include "sql/pragmas.h"
-#include "sql/vfs/vfs.h"
+#include "sql/util/file_layout.h"
 
 namespace lockstep::api {
 namespace {

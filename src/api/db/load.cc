@@ -12,7 +12,7 @@
 #include "api/request/forwarding.h"
 #include "api/request/replies.h"
 #include "sql/restore/load_errors.h"
-#include "sql/restore/loader.h"
+#include "sql/restore/refused_file.h"
 
 namespace lockstep::api {
 namespace {

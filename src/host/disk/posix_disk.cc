@@ -18,7 +18,7 @@
 #include "base/check.h"
 #include "host/os/hardware.h"
 
-#include "sql/vfs/temp_files.h"
+#include "sql/vfs/temp_names.h"
 
 namespace lockstep::host {
 
@@ -263,7 +263,7 @@ Result<std::unique_ptr<env::File>> PosixDisk::open(std::string_view name, env::O
   const int fd = spares_.open(
       [&] { return restarting([&] { return ::openat(dir_fd_, file.c_str(), flags, 0644); }); });
   // Who wants such a file can do without, as on a full disk.
-  if (fd < 0 && (errno == EMFILE || errno == ENFILE) && name.starts_with(sql::kTempPrefix))
+  if (fd < 0 && (errno == EMFILE || errno == ENFILE) && sql::is_temp_file_name(name))
     return fail(Errc::no_space, "cannot create a temporary file: too many open files (ulimit -n)");
   const int error = errno;
   const std::string path = folder_ + "/" + file;

@@ -6,7 +6,7 @@
 
 #include "base/bugs.h"
 #include "env/slices.h"
-#include "sql/vfs/vfs.h"
+#include "sql/util/file_layout.h"
 
 namespace lockstep::node {
 namespace {

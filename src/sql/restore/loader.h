@@ -13,13 +13,11 @@
 
 #include "sql/exec/request_runner.h"
 #include "sql/restore/candidate.h"
+#include "sql/restore/refused_file.h"
 #include "sql/restore/uploads.h"
 #include "wire/command.h"
 
 namespace lockstep::sql {
-
-// Why the bytes cannot be a database file, as far as its beginning and its length tell.
-std::optional<std::string> refused_file(std::string_view bytes);
 
 // Preconditions: the command has a wire::load_form(), and the connection is the executor's, in no
 // transaction. A load that is refused has an error of sql/restore/load_errors.h. `at` is the index
