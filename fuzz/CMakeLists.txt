@@ -36,6 +36,10 @@ foreach(source ${sources})
     target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/src/host/http/http_parser.cc
                    ${CMAKE_SOURCE_DIR}/src/host/http/known_head.cc)
   endif()
+  if(name STREQUAL "fuzz_discovery")
+    target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/src/host/discovery/dns_lookup.cc
+                   ${CMAKE_SOURCE_DIR}/src/host/discovery/leader_record.cc)
+  endif()
   if(name STREQUAL "fuzz_rqlite")
     target_link_libraries(${name} PRIVATE lockstep_migration_sim)
   endif()

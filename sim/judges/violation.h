@@ -79,6 +79,8 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "wrong counter in the second cluster",
     "request answered twice",
     "event livelock",
+    // sim/world/discovery.h
+    "discovery led to two clusters",
     // The end of a run.
     "no progress",
     "request never answered",

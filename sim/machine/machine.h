@@ -130,6 +130,10 @@ class Machine {
   bool handle(api::Request request, api::Responder::Sink answer);
   // Runs `task` as a step of the process; dropped if there is none.
   void as_step(std::function<void(node::Node&)> task);
+  // Likewise, but also while the process repairs its storage.
+  void post(env::Task task) {
+    if (alive()) process_->turns->post(std::move(task));
+  }
 
   void set_disk_speed(DiskSpeed speed) { disk_speed_ = speed; }
   [[nodiscard]] const DiskSpeed& disk_speed() const { return disk_speed_; }

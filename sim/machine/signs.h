@@ -37,27 +37,31 @@ enum class Sign : std::uint8_t {
   rot_in_use,        // while a node or a repair works with it
   rotten_slot,       // of the two of vote or manifest
   rotten_slot_in_use,
-  misplaced_write,  // a block holds what was meant for another one
-  vanished_write,   // or what it held before it was written
-  scrubbed,         // damage that a scrub has found
-  let_in_again,     // a machine that had lost its disk
-  member_changed,   //
-  recovered,        // a node went on by a file, and is done with it
-  handed_over,      // a leader made another one
-  snapshot,         // made on demand
-  repair,           // a machine mends its storage from others
-  image,            // a node opens again with what another one has given it
-  later_sums,       // a chunk of page sums was written without the first one
-  lost_request,     // or its answer
-  late_request,     //
-  refused_request,  // nobody listened
-  garbled_sector,   // a power loss left neither the old bytes nor the new ones
-  scarce_memory,    // a request came while others held all that is meant for clients
-  upgraded,         // a node started on the next release after running this one
-  downgraded,       // or the reverse
-  version_raised,   // a request to raise the cluster version succeeded
-  raise_refused,    // or was refused because of a member's version
-  start_refused,    // a binary did not support the version of its data directory
+  misplaced_write,   // a block holds what was meant for another one
+  vanished_write,    // or what it held before it was written
+  scrubbed,          // damage that a scrub has found
+  let_in_again,      // a machine that had lost its disk
+  member_changed,    //
+  recovered,         // a node went on by a file, and is done with it
+  handed_over,       // a leader made another one
+  snapshot,          // made on demand
+  repair,            // a machine mends its storage from others
+  image,             // a node opens again with what another one has given it
+  later_sums,        // a chunk of page sums was written without the first one
+  lost_request,      // or its answer
+  late_request,      //
+  refused_request,   // nobody listened
+  garbled_sector,    // a power loss left neither the old bytes nor the new ones
+  scarce_memory,     // a request came while others held all that is meant for clients
+  upgraded,          // a node started on the next release after running this one
+  downgraded,        // or the reverse
+  version_raised,    // a request to raise the cluster version succeeded
+  raise_refused,     // or was refused because of a member's version
+  start_refused,     // a binary did not support the version of its data directory
+  discovery_failed,  // a DNS lookup or a key-value request failed
+  dns_partial,       // a DNS answer omitted a node
+  dns_stale,         // or contained an earlier address
+  dns_foreign,       // or a node of another cluster
   count_
 };
 inline constexpr std::size_t kSigns = static_cast<std::size_t>(Sign::count_);
@@ -114,6 +118,10 @@ inline constexpr std::array<const char*, kSigns> kSignNames = {
     "cluster version raised",
     "version raise refused",
     "start refused by the cluster version",
+    "discovery request failed",
+    "partial DNS answer",
+    "stale DNS answer",
+    "foreign DNS answer",
 };
 
 }  // namespace lockstep::sim

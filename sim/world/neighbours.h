@@ -34,6 +34,7 @@ class Neighbours final : public MachineHost {
   void receive(std::size_t number, std::string frame);
   // They are a cluster of several, and all there.
   [[nodiscard]] bool stand() const;
+  [[nodiscard]] const Machine& last_machine() const { return *machines_.back(); }
   // A machine of theirs is killed and comes back where `machine` was, whose next process will
   // listen where theirs did. Precondition: no process runs on `machine`.
   void trade_address(Machine& machine, Duration restart_after);

@@ -1,5 +1,6 @@
 #include "sim/world/swarm.h"
 #include "sim/machine/util/excluded.h"
+#include "sim/world/discovery.h"
 
 #include <algorithm>
 #include <initializer_list>
@@ -283,6 +284,7 @@ Swarm draw_swarm(Rng rng) {
   swarm.safety = draw_between(shape, seconds(10), seconds(40));
   swarm.expect = rng.derive("expect").chance(1, 4) && swarm.nodes > 1;
   draw_faults(rng.derive("faults"), swarm);
+  draw_discovery(rng.derive("discovery"), swarm);
   Rng loads = rng.derive("loads");
   swarm.loads = loads.chance(1, 4);
   swarm.staged_piece_bytes = pick<std::size_t>(loads, {3'000, 10'000, 40'000});

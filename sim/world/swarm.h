@@ -90,7 +90,19 @@ inline bool is_read(Act act) {
 inline constexpr std::size_t kActs = static_cast<std::size_t>(Act::count_);
 const char* act_name(Act act);
 
+enum class DiscoveryMode : std::uint8_t { none, dns, key };
+
 struct Swarm {
+  // See sim/world/discovery.h.
+  struct Discovery {
+    DiscoveryMode mode = DiscoveryMode::none;
+    std::size_t expect = 0;  // -bootstrap-expect; it may be less than `nodes`.
+    unsigned failures_per_100 = 0;
+    bool partial = false;
+    bool foreign = false;
+    bool dead_record = false;
+    bool starts_partitioned = false;
+  } discovery;
   std::size_t nodes = 3;  // voters
   bool learner = false;   // one more machine, which never votes
   bool expect = false;    // the voters found the cluster together, instead of joining the first

@@ -1,6 +1,7 @@
 // A Swarm in words.
 #include <fmt/format.h>
 
+#include "sim/world/discovery.h"
 #include "sim/world/swarm.h"
 
 namespace lockstep::sim {
@@ -109,7 +110,7 @@ std::string describe(const Swarm& swarm) {
       "entries, checkpoint at {} B of WAL, {} trailing log entries\n"
       "executor: overlay {} pages, entry {} B or {} pages, {}% slow writes that pause for up to {} "
       "ms, time limit {} ms\n"
-      "faults (every {} ms, lasting up to {} ms): {}",
+      "faults (every {} ms, lasting up to {} ms): {}{}",
       swarm.nodes, swarm.learner ? " and a learner" : "",
       swarm.expect ? " (-bootstrap-expect)" : "", swarm.clients, swarm.keys,
       swarm.safety / seconds(1), swarm.faults_from_start ? ", also during bootstrap" : "",
@@ -125,7 +126,8 @@ std::string describe(const Swarm& swarm) {
       node.durable_point_entries, node.checkpoint_wal_bytes, node.log_keep_entries,
       node.database.overlay_pages, node.database.entry_bytes, node.database.entry_pages,
       swarm.slow_writes_per_100, ms(swarm.lanes.statement_pause_max), ms(node.write_timeout),
-      ms(swarm.fault_interval), ms(swarm.fault_length_max), faults.empty() ? "none" : faults);
+      ms(swarm.fault_interval), ms(swarm.fault_length_max), faults.empty() ? "none" : faults,
+      describe_discovery(swarm));
 }
 
 }  // namespace lockstep::sim

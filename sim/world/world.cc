@@ -46,10 +46,12 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink text)
     add_machine(i);
   }
   lives_.resize(machines_.size());
-  if (swarm_.draws(Fault::trade_address))
+  if (swarm_.draws(Fault::trade_address) || swarm_.discovery.foreign)
     neighbours_ =
         std::make_unique<Neighbours>(Neighbours::Around{queue_, trace_, network_, violations_},
                                      swarm_, rng_.derive("neighbours"), machines_.size());
+  if (swarm_.discovery.mode != DiscoveryMode::none)
+    discovery_ = std::make_unique<SimDiscovery>(*this, neighbours_.get());
   read_oracle_ = std::make_unique<ReadOracle>(violations_, names);
   raft_oracle_ = std::make_unique<RaftOracle>(violations_, names);
   hash_oracle_ = std::make_unique<HashOracle>(violations_, names);
@@ -165,6 +167,7 @@ node::NodeOptions World::node_options(std::size_t number, std::uint64_t start) c
       if (i != number) options.join.push_back(machines_[i]->raft_address());
     }
   }
+  if (discovery_) discovery_->configure(number, options);
   Rng seeds = rng_.derive("node " + name, start);
   options.seed = seeds.next();
   options.log.seed = seeds.next();
@@ -179,6 +182,7 @@ node::NodeOptions World::node_options(std::size_t number, std::uint64_t start) c
 }
 
 void World::start() {
+  if (discovery_) discovery_->start();
   for (std::size_t i = 0; i < machines_.size(); ++i) start_machine(i);
   if (neighbours_) neighbours_->start();
 }
@@ -265,6 +269,7 @@ void World::after_step(Machine& machine) {
   standing_.after_step(queue_.now(), machine);
   read_oracle_->after_step(now(), number, machine.node().core());
   upgrades_.after_step(machine);
+  if (discovery_ && !recovery_allowed_) discovery_->check(machine);
   if (!is_of_this_cluster(machine)) return;
   upgrades_.oracle().after_step(now(), machine);
   check_fallen(machine.node().core());

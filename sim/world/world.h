@@ -29,6 +29,7 @@
 #include "sim/machine/trace.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/client_link.h"
+#include "sim/world/discovery.h"
 #include "sim/world/neighbours.h"
 #include "sim/world/swarm.h"
 #include "sim/world/upgrades.h"
@@ -268,7 +269,8 @@ class World final : public MachineHost {
   std::unique_ptr<ReopenOracle> reopen_oracle_;
   std::vector<std::unique_ptr<Machine>> machines_;
   std::vector<Life> lives_;
-  std::unique_ptr<Neighbours> neighbours_;  // if addresses are traded
+  std::unique_ptr<Neighbours> neighbours_;   // if addresses are traded
+  std::unique_ptr<SimDiscovery> discovery_;  // It is null if the nodes use -join lists.
   std::unique_ptr<ClientLink> clients_;
   std::size_t leaders_seen_ = 0;
   EventQueue::Id restoring_members_;

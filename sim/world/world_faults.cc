@@ -190,6 +190,7 @@ void World::heal() {
   if (trace_.has_text()) trace_.say("all faults are healed");
   network_.heal(true);
   clients_->calm();
+  if (discovery_) discovery_->set_faulty(false);
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     Machine& machine = *machines_[i];
     machine.disk().fail_syncs(0);
@@ -202,7 +203,7 @@ void World::heal() {
     machine.scarcity().allow(false);
     ++lives_[i].pauses;
     machine.resume();
-    if (moved_ && excluded("outdated join lists")) crash(i, {}, milliseconds(1));
+    if (moved_ && !discovery_ && excluded("outdated join lists")) crash(i, {}, milliseconds(1));
     if (!machine.running() && !machine.repairing()) restart_later(i, milliseconds(1));
   }
   if (neighbours_) neighbours_->ask_for_count();
@@ -211,6 +212,7 @@ void World::heal() {
 }
 
 void World::relapse() {
+  if (discovery_) discovery_->set_faulty(true);
   network_.set_options(swarm_.network);
   clients_->set_options(client_options());
   for (const auto& machine : machines_) machine->scarcity().allow(true);

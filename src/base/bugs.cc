@@ -204,6 +204,14 @@ constexpr std::array kRows{
         "free pages with rows of a rolled-back transaction go into the log"},
     Row{Bug::keys_expire_early, "keys_expire_early",
         "old idempotency keys expire although they are among the newest"},
+    Row{Bug::dns_minority_joined, "dns_minority_joined",
+        "a new node joins any cluster that one DNS record leads to"},
+    Row{Bug::dns_silence_ignored, "dns_silence_ignored",
+        "new nodes bootstrap a cluster although some addresses in DNS do not reply"},
+    Row{Bug::key_timeout_wins, "key_timeout_wins",
+        "a node bootstraps after its request to create the discovery key timed out"},
+    Row{Bug::key_owner_bootstraps, "key_owner_bootstraps",
+        "a leader that lost its disk bootstraps again because the discovery key names it"},
 };
 
 }  // namespace

@@ -117,6 +117,10 @@ enum class Bug {
   statements_replicated,
   rolled_back_rows_logged,
   keys_expire_early,
+  dns_minority_joined,
+  dns_silence_ignored,
+  key_timeout_wins,
+  key_owner_bootstraps,
 };
 
 // The bug's name as --bug takes it, e.g. "commit_older_term"; and back.

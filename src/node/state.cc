@@ -169,6 +169,13 @@ void Node::State::start(ServeForwardFn serve_in, std::function<void(End)> ended_
   const bool may_join = options.may_join || !options.join.empty();
   if (is_new && !founding.is_looking() && !may_join)
     fail({Errc::refused, "a new read replica cannot bootstrap a cluster: start it with -join"});
+  if (options.names != nullptr)
+    dns_discovery.emplace(env, options, nonce(rng, "discovery"), consensus, founding, joiner)
+        .start();
+  if (options.leader_key != nullptr) {
+    const auto in_service = [this] { return !out_of_service(); };
+    key_discovery.emplace(env, options, consensus, founding, joiner, in_service).start();
+  }
   directory.start();
   room.start();
   if (const auto at = database->status(); at.applied > LogIndex{})

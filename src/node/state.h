@@ -10,6 +10,8 @@
 #include "node/common/opened_storage.h"
 #include "node/consensus/consensus.h"
 #include "node/consensus/handover.h"
+#include "node/discovery/dns_discovery.h"
+#include "node/discovery/key_discovery.h"
 #include "node/health/comparison.h"
 #include "node/health/log_lender.h"
 #include "node/health/room.h"
@@ -116,6 +118,8 @@ struct Node::State {
   Vigil vigil;
   Scrubber scrubber;
   Lag lag = {};
+  std::optional<DnsDiscovery> dns_discovery;
+  std::optional<KeyDiscovery> key_discovery;
 
   std::optional<TimePoint> applied_at;  // the last entry, if that was in this life
   ServeForwardFn serve;

@@ -67,6 +67,7 @@ struct Node::State::FrameVisitor {
   void operator()(wire::FoundAsk& ask) { node.founding.on_ask(from, address, ask); }
   void operator()(wire::FoundReply& reply) {
     if (node.claims.on_reply(cluster, reply)) return;
+    if (node.dns_discovery && node.dns_discovery->on_reply({from, address, cluster}, reply)) return;
     node.founding.on_reply(from, address, std::move(reply));
   }
   void operator()(wire::HashAsk& ask) { node.comparison.on_ask(from, ask); }
@@ -117,7 +118,10 @@ bool Node::State::receive(Result<wire::Frame> decoded) {
 
 // From a node with this one's id, maybe itself.
 void Node::State::heed_namesake(wire::Frame& frame) {
-  if (const auto* ask = std::get_if<wire::FoundAsk>(&frame.body)) founding.on_own_ask(*ask);
+  if (const auto* ask = std::get_if<wire::FoundAsk>(&frame.body)) {
+    founding.on_own_ask(*ask);
+    if (dns_discovery) dns_discovery->on_own_request(*ask);
+  }
   if (frame.reply_to == options.raft_addr) return;
   if (auto* reply = std::get_if<wire::JoinReply>(&frame.body))
     joiner.on_reply({frame.from, frame.reply_to, frame.cluster}, *reply);

@@ -87,6 +87,7 @@ Status check_expected(const Config& config, std::size_t others, bool lists_itsel
   if (expected > kFoundersMax)
     return fail(Errc::invalid,
                 "flag -bootstrap-expect: must be at most " + std::to_string(kFoundersMax));
+  if (!config.disco_mode.empty()) return {};
   if (others + 1 == expected || (!lists_itself && others == expected && others > 0)) return {};
   return fail(Errc::invalid, "flag -bootstrap-expect: " + std::to_string(expected) +
                                  " nodes are expected, but -join names " + std::to_string(others) +

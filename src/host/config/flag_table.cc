@@ -116,7 +116,7 @@ std::vector<Flag> membership_flags() {
   return {
       custom("join", "list",
              "Comma-separated members to join through, as Raft addresses (host:port) or HTTP URLs. "
-             "Without it, a new node bootstraps a single-node cluster.",
+             "Without it or -disco-mode, a new node bootstraps a single-node cluster.",
              set_join, ""),
       text("join-as", "user",
            "User in the -auth file whose credentials this node presents to join or leave the "
@@ -126,12 +126,21 @@ std::vector<Flag> membership_flags() {
              &Config::join_attempts),
       duration("join-interval", "Delay between join attempts.", &Config::join_interval),
       number("bootstrap-expect",
-             "Bootstrap a new cluster once this many voters are running. -join must list them all, "
-             "though it may omit this node. Use the same value on each. 0 disables it.",
+             "Bootstrap a new cluster once this many voters are running. DNS discovery or -join "
+             "must list them all, though -join may omit this node. Use the same value on each. 0 "
+             "disables it.",
              &Config::bootstrap_expect),
       duration("bootstrap-expect-timeout",
                "Time to wait for those voters before the node exits with code 1.",
                &Config::bootstrap_expect_timeout),
+      text("disco-mode", "mode",
+           "Find the other nodes through dns, dns-srv, etcd-kv or consul-kv instead of -join.",
+           &Config::disco_mode),
+      text("disco-config", "json",
+           "Settings of that mode, as a JSON object or the name of a file that holds one.",
+           &Config::disco_config),
+      text("disco-key", "name", "Prefix of the key in etcd or Consul. Each cluster needs its own.",
+           &Config::disco_key),
       boolean("raft-non-voter",
               "Join as a read replica, which receives all data but does not vote.",
               &Config::non_voter),

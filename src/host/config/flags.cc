@@ -26,7 +26,6 @@ const Flag* find_flag(Text name) {
 constexpr Text kUnsupported =
     " extensions-path cdc-config otlp-endpoint otlp-interval otlp-insecure "
     "otlp-no-verify otlp-ca-cert otlp-cert otlp-key auto-backup auto-restore "
-    "disco-mode disco-key disco-config "
     "cpu-profile mem-profile trace-profile "
     "on-disk-path http-no-verify ";
 

@@ -47,6 +47,9 @@ struct Config {
   Duration join_interval = seconds(3);
   std::uint64_t bootstrap_expect = 0;  // nodes that found the cluster together, with this one
   Duration bootstrap_expect_timeout = seconds(120);
+  std::string disco_mode;  // See host/config/discovery_config.h for these three.
+  std::string disco_key = "rqlite";
+  std::string disco_config;
   bool non_voter = false;
   bool foreign_keys = false;
   bool allow_mixed_sql = false;

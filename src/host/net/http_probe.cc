@@ -33,12 +33,16 @@ class Probe : public std::enable_shared_from_this<Probe> {
 
   void start(const HostPort& address, const ProbeQuestion& question, Duration timeout) {
     // HTTP/1.0: the answer ends with the connection, never in chunks.
-    request_ = "GET " + question.path + " HTTP/1.0\r\nHost: " + to_string(address) + "\r\n";
+    request_ =
+        question.method + " " + question.path + " HTTP/1.0\r\nHost: " + to_string(address) + "\r\n";
     if (question.login)
       request_ += "Authorization: " + api::authorization_of(*question.login) + "\r\n";
-    request_ += "\r\n";
+    for (const auto& [name, value] : question.headers) request_ += name + ": " + value + "\r\n";
+    if (question.method != "GET")
+      request_ += "Content-Length: " + std::to_string(question.body.size()) + "\r\n";
+    request_ += "\r\n" + question.body;
     https_ = question.https;
-    server_ = address.host;
+    server_ = question.server_name.empty() ? address.host : question.server_name;
     timer_.expires_after(timeout);
     timer_.async_wait([self = shared_from_this()](error_code error) {
       if (!error) self->finish({.why = "the request timed out"});

@@ -1,10 +1,13 @@
-// One HTTP GET to find out what listens at an address: an HTTP server (and what it answers), a port
-// that speaks something else, or nobody. Used to tell HTTP from Raft addresses in -join.
+// One HTTP request to find out what listens at an address: an HTTP server (and what it answers), a
+// port that speaks something else, or nobody. Used to tell HTTP from Raft addresses in -join, and
+// for requests to etcd and Consul.
 #pragma once
 
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "api/auth/users.h"
 #include "base/time.h"
@@ -30,6 +33,10 @@ struct ProbeQuestion {
   std::string path;
   std::optional<api::Login> login = {};
   HttpsClient* https = nullptr;  // it is asked over TLS; outlives the answer, or is stopped first
+  std::string server_name = {};  // The name that the certificate must have, if not the host's.
+  std::string method = "GET";
+  std::vector<std::pair<std::string, std::string>> headers = {};
+  std::string body = {};
 };
 
 // Strand thread. `done` runs as a handler of the loop, exactly once, at the latest

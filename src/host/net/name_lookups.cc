@@ -28,14 +28,10 @@ struct NameLookups::State : std::enable_shared_from_this<State> {
   }
 
   // On a thread of its own.
-  void look_up(std::uint64_t number, const std::string& host) {
-    asio::io_context unused;
-    boost::system::error_code error;
-    std::vector<std::string> found;
-    for (const auto& each : asio::ip::tcp::resolver(unused).resolve(host, "", error))
-      found.push_back(each.endpoint().address().to_string());
+  void look_up(std::uint64_t number, const std::function<Found()>& lookup) {
+    Found found = lookup();
     --under_way;
-    tell(number, error ? fail(Errc::not_found, error.message()) : Found(std::move(found)));
+    tell(number, std::move(found));
   }
 
   std::mutex mutex;
@@ -56,11 +52,24 @@ NameLookups::~NameLookups() {
 }
 
 void NameLookups::find(std::string host, Done done) {
+  auto lookup = [host = std::move(host)]() -> Found {
+    asio::io_context unused;
+    boost::system::error_code error;
+    std::vector<std::string> found;
+    for (const auto& each : asio::ip::tcp::resolver(unused).resolve(host, "", error))
+      found.push_back(each.endpoint().address().to_string());
+    if (error) return fail(Errc::not_found, error.message());
+    return found;
+  };
+  run(std::move(lookup), std::move(done));
+}
+
+void NameLookups::run(std::function<Found()> lookup, Done done) {
   const std::uint64_t number = ++state_->asked;
   state_->waiting.emplace(number, std::move(done));
   try {
     if (++state_->under_way <= state_->at_once)
-      return std::thread(&State::look_up, state_, number, std::move(host)).detach();
+      return std::thread(&State::look_up, state_, number, std::move(lookup)).detach();
   } catch (const std::system_error&) {
     // The machine has no thread for it.
   }

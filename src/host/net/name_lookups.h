@@ -29,6 +29,8 @@ class NameLookups {
 
   // `done` is called at most once, later, on the strand.
   void find(std::string host, Done done);
+  // The same for another kind of lookup. `lookup` blocks, and must own all that it uses.
+  void run(std::function<Found()> lookup, Done done);
 
  private:
   struct State;

@@ -35,6 +35,16 @@ std::uint64_t open_files() {
   return count;
 }
 
+// The JSON of -disco-config may hold a password or token.
+void hide_inline_configuration(std::vector<std::string>& words) {
+  for (std::size_t i = 1; i < words.size(); ++i) {
+    const std::size_t json = words[i].find('{');
+    const bool is_value = words[i - 1].ends_with("-disco-config") ||
+                          words[i].substr(0, json).contains("-disco-config=");
+    if (is_value && json != std::string::npos) words[i] = words[i].substr(0, json) + "***";
+  }
+}
+
 }  // namespace
 
 // /proc/self/statm: sizes in pages, the second one is what is resident.
@@ -52,6 +62,7 @@ api::ProcessFacts process_facts() {
   const std::string words = contents("/proc/self/cmdline");
   for (std::size_t at = 0; at < words.size(); at += facts.command_line.back().size() + 1)
     facts.command_line.emplace_back(words.c_str() + at);
+  hide_inline_configuration(facts.command_line);
   rusage used{};
   if (::getrusage(RUSAGE_SELF, &used) == 0)
     facts.cpu = duration_of(used.ru_utime) + duration_of(used.ru_stime);

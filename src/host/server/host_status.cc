@@ -151,7 +151,7 @@ std::vector<std::pair<std::string, std::string>> store_status(const Config& conf
 }
 
 std::vector<std::pair<std::string, std::string>> host_status(const HostFacts& facts) {
-  return {
+  std::vector<std::pair<std::string, std::string>> parts{
       {"build",
        api::JsonObject().text("compiler_toolchain", __VERSION__).text("version", kVersion).print()},
       {"http", http_json(facts)},
@@ -160,6 +160,8 @@ std::vector<std::pair<std::string, std::string>> host_status(const HostFacts& fa
       {"os", os_json()},
       {"peers", peers_json(facts)},
       {"runtime", runtime_json(facts)}};
+  if (!facts.disco.empty()) parts.emplace_back("disco", facts.disco);
+  return parts;
 }
 
 }  // namespace lockstep::host

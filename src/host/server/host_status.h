@@ -28,6 +28,7 @@ struct HostFacts {
   std::string mux;  // of the links between nodes, as JSON
   std::uint64_t peer_links = 0;
   std::uint64_t frames_dropped = 0;
+  std::string disco = {};  // As JSON. It is empty without -disco-mode.
 };
 
 std::vector<std::pair<std::string, std::string>> host_status(const HostFacts& facts);

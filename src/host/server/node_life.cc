@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/rng.h"
+#include "host/discovery/discovery_service.h"
 #include "host/os/client_memory.h"
 #include "host/os/descriptors.h"
 #include "host/os/resources.h"
@@ -116,6 +117,7 @@ node::NodeOptions NodeLife::options_of_this_life() const {
   options.database.shared_temp_files = share_descriptors().temp_files;
   options.new_cluster = options_.new_cluster;
   options.may_join = !options_.config.join.empty();
+  if (options_.discovery != nullptr) options_.discovery->attach(options);
   if (options_.login)
     options.join_as = [login = options_.login] { return login().value_or(Login{}); };
   if (options_.access != nullptr) options.judge_join = api::judge_of_joins(*options_.access);

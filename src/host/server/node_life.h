@@ -25,6 +25,7 @@
 
 namespace lockstep::host {
 
+class DiscoveryService;
 class HttpsClient;
 class Loop;
 
@@ -40,7 +41,8 @@ class NodeLife {
     api::Access* access = nullptr;  // judges who joins; outlives this. Null: everybody may
     // Who this node is for those it asks for the way to the cluster; may be empty.
     std::function<std::optional<api::Login>()> login = {};
-    HttpsClient* https = nullptr;  // for their HTTPS addresses; outlives this object
+    HttpsClient* https = nullptr;           // for their HTTPS addresses; outlives this object
+    DiscoveryService* discovery = nullptr;  // It is null without -disco-mode.
     // The members to go on with after a lost quorum, until forget_recovery().
     std::optional<raft::Membership> recover_members = {};
   };

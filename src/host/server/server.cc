@@ -14,6 +14,7 @@
 #include "api/text/user_text.h"
 #include "host/auth/audit_log.h"
 #include "host/auth/authenticator.h"
+#include "host/discovery/discovery_service.h"
 #include "host/disk/posix_disk.h"
 #include "host/http/http_ports.h"
 #include "host/log/stderr_log.h"
@@ -107,6 +108,7 @@ struct Server::State {
   std::unique_ptr<HttpPorts> http;
   std::unique_ptr<HttpsClient> https;       // for -join
   std::unique_ptr<CredentialsWatch> watch;  // null: there are no TLS files
+  std::unique_ptr<DiscoveryService> discovery;
   std::unique_ptr<NodeLife> life;
   std::unique_ptr<Caretaker> caretaker;   // of the present life
   std::optional<node::Lifeline> present;  // likewise: what polls this life
@@ -124,6 +126,7 @@ struct Server::State {
 Status Server::State::set_up() {
   for (const std::string& note : config.notes) log.write(LogLevel::info, "flags", note);
   for (const std::string& warning : launch.warnings) log.write(LogLevel::warning, "flags", warning);
+  TRY_ASSIGN(discovery, DiscoveryService::open(loop, config));
   if (!config.auth.empty()) {
     TRY_ASSIGN(users, Authenticator::open(loop, log, config.auth, config.join_as));
   }
@@ -193,6 +196,7 @@ void Server::State::make_life() {
                         .access = users.get(),
                         .login = [this] { return users ? users->own_login() : std::nullopt; },
                         .https = https.get(),
+                        .discovery = discovery.get(),
                         .recover_members = recovery},
       NodeLife::Events{.opened = [this] { opened(); },
                        .closing = [this] { closing(); },
@@ -219,7 +223,8 @@ api::HandlerOptions Server::State::handler_options() {
          .longest_turn_cpu = loop.longest_turn_cpu(),
          .mux = links->status(advertised.raft_addr),
          .peer_links = links->counts().incoming,
-         .frames_dropped = links->counts().frames_dropped});
+         .frames_dropped = links->counts().frames_dropped,
+         .disco = discovery ? discovery->status() : ""});
   };
   options.counters = counters;
   options.process_facts = [this] { return facts(); };
@@ -359,6 +364,7 @@ void Server::State::take_apart() {
   if (links) links->stop_listening();
   if (life) life->stop();
   if (https) https->stop();
+  discovery.reset();
   watch.reset();
   users.reset();
   audit.reset();

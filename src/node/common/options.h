@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "env/discovery.h"
 #include "env/env.h"
 #include "node/common/leader_changes.h"
 #include "node/common/settings.h"
@@ -29,6 +30,10 @@ struct NodeOptions {
   // It was told to join, though no address may be known yet (Node::meet()): it founds no cluster by
   // itself, and asks to be let in again if it was removed. Always so if `join` is not empty.
   bool may_join = false;
+  // At most one of these replaces `join`, and then `may_join` is true. It outlives the node.
+  env::NameService* names = nullptr;
+  env::LeaderKey* leader_key = nullptr;
+  [[nodiscard]] bool discovers() const { return names != nullptr || leader_key != nullptr; }
   // An earlier life of the same process knew that it was a member (NodeStatus::was_member): if this
   // one is none any more, it was removed while the process ran.
   bool was_member = false;

@@ -62,6 +62,12 @@ Repair::Repair(env::Env env, const NodeOptions& options)
       ticker_(env, kRepairRetryInterval, [this] { go_on(); }),
       overdue_(env, "repair") {
   meet(options.join);
+  if (options.names == nullptr) return;
+  name_poller_.emplace(env, *options.names, [this](const env::NameService::Addresses& answer) {
+    if (!answer) return;
+    meeting_places_.clear();
+    meet(*answer);
+  });
 }
 
 Repair::~Repair() = default;
@@ -197,6 +203,7 @@ void Repair::meet(const std::vector<std::string>& addresses) {
 // Whoever listens there says who it is.
 void Repair::look_for_the_moved() {
   if (std::ranges::all_of(peers_, &Peer::heard)) return;
+  if (name_poller_) name_poller_->poll();
   for (const std::string& address : meeting_places_) send(address, {}, wire::ProbeAsk{1});
 }
 

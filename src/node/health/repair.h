@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "env/env.h"
+#include "node/common/name_poller.h"
 #include "node/common/options.h"
 #include "node/common/overdue.h"
 #include "node/common/ticker.h"
@@ -88,6 +89,7 @@ class Repair {
   const bool peers_are_given_;                 // by a recovery
   std::vector<Peer> peers_;                    // bounded
   std::vector<std::string> meeting_places_;    // bounded
+  std::optional<NamePoller> name_poller_;
   ImageFetcher fetcher_;
   Freight freight_;        // of a long batch
   TimePoint fed_until_{};  // by its pieces: nobody is asked meanwhile

@@ -22,13 +22,6 @@ constexpr Duration kSayInterval = seconds(10);
 // Leaves room for API addresses, name and settings.
 constexpr std::size_t kFoundersBytesMax = raft::kMembershipBytesMax / 2;
 
-std::string names_of(const raft::Membership& membership) {
-  std::string names;
-  for (const auto& member : membership.members)
-    names += (names.empty() ? "" : ", ") + member.id.value + " (" + member.address + ")";
-  return names;
-}
-
 // Wherever they are.
 bool are_same_nodes(const raft::Membership& one, const raft::Membership& other) {
   return std::ranges::equal(one.members, other.members, {}, &raft::Member::id, &raft::Member::id);
@@ -45,7 +38,10 @@ Founding::Founding(env::Env env, const NodeOptions& options, bool is_new, std::u
       consensus_(consensus),
       listener_(std::move(listener)),
       ticker_(env, kAskInterval, [this] { tick(); }) {
-  if (is_new && options.voter && options.expect.members > 0 && !options.join.empty()) {
+  if (is_new && options.discovers()) {
+    mode_ = Mode::looking;
+    suspended_because_ = "discovery has not started";
+  } else if (is_new && options.voter && options.expect.members > 0 && !options.join.empty()) {
     mode_ = Mode::looking;
   } else if (is_new && options.voter && options.join.empty() &&
              (options.expect.members == 0 ? !options.may_join : options.expect.members == 1)) {
@@ -75,12 +71,13 @@ void Founding::start() {
   const TimePoint now = env_.clock.now();
   if (mode_ == Mode::listening) {
     env_.turns.at(now + kListenFor, life_.guard([this] {
-      if (!listener_.is_called()) return found_alone();
-      env_.turns.at(env_.clock.now() + kListenAgainFor, life_.guard([this] { found_alone(); }));
+      if (!listener_.is_called()) return bootstrap_alone();
+      env_.turns.at(env_.clock.now() + kListenAgainFor, life_.guard([this] { bootstrap_alone(); }));
     }));
     return;
   }
-  if (options_.expect.members > 0) give_up_ = now + options_.expect.patience;
+  if (options_.expect.members > 0 || options_.names != nullptr)
+    give_up_ = now + options_.expect.patience;
   say_at_ = now + kSayInterval;
   tick();
   ticker_.start();
@@ -109,6 +106,7 @@ void Founding::tick() {
     env_.log.write(LogLevel::warning, "bootstrap",
                    "still waiting to form a cluster: " + what_is_missing());
   }
+  if (is_suspended()) return;
   if (mode_ != Mode::electing) ask_all();
   // One that is to be a cluster by itself hears from nobody.
   if (!std::ranges::all_of(targets_, &Target::self)) return;
@@ -127,7 +125,7 @@ void Founding::ask_all() {
 
 // Whom the question with this id was for; null if this life did not ask it.
 Founding::Target* Founding::asked(std::uint64_t id) {
-  if (id >> 32 != run_ || targets_.empty()) return nullptr;
+  if (id >> 32 != run_ || targets_.empty() || (id & 0xffffffff) < first_number_) return nullptr;
   return &targets_[(id & 0xffffffff) % targets_.size()];
 }
 
@@ -148,7 +146,7 @@ void Founding::on_ask(const NodeId& from, const std::string& address, const wire
     reply.stage = core.durable_index() >= LogIndex{1} ? Stage::founded : Stage::ready;
   } else if (!reply.founders.members.empty()) {
     reply.stage = Stage::member;
-  } else if (mode_ == Mode::looking) {
+  } else if (mode_ == Mode::looking && options_.expect.members > 0) {
     reply.stage = Stage::ready;
     reply.founders = proposal();
   }
@@ -182,7 +180,8 @@ bool Founding::is_current(const Target& target) const {
 
 void Founding::look() {
   for (const Target& target : targets_) {
-    if (!target.heard || target.heard->stage != Stage::member) continue;
+    // Discovery checks whether a cluster is the right one to join.
+    if (!target.heard || target.heard->stage != Stage::member || options_.discovers()) continue;
     mode_ = Mode::idle;
     env_.log.write(LogLevel::info, "bootstrap",
                    "node " + target.heard->member.id.value +
@@ -197,6 +196,7 @@ void Founding::look() {
 }
 
 raft::Membership Founding::proposal() const {
+  if (is_suspended()) return {};
   raft::Membership all;
   all.put({options_.self, options_.raft_addr, true});
   for (const Target& target : targets_) {
@@ -267,8 +267,8 @@ std::optional<ClusterId> Founding::name_of(const raft::Membership& founders) con
   return founded.value_or(ClusterId{high.value(), low.value()});
 }
 
-void Founding::found_alone() {
-  if (mode_ != Mode::listening) return;
+void Founding::bootstrap_alone() {
+  if (!is_looking()) return;
   mode_ = Mode::idle;
   env_.log.write(LogLevel::info, "bootstrap", "bootstrapping a new single-node cluster");
   listener_.founded(true);
@@ -324,69 +324,6 @@ void Founding::release() {
                  "all initial members are present; elections can start");
   hold_->release();
   hold_.reset();
-}
-
-std::string Founding::waits_for() const {
-  if (mode_ == Mode::listening)
-    return "the start-up check that no existing cluster lists this node as a member";
-  if (mode_ == Mode::looking || mode_ == Mode::held)
-    return "the other initial members: " + what_is_missing();
-  return "";
-}
-
-std::string Founding::what_is_missing() const {
-  if (mode_ == Mode::electing) return "no leader was elected";
-  std::string text;
-  const auto add = [&](const std::string& missing) {
-    if (!missing.empty()) text += (text.empty() ? "" : "; ") + missing;
-  };
-  if (mode_ == Mode::held) {
-    for (const auto& member : consensus_.core().membership().members) {
-      if (member.id == options_.self) continue;
-      const Target* target = heard_from(member.id);
-      add(target != nullptr ? what_is_missing_at(*target)
-                            : "node " + member.id.value + " does not respond at " + member.address);
-    }
-    return text.empty() ? "the nodes do not agree on the initial members yet" : text;
-  }
-  std::size_t others = 0;
-  for (const Target& target : targets_) {
-    if (target.self) continue;
-    ++others;
-    add(what_is_missing_at(target));
-  }
-  if (mode_ == Mode::looking && others == options_.expect.members)
-    add("this node is not one of the " + std::to_string(others) +
-        " nodes in -join, so it will join their cluster once that has formed");
-  return text.empty() ? "the nodes do not agree on the initial members yet" : text;
-}
-
-std::string Founding::what_is_missing_at(const Target& target) const {
-  if (!is_current(target)) {
-    const std::string error = env_.peers.connection_error(target.address);
-    return target.address + " does not respond" + (error.empty() ? "" : " (" + error + ")");
-  }
-  const Heard& heard = *target.heard;
-  const std::string who = "node " + heard.member.id.value + " at " + target.address;
-  const auto& core = consensus_.core();
-  const raft::Membership mine = mode_ == Mode::held ? core.membership() : proposal();
-  if (heard.stage == Stage::joining)
-    return who +
-           " is waiting to join an existing cluster and does not take part in the bootstrap (check "
-           "its -bootstrap-expect)";
-  if (heard.versions.min > options_.versions.max || heard.versions.max < options_.versions.min)
-    return who + " supports only cluster " + describe(heard.versions) + " and this node only " +
-           describe(options_.versions);
-  const bool other =
-      !heard.founders.members.empty() && !mine.members.empty() && heard.founders != mine;
-  if (other && heard.founders.members == mine.members && heard.founders.settings != mine.settings)
-    return who + " has different settings (-fk) or another cluster version";
-  if (other) return who + " expects a cluster of " + names_of(heard.founders);
-  if (heard.stage == Stage::ready && heard.founders.members.empty())
-    return who + " has not reached all the other nodes yet";
-  if (mode_ == Mode::held && heard.stage != Stage::founded)
-    return who + " has not stored the initial membership yet";
-  return "";
 }
 
 }  // namespace lockstep::node

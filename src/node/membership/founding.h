@@ -61,6 +61,17 @@ class Founding {
   [[nodiscard]] bool is_listening() const { return mode_ == Mode::listening; }
   // It founds nothing any more: this node has its place elsewhere.
   void give_up() { mode_ = Mode::idle; }
+
+  // With discovery (node/discovery/), a new node does nothing until one of these four tells it what
+  // was found. They have no effect once the node has bootstrapped or begun to join.
+  // Proposes a cluster of this node and the nodes at these advertised addresses.
+  void propose_with(const std::vector<std::string>& others);
+  // Withdraws the proposal. `reason` appears in the log and in /status.
+  void suspend(std::string reason) { suspended_because_ = std::move(reason); }
+  // Logs `message` and hands over to the Joiner.
+  void join_discovered(const std::string& message);
+  void bootstrap_alone();
+
   // What it waits for, one line; empty if for nothing.
   [[nodiscard]] std::string waits_for() const;
 
@@ -97,12 +108,12 @@ class Founding {
 
   // The founding entry is all that this node holds, and it has promised nothing since.
   [[nodiscard]] bool is_untouched() const;
+  [[nodiscard]] bool is_suspended() const { return is_looking() && !suspended_because_.empty(); }
   void tick();
   void ask_all();
   void look();
   void look_for_founders();
   void found(const raft::Membership& founders);
-  void found_alone();
   void release();
   void note_address(const NodeId& founder, const std::string& address);
   [[nodiscard]] Target* asked(std::uint64_t id);
@@ -114,6 +125,7 @@ class Founding {
   // The versions that this node and all that have answered support; min > max if there is none.
   [[nodiscard]] wire::VersionRange common_versions() const;
   [[nodiscard]] std::optional<ClusterId> name_of(const raft::Membership& founders) const;
+  [[nodiscard]] static std::string names_of(const raft::Membership& membership);
   [[nodiscard]] std::string what_is_missing() const;
   [[nodiscard]] std::string what_is_missing_at(const Target& target) const;
 
@@ -126,7 +138,9 @@ class Founding {
   Mode mode_ = Mode::idle;
   std::optional<ElectionHold> hold_;  // while mode_ is held
   std::vector<Target> targets_;
+  std::string suspended_because_;
   std::uint64_t round_ = 0;
+  std::uint64_t first_number_ = 0;  // Replies to earlier requests are for other targets.
   TimePoint give_up_ = kNever;
   TimePoint say_at_{};
   Ticker ticker_;

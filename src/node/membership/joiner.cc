@@ -33,6 +33,8 @@ Joiner::Joiner(env::Env env, const NodeOptions& options, bool fresh, std::uint64
       fresh_(fresh && told_to_join_),
       addresses_(options.join),
       member_once_(options.was_member),
+      // A wrong answer from discovery is no reason to stop.
+      looks_for_strangers_(!options.discovers()),
       ticker_(env, kJoinAskInterval, [this] { tick(); }) {
   const auto* now = in_force();
   voter_meant_ = now != nullptr && now->voter;
@@ -41,7 +43,7 @@ Joiner::Joiner(env::Env env, const NodeOptions& options, bool fresh, std::uint64
 void Joiner::start() {
   if (std::exchange(started_, true)) return;
   began_ = env_.clock.now();
-  if (give_up_ == kNever && told_to_join_)
+  if (give_up_ == kNever && told_to_join_ && !options_.discovers())
     give_up_ = began_ + options_.join_interval * options_.join_attempts;
   tick();
   ticker_.start();
@@ -55,6 +57,11 @@ void Joiner::join_by(TimePoint give_up) {
 void Joiner::meet(const std::vector<std::string>& addresses) {
   if (addresses_.empty()) began_ = env_.clock.now();
   for (const std::string& each : addresses) remember(each);
+}
+
+void Joiner::use_discovered(std::vector<std::string> addresses, ClusterId cluster) {
+  addresses_ = std::move(addresses);
+  discovered_cluster_ = cluster;
 }
 
 void Joiner::remember(const std::string& address) {
@@ -273,6 +280,7 @@ void Joiner::on_taken(const std::string& reason) {
 
 void Joiner::on_reply(const Sender& from, const wire::JoinReply& reply) {
   if (reply.id != nonce_) return;  // Legal: an earlier life asked.
+  if (fresh_ && !discovered_cluster_.is_nil() && from.cluster != discovered_cluster_) return;
   if (reply.answer == Answer::foreign) return on_foreign(from, reply.reason);
   if (reply.answer == Answer::left_out) return on_left_out(reply.reason);
   if (reply.answer == Answer::taken) return on_taken(reply.reason);

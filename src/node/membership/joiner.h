@@ -49,6 +49,11 @@ class Joiner {
   void founded() { fresh_ = false; }
   // Others may be found at these addresses: where members are that have moved, all at once maybe.
   void meet(const std::vector<std::string>& addresses);
+  // Replaces the addresses to ask with those that discovery has found. Unless `cluster` is nil, a
+  // new node accepts admission only from that cluster.
+  void use_discovered(std::vector<std::string> addresses, ClusterId cluster = {});
+  // The node is new or hears no leader.
+  [[nodiscard]] bool needs_addresses() const { return fresh_ || (is_silent() && !removed_); }
   struct Sender {
     const NodeId& id;
     const std::string& address;
@@ -114,6 +119,7 @@ class Joiner {
   const bool told_to_join_;
   bool fresh_;
   std::vector<std::string> addresses_;  // bounded
+  ClusterId discovered_cluster_;
   std::size_t next_address_ = 0;
   std::string leader_hint_;    // asked next
   bool follows_hint_ = false;  // one was, at once, since the last look
@@ -139,7 +145,7 @@ class Joiner {
   std::uint64_t answers_ = 0;
   std::string foreign_because_;
   TimePoint foreign_at_{};
-  bool looks_for_strangers_ = true;
+  bool looks_for_strangers_;
   Ticker ticker_;
   Lifeline life_;
 };

@@ -109,7 +109,6 @@ TEST(Flags, mistakes_are_named_in_one_line) {
   EXPECT_EQ(trouble_of({"-auto-backup", "x", "d"}), "flag -auto-backup is not supported yet");
   EXPECT_EQ(trouble_of({"-join-as", "x", "d"}),
             "flag -join-as requires -auth, the file that holds the user's password");
-  EXPECT_EQ(trouble_of({"-disco-mode=dns", "d"}), "flag -disco-mode is not supported yet");
   EXPECT_EQ(trouble_of({"-node-id"}), "flag -node-id needs a value");
   EXPECT_EQ(trouble_of({"-join-attempts", "x", "d"}),
             "flag -join-attempts: \"x\" is not a valid number; write digits only, without a unit");

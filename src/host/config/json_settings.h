@@ -1,0 +1,49 @@
+// JsonSettings reads typed values from a JSON configuration in rqlite's style: $NAME and ${NAME}
+// stand for environment variables, and keys match in any case. Errors name the key but never quote
+// a value, which may be a secret.
+#pragma once
+
+#include <cstdint>
+#include <initializer_list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+
+namespace boost::json {
+class value;
+}
+
+namespace lockstep::host {
+
+class JsonSettings {
+ public:
+  static Result<JsonSettings> parse(std::string_view text);
+
+  // Fails if the object has any other key, because a misspelled key must not select a default.
+  [[nodiscard]] Status allow_only(std::initializer_list<std::string_view> keys) const;
+
+  // Each of these leaves `value` unchanged if the key is absent or null, or is an empty string.
+  Status read(std::string_view key, std::string& value) const;
+  Status read(std::string_view key, bool& value) const;
+  Status read(std::string_view key, std::uint64_t& value) const;
+  Status read(std::string_view key, std::vector<std::string>& value) const;
+  // Returns an empty object if the key is absent.
+  [[nodiscard]] Result<JsonSettings> object(std::string_view key) const;
+
+  // Returns the error `"KEY" PROBLEM`, with the full path of the key.
+  [[nodiscard]] std::unexpected<Error> invalid(std::string_view key,
+                                               std::string_view problem) const;
+
+ private:
+  JsonSettings(std::shared_ptr<const boost::json::value> object, std::string prefix);
+  [[nodiscard]] const boost::json::value* find(std::string_view key) const;
+
+  std::shared_ptr<const boost::json::value> object_;
+  std::string prefix_;
+};
+
+}  // namespace lockstep::host

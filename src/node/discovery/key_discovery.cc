@@ -1,0 +1,114 @@
+#include "node/discovery/key_discovery.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "base/bugs.h"
+
+namespace lockstep::node {
+namespace {
+
+constexpr Duration kKeyCheckInterval = milliseconds(200);
+constexpr Duration kKeyReportInterval = seconds(30);
+
+}  // namespace
+
+KeyDiscovery::KeyDiscovery(env::Env env, const NodeOptions& options, Consensus& consensus,
+                           Founding& founding, Joiner& joiner, std::function<bool()> in_service)
+    : env_(env),
+      options_(options),
+      key_(*options.leader_key),
+      consensus_(consensus),
+      founding_(founding),
+      joiner_(joiner),
+      in_service_(std::move(in_service)),
+      ticker_(env, kKeyCheckInterval, [this] { tick(); }) {}
+
+void KeyDiscovery::start() {
+  founding_.suspend("the first request for " + key_.description() + " has not finished");
+  tick();
+  ticker_.start();
+}
+
+env::LeaderRecord KeyDiscovery::own_record(bool bootstrapping) const {
+  return {options_.self.value, options_.api_addr, options_.raft_addr, bootstrapping};
+}
+
+void KeyDiscovery::tick() {
+  if (env_.clock.now() < next_request_at_ || !in_service_()) return;
+  if (consensus_.core().role() == raft::Role::leader) return publish();
+  if (!joiner_.needs_addresses()) return;
+  next_request_at_ = kNever;
+  key_.read(life_.guard([this](const env::LeaderKey::Record& record) {
+    next_request_at_ = env_.clock.now() + kKeyRequestPause;
+    if (!record) return report("cannot read " + key_.description() + ": " + record.error().text);
+    on_record(*record);
+  }));
+}
+
+void KeyDiscovery::publish() {
+  const raft::Core& core = consensus_.core();
+  // Until the first entry is durable, a crash makes this node new again, and it needs its mark.
+  if (core.commit() == LogIndex{}) return;
+  if (core.term() == published_term_ && env_.clock.now() < republish_at_) return;
+  next_request_at_ = kNever;
+  key_.overwrite(own_record(false), life_.guard([this, term = core.term()](const Status& status) {
+    next_request_at_ = env_.clock.now() + kKeyRequestPause;
+    if (!status)
+      return report(fmt::format("cannot update {}, so new nodes may not find this leader: {}",
+                                key_.description(), status.error().text));
+    published_term_ = term;
+    republish_at_ = env_.clock.now() + kRepublishInterval;
+  }));
+}
+
+void KeyDiscovery::on_record(const std::optional<env::LeaderRecord>& record) {
+  const bool may_bootstrap = founding_.is_looking() && options_.voter;
+  if (!record) {
+    if (may_bootstrap) return create();
+    return founding_.suspend(key_.description() + " does not exist; a voter must create it");
+  }
+  const std::string names =
+      fmt::format("{} names node {} at {}", key_.description(), record->id, record->raft_addr);
+  const bool is_own = record->id == options_.self.value && record->raft_addr == options_.raft_addr;
+  if (is_own && may_bootstrap && (record->bootstrapping || LOCKSTEP_BUG(key_owner_bootstraps)))
+    return founding_.bootstrap_alone();
+  if (record->bootstrapping)
+    return founding_.suspend(names +
+                             ", which has not finished its bootstrap. If that node is gone for "
+                             "good, delete the key");
+  if (record->raft_addr == options_.raft_addr)
+    return founding_.suspend(names +
+                             ", but the data directory at that address is empty. Another member "
+                             "must become the leader. If that cluster no longer exists, delete "
+                             "the key or change -disco-key");
+  joiner_.use_discovered({record->raft_addr});
+  founding_.join_discovered(names + "; joining its cluster");
+  const std::string error = env_.peers.connection_error(record->raft_addr);
+  if (joiner_.waits_for_admission() && !error.empty())
+    report(
+        fmt::format("{}, which is unreachable ({}). If that cluster no longer exists, delete "
+                    "the key or change -disco-key, and restart this node",
+                    names, error));
+}
+
+void KeyDiscovery::create() {
+  next_request_at_ = kNever;
+  key_.create(own_record(true), life_.guard([this](const Result<bool>& created) {
+    next_request_at_ = env_.clock.now() + kKeyRequestPause;
+    if (!created && LOCKSTEP_BUG(key_timeout_wins)) return founding_.bootstrap_alone();
+    if (!created)
+      return report("cannot create " + key_.description() + ": " + created.error().text);
+    if (*created) founding_.bootstrap_alone();
+  }));
+}
+
+void KeyDiscovery::report(const std::string& problem) {
+  founding_.suspend(problem);
+  if (env_.clock.now() < next_report_at_) return;
+  next_report_at_ = env_.clock.now() + kKeyReportInterval;
+  env_.log.write(LogLevel::warning, "discovery", problem);
+}
+
+}  // namespace lockstep::node
