@@ -1,30 +1,81 @@
 # Container images of Lockstep. A build always compiles the source in the build context:
 #   docker build --target server --build-arg LOCKSTEP_COMMIT=$(git rev-parse --short HEAD) -t localhost/lockstep/lockstep .
-# ci/images reuses the stages that have no RUN instruction to package binaries built on the host.
+# It works with BuildKit and with the legacy builder, which runs every stage that precedes its target.
+# ci/images reuses the stages server, sim and chaos, to package binaries built on the host.
 ARG BASE=debian:bookworm-slim
 
-FROM ${BASE} AS build
+FROM ${BASE} AS toolchain
 LABEL lockstep.stage=build
+ENV CCACHE_DIR=/ccache
+WORKDIR /src
+COPY ci/setup ci/sources ci/
+RUN ci/setup build
+
+# Each part of the source fills ccache in a stage of its own, so a change recompiles only the parts that it touches.
+FROM toolchain AS parts
+COPY . .
+RUN ci/deploy/image_parts split /parts
+
+FROM toolchain AS sqlite
+COPY --from=parts /parts/sqlite .
+# BuildKit passes this argument on to the stages that start from this one.
+ARG BUILDPLATFORM
+RUN ci/deploy/image_parts compile
+
+FROM sqlite AS storage
+COPY --from=parts /parts/storage .
+RUN ci/deploy/image_parts compile
+
+FROM sqlite AS node
+COPY --from=parts /parts/node .
+RUN ci/deploy/image_parts compile
+
+FROM sqlite AS api
+COPY --from=parts /parts/api .
+RUN ci/deploy/image_parts compile
+
+FROM sqlite AS shell
+COPY --from=parts /parts/shell .
+RUN ci/deploy/image_parts compile
+
+FROM sqlite AS network
+COPY --from=parts /parts/network .
+RUN ci/deploy/image_parts compile
+
+FROM sqlite AS host
+COPY --from=parts /parts/host .
+RUN ci/deploy/image_parts compile
+
+FROM scratch AS compiled
+COPY --from=storage /ccache /ccache
+COPY --from=node /ccache /ccache
+COPY --from=api /ccache /ccache
+COPY --from=shell /ccache /ccache
+COPY --from=network /ccache /ccache
+COPY --from=host /ccache /ccache
+
+FROM toolchain AS build
+COPY --from=compiled /ccache /ccache
+COPY . .
 # The context has no .git, so `-version` reports this commit, or "unknown".
 ARG LOCKSTEP_COMMIT=
-ENV LOCKSTEP_COMMIT=${LOCKSTEP_COMMIT}
-COPY . /src
-WORKDIR /src
-RUN ci/setup build && cmake --preset release -Wno-dev && \
-    ninja -C build/release -j"$(nproc)" lockstepd && ci/deploy/image_root
+RUN cmake --preset release -Wno-dev -DLOCKSTEP_TESTS=OFF && \
+    ninja -C build/release -j"$(nproc)" lockstepd lockstep && ci/deploy/image_root
 
-# One node. It reads the same environment variables as rqlite's image (docs/operations/deploy.md).
+# One node and the SQL shell. It takes the environment variables and the volume of rqlite's image
+# (docs/operations/deploy.md). /rqlite/file is not a VOLUME, because the node uses it only if the user mounts one.
 FROM scratch AS server
 COPY --from=build /src/build/image/server/ /
-COPY --from=build --chown=1000:1000 /src/build/image/data/ /lockstep/
+COPY --from=build --chown=1000:1000 /src/build/image/data/ /
 USER 1000:1000
 VOLUME /lockstep/file
 EXPOSE 4001 4002
 ENTRYPOINT ["/bin/lockstepd", "run"]
 
-# This stage follows `server` because the legacy builder runs every stage that precedes its target.
 FROM build AS build-tools
-RUN ci/setup chaos && ninja -C build/release -j"$(nproc)" lockstep-sim lockstep-chaos && ci/deploy/image_root
+ARG LOCKSTEP_COMMIT=
+RUN ci/setup chaos && cmake -DLOCKSTEP_TOOLS=ON build/release && \
+    ninja -C build/release -j"$(nproc)" lockstep-sim lockstep-chaos && ci/deploy/image_root
 
 # The simulator alone, for sweeps on many machines (ci/sweep.yaml).
 FROM scratch AS sim
@@ -32,8 +83,10 @@ COPY --from=build-tools /src/build/image/sim/ /
 USER 1000:1000
 ENTRYPOINT ["/bin/lockstep-sim"]
 
-# The chaos test driver and its per-node agents (docs/testing/chaos.md).
-FROM server AS chaos
-USER 0:0
+# The chaos test driver and its per-node agents (docs/testing/chaos.md). It declares no VOLUME, so a node's data
+# goes away with its container.
+FROM scratch AS chaos
 COPY --from=build-tools /src/build/image/chaos/ /
+COPY --from=build-tools --chown=1000:1000 /src/build/image/data/ /
+EXPOSE 4001 4002
 ENTRYPOINT ["/bin/lockstep-chaos"]

@@ -3,7 +3,8 @@
 # take another PORT, or ADDRESS:PORT. See docs/operations/deploy.md.
 #
 # The chaos test drops tables and wipes disks, so it has its own cluster, c1 to c3 (docs/testing/chaos.md):
-#   docker compose --profile chaos run --rm chaos
+#   mkdir -p chaos-out
+#   docker compose --profile chaos run --rm --user "$(id -u)" chaos
 #   docker compose --profile chaos rm -sfv c1 c2 c3
 #
 # Image names start with localhost/ so that a missing image is never requested from a public registry.

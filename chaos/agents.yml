@@ -1,7 +1,8 @@
 # An overlay for docker-compose.yml: n1 to n3 run under agents, and the service `nemesis` injects faults and checks
 # the history. Add -f chaos/power.yml for disk faults, which need more privileges. `ci/chaos --compose` runs both
 # in a temporary project and removes it afterwards. By hand, give it a project name of its own:
-#   docker compose -p lockstep-chaos -f docker-compose.yml -f chaos/agents.yml run --rm nemesis
+#   mkdir -p chaos-out
+#   docker compose -p lockstep-chaos -f docker-compose.yml -f chaos/agents.yml run --rm --user "$(id -u)" nemesis
 #   docker compose -p lockstep-chaos -f docker-compose.yml -f chaos/agents.yml down -v
 x-agent: &agent
   image: ${LOCKSTEP_CHAOS_IMAGE:-localhost/lockstep/chaos:latest}

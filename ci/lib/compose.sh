@@ -2,9 +2,10 @@
 # Shared by the tests of containers: a compose project of its own name and ports, which is removed however the test
 # ends. Source after lib.sh and make_scratch.
 
-# Compose v2 is a part of the docker command; Debian 12 has the older program.
+# Compose v2 and later are a part of the docker command; Debian 12 has the older program. COMPOSE names another.
 composer=(docker-compose)
 command -v docker-compose >/dev/null || composer=(docker compose)
+[[ -z ${COMPOSE:-} ]] || composer=("$COMPOSE")
 
 # Without an engine there is nothing to test: says so and ends the script; an automatic run must have one.
 need_engine() {
