@@ -43,6 +43,28 @@ constexpr std::size_t kGroupsBytesMax = 256;
 // millisecond.
 constexpr long kChainBytesMax = 16 << 10;
 
+// Whether an extension of the ClientHello, a list of 16-bit values after a length of
+// `length_bytes`, contains `value`.
+bool hello_lists(SSL* ssl, unsigned extension, std::size_t length_bytes, int value) {
+  const unsigned char* list = nullptr;
+  std::size_t size = 0;
+  if (SSL_client_hello_get0_ext(ssl, extension, &list, &size) != 1) return false;
+  for (std::size_t at = length_bytes; at + 1 < size; at += 2)
+    if ((list[at] << 8 | list[at + 1]) == value) return true;
+  return false;
+}
+
+// In TLS 1.2 the server's groups also limit the curve of a client's certificate.
+bool needs_larger_curves(SSL* ssl) {
+  constexpr int kP256 = 23;
+  constexpr int kX25519 = 29;
+  if (!hello_lists(ssl, TLSEXT_TYPE_supported_groups, 2, kX25519) &&
+      !hello_lists(ssl, TLSEXT_TYPE_supported_groups, 2, kP256))
+    return true;
+  return (SSL_get_verify_mode(ssl) & SSL_VERIFY_PEER) != 0 &&
+         !hello_lists(ssl, TLSEXT_TYPE_supported_versions, 1, TLS1_3_VERSION);
+}
+
 int bound_hello(SSL* ssl, int* alert, void*) {
   const unsigned char* part = nullptr;
   int* types = nullptr;
@@ -56,9 +78,12 @@ int bound_hello(SSL* ssl, int* alert, void*) {
     fits = fits && (types[i] != TLSEXT_TYPE_supported_groups || size <= kGroupsBytesMax);
   }
   OPENSSL_free(types);
-  if (fits && bytes <= kHelloBytesMax) return SSL_CLIENT_HELLO_SUCCESS;
-  *alert = SSL_AD_ILLEGAL_PARAMETER;
-  return SSL_CLIENT_HELLO_ERROR;
+  if (!fits || bytes > kHelloBytesMax) {
+    *alert = SSL_AD_ILLEGAL_PARAMETER;
+    return SSL_CLIENT_HELLO_ERROR;
+  }
+  if (needs_larger_curves(ssl)) SSL_set1_groups_list(ssl, "X25519:P-256:P-384:P-521");
+  return SSL_CLIENT_HELLO_SUCCESS;
 }
 
 std::string common_name_of(X509* certificate) {
@@ -133,8 +158,8 @@ Context::Context(Settings settings, ssl_ctx_st* context)
   // A client's own secrets are sessions without an id.
   SSL_CTX_set_session_id_context(context_, reinterpret_cast<const unsigned char*>(kSessions.data()),
                                  static_cast<unsigned>(kSessions.size()));
-  // Everybody has one of these. To know of P-384 or P-521 besides costs OpenSSL 3.0 two
-  // milliseconds in every handshake, whatever is chosen in the end: three times the rest of it.
+  // Listing P-384 and P-521 costs OpenSSL 3.0 two milliseconds in every handshake, three times the
+  // rest of it, so bound_hello() adds them only for the clients that may need them.
   SSL_CTX_set1_groups_list(context_, "X25519:P-256");
 }
 
