@@ -54,10 +54,29 @@ bool takes_long_body(const Route& route) {
   return std::ranges::find(kThose, route.serve) != std::end(kThose);
 }
 
+Response method_not_allowed(const Route& route) {
+  std::string methods;
+  for (const char c : route.methods) methods += c == ' ' ? ", " : std::string(1, c);
+  Response response = bare_response(405, route.json);
+  // A POST to /db/queue is only for other nodes.
+  response.headers.emplace_back("Allow", route.serve == &serve_queue ? "GET" : methods);
+  return response;
+}
+
+// A browser sends only the methods and headers that the response to its preflight lists. The common
+// headers keep rqlite's shorter lists, and a header that occurs twice counts as one list.
+Response preflight_response(const HandlerOptions& options) {
+  Response response = empty_response(200);
+  if (options.http_allow_origin.empty()) return response;
+  response.headers.emplace_back("Access-Control-Allow-Methods", "DELETE");
+  response.headers.emplace_back("Access-Control-Allow-Headers", "Idempotency-Key, X-Request-Id");
+  return response;
+}
+
 // The client may do what it asks for.
 void enter(Context& context, const Route& route, ExchangePtr exchange) {
   if (!allows(route, exchange->request.method))
-    return exchange->responder.answer(bare_response(405, route.json));
+    return exchange->responder.answer(method_not_allowed(route));
   if (route.serve == nullptr) return exchange->responder.answer(not_implemented(route.missing));
   if (exchange->request.body.size() > kLongBody && !takes_long_body(route))
     return exchange->responder.answer(text_response(
@@ -144,7 +163,7 @@ void serve_at(Context& context, std::shared_ptr<const Destination>&& destination
   // The node that passed it on adds its own headers.
   Responder responder =
       forwarded ? std::move(given) : for_client(context, *destination, request, std::move(given));
-  if (request.method == "OPTIONS"sv) return responder.answer(empty_response(200));
+  if (request.method == "OPTIONS"sv) return responder.answer(preflight_response(context.options));
   if (!params) return responder.answer(text_response(400, params.error().text));
   if (route == nullptr) return responder.answer(empty_response(404));
   ExchangePtr exchange(new Exchange{.context = context,
@@ -196,6 +215,8 @@ Headers common_headers(const HandlerOptions& options) {
                        options.access ? "Content-Type, Authorization" : "Content-Type");
   if (!options.http_allow_origin.empty()) {
     headers.emplace_back("Access-Control-Allow-Origin", options.http_allow_origin);
+    headers.emplace_back("Access-Control-Expose-Headers",
+                         "X-Request-Id, X-Rqlite-Served-By, X-Rqlite-Version, Warning");
   }
   if (options.access) {
     headers.emplace_back("Access-Control-Allow-Credentials", "true");

@@ -23,6 +23,25 @@ TEST_F(HandlerTest, every_response_has_the_common_headers) {
   }
 }
 
+TEST_F(HandlerTest, a_preflight_allows_every_method_and_header_that_the_api_uses) {
+  start(Standing::leader);
+  const Response response = *send("OPTIONS", "/%zz");
+  std::string allowed;
+  for (const Headers& headers : {*response.common, response.headers})
+    for (const auto& [name, value] : headers)
+      if (name.starts_with("Access-Control-Allow-")) allowed += value + "; ";
+  EXPECT_EQ(allowed,
+            "OPTIONS, GET, POST; Content-Type; *; DELETE; Idempotency-Key, X-Request-Id; ");
+  EXPECT_TRUE(header_of(get("/status"), "Access-Control-Expose-Headers").contains("X-Request-Id"));
+}
+
+TEST_F(HandlerTest, a_405_lists_the_allowed_methods) {
+  start(Standing::leader);
+  EXPECT_EQ(header_of(*send("HEAD", "/db/query"), "Allow"), "GET, POST");
+  EXPECT_EQ(header_of(get("/remove"), "Allow"), "DELETE");
+  EXPECT_EQ(header_of(post("/db/queue", ""), "Allow"), "GET");
+}
+
 TEST_F(HandlerTest, checks_come_in_rqlite_s_order) {
   start(Standing::leader);
   EXPECT_EQ(send("OPTIONS", "/nowhere?timeout=x")->status, 200u);

@@ -263,6 +263,7 @@ void serve_queue(Context& context, ExchangePtr exchange) {
   if (!reads) {
     Response response = json_response({});
     response.status = 405;
+    response.headers.emplace_back("Allow", "GET");
     return exchange->responder.answer(std::move(response));
   }
   if (context.options.queue == nullptr)

@@ -42,7 +42,7 @@ std::string_view std_view(View text) {
 
 // A name or address and maybe a port, as RFC 3986 spells them (3.2.2); may be empty.
 bool is_host(View text) {
-  static constexpr std::string_view kMarks = "-._~%!$&'()*+;=:[]";
+  static constexpr std::string_view kMarks = "-._~%!$&'()*+,;=:[]";
   return std::ranges::all_of(std_view(text), [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
            kMarks.contains(c);
@@ -75,13 +75,12 @@ class RequestParser final : public http::basic_parser<true> {
   void on_request_impl(http::verb, View method, View target, int version, error_code&) override {
     http_version = version;
     request.method = std_view(method);
-    std::string_view path = std_view(target);
+    request.target = std_view(target);
     // Absolute form, as proxies send it: the host part is of no interest.
-    if (path.starts_with("http://") || path.starts_with("https://")) {
-      const std::size_t slash = path.find('/', path.find("//") + 2);
-      path = slash == std::string_view::npos ? "/" : path.substr(slash);
+    if (iequals(target.substr(0, 7), "http://") || iequals(target.substr(0, 8), "https://")) {
+      request.target.erase(0, request.target.find_first_of("/?", request.target.find("//") + 2));
+      if (!request.target.starts_with('/')) request.target.insert(0, 1, '/');
     }
-    request.target = path;
     // What is held of it has the same limit (put()).
     if (api::may_come_in_parts(request.method, request.target)) body_limit(boost::none);
   }

@@ -53,9 +53,21 @@ TEST(HttpParser, a_request_names_one_host) {
   for (const std::string_view host : {"a b", "a/b", "a, b", "a\xff", "user@a"})
     EXPECT_EQ(refusal_of("GET / HTTP/1.1\r\nHost: " + std::string(host) + "\r\n\r\n"), 400u)
         << host;
-  for (const std::string_view host : {"", "a:4001", "[::1]:4001", "a_b.c-d~e", "%41"})
+  for (const std::string_view host : {"", "a:4001", "[::1]:4001", "a_b.c-d~e", "a,b", "%41"})
     EXPECT_EQ(refusal_of("GET / HTTP/1.1\r\nHost: " + std::string(host) + "\r\n\r\n"), 0u) << host;
   EXPECT_EQ(refusal_of("GET / HTTP/1.0\r\n\r\n"), 0u);
+}
+
+TEST(HttpParser, an_absolute_target_loses_its_scheme_and_host) {
+  const std::pair<std::string, std::string> targets[] = {{"http://a:1/status?x", "/status?x"},
+                                                         {"HTTP://A/Status", "/Status"},
+                                                         {"Https://a", "/"},
+                                                         {"http://a?q=/db", "/?q=/db"}};
+  for (const auto& [sent, target] : targets) {
+    HttpParser parser(kLimits);
+    feed(parser, "GET " + sent + " HTTP/1.1\r\nHost: a\r\n\r\n");
+    EXPECT_EQ(parser.request().target, target);
+  }
 }
 
 TEST(HttpParser, expectations_but_one_are_refused_with_or_without_a_body) {
