@@ -312,7 +312,8 @@ Status PosixDisk::claim(std::string_view name, env::ByteRange range) {
 
 std::optional<env::Disk::Space> PosixDisk::space() {
   struct statvfs info{};
-  if (::fstatvfs(dir_fd_, &info) != 0) return std::nullopt;
+  // ramfs, an unlimited tmpfs and some FUSE file systems report a size of 0.
+  if (::fstatvfs(dir_fd_, &info) != 0 || info.f_blocks == 0) return std::nullopt;
   return Space{.free_bytes = std::uint64_t{info.f_bavail} * info.f_frsize,
                .total_bytes = std::uint64_t{info.f_blocks} * info.f_frsize};
 }

@@ -1,7 +1,10 @@
 #include "sql/engine/ballast.h"
 
 #include <algorithm>
+#include <cstring>
 #include <string>
+
+#include "base/rng.h"
 
 namespace lockstep::sql {
 namespace {
@@ -28,8 +31,13 @@ void Ballast::take() {
 
 Status Ballast::write(std::uint64_t bytes) {
   TRY_ASSIGN(const auto file, disk_.open(kName, env::OpenMode::create));
-  // Not a hole: its blocks are to be there.
-  const std::string portion(kMiB, '\x5a');
+  // The bytes are random, because a file system that compresses would reserve no space for a run.
+  std::string portion(kMiB, '\0');
+  Rng rng(0);
+  for (std::size_t at = 0; at < portion.size(); at += sizeof(std::uint64_t)) {
+    const std::uint64_t word = rng.next();
+    std::memcpy(&portion[at], &word, sizeof word);
+  }
   for (std::uint64_t at = 0; at < bytes; at += portion.size()) TRY(file->write(at, portion));
   return {};
 }

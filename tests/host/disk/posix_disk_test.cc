@@ -185,6 +185,13 @@ TEST_F(PosixDiskTest, an_unwritable_folder_is_a_clear_error) {
   ASSERT_EQ(::chmod(path.c_str(), 0700), 0);
 }
 
+TEST_F(PosixDiskTest, a_file_system_that_reports_no_size_is_not_full) {
+  EXPECT_GT(open_folder()->space().value().total_bytes, 0u);
+  // Like ramfs, /proc reports 0 blocks.
+  PosixDisk proc("/proc", ::open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC), -1);
+  EXPECT_FALSE(proc.space());
+}
+
 TEST_F(PosixDiskTest, a_full_device_is_no_space) {
   const int full = ::open("/dev", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (full < 0 || !exists("/dev/full")) GTEST_SKIP() << "no /dev/full";
