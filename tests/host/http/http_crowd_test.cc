@@ -42,6 +42,8 @@ TEST_F(HttpCrowd, that_waits_with_long_headers_is_bounded_and_gives_way) {
   serve();
   std::list<TcpClient> clients;
   const auto is_let_in = [&] {
+    // Only requests that have waited this long may be dismissed.
+    run_for(loop_, options_.wait_when_full);
     const std::size_t before = held_.size();
     TcpClient& client = clients.emplace_back(port_);
     client.send(loop_, "GET / HTTP/1.1\r\nHost: a\r\nX: " + std::string(30'000, 'x') + "\r\n\r\n");
