@@ -113,6 +113,15 @@ void write_storage(MetricsText& out, const node::NodeStatus& status) {
     out.sample(std::uint64_t{1}, {{"result", status.comparison.result}});
 }
 
+void write_disk(MetricsText& out, const FolderFacts& folder) {
+  out.family("lockstep_disk_free_bytes", "gauge",
+             "Free space on the file system of the data directory. Absent if it reports no size.");
+  if (folder.disk_size_bytes > 0) out.sample(folder.disk_free_bytes);
+  out.family("lockstep_disk_size_bytes", "gauge",
+             "Size of the file system of the data directory. Absent if it reports no size.");
+  if (folder.disk_size_bytes > 0) out.sample(folder.disk_size_bytes);
+}
+
 void write_queue(MetricsText& out, const WriteQueue::Status& status) {
   out.gauge("lockstep_queue_requests", "Queued write requests that have not been applied yet.",
             status.requests);
@@ -131,6 +140,10 @@ void write_queue(MetricsText& out, const WriteQueue::Status& status) {
 void write_process(MetricsText& out, const ProcessFacts& facts) {
   out.counter("lockstep_images_taken_total", "Snapshots received from the leader and installed.",
               facts.images_taken);
+  out.counter("lockstep_repairs_total",
+              "Times since the process started that the node went offline to repair corrupt or "
+              "diverged storage from its peers.",
+              facts.repairs);
   out.gauge("lockstep_longest_turn_seconds", "Longest event loop stall since the process started.",
             facts.longest_turn);
   out.gauge("lockstep_http_connections", "Open HTTP client connections.", facts.http_connections);
@@ -221,6 +234,7 @@ void serve_metrics(Context& context, ExchangePtr exchange) {
   const node::NodeStatus status = context.node.status();
   write_node(out, status);
   write_storage(out, status);
+  if (context.options.folder_facts) write_disk(out, *context.options.folder_facts);
   write_requests(out, *context.options.counters);
   if (context.options.queue) write_queue(out, context.options.queue->status());
   if (context.options.process_facts) write_process(out, context.options.process_facts());

@@ -16,6 +16,9 @@ struct FolderFacts {
   std::uint64_t log_bytes = 0;
   std::uint64_t main_bytes = 0;  // of db.sqlite
   WallTime modified;             // that, or its write-ahead file
+  // Of its file system. Both are 0 if that reports no size.
+  std::uint64_t disk_free_bytes = 0;
+  std::uint64_t disk_size_bytes = 0;
 };
 
 struct ProcessFacts {
@@ -34,6 +37,7 @@ struct ProcessFacts {
   std::uint64_t peer_links = 0;      // from other nodes, now
   std::uint64_t frames_dropped = 0;  // to other nodes
   std::uint64_t images_taken = 0;    // a database that came whole from another node
+  std::uint64_t repairs = 0;         // of corrupt storage, begun since the process started
 };
 
 }  // namespace lockstep::api

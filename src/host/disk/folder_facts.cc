@@ -1,6 +1,7 @@
 #include "host/disk/folder_facts.h"
 
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -12,6 +13,10 @@ namespace lockstep::host {
 
 api::FolderFacts look_at_folder(const std::string& path) {
   api::FolderFacts facts;
+  if (struct statvfs disk{}; ::statvfs(path.c_str(), &disk) == 0) {
+    facts.disk_free_bytes = std::uint64_t{disk.f_bavail} * disk.f_frsize;
+    facts.disk_size_bytes = std::uint64_t{disk.f_blocks} * disk.f_frsize;
+  }
   std::error_code problem;
   for (std::filesystem::directory_iterator it(path, problem), end; !problem && it != end;
        it.increment(problem)) {

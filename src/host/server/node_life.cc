@@ -260,6 +260,7 @@ void NodeLife::repair(const Error& damage) {
   if (!planned && migrates) return events_.failed(planned.error());
   if (!planned) return events_.failed({damage.code, damage.text + advice(disk_, damage)});
   if (!migrates) log_.write(LogLevel::warning, "repair", "damaged storage: " + damage.text);
+  if (!migrates) ++repairs_begun_;
   life_->repair = std::move(*planned);
   repairs_ = damage.text;
   const Duration pause = repair_pace_.pause_before(loop_.now());

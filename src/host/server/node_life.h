@@ -80,6 +80,8 @@ class NodeLife {
 
   // How often a node was opened again with a database that came whole from another node.
   [[nodiscard]] std::uint64_t images_taken() const { return images_taken_; }
+  // How often a repair of corrupt storage was begun. A migration does not count.
+  [[nodiscard]] std::uint64_t repairs_begun() const { return repairs_begun_; }
 
   // The recovery is done; a later life opens what it finds.
   void forget_recovery() { options_.recover_members.reset(); }
@@ -113,6 +115,7 @@ class NodeLife {
   std::unique_ptr<Life> life_;
   std::uint64_t lives_ = 0;
   std::uint64_t images_taken_ = 0;
+  std::uint64_t repairs_begun_ = 0;
   bool was_member_ = false;  // in one of them
   node::LeaderChanges leader_changes_;
   TimePoint began_{};

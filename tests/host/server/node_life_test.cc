@@ -228,6 +228,7 @@ TEST_F(NodeLifeTest, a_node_whose_database_is_damaged_gets_it_from_its_peers) {
   EXPECT_EQ(member(2).opened, 1);
   EXPECT_EQ(rows(member(2)), counted(100));
   EXPECT_TRUE(member(2).log.contains("damaged storage: "));
+  EXPECT_EQ(member(2).life->repairs_begun(), 1u);
 }
 
 // Mended, it would be a voter that has promised nothing.
