@@ -1,11 +1,10 @@
 #include "host/config/config_check.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <set>
 #include <utility>
 
+#include "host/config/flag_error.h"
 #include "host/config/join_target.h"
 #include "host/config/node_keys.h"
 #include "host/os/address.h"
@@ -47,7 +46,8 @@ Status check_addresses(const Config& config) {
   TRY(check_address("raft-addr", config.raft_addr, false));
   const bool any_port = config.http_addr.ends_with(":0") || config.raft_addr.ends_with(":0");
   if (config.http_addr == config.raft_addr && !any_port)
-    return fail(Errc::invalid, "HTTP and Raft addresses must differ: " + config.http_addr);
+    return fail(Errc::invalid,
+                "flag -raft-addr: HTTP and Raft addresses must differ: " + config.http_addr);
   const std::string& http = config.http_adv_addr.empty() ? config.http_addr : config.http_adv_addr;
   const std::string& raft = config.raft_adv_addr.empty() ? config.raft_addr : config.raft_adv_addr;
   TRY(check_address("http-adv-addr", http, true));
@@ -55,15 +55,16 @@ Status check_addresses(const Config& config) {
   if (!config.http_probe_addr.empty())
     TRY(check_address("http-probe-addr", config.http_probe_addr, false));
   if (http == raft && !any_port)
-    return fail(Errc::invalid, "HTTP and Raft advertised addresses must differ: " + http);
+    return fail(Errc::invalid,
+                "flag -raft-adv-addr: HTTP and Raft advertised addresses must differ: " + http);
   return {};
 }
 
 // With the words of rqlite, where it has some.
 Status check_http_tls(const Config& config) {
-  for (const std::string& file : {config.http_ca_cert, config.http_cert, config.http_key})
-    if (!file.empty() && ::access(file.c_str(), F_OK) != 0)
-      return fail(Errc::invalid, file + " does not exist");
+  TRY(check_file_exists("-http-ca-cert", config.http_ca_cert));
+  TRY(check_file_exists("-http-cert", config.http_cert));
+  TRY(check_file_exists("-http-key", config.http_key));
   if (config.http_cert.empty() != config.http_key.empty())
     return fail(Errc::invalid, "either both -http-cert and -http-key must be set, or neither");
   if (!config.http_verify_common_name.empty() && !config.http_verify_client)
@@ -145,11 +146,14 @@ Status check_config(const Config& config) {
   TRY(check_names(config));
   TRY(check_http_tls(config));
   TRY(check_addresses(config));
+  if (config.http_allow_origin.find_first_of("\r\n") != std::string::npos)
+    return fail(Errc::invalid, "flag -http-allow-origin: must not contain a line break");
   TRY(check_join(config));
   TRY(check_positive("join-interval", config.join_interval));
   TRY(check_positive("bootstrap-expect-timeout", config.bootstrap_expect_timeout));
   if (config.raft_heartbeat_timeout < milliseconds(1))
     return fail(Errc::invalid, "flag -raft-heartbeat-timeout: must be at least 1ms");
+  TRY(check_positive("raft-heartbeat-timeout", config.raft_heartbeat_timeout));
   TRY(check_positive("raft-election-timeout", config.raft_election_timeout));
   TRY(check_positive("raft-apply-timeout", config.raft_apply_timeout));
   // Below this a busy disk looks like a dead leader.
@@ -163,6 +167,9 @@ Status check_config(const Config& config) {
     return fail(Errc::invalid, "flag -scrub-int: must be 0, or from 10s to 8760h");
   if (config.db_wal_max_size == 0 || config.db_wal_max_size <= config.raft_snap_wal_size)
     return fail(Errc::invalid, "flag -db-wal-max-size: must be above -raft-snap-wal-size");
+  // Checkpoints begin at half of this size, which must not be 0.
+  if (config.db_wal_max_size < 2)
+    return fail(Errc::invalid, "flag -db-wal-max-size: must be at least 2 bytes");
   TRY(check_count("write-queue-capacity", config.write_queue_capacity));
   TRY(check_count("write-queue-batch-size", config.write_queue_batch_size));
   if (config.write_queue_timeout > std::chrono::hours(1))

@@ -1,20 +1,15 @@
 #include "host/config/node_keys.h"
 
-#include <unistd.h>
-
 #include <array>
 #include <utility>
+
+#include "host/config/flag_error.h"
 
 namespace lockstep::host {
 
 namespace {
 
 constexpr std::string_view kForNodes = "TLS between nodes";
-
-Status check_file(const std::string& path) {
-  if (path.empty() || ::access(path.c_str(), F_OK) == 0) return {};
-  return fail(Errc::invalid, path + " does not exist");
-}
 
 // The first flag that only certificates give a meaning to.
 std::string_view flag_for_certificates(const Config& config) {
@@ -84,9 +79,10 @@ std::string NodeKeys::expected_at(const std::string& host) const {
 }
 
 Status check_node_keys(const Config& config) {
-  for (const std::string& path :
-       {config.node_ca_cert, config.node_cert, config.node_key, config.cluster_secret_file})
-    TRY(check_file(path));
+  TRY(check_file_exists("-node-ca-cert", config.node_ca_cert));
+  TRY(check_file_exists("-node-cert", config.node_cert));
+  TRY(check_file_exists("-node-key", config.node_key));
+  TRY(check_file_exists("-cluster-secret-file", config.cluster_secret_file));
   if (const std::string_view flag = flag_for_certificates(config);
       !flag.empty() && !config.cluster_secret_file.empty())
     return fail(Errc::invalid, "flag -cluster-secret-file cannot be combined with " +

@@ -1,9 +1,11 @@
 #include "host/http/http_ports.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <string_view>
 #include <utility>
 
+#include "host/config/flag_error.h"
 #include "host/http/http_message.h"
 #include "host/os/client_memory.h"
 #include "host/os/resources.h"
@@ -13,6 +15,9 @@ namespace lockstep::host {
 namespace {
 
 Result<std::shared_ptr<Credentials>> open_credentials(LogSink& log, const Config& config) {
+  // Without a certificate, the CA file serves only -join, which would read it much later.
+  if (config.http_cert.empty() && !config.http_ca_cert.empty())
+    TRY(tls::Context::open({.side = tls::Side::client, .ca_file = config.http_ca_cert}));
   if (config.http_cert.empty()) return nullptr;
   return Credentials::open(log, {.name = "TLS for clients",
                                  .settings = {.side = tls::Side::server,
@@ -36,6 +41,15 @@ HttpOptions http_options(const Config& config, std::shared_ptr<sql::MemoryBudget
   return options;
 }
 
+// Whether the directory of the Unix socket is the data directory or one of its ancestors.
+bool is_made_with_data_folder(const Config& config) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  const fs::path data = fs::weakly_canonical(fs::absolute(config.data_folder, error), error);
+  const fs::path parent = fs::weakly_canonical(config.http_unix_socket, error).parent_path();
+  return std::ranges::mismatch(parent, data).in1 == parent.end();
+}
+
 // There is little to ask, and so little to hold.
 HttpOptions for_probes() {
   return {.body_bytes_max = 0,
@@ -56,7 +70,7 @@ HttpServer::Handle readiness_alone(HttpServer::Handle handle) {
     // Its answer goes out without the body.
     if (request.method == "HEAD") request.method = "GET";
     if (request.method != "GET")
-      return responder.answer({.status = 405, .headers = {}, .body = {}});
+      return responder.answer({.status = 405, .headers = {{"Allow", "GET, HEAD"}}, .body = {}});
     handle(std::move(request), std::move(responder));
   };
 }
@@ -72,24 +86,32 @@ Result<std::unique_ptr<HttpPorts>> HttpPorts::open(Loop& loop, LogSink& log, con
   for (const std::string& warning : resource_warnings(process_resources(), config.max_memory))
     log.write(LogLevel::warning, "node", warning);
   ports->budget_ = std::make_shared<sql::MemoryBudget>(config.max_memory);
-  TRY_ASSIGN(ports->credentials_, open_credentials(log, config));
+  TRY_ASSIGN(ports->credentials_, naming_tls_flag("-http", open_credentials(log, config)));
   TRY_ASSIGN(const HostPort address, parse_host_port(config.http_addr));
-  TRY_ASSIGN(const Listening socket, listen_on(address));
+  TRY_ASSIGN(const Listening socket, naming_flag("-http-addr", listen_on(address)));
   ports->port_ = socket.port;
   ports->memory_ = config.max_memory;
   ports->api_ = std::make_unique<HttpServer>(
       loop, log, socket, http_options(config, ports->budget_, connections_max, audit), handle,
       ports->credentials_);
-  if (!config.http_unix_socket.empty()) {
-    TRY_ASSIGN(ports->socket_file_, SocketFile::listen_at(config.http_unix_socket));
-    ports->api_->listen_in_clear(ports->socket_file_->socket());
-  }
+  if (const Status listens = ports->listen_at_socket_file(config);
+      !listens && !(listens.error().code == Errc::not_found && is_made_with_data_folder(config)))
+    return std::unexpected(listens.error());
   if (config.http_probe_addr.empty()) return ports;
   TRY_ASSIGN(const HostPort probe_address, parse_host_port(config.http_probe_addr));
-  TRY_ASSIGN(const Listening probe_socket, listen_on(probe_address));
+  TRY_ASSIGN(const Listening probe_socket,
+             naming_flag("-http-probe-addr", listen_on(probe_address)));
   ports->probes_ = std::make_unique<HttpServer>(loop, log, probe_socket, for_probes(),
                                                 readiness_alone(std::move(handle)));
   return ports;
+}
+
+Status HttpPorts::listen_at_socket_file(const Config& config) {
+  if (config.http_unix_socket.empty() || socket_file_) return {};
+  TRY_ASSIGN(socket_file_,
+             naming_flag("-http-unix-socket", SocketFile::listen_at(config.http_unix_socket)));
+  api_->listen_in_clear(socket_file_->socket());
+  return {};
 }
 
 void HttpPorts::set_handler(const HttpServer::Handle& handle) {

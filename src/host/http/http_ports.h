@@ -23,6 +23,10 @@ class HttpPorts {
                                                  std::size_t connections_max, api::Audit* audit,
                                                  HttpServer::Handle handle);
 
+  // open() leaves out a Unix socket whose directory is yet to be created with the data directory.
+  // Call this once that exists; it does nothing if there is no such socket.
+  Status listen_at_socket_file(const Config& config);
+
   // For both ports, from the next request on.
   void set_handler(const HttpServer::Handle& handle);
   void close_all();

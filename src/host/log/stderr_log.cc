@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <string>
+#include <utility>
 
 #include "api/json/json_object.h"
 #include "api/text/user_text.h"
@@ -73,6 +74,24 @@ void StderrLog::write(LogLevel level, std::string_view module, std::string_view 
     text = print(level, module, api::escape_controls(message) + " ...");
   }
   const std::scoped_lock lock(mutex_);
+  if (held_) return held_->push_back(std::move(text));
+  emit(text);
+}
+
+void StderrLog::hold() {
+  const std::scoped_lock lock(mutex_);
+  if (!held_) held_.emplace();
+}
+
+void StderrLog::release() {
+  const std::scoped_lock lock(mutex_);
+  if (!held_) return;
+  for (const std::string& text : *held_) emit(text);
+  held_.reset();
+}
+
+// The caller holds the mutex.
+void StderrLog::emit(const std::string& text) {
   if (lost_ > 0 &&
       put(print(
           LogLevel::warning, "log",

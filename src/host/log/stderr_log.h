@@ -5,8 +5,10 @@
 
 #include <cstdint>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/log.h"
 
@@ -29,14 +31,21 @@ class StderrLog final : public LogSink {
   // counted: no turn waits for that. Any thread.
   void write(LogLevel level, std::string_view module, std::string_view line) override;
 
+  // Keeps lines back until release(), so that a start that fails prints only its error. Hold them
+  // only briefly: they are not bounded, and are lost without release().
+  void hold();
+  void release();
+
  private:
+  void emit(const std::string& text);
   [[nodiscard]] std::string print(LogLevel level, std::string_view module,
                                   std::string_view message) const;
 
   LogLevels levels_;
   LogFormat format_;
   std::mutex mutex_;
-  std::uint64_t lost_ = 0;  // lines, under the mutex
+  std::uint64_t lost_ = 0;                        // lines, under the mutex
+  std::optional<std::vector<std::string>> held_;  // under the mutex
 };
 
 }  // namespace lockstep::host

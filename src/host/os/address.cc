@@ -147,7 +147,7 @@ Result<std::unique_ptr<SocketFile>> SocketFile::listen_at(std::string path) {
     if (bound) (void)::unlink(place.sun_path);
     if (error == EADDRINUSE)
       return failure(Errc::busy, "the path is in use by another process or another kind of file");
-    return failure(Errc::io, std::strerror(error));
+    return failure(error == ENOENT ? Errc::not_found : Errc::io, std::strerror(error));
   }
   return std::unique_ptr<SocketFile>(new SocketFile(std::move(path), {.fd = fd}));
 }

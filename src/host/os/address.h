@@ -38,8 +38,8 @@ Result<Listening> listen_on(const HostPort& address);
 // is replaced; what else is there at its path is not touched.
 class SocketFile {
  public:
-  // Errc::busy: something is there. Errc::invalid: the path is not absolute, or too long; Errc::io:
-  // the rest. The text names the path.
+  // Errc::busy: something is there. Errc::invalid: the path is not absolute, or too long.
+  // Errc::not_found: its directory does not exist. Errc::io: the rest. The text names the path.
   static Result<std::unique_ptr<SocketFile>> listen_at(std::string path);
   ~SocketFile();
   SocketFile(const SocketFile&) = delete;

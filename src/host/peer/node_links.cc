@@ -6,6 +6,7 @@
 #include "api/text/go_time.h"
 #include "base/duration.h"
 #include "base/rng.h"
+#include "host/config/flag_error.h"
 #include "host/os/address.h"
 
 namespace lockstep::host {
@@ -14,9 +15,11 @@ Result<std::unique_ptr<NodeLinks>> NodeLinks::open(Loop& loop, LogSink& log, con
                                                    Options options,
                                                    PeerListener::OnFrame on_frame) {
   std::unique_ptr<NodeLinks> links(new NodeLinks);
-  TRY_ASSIGN(links->keys_, open_node_keys(config, log));
+  auto keys = open_node_keys(config, log);
+  TRY_ASSIGN(links->keys_, config.node_cert.empty() ? naming_flag("-cluster-secret-file", keys)
+                                                    : naming_tls_flag("-node", keys));
   TRY_ASSIGN(const HostPort address, parse_host_port(config.raft_addr));
-  TRY_ASSIGN(const Listening socket, listen_on(address));
+  TRY_ASSIGN(const Listening socket, naming_flag("-raft-addr", listen_on(address)));
   links->port_ = socket.port;
   links->listener_ = std::make_unique<PeerListener>(
       loop, log, socket,

@@ -14,6 +14,16 @@ constexpr Duration kLookInterval = seconds(1);
 
 }  // namespace
 
+Caretaker::Options caretaker_options(const Config& config, api::Audit* audit,
+                                     std::shared_ptr<api::FolderFacts> folder_facts) {
+  return {.snapshot_interval = config.raft_snap_interval,
+          .reap = {.voters = config.raft_reap_node_timeout,
+                   .read_replicas = config.raft_reap_read_only_node_timeout},
+          .audit = audit,
+          .folder = config.data_folder,
+          .folder_facts = std::move(folder_facts)};
+}
+
 Caretaker::Caretaker(Loop& loop, LogSink& log, node::Node& node, Options options,
                      std::function<void()> removed)
     : loop_(loop),

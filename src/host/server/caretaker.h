@@ -10,6 +10,7 @@
 #include "api/http/process_facts.h"
 #include "api/request/audit.h"
 #include "base/log.h"
+#include "host/config/flags.h"
 #include "host/server/reaper.h"
 #include "node/common/lifeline.h"
 #include "node/node.h"
@@ -52,5 +53,8 @@ class Caretaker {
   bool removing_ = false;
   node::Lifeline life_;
 };
+
+Caretaker::Options caretaker_options(const Config& config, api::Audit* audit,
+                                     std::shared_ptr<api::FolderFacts> folder_facts);
 
 }  // namespace lockstep::host

@@ -23,6 +23,14 @@ std::uint64_t log_keep_entries(const Config& config) {
   return config.raft_snap + config.raft_snap / 4;
 }
 
+api::WriteQueue::Options write_queue_options(const Config& config, const ClusterId& name) {
+  return {.name = "queue " + to_string(name),
+          .capacity = config.write_queue_capacity,
+          .batch_size = config.write_queue_batch_size,
+          .timeout = config.write_queue_timeout,
+          .transaction = config.write_queue_tx};
+}
+
 api::HandlerOptions handler_options(const Config& config, const Advertised& advertised) {
   api::HandlerOptions options;
   options.version = kVersion;

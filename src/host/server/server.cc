@@ -14,6 +14,7 @@
 #include "api/text/user_text.h"
 #include "host/auth/audit_log.h"
 #include "host/auth/authenticator.h"
+#include "host/config/flag_error.h"
 #include "host/discovery/discovery_service.h"
 #include "host/disk/posix_disk.h"
 #include "host/http/http_ports.h"
@@ -44,17 +45,6 @@ namespace {
 
 constexpr Duration kReadyPollInterval = milliseconds(20);
 constexpr Duration kRecoveryPollInterval = milliseconds(100);
-
-// The name is in the replicated data: nobody else may ever have it.
-std::shared_ptr<api::WriteQueue> make_write_queue(const Config& config) {
-  const ClusterId name = draw_cluster();
-  return std::make_shared<api::WriteQueue>(
-      api::WriteQueue::Options{.name = "queue " + to_string(name),
-                               .capacity = config.write_queue_capacity,
-                               .batch_size = config.write_queue_batch_size,
-                               .timeout = config.write_queue_timeout,
-                               .transaction = config.write_queue_tx});
-}
 
 }  // namespace
 
@@ -113,7 +103,8 @@ struct Server::State {
   std::unique_ptr<Caretaker> caretaker;   // of the present life
   std::optional<node::Lifeline> present;  // likewise: what polls this life
   std::shared_ptr<api::Counters> counters = std::make_shared<api::Counters>();
-  std::shared_ptr<api::WriteQueue> write_queue = make_write_queue(config);
+  std::shared_ptr<api::WriteQueue> write_queue =
+      std::make_shared<api::WriteQueue>(write_queue_options(config, draw_cluster()));
   std::unique_ptr<GracefulStop> stop;
   int exit_code = 0;
   ServiceNotifier notifier{loop,
@@ -123,21 +114,27 @@ struct Server::State {
                             .is_reloading = [this] { return is_reloading(); }}};
 };
 
+// The data directory comes last, so that an invalid setting leaves it untouched.
 Status Server::State::set_up() {
+  log.hold();
   for (const std::string& note : config.notes) log.write(LogLevel::info, "flags", note);
   for (const std::string& warning : launch.warnings) log.write(LogLevel::warning, "flags", warning);
   TRY_ASSIGN(discovery, DiscoveryService::open(loop, config));
   if (!config.auth.empty()) {
-    TRY_ASSIGN(users, Authenticator::open(loop, log, config.auth, config.join_as));
+    TRY_ASSIGN(users,
+               naming_flag("-auth", Authenticator::open(loop, log, config.auth, config.join_as)));
   }
   if (!config.audit_log.empty()) {
-    TRY_ASSIGN(audit, AuditLog::open(loop, log, {.path = config.audit_log}));
+    TRY_ASSIGN(audit,
+               naming_flag("-audit-log", AuditLog::open(loop, log, {.path = config.audit_log})));
   }
+  TRY(open_ports());
   TRY_ASSIGN(disk, open_data_folder(config.data_folder));
   disk->report_file_size_limit(log);
-  TRY(open_ports());
+  TRY(http->listen_at_socket_file(config));
   watch_credentials();
   TRY(read_recovery());
+  log.release();
   make_life();
   links->peers().name_members([this](const auto& address) { return life->member_at(address); });
   // Registered last, so that a SIGHUP sent during start-up first reaches the files to reload.
@@ -242,6 +239,7 @@ api::ProcessFacts Server::State::facts() const {
   http->describe(facts);
   links->describe(facts);
   facts.images_taken = life->images_taken();
+  facts.repairs = life->repairs_begun();
   return facts;
 }
 
@@ -252,15 +250,9 @@ void Server::State::opened() {
   std::function<void()> removed;
   if (config.raft_remove_shutdown)
     removed = [this] { begin_stop("stopping: this node was removed from the cluster", false); };
-  caretaker = std::make_unique<Caretaker>(
-      loop, log, *life->node(),
-      Caretaker::Options{.snapshot_interval = config.raft_snap_interval,
-                         .reap = {.voters = config.raft_reap_node_timeout,
-                                  .read_replicas = config.raft_reap_read_only_node_timeout},
-                         .audit = audit.get(),
-                         .folder = config.data_folder,
-                         .folder_facts = folder_facts},
-      std::move(removed));
+  caretaker = std::make_unique<Caretaker>(loop, log, *life->node(),
+                                          caretaker_options(config, audit.get(), folder_facts),
+                                          std::move(removed));
   log.write(LogLevel::info, "node",
             "node " + life->node()->status().self.value + " started: " + where());
   present.emplace();

@@ -228,9 +228,9 @@ TEST(Flags, addresses_are_checked) {
   EXPECT_EQ(trouble_of({"-raft-addr", "a:70000", "d"}),
             "flag -raft-addr: address \"a:70000\": the port must be a number from 0 to 65535");
   EXPECT_EQ(trouble_of({"-http-addr", "a:1", "-raft-addr", "a:1", "d"}),
-            "HTTP and Raft addresses must differ: a:1");
+            "flag -raft-addr: HTTP and Raft addresses must differ: a:1");
   EXPECT_EQ(trouble_of({"-http-adv-addr", "a:1", "-raft-adv-addr", "a:1", "d"}),
-            "HTTP and Raft advertised addresses must differ: a:1");
+            "flag -raft-adv-addr: HTTP and Raft advertised addresses must differ: a:1");
   EXPECT_EQ(trouble_of({"-raft-addr", "0.0.0.0:4002", "d"}),
             "flag -raft-adv-addr: 0.0.0.0:4002 is a wildcard address; set this flag to an address "
             "at which other hosts can reach this node");
@@ -252,7 +252,8 @@ TEST(Flags, joining_oneself_is_refused) {
 TEST(Flags, tls_files_belong_together) {
   const std::string here =
       LOCKSTEP_TEST_DATA;  // Whether they are any good is seen when they are read.
-  EXPECT_EQ(trouble_of({"-http-cert", "/nowhere/a", "d"}), "/nowhere/a does not exist");
+  EXPECT_EQ(trouble_of({"-http-cert", "/nowhere/a", "d"}),
+            "flag -http-cert: /nowhere/a does not exist");
   EXPECT_EQ(trouble_of({"-http-cert", here, "d"}),
             "either both -http-cert and -http-key must be set, or neither");
   EXPECT_EQ(trouble_of({"-http-verify-common-name", "a", "d"}),

@@ -48,7 +48,7 @@ TEST_F(SocketFileTest, takes_nobody_elses_place) {
   EXPECT_EQ(std::filesystem::file_size(path_), 4u);
   EXPECT_EQ(SocketFile::listen_at("http.sock").error().code, Errc::invalid);
   EXPECT_EQ(SocketFile::listen_at("/" + std::string(200, 'a')).error().code, Errc::invalid);
-  EXPECT_EQ(SocketFile::listen_at(folder_ / "none" / "a").error().code, Errc::io);
+  EXPECT_EQ(SocketFile::listen_at(folder_ / "none" / "a").error().code, Errc::not_found);
 }
 
 }  // namespace THIS_FILE

@@ -331,7 +331,7 @@ TEST(NodeKeys, are_refused_in_words_that_name_the_flags) {
   config.node_cert = file;
   EXPECT_EQ(says(config), "either both -node-cert and -node-key must be set, or neither");
   config.node_key = folder.path() + "/none";
-  EXPECT_EQ(says(config), config.node_key + " does not exist");
+  EXPECT_EQ(says(config), "flag -node-key: " + config.node_key + " does not exist");
   config.node_key = file;
   config.node_verify_common_name = "x";
   EXPECT_EQ(says(config), "-node-verify-common-name requires -node-verify-client");
