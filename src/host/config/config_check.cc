@@ -1,6 +1,9 @@
 #include "host/config/config_check.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <set>
 #include <utility>
 
@@ -9,6 +12,7 @@
 #include "host/config/node_keys.h"
 #include "host/os/address.h"
 #include "raft/membership.h"
+#include "storage/meta/at_rest.h"
 
 namespace lockstep::host {
 
@@ -140,6 +144,15 @@ Status check_count(std::string_view flag, std::uint64_t value) {
 }
 
 }  // namespace
+
+Status check_new_replica(const Config& config) {
+  if (!config.non_voter || !config.join.empty() || !config.disco_mode.empty()) return {};
+  const std::string manifest = config.data_folder + "/" + std::string(storage::kManifestName);
+  if (::access(manifest.c_str(), F_OK) == 0 || errno != ENOENT) return {};
+  return fail(Errc::invalid,
+              "flag -raft-non-voter: a new read replica cannot bootstrap a cluster: start it with "
+              "-join or -disco-mode");
+}
 
 Status check_config(const Config& config) {
   TRY(check_node_keys(config));

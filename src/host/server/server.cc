@@ -14,6 +14,7 @@
 #include "api/text/user_text.h"
 #include "host/auth/audit_log.h"
 #include "host/auth/authenticator.h"
+#include "host/config/config_check.h"
 #include "host/config/flag_error.h"
 #include "host/discovery/discovery_service.h"
 #include "host/disk/posix_disk.h"
@@ -117,6 +118,7 @@ struct Server::State {
 // The data directory comes last, so that an invalid setting leaves it untouched.
 Status Server::State::set_up() {
   log.hold();
+  TRY(check_new_replica(config));
   for (const std::string& note : config.notes) log.write(LogLevel::info, "flags", note);
   for (const std::string& warning : launch.warnings) log.write(LogLevel::warning, "flags", warning);
   TRY_ASSIGN(discovery, DiscoveryService::open(loop, config));
