@@ -29,7 +29,7 @@ void extend_start_timeout(const std::stop_token& stop, const NotifySocket& socke
   std::unique_lock lock(mutex);
   do {
     // A lasting failure is logged when READY=1 cannot be sent.
-    static_cast<void>(socket.send(message));
+    [[maybe_unused]] const Status sent = socket.send(message);
   } while (!stopped.wait_for(lock, stop, interval, [&stop] { return stop.stop_requested(); }));
 }
 
