@@ -24,9 +24,24 @@ maintain() {
   figure maintenance "$title: $took s, at most $(mib "$most") MiB resident" "256 MiB" "$(verdict "$most <= 256 * 1024")"
 }
 
+# in_container FLAG...: stands in for lockstepd. The last argument is the data directory.
+in_container() {
+  exec docker run --rm --cidfile "${*: -1}.cid" --memory "${container_mb}m" --memory-swap "${container_mb}m" \
+    --network host --user 0 -v "$work:$work" -v "$bin/lockstepd:/bin/lockstepd:ro" --entrypoint /bin/lockstepd \
+    --pull never localhost/lockstep/lockstep "$@"
+}
+
+# shellcheck disable=SC2034  # lib.sh reads pid_of.
+serve_three_in_containers() {
+  local node
+  server=in_container serve_three
+  # Measure and stop the node itself, not the Docker client.
+  for node in a b c; do pid_of["$node"]=$(docker inspect -f '{{.State.Pid}}' "$(<"$work/$node.cid")"); done
+}
+
 row_maintenance() {
   local rows=$((megabytes * 4700)) columns='id INTEGER PRIMARY KEY, customer INTEGER, note TEXT'
-  serve_three
+  if [[ -n $container_mb ]]; then serve_three_in_containers; else serve_three; fi
   execute a '["CREATE TABLE small(n)", "INSERT INTO small VALUES(0)"]'
   maintain "INSERT of $rows rows" "CREATE TABLE orders($columns, extra TEXT)" \
     "$(rows_sql "$rows") INSERT INTO orders SELECT i, i * 7919 % 500000, 'order ' || (i * 31 % 100003) || ' of item ' \
