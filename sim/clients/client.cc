@@ -186,6 +186,7 @@ void Client::send(Call call) {
   for (std::size_t i = 0; i < world_.size(); ++i)
     if (world_.machine(i).running())
       call.applied = std::min(call.applied, world_.machine(i).node().applied());
+  if (world_.trace().enabled()) trace_invoke(world_.trace(), process_, call.task);
   api::Request request = call.request;
   world_.clients().send(machine, std::move(request), world_.swarm().client_timeout,
                         [this, call = std::move(call)](const Exchange& exchange) mutable {
@@ -314,12 +315,6 @@ void Client::take_down(const Call& call, const Exchange& exchange, const Answer&
   const Task& task = call.task;
   Trace& trace = world_.trace();
   trace.add("outcome", number_, static_cast<std::uint64_t>(answer.outcome));
-  if (trace.has_text()) {
-    trace.say(fmt::format("client {}: {} (key {}, value {}, level {}) on {}: {} {} {}", process_,
-                          act_name(task.act), task.key, task.value, check::level_name(task.level),
-                          world_.machine(task.machine).name(), check::outcome_name(answer.outcome),
-                          answer.error, exchange.response.body));
-  }
   const Observed seen{.task = task,
                       .exchange = exchange,
                       .answer = answer,
@@ -328,6 +323,7 @@ void Client::take_down(const Call& call, const Exchange& exchange, const Answer&
                       .returned = world_.now().time_since_epoch().count(),
                       .node = answering_node(exchange, world_.machine(task.machine).name()),
                       .keys = world_.swarm().keys};
+  if (trace.enabled()) trace_completion(trace, seen);
   world_.violations().judged("unexpected response");
   if (exchange.fate == Fate::answered && exchange.response.status == 422)
     world_.violations().report(

@@ -73,4 +73,10 @@ class Client {
   std::map<std::int64_t, std::int64_t> last_seen_;  // per key: what to expect in a cas
 };
 
+// Trace events for an operation; call these only while Trace::enabled(). A retry with an
+// idempotency key is invoked again with the same `op` number. The type of a completion is its
+// outcome as in Jepsen: ok, fail (certainly not executed) or info (unknown).
+void trace_invoke(Trace& trace, std::uint64_t client, const Task& task);
+void trace_completion(Trace& trace, const Observed& seen);
+
 }  // namespace lockstep::sim

@@ -1,7 +1,5 @@
 #include "sim/machine/machine.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -33,19 +31,23 @@ bool is_whole_batch(std::string_view bytes) {
          storage::body_is_intact(*batch, bytes);
 }
 
-// A node's own messages: part of the trace, as text only. The scrubber says nothing but what it
+// A node's own messages: part of the trace, as events only. The scrubber says nothing but what it
 // finds.
 class TraceLog final : public LogSink {
  public:
-  TraceLog(Trace& trace, std::string name) : trace_(trace), name_(std::move(name)) {}
-  void write(LogLevel, std::string_view module, std::string_view line) override {
+  TraceLog(Trace& trace, std::size_t node) : trace_(trace), node_(node) {}
+  void write(LogLevel level, std::string_view module, std::string_view line) override {
     if (module == "scrub") trace_.count(Sign::scrubbed);
-    if (trace_.has_text()) trace_.say(fmt::format("{} [{}] {}", name_, module, line));
+    if (!trace_.enabled()) return;
+    const char* const severity = level == LogLevel::error     ? "error"
+                                 : level == LogLevel::warning ? "warning"
+                                                              : "";
+    trace_.emit(EventKind::log, module, node_, {{"severity", severity}, {"text", line}});
   }
 
  private:
   Trace& trace_;
-  std::string name_;
+  std::size_t node_;
 };
 
 }  // namespace
@@ -64,6 +66,7 @@ Machine::Machine(EventQueue& queue, Trace& trace, SimNetwork& network, MachineHo
       clock_(queue, options_.clock),
       scarcity_(queue, trace, rng.derive("scarcity"), options_.scarcity),
       disk_speed_(options_.disk_speed) {
+  trace_.name_node(options_.number, options_.name);
   watch_disk();
 }
 
@@ -77,6 +80,7 @@ void Machine::watch_disk() {
   });
   disk_.observe([this](std::string_view op, std::string_view file, std::uint64_t offset,
                        std::string_view bytes) {
+    if (trace_.enabled()) trace_disk(op, file, offset, bytes);
     if (op == "read") return trace_.add(file, offset, options_.number);
     trace_.add(op, offset, options_.number);
     trace_.add_bytes(file, options_.number, bytes);
@@ -120,6 +124,7 @@ std::unique_ptr<Machine::Process> Machine::new_process() {
   auto process = std::make_unique<Process>();
   Rng rng = rng_.derive("process", starts_);
   process->gate = std::make_shared<Gate>(queue_, [this] {
+    if (trace_.enabled()) trace_raft_state();
     if (running()) host_.after_step(*this);
   });
   process->turns = std::make_unique<SimTurns>(queue_, clock_, process->gate, rng.derive("turns"),
@@ -131,7 +136,7 @@ std::unique_ptr<Machine::Process> Machine::new_process() {
   process->lanes =
       std::make_unique<SimLanes>(queue_, trace_, process->gate, rng.derive("lanes"), lanes);
   process->peers = std::make_unique<SimPeers>(network_, options_.number);
-  process->log = std::make_unique<TraceLog>(trace_, options_.name);
+  process->log = std::make_unique<TraceLog>(trace_, options_.number);
   return process;
 }
 
@@ -139,6 +144,7 @@ Status Machine::start() {
   CHECK(process_ == nullptr);
   ++starts_;
   trace_.add("start", options_.number, starts_);
+  trace_.emit(EventKind::node, "start", options_.number, {{"incarnation", starts_}});
   process_ = new_process();
   Status started;
   if (!repair_next_) started = start_node();
@@ -171,6 +177,7 @@ Status Machine::start_node() {
   take_disk_time();
   if (!opened) return std::unexpected(std::move(opened).error());
   p.node = std::move(*opened);
+  if (trace_.enabled()) trace_raft_state();
   if (write_queue_ == nullptr) {
     api::WriteQueue::Options queue = options_.write_queue;
     queue.name = options_.name + " " + std::to_string(starts_);
@@ -207,8 +214,9 @@ Status Machine::start_repair(Error original) {
   auto planned =
       node::Repair::plan(env, node_template_(starts_), repair_next_, std::move(original));
   take_disk_time();
-  if (trace_.has_text() && !planned)
-    trace_.say(options_.name + " cannot be repaired: " + planned.error().text);
+  if (!planned)
+    trace_.emit(EventKind::node, "repair_failed", options_.number,
+                {{"text", planned.error().text}});
   if (!planned) return std::unexpected(std::move(planned).error());
   p.repair = std::move(*planned);
   p.gate->at(queue_.now(), Wake::turn, [this] {
@@ -254,6 +262,7 @@ bool Machine::check_disk_death() {
 }
 
 void Machine::lose_power(Loss loss) {
+  if (trace_.enabled()) trace_power_loss(loss);
   const std::uint64_t garbled = disk_.garbled();
   if (disk_.lose_power(loss)) trace_.count(Sign::lost_write);
   if (disk_.garbled() > garbled) trace_.count(Sign::garbled_sector);
@@ -278,6 +287,7 @@ void Machine::crash(Crash crash) {
     disk_.kill_process();
   }
   destroy_process();
+  trace_.emit(EventKind::node, "exit", options_.number);
 }
 
 void Machine::destroy_process() {
@@ -300,24 +310,26 @@ void Machine::destroy_process() {
 
 void Machine::crash_in_job(std::uint64_t operations, Crash crash) {
   death_ = crash;
+  trace_.emit(EventKind::fault, "crash_in_io", options_.number, {{"after_operations", operations}});
   disk_.crash_after(operations);
 }
 
 void Machine::pause() {
-  if (alive()) process_->gate->pause();
+  if (!alive()) return;
+  trace_.emit(EventKind::fault, "pause", options_.number);
+  process_->gate->pause();
 }
 
 void Machine::resume() {
+  if (paused()) trace_.emit(EventKind::heal, "pause", options_.number);
   if (alive() && process_->gate->resume(rng_)) trace_.count(Sign::held_step);
 }
 
-void Machine::stall(env::LaneKind lane, Duration span) {
-  if (alive()) process_->lanes->stall(lane, queue_.now() + span);
-}
-
-void Machine::receive(std::string frame) {
+void Machine::receive(std::string frame, std::uint64_t id) {
+  if (!alive() && trace_.enabled()) trace_drop(trace_, options_.number, {frame, id}, "node_down");
   if (!alive()) return;
-  process_->gate->pass(Wake::message, [this, frame = std::move(frame)] {
+  process_->gate->pass(Wake::message, [this, id, frame = std::move(frame)] {
+    if (trace_.enabled()) trace_receive(trace_, options_.number, {frame, id});
     if (process_->node) process_->node->receive(frame);
     if (process_->repair) process_->repair->receive(frame);
   });
@@ -342,27 +354,6 @@ bool Machine::handle(api::Request request, api::Responder::Sink answer) {
 void Machine::as_step(std::function<void(node::Node&)> task) {
   if (!running()) return;
   process_->gate->pass(Wake::message, [this, task = std::move(task)] { task(*process_->node); });
-}
-
-void Machine::clock_changed() {
-  if (!alive()) return;
-  trace_.count(Sign::bent_clock);
-  process_->turns->clock_changed();
-}
-
-void Machine::set_drift(std::int64_t ppm) {
-  clock_.set_drift(ppm);
-  clock_changed();
-}
-
-void Machine::jump_clock(Duration by) {
-  clock_.jump(by);
-  clock_changed();
-}
-
-void Machine::jump_wall(std::int64_t by_ms) {
-  clock_.jump_wall(by_ms);
-  if (alive()) trace_.count(Sign::bent_clock);
 }
 
 }  // namespace lockstep::sim

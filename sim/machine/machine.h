@@ -23,6 +23,7 @@
 #include "sim/machine/network.h"
 #include "sim/machine/scarcity.h"
 #include "sim/machine/trace.h"
+#include "sim/machine/trace_raft.h"
 #include "sim/machine/turns.h"
 
 namespace lockstep::sim {
@@ -123,8 +124,8 @@ class Machine {
   [[nodiscard]] Scarcity& scarcity() { return scarcity_; }
   [[nodiscard]] const SimClock& clock() const { return clock_; }
 
-  // A frame arrived; lost if no process runs.
-  void receive(std::string frame);
+  // A frame arrived; lost if no process runs. `id` is for the trace (TracedMessage::id).
+  void receive(std::string frame, std::uint64_t id = 0);
   // A client's request arrived. False: connection refused. `answer` is called at most once, in a
   // later step or in this one; never after the process died.
   bool handle(api::Request request, api::Responder::Sink answer);
@@ -135,7 +136,7 @@ class Machine {
     if (alive()) process_->turns->post(std::move(task));
   }
 
-  void set_disk_speed(DiskSpeed speed) { disk_speed_ = speed; }
+  void set_disk_speed(DiskSpeed speed);
   [[nodiscard]] const DiskSpeed& disk_speed() const { return disk_speed_; }
   void set_drift(std::int64_t ppm);
   void jump_clock(Duration by);
@@ -151,9 +152,14 @@ class Machine {
     std::unique_ptr<node::Node> node;
     std::unique_ptr<node::Repair> repair;  // instead of `node`
     std::unique_ptr<api::Handler> handler;
+    RaftStateTracer tracer;
   };
   [[nodiscard]] bool alive() const { return process_ != nullptr && process_->gate->alive(); }
   void watch_disk();
+  void trace_disk(std::string_view op, std::string_view file, std::uint64_t offset,
+                  std::string_view bytes);
+  void trace_power_loss(Loss loss);
+  void trace_raft_state();
   Status start_node();
   Status start_repair(Error original);
   std::unique_ptr<Process> new_process();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/machine/trace_raft.h"
 
 namespace lockstep::sim {
 namespace {
@@ -47,13 +48,19 @@ void SimNetwork::trade_addresses(std::size_t one, std::size_t other) {
 void SimNetwork::send(std::size_t from, const std::string& address, std::string frame) {
   trace_.add_bytes("send", from, frame);
   ++frames_sent_;
-  if (watch_) watch_(from, frame);
   const auto found = addresses_.find(address);
+  if (trace_.enabled() && found != addresses_.end())
+    trace_send(trace_, from, found->second, {frame, frames_sent_});
+  else if (trace_.enabled())
+    trace_unreachable(trace_, from, address, {frame, frames_sent_});
+  if (watch_) watch_(from, frame);
   if (found == addresses_.end()) return;  // Legal: an address that nobody listens at.
   const std::size_t to = found->second;
   const bool is_cut = link(from, to).cut;
   if (is_cut || rng_.chance(options_.loss_per_10k, 10'000)) {
     trace_.count(is_cut ? Sign::cut_frame : Sign::lost_frame);
+    if (trace_.enabled())
+      trace_drop(trace_, to, {frame, frames_sent_}, is_cut ? "partition" : "loss");
     // Or it was only held up, and what comes late is no copy of anything.
     if (late_.chance(4 * options_.late_per_10k, 10'000))
       repeat_late(from, to, std::make_shared<const std::string>(std::move(frame)));
@@ -98,7 +105,10 @@ TimePoint SimNetwork::through(Link& way, std::size_t bytes) const {
 void SimNetwork::launch(std::size_t from, std::size_t to,
                         std::shared_ptr<const std::string> frame) {
   Link& way = link(from, to);
-  if (way.bytes + frame->size() > options_.link_bytes_max) return;
+  if (way.bytes + frame->size() > options_.link_bytes_max) {
+    if (trace_.enabled()) trace_drop(trace_, to, {*frame, frames_sent_}, "link_full");
+    return;
+  }
   if (way.clogged_until > queue_.now()) trace_.count(Sign::clogged_frame);
   TimePoint when = through(way, frame->size()) + draw_delay();
   if (options_.in_order) when = std::max(when, way.last_delivery);
@@ -107,6 +117,7 @@ void SimNetwork::launch(std::size_t from, std::size_t to,
   queue_.at(when, [this, from, to, number = frames_sent_, frame = std::move(frame)] {
     Link& arrived = link(from, to);
     arrived.bytes -= frame->size();
+    if (arrived.cut && trace_.enabled()) trace_drop(trace_, to, {*frame, number}, "partition");
     if (arrived.cut) return trace_.count(Sign::cut_frame);
     trace_.add("deliver", from, to);
     deliver_(from, to, *frame, number);
@@ -115,6 +126,8 @@ void SimNetwork::launch(std::size_t from, std::size_t to,
 
 void SimNetwork::set_cut(std::size_t from, std::size_t to, bool cut) {
   link(from, to).cut = cut;
+  trace_.emit(cut ? EventKind::fault : EventKind::heal, "link_cut", from,
+              {{"to", trace_.node_name(to)}});
 }
 
 bool SimNetwork::is_cut(std::size_t from, std::size_t to) const {
@@ -122,6 +135,14 @@ bool SimNetwork::is_cut(std::size_t from, std::size_t to) const {
 }
 
 void SimNetwork::split(std::uint64_t left) {
+  std::string sides[2];
+  for (std::size_t i = 0; trace_.enabled() && i < machines(); ++i) {
+    std::string& side = sides[left >> i & 1];
+    side += (side.empty() ? "" : ",") + trace_.node_name(i);
+  }
+  if (!sides[0].empty() && !sides[1].empty())
+    trace_.emit(EventKind::fault, "partition", Trace::kCluster,
+                {{"sides", sides[1] + "|" + sides[0]}});
   for (std::size_t a = 0; a < machines(); ++a) {
     for (std::size_t b = 0; b < machines(); ++b) {
       if ((left >> a & 1) != (left >> b & 1)) link(a, b).cut = true;
@@ -131,9 +152,13 @@ void SimNetwork::split(std::uint64_t left) {
 
 void SimNetwork::clog(std::size_t from, std::size_t to, TimePoint until) {
   link(from, to).clogged_until = until;
+  trace_.emit_fault_until(until, "clog", from, {{"to", trace_.node_name(to)}});
 }
 
 void SimNetwork::heal(bool calm) {
+  if (trace_.enabled() && std::ranges::any_of(links_, &Link::cut))
+    trace_.emit(EventKind::heal, "partition", Trace::kCluster);
+  trace_.end_faults("clog");
   for (Link& each : links_) {
     each.cut = false;
     each.clogged_until = TimePoint{};

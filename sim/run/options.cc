@@ -68,6 +68,7 @@ std::string_view current_name(std::string_view name) {
 
 // Options that take a value.
 Status set_value(std::string_view name, std::string_view value, SimOptions& options) {
+  if (is_debug_flag(name)) return set_debug_flag(name, value, options.debug);
   if (name == "--seeds") return set_seeds(value, options);
   if (name == "--shard") return set_shard(value, options);
   if (name == "--bug") {
@@ -126,7 +127,25 @@ bool takes_value(std::string_view name) {
   return name == "--seed" || name == "--seeds" || name == "--jobs" || name == "--bug" ||
          name == "--scale" || name == "--limit" || name == "--shard" || name == "--histories" ||
          name == "--scenario" || name == "--find-scenario" || name == "--write-scenario" ||
-         name == "--soak" || name == "--junit" || name == "--failures";
+         name == "--soak" || name == "--junit" || name == "--failures" || is_debug_flag(name);
+}
+
+Status check_debug_combination(const SimOptions& options) {
+  const DebugOptions& debug = options.debug;
+  const bool one_seed = options.single && options.first_seed == options.last_seed;
+  if ((debug.traces() || debug.at) && !one_seed)
+    return fail(Errc::invalid, "--verbose, --trace and --at require --seed");
+  if ((debug.traces() || debug.at) && !options.found_story_file.empty() && !debug.verbose)
+    return fail(Errc::invalid,
+                "--trace and --at cannot be combined with --write-scenario or --find-scenario");
+  if (debug.trace_file == "-" && (options.json || options.foreign))
+    return fail(Errc::invalid,
+                "--trace - needs standard output for itself; write the trace to a file");
+  if (debug.at && (options.json || !options.junit.empty() || options.foreign))
+    return fail(Errc::invalid,
+                "--at stops the run before its verdict, so it cannot be combined with --json, "
+                "--junit, --knossos or --porcupine");
+  return {};
 }
 
 }  // namespace
@@ -153,7 +172,9 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
     } else if (!value && name == "--list-bugs") {
       options.list_bugs = true;
     } else if (!value && name == "--verbose") {
-      options.verbose = true;
+      options.debug.verbose = true;
+    } else if (!value && name == "--stats") {
+      options.stats = true;
     } else if (!value && name == "--knossos") {
       options.foreign = check::Foreign::knossos;
     } else if (!value && name == "--porcupine") {
@@ -171,9 +192,8 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
   if (!seeds_given && !options.help && !options.list_bugs) {
     return fail(Errc::invalid, "either --seed N or --seeds A..B is required");
   }
-  if (options.verbose && !options.single) {
-    return fail(Errc::invalid, "--verbose requires --seed");
-  }
+  TRY(check_debug_options(options.debug));
+  TRY(check_debug_combination(options));
   const bool has_story = !options.story_file.empty() || !options.found_story_file.empty();
   const bool has_history = options.foreign || !options.histories.empty();
   if (options.hours > 0 && (has_story || has_history || options.scale != 1)) {
@@ -195,15 +215,16 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
 }
 
 std::string_view sim_usage() {
-  return R"(usage: lockstep-sim --seed N [--verbose]
+  return R"(usage: lockstep-sim --seed N [--trace FILE]
+       lockstep-sim --seed N --at TIME [--node NAME [--sql QUERY]]
        lockstep-sim --seeds A..B [--jobs N] [--twice] [--bug NAME]
        lockstep-sim --seed N --write-scenario FILE [--bug NAME]
 
 Runs a Lockstep cluster in a deterministic simulation, injects network, disk, clock and process
 faults, and checks invariants. The same binary and seed always produce the same run.
 
-  --seed N               run one seed; print its configuration, counters and trace hash
-  --seeds A..B           run seeds A to B and print a coverage report
+  --seed N               run one seed; print its configuration and trace hash, or a failure report
+  --seeds A..B           run seeds A to B; print a summary and the report of the lowest failing seed
   --jobs N               use N processes (default: one per CPU)
   --shard I/N            split the seeds into N parts and run part I, counted from 0
   --twice                run each seed twice and fail if the trace hashes differ
@@ -211,7 +232,7 @@ faults, and checks invariants. The same binary and seed always produce the same 
   --json                 print the results as one JSON document instead of text
   --junit FILE           write the results to FILE as JUnit XML, with one test case per seed
   --failures DIR         write the report of each failing seed to DIR/seed-N.txt
-  --verbose              with --seed: print every event to standard error
+  --stats                also print the tables of counters and coverage
   --scale N              make the fault phase of each run N times longer
   --soak H               simulate H hours per seed, with a burst of faults and of requests with
                          idempotency keys in each hour (also --marathon)
@@ -232,14 +253,27 @@ faults, and checks invariants. The same binary and seed always produce the same 
   --version              print the version and commit
   -h, --help             print this help
 
+With --seed:
+  --trace FILE           write every event to FILE; "-" is standard output
+  --verbose              write every event to standard error
+  --trace-format FORMAT  text (default), or json for one JSON object per line
+  --node LIST            trace only these nodes, such as n1,n3
+  --kind LIST            trace only these kinds: message, disk, node, role, index, sql, nemesis,
+                         fault, heal, admin, client, http, log, violation, hash (default: all but
+                         hash)
+  --from TIME            trace only events from this virtual time on, in seconds
+  --to TIME              trace only events up to this virtual time
+  --at TIME              stop at this virtual time and show each node's Raft state; with --node,
+                         also that node's log and files
+  --sql QUERY            with --at and --node: run QUERY on a copy of that node's database instead
+
 Exit status: 0 no violation; 1 a violation (the last lines give the seed and the replay command),
 or a sweep of 1000 or more seeds left something unexercised; 2 bad usage, or an output file
 cannot be written.
 With --knossos or --porcupine also: 1 the external checker disagrees, 2 it reached no verdict,
 3 it could not be run.
 
-See docs/testing/simulator.md, docs/testing/ci.md for sweeps in CI, and docs/testing/chaos.md for
-the scenario format.
+See simulator.md, debugging.md and ci.md in docs/testing/, and chaos.md for the scenario format.
 )";
 }
 

@@ -11,7 +11,9 @@
 #include "base/bugs.h"
 #include "base/result.h"
 #include "sim/check/foreign.h"
+#include "sim/run/debug_options.h"
 #include "sim/run/scenario/story.h"
+#include "sim/run/seed/run.h"
 
 namespace lockstep::sim {
 
@@ -23,9 +25,8 @@ struct SimOptions {
   bool single = false;  // --seed: report at length
   bool help = false;
   bool list_bugs = false;
-  bool verbose = false;  // every event as text on standard error
-  bool twice = false;    // each seed two times; the hashes must agree
-  unsigned jobs = 0;     // processes; 0: as many as there are processors
+  bool twice = false;  // each seed two times; the hashes must agree
+  unsigned jobs = 0;   // processes; 0: as many as there are processors
   unsigned scale = 1;
   unsigned hours = 0;     // of a marathon; 0: an ordinary run
   unsigned limit_s = 60;  // seconds of processor time that a seed may take
@@ -45,7 +46,11 @@ struct SimOptions {
   bool fail_fast = false;                 // Stop at the first failing seed.
   std::string junit;                      // File for the results as JUnit XML; empty: none.
   std::string failures;                   // Directory for the report of each failing seed.
-  std::function<void(World&)> watch;      // as RunOptions::watch
+  bool stats = false;                     // Print the tables of counters.
+  DebugOptions debug;
+  // The failure that this run replays, to fill in SeedReport::diagnosis.
+  std::optional<SeedReport> explains;
+  std::function<void(World&)> watch;  // as RunOptions::watch
 };
 
 // Errc::invalid: one line saying what is wrong.

@@ -53,6 +53,9 @@ std::string encode(const SeedReport& report) {
   out.string(violation.rule);
   out.string(violation.text);
   out.i64(violation.when.time_since_epoch().count());
+  out.boolean(report.interrupted);
+  out.string(report.diagnosis);
+  out.string(report.error);
   return out.take();
 }
 
@@ -80,6 +83,9 @@ Result<SeedReport> decode_report(std::string_view bytes) {
   violation.rule = in.string();
   violation.text = in.string();
   violation.when = TimePoint(Duration(in.i64()));
+  report.interrupted = in.boolean();
+  report.diagnosis = in.string();
+  report.error = in.string();
   if (violated) report.violation = std::move(violation);
   if (!in.complete()) return fail(Errc::corrupt, "a worker process sent a malformed seed report");
   return report;
@@ -114,24 +120,25 @@ std::vector<std::string> SweepReport::missing() const {
   return names;
 }
 
-std::string describe(const SeedReport& report) {
+std::string describe(const SeedReport& report, bool stats) {
   return fmt::format(
-      "seed {}\n{}\n{:.3f} s of virtual time, {} events, {} faults, {} leaders, {} entries\n{}{}"
+      "seed {}\n{}\n{:.3f} s of virtual time, {} events, {} faults, {} leaders, {} entries\n{}"
       "hash {:016x}\n",
       report.seed, report.swarm, static_cast<double>(report.virtual_time / milliseconds(1)) / 1000,
-      report.events, report.strikes, report.leaders, report.entries, counts_text(report.counts),
-      stale_text(report.staleness), report.hash);
+      report.events, report.strikes, report.leaders, report.entries,
+      stats ? counts_text(report.counts) + stale_text(report.staleness) : "", report.hash);
 }
 
-std::string describe(const SweepReport& report) {
+std::string describe(const SweepReport& report, bool stats) {
   std::string text = fmt::format(
       "{} seeds, {} violated an invariant; {} h {} min of virtual time, {} events, {} faults, {} "
       "leaders, {} "
-      "entries\n{}{}{}",
+      "entries\n",
       report.seeds, report.violated.size(), report.virtual_time / std::chrono::hours(1),
       report.virtual_time / std::chrono::minutes(1) % 60, report.events, report.strikes,
-      report.leaders, report.entries, report.coverage.describe(), counts_text(report.counts),
-      stale_text(report.staleness));
+      report.leaders, report.entries);
+  if (stats)
+    text += report.coverage.describe() + counts_text(report.counts) + stale_text(report.staleness);
   const auto never = report.missing();
   if (!never.empty())
     text += fmt::format("error: the sweep never exercised: {}\n", fmt::join(never, "; "));
@@ -147,18 +154,6 @@ std::string describe(const SweepReport& report) {
       text += fmt::format("  seed {}: {}\n", seed, rule);
   }
   return text;
-}
-
-std::string describe_briefly(const SeedReport& report) {
-  return fmt::format("seed {} violated an invariant at {} s: {}\n", report.seed,
-                     seconds_text(report.violation->when), report.violation->rule);
-}
-
-std::string describe_violation(const SeedReport& report, const SimOptions& options) {
-  const Violation& violation = *report.violation;
-  return describe_briefly(report) + fmt::format("{}{}replay: {}\n", violation.text,
-                                                violation.text.ends_with('\n') ? "" : "\n",
-                                                replay_command(options, report.seed));
 }
 
 }  // namespace lockstep::sim

@@ -38,12 +38,9 @@ struct SweepReport {
   [[nodiscard]] std::vector<std::string> missing() const;
 };
 
-// The swarm, the counts, and last "hash " with 16 hexadecimal digits.
-std::string describe(const SeedReport& report);
-std::string describe(const SweepReport& report);
-// One line: the seed, when, and which promise it broke.
-std::string describe_briefly(const SeedReport& report);
-// What was violated, and how to see it again: the last lines of a run that failed.
-std::string describe_violation(const SeedReport& report, const SimOptions& options);
+// The configuration, the totals, and last "hash " with 16 hexadecimal digits. `stats` adds the
+// tables of counters.
+std::string describe(const SeedReport& report, bool stats);
+std::string describe(const SweepReport& report, bool stats);
 
 }  // namespace lockstep::sim

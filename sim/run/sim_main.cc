@@ -16,8 +16,8 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/version.h"
+#include "sim/run/explain/failure_report.h"
 #include "sim/run/options.h"
-#include "sim/run/report.h"
 #include "sim/run/story_search.h"
 #include "sim/run/sweep_command.h"
 
@@ -50,8 +50,8 @@ int seek_story(const sim::SimOptions& options) {
     return 0;
   }
   const auto& [tried, run] = **found;
-  fmt::print("{}its scenario violates an invariant in {} of {} trial runs:\n{}",
-             sim::describe_briefly(run), tried.broken, sim::kStoryWorlds,
+  fmt::print("{}\nits scenario violates an invariant in {} of {} trial runs:\n{}",
+             sim::violation_headline(run), tried.broken, sim::kStoryWorlds,
              sim::to_json(tried.story));
   if (tried.broken == 0)
     fmt::print(

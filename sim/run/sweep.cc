@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -15,14 +16,16 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
-#include "sim/run/histories.h"
-#include "sim/run/scenario/story_world.h"
-#include "sim/run/seed/marathon.h"
+#include "sim/run/explain/failure_report.h"
+#include "sim/run/explain/invariants.h"
+#include "sim/run/fatal_signal.h"
+#include "sim/run/seed_worker.h"
 
 // Writes the profile, in a build that takes one (ci/tune).
 extern "C" [[gnu::weak]] void __gcov_dump();
@@ -39,6 +42,10 @@ constexpr std::uint32_t kReportMax = 1u << 20;
 constexpr unsigned kSeedsOfWorker = 100;
 // A run may wait for its turn on a busy machine for so many times what it may work.
 constexpr int kWaitFactor = 20;
+// Tracing slows the replay of a failure down.
+constexpr unsigned kReplayLimitFactor = 10;
+// How long a worker that exceeded its limit gets to send its report.
+constexpr auto kLastReportWait = std::chrono::seconds(15);
 
 // Processor time of a process, as long as it is there.
 std::chrono::nanoseconds used_by(pid_t pid) {
@@ -57,31 +64,12 @@ void write_all(int fd, std::string_view bytes) {
   }
 }
 
-SeedReport run_once_or_twice(std::uint64_t seed, const SimOptions& options) {
-  RunOptions run{.scale = options.scale, .text = nullptr, .watch = options.watch};
-  if (options.verbose) {
-    run.text = [](std::string_view line) { fmt::print(stderr, "{}\n", line); };
-  }
-  if (!options.histories.empty()) {
-    run.record = [&](const Record& record) { write_histories(options.histories, seed, record); };
-  }
-  const Story story = options.draws_stories ? draw_story(Rng(seed)) : options.story;
-  const auto live = [&] {
-    if (options.hours > 0) return run_marathon(seed, options.hours, run);
-    return story.steps.empty() ? run_seed(seed, run) : tell_story(story, seed, run);
-  };
-  SeedReport report = live();
-  if (!options.twice) return report;
-  run.text = nullptr;
-  run.record = nullptr;
-  const SeedReport again = live();
-  if (again.hash != report.hash && !report.violation) {
-    report.violation = Violation{
-        .rule = "not deterministic",
-        .text = fmt::format("two runs of the seed gave the trace hashes {:016x} and {:016x}",
-                            report.hash, again.hash)};
-  }
-  return report;
+void send_report(int fd, const SeedReport& report) {
+  const std::string bytes = encode(report);
+  const auto size = static_cast<std::uint32_t>(bytes.size());
+  std::string framed(sizeof size, '\0');
+  std::memcpy(framed.data(), &size, sizeof size);
+  write_all(fd, framed + bytes);
 }
 
 // One worker: runs every `stride`-th seed from `next` on.
@@ -96,6 +84,7 @@ struct Child {
   std::string error_tail;
   unsigned seeds_done = 0;
   bool hung = false;
+  std::optional<SeedReport> interrupted;  // What it sent when a signal ended it.
 };
 
 // The allocator keeps what is freed (sim/CMakeLists.txt) and serves the runs from it: with huge
@@ -110,15 +99,20 @@ void ask_for_huge_pages() {
 }
 
 [[noreturn]] void run_child(const SimOptions& options, std::uint64_t first, unsigned stride,
-                            int reports) {
+                            int reports, int errors) {
   ask_for_huge_pages();
+  SeedWorker worker(options, [reports](const SeedReport& report) {
+    send_report(reports, report);
+    _exit(0);
+  });
+  ::dup2(errors, STDERR_FILENO);
+  before_fatal_signal([&worker, reports] {
+    if (const auto report = worker.interrupted()) send_report(reports, *report);
+    worker.save_histories();
+  });
   for (std::uint64_t done = 0; done < kSeedsOfWorker; ++done) {
     const std::uint64_t seed = first + done * stride;
-    const std::string bytes = encode(run_once_or_twice(seed, options));
-    const auto size = static_cast<std::uint32_t>(bytes.size());
-    std::string framed(sizeof size, '\0');
-    std::memcpy(framed.data(), &size, sizeof size);
-    write_all(reports, framed + bytes);
+    send_report(reports, worker.run(seed));
     if (options.last_seed - seed < stride) break;
   }
   std::fflush(nullptr);
@@ -178,8 +172,7 @@ class Sweep {
     if (pid == 0) {
       ::close(reports[0]);
       ::close(errors[0]);
-      if (!options_.verbose) ::dup2(errors[1], STDERR_FILENO);
-      run_child(options_, child.next, stride_, reports[1]);
+      run_child(options_, child.next, stride_, reports[1], errors[1]);
     }
     ::close(reports[1]);
     ::close(errors[1]);
@@ -193,6 +186,7 @@ class Sweep {
     child.error_tail.clear();
     child.seeds_done = 0;
     child.hung = false;
+    child.interrupted.reset();
   }
 
   void wait_for_news() {
@@ -220,9 +214,14 @@ class Sweep {
     }
     const auto limit = std::chrono::seconds(limit_s());
     const bool worked = used_by(child.pid) - child.used >= limit;
+    if (child.hung && RealClock::now() - child.since > kLastReportWait) ::kill(child.pid, SIGKILL);
     if (child.hung || (!worked && RealClock::now() - child.since < kWaitFactor * limit)) return;
     child.hung = true;
-    ::kill(child.pid, SIGKILL);
+    child.since = RealClock::now();
+    // SIGXCPU lets it report how far it got. The core file that comes with it is of no use.
+    const rlimit no_core{};
+    ::prlimit(child.pid, RLIMIT_CORE, &no_core, nullptr);
+    ::kill(child.pid, SIGXCPU);
   }
 
   void read_errors(Child& child) {
@@ -245,6 +244,10 @@ class Sweep {
       const auto report = decode_report(std::string_view(child.received).substr(sizeof size, size));
       CHECK(report.has_value());
       child.received.erase(0, sizeof size + size);
+      if (report->interrupted) {
+        child.interrupted = *report;
+        continue;
+      }
       ++child.seeds_done;
       child.next += stride_;
       child.since = RealClock::now();
@@ -259,10 +262,11 @@ class Sweep {
     const int status = reap(child);
     if (child.next > options_.last_seed) return;
     if (child.seeds_done == kSeedsOfWorker) return start(child);
-    SeedReport report;
+    SeedReport report = child.interrupted.value_or(SeedReport{});
     report.seed = child.next;
-    report.violation = Violation{.rule = "simulator process crashed", .text = cause(child, status)};
-    if (child.hung) report.violation->rule = "run timed out";
+    report.violation = Violation{.rule = std::string(child.hung ? kTimedOut : kCrashed),
+                                 .text = cause(child, status),
+                                 .when = TimePoint(report.virtual_time)};
     child.next += stride_;
     if (!each_(report)) {
       stopped_ = true;
@@ -306,6 +310,28 @@ class Sweep {
 
 void run_sweep(const SimOptions& options, const std::function<bool(const SeedReport&)>& each) {
   Sweep(options, each).run();
+}
+
+std::string explain_failure(const SimOptions& given, const SeedReport& failure) {
+  const std::string& rule = failure.violation->rule;
+  // A timeout would take as long again, and a process that left no report may never fail again.
+  const bool can_replay =
+      rule != kTimedOut && rule != kNotDeterministic && (rule != kCrashed || failure.interrupted);
+  std::string diagnosis;
+  if (can_replay) {
+    SimOptions options = given;
+    options.first_seed = options.last_seed = failure.seed;
+    options.limit_s *= kReplayLimitFactor;
+    options.histories.clear();
+    options.debug = {};
+    options.explains = failure;
+    run_sweep(options, [&](const SeedReport& replay) {
+      if (replay.hash == failure.hash || failure.interrupted) diagnosis = replay.diagnosis;
+      return true;
+    });
+  }
+  if (!diagnosis.empty()) return diagnosis;
+  return failure_report(failure, nullptr, replay_command(given, failure.seed));
 }
 
 bool has_terminal() {

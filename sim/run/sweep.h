@@ -1,9 +1,9 @@
 // Sweep: many seeds in several processes. A seed that crashes its process, or never ends, costs
-// that process and is reported like any other violation. The only file of the simulator that knows
-// POSIX.
+// that process and is reported like any other violation.
 #pragma once
 
 #include <functional>
+#include <string>
 
 #include "sim/run/options.h"
 #include "sim/run/report.h"
@@ -13,6 +13,10 @@ namespace lockstep::sim {
 // Runs all seeds of the options, calls `each` for every report in the order of their arrival, and
 // stops early once `each` returns false. The bug of the options is switched on already.
 void run_sweep(const SimOptions& options, const std::function<bool(const SeedReport&)>& each);
+
+// Returns the failure report of a seed that run_sweep() reported with a violation. It replays the
+// seed with tracing in another process. If the replay differs, the report has no state or events.
+std::string explain_failure(const SimOptions& options, const SeedReport& failure);
 
 // Standard output is a terminal.
 bool has_terminal();

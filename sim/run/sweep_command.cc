@@ -4,9 +4,12 @@
 
 #include <cstdint>
 #include <cstdio>
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "sim/check/history/printable.h"
+#include "sim/run/explain/failure_report.h"
 #include "sim/run/histories.h"
 #include "sim/run/output_files.h"
 #include "sim/run/report.h"
@@ -21,7 +24,8 @@ class SweepCommand {
   explicit SweepCommand(const SimOptions& options)
       : options_(options),
         has_scenario_(!options.story_file.empty()),
-        shows_progress_(!options.single && !options.json && has_terminal()) {
+        shows_progress_(!options.single && !options.json && has_terminal()),
+        text_(options.debug.trace_file == "-" ? stderr : stdout) {
     results_.totals.tries_all = options.hours == 0 && !has_scenario_;
   }
 
@@ -31,6 +35,9 @@ class SweepCommand {
     if (!options_.junit.empty()) TRY(write_output_file("--junit", options_.junit, ""));
     run_sweep(options_, [this](const SeedReport& report) { return take(report); });
     if (shows_progress_) fmt::print("\r");
+    if (!run_error_.empty()) return fail(Errc::io, run_error_);
+    if (!keeps_reports() && lowest_failure_)
+      results_.failed.begin()->second.report = explain_failure(options_, *lowest_failure_);
     if (options_.bug == Bug::none && !stopped_early_)
       results_.unexercised = results_.totals.missing();
     else
@@ -46,6 +53,8 @@ class SweepCommand {
  private:
   // Returns whether the sweep continues.
   bool take(const SeedReport& report) {
+    run_error_ = report.error;
+    if (!run_error_.empty()) return false;
     results_.totals.add(report);
     if (has_scenario_ && !report.swarm.empty()) ++untriggered_;
     print_progress(report);
@@ -60,11 +69,17 @@ class SweepCommand {
     return !stopped_early_;
   }
 
+  // Each report costs a replay, so text output has one only for the lowest failing seed.
+  [[nodiscard]] bool keeps_reports() const {
+    return options_.json || !options_.junit.empty() || !options_.failures.empty();
+  }
+
   void keep_failure(const SeedReport& report) {
+    if (!lowest_failure_ || report.seed < lowest_failure_->seed) lowest_failure_ = report;
     FailedSeed failed{.violation = *report.violation,
                       .hash = report.hash,
                       .settings = report.swarm,
-                      .report = describe_violation(report, options_),
+                      .report = keeps_reports() ? explain_failure(options_, report) : "",
                       .file = {}};
     if (!options_.failures.empty()) {
       const std::string path = fmt::format("{}/seed-{}.txt", options_.failures, report.seed);
@@ -77,9 +92,13 @@ class SweepCommand {
 
   void print_progress(const SeedReport& report) const {
     if (options_.json) return;
-    if (options_.single) fmt::print("{}", describe(report));
+    const bool passed = !report.violation && !options_.debug.at;
+    if (options_.single && (passed || options_.stats))
+      fmt::print(text_, "{}", describe(report, options_.stats));
+    if (options_.single && options_.stats && report.violation)
+      fmt::print(text_, "{}\n", check::printable_lines(report.violation->text));
     if (!options_.single && !has_scenario_ && report.violation)
-      fmt::print("{}{}", shows_progress_ ? "\r" : "", describe_briefly(report));
+      fmt::print("{}{}\n", shows_progress_ ? "\r" : "", violation_headline(report));
     if (shows_progress_ && results_.totals.seeds % 10 == 0)
       fmt::print("\r{} of {} seeds, {} failed", results_.totals.seeds,
                  options_.last_seed - options_.first_seed + 1, results_.totals.violated.size());
@@ -93,25 +112,29 @@ class SweepCommand {
 
   // Returns the exit status of the external checker, or 0 without one.
   [[nodiscard]] int print_text() const {
-    if (has_scenario_) {
-      fmt::print("the scenario violated an invariant in {} of {} runs\n", results_.failed.size(),
-                 results_.totals.seeds);
+    if (has_scenario_ && !options_.debug.at) {
+      fmt::print(text_, "the scenario violated an invariant in {} of {} runs\n",
+                 results_.failed.size(), results_.totals.seeds);
       if (untriggered_ > 0)
         fmt::print(
+            text_,
             "in {} runs a step was not triggered; run one seed with --seed to see which step\n",
             untriggered_);
     } else if (!options_.single) {
-      fmt::print("{}", describe(results_.totals));
+      fmt::print("{}", describe(results_.totals, options_.stats));
     }
     const int external = options_.foreign && !has_scenario_ ? ask_about_histories(options_) : 0;
-    if (!results_.failed.empty()) fmt::print("{}", results_.failed.begin()->second.report);
+    if (!results_.failed.empty()) fmt::print(text_, "{}", results_.failed.begin()->second.report);
     return external;
   }
 
   const SimOptions& options_;
   const bool has_scenario_;
   const bool shows_progress_;
+  std::FILE* const text_;  // Standard output, unless the trace goes there.
   SweepResults results_;
+  std::optional<SeedReport> lowest_failure_;
+  std::string run_error_;
   std::uint64_t untriggered_ = 0;  // Runs in which a step of the scenario never got its moment.
   bool stopped_early_ = false;
   Status saved_;  // The first failure to save a report.

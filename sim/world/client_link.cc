@@ -7,6 +7,11 @@
 #include "base/check.h"
 
 namespace lockstep::sim {
+namespace {
+
+constexpr std::size_t kTracedBodyBytes = 500;
+
+}  // namespace
 
 ClientLink::ClientLink(EventQueue& queue, Trace& trace, Violations& violations,
                        std::vector<std::unique_ptr<Machine>>& machines, Rng rng, Options options)
@@ -39,6 +44,12 @@ void ClientLink::send(std::size_t machine, api::Request request, Duration timeou
   calls_.emplace(id, Call{.done = std::move(done), .timer = timer});
   const bool lost = draw_loss();
   const Duration delay = draw_request_delay();
+  if (trace_.enabled())
+    trace_.emit(EventKind::http, lost ? "request_lost" : "request", machine,
+                {{"id", id},
+                 {"method", request.method},
+                 {"target", request.target},
+                 {"text", abbreviate(request.body, kTracedBodyBytes)}});
   if (lost) return trace_.count(Sign::lost_request);
   queue_.after(delay, [this, id, machine, request = std::move(request)]() mutable {
     arrive(id, machine, std::move(request));
@@ -50,6 +61,7 @@ void ClientLink::arrive(std::uint64_t id, std::size_t number, api::Request reque
   Machine& machine = *machines_[number];
   if (!machine.running()) {
     trace_.count(Sign::refused_request);
+    if (trace_.enabled()) trace_.emit(EventKind::http, "refused", number, {{"id", id}});
     const Duration delay = draw_delay();
     queue_.after(delay, [this, id] { finish(id, {.fate = Fate::refused, .response = {}}); });
     return;
@@ -80,6 +92,11 @@ void ClientLink::answered(std::uint64_t id, api::Response response) {
   // The connection broke in the middle: to the client that is no answer.
   const bool lost = draw_loss() || exchange.response.is_broken;
   const Duration delay = draw_delay();
+  if (trace_.enabled())
+    trace_.emit(EventKind::http, lost ? "response_lost" : "response", served->second.machine,
+                {{"id", id},
+                 {"status", exchange.response.status},
+                 {"text", abbreviate(exchange.response.body, kTracedBodyBytes)}});
   if (lost) return trace_.count(Sign::lost_request);
   queue_.after(delay, [this, id, exchange = std::move(exchange)]() mutable {
     finish(id, std::move(exchange));

@@ -39,19 +39,15 @@ void World::change_member(std::size_t number, Membership wanted, std::optional<s
                           .voter = wanted == Membership::voter};
   }
   trace_.add("change member", number, static_cast<std::uint64_t>(wanted));
-  if (trace_.has_text())
-    trace_.say(fmt::format("membership request to {}: {} is to be {}", machines_[*led_by]->name(),
-                           target.name(),
-                           wanted == Membership::none      ? "removed"
-                           : wanted == Membership::learner ? "a learner"
-                                                           : "a voter"));
-  machines_[*led_by]->as_step([this, name = target.name(), member](node::Node& node) {
-    node.change_membership(NodeId{name}, member, [this, name](Status status) {
+  const char* const role = wanted == Membership::voter ? "voter" : "learner";
+  trace_.emit(EventKind::admin, "change_member", *led_by,
+              {{"member", target.name()}, {"to", member ? role : "removed"}});
+  machines_[*led_by]->as_step([this, at = *led_by, name = target.name(), member](node::Node& node) {
+    node.change_membership(NodeId{name}, member, [this, at, name](Status status) {
       trace_.add("member changed", status.has_value());
       if (status) trace_.count(Sign::member_changed);
-      if (trace_.has_text()) {
-        trace_.say("member " + name + ": " + (status ? "changed" : status.error().text));
-      }
+      trace_.emit(EventKind::admin, "member_result", at,
+                  {{"member", name}, {"text", status ? "done" : status.error().text}});
     });
   });
 }
@@ -64,12 +60,12 @@ void World::remove_member(std::size_t number, std::optional<std::size_t> asked) 
   lives_[number].told_to_join = true;
   const NodeId id{machines_[number]->name()};
   trace_.add("remove member", number);
-  if (trace_.has_text())
-    trace_.say(fmt::format("membership request to {}: {} is to be removed",
-                           machines_[*led_by]->name(), id.value));
+  trace_.emit(EventKind::admin, "remove_member", *led_by, {{"member", id.value}});
   const LogIndex began{raft_oracle_->committed().size()};
-  machines_[*led_by]->as_step([this, id, began](node::Node& node) {
-    node.remove_member(id, false, [this, id, began](const Status& status) {
+  machines_[*led_by]->as_step([this, at = *led_by, id, began](node::Node& node) {
+    node.remove_member(id, false, [this, at, id, began](const Status& status) {
+      trace_.emit(EventKind::admin, "member_result", at,
+                  {{"member", id.value}, {"text", status ? "done" : status.error().text}});
       trace_.add("member changed", status.has_value());
       if (!status) return;
       trace_.count(Sign::member_changed);

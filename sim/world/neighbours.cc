@@ -86,8 +86,8 @@ void Neighbours::restart_later(std::size_t index, Duration after) {
   around_.queue.after(after, [this, index] { start_machine(index); });
 }
 
-void Neighbours::receive(std::size_t number, std::string frame) {
-  machines_[number - first_]->receive(std::move(frame));
+void Neighbours::receive(std::size_t number, std::string frame, std::uint64_t id) {
+  machines_[number - first_]->receive(std::move(frame), id);
 }
 
 bool Neighbours::stand() const {

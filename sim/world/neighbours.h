@@ -31,7 +31,7 @@ class Neighbours final : public MachineHost {
   Neighbours(Around around, const Swarm& swarm, Rng rng, std::size_t first);
 
   void start();
-  void receive(std::size_t number, std::string frame);
+  void receive(std::size_t number, std::string frame, std::uint64_t id);
   // They are a cluster of several, and all there.
   [[nodiscard]] bool stand() const;
   [[nodiscard]] const Machine& last_machine() const { return *machines_.back(); }

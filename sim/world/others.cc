@@ -55,6 +55,8 @@ void World::trade_address(std::size_t number, Duration restart_after) {
   if (!all_hold || !neighbours_->stand()) return;
   crash(number, {}, restart_after);
   neighbours_->trade_address(*machines_[number], restart_after);
+  trace_.emit(EventKind::fault, "address_swap", number,
+              {{"address", machines_[number]->raft_address()}});
   moved_ = lives_[number].moved = true;
 }
 
@@ -67,6 +69,7 @@ void World::recover_all(const std::vector<Duration>& restart_after) {
   if (!all_hold && excluded("forced recovery before all nodes have joined")) return;
   const bool agree = !swarm_.draws(Fault::change_member) || agree_on_members();
   if (!agree && excluded("forced recovery during a membership change")) return;
+  trace_.emit(EventKind::admin, "forced_recovery", Trace::kCluster);
   raft::Membership named;
   for (std::size_t i = 0; i < machines_.size(); ++i)
     named.put({.id = NodeId{machines_[i]->name()},

@@ -162,9 +162,7 @@ bool World::rot(std::size_t number, Rng& rng) {
     trace_.count(in_use ? Sign::rot_in_use : Sign::rot_at_rest);
   lives_[number].rotten = true;
   note_damage(number);
-  if (trace_.has_text())
-    trace_.say(fmt::format("fault: corruption on {} in {} at offset {}", machine.name(), place.file,
-                           offset));
+  trace_.emit(EventKind::fault, "corruption", number, {{"file", place.file}, {"offset", offset}});
   return true;
 }
 

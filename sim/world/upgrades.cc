@@ -45,9 +45,7 @@ Duration Upgrades::draw_delay(Duration most) {
 void Upgrades::restart_on(std::size_t machine, wire::VersionRange binary) {
   Trace& trace = world_.trace();
   trace.add("binary", machine, binary.max);
-  if (trace.has_text())
-    trace.say(fmt::format("{} gets a binary that supports {}", world_.machine(machine).name(),
-                          describe(binary)));
+  trace.emit(EventKind::admin, "replace_binary", machine, {{"supports", describe(binary)}});
   world_.crash(machine, {}, draw_delay(world_.swarm().restart_max));
   binaries_[machine] = binary;
   correct_later(machine);
@@ -88,7 +86,8 @@ void Upgrades::raise_at_leader() {
   if (!leader) return;
   raise(*leader, kNextRelease.max, [&trace = world_.trace()](const Status& status) {
     trace.add("version raised", status.has_value());
-    if (trace.has_text()) trace.say("version raise: " + (status ? "done" : status.error().text));
+    trace.emit(EventKind::admin, "raise_version", Trace::kCluster,
+               {{"text", status ? "done" : status.error().text}});
     if (status) trace.count(Sign::version_raised);
     if (!status && status.error().code == Errc::invalid) trace.count(Sign::raise_refused);
   });
@@ -119,7 +118,7 @@ Status Upgrades::start(Machine& machine) {
   if (!explains(machine, started)) return started;
   Trace& trace = world_.trace();
   trace.count(Sign::start_refused);
-  if (trace.has_text()) trace.say(machine.name() + " refuses to start: " + started.error().text);
+  trace.emit(EventKind::node, "start_failed", machine.number(), {{"text", started.error().text}});
   world_.violations().judged("refused start changed the data directory");
   if (all_files(machine.disk()) != before)
     world_.violations().report(world_.now(), "refused start changed the data directory",

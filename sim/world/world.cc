@@ -19,9 +19,15 @@ std::string machine_name(std::size_t number) {
   return "n" + std::to_string(number + 1);
 }
 
+std::string stop_reason(const std::optional<node::End>& end) {
+  if (!end) return "crashed during disk I/O";
+  return end->kind == node::End::Kind::reopen ? "reopens after a snapshot install or a repair"
+                                              : end->error.text;
+}
+
 }  // namespace
 
-World::World(std::uint64_t seed, Swarm swarm, Trace::Sink text)
+World::World(std::uint64_t seed, Swarm swarm, Trace::Sink events)
     : swarm_(std::move(swarm)),
       rng_(seed),
       late_frames_(rng_.derive("late frames")),
@@ -38,7 +44,7 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink text)
             return options;
           },
           swarm_.tries_power_losses) {
-  if (text) trace_.want_text(std::move(text));
+  trace_.set_sink(std::move(events));
   trace_.add("seed", seed);
   std::vector<std::string> names;
   for (std::size_t i = 0; i < swarm_.machines(); ++i) {
@@ -62,11 +68,11 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink text)
   network_.on_deliver(
       [this](std::size_t from, std::size_t to, std::string frame, std::uint64_t number) {
         if ((from < size()) != (to < size())) trace_.count(Sign::crossed_frame);
-        if (to >= size()) return neighbours_->receive(to, std::move(frame));
+        if (to >= size()) return neighbours_->receive(to, std::move(frame), number);
         if (machines_[to]->running() && std::exchange(lives_[to].moved, false))
           trace_.count(Sign::moved);
         read_oracle_->arrived(now(), from, to, number);
-        machines_[to]->receive(std::move(frame));
+        machines_[to]->receive(std::move(frame), number);
       });
   network_.watch([this](std::size_t from, std::string_view frame) {
     if (from < size()) watch_frame(from, frame);
@@ -200,7 +206,7 @@ void World::start_machine(std::size_t number) {
   violations_.judged("node failed to start");
   if (started && machine.repairing()) {
     trace_.add("repair", number);
-    if (trace_.has_text()) trace_.say(machine.name() + " starts a repair");
+    trace_.emit(EventKind::node, "repair", number, {{"text", machine.why_repairing()}});
     trace_.count(Sign::repair);
     life.repairs = true;
     violations_.judged("repair started without a fault");
@@ -232,7 +238,7 @@ void World::start_machine(std::size_t number) {
     life.sync_failed = false;
     return;
   }
-  if (trace_.has_text()) trace_.say(machine.name() + " failed to start: " + started.error().text);
+  trace_.emit(EventKind::node, "start_failed", number, {{"text", started.error().text}});
   if (started.error().code == Errc::corrupt && life.rotten && is_beyond_help(machine)) {
     life.lost = true;
     return;
@@ -292,18 +298,12 @@ void World::after_step(Machine& machine) {
   // One who is alone has sent nothing that promised its term.
   if (may_copy_disk(number)) power_oracle_.promised(machine);
   trace_.add("leader", number, machine.node().core().term().value);
-  if (trace_.has_text()) {
-    trace_.say(fmt::format("{} became leader of term {}", machine.name(),
-                           machine.node().core().term().value));
-  }
   if (on_new_leader) on_new_leader(number);
 }
 
 void World::process_ended(Machine& machine, std::optional<node::End> end) {
   Life& life = lives_[machine.number()];
-  if (trace_.has_text()) {
-    trace_.say(machine.name() + " stopped: " + (end ? end->error.text : "crashed during disk I/O"));
-  }
+  trace_.emit(EventKind::node, "stopped", machine.number(), {{"text", stop_reason(end)}});
   if (end && end->kind == node::End::Kind::reopen) {
     trace_.count(Sign::image);
     life.reopens = true;
@@ -337,7 +337,6 @@ void World::write_failed(Machine& machine) {
 void World::sync_failed(Machine& machine) {
   const std::size_t number = machine.number();
   lives_[number].may_stop = lives_[number].sync_failed = true;
-  if (trace_.has_text()) trace_.say(machine.name() + ": a sync failed");
   queue_.after(kStopAfterFailedSync, [this, number, start = machine.starts()] {
     check_stopped_after_failed_sync(number, start);
   });

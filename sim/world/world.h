@@ -41,7 +41,7 @@ enum class Membership { none, learner, voter };
 
 class World final : public MachineHost {
  public:
-  World(std::uint64_t seed, Swarm swarm, Trace::Sink text = nullptr);
+  World(std::uint64_t seed, Swarm swarm, Trace::Sink events = nullptr);
   ~World() override;
 
   // Starts every machine: the first forms a cluster and the others join it, or (Swarm::expect) they
@@ -113,7 +113,10 @@ class World final : public MachineHost {
     hash_oracle_->leave_out(machine);
   }
   // Until then frames arrive that are much like this cluster's own, but of another one.
-  void let_strangers_talk(TimePoint until) { strangers_until_ = until; }
+  void let_strangers_talk(TimePoint until) {
+    trace_.emit_fault_until(until, "foreign_messages", Trace::kCluster);
+    strangers_until_ = until;
+  }
   // All machines are stopped, and started again with a file that names all of them; it goes when it
   // has served.
   void recover_all(const std::vector<Duration>& restart_after);

@@ -22,10 +22,7 @@ constexpr Duration kFramesAreLateFor = seconds(20);
 
 void World::crash(std::size_t number, Crash how, std::optional<Duration> restart_after) {
   how.power = how.power && !swarm_.steady_power;
-  if (trace_.has_text()) {
-    trace_.say(fmt::format("fault: {} {}", machines_[number]->name(),
-                           how.power ? "loses power" : "is killed"));
-  }
+  if (!how.power) trace_.emit(EventKind::fault, "kill", number);
   machines_[number]->crash(how);
   queue_.cancel(lives_[number].restart);
   if (restart_after) restart_later(number, *restart_after);
@@ -42,7 +39,6 @@ void World::crash_in_job(std::size_t number, std::uint64_t operations, Crash how
 void World::pause(std::size_t number, Duration span) {
   Machine& machine = *machines_[number];
   if (!machine.running() || machine.paused()) return;
-  if (trace_.has_text()) trace_.say("fault: pause of " + machine.name());
   machine.pause();
   const std::uint64_t pause = ++lives_[number].pauses;
   queue_.after(span, [this, number, pause] {
@@ -52,19 +48,24 @@ void World::pause(std::size_t number, Duration span) {
 
 void World::fail_syncs(std::size_t number, unsigned count) {
   lives_[number].restart_after = milliseconds(100);
+  trace_.emit(EventKind::fault, "fail_syncs", number, {{"count", count}});
   machines_[number]->disk().fail_syncs(count);
 }
 
 void World::fail_writes(std::size_t number, unsigned count) {
+  trace_.emit(EventKind::fault, "fail_writes", number, {{"count", count}});
   machines_[number]->disk().fail_writes(count);
 }
 
 void World::set_full(std::size_t number, bool full) {
+  trace_.emit(full ? EventKind::fault : EventKind::heal, "disk_full", number);
   machines_[number]->disk().set_full(full, swarm_.refusals);
 }
 
 void World::fail_folder(std::size_t number, Refusal call) {
   lives_[number].restart_after = milliseconds(100);
+  trace_.emit(EventKind::fault, "fail_directory", number,
+              {{"error", kRefusalNames[static_cast<std::size_t>(call)]}});
   machines_[number]->disk().fail_folder(call);
 }
 
@@ -76,7 +77,7 @@ void World::lose_disk(std::size_t number, Duration restart_after, bool replace) 
   raft_oracle_->forget(number);
   conduct_.forget(number);
   wire_oracle_.forget(number);
-  if (trace_.has_text()) trace_.say("fault: " + machines_[number]->name() + " loses its disk");
+  trace_.emit(EventKind::fault, "disk_lost", number);
   if (!replace) return;
   lives_[number].told_to_join = true;
   if (std::exchange(lives_[number].replaced, true)) return;
@@ -87,6 +88,8 @@ void World::lose_disk(std::size_t number, Duration restart_after, bool replace) 
 void World::move_machine(std::size_t number, Duration restart_after) {
   crash(number, {}, restart_after);
   machines_[number]->move();
+  trace_.emit(EventKind::fault, "address_change", number,
+              {{"address", machines_[number]->raft_address()}});
   moved_ = lives_[number].moved = true;
   network_.move_machine(number, machines_[number]->raft_address());
 }
@@ -143,8 +146,7 @@ void World::roll_back_disk(std::size_t number, Duration restart_after) {
     wire_oracle_.release(number, NodeId{machines_[number]->name()});
   else
     wire_oracle_.forget(number);
-  if (trace_.has_text())
-    trace_.say("fault: the disk of " + machines_[number]->name() + " is rolled back");
+  trace_.emit(EventKind::fault, "disk_rollback", number);
 }
 
 void World::keep_for_late(const wire::Frame& frame, std::string_view bytes) {
@@ -187,7 +189,7 @@ void World::repeat_old_frames(std::size_t number, TimePoint until) {
 
 void World::heal() {
   trace_.add("heal");
-  if (trace_.has_text()) trace_.say("all faults are healed");
+  trace_.emit(EventKind::heal, "all", Trace::kCluster);
   network_.heal(true);
   clients_->calm();
   if (discovery_) discovery_->set_faulty(false);

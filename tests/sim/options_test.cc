@@ -46,6 +46,17 @@ TEST(SimOptions, refuses_what_it_does_not_know) {
            {"--bug", "no_such_bug", "--seed", "1"},
            {"--jobs", "0", "--seed", "1"},
            {"--frob"},
+           {"--seeds", "1..2", "--trace", "-"},
+           {"--seeds", "1..2", "--at", "1"},
+           {"--seed", "1", "--kind", "disk"},
+           {"--seed", "1", "--trace", "-", "--kind", "disk,disc"},
+           {"--seed", "1", "--trace", "-", "--trace-format", "xml"},
+           {"--seed", "1", "--trace", "-", "--from", "2", "--to", "1.5"},
+           {"--seed", "1", "--trace", "-", "--json"},
+           {"--seed", "1", "--at", "-1"},
+           {"--seed", "1", "--at", "1.2.3"},
+           {"--seed", "1", "--at", "99999999999999999999"},
+           {"--seed", "1", "--at", "1", "--sql", "SELECT 1"},
            {"--seed", "1", "--junit="},
            {"--seed", "1", "--failures="},
            {"--seed", "1", "--json", "--porcupine"},
@@ -93,7 +104,7 @@ TEST(SeedReport, survives_the_pipe) {
   ASSERT_TRUE(back);
   EXPECT_EQ(encode(*back), encode(report));
   EXPECT_EQ(back->violation->rule, "rule");
-  EXPECT_TRUE(describe(*back).ends_with("hash 0123456789abcdef\n"));
+  EXPECT_TRUE(describe(*back, false).ends_with("hash 0123456789abcdef\n"));
 }
 
 TEST(SweepReport, keeps_the_smallest_violated_seed_and_warns_without_teeth) {
@@ -106,8 +117,9 @@ TEST(SweepReport, keeps_the_smallest_violated_seed_and_warns_without_teeth) {
   }
   EXPECT_EQ(sum.violated.size(), 2U);
   EXPECT_EQ(sum.violated.begin()->first, 17U);
-  EXPECT_NE(describe(sum).find("failing seeds:\n  seed 17: r\n  seed 90: r\n"), std::string::npos);
-  EXPECT_NE(describe(sum).find("warning: no stale read"), std::string::npos);
+  EXPECT_NE(describe(sum, false).find("failing seeds:\n  seed 17: r\n  seed 90: r\n"),
+            std::string::npos);
+  EXPECT_NE(describe(sum, false).find("warning: no stale read"), std::string::npos);
 }
 
 TEST(SimSettings, rates_are_printed_as_percentages) {

@@ -20,14 +20,6 @@ TEST(RunSeed, the_same_seed_gives_the_same_hash) {
   }
 }
 
-TEST(RunSeed, text_does_not_change_the_run) {
-  std::size_t lines = 0;
-  const SeedReport silent = run_seed(9, {});
-  const SeedReport loud = run_seed(9, {.text = [&lines](std::string_view) { ++lines; }});
-  EXPECT_EQ(silent.hash, loud.hash);
-  EXPECT_GT(lines, 100U);
-}
-
 TEST(RunSeed, clients_get_something_done) {
   std::uint64_t ok = 0;
   std::uint64_t strikes = 0;

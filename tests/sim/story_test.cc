@@ -153,9 +153,9 @@ TEST(Story, a_moment_that_never_comes_is_named) {
 }
 
 RunOptions chronicled_in(Story& story) {
-  return {.text = nullptr, .watch = [&story](World& world) {
-            keep_chronicle(world, [&story](const Story& so_far) { story = so_far; });
-          }};
+  return {.watch = [&story](World& world) {
+    keep_chronicle(world, [&story](const Story& so_far) { story = so_far; });
+  }};
 }
 
 TEST(Story, the_chronicle_of_a_story_is_that_story) {

@@ -217,10 +217,8 @@ class Chronicle {
 void keep_chronicle(World& world, std::function<void(const Story&)> so_far) {
   const auto chronicle = std::make_shared<Chronicle>(world, std::move(so_far));
   world.on_frame = [chronicle](std::string_view frame) { chronicle->sent(frame); };
-  // Trace::set_time() says this before each event; an event of our own would change the run.
-  world.trace().want_text([chronicle](std::string_view line) {
-    if (line.substr(line.find(' ')).starts_with(" hash ")) chronicle->look();
-  });
+  // An event of our own would change the run.
+  world.trace().before_each_step([chronicle](TimePoint) { chronicle->look(); });
 }
 
 }  // namespace lockstep::sim

@@ -11,10 +11,10 @@ namespace lockstep::sim {
 
 class World;
 
-// Before the world starts; takes its trace's text and its on_frame. `so_far` gets the whole story
-// whenever that has grown, since a run with a bug may end its process at any moment. Of more faults
-// than a story has steps the newest are kept; of lost and doubled messages their share, and the
-// first of each type.
+// Before the world starts; takes its trace's step hook and its on_frame. `so_far` gets the whole
+// story whenever that has grown, since a run with a bug may end its process at any moment. Of more
+// faults than a story has steps the newest are kept; of lost and doubled messages their share, and
+// the first of each type.
 void keep_chronicle(World& world, std::function<void(const Story&)> so_far);
 
 }  // namespace lockstep::sim

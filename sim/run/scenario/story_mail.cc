@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "sim/machine/trace_raft.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -38,6 +39,8 @@ Deed StoryMail::fate_of(std::size_t from, const std::string& frame) {
 
 void StoryMail::carry(std::size_t from, std::size_t to, std::string frame) {
   const Deed fate = fate_of(from, frame);
+  if (fate == Deed::drop && world_.trace().enabled())
+    trace_drop(world_.trace(), to, {frame}, "scenario");
   if (fate == Deed::drop) return world_.trace().count(Sign::lost_frame);
   if (fate == Deed::hold) {
     held_.emplace_back(to, std::move(frame));

@@ -138,18 +138,20 @@ class Teller {
 SeedReport tell_story(const Story& story, std::uint64_t seed, const RunOptions& options) {
   SeedReport report;
   report.seed = seed;
-  World world(seed, story_swarm(), options.text);
+  World world(seed, story_swarm(), options.events);
   world.violations().hear_clients_only();
   Teller teller(world);
+  Record record;
+  std::vector<std::unique_ptr<Client>> clients;
+  const LiveRunScope live(options.live, world,
+                          [&] { return final_record(world, record, clients); });
   if (options.watch) options.watch(world);
   world.start();
-  Record record;
   const bool formed = world.run_until([&world] { return world.converged(); }, kStoryFormBound) &&
                       set_up(world, kStoryFormBound);
   if (!formed)
     world.violations().report(world.now(), "no progress",
                               "the cluster did not form: " + world.progress_text());
-  std::vector<std::unique_ptr<Client>> clients;
   Duration length = 2 * kCalm;
   for (const StoryStep& step : story.steps) length += step.after + milliseconds(500);
   for (std::size_t i = 0; formed && i < world.swarm().clients; ++i) {

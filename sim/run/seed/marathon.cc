@@ -89,9 +89,11 @@ void live_an_hour(World& world, Nemesis& nemesis, KeyedCounter& counter, std::si
 SeedReport run_marathon(std::uint64_t seed, unsigned hours, const RunOptions& options) {
   const Rng rng = Rng(seed).derive("marathon");
   const bool is_busy = rng.derive("busy").chance(1, 4);
-  World world(seed, draw_marathon(rng, is_busy), options.text);
+  World world(seed, draw_marathon(rng, is_busy), options.events);
   Nemesis nemesis(world);
   KeyedCounter counter(world);
+  const LiveRunScope live(options.live, world, nullptr);
+  if (options.watch) options.watch(world);
   world.start();
   if (converge(world, kMarathonBound) && !set_up(world, kMarathonBound))
     world.violations().report(world.now(), "no progress",

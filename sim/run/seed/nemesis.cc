@@ -1,8 +1,6 @@
 #include "sim/run/seed/nemesis.h"
 #include "sim/machine/util/excluded.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -95,9 +93,7 @@ void Nemesis::strike(Fault fault) {
   if (waits_for_its_moment(fault)) return;
   ++strikes_;
   count(fault);
-  Trace& trace = world_.trace();
-  trace.add("fault", static_cast<std::uint64_t>(fault));
-  if (trace.has_text()) trace.say(fmt::format("fault: {}", fault_name(fault)));
+  world_.trace().add("fault", static_cast<std::uint64_t>(fault));
   switch (fault) {
     case Fault::kill: {
       const std::size_t machine = draw_machine();

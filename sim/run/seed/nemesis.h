@@ -46,7 +46,11 @@ class Nemesis {
   void react_to_applying();
   void react_to_reopenings();
   void crash_soon(Fault fault, std::size_t machine, Crash crash, Duration within);
-  void count(Fault fault) { tally_.struck(fault, world_.trace().signs()); }
+  void count(Fault fault) {
+    world_.trace().emit(EventKind::nemesis, "inject", Trace::kCluster,
+                        {{"name", fault_name(fault)}});
+    tally_.struck(fault, world_.trace().signs());
+  }
   void storm(std::size_t machine, bool follow_leader, std::uint64_t left);
   void cut_for_a_while();
   void isolate(std::size_t machine);

@@ -49,7 +49,7 @@ Duration idle_bound(const Swarm& swarm, Duration last) {
 
 // In every other run the clients go on for a while after the faults have ended: a cluster has to
 // come to itself under load.
-Clients safety_phase(World& world, Nemesis& nemesis, Record& record) {
+void safety_phase(World& world, Nemesis& nemesis, Record& record, Clients& clients) {
   const Swarm& swarm = world.swarm();
   const TimePoint end = world.now() + swarm.safety;
   if (!swarm.faults_from_start) nemesis.start(end);
@@ -57,7 +57,6 @@ Clients safety_phase(World& world, Nemesis& nemesis, Record& record) {
   const bool goes_on = rng.chance(1, 2);
   const Duration load = goes_on ? Duration(rng.below(static_cast<std::uint64_t>(kLoadMax.count())))
                                 : Duration::zero();
-  Clients clients;
   for (std::size_t i = 0; i < swarm.clients; ++i) {
     clients.push_back(std::make_unique<Client>(world, record, i));
     clients.back()->start(end + load);
@@ -71,10 +70,25 @@ Clients safety_phase(World& world, Nemesis& nemesis, Record& record) {
   else
     world.run_until([&clients] { return all_idle(clients); },
                     idle_bound(swarm, end - std::min(end, world.now())));
-  return clients;
 }
 
 }  // namespace
+
+LiveRunScope::LiveRunScope(LiveRun* live, World& world, std::function<Record()> record)
+    : live_(live) {
+  if (live_ == nullptr) return;
+  live_->world = &world;
+  live_->record = std::move(record);
+}
+
+LiveRunScope::~LiveRunScope() {
+  if (live_ == nullptr) return;
+  if (live_->on_end) live_->on_end();
+  // Destroying the nodes is not part of the run.
+  live_->world->trace().set_sink(nullptr);
+  live_->world = nullptr;
+  live_->record = nullptr;
+}
 
 SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
   Swarm swarm = draw_swarm(Rng(seed).derive("swarm"));
@@ -82,12 +96,14 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
   SeedReport report;
   report.seed = seed;
   report.swarm = describe(swarm);
-  World world(seed, std::move(swarm), options.text);
-  if (options.watch) options.watch(world);
+  World world(seed, std::move(swarm), options.events);
   Nemesis nemesis(world);
   Record record;
-  const bool is_set_up = begin(world, nemesis);
   Clients clients;
+  const LiveRunScope live(options.live, world,
+                          [&] { return final_record(world, record, clients); });
+  if (options.watch) options.watch(world);
+  const bool is_set_up = begin(world, nemesis);
   Loader loader(world);
   DumpLoader dump_loader(world);
   KeySender key_sender(world);
@@ -97,7 +113,7 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
   if (is_set_up && world.swarm().loads && !world.swarm().draws(Act::any))
     dump_loader.start(faults_end);
   if (is_set_up && world.swarm().expires_keys) key_sender.start(faults_end);
-  if (is_set_up && !world.violations().any()) clients = safety_phase(world, nemesis, record);
+  if (is_set_up && !world.violations().any()) safety_phase(world, nemesis, record, clients);
   if (!world.violations().any()) {
     // A cluster that has not formed in time is healed before its faults are over.
     nemesis.stop();

@@ -1,0 +1,60 @@
+// The faults of a Machine that change its timing: stalled workers, a slow disk and a skewed clock.
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "sim/machine/machine.h"
+
+namespace lockstep::sim {
+namespace {
+
+std::string_view worker_name(env::LaneKind lane) {
+  constexpr std::array kNames = {"log", "apply", "background", "read", "scrub", "execute"};
+  return kNames.at(static_cast<std::size_t>(lane));
+}
+
+}  // namespace
+
+void Machine::stall(env::LaneKind lane, Duration span) {
+  if (!alive()) return;
+  trace_.emit_fault_until(queue_.now() + span, "stall", options_.number,
+                          {{"worker", worker_name(lane)}});
+  process_->lanes->stall(lane, queue_.now() + span);
+}
+
+void Machine::set_disk_speed(DiskSpeed speed) {
+  if (speed.sync_max != disk_speed_.sync_max) {
+    const bool usual = speed.sync_max == options_.disk_speed.sync_max;
+    trace_.emit(usual ? EventKind::heal : EventKind::fault, "slow_disk", options_.number,
+                {{"sync_max", speed.sync_max}});
+  }
+  disk_speed_ = speed;
+}
+
+void Machine::clock_changed() {
+  if (!alive()) return;
+  trace_.count(Sign::bent_clock);
+  process_->turns->clock_changed();
+}
+
+void Machine::set_drift(std::int64_t ppm) {
+  trace_.emit(ppm == 0 ? EventKind::heal : EventKind::fault, "clock_drift", options_.number,
+              {{"ppm", ppm}});
+  clock_.set_drift(ppm);
+  clock_changed();
+}
+
+void Machine::jump_clock(Duration by) {
+  trace_.emit(EventKind::fault, "clock_jump", options_.number, {{"by", by}});
+  clock_.jump(by);
+  clock_changed();
+}
+
+void Machine::jump_wall(std::int64_t by_ms) {
+  trace_.emit(EventKind::fault, "wall_clock_jump", options_.number, {{"by_ms", by_ms}});
+  clock_.jump_wall(by_ms);
+  if (alive()) trace_.count(Sign::bent_clock);
+}
+
+}  // namespace lockstep::sim

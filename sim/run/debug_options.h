@@ -1,0 +1,31 @@
+// The flags of lockstep-sim that look inside one run: the trace, its filters, and --at.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "base/time.h"
+#include "sim/run/explain/trace_output.h"
+
+namespace lockstep::sim {
+
+struct DebugOptions {
+  bool verbose = false;    // The trace goes to standard error.
+  std::string trace_file;  // "-" is standard output.
+  bool trace_as_json = false;
+  TraceFilter filter;  // Its nodes also select what --at shows.
+  std::optional<TimePoint> at;
+  std::string sql;
+
+  [[nodiscard]] bool traces() const { return verbose || !trace_file.empty(); }
+};
+
+// Whether `name` is one of these flags, all of which but --verbose take a value.
+bool is_debug_flag(std::string_view name);
+Status set_debug_flag(std::string_view name, std::string_view value, DebugOptions& options);
+// Refuses flags that would have no effect without another one.
+Status check_debug_options(const DebugOptions& options);
+
+}  // namespace lockstep::sim

@@ -1,0 +1,100 @@
+#include "sim/run/explain/cluster_state.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+#include "sim/machine/trace.h"
+
+namespace lockstep::sim {
+namespace {
+
+// The faults that last until a `heal` event.
+constexpr auto kLastingFaults =
+    std::to_array<std::string_view>({"partition", "link_cut", "clog", "foreign_messages", "pause",
+                                     "stall", "slow_disk", "disk_full", "clock_drift"});
+
+bool is_network_fault(const TraceEvent& fault) {
+  return fault.node.empty() || fault.type == "link_cut" || fault.type == "clog";
+}
+
+std::string fault_label(const TraceEvent& fault) {
+  if (fault.type == "partition") return "partition " + fault.text("sides");
+  if (fault.type == "stall") return "stalled " + fault.text("worker") + " worker";
+  if (fault.text("to").empty()) return fault.type;
+  return fmt::format("{} {}->{}", fault.type, fault.node, fault.text("to"));
+}
+
+std::string or_dash(const std::string& text) {
+  return text.empty() ? "-" : text;
+}
+
+}  // namespace
+
+void ClusterState::add(const TraceEvent& event) {
+  if (event.kind == EventKind::fault || event.kind == EventKind::heal) return add_fault(event);
+  if (event.kind == EventKind::node) {
+    std::string& process = nodes_[event.node].process;
+    process = event.type == "start" ? "starting" : event.type == "repair" ? "repairing" : "down";
+    std::erase_if(faults_, [&event](const TraceEvent& fault) {
+      return fault.node == event.node && (fault.type == "pause" || fault.type == "stall");
+    });
+  } else if (event.kind == EventKind::role) {
+    Node& node = nodes_[event.node];
+    node.process.clear();
+    (event.type == "membership" ? node.members : node.role) = event;
+  } else if (event.kind == EventKind::index) {
+    nodes_[event.node].indexes = event;
+  }
+}
+
+void ClusterState::add_fault(const TraceEvent& event) {
+  const bool heals_links = event.kind == EventKind::heal && event.type == "partition";
+  std::erase_if(faults_, [&](const TraceEvent& fault) {
+    return (heals_links && (fault.type == "partition" || fault.type == "link_cut")) ||
+           (fault.node == event.node && fault_label(fault) == fault_label(event));
+  });
+  if (event.kind == EventKind::fault && std::ranges::count(kLastingFaults, event.type) > 0)
+    faults_.push_back(event);
+}
+
+// With an empty `node`, the network faults.
+std::string ClusterState::faults_of(const std::string& node) const {
+  std::string text;
+  for (const TraceEvent& fault : faults_) {
+    if (node.empty() ? !is_network_fault(fault) : fault.node != node || is_network_fault(fault))
+      continue;
+    text += (text.empty() ? "" : ", ") + fault_label(fault);
+    if (fault.type == "partition") text += " since " + seconds_text(fault.time);
+  }
+  return text;
+}
+
+std::vector<std::string> ClusterState::lines() const {
+  constexpr std::string_view kRow = "  {:4} {:13} {:>6} {:4} {:6} {:>10} {:>7} {:>6} {:>7}  {}";
+  std::vector<std::string> lines{fmt::format(kRow, "node", "role", "term", "vote", "leader",
+                                             "last@term", "durable", "commit", "applied",
+                                             "voters (learners); faults")};
+  for (const auto& [name, node] : nodes_) {
+    // The second cluster of an address swap is not under test.
+    if (!name.starts_with('n')) continue;
+    std::string notes = or_dash(node.members.text("voters"));
+    if (const auto learners = node.members.text("learners"); !learners.empty())
+      notes += " (" + learners + ")";
+    if (const auto faults = faults_of(name); !faults.empty()) notes += "; " + faults;
+    const TraceEvent& log = node.indexes;
+    lines.push_back(
+        fmt::format(kRow, name, node.process.empty() ? node.role.type : node.process,
+                    or_dash(node.role.text("term")), or_dash(node.role.text("vote")),
+                    or_dash(node.role.text("leader")),
+                    log.fields.empty() ? "-" : log.text("last") + "@" + log.text("last_term"),
+                    or_dash(log.text("durable")), or_dash(log.text("commit")),
+                    or_dash(log.text("applied")), notes));
+  }
+  if (const auto faults = faults_of(""); !faults.empty()) lines.push_back("  network: " + faults);
+  return lines;
+}
+
+}  // namespace lockstep::sim

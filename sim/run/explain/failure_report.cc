@@ -1,0 +1,90 @@
+#include "sim/run/explain/failure_report.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <iterator>
+#include <vector>
+
+#include "sim/check/history/printable.h"
+#include "sim/run/explain/focus.h"
+#include "sim/run/explain/invariants.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr std::size_t kWrapColumn = 120;
+constexpr std::size_t kEventColumnsMax = 170;
+constexpr std::size_t kActualLinesMax = 8;
+
+using Lines = std::vector<std::string>;
+
+// Splits at newlines, and at spaces to keep lines within kWrapColumn.
+Lines wrapped(std::string_view text) {
+  Lines lines;
+  while (!text.empty()) {
+    std::size_t end = std::min(text.find('\n'), text.size());
+    const bool skipped = is_bystander_line(text);
+    if (end > kWrapColumn && !skipped) {
+      const std::size_t space = text.rfind(' ', kWrapColumn);
+      end = space != std::string_view::npos && space > 0 ? space : std::min(end, text.find(' ', 1));
+    }
+    if (!skipped) lines.push_back(abbreviate(text.substr(0, end), kEventColumnsMax));
+    text.remove_prefix(std::min(text.size(), end + 1));
+  }
+  return lines;
+}
+
+// The end stays, because that is where a crashed process prints its failed CHECK.
+void add_actual(const Violation& violation, Lines& out) {
+  Lines lines = wrapped(check::printable_lines(violation.text));
+  if (lines.size() > kActualLinesMax) {
+    const std::size_t omitted = lines.size() - kActualLinesMax + 1;
+    const auto first = lines.begin() + kActualLinesMax / 2;
+    *first = fmt::format("[{} lines omitted; --stats prints all]", omitted);
+    lines.erase(first + 1, first + static_cast<std::ptrdiff_t>(omitted));
+  }
+  for (const std::string& line : lines)
+    out.push_back((&line == lines.data() ? "actual:   " : "          ") + line);
+}
+
+std::string trace_command(std::string_view replay, TimePoint moment) {
+  const TimePoint from = std::max(TimePoint{}, moment - seconds(1));
+  return fmt::format("trace:  {} --trace - --from {} --to {}", replay, seconds_text(from),
+                     seconds_text(moment));
+}
+
+}  // namespace
+
+std::string violation_headline(const SeedReport& report) {
+  return fmt::format("seed {} violated an invariant at {} s: {}", report.seed,
+                     seconds_text(report.violation->when), report.violation->rule);
+}
+
+std::string failure_report(const SeedReport& report, const Evidence* evidence,
+                           std::string_view replay) {
+  const Violation& violation = *report.violation;
+  Lines lines{violation_headline(report)};
+  if (const Invariant* invariant = find_invariant(violation.rule))
+    lines.push_back(fmt::format("expected: {}", invariant->expected));
+  add_actual(violation, lines);
+  if (!report.swarm.empty()) lines.push_back(report.swarm.substr(0, report.swarm.find('\n')));
+  if (evidence != nullptr) {
+    lines.push_back(fmt::format("state at {} s:", seconds_text(evidence->events.moment())));
+    std::ranges::copy(evidence->cluster().lines(), std::back_inserter(lines));
+    lines.emplace_back("relevant events (of similar ones, the latest):");
+    const std::size_t used = std::min(kReportLinesMax, lines.size() + 2);
+    for (TraceEvent& event : evidence->events.select(kReportLinesMax - used)) {
+      std::erase_if(event.fields, [](const TraceField& field) { return field.name == "client"; });
+      lines.push_back("  " + abbreviate(event_line(event), kEventColumnsMax));
+    }
+  }
+  const std::string command = check::printable(replay);
+  if (report.events > 0 || evidence != nullptr)
+    lines.push_back(trace_command(command, evidence ? evidence->events.moment() : violation.when));
+  lines.push_back("replay: " + command);
+  return fmt::format("{}\n", fmt::join(lines, "\n"));
+}
+
+}  // namespace lockstep::sim

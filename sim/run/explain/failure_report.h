@@ -1,0 +1,41 @@
+// The short report of a failing seed: the invariant, expected against actual, each node's state,
+// the relevant events and the commands to continue with.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "sim/run/explain/cluster_state.h"
+#include "sim/run/explain/relevant_events.h"
+#include "sim/run/seed/run.h"
+
+namespace lockstep::sim {
+
+// With the two lines that a sweep prints before it, a report fits in 40 lines.
+inline constexpr std::size_t kReportLinesMax = 38;
+
+// What a traced replay of the failing seed has shown.
+struct Evidence {
+  explicit Evidence(const Violation& violation) : events(violation) {}
+  void add(const TraceEvent& event) {
+    cluster_now.add(event);
+    if (events.add(event)) cluster_then = cluster_now;
+  }
+  // The state at events.moment().
+  [[nodiscard]] const ClusterState& cluster() const {
+    return events.looks_back() ? cluster_then : cluster_now;
+  }
+
+  RelevantEvents events;
+  ClusterState cluster_now;
+  ClusterState cluster_then;  // As of the last direct event.
+};
+
+// One line: the seed, the time and the invariant. `report` must have a violation.
+std::string violation_headline(const SeedReport& report);
+// `evidence` is null if the seed was not replayed. The last line is "replay: " and `replay`.
+std::string failure_report(const SeedReport& report, const Evidence* evidence,
+                           std::string_view replay);
+
+}  // namespace lockstep::sim

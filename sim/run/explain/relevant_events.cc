@@ -1,0 +1,173 @@
+#include "sim/run/explain/relevant_events.h"
+
+#include <algorithm>
+
+#include "sim/machine/trace.h"
+#include "sim/run/explain/event_topics.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr std::size_t kGroupMax = 60;
+// A violation this long after the last direct event was found by a checker of the whole run.
+constexpr Duration kLateVerdict = seconds(2);
+
+bool is_alert(const TraceEvent& event) {
+  if (event.kind == EventKind::disk)
+    return event.type.ends_with("failed") || event.type == "no_space";
+  return event.kind == EventKind::log && !event.text("severity").empty();
+}
+
+}  // namespace
+
+RelevantEvents::RelevantEvents(const Violation& violation)
+    : focus_(focus_of(violation.text)), violated_at_(violation.when) {
+  const Invariant* invariant = find_invariant(violation.rule);
+  topic_ = invariant == nullptr ? Topic::liveness : invariant->topic;
+  // These texts list the state of every node, which singles nothing out.
+  if (topic_ == Topic::liveness) focus_ = {};
+}
+
+bool RelevantEvents::on_focus_node(const TraceEvent& event) const {
+  return event.node.empty() || focus_.nodes.contains(event.node) ||
+         (focus_.nodes.empty() && event.node.starts_with('n'));
+}
+
+bool RelevantEvents::is_context(const TraceEvent& event) const {
+  switch (event.kind) {
+    case EventKind::role:
+      return event.type == "leader" && event.node.starts_with('n');
+    case EventKind::admin:
+      return topic_ == Topic::membership;
+    case EventKind::node:
+      return event.type != "exit" && on_focus_node(event);
+    case EventKind::fault:
+    case EventKind::heal:
+      return on_focus_node(event) || focus_.nodes.contains(event.text("to"));
+    default:
+      return false;
+  }
+}
+
+// A write's `op` number is among its parameters. So it is in a later compare-and-set that expects
+// the value, which is told apart by its SQL.
+bool RelevantEvents::carries_operation(const TraceEvent& event, const std::string& values,
+                                       const std::string& sql) {
+  const std::string beginning = sql.substr(0, 16);
+  return std::ranges::any_of(writes_, [&](std::uint64_t op) {
+    return mentions_number(values, op) &&
+           statements_.try_emplace({op, event.kind}, beginning).first->second == beginning;
+  });
+}
+
+bool RelevantEvents::is_direct(const TraceEvent& event) {
+  const auto index = event.number("index");
+  const bool at_index = index && focus_.indexes.contains(*index);
+  if (event.kind == EventKind::client) {
+    const std::uint64_t op = event.number("op").value_or(0);
+    if (event.type == "invoke" && focus_.invoked_at.contains(seconds_text(event.time)))
+      focus_.operations.insert(op);
+    if (!focus_.operations.contains(op)) return at_index && topic_ == Topic::requests;
+    if (event.text("level").empty()) writes_.insert(op);
+    return true;
+  }
+  if (event.kind == EventKind::sql)
+    return carries_operation(event, event.text("values"), event.text("text")) ||
+           (at_index && (topic_ == Topic::requests || topic_ == Topic::database));
+  if (event.kind != EventKind::message || !event.text("name").starts_with("Forward")) return false;
+  const std::uint64_t request = event.number("request").value_or(0);
+  if (carries_operation(event, event.text("body"), event.text("body"))) forwards_.insert(request);
+  return event.type != "send" && event.number("status") != 200U && forwards_.contains(request);
+}
+
+// An `index` event with only the fields that changed, each as "old->new".
+TraceEvent RelevantEvents::changed_indexes(const TraceEvent& event) {
+  const TraceEvent before = std::exchange(indexes_[event.node], event);
+  TraceEvent changes = event;
+  changes.fields.clear();
+  for (const TraceField& field : event.fields) {
+    const std::string was = before.fields.empty() ? "0" : before.text(field.name);
+    const std::string is = event.text(field.name);
+    if (was != is) changes.fields.emplace_back(field.name, was + "->" + is);
+  }
+  return changes;
+}
+
+void RelevantEvents::keep(Group& group, TraceEvent event, std::string key) const {
+  if (!key.empty()) std::erase_if(group, [&key](const Kept& kept) { return kept.key == key; });
+  group.push_back({sequence_, std::move(key), std::move(event)});
+  if (group.size() > kGroupMax) group.pop_front();
+}
+
+void RelevantEvents::add_topical(const TraceEvent& event) {
+  // Of the other nodes that the violation names, only the roles matter, or the databases.
+  const bool of_subject = focus_.subject.empty() || event.node == focus_.subject;
+  if (!of_subject && event.kind != EventKind::role && topic_ != Topic::database) return;
+  TraceEvent shown = event.kind == EventKind::index ? changed_indexes(event) : event;
+  if (shown.kind == EventKind::index && shown.fields.empty()) return;
+  Group& group = now_.topical;
+  if (!group.empty() && merge_events(group.back().event, shown)) {
+    shown = std::move(group.back().event);
+    group.pop_back();
+  }
+  // What recovery does to the files must not hide what was done to them before the crash.
+  const bool in_recovery = event.kind == EventKind::disk && event.step == starts_[event.node];
+  std::string key = similarity_key(shown) + (in_recovery ? " in recovery" : "");
+  keep(group, std::move(shown), std::move(key));
+}
+
+bool RelevantEvents::add(const TraceEvent& event) {
+  ++sequence_;
+  if (event.kind == EventKind::node && event.type == "start") starts_[event.node] = event.step;
+  if (is_direct(event)) {
+    keep(direct_, event, "");
+    last_direct_ = event.time;
+    then_ = now_;
+    return true;
+  }
+  if (is_context(event))
+    keep(now_.context, event, "");
+  else if (on_focus_node(event) && is_alert(event))
+    keep(now_.alerts, event, similarity_key(event));
+  else if (on_focus_node(event) && in_topic(topic_, event))
+    add_topical(event);
+  return false;
+}
+
+bool RelevantEvents::looks_back() const {
+  const bool checked_at_end = topic_ == Topic::requests || focus_.nodes.empty();
+  return checked_at_end && !direct_.empty() && violated_at_ - last_direct_ > kLateVerdict;
+}
+
+std::vector<TraceEvent> RelevantEvents::select(std::size_t limit) const {
+  const Background& background = looks_back() ? then_ : now_;
+  // If the violation names no node, the nodes of the direct events take that place.
+  const auto is_involved = [this](const TraceEvent& event) {
+    return !focus_.nodes.empty() || direct_.empty() || event.node.empty() ||
+           event.type == "leader" || std::ranges::any_of(direct_, [&event](const Kept& kept) {
+             return kept.event.node == event.node;
+           });
+  };
+  std::map<std::uint64_t, const TraceEvent*> chosen;
+  // Adds up to `count` of the newest events of a group, none from before `since`.
+  const auto fill = [&](const Group& group, std::size_t count, TimePoint since = {}) {
+    const std::size_t total = std::min(limit, chosen.size() + count);
+    for (auto kept = group.rbegin(); kept != group.rend() && chosen.size() < total; ++kept)
+      if (kept->event.time >= since && is_involved(kept->event))
+        chosen.emplace(kept->sequence, &kept->event);
+  };
+  const bool is_liveness = topic_ == Topic::liveness;
+  const TimePoint recent =
+      (direct_.empty() ? violated_at_ : direct_.front().event.time) - seconds(5);
+  fill(direct_, limit - limit / 5);
+  fill(background.alerts, is_liveness ? limit / 3 : 2, is_liveness ? TimePoint{} : recent);
+  fill(background.context, limit / 4);
+  fill(background.topical, limit, is_liveness ? TimePoint{} : recent);
+  fill(direct_, limit);
+  fill(background.context, limit / 4, recent);
+  std::vector<TraceEvent> events;
+  for (const auto& [sequence, event] : chosen) events.push_back(*event);
+  return events;
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,83 @@
+// RelevantEvents: picks, from the trace of a failing run, the few events that explain its
+// violation. Memory is bounded. There are four groups, in descending priority:
+//
+//  - direct: events about the operations and log indexes that the violation names;
+//  - alerts: failed disk operations, and warnings and errors in the nodes' logs;
+//  - context: faults, restarts and leader changes;
+//  - topical: the latest event of each sort that belongs to the invariant's topic, on the node that
+//    the violation names.
+//
+// A checker that runs at the end reports long after the cause. For those violations, the other
+// groups are taken from the time of the last direct event.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "sim/judges/violation.h"
+#include "sim/machine/trace_event.h"
+#include "sim/run/explain/focus.h"
+#include "sim/run/explain/invariants.h"
+
+namespace lockstep::sim {
+
+class RelevantEvents {
+ public:
+  explicit RelevantEvents(const Violation& violation);
+
+  // Returns whether it is a direct event.
+  bool add(const TraceEvent& event);
+  // At most `limit` events, in the order of the trace.
+  [[nodiscard]] std::vector<TraceEvent> select(std::size_t limit) const;
+  // The `op` numbers of the client operations that the violation names, as far as seen.
+  [[nodiscard]] const std::set<std::uint64_t>& operations() const { return focus_.operations; }
+  // Whether the violation was found long after the last direct event.
+  [[nodiscard]] bool looks_back() const;
+  // The end of the period that select() describes.
+  [[nodiscard]] TimePoint moment() const { return looks_back() ? last_direct_ : violated_at_; }
+
+ private:
+  struct Kept {
+    std::uint64_t sequence = 0;
+    std::string key;  // A newer event with the same key replaces this one; empty: none does.
+    TraceEvent event;
+  };
+  using Group = std::deque<Kept>;
+  struct Background {
+    Group alerts;
+    Group context;
+    Group topical;
+  };
+
+  [[nodiscard]] bool on_focus_node(const TraceEvent& event) const;
+  [[nodiscard]] bool is_context(const TraceEvent& event) const;
+  bool is_direct(const TraceEvent& event);
+  bool carries_operation(const TraceEvent& event, const std::string& values,
+                         const std::string& sql);
+  void add_topical(const TraceEvent& event);
+  TraceEvent changed_indexes(const TraceEvent& event);
+  void keep(Group& group, TraceEvent event, std::string key) const;
+
+  Topic topic_;
+  Focus focus_;
+  TimePoint violated_at_;
+  TimePoint last_direct_{};
+  std::uint64_t sequence_ = 0;
+  std::map<std::string, TraceEvent> indexes_;    // The last `index` event of each node.
+  std::map<std::string, std::uint64_t> starts_;  // The step in which each node last started.
+  std::set<std::uint64_t> writes_;               // Writes of the focus that have been invoked.
+  // How the SQL of each of those begins, in `sql` events and in messages.
+  std::map<std::pair<std::uint64_t, EventKind>, std::string> statements_;
+  std::set<std::uint64_t> forwards_;  // Their request ids between nodes.
+  Group direct_;
+  Background now_;
+  Background then_;  // As of the last direct event.
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,174 @@
+#include "sim/run/seed_worker.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <csignal>
+#include <cstring>
+#include <utility>
+
+#include "sim/run/explain/inspect.h"
+#include "sim/run/explain/invariants.h"
+#include "sim/run/explain/replica_query.h"
+#include "sim/run/histories.h"
+#include "sim/run/scenario/story_world.h"
+#include "sim/run/seed/marathon.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+namespace {
+
+std::optional<std::size_t> machine_named(const World& world, const std::string& name) {
+  for (std::size_t i = 0; i < world.size(); ++i)
+    if (world.machine(i).name() == name) return i;
+  return std::nullopt;
+}
+
+std::string trace_file_error(const DebugOptions& debug) {
+  return fmt::format("--trace: cannot write {}: {}",
+                     debug.verbose ? "to standard error" : debug.trace_file, std::strerror(errno));
+}
+
+}  // namespace
+
+SeedWorker::SeedWorker(const SimOptions& options, Exit exit)
+    : options_(options), debug_(options.debug), exit_(std::move(exit)) {
+  if (!debug_.traces()) return;
+  // A reader such as `head` may leave early. That ends the trace, not the run.
+  std::signal(SIGPIPE, SIG_IGN);
+  if (debug_.verbose)
+    trace_ = ::fdopen(::dup(STDERR_FILENO), "w");
+  else
+    trace_ = debug_.trace_file == "-" ? stdout : std::fopen(debug_.trace_file.c_str(), "w");
+  if (trace_ == nullptr) error_ = trace_file_error(debug_);
+}
+
+SeedReport SeedWorker::run(std::uint64_t seed) {
+  seed_ = seed;
+  if (options_.explains) evidence_.emplace(*options_.explains->violation);
+  RunOptions run{
+      .scale = options_.scale, .watch = [this](World& world) { watch(world); }, .live = &live_};
+  if (trace_ != nullptr || evidence_ || debug_.at)
+    run.events = [this](const TraceEvent& event) { on_event(event); };
+  if (!options_.histories.empty())
+    run.record = [&](const Record& record) { write_histories(options_.histories, seed, record); };
+  live_.on_end = [this] {
+    World& world = *live_.world;
+    if (const auto& violation = world.violations().first())
+      world.trace().emit(EventKind::violation, violation->rule, Trace::kCluster,
+                         {{"text", violation->text}});
+    if (!debug_.at) return;
+    if (world.now() + microseconds(1) <= *debug_.at && debug_.sql.empty())
+      fmt::print("the run ended before {} s\n", seconds_text(*debug_.at));
+    show_state(world.now());
+  };
+  SeedReport report = run_once(run);
+  finish(report);
+  if (!options_.twice || evidence_ || debug_.at) return report;
+  live_.on_end = nullptr;
+  const SeedReport again =
+      run_once({.scale = options_.scale, .watch = options_.watch, .live = &live_});
+  if (again.hash != report.hash && !report.violation) {
+    report.violation = Violation{
+        .rule = std::string(kNotDeterministic),
+        .text = fmt::format("two runs of the seed gave the trace hashes {:016x} and {:016x}",
+                            report.hash, again.hash)};
+  }
+  return report;
+}
+
+SeedReport SeedWorker::run_once(const RunOptions& run) {
+  if (options_.hours > 0) return run_marathon(seed_, options_.hours, run);
+  const Story story = options_.draws_stories ? draw_story(Rng(seed_)) : options_.story;
+  return story.steps.empty() ? run_seed(seed_, run) : tell_story(story, seed_, run);
+}
+
+void SeedWorker::watch(World& world) {
+  for (const std::string& name : debug_.filter.nodes)
+    if (!machine_named(world, name))
+      error_ = fmt::format("--node {}: seed {} has the nodes n1 to n{}", name, seed_, world.size());
+  if (!error_.empty()) exit_(report_so_far());
+  if (debug_.at || evidence_)
+    world.trace().before_each_step([this](TimePoint next) { before_step(next); });
+  if (options_.watch) options_.watch(world);
+}
+
+void SeedWorker::on_event(const TraceEvent& event) {
+  if (evidence_) evidence_->add(event);
+  if (debug_.at) cluster_.add(event);
+  if (trace_ == nullptr || !debug_.filter.passes(event)) return;
+  const std::string line = (debug_.trace_as_json ? event_json(event) : event_line(event)) + "\n";
+  if (std::fwrite(line.data(), 1, line.size(), trace_) != line.size()) stop_trace();
+}
+
+void SeedWorker::stop_trace() {
+  if (errno != EPIPE) error_ = trace_file_error(debug_);
+  trace_ = nullptr;
+}
+
+void SeedWorker::before_step(TimePoint next) {
+  const bool reached = debug_.at && next > *debug_.at;
+  // A replay does not meet the signal that ended the first run from outside.
+  const bool passed = evidence_ && next > options_.explains->violation->when;
+  if (!reached && !passed) return;
+  if (reached) show_state(*debug_.at);
+  SeedReport report = report_so_far();
+  save_histories();
+  exit_(report);
+}
+
+void SeedWorker::show_state(TimePoint time) {
+  World& world = *live_.world;
+  if (debug_.sql.empty()) {
+    fmt::print("seed {} at {} s\n", seed_, seconds_text(time));
+    for (const std::string& line : cluster_.lines()) fmt::print("{}\n", line);
+  }
+  for (const std::string& name : debug_.filter.nodes) {
+    const std::size_t machine = *machine_named(world, name);
+    if (debug_.sql.empty()) {
+      fmt::print("\n{}", inspect_node(world, machine));
+      continue;
+    }
+    const auto rows = query_replica(world.machine(machine).disk(), debug_.sql);
+    if (!rows)
+      error_ = fmt::format("--sql on {} at {} s: {}", name, seconds_text(time), rows.error().text);
+    else
+      fmt::print("-- {} at {} s\n{}", name, seconds_text(time), *rows);
+  }
+}
+
+SeedReport SeedWorker::report_so_far() {
+  World& world = *live_.world;
+  SeedReport report;
+  report.seed = seed_;
+  report.hash = world.trace().hash();
+  report.events = world.queue().events_run();
+  report.virtual_time = world.now().time_since_epoch();
+  if (options_.story.steps.empty()) report.swarm = describe(world.swarm());
+  finish(report);
+  return report;
+}
+
+std::optional<SeedReport> SeedWorker::interrupted() {
+  if (live_.world == nullptr) return std::nullopt;
+  SeedReport report = report_so_far();
+  report.interrupted = true;
+  return report;
+}
+
+void SeedWorker::save_histories() const {
+  if (!options_.histories.empty() && live_.record)
+    write_histories(options_.histories, seed_, live_.record());
+}
+
+void SeedWorker::finish(SeedReport& report) {
+  if (trace_ != nullptr && std::fflush(trace_) != 0) stop_trace();
+  std::fflush(stdout);
+  report.error = error_;
+  if (evidence_)
+    report.diagnosis =
+        failure_report(*options_.explains, &*evidence_, replay_command(options_, seed_));
+}
+
+}  // namespace lockstep::sim
