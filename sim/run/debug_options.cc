@@ -51,8 +51,9 @@ Status add_kinds(std::string_view list, TraceFilter& filter) {
 }  // namespace
 
 bool is_debug_flag(std::string_view name) {
-  constexpr auto kFlags = std::to_array<std::string_view>(
-      {"--trace", "--trace-format", "--node", "--kind", "--from", "--to", "--at", "--sql"});
+  constexpr auto kFlags =
+      std::to_array<std::string_view>({"--trace", "--trace-format", "--node", "--kind", "--from",
+                                       "--to", "--at", "--sql", "--report"});
   return std::ranges::count(kFlags, name) > 0;
 }
 
@@ -61,6 +62,8 @@ Status set_debug_flag(std::string_view name, std::string_view value, DebugOption
   if (name == "--kind") return add_kinds(value, options.filter);
   if (name == "--trace") {
     options.trace_file = value;
+  } else if (name == "--report") {
+    options.report_file = value;
   } else if (name == "--sql") {
     options.sql = value;
   } else if (name == "--node") {

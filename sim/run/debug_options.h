@@ -1,4 +1,4 @@
-// The flags of lockstep-sim that look inside one run: the trace, its filters, and --at.
+// The flags of lockstep-sim that look inside one run: the trace, its filters, --at and --report.
 #pragma once
 
 #include <optional>
@@ -18,6 +18,7 @@ struct DebugOptions {
   TraceFilter filter;  // Its nodes also select what --at shows.
   std::optional<TimePoint> at;
   std::string sql;
+  std::string report_file;
 
   [[nodiscard]] bool traces() const { return verbose || !trace_file.empty(); }
 };

@@ -133,11 +133,13 @@ bool takes_value(std::string_view name) {
 Status check_debug_combination(const SimOptions& options) {
   const DebugOptions& debug = options.debug;
   const bool one_seed = options.single && options.first_seed == options.last_seed;
-  if ((debug.traces() || debug.at) && !one_seed)
-    return fail(Errc::invalid, "--verbose, --trace and --at require --seed");
-  if ((debug.traces() || debug.at) && !options.found_story_file.empty() && !debug.verbose)
-    return fail(Errc::invalid,
-                "--trace and --at cannot be combined with --write-scenario or --find-scenario");
+  const bool looks_inside = debug.traces() || debug.at || !debug.report_file.empty();
+  if (looks_inside && !one_seed)
+    return fail(Errc::invalid, "--verbose, --trace, --at and --report require --seed");
+  if (looks_inside && !options.found_story_file.empty() && !debug.verbose)
+    return fail(
+        Errc::invalid,
+        "--trace, --at and --report cannot be combined with --write-scenario or --find-scenario");
   if (debug.trace_file == "-" && (options.json || options.foreign))
     return fail(Errc::invalid,
                 "--trace - needs standard output for itself; write the trace to a file");
@@ -254,6 +256,8 @@ faults, and checks invariants. The same binary and seed always produce the same 
   -h, --help             print this help
 
 With --seed:
+  --report FILE          write an HTML page with a timeline of roles, faults, messages and
+                         client operations
   --trace FILE           write every event to FILE; "-" is standard output
   --verbose              write every event to standard error
   --trace-format FORMAT  text (default), or json for one JSON object per line

@@ -12,6 +12,7 @@
 #include "sim/run/explain/invariants.h"
 #include "sim/run/explain/replica_query.h"
 #include "sim/run/histories.h"
+#include "sim/run/output_files.h"
 #include "sim/run/scenario/story_world.h"
 #include "sim/run/seed/marathon.h"
 #include "sim/world/world.h"
@@ -47,9 +48,10 @@ SeedWorker::SeedWorker(const SimOptions& options, Exit exit)
 SeedReport SeedWorker::run(std::uint64_t seed) {
   seed_ = seed;
   if (options_.explains) evidence_.emplace(*options_.explains->violation);
+  if (!debug_.report_file.empty()) timeline_.emplace();
   RunOptions run{
       .scale = options_.scale, .watch = [this](World& world) { watch(world); }, .live = &live_};
-  if (trace_ != nullptr || evidence_ || debug_.at)
+  if (trace_ != nullptr || evidence_ || timeline_ || debug_.at)
     run.events = [this](const TraceEvent& event) { on_event(event); };
   if (!options_.histories.empty())
     run.record = [&](const Record& record) { write_histories(options_.histories, seed, record); };
@@ -64,7 +66,7 @@ SeedReport SeedWorker::run(std::uint64_t seed) {
     show_state(world.now());
   };
   SeedReport report = run_once(run);
-  finish(report);
+  finish(report, true);
   if (!options_.twice || evidence_ || debug_.at) return report;
   live_.on_end = nullptr;
   const SeedReport again =
@@ -95,7 +97,9 @@ void SeedWorker::watch(World& world) {
 }
 
 void SeedWorker::on_event(const TraceEvent& event) {
-  if (evidence_) evidence_->add(event);
+  const bool direct = evidence_ && evidence_->add(event);
+  if (timeline_) timeline_->add(event);
+  if (timeline_ && direct) timeline_->hold_messages();
   if (debug_.at) cluster_.add(event);
   if (trace_ == nullptr || !debug_.filter.passes(event)) return;
   const std::string line = (debug_.trace_as_json ? event_json(event) : event_line(event)) + "\n";
@@ -146,7 +150,7 @@ SeedReport SeedWorker::report_so_far() {
   report.events = world.queue().events_run();
   report.virtual_time = world.now().time_since_epoch();
   if (options_.story.steps.empty()) report.swarm = describe(world.swarm());
-  finish(report);
+  finish(report, false);
   return report;
 }
 
@@ -162,13 +166,35 @@ void SeedWorker::save_histories() const {
     write_histories(options_.histories, seed_, live_.record());
 }
 
-void SeedWorker::finish(SeedReport& report) {
+// `complete`: the run reached its verdict.
+void SeedWorker::finish(SeedReport& report, bool complete) {
   if (trace_ != nullptr && std::fflush(trace_) != 0) stop_trace();
   std::fflush(stdout);
-  report.error = error_;
   if (evidence_)
     report.diagnosis =
         failure_report(*options_.explains, &*evidence_, replay_command(options_, seed_));
+  if (timeline_) write_page(report, complete);
+  report.error = error_;
+}
+
+// The replay of a failure replaces the page of the first run, because only it has the evidence.
+void SeedWorker::write_page(const SeedReport& report, bool complete) {
+  Timeline::Summary summary{.headline = fmt::format("seed {} passed", seed_), .text = report.swarm};
+  if (!complete)
+    summary.headline =
+        fmt::format("seed {} stopped at {} s", seed_, seconds_text(TimePoint(report.virtual_time)));
+  if (const SeedReport& verdict = evidence_ ? *options_.explains : report; verdict.violation) {
+    summary.headline = violation_headline(verdict);
+    summary.violation = verdict.violation->when;
+  }
+  if (evidence_) {
+    summary.text = report.diagnosis;
+    summary.marked_operations = evidence_->events.operations();
+    if (evidence_->events.looks_back()) summary.relevant = evidence_->events.moment();
+  }
+  const Status written =
+      write_output_file("--report", debug_.report_file, timeline_->html(summary));
+  if (!written) error_ = written.error().text;
 }
 
 }  // namespace lockstep::sim

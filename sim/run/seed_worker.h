@@ -1,5 +1,6 @@
 // SeedWorker: what a worker process of a sweep does with each seed. It runs the seed, writes the
-// trace and the histories, serves --at, and collects the evidence in the replay of a failure.
+// trace and the histories, serves --at and --report, and collects the evidence in the replay of a
+// failure.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +11,7 @@
 
 #include "sim/run/explain/cluster_state.h"
 #include "sim/run/explain/failure_report.h"
+#include "sim/run/explain/timeline.h"
 #include "sim/run/options.h"
 #include "sim/run/seed/run.h"
 
@@ -37,7 +39,8 @@ class SeedWorker {
   void before_step(TimePoint next);
   void show_state(TimePoint time);
   SeedReport report_so_far();
-  void finish(SeedReport& report);
+  void finish(SeedReport& report, bool complete);
+  void write_page(const SeedReport& report, bool complete);
 
   const SimOptions& options_;
   const DebugOptions& debug_;
@@ -48,6 +51,7 @@ class SeedWorker {
   LiveRun live_;
   ClusterState cluster_;
   std::optional<Evidence> evidence_;
+  std::optional<Timeline> timeline_;
 };
 
 }  // namespace lockstep::sim

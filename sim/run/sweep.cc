@@ -324,6 +324,7 @@ std::string explain_failure(const SimOptions& given, const SeedReport& failure) 
     options.limit_s *= kReplayLimitFactor;
     options.histories.clear();
     options.debug = {};
+    options.debug.report_file = given.debug.report_file;
     options.explains = failure;
     run_sweep(options, [&](const SeedReport& replay) {
       if (replay.hash == failure.hash || failure.interrupted) diagnosis = replay.diagnosis;

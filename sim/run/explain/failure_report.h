@@ -18,9 +18,12 @@ inline constexpr std::size_t kReportLinesMax = 38;
 // What a traced replay of the failing seed has shown.
 struct Evidence {
   explicit Evidence(const Violation& violation) : events(violation) {}
-  void add(const TraceEvent& event) {
+  // Returns whether it is a direct event.
+  bool add(const TraceEvent& event) {
     cluster_now.add(event);
-    if (events.add(event)) cluster_then = cluster_now;
+    const bool direct = events.add(event);
+    if (direct) cluster_then = cluster_now;
+    return direct;
   }
   // The state at events.moment().
   [[nodiscard]] const ClusterState& cluster() const {

@@ -1,0 +1,42 @@
+// Timeline: collects the events of one run that --report draws, and renders the page. It keeps the
+// newest 50,000 role, node, fault and client events, and the 4,000 message events before a moment.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "base/time.h"
+#include "sim/machine/trace_event.h"
+
+namespace lockstep::sim {
+
+class Timeline {
+ public:
+  // What the page says about the run.
+  struct Summary {
+    std::string headline;
+    std::string text;
+    std::optional<TimePoint> violation = {};
+    // Where the relevant events are, if that is long before the violation. The page then has the
+    // messages up to the last call of hold_messages().
+    std::optional<TimePoint> relevant = {};
+    std::set<std::uint64_t> marked_operations = {};
+  };
+
+  void add(const TraceEvent& event);
+  void hold_messages() { held_messages_ = messages_; }
+  // One HTML file that loads nothing else.
+  [[nodiscard]] std::string html(const Summary& summary) const;
+
+ private:
+  std::deque<std::string> events_;  // Each as JSON.
+  std::deque<std::string> messages_;
+  std::deque<std::string> held_messages_;
+  bool truncated_ = false;
+  TimePoint end_{};
+};
+
+}  // namespace lockstep::sim
