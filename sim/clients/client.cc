@@ -297,18 +297,19 @@ void Client::abuse_key(const Task& task) {
   const Act act = task.act == Act::increment ? Act::insert_random : Act::increment;
   const Task other{.act = act, .value = task.value, .has_key = true};
   const Duration timeout = world_.swarm().client_timeout;
-  world_.clients().send(draw_machine(), make_request(other, world_.swarm().keys, timeout, false),
-                        timeout, [this](const Exchange& exchange) {
-                          const Answer answer = read_answer(exchange);
-                          if (exchange.fate != Fate::answered) return;
-                          world_.violations().judged("idempotency key conflict mishandled");
-                          if (answer.outcome == check::Outcome::ok)
-                            world_.violations().report(
-                                world_.now(), "idempotency key conflict mishandled",
-                                "a different request reused the idempotency key of an acknowledged "
-                                "write: expected HTTP 422, got HTTP 200 " +
-                                    exchange.response.body);
-                        });
+  world_.clients().send(
+      draw_machine(), make_request(other, world_.swarm().keys, timeout, false), timeout,
+      [this, op = task.value](const Exchange& exchange) {
+        const Answer answer = read_answer(exchange);
+        if (exchange.fate != Fate::answered) return;
+        world_.violations().judged("idempotency key conflict mishandled");
+        if (answer.outcome == check::Outcome::ok)
+          world_.violations().report(
+              world_.now(), "idempotency key conflict mishandled",
+              fmt::format("a different request reused the idempotency key of the acknowledged "
+                          "write op {}: expected HTTP 422, got HTTP 200 {}",
+                          op, exchange.response.body));
+      });
 }
 
 void Client::take_down(const Call& call, const Exchange& exchange, const Answer& answer) {

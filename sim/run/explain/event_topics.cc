@@ -36,7 +36,10 @@ bool message_in_topic(Topic topic, const TraceEvent& event) {
 
 bool disk_in_topic(Topic topic, const TraceEvent& event) {
   const std::string file = event.text("file");
-  if (event.type == "read" || file.starts_with("tmp.sqlite-") || file.starts_with("tmp.spare-"))
+  const bool prepares =
+      file.starts_with("tmp.spare-") || (file.starts_with("tmp.") && event.type == "truncate");
+  if (event.type == "read" || file.starts_with("tmp.sqlite-") ||
+      (prepares && event.type != "rename"))
     return false;
   return topic == Topic::storage || (topic == Topic::election && file == "vote") ||
          (topic == Topic::replication && file.starts_with("log-") && event.type != "rename") ||
@@ -52,6 +55,11 @@ bool log_in_topic(Topic topic, const TraceEvent& event) {
 std::string without_digits(std::string text) {
   std::erase_if(text, [](char c) { return c >= '0' && c <= '9'; });
   return text;
+}
+
+// A file's name without the number of a log segment.
+std::string segment_kind(const std::string& file) {
+  return file.substr(0, file.find("log-")) + (file.contains("log-") ? "log" : "");
 }
 
 TraceFields without_receiver(TraceFields fields) {
@@ -92,7 +100,7 @@ std::string similarity_key(const TraceEvent& event) {
     case EventKind::log:
       return key + without_digits(event.text("text")).substr(0, 30);
     case EventKind::disk:
-      return key + (event.text("file").starts_with("log-") ? "log" : event.text("file"));
+      return key + segment_kind(event.text("file"));
     case EventKind::message:
       for (const char* name : {"name", "to", "from", "granted"}) key += event.text(name) + " ";
       if (event.text("name").starts_with("RequestVote")) key += event.text("term");

@@ -45,7 +45,7 @@ void add_line(std::string_view line, Focus& focus) {
       focus.invoked_at.emplace(word(i));
     const auto number = whole_number(word(i));
     if (!number) continue;
-    if (before == "tag") focus.operations.insert(*number);
+    if (before == "tag" || before == "op") focus.operations.insert(*number);
     const bool is_second = word(i - 2) == "again" || word(i - 3) == "indexes";
     if (before == "index" || before == "indexes" || before == "entry" || is_second)
       focus.indexes.insert(*number);
@@ -68,8 +68,14 @@ bool mentions_number(std::string_view text, std::uint64_t number) {
   return std::ranges::count(words_of(text), std::to_string(number)) > 0;
 }
 
+std::uint64_t first_number(std::string_view text) {
+  for (const std::string_view word : words_of(text))
+    if (const auto number = whole_number(word)) return *number;
+  return 0;
+}
+
 bool is_bystander_line(std::string_view line) {
-  return line.starts_with("  concurrent:");
+  return line.starts_with("  concurrent:") || line.starts_with("  and ");
 }
 
 }  // namespace lockstep::sim

@@ -1,6 +1,7 @@
 // Focus: the nodes, log indexes and client operations that a violation is about. It is read from
 // the violation's text, so an oracle gets a useful report by naming them as the others do: "n2",
-// "index 7" or "entry 7", "tag 12", and "1.250000 s to" or "sent at 1.250000 s" for an invocation.
+// "index 7" or "entry 7", "tag 12" or "op 12", and "1.250000 s to" or "sent at 1.250000 s" for an
+// invocation.
 #pragma once
 
 #include <cstdint>
@@ -22,6 +23,9 @@ Focus focus_of(std::string_view text);
 
 // Whether `text` contains `number` with no letter, digit or underscore next to it.
 bool mentions_number(std::string_view text, std::uint64_t number);
+
+// The first such number in `text`, or 0 if it has none.
+std::uint64_t first_number(std::string_view text);
 
 // A line of a linearizability counterexample about an operation that merely overlaps the failure.
 bool is_bystander_line(std::string_view line);

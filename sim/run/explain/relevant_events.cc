@@ -1,6 +1,7 @@
 #include "sim/run/explain/relevant_events.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "sim/machine/trace.h"
 #include "sim/run/explain/event_topics.h"
@@ -15,7 +16,9 @@ constexpr Duration kLateVerdict = seconds(2);
 bool is_alert(const TraceEvent& event) {
   if (event.kind == EventKind::disk)
     return event.type.ends_with("failed") || event.type == "no_space";
-  return event.kind == EventKind::log && !event.text("severity").empty();
+  // The simulator gives nodes conflicting flags on purpose, which they warn about at each start.
+  return event.kind == EventKind::log && event.type != "settings" &&
+         !event.text("severity").empty();
 }
 
 }  // namespace
@@ -49,14 +52,12 @@ bool RelevantEvents::is_context(const TraceEvent& event) const {
   }
 }
 
-// A write's `op` number is among its parameters. So it is in a later compare-and-set that expects
-// the value, which is told apart by its SQL.
-bool RelevantEvents::carries_operation(const TraceEvent& event, const std::string& values,
-                                       const std::string& sql) {
-  const std::string beginning = sql.substr(0, 16);
+// A write's `op` number is among the parameters of an INSERT. Of a compare-and-set it is the first
+// parameter; the last is the number of the earlier write that it expects.
+bool RelevantEvents::carries_operation(const std::string& sql, const std::string& values) const {
   return std::ranges::any_of(writes_, [&](std::uint64_t op) {
-    return mentions_number(values, op) &&
-           statements_.try_emplace({op, event.kind}, beginning).first->second == beginning;
+    if (sql.contains("UPDATE kv")) return first_number(values) == op;
+    return sql.contains("INSERT") && mentions_number(values, op);
   });
 }
 
@@ -71,12 +72,16 @@ bool RelevantEvents::is_direct(const TraceEvent& event) {
     if (event.text("level").empty()) writes_.insert(op);
     return true;
   }
-  if (event.kind == EventKind::sql)
-    return carries_operation(event, event.text("values"), event.text("text")) ||
+  if (event.kind == EventKind::sql) {
+    // The workloads name an idempotency key after its operation.
+    const std::string key = event.text("key");
+    const bool by_key = key.starts_with("task ") && focus_.operations.contains(first_number(key));
+    return by_key || carries_operation(event.text("text"), event.text("values")) ||
            (at_index && (topic_ == Topic::requests || topic_ == Topic::database));
+  }
   if (event.kind != EventKind::message || !event.text("name").starts_with("Forward")) return false;
   const std::uint64_t request = event.number("request").value_or(0);
-  if (carries_operation(event, event.text("body"), event.text("body"))) forwards_.insert(request);
+  if (carries_operation(event.text("body"), event.text("body"))) forwards_.insert(request);
   return event.type != "send" && event.number("status") != 200U && forwards_.contains(request);
 }
 
@@ -116,6 +121,13 @@ void RelevantEvents::add_topical(const TraceEvent& event) {
   keep(group, std::move(shown), std::move(key));
 }
 
+// Without a direct event, the latest requests are the best lead.
+bool RelevantEvents::is_recent_request(const TraceEvent& event) const {
+  return topic_ == Topic::requests && direct_.empty() && focus_.operations.empty() &&
+         focus_.invoked_at.empty() &&
+         (event.kind == EventKind::sql || event.kind == EventKind::client);
+}
+
 bool RelevantEvents::add(const TraceEvent& event) {
   ++sequence_;
   if (event.kind == EventKind::node && event.type == "start") starts_[event.node] = event.step;
@@ -129,7 +141,7 @@ bool RelevantEvents::add(const TraceEvent& event) {
     keep(now_.context, event, "");
   else if (on_focus_node(event) && is_alert(event))
     keep(now_.alerts, event, similarity_key(event));
-  else if (on_focus_node(event) && in_topic(topic_, event))
+  else if (on_focus_node(event) && (in_topic(topic_, event) || is_recent_request(event)))
     add_topical(event);
   return false;
 }
@@ -157,8 +169,8 @@ std::vector<TraceEvent> RelevantEvents::select(std::size_t limit) const {
         chosen.emplace(kept->sequence, &kept->event);
   };
   const bool is_liveness = topic_ == Topic::liveness;
-  const TimePoint recent =
-      (direct_.empty() ? violated_at_ : direct_.front().event.time) - seconds(5);
+  const TimePoint first = direct_.empty() ? violated_at_ : direct_.front().event.time;
+  const TimePoint recent = first - (topic_ == Topic::requests ? seconds(1) : seconds(5));
   fill(direct_, limit - limit / 5);
   fill(background.alerts, is_liveness ? limit / 3 : 2, is_liveness ? TimePoint{} : recent);
   fill(background.context, limit / 4);

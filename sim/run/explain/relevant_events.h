@@ -17,7 +17,6 @@
 #include <map>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "sim/judges/violation.h"
@@ -58,8 +57,8 @@ class RelevantEvents {
   [[nodiscard]] bool on_focus_node(const TraceEvent& event) const;
   [[nodiscard]] bool is_context(const TraceEvent& event) const;
   bool is_direct(const TraceEvent& event);
-  bool carries_operation(const TraceEvent& event, const std::string& values,
-                         const std::string& sql);
+  [[nodiscard]] bool carries_operation(const std::string& sql, const std::string& values) const;
+  [[nodiscard]] bool is_recent_request(const TraceEvent& event) const;
   void add_topical(const TraceEvent& event);
   TraceEvent changed_indexes(const TraceEvent& event);
   void keep(Group& group, TraceEvent event, std::string key) const;
@@ -72,9 +71,7 @@ class RelevantEvents {
   std::map<std::string, TraceEvent> indexes_;    // The last `index` event of each node.
   std::map<std::string, std::uint64_t> starts_;  // The step in which each node last started.
   std::set<std::uint64_t> writes_;               // Writes of the focus that have been invoked.
-  // How the SQL of each of those begins, in `sql` events and in messages.
-  std::map<std::pair<std::uint64_t, EventKind>, std::string> statements_;
-  std::set<std::uint64_t> forwards_;  // Their request ids between nodes.
+  std::set<std::uint64_t> forwards_;             // Their request ids between nodes.
   Group direct_;
   Background now_;
   Background then_;  // As of the last direct event.
