@@ -287,6 +287,8 @@ std::string replay_command(const SimOptions& options, std::uint64_t seed) {
   if (!options.story_file.empty()) command += fmt::format(" --scenario {}", options.story_file);
   if (options.scale != 1) command += fmt::format(" --scale {}", options.scale);
   if (options.hours > 0) command += fmt::format(" --soak {}", options.hours);
+  if (options.limit_s != SimOptions().limit_s)
+    command += fmt::format(" --limit {}", options.limit_s);
   if (options.twice) command += " --twice";
   return command;
 }

@@ -153,7 +153,8 @@ class Sweep {
 
  private:
   [[nodiscard]] std::uint64_t limit_s() const {
-    return std::uint64_t{options_.limit_s} * (1 + options_.hours / 24);
+    return std::uint64_t{options_.limit_s} * (1 + options_.hours / 24) *
+           (options_.explains ? kReplayLimitFactor : 1);
   }
 
   [[nodiscard]] bool any_running() const {
@@ -321,7 +322,6 @@ std::string explain_failure(const SimOptions& given, const SeedReport& failure) 
   if (can_replay) {
     SimOptions options = given;
     options.first_seed = options.last_seed = failure.seed;
-    options.limit_s *= kReplayLimitFactor;
     options.histories.clear();
     options.debug = {};
     options.debug.report_file = given.debug.report_file;

@@ -76,6 +76,8 @@ TEST(SimOptions, the_replay_command_parses_to_the_same_run) {
   const auto options = parse_sim_options({"--seeds", "1..9", "--bug", "forward_retried"});
   ASSERT_TRUE(options);
   EXPECT_EQ(replay_command(*options, 7), "lockstep-sim --seed 7 --bug forward_retried");
+  EXPECT_EQ(replay_command(parse_sim_options({"--seed=1", "--limit=600"}).value(), 1),
+            "lockstep-sim --seed 1 --limit 600");
 }
 
 TEST(SimOptions, old_flag_names_mean_the_same_and_stay_in_the_help) {
