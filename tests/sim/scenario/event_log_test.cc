@@ -18,8 +18,9 @@ class EventLog : public StorageDrama {
 
   void begin_logged(Swarm swarm = calm_swarm()) {
     swarm.nodes = 3;
-    world.emplace(1, swarm, [this](std::string_view line) {
-      if (line.contains("] ")) lines_.emplace_back(line);
+    world.emplace(1, swarm, [this](const TraceEvent& event) {
+      if (event.kind == EventKind::log)
+        lines_.push_back(event.node + " [" + event.type + "] " + event.text("text"));
     });
     world->start();
     ASSERT_TRUE(converge(*world, seconds(30))) << violation();

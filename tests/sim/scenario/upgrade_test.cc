@@ -10,7 +10,9 @@ class UpgradeScenario : public MemberDrama {
     Swarm swarm = calm_swarm();
     swarm.nodes = binaries.size();
     swarm.expect = together;
-    world.emplace(1, swarm, [this](std::string_view line) { log_ += line; });
+    world.emplace(1, swarm, [this](const TraceEvent& event) {
+      if (event.kind == EventKind::log || event.kind == EventKind::node) log_ += event_line(event);
+    });
     for (std::size_t i = 0; i < binaries.size(); ++i) world->upgrades().install(i, binaries[i]);
     world->start();
   }
