@@ -150,6 +150,13 @@ class Dns(Case):
         self.start("b", 12, "-raft-addr=localhost:5002", env=hosts)
         self.expect_cluster("a", "b")
 
+    def test_own_name_on_loopback_is_reported(self):
+        self.serve([("a.test", "127.0.1.1")])
+        self.start("a", 11, "-raft-addr=a:4002")
+        self.expect_cluster("a")
+        self.assertIn("-raft-addr a:4002 resolves to the loopback address 127.0.1.1", self.log("a"))
+        self.assertNotIn("-http-addr", self.log("a"))
+
     def test_timeout_says_what_is_missing(self):
         self.serve([("rqlite.test", "127.0.0.11")])
         self.start("a", 11, "-disco-mode=dns", "-bootstrap-expect=3", "-bootstrap-expect-timeout=3s")
@@ -170,9 +177,11 @@ class Etcd(Case):
         self.serve()
         self.check_key_value_cluster("etcd-kv")
         value = self.call("kv/range", key=base64.b64encode(b"/rqlite/leader").decode())["kvs"][0]["value"]
-        leader = self.status("d")["store"]["leader"]
+        store = self.status("d")["store"]
+        leader = store["leader"]
         self.assertEqual(json.loads(base64.b64decode(value)), {
-            "id": leader["node_id"], "addr": leader["addr"], "api_addr": f"http://{self.hosts[leader['node_id']]}:4001"})
+            "id": leader["node_id"], "addr": leader["addr"], "cluster_id": store["cluster_id"],
+            "api_addr": f"http://{self.hosts[leader['node_id']]}:4001"})
 
     def test_password_and_second_endpoint(self):
         self.serve()
@@ -239,6 +248,20 @@ class ConsulStandIn(Case):
         self.start("b", 12, env={"CONSUL_HTTP_TOKEN_FILE": str(self.folder / "token")})
         self.expect_cluster("a", "b")
         self.assertEqual({query["dc"][0] for query in consul.queries}, {"east"})
+
+    def test_second_cluster_leaves_the_key_alone(self):
+        consul = self.serve(8500)
+        self.flags = ["-disco-mode=consul-kv"]
+        self.start("a", 11)
+        self.start("b", 12, "-disco-key=other")
+        self.expect_cluster("a")
+        self.expect_cluster("b")
+        self.wait_until(lambda: b"cluster_id" in consul.values["rqlite/leader"], "the key of a")
+        self.kill("a")
+        self.kill("b")
+        self.start("b", 12)
+        self.wait_until(lambda: "Give each cluster its own -disco-key" in self.log("b"), "the warning")
+        self.assertEqual(json.loads(consul.values["rqlite/leader"])["id"], "a")
 
     def test_key_of_a_wiped_cluster_is_not_taken_over(self):
         consul = self.serve(8500)

@@ -15,11 +15,11 @@ function roff(value) {
   return value ~ /^\./ ? "\\&" value : value
 }
 
-# A line with columns, such as one of a list of values, starts a new output line.
+# A line with columns, such as one of a list of values, or a further usage line starts a new output line.
 function print_lines(value,    lines, count, i) {
   count = split(value, lines, "\n")
   for (i = 1; i <= count; i++) {
-    if (i > 1 && lines[i] ~ /[^ ]  +[^ ]/) print ".br"
+    if (i > 1 && lines[i] ~ /[^ ]  +[^ ]|^ *lockstep[a-z-]* [a-z]+ [A-Z]/) print ".br"
     print roff(lines[i])
   }
 }

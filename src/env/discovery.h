@@ -29,6 +29,8 @@ struct LeaderRecord {
   std::string raft_addr;
   // The node has won the right to bootstrap the cluster, but has not become its leader yet.
   bool bootstrapping = false;
+  // It is empty while the node is bootstrapping, and in a record that rqlite wrote.
+  std::string cluster_id = {};
 };
 
 // A linearizable register. A request that fails may still have taken effect, or take effect later.

@@ -26,6 +26,7 @@
 #include "api/text/user_text.h"
 #include "host/config/container.h"
 #include "host/config/flags.h"
+#include "host/os/loopback_check.h"
 #include "host/runtime/hangups.h"
 #include "host/runtime/memory_reserve.h"
 #include "host/server/server.h"
@@ -135,6 +136,9 @@ int run(std::vector<std::string_view> arguments, const lockstep::host::Container
   if (is_stopped_during(container.start_delay)) return 0;
   if (!container.data_warning.empty() && line->config.data_folder == container.fallback.data_folder)
     launch.warnings.push_back(container.data_warning);
+  for (auto warning : {loopback_warning("http", line->config.http_addr),
+                       loopback_warning("raft", line->config.raft_addr)})
+    if (warning) launch.warnings.push_back(std::move(*warning));
   launch.notify_socket = from_environment("NOTIFY_SOCKET");
   keep_memory_reserve();
   return Server(std::move(line->config), std::move(launch)).run();

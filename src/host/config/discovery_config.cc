@@ -53,8 +53,10 @@ Result<DiscoveryMode> parse_discovery_mode(const std::string& name) {
 
 Status check_discovery_flags(const Config& config, DiscoveryMode mode) {
   if (mode == DiscoveryMode::none) {
-    if (config.disco_config.empty()) return {};
-    return fail(Errc::invalid, "flag -disco-config requires -disco-mode");
+    if (!config.disco_config.empty())
+      return fail(Errc::invalid, "flag -disco-config requires -disco-mode");
+    if (config.disco_key == Config().disco_key) return {};
+    return fail(Errc::invalid, "flag -disco-key requires -disco-mode");
   }
   if (!config.join.empty())
     return fail(Errc::invalid,
@@ -193,7 +195,8 @@ Status read_etcd(const JsonSettings& json, KvConfig& kv) {
     kv.endpoints.push_back(*endpoint);
   }
   std::uint64_t nanoseconds = 0;
-  TRY(json.read("dial-timeout", nanoseconds));
+  if (!json.read("dial-timeout", nanoseconds))
+    return json.invalid("dial-timeout", "must be a number of nanoseconds, such as 5000000000");
   // The request itself needs time, too, so a shorter timeout is not used.
   kv.timeout = std::clamp<Duration>(Duration(nanoseconds), kv.timeout, std::chrono::minutes(1));
   return read_login(json, kv);

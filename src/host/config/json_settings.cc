@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "api/json/json_syntax.h"
+#include "api/text/user_text.h"
 
 namespace lockstep::host {
 namespace {
@@ -19,8 +20,17 @@ bool is_variable_character(char character) {
   return std::isalnum(static_cast<unsigned char>(character)) != 0 || character == '_';
 }
 
-// A variable that is not set expands to nothing.
-std::string expand_variables(std::string_view text) {
+// A name with lower-case letters may be part of a password, so the error gives only its position.
+std::unexpected<Error> unset_variable(const std::string& name, const std::string& position) {
+  const bool is_usual =
+      std::ranges::none_of(name, [](unsigned char each) { return std::islower(each) != 0; });
+  return fail(Errc::invalid,
+              fmt::format("{}: the environment variable {} is not set; set it, even if to nothing",
+                          position, is_usual ? name : "after \"$\""));
+}
+
+Result<std::string> expand_variables(const std::string_view whole) {
+  std::string_view text = whole;
   std::string expanded;
   while (!text.empty()) {
     const std::size_t start = text.starts_with("${") ? 2 : 1;
@@ -31,8 +41,11 @@ std::string expand_variables(std::string_view text) {
       text.remove_prefix(1);
       continue;
     }
-    if (const char* value = std::getenv(std::string(text.substr(start, end - start)).c_str()))
-      expanded += value;
+    const std::string name(text.substr(start, end - start));
+    const char* value = std::getenv(name.c_str());
+    if (value == nullptr)
+      return unset_variable(name, api::position_in(whole, whole.size() - text.size()));
+    expanded += value;
     text.remove_prefix(start == 2 ? end + 1 : end);
   }
   return expanded;
@@ -50,7 +63,7 @@ JsonSettings::JsonSettings(std::shared_ptr<const boost::json::value> object, std
     : object_(std::move(object)), prefix_(std::move(prefix)) {}
 
 Result<JsonSettings> JsonSettings::parse(std::string_view text) {
-  const std::string expanded = expand_variables(text);
+  TRY_ASSIGN(const std::string expanded, expand_variables(text));
   TRY_ASSIGN(const std::string_view json, api::checked_json(expanded));
   auto value = std::make_shared<const boost::json::value>(boost::json::parse(json));
   if (!value->is_object()) return fail(Errc::invalid, "the configuration must be a JSON object");

@@ -94,6 +94,9 @@ class EtcdKey final : public env::LeaderKey {
       Reply reply = json::parse(response->body, error);
       // A page from some other server must not count as "the key is absent".
       const bool is_etcd = reply->is_object() && reply->get_object().contains("header");
+      if (response->status == 404)
+        return done(fail(
+            Errc::io, response->error().error().text + "; use etcd's client port, usually 2379"));
       if (response->status != 200 || !is_etcd) return done(response->error());
       done(reply);
     });

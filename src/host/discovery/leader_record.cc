@@ -14,6 +14,7 @@ std::string encode_leader_record(const env::LeaderRecord& record) {
   boost::json::object json{
       {"id", record.id}, {"api_addr", record.api_addr}, {"addr", record.raft_addr}};
   if (record.bootstrapping) json["bootstrapping"] = true;
+  if (!record.cluster_id.empty()) json["cluster_id"] = record.cluster_id;
   return boost::json::serialize(json);
 }
 
@@ -26,7 +27,7 @@ Result<env::LeaderRecord> decode_leader_record(std::string_view base64) {
   };
   const auto* mark = json.find_pointer("/bootstrapping", error);
   env::LeaderRecord record{text("/id"), text("/api_addr"), text("/addr"),
-                           mark != nullptr && *mark == true};
+                           mark != nullptr && *mark == true, text("/cluster_id")};
   if (record.id.empty() || !raft::is_name(record.id) || !raft::is_name(record.raft_addr) ||
       !parse_host_port(record.raft_addr))
     return fail(Errc::corrupt,

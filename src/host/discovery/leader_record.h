@@ -1,5 +1,6 @@
 // The value of the discovery key, as rqlite stores it: {"id": ..., "api_addr": ..., "addr": ...}.
-// Lockstep adds "bootstrapping": true until the first leader is elected.
+// Lockstep adds "bootstrapping": true until the first leader is elected, and "cluster_id" from then
+// on.
 #pragma once
 
 #include <string>

@@ -18,8 +18,10 @@ namespace lockstep::host {
 namespace {
 
 std::unexpected<Error> trouble(const std::string& path, std::string_view what, int error) {
-  return fail(Errc::io,
-              "data directory " + path + " " + std::string(what) + ": " + std::strerror(error));
+  const std::string advice =
+      error == EACCES ? "; make it writable for uid " + std::to_string(::geteuid()) : "";
+  return fail(Errc::io, "data directory " + path + " " + std::string(what) + ": " +
+                            std::strerror(error) + advice);
 }
 
 // A folder that was just made must survive a power loss together with what is put into it.

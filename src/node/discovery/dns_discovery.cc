@@ -210,14 +210,15 @@ Status DnsDiscovery::check_all_replied() const {
   std::string silent;
   for (const auto& [address, peer] : peers_) {
     if (is_self(address, peer) || recent_reply(peer) != nullptr) continue;
-    const std::string error = env_.peers.connection_error(address);
+    // The errors are usually all the same, so only the first is shown.
+    const std::string error = silent.empty() ? env_.peers.connection_error(address) : "";
     silent += (silent.empty() ? "" : ", ") + address + (error.empty() ? "" : " (" + error + ")");
   }
   if (silent.empty()) return {};
-  return fail(Errc::refused,
-              fmt::format("no reply from {}. Every address that DNS lists must run a node that has "
-                          "its own -node-id and can reach {}",
-                          silent, options_.raft_addr));
+  return fail(Errc::refused, fmt::format("no reply from {}. Every address that DNS lists must be "
+                                         "the Raft address of a node that has "
+                                         "its own -node-id and can reach {}",
+                                         silent, options_.raft_addr));
 }
 
 Result<std::map<NodeId, std::string>> DnsDiscovery::choose_founders() const {

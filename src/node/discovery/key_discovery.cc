@@ -32,7 +32,8 @@ void KeyDiscovery::start() {
 }
 
 env::LeaderRecord KeyDiscovery::own_record(bool bootstrapping) const {
-  return {options_.self.value, options_.api_addr, options_.raft_addr, bootstrapping};
+  return {options_.self.value, options_.api_addr, options_.raft_addr, bootstrapping,
+          bootstrapping ? "" : to_string(consensus_.cluster())};
 }
 
 void KeyDiscovery::tick() {
@@ -51,16 +52,40 @@ void KeyDiscovery::publish() {
   const raft::Core& core = consensus_.core();
   // Until the first entry is durable, a crash makes this node new again, and it needs its mark.
   if (core.commit() == LogIndex{}) return;
+  // The cluster ID is a temporary one during a forced recovery.
+  if (core.is_recovering()) return;
   if (core.term() == published_term_ && env_.clock.now() < republish_at_) return;
   next_request_at_ = kNever;
-  key_.overwrite(own_record(false), life_.guard([this, term = core.term()](const Status& status) {
+  const auto finish = [this, term = core.term()](const Status& status) {
     next_request_at_ = env_.clock.now() + kKeyRequestPause;
     if (!status)
-      return report(fmt::format("cannot update {}, so new nodes may not find this leader: {}",
-                                key_.description(), status.error().text));
+      report(fmt::format("cannot update {}, so new nodes may not find this leader: {}",
+                         key_.description(), status.error().text));
+    if (!status && status.error().code != Errc::exists) return;
     published_term_ = term;
     republish_at_ = env_.clock.now() + kRepublishInterval;
+  };
+  key_.read(life_.guard([this, finish](const env::LeaderKey::Record& record) {
+    if (!record && record.error().code != Errc::corrupt)
+      return finish(std::unexpected(record.error()));
+    if (record && *record && is_foreign(**record))
+      return finish(
+          fail(Errc::exists,
+               fmt::format("it belongs to another cluster, led by node {} at {}. Give each "
+                           "cluster its own -disco-key, or delete the key if that cluster "
+                           "no longer exists",
+                           (*record)->id, (*record)->raft_addr)));
+    key_.overwrite(own_record(false), life_.guard(finish));
   }));
+}
+
+// A forced recovery changes the cluster ID, so a record that names a member counts as this
+// cluster's.
+bool KeyDiscovery::is_foreign(const env::LeaderRecord& record) const {
+  const raft::Member* member = consensus_.core().membership().find(NodeId{record.id});
+  return !record.cluster_id.empty() && record.cluster_id != to_string(consensus_.cluster()) &&
+         record.cluster_id != to_string(consensus_.recovered_from()) &&
+         (member == nullptr || member->address != record.raft_addr);
 }
 
 void KeyDiscovery::on_record(const std::optional<env::LeaderRecord>& record) {
@@ -86,11 +111,14 @@ void KeyDiscovery::on_record(const std::optional<env::LeaderRecord>& record) {
   joiner_.use_discovered({record->raft_addr});
   founding_.join_discovered(names + "; joining its cluster");
   const std::string error = env_.peers.connection_error(record->raft_addr);
-  if (joiner_.waits_for_admission() && !error.empty())
-    report(
-        fmt::format("{}, which is unreachable ({}). If that cluster no longer exists, delete "
-                    "the key or change -disco-key, and restart this node",
-                    names, error));
+  if (!joiner_.waits_for_admission() || error.empty()) return;
+  // A failed TLS handshake shows that a node is there, and a new key would split its cluster.
+  const bool is_running =
+      error.contains("TLS") || error.contains("secret") || error.contains("certificate");
+  report(fmt::format("{}, but this node cannot connect to it: {}{}", names, error,
+                     is_running ? ""
+                                : ". Only if that cluster no longer exists, delete the key and "
+                                  "restart this node"));
 }
 
 void KeyDiscovery::create() {

@@ -1,5 +1,6 @@
 // KeyDiscovery finds the cluster through one key in etcd or Consul (-disco-mode etcd-kv and
-// consul-kv). The leader keeps its addresses in the key, and a node without a leader reads them.
+// consul-kv). The leader keeps its addresses in the key, unless another cluster has it, and a node
+// without a leader reads them.
 //
 // If the key is absent, the new voter that creates it bootstraps a cluster of one. Its record is
 // marked as bootstrapping, and no node joins until the first leader has replaced it. A new node
@@ -36,6 +37,7 @@ class KeyDiscovery {
  private:
   void tick();
   void publish();
+  [[nodiscard]] bool is_foreign(const env::LeaderRecord& record) const;
   void on_record(const std::optional<env::LeaderRecord>& record);
   void create();
   // Logs a problem, at most once in 30 s, and gives it as the reason why a new node waits.

@@ -246,7 +246,13 @@ void Joiner::on_foreign(const Sender& from, const std::string& reason) {
   }
   if (!from.cluster.is_nil() && from.cluster == consensus_.recovered_from()) return;
   if (!foreign_because_.empty()) return;
-  env_.log.write(LogLevel::warning, "join", reason);
+  // Only a cluster of one is likely to be the stray, which `reason` advises to start again empty.
+  const bool stays = consensus_.core().membership().members.size() > 1 || options_.discovers();
+  env_.log.write(LogLevel::warning, "join",
+                 stays ? "node " + from.id.value + " at " + from.address +
+                             " belongs to another cluster, and this node stays in its own. Check "
+                             "-join or the -disco flags on both"
+                       : reason);
   foreign_at_ = env_.clock.now();
   foreign_because_ = reason;
 }

@@ -36,7 +36,7 @@ TEST(DiscoveryConfig, variables_are_expanded_in_both_forms) {
   ::setenv("DISCOVERY_TEST_NAME", "db", 1);
   const auto result = parsed(
       "etcd-kv",
-      R"({"username": "$DISCOVERY_TEST_NAME-${DISCOVERY_TEST_NAME}x$DISCOVERY_UNSET", "password": "a$-${"})");
+      R"({"username": "$DISCOVERY_TEST_NAME-${DISCOVERY_TEST_NAME}x", "password": "a$-${"})");
   const Login login = result.value().kv.login.value_or(Login{});
   EXPECT_EQ(login.user, "db-dbx");
   EXPECT_EQ(login.password, "a$-${");
@@ -70,6 +70,10 @@ TEST(DiscoveryConfig, errors_name_the_key_and_no_secret) {
       {"dns", R"({"name": "db:4002"})", "\"name\" must be a DNS name"},
       {"dns", R"({"port": "4002"})", "\"port\" must be a whole number"},
       {"dns", R"({"port": 65536})", "\"port\" must be from 1 to 65535"},
+      {"dns", R"({"name": "$DISCOVERY_UNSET"})",
+       "column 11: the environment variable DISCOVERY_UNSET"},
+      {"etcd-kv", R"({"password": "$hunter2"})", "is not set"},
+      {"etcd-kv", R"({"dial-timeout": "5s"})", "nanoseconds"},
       {"dns-srv", R"({"service": "_raft"})", "without the leading underscore"},
       {"etcd-kv", R"({"password": "hunter2",})", "line 1"},
       {"etcd-kv", R"({"password": "hunter2"})", "requires \"username\""},
@@ -88,6 +92,8 @@ TEST(DiscoveryConfig, errors_name_the_key_and_no_secret) {
 
 TEST(DiscoveryConfig, contradicting_flags_are_refused) {
   Config config;
+  config.disco_key = "orders";
+  EXPECT_EQ(error_of(read_discovery_config(config)), "flag -disco-key requires -disco-mode");
   config.disco_mode = "dns";
   EXPECT_TRUE(error_of(read_discovery_config(config)).contains("needs -bootstrap-expect"));
   config.non_voter = true;

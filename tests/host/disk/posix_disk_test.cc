@@ -181,7 +181,10 @@ TEST_F(PosixDiskTest, an_unwritable_folder_is_a_clear_error) {
   ASSERT_EQ(::chmod(path.c_str(), 0500), 0);
   const auto disk = open_data_folder(path);
   ASSERT_FALSE(disk);
-  EXPECT_EQ(disk.error().text, "data directory " + path + " is not writable: Permission denied");
+  EXPECT_EQ(disk.error().text,
+            "data directory " + path +
+                " is not writable: Permission denied; make it writable for uid " +
+                std::to_string(::geteuid()));
   ASSERT_EQ(::chmod(path.c_str(), 0700), 0);
 }
 
