@@ -49,7 +49,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 if key not in store.values:
                     return self.respond(404, "")
                 value = base64.b64encode(store.values[key]).decode()
-                return self.respond(200, json.dumps([{"Key": key, "Flags": 0, "Value": value}], indent=4))
+                return self.respond(
+                    200, json.dumps([{"Key": key, "Flags": 0, "Value": value}], indent=4)
+                )
             if query.get("cas") == ["0"] and key in store.values:
                 return self.respond(200, "false\n")
             store.values[key] = body

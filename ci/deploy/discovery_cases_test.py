@@ -35,7 +35,9 @@ class Case(unittest.TestCase):
 
     def spawn(self, name, *command, env=None):
         with open(self.folder / f"{name}.log", "a") as log:
-            process = subprocess.Popen(command, stdout=log, stderr=log, env={**os.environ, **(env or {})})
+            process = subprocess.Popen(
+                command, stdout=log, stderr=log, env={**os.environ, **(env or {})}
+            )
         self.processes[name] = process
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
@@ -56,30 +58,53 @@ class Case(unittest.TestCase):
             except OSError:
                 pass
             time.sleep(0.1)
-        self.fail(f"timed out waiting for {what}\n" + "\n".join(f"== {n}\n{self.log(n)[-1500:]}" for n in self.processes))
+        self.fail(
+            f"timed out waiting for {what}\n"
+            + "\n".join(f"== {n}\n{self.log(n)[-1500:]}" for n in self.processes)
+        )
 
     def start(self, name, number, *flags, raft_port=4002, env=None):
         host = self.hosts[name] = f"127.0.0.{number}"
-        self.spawn(name, BIN / "lockstepd", "-node-id", name, "-http-addr", f"{host}:4001",
-                   "-raft-addr", f"{host}:{raft_port}", *self.flags, *flags, self.folder / name, env=env)
+        self.spawn(
+            name,
+            BIN / "lockstepd",
+            "-node-id",
+            name,
+            "-http-addr",
+            f"{host}:4001",
+            "-raft-addr",
+            f"{host}:{raft_port}",
+            *self.flags,
+            *flags,
+            self.folder / name,
+            env=env,
+        )
 
     def status(self, name):
         return json.loads(request(f"http://{self.hosts[name]}:4001/status"))
 
     def expect_waiting(self, name, reason):
-        self.wait_until(lambda: reason in self.status(name)["store"]["waits_for"], f"{name} to report: {reason}")
+        self.wait_until(
+            lambda: reason in self.status(name)["store"]["waits_for"], f"{name} to report: {reason}"
+        )
 
     def expect_cluster(self, *names, members=None):
         def formed():
             stores = [self.status(name)["store"] for name in names]
-            return all(store["ready"] and len(store["nodes"]) == (members or len(names)) for store in stores)
+            return all(
+                store["ready"] and len(store["nodes"]) == (members or len(names))
+                for store in stores
+            )
+
         self.wait_until(formed, f"a cluster of {names}")
         self.assertEqual(len({self.status(name)["store"]["cluster_id"] for name in names}), 1)
-        reply = request(f"http://{self.hosts[names[-1]]}:4001/db/execute", ["CREATE TABLE IF NOT EXISTS t(x)"])
+        reply = request(
+            f"http://{self.hosts[names[-1]]}:4001/db/execute", ["CREATE TABLE IF NOT EXISTS t(x)"]
+        )
         self.assertNotIn("error", reply)
 
     def check_key_value_cluster(self, mode):
-        """A replica starts first and three voters at once. A node then joins after the leader's death."""
+        """A replica starts first, then three voters at once. One more joins after a failover."""
         self.start("replica", 19, "-raft-non-voter")
         self.expect_waiting("replica", "a voter must create it")
         for number, name in enumerate("abc", 11):
@@ -92,19 +117,33 @@ class Case(unittest.TestCase):
         self.expect_cluster(*sorted(set("abcd") - {leader}), members=5)
 
     def make_certificates(self):
-        subprocess.run([BIN / "lockstep", "certs", self.folder / "keys"], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(
+            [BIN / "lockstep", "certs", self.folder / "keys"], check=True, stdout=subprocess.DEVNULL
+        )
         return [str(self.folder / "keys" / name) for name in ("ca.pem", "node.pem", "node.key")]
 
 
 class Dns(Case):
     def serve(self, records, *options):
-        (self.folder / "hosts").write_text("".join(f"{address} {name}\n" for name, address in records))
+        (self.folder / "hosts").write_text(
+            "".join(f"{address} {name}\n" for name, address in records)
+        )
         if "dnsmasq" in self.processes:
             self.processes["dnsmasq"].send_signal(signal.SIGHUP)
             return
-        self.spawn("dnsmasq", "dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts",
-                   "--local=/#/", "--listen-address=127.0.0.1", "--bind-interfaces",
-                   f"--addn-hosts={self.folder}/hosts", *options)
+        self.spawn(
+            "dnsmasq",
+            "dnsmasq",
+            "--no-daemon",
+            "--conf-file=/dev/null",
+            "--no-resolv",
+            "--no-hosts",
+            "--local=/#/",
+            "--listen-address=127.0.0.1",
+            "--bind-interfaces",
+            f"--addn-hosts={self.folder}/hosts",
+            *options,
+        )
         self.wait_until(lambda: socket.gethostbyname(records[0][0]), "dnsmasq")
 
     def serve_nodes(self, *numbers):
@@ -121,7 +160,9 @@ class Dns(Case):
         self.expect_waiting("a", "no reply from 127.0.0.13:4002")
         self.start("c", 13, "-bootstrap-expect=3")
         self.expect_cluster("a", "b", "c")
-        self.assertEqual(self.status("a")["disco"]["last_addresses"], [f"127.0.0.{n}:4002" for n in (11, 12, 13)])
+        self.assertEqual(
+            self.status("a")["disco"]["last_addresses"], [f"127.0.0.{n}:4002" for n in (11, 12, 13)]
+        )
         self.start("d", 14, "-bootstrap-expect=3")
         self.start("replica", 15, "-raft-non-voter")
         self.expect_cluster("a", "b", "c", "d", "replica")
@@ -135,9 +176,15 @@ class Dns(Case):
         self.expect_cluster("a", "b", "c", "d", "replica")
 
     def test_srv_records(self):
-        self.flags = ["-disco-mode=dns-srv", '-disco-config={"name": "db", "service": "raft"}', "-bootstrap-expect=3"]
-        self.serve([(f"n{n}.test", f"127.0.0.{n}") for n in range(11, 16)],
-                   *(f"--srv-host=_raft._tcp.db.test,n{n}.test,{5000 + n}" for n in range(11, 16)))
+        self.flags = [
+            "-disco-mode=dns-srv",
+            '-disco-config={"name": "db", "service": "raft"}',
+            "-bootstrap-expect=3",
+        ]
+        self.serve(
+            [(f"n{n}.test", f"127.0.0.{n}") for n in range(11, 16)],
+            *(f"--srv-host=_raft._tcp.db.test,n{n}.test,{5000 + n}" for n in range(11, 16)),
+        )
         for number, name in enumerate("abcde", 11):
             self.start(name, number, raft_port=5000 + number)
         self.expect_cluster(*"abcde")
@@ -159,15 +206,23 @@ class Dns(Case):
 
     def test_timeout_says_what_is_missing(self):
         self.serve([("rqlite.test", "127.0.0.11")])
-        self.start("a", 11, "-disco-mode=dns", "-bootstrap-expect=3", "-bootstrap-expect-timeout=3s")
+        self.start(
+            "a", 11, "-disco-mode=dns", "-bootstrap-expect=3", "-bootstrap-expect-timeout=3s"
+        )
         self.assertEqual(self.processes["a"].wait(30), 1)
         self.assertRegex(self.log("a"), "fatal: boot timeout: .*DNS leads to 1 of the 3 voters")
 
 
 class Etcd(Case):
     def serve(self, url="http://127.0.0.1:2379", *options):
-        self.spawn("etcd", os.environ["ETCD"], f"--data-dir={self.folder}/etcd", f"--listen-client-urls={url}",
-                   f"--advertise-client-urls={url}", *options)
+        self.spawn(
+            "etcd",
+            os.environ["ETCD"],
+            f"--data-dir={self.folder}/etcd",
+            f"--listen-client-urls={url}",
+            f"--advertise-client-urls={url}",
+            *options,
+        )
 
     def call(self, path, **body):
         return json.loads(request(f"http://127.0.0.1:2379/v3/{path}", body))
@@ -176,12 +231,20 @@ class Etcd(Case):
         self.flags = ["-disco-mode=etcd-kv"]
         self.serve()
         self.check_key_value_cluster("etcd-kv")
-        value = self.call("kv/range", key=base64.b64encode(b"/rqlite/leader").decode())["kvs"][0]["value"]
+        value = self.call("kv/range", key=base64.b64encode(b"/rqlite/leader").decode())["kvs"][0][
+            "value"
+        ]
         store = self.status("d")["store"]
         leader = store["leader"]
-        self.assertEqual(json.loads(base64.b64decode(value)), {
-            "id": leader["node_id"], "addr": leader["addr"], "cluster_id": store["cluster_id"],
-            "api_addr": f"http://{self.hosts[leader['node_id']]}:4001"})
+        self.assertEqual(
+            json.loads(base64.b64decode(value)),
+            {
+                "id": leader["node_id"],
+                "addr": leader["addr"],
+                "cluster_id": store["cluster_id"],
+                "api_addr": f"http://{self.hosts[leader['node_id']]}:4001",
+            },
+        )
 
     def test_password_and_second_endpoint(self):
         self.serve()
@@ -189,8 +252,17 @@ class Etcd(Case):
         self.call("auth/role/add", name="root")
         self.call("auth/user/grant", user="root", role="root")
         self.call("auth/enable")
-        self.flags = ["-disco-mode=etcd-kv", "-disco-config", json.dumps(
-            {"endpoints": ["127.0.0.1:9", "http://127.0.0.1:2379"], "username": "root", "password": "${SECRET}2"})]
+        self.flags = [
+            "-disco-mode=etcd-kv",
+            "-disco-config",
+            json.dumps(
+                {
+                    "endpoints": ["127.0.0.1:9", "http://127.0.0.1:2379"],
+                    "username": "root",
+                    "password": "${SECRET}2",
+                }
+            ),
+        ]
         self.start("wrong", 19, env={"SECRET": "other"})
         self.expect_waiting("wrong", "authentication failed")
         self.start("a", 11, env={"SECRET": "hunter"})
@@ -201,7 +273,11 @@ class Etcd(Case):
         self.expect_waiting("b", "Connection refused")
         self.serve()
         self.expect_cluster("a", "b")
-        for text in (self.log("a"), request("http://127.0.0.11:4001/status"), request("http://127.0.0.11:4001/debug/vars")):
+        for text in (
+            self.log("a"),
+            request("http://127.0.0.11:4001/status"),
+            request("http://127.0.0.11:4001/debug/vars"),
+        ):
             self.assertNotRegex(text, "hunter|SECRET")
 
     def test_tls(self):
@@ -210,7 +286,11 @@ class Etcd(Case):
         endpoints = {"endpoints": ["https://localhost:2379"]}
         self.start("wrong", 19, "-disco-mode=etcd-kv", "-disco-config", json.dumps(endpoints))
         self.expect_waiting("wrong", "TLS handshake failed")
-        self.flags = ["-disco-mode=etcd-kv", "-disco-config", json.dumps({**endpoints, "tls_config": {"ca_file": ca}})]
+        self.flags = [
+            "-disco-mode=etcd-kv",
+            "-disco-config",
+            json.dumps({**endpoints, "tls_config": {"ca_file": ca}}),
+        ]
         self.start("a", 11)
         self.start("b", 12)
         self.expect_cluster("a", "b")
@@ -236,10 +316,20 @@ class ConsulStandIn(Case):
         tls.load_cert_chain(certificate, key)
         tls.verify_mode = ssl.CERT_REQUIRED
         consul = self.serve(8501, "token-1", tls)
-        pems = {f"{name}_pem": base64.b64encode(pathlib.Path(path).read_bytes()).decode()
-                for name, path in (("ca", ca), ("cert", certificate), ("key", key))}
-        (self.folder / "consul.json").write_text(json.dumps(
-            {"address": "localhost:8501", "scheme": "https", "datacenter": "east", "tls_config": pems}))
+        pems = {
+            f"{name}_pem": base64.b64encode(pathlib.Path(path).read_bytes()).decode()
+            for name, path in (("ca", ca), ("cert", certificate), ("key", key))
+        }
+        (self.folder / "consul.json").write_text(
+            json.dumps(
+                {
+                    "address": "localhost:8501",
+                    "scheme": "https",
+                    "datacenter": "east",
+                    "tls_config": pems,
+                }
+            )
+        )
         self.flags = ["-disco-mode=consul-kv", f"-disco-config={self.folder}/consul.json"]
         self.start("wrong", 19)
         self.expect_waiting("wrong", "status 403: ACL not found")
@@ -260,7 +350,9 @@ class ConsulStandIn(Case):
         self.kill("a")
         self.kill("b")
         self.start("b", 12)
-        self.wait_until(lambda: "Give each cluster its own -disco-key" in self.log("b"), "the warning")
+        self.wait_until(
+            lambda: "Give each cluster its own -disco-key" in self.log("b"), "the warning"
+        )
         self.assertEqual(json.loads(consul.values["rqlite/leader"])["id"], "a")
 
     def test_key_of_a_wiped_cluster_is_not_taken_over(self):
@@ -269,7 +361,9 @@ class ConsulStandIn(Case):
         consul.values["rqlite/leader"] = b"<html>"
         self.start("a", 11)
         self.expect_waiting("a", "its value is not a JSON object")
-        consul.values["rqlite/leader"] = b'{"id": "a", "api_addr": "http://127.0.0.11:4001", "addr": "127.0.0.11:4002"}'
+        consul.values[
+            "rqlite/leader"
+        ] = b'{"id": "a", "api_addr": "http://127.0.0.11:4001", "addr": "127.0.0.11:4002"}'
         self.expect_waiting("a", "delete the key or change -disco-key")
         del consul.values["rqlite/leader"]
         self.expect_cluster("a")
@@ -278,9 +372,12 @@ class ConsulStandIn(Case):
 def isolate():
     """Brings up the private loopback interface and points the resolver at it."""
     if [name for _, name in socket.if_nameindex() if name.startswith(("eth", "en", "wl"))]:
-        sys.exit("discovery_cases.py changes mounts; run it through ci/deploy/discovery_test")
+        sys.exit("discovery_cases_test.py changes mounts; run it through ci/deploy/discovery_test")
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    files = {"/etc/resolv.conf": "nameserver 127.0.0.1\nsearch test\n", "/etc/nsswitch.conf": "hosts: files dns\n"}
+    files = {
+        "/etc/resolv.conf": "nameserver 127.0.0.1\nsearch test\n",
+        "/etc/nsswitch.conf": "hosts: files dns\n",
+    }
     for target, text in files.items():
         with tempfile.NamedTemporaryFile("w") as file:
             file.write(text)
