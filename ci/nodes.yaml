@@ -1,7 +1,7 @@
 # Three nodes in a Kubernetes cluster, each with a disk of its own: kubectl apply -f ci/nodes.yaml
 # Clients go to the service lockstep-http, port 4001; any node takes any request.
 # Load the image into the cluster first, or push it to your own registry and change `image`.
-# It needs Kubernetes 1.30 or later. For TLS, passwords and scaling, use the Helm chart (docs/operations/kubernetes.md).
+# For TLS, passwords and scaling, use the Helm chart (docs/operations/kubernetes.md).
 apiVersion: v1
 kind: Service
 metadata:
@@ -79,9 +79,6 @@ spec:
             initialDelaySeconds: 30
             periodSeconds: 10
             timeoutSeconds: 5
-          # A terminating pod keeps serving until lockstep-http no longer routes to it.
-          lifecycle:
-            preStop: {sleep: {seconds: 5}}
           resources:
             requests: {cpu: 100m, memory: 512Mi}
           volumeMounts:

@@ -177,7 +177,8 @@ class Namespace:
     def _terminate(self, name: str) -> None:
         pod, container = self.pods[name], self._docker_name(name)
         pod.is_endpoint = False
-        pause = pod.container["lifecycle"]["preStop"]["sleep"]["seconds"]
+        lifecycle = pod.container.get("lifecycle")
+        pause = lifecycle["preStop"]["sleep"]["seconds"] if lifecycle else 0
         time.sleep(pause)
         grace = pod.template["spec"]["terminationGracePeriodSeconds"] - pause
         run("docker", "stop", "-t", str(grace), container)
