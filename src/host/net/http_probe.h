@@ -1,6 +1,5 @@
-// One HTTP request to find out what listens at an address: an HTTP server (and what it answers), a
-// port that speaks something else, or nobody. Used to tell HTTP from Raft addresses in -join, and
-// for requests to etcd and Consul.
+// Sends one HTTP request, and reports the response, another protocol, or a failed connection. It
+// tells HTTP from Raft addresses in -join, and carries the requests to etcd and Consul.
 #pragma once
 
 #include <functional>
