@@ -140,10 +140,20 @@ lockstep_room(raft BELOW base)
 lockstep_room(wire BELOW raft base LINK ${ZSTD})
 lockstep_room(storage BELOW raft env base)
 lockstep_room(sql BELOW storage wire raft env base)
-target_link_libraries(lockstep_sql PRIVATE lockstep_sqlite3)
-target_link_libraries(lockstep_sql_sim PRIVATE lockstep_sqlite3)
+foreach(library lockstep_sql lockstep_sql_sim)
+  target_link_libraries(${library} PRIVATE lockstep_sqlite3)
+  # sqlite3.h declares the pre-update hook only with this macro.
+  target_compile_definitions(${library} PRIVATE SQLITE_ENABLE_PREUPDATE_HOOK)
+endforeach()
 lockstep_room(node BELOW sql storage wire raft env base)
-lockstep_room(api BELOW node sql wire base LINK Boost::json ${ZLIB})
+# The files of the web console have a library of their own, so editing one recompiles one small file.
+set(console_folder ${CMAKE_SOURCE_DIR}/src/api/console/web)
+file(GLOB console_files CONFIGURE_DEPENDS ${console_folder}/*)
+add_custom_command(OUTPUT console_files.cc DEPENDS ${console_files} ci/lib/embed_console.cmake VERBATIM
+  COMMAND ${CMAKE_COMMAND} -DSOURCE=${console_folder} -DOUTPUT=${CMAKE_BINARY_DIR}/console_files.cc
+          -P ${CMAKE_SOURCE_DIR}/ci/lib/embed_console.cmake)
+add_library(lockstep_console_files STATIC ${CMAKE_BINARY_DIR}/console_files.cc)
+lockstep_room(api BELOW node sql wire base LINK lockstep_console_files Boost::json ${ZLIB})
 lockstep_room(migration BELOW sql storage wire raft env base LINK Boost::json ${ZLIB})
 # What GET /licenses says.
 file(READ LICENSE own_licence)
@@ -169,7 +179,8 @@ if(host_sources)
   lockstep_batch_by_folder(lockstep_host)
   # Asio is to take its memory by `new`, which waits for it (src/base/no_memory.h).
   target_compile_definitions(lockstep_host PUBLIC BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC BOOST_ASIO_DISABLE_BOOST_ALIGN)
-  target_link_libraries(lockstep_host PUBLIC lockstep_api lockstep_migration lockstep_tls Boost::program_options Threads::Threads ${CRYPT})
+  target_link_libraries(lockstep_host PUBLIC lockstep_api lockstep_migration lockstep_tls Boost::program_options Threads::Threads ${CRYPT}
+                        ${ARCHIVE} ${CMAKE_DL_LIBS})
   foreach(main ${host_mains})
     get_filename_component(program ${main} NAME_WE)
     string(REPLACE "_main" "" program ${program})

@@ -109,8 +109,6 @@ set(options
   LONGDOUBLE_TYPE=double
   # Nothing that a statement does is spread over threads.
   SQLITE_MAX_WORKER_THREADS=0
-  # No statement reaches another library.
-  SQLITE_OMIT_LOAD_EXTENSION
 
   # A connection belongs to one thread at a time, so it needs no mutex.
   SQLITE_THREADSAFE=2
@@ -163,4 +161,4 @@ target_include_directories(lockstep_sqlite3 SYSTEM PUBLIC ${folder} INTERFACE ${
 # Without contraction, a product and a sum are rounded alike on every processor.
 target_compile_options(lockstep_sqlite3 PRIVATE -w -fno-strict-aliasing -ffp-contract=off)
 target_compile_definitions(lockstep_sqlite3 PRIVATE ${options})
-target_link_libraries(lockstep_sqlite3 PRIVATE m)
+target_link_libraries(lockstep_sqlite3 PRIVATE m ${CMAKE_DL_LIBS})

@@ -43,6 +43,22 @@ lockstep_notice(server_notices "libxcrypt (LGPL 2.1 or later), https://github.co
 To use a modified libxcrypt, install it and build Lockstep from its source."
                 "doc/libcrypt-dev/copyright|licenses/libxcrypt/LICENSING"
                 "common-licenses/LGPL-2.1|licenses/libxcrypt/COPYING.LIB")
+lockstep_notice(server_notices "libarchive (BSD 2-Clause), https://libarchive.org"
+                "doc/libarchive-dev/copyright|licenses/libarchive/*")
+if(LOCKSTEP_ARCHIVE_lzma)
+  lockstep_notice(server_notices "liblzma (public domain or BSD Zero Clause), https://tukaani.org/xz")
+endif()
+if(LOCKSTEP_ARCHIVE_bz2)
+  lockstep_notice(server_notices "bzip2 (bzip2 licence), https://sourceware.org/bzip2"
+                  "doc/libbz2-1.0/copyright|licenses/bzip2/*")
+endif()
+if(LOCKSTEP_ARCHIVE_nettle)
+  lockstep_notice(server_notices "Nettle (LGPL 3 or later), https://www.lysator.liu.se/~nisse/nettle
+
+To use a modified Nettle, install it and build Lockstep from its source."
+                  "doc/nettle-dev/copyright|licenses/nettle/*" "common-licenses/LGPL-3|licenses/nettle/*"
+                  "common-licenses/GPL-3|licenses/nettle/*")
+endif()
 
 set(other_notices "")
 lockstep_notice(other_notices "libedit (BSD 3-Clause), in the shell, https://thrysoee.dk/editline"
