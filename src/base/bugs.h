@@ -121,6 +121,21 @@ enum class Bug {
   dns_silence_ignored,
   key_timeout_wins,
   key_owner_bootstraps,
+  stream_dirty_read,
+  commit_after_step_down,
+  rollback_commits,
+  aborted_transaction_continues,
+  stream_state_leaks,
+  upgrade_not_validated,
+  savepoint_changes_kept,
+  undone_changes_kept,
+  change_index_stale,
+  webhook_mark_early,
+  archive_uncommitted,
+  archive_gap_ignored,
+  archive_base_ends_early,
+  archive_pruned_too_far,
+  archive_run_restored,
 };
 
 // The bug's name as --bug takes it, e.g. "commit_older_term"; and back.

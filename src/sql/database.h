@@ -28,6 +28,7 @@
 namespace lockstep::sql {
 
 class MemoryBudget;
+struct CaptureOptions;
 
 // What one request may cost on this node, besides time.
 struct RequestLimits {
@@ -56,6 +57,7 @@ struct DatabaseOptions {
                                  // a db_timeout; 0: default
   RequestLimits limits{};
   KeyRetention keys{};
+  std::shared_ptr<CaptureOptions> capture = {};  // Null: changes are not captured.
   int float_digits = 15;  // See sql/exec/float_text.h. Only an import changes it.
   // A transaction keeps this many changed pages in memory, and the rest in a temporary file.
   std::size_t overlay_pages = 2048;
@@ -96,6 +98,7 @@ struct Asker {
   // It is on trial: it is to end after so many steps (sql/sandbox/step_budget.h), those to prepare
   // it included, and before anything goes to the stream. 0: it is not.
   std::uint64_t trial_steps = 0;
+  StreamRead* stream_read = nullptr;  // Not null: the command is a statement of a stream.
 };
 
 class Reader {
@@ -184,6 +187,16 @@ struct DatabaseStatus {
   std::uint64_t temp_bytes_most = 0;  // and at most since the start
 };
 
+// Consecutive pages of the database, and the committed state that they belong to.
+struct PageRange {
+  LogIndex index;           // DatabaseStatus::settled
+  std::uint32_t pages = 0;  // The size of the whole database.
+  std::uint64_t page_sum = 0;
+  std::int64_t last_insert_id = 0;
+  std::int64_t rows_affected = 0;
+  std::string bytes;
+};
+
 // The methods belong to two lanes, apply and image, which run at the same time: the Database orders
 // them among themselves with one lock that the writer holds for a batch, and a durable point or
 // checkpoint only to fix what it speaks of.
@@ -214,6 +227,9 @@ class Database {
   // status().hash as counted from all pages. Errc::corrupt: a page is not what was written there.
   // Slow; for tests and the simulator's oracles. Apply lane only.
   virtual Result<std::uint64_t> counted_hash() = 0;
+  // Reads pages [first, first + count). Pages beyond the end, and the lock-byte page, are zeros.
+  // Errc::stale: DatabaseStatus::needs_all_pages. Other failures are final. Apply lane only.
+  virtual Result<PageRange> read_pages(std::uint32_t first, std::uint32_t count) = 0;
 
   // Makes status().settled durable without a checkpoint: one WAL sync and one manifest write.
   // Replay will start there, the log may be compacted to there. Does nothing if it is durable

@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "sql/result.h"
+#include "sql/stream.h"
 #include "sql/util/lane_locks.h"
 #include "wire/command.h"
 
@@ -39,8 +40,9 @@ struct SealedEntry {
   std::string payload;
   std::uint64_t diffs = 0;
   bool commits = false;
-  // The transaction stores its own log index with an idempotency key. If the entry cannot get the
-  // index that it was sealed for, propose it after wire::clear_commit_flag() and seal again.
+  // The transaction stores its own log index with an idempotency key or with captured changes. If
+  // the entry cannot get the index that it was sealed for, propose it after
+  // wire::clear_commit_flag() and seal again.
   bool needs_index = false;
 };
 
@@ -49,7 +51,7 @@ class Executor {
  public:
   virtual ~Executor() = default;
 
-  // These four, and destruction, belong to the execute worker.
+  // These seven, and destruction, belong to the execute worker.
   // Executes a prefix of `requests`. An empty batch rebuilds the indexes that another version of
   // SQLite has left stale (sql/exec/computed_indexes.h). `at` is the index that the next entry is
   // expected to get, and `room` is the disk quota. A user's SQL error is a result. A failure that
@@ -58,6 +60,16 @@ class Executor {
   // no disk space or no memory. Errc::not_leader: the executor is out of date.
   virtual Result<ExecutedBatch> execute(std::span<const WriteRequest> requests, LogIndex at,
                                         const wire::Room& room) = 0;
+  // Does a job of a stream (sql/stream.h). From its first job until one ends otherwise than with
+  // Writer::held, the stream holds the executor, and no batch or other stream may be executed.
+  // After a failure, the stream has been abandoned. The errors are those of execute(), and
+  // Errc::refused for the disk quota and Errc::not_found for a stream whose connection is gone.
+  virtual Result<StreamProgress> execute_stream(const StreamWork& work, Demand* demand, LogIndex at,
+                                                const wire::Room& room) = 0;
+  // Undoes what the stream that holds the executor has done, and drops its TEMP objects.
+  virtual void abandon_stream() = 0;
+  // Drops the TEMP objects of a stream that does not hold the executor.
+  virtual void close_stream(StreamId stream) = 0;
   // Returns the batch's next entry, for index `at`. After a failure, destroy the executor.
   virtual Result<SealedEntry> seal(LogIndex at) = 0;
   // Frees the memory and temporary files of transactions that have been applied.
@@ -68,6 +80,8 @@ class Executor {
   static constexpr Duration kUploadAgeInterval = seconds(10);
 
   // The rest may be called from any thread.
+  // If so, an empty batch must come first, to start the change log (sql/changes/change_log.h).
+  [[nodiscard]] virtual bool captures_changes() const = 0;
   // The position in its batch of the request that is running or ran last.
   [[nodiscard]] virtual std::size_t position() const = 0;
   // A worker has no clock. While a batch runs, call this every few milliseconds for `db_timeout`.

@@ -55,10 +55,12 @@ std::uint64_t Columns::bytes_of_names() const {
 void add_to(RunningHash& hash, const CommandResult& result) {
   hash.add(std::string_view(result.error));
   hash.add(std::uint64_t{result.statements.size()});
-  for (const auto& statement : result.statements) {
-    hash.add(std::uint64_t{statement.outcome.index()});
-    std::visit(OutcomeHash{hash}, statement.outcome);
-  }
+  for (const auto& statement : result.statements) add_to(hash, statement);
+}
+
+void add_to(RunningHash& hash, const StatementResult& result) {
+  hash.add(std::uint64_t{result.outcome.index()});
+  std::visit(OutcomeHash{hash}, result.outcome);
 }
 
 constexpr std::string_view kLeftOpen = "transaction left open by the request: rolled back";

@@ -31,8 +31,9 @@ struct Counters {
 
 struct Column {
   std::string name;
-  std::string type = {};   // as declared, in lower case; "" for none
-  std::string table = {};  // "" for none
+  std::string type = {};      // as declared, in lower case; "" for none
+  std::string table = {};     // "" for none
+  std::string declared = {};  // `type` in its original case
 };
 
 // Immutable, so that all answers of one prepared statement share them, on any lane.
@@ -66,7 +67,8 @@ struct Rows {
 struct SqlError {
   std::string text;
   bool rows_wanted =
-      false;  // it failed where rows were expected: associative form is {"rows":[],"error":..}
+      false;     // it failed where rows were expected: associative form is {"rows":[],"error":..}
+  int code = 0;  // SQLite's extended result code; 0 if there is none. It is not stored with a key.
 };
 
 // monostate: a statement without effect or columns (a comment): {}
@@ -101,6 +103,7 @@ inline CommandResult whole_error(std::string text) {
 
 // Adds all but `time` to a trace hash.
 void add_to(RunningHash& hash, const CommandResult& result);
+void add_to(RunningHash& hash, const StatementResult& result);
 
 // In place of what a request came to that has left its transaction open, and is rolled back. Mostly
 // that was for a statement's error, which nobody would be told otherwise: the text names it.

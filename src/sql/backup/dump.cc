@@ -99,6 +99,11 @@ class Dump {
     for (Object& each : objects_)
       if (each.type == "table" && only_looks_like_a_shadow(to_lower(each.name), each.sql))
         each.goes_first = shadows_.erase(to_lower(each.name)) > 0;
+    // By SQLite's convention, a module keeps the data of table T in tables named T_*.
+    for (const Object& each : objects_)
+      if (each.made_with.is_of_extension() && wanted_.contains(to_lower(each.name)))
+        for (const std::string& table : tables_)
+          if (table.starts_with(to_lower(each.name) + '_')) wanted_.insert(table);
   }
 
   [[nodiscard]] bool is_wanted(const std::string& table) const {
@@ -122,6 +127,7 @@ class Dump {
 
   void write_table(const Object& table) {
     const ModuleTable& made_with = table.made_with;
+    if (made_with.is_of_extension()) return write_schema_row(table);
     if (made_with.is_virtual() && !write_virtual(table)) return;
     if (!made_with.is_virtual()) {
       write(with_end(table.sql));
@@ -183,6 +189,16 @@ class Dump {
       append_literal(text_, row, i);
     }
     write(");\n");
+  }
+
+  // As the sqlite3 shell does it: the module does not run, and the tables in which it keeps its
+  // data are dumped like any other.
+  void write_schema_row(const Object& table) {
+    const std::string name = literal(table.name);
+    write(
+        "PRAGMA writable_schema=ON;\nINSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)"
+        "VALUES('table'," +
+        name + ',' + name + ",0," + literal(table.sql) + ");\nPRAGMA writable_schema=OFF;\n");
   }
 
   // What makes the table, and its settings; or why it cannot be made. False: it is not made.

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "sql/extensions.h"
 #include "sql/util/schema_text.h"
 
 namespace lockstep::sql {
@@ -29,7 +30,7 @@ struct ModuleTraits {
 
 namespace {
 
-// Those of Authorizer, which lets no others be made.
+// Those of Authorizer, which lets no others be made but those of extensions.
 constexpr ModuleTraits kModuleTraits[] = {{"fts3", ModuleRows::with_ids, kFts4Shadows},
                                           {"fts4", ModuleRows::with_ids, kFts4Shadows},
                                           {"fts5", ModuleRows::with_ids, kFts5Shadows},
@@ -61,6 +62,10 @@ ModuleTable::ModuleTable(std::string_view sql) {
     if (is_content) text_ = is_nothing(option.value) ? Text::nowhere : Text::elsewhere;
     has_language_ = has_language_ || (!is_fts5 && option.key == "languageid");
   }
+}
+
+bool ModuleTable::is_of_extension() const {
+  return is_extension_module(module_);
 }
 
 bool ModuleTable::is_full_text() const {

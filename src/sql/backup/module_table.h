@@ -20,8 +20,12 @@ class ModuleTable {
   [[nodiscard]] bool is_virtual() const { return !module_.empty(); }
   // In lower case.
   [[nodiscard]] const std::string& module() const { return module_; }
+  // Its module comes from a loaded extension, so how it stores its rows is not known.
+  [[nodiscard]] bool is_of_extension() const;
   // No request may make a table of this module.
-  [[nodiscard]] bool is_unknown() const { return is_virtual() && traits_ == nullptr; }
+  [[nodiscard]] bool is_unknown() const {
+    return is_virtual() && traits_ == nullptr && !is_of_extension();
+  }
   // It has rows of its own, not only a view of others'.
   [[nodiscard]] bool has_rows() const;
   // Its rows have ids beside its columns, which matter to whoever joins it to others.

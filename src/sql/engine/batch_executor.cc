@@ -14,6 +14,13 @@ namespace {
 // another log index, which cannot be split.
 constexpr std::uint64_t kKeyedBytesPerBatch = std::uint64_t{1} << 20U;
 constexpr std::size_t kKeysPerBatch = 1024;
+// A batch ends once its changes take this fraction of what one commit may capture.
+constexpr std::uint64_t kChangesPerBatchDivisor = 32;
+
+ChangeBuffer change_buffer_for(const CaptureOptions* options) {
+  if (options == nullptr) return {0, 0};
+  return {options->part_bytes, commit_bytes_max(*options)};
+}
 
 bool is_final_failure(const Error& error) {
   return error.code == Errc::corrupt || error.code == Errc::io;
@@ -38,7 +45,8 @@ BatchExecutor::BatchExecutor(DatabaseFiles& files, Shared& shared, AppliedPages&
       options_(options),
       overlay_(files, applied, term, options.overlay_pages),
       share_(options.memory.get()),
-      uploads_(files) {
+      uploads_(files),
+      changes_(change_buffer_for(options.capture.get())) {
   const PageState state = applied.state();
   if (state.hash) digest_ = {.pages = state.pages, .hash = *state.hash};
   counters_ = {.last_insert_id = state.last_insert_id, .rows_affected = state.rows_affected};
@@ -53,30 +61,52 @@ Result<Value> BatchExecutor::latched(Result<Value> result) {
 
 Result<ExecutedBatch> BatchExecutor::execute(std::span<const WriteRequest> requests, LogIndex at,
                                              const wire::Room& room) {
-  CHECK(!sealer_);
+  CHECK(!sealer_ && !holder_);
   if (auto failure = shared_.failure()) return std::unexpected(std::move(*failure));
   overlay_.drop_applied_layers();
   overlay_.limit_pages_written(room.writes_max);
   must_end_ = false;
   batch_ = {.at = at, .room = room};
-  auto executed = latched(requests.empty() ? refresh_indexes() : execute_prefix(requests));
+  auto executed = latched(requests.empty() ? execute_empty() : execute_prefix(requests));
   share_.end();
   overlay_.limit_pages_written(0);
   if (!executed) return executed;
+  for (std::string& warning : batch_.warnings) executed->warnings.push_back(std::move(warning));
   executed->holds_uploads = !uploads_.empty();
   if (session_ != nullptr) counters_ = session_->counters();
+  begin_sealing();
+  return executed;
+}
+
+void BatchExecutor::begin_sealing() {
   ++transactions_;
   sealer_.emplace(overlay_, digest_);
   has_sealed_ = false;
-  return executed;
 }
 
 Status BatchExecutor::open_session() {
   if (session_ != nullptr) return {};
   TRY_ASSIGN(session_, WriteSession::open({files_, options_, overlay_, interruption_, share_,
-                                           uploads_, key_index_},
+                                           uploads_, key_index_, changes_},
                                           counters_));
   return {};
+}
+
+// If the change log cannot be started now, the next write starts it.
+Result<ExecutedBatch> BatchExecutor::execute_empty() {
+  auto executed = refresh_indexes();
+  if (!executed || !captures_changes()) return executed;
+  const Status started = store_changes();
+  if (started) return executed;
+  undo_batch();
+  if (is_final_failure(started.error())) return std::unexpected(started.error());
+  return refresh_indexes();
+}
+
+// A leader that does not capture ends the log only once it has run SQL.
+Status BatchExecutor::store_changes() {
+  if (captures_changes()) TRY(open_session());
+  return session_ == nullptr ? Status() : session_->store_changes(batch_);
 }
 
 // A rebuild that does not fit is given up, because it would block the writes that free space.
@@ -120,11 +150,15 @@ Result<ExecutedBatch> BatchExecutor::execute_prefix(std::span<const WriteRequest
 void BatchExecutor::undo_batch() {
   session_.reset();
   overlay_.clear_layer();
+  if (!LOCKSTEP_BUG(undone_changes_kept)) changes_.clear();
   if (batch_.changed_keys) key_index_.reset();
   batch_ = {.at = batch_.at, .room = batch_.room};
 }
 
 bool BatchExecutor::is_full(const ExecutedBatch& out, std::uint64_t keyed_bytes) const {
+  if (captures_changes() &&
+      changes_.bytes() > commit_bytes_max(*options_.capture) / kChangesPerBatchDivisor)
+    return true;
   return out.result_bytes > options_.limits.result_bytes_max || keyed_bytes > kKeyedBytesPerBatch ||
          batch_.key_rows.size() >= kKeysPerBatch || overlay_.pages_written() > options_.entry_pages;
 }
@@ -147,8 +181,8 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
       continue;
     }
     TRY(open_session());
-    bool shares = at >= alone_until &&
-                  (requests.size() > 1 || command->statements.size() > 1 || !command->key.empty());
+    bool shares = at >= alone_until && (requests.size() > 1 || command->statements.size() > 1 ||
+                                        !command->key.empty() || captures_changes());
     if (shares) {
       TRY_ASSIGN(shares, session_->can_share(*command));
     }
@@ -168,6 +202,7 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
     results.push_back(std::move(*result));
     if (is_load) break;
   }
+  TRY(store_changes());
   if (session_ != nullptr) TRY(session_->commit());
   const bool must_erase = batch_.rolled_back && !LOCKSTEP_BUG(rolled_back_rows_logged);
   return must_erase ? overlay_.erase_free_pages() : Status();
@@ -180,10 +215,10 @@ Result<SealedEntry> BatchExecutor::seal(LogIndex at) {
 Result<SealedEntry> BatchExecutor::seal_next(LogIndex at) {
   std::size_t bytes_max = options_.entry_bytes;
   std::size_t diffs_max = std::min(options_.entry_pages, wire::kEntryDiffsMax);
-  const bool has_keys = !batch_.key_rows.empty();
+  const bool stores_index = !batch_.key_rows.empty() || batch_.change_row;
   if (!sealer_) {
-    // All pages are in the log, but the keys among them name another index than this one.
-    CHECK(has_keys && has_sealed_);
+    // All pages are in the log, but keys or changes among them name another index than this one.
+    CHECK(stores_index && has_sealed_);
     TRY(session_->move_keys(batch_, at));
     sealer_.emplace(overlay_, digest_);
     bytes_max = SIZE_MAX;
@@ -197,7 +232,7 @@ Result<SealedEntry> BatchExecutor::seal_next(LogIndex at) {
     sealer_.reset();
     overlay_.push_layer(transactions_);
   }
-  const bool commits = !sealer_ && (!has_keys || batch_.at == at);
+  const bool commits = !sealer_ && (!stores_index || batch_.at == at);
   const bool begins = !std::exchange(has_sealed_, true);
   const std::uint64_t diffs = entry.diffs();
   return SealedEntry{.payload = entry.finish({.begins = begins,
@@ -210,7 +245,7 @@ Result<SealedEntry> BatchExecutor::seal_next(LogIndex at) {
                                               .rows_affected = counters_.rows_affected}),
                      .diffs = diffs,
                      .commits = commits,
-                     .needs_index = commits && has_keys};
+                     .needs_index = commits && stores_index};
 }
 
 }  // namespace lockstep::sql

@@ -2,6 +2,7 @@
 // a SQLite transaction, undoes a request that fails locally, and seals the batch's entries.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 
@@ -20,9 +21,14 @@ class BatchExecutor final : public Executor {
 
   Result<ExecutedBatch> execute(std::span<const WriteRequest> requests, LogIndex at,
                                 const wire::Room& room) override;
+  Result<StreamProgress> execute_stream(const StreamWork& work, Demand* demand, LogIndex at,
+                                        const wire::Room& room) override;
+  void abandon_stream() override;
+  void close_stream(StreamId stream) override;
   Result<SealedEntry> seal(LogIndex at) override;
   void release_applied() override { overlay_.drop_applied_layers(); }
   bool age_uploads() override { return uploads_.age(); }
+  [[nodiscard]] bool captures_changes() const override { return options_.capture != nullptr; }
   [[nodiscard]] std::size_t position() const override { return position_; }
   void tell_time(TimePoint now) override { interruption_.tell_time(now); }
   void end_batch() override { must_end_ = true; }
@@ -31,12 +37,20 @@ class BatchExecutor final : public Executor {
 
  private:
   Status open_session();
+  Result<ExecutedBatch> execute_empty();
   Result<ExecutedBatch> refresh_indexes();
   Result<ExecutedBatch> execute_prefix(std::span<const WriteRequest> requests);
   Status run_requests(std::span<const WriteRequest> requests, bool is_first_try,
                       ExecutedBatch& out);
   [[nodiscard]] bool is_full(const ExecutedBatch& out, std::uint64_t keyed_bytes) const;
+  Status store_changes();
   void undo_batch();
+  void begin_sealing();
+  // batch_executor_stream.cc
+  enum class StreamEnd : std::uint8_t { commit, undo, undo_and_confirm };
+  Status enter_stream(const StreamWork& work, const wire::Room& room);
+  Result<StreamProgress> run_stream(const StreamWork& work, LogIndex at, const wire::Room& room);
+  Result<StreamProgress> end_stream(StreamProgress progress, StreamEnd end);
   Result<SealedEntry> seal_next(LogIndex at);
   template <class Value>
   Result<Value> latched(Result<Value> result);
@@ -51,7 +65,10 @@ class BatchExecutor final : public Executor {
   WriteShare share_;
   Uploads uploads_;
   std::optional<KeyIndex> key_index_;
+  ChangeBuffer changes_;
   std::unique_ptr<WriteSession> session_;  // Null: to be opened.
+  std::optional<StreamId> holder_;         // The stream that is using `session_`.
+  std::map<StreamId, std::unique_ptr<WriteSession>> suspended_;  // Of streams with TEMP objects.
   // After the last sealed entry. The digest has no pages if the database has no hash yet.
   PageDigest digest_;
   CounterState counters_;

@@ -35,6 +35,7 @@ class SqliteDatabase final : public Database {
   }
   Result<std::uint64_t> content_hash() override;
   Result<std::uint64_t> counted_hash() override;
+  Result<PageRange> read_pages(std::uint32_t first, std::uint32_t count) override;
   Status durable_point() override { return checkpointer_->durable_point(); }
   Status checkpoint(Checkpoint mode) override { return checkpointer_->checkpoint(mode); }
   Result<ImageLabel> pin_image() override { return checkpointer_->pin_image(); }
@@ -148,6 +149,27 @@ Result<std::uint64_t> SqliteDatabase::counted_hash() {
   const GateHold gate(shared_.gate);
   TRY_ASSIGN(const std::uint64_t page_sum, pages_->compute_hash());
   return hash(shared_.state.hash ? std::optional(page_sum) : std::nullopt);
+}
+
+Result<PageRange> SqliteDatabase::read_pages(std::uint32_t first, std::uint32_t count) {
+  const GateHold gate(shared_.gate);
+  if (auto failure = shared_.failure()) return std::unexpected(std::move(*failure));
+  const PageState state = pages_->state();
+  if (!state.hash)
+    return fail(Errc::stale, "the database of release 0.1.0 is converted only by its next write");
+  PageRange range{.index = shared_.settled.index,
+                  .pages = state.pages,
+                  .page_sum = *state.hash,
+                  .last_insert_id = state.last_insert_id,
+                  .rows_affected = state.rows_affected,
+                  .bytes = {}};
+  range.bytes.reserve(std::size_t{count} * kPageBytes);
+  Page page;
+  for (std::uint32_t number = first; number - first < count; ++number) {
+    TRY(pages_->read_uncached(number, page));
+    range.bytes += bytes_of(page);
+  }
+  return range;
 }
 
 Result<std::uint64_t> SqliteDatabase::content_hash() {

@@ -44,8 +44,8 @@ std::optional<std::size_t> try_to_append_row(sqlite3_stmt* statement, Rows& rows
   return bytes;
 }
 
-StatementResult read_error(std::string text) {
-  return {.outcome = SqlError{.text = std::move(text), .rows_wanted = true}, .time = {}};
+StatementResult read_error(std::string text, int code = 0) {
+  return {.outcome = SqlError{.text = std::move(text), .rows_wanted = true, .code = code}};
 }
 
 std::unexpected<Error> not_short() {
@@ -104,13 +104,13 @@ bool ConnectionReader::finds_new_schema() {
 Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker& asker) {
   const auto command = wire::decode_command(bytes);
   if (!command) return CommandResult{.statements = {}, .error = "malformed command"};
-  if (auto refusal = refused_whole(*command))
-    return CommandResult{.statements = {}, .error = std::move(*refusal)};
-  if (asker.trial_steps > 0 && command->kind == wire::CommandKind::backup) return not_short();
-  if (const Status restored = restore_settings(); !restored) {
-    if (connection_->is_fatal(SQLITE_ERROR)) return std::unexpected(restored.error());
-    return whole_error(restored.error().text);
+  if (asker.stream_read != nullptr) {
+    const QueryScope scope(interruption_, Duration::zero(), asker.demand);
+    return run_for_stream(*command, asker);
   }
+  if (auto refusal = refused_whole(*command)) return whole_error(std::move(*refusal));
+  if (asker.trial_steps > 0 && command->kind == wire::CommandKind::backup) return not_short();
+  if (const Status restored = restore_settings(); !restored) return unless_fatal(restored.error());
   const QueryScope scope(interruption_, command->db_timeout, asker.demand);
   const bool shares = in_row_ && is_single_select(*command);
   const bool foreign_keys = command->foreign_keys.value_or(connection_->foreign_keys());
@@ -122,10 +122,8 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
   limit(command->db_timeout, asker);
   const MeterScope meter(connection_->meter());
   if ((shares || command->transaction) && !connection_->in_transaction()) {
-    if (const Status begun = connection_->run(HostSql::begin_read); !begun) {
-      if (connection_->is_fatal(SQLITE_ERROR)) return std::unexpected(begun.error());
-      return CommandResult{.statements = {}, .error = begun.error().text};
-    }
+    const Status begun = connection_->run(HostSql::begin_read);
+    if (!begun) return unless_fatal(begun.error());
   }
   parking_.is_parked = false;
   Found found{.asker = asker, .share = {memory_.get(), asker.trial_steps > 0, &parking_}};
@@ -237,7 +235,7 @@ Result<StatementResult> ConnectionReader::failed_read(int code, const Found& fou
   if (connection_->is_fatal(code)) return std::unexpected(connection_->failure());
   // Either may be why there was no memory to go on with.
   const bool ended = code == SQLITE_INTERRUPT || code == SQLITE_NOMEM;
-  if (ended && interruption_.asked()) return read_error(kReadInterrupted);
+  if (ended && interruption_.asked()) return read_error(kReadInterrupted, SQLITE_INTERRUPT);
   if (ended && interruption_.is_put_off()) return fail(Errc::busy, "the read was put off");
   if (code == SQLITE_NOMEM && found.share.was_short()) {
     if (found.asker.trial_steps > 0) return not_short();
@@ -249,8 +247,8 @@ Result<StatementResult> ConnectionReader::failed_read(int code, const Found& fou
     return read_error(kQueryTimeout);
   if ((code & 0xff) == SQLITE_READONLY) return read_error(std::string(kChangeInRead));
   if (code == SQLITE_NOMEM && !connection_->meter().ran_out_of_stack())
-    return read_error(sqlite3_errstr(code));
-  return read_error(error_text(*connection_, code));
+    return read_error(sqlite3_errstr(code), code);
+  return read_error(error_text(*connection_, code), code);
 }
 
 Result<StatementResult> ConnectionReader::read_text(const wire::Statement& text, Found& found) {
@@ -314,7 +312,7 @@ Result<StatementResult> ConnectionReader::read_rows(Statement& statement, Found&
   }
   connection_->budget().arm(false);
   if (found.ended) return StatementResult{};
-  if (code == SQLITE_ROW) return read_error("result too large");
+  if (code == SQLITE_ROW) return read_error("result too large", SQLITE_TOOBIG);
   if (code != SQLITE_DONE) return failed_read(code, found);
   if (!rows) {
     rows = statement.no_rows();

@@ -35,18 +35,22 @@ class ConnectionReader final : public Reader {
 
  private:
   ConnectionReader(std::unique_ptr<Connection> connection, const DatabaseOptions& options)
-      : connection_(std::move(connection)),
+      : options_(options),
+        connection_(std::move(connection)),
         memory_(options.memory),
         part_bytes_(options.part_bytes),
         whole_bytes_(options.whole_bytes) {
-    connection_->budget().watch(&interruption_);
-    connection_->budget().offer_processor(options.offer_processor);
-    connection_->meter().watch(&interruption_);
+    watch_connection();
     if (options.wait_a_moment == nullptr) return;
     parking_.wait = [this, wait = options.wait_a_moment] {
       wait();
       return !interruption_.must_end();
     };
+  }
+  void watch_connection() {
+    connection_->budget().watch(&interruption_);
+    connection_->budget().offer_processor(options_.offer_processor);
+    connection_->meter().watch(&interruption_);
   }
   // What the query under way has found, and not given to its stream yet.
   struct Found {
@@ -76,7 +80,16 @@ class ConnectionReader final : public Reader {
   Result<bool> classify(std::string_view command, const Asker& asker);
   bool must_end(const Asker& asker);
   bool text_is_read_only(std::string_view sql);
+  // reader_stream.cc
+  Result<CommandResult> run_for_stream(const wire::Command& command, const Asker& asker);
+  Result<CommandResult> unless_fatal(Error error);
+  Status enter_stream(const wire::Command& command, StreamRead& read);
+  Result<CommandResult> read_for_stream(const wire::Command& command, const Asker& asker,
+                                        StatementCache& cache);
+  Result<StatementOutcome> read_single(const wire::Statement& text, StatementCache& cache,
+                                       Found& found);
 
+  const DatabaseOptions options_;
   Interruption interruption_;
   std::unique_ptr<Connection> connection_;
   StatementCache cache_;

@@ -16,14 +16,6 @@ bool runs_statements(const wire::Command& command) {
   return command.kind == wire::CommandKind::execute || command.kind == wire::CommandKind::request;
 }
 
-// Readers load statistics together with the schema, and ANALYZE does not change the schema cookie.
-Status make_readers_reload_schema(Connection& connection) {
-  TRY_ASSIGN(const std::string cookie, connection.value_of("PRAGMA schema_version"));
-  const auto next = static_cast<std::int32_t>(std::stoll(cookie) + 1);
-  const ReservedNames not_defensive(connection.handle());
-  return connection.exec(("PRAGMA schema_version=" + std::to_string(next)).c_str());
-}
-
 }  // namespace
 
 bool replaces_database(const wire::Command& command) {
@@ -40,6 +32,8 @@ Result<std::unique_ptr<WriteSession>> WriteSession::open(const Context& context,
 Status WriteSession::connect(CounterState counters) {
   keys_.reset();
   runner_.reset();
+  change_log_.reset();
+  capture_.reset();
   connection_.reset();
   pages_max_.reset();
   TRY_ASSIGN(connection_, Connection::open_executor(context_.files, context_.options, file_));
@@ -47,7 +41,11 @@ Status WriteSession::connect(CounterState counters) {
   connection_->budget().offer_processor(context_.options.yield_in_write);
   connection_->meter().watch(&context_.interruption);
   set_counters(connection_->handle(), counters);
-  runner_.emplace(*connection_, context_.options.limits, context_.share);
+  const CaptureOptions* const capture = context_.options.capture.get();
+  if (capture != nullptr) TRY(capture_.emplace(*connection_, *capture, context_.changes).install());
+  change_log_.emplace(*connection_, capture);
+  runner_.emplace(*connection_, context_.options.limits, context_.share,
+                  capture_ ? &*capture_ : nullptr);
   keys_.emplace(*connection_, context_.key_index, context_.options.keys);
   return {};
 }
@@ -55,11 +53,18 @@ Status WriteSession::connect(CounterState counters) {
 // TEMP objects and the settings of PRAGMAs end with their request.
 Status WriteSession::reset_connection() {
   TRY(commit());
-  const bool has_new_statistics =
-      connection_->authorizer().changed_statistics() && !LOCKSTEP_BUG(schema_not_reloaded);
+  const bool has_new_statistics = take_changed_statistics() && !LOCKSTEP_BUG(schema_not_reloaded);
   keys_->begin();
   TRY(connect(counters()));
-  return has_new_statistics ? make_readers_reload_schema(*connection_) : Status();
+  return has_new_statistics ? announce_statistics() : Status();
+}
+
+// Readers load statistics together with the schema, and ANALYZE does not change the schema cookie.
+Status WriteSession::announce_statistics() {
+  TRY_ASSIGN(const std::string cookie, connection_->value_of("PRAGMA schema_version"));
+  const auto next = static_cast<std::int32_t>(std::stoll(cookie) + 1);
+  const ReservedNames not_defensive(connection_->handle());
+  return connection_->exec(("PRAGMA schema_version=" + std::to_string(next)).c_str());
 }
 
 Result<bool> WriteSession::can_share(const wire::Command& command) {
@@ -106,6 +111,7 @@ Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& reque
                                                        const wire::Command& command, bool shares,
                                                        bool may_postpone, Batch& batch) {
   if (shares) TRY(begin());
+  batch.stamp = command.stamp;
   const bool has_key = !command.key.empty();
   const std::uint64_t digest = has_key ? wire::request_digest(command, request.command) : 0;
   if (has_key) {
@@ -130,6 +136,10 @@ Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& reque
     runner_->forget_schema();
     set_counters(connection_->handle(), counters_at_begin_);
     return result;
+  }
+  if (capture_ && replaces_database(command) && (*result)->error.empty()) {
+    context_.changes.add_other(load_record());
+    context_.changes.commit();
   }
   const bool resets = connection_->authorizer().changed_connection() || replaces_database(command);
   if (resets) TRY(reset_connection());
@@ -190,7 +200,7 @@ Status WriteSession::refresh_indexes(std::vector<std::string>& warnings) {
   return connection_->check_rolled_back();
 }
 
-// A user's foreign key may name the table of idempotency keys, and must not fail its writes.
+// A user's foreign key may name one of the node's tables, and must not fail its writes.
 Status WriteSession::ignore_references_to_keys() {
   if (!connection_->foreign_keys()) return {};
   TRY_ASSIGN(const bool is_referenced, runner_->schema_names_keys());
@@ -204,6 +214,8 @@ Status WriteSession::move_keys(Batch& batch, LogIndex at) {
   TRY(ignore_references_to_keys());
   TRY(begin());
   for (const std::int64_t row : batch.key_rows) TRY(keys_->move(row, at));
+  if (batch.change_row && !LOCKSTEP_BUG(change_index_stale))
+    TRY(change_log_->move(*batch.change_row, at));
   return commit();
 }
 

@@ -1,12 +1,16 @@
 // The executor's SQLite connection, with what is prepared on it. It executes the requests of one
-// batch into the top layer of the overlay, and keeps their idempotency keys in the same layer.
+// batch into the top layer of the overlay, and keeps their idempotency keys and captured changes
+// in the same layer.
 // Executor's worker only.
 #pragma once
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
+#include "sql/changes/change_capture.h"
+#include "sql/changes/change_log.h"
 #include "sql/exec/connection.h"
 #include "sql/exec/counters.h"
 #include "sql/exec/request_runner.h"
@@ -30,12 +34,16 @@ class WriteSession {
     WriteShare& share;
     Uploads& uploads;
     std::optional<KeyIndex>& key_index;
+    ChangeBuffer& changes;
   };
   // What a request needs to know of its batch, and adds to it.
   struct Batch {
     LogIndex at;
     wire::Room room;
-    std::vector<std::int64_t> key_rows = {};  // The rows that store `at`.
+    std::vector<std::int64_t> key_rows = {};      // The rows that store `at`.
+    std::optional<std::int64_t> change_row = {};  // Likewise, in the change log.
+    WallTime stamp = {};                          // Of the last request.
+    std::vector<std::string> warnings = {};
     bool changed_keys = false;
     bool rolled_back = false;
   };
@@ -57,8 +65,35 @@ class WriteSession {
   Status refresh_indexes(std::vector<std::string>& warnings);
   // Commits the shared transaction, if one is open.
   Status commit();
-  // Makes the batch's idempotency keys name another log index.
+  // Writes the batch's captured changes, and commits if it did. Call it after the last request.
+  Status store_changes(Batch& batch);
+  // Makes the batch's idempotency keys and changes name another log index.
   Status move_keys(Batch& batch, LogIndex at);
+  // Makes readers load the statistics that ANALYZE has written.
+  Status announce_statistics();
+
+  // For streams (write_session_stream.cc).
+  // Gives the connection the stream's settings, and begins its transaction if `work` upgrades one.
+  Status enter_stream(const wire::Command& command, const StreamWork& work, const wire::Room& room);
+  Result<std::optional<CommandResult>> find_stream_key(const wire::Command& command,
+                                                       std::uint64_t digest);
+  // Returns whether each read has the same outcome again.
+  Result<bool> repeat_reads(std::span<const RecordedRead> reads, StreamState state);
+  Result<StatementOutcome> run_for_stream(const wire::Command& command, const StreamWork& work,
+                                          StreamState& state, Batch& batch);
+  Status roll_back();
+  // The rest needs a connection that is in no transaction.
+  bool take_changed_statistics() { return connection_->authorizer().take_changed_statistics(); }
+  // Whether the connection has TEMP objects or attached databases.
+  Result<bool> has_private_objects();
+  // Removes the stream's settings, and restores the counters of rqlite's endpoints.
+  Status leave_stream(CounterState counters);
+  // Between these two, other sessions may change the overlay.
+  Status suspend();
+  Status resume();
+  // Stores `result` with the command's idempotency key.
+  Status remember(const wire::Command& command, std::uint64_t digest, const CommandResult& result,
+                  Batch& batch);
 
  private:
   explicit WriteSession(const Context& context)
@@ -75,6 +110,8 @@ class WriteSession {
   const Context context_;
   VirtualFile file_;
   std::unique_ptr<Connection> connection_;
+  std::optional<ChangeCapture> capture_;  // Absent if changes are not captured.
+  std::optional<ChangeLog> change_log_;
   std::optional<RequestRunner> runner_;
   std::optional<KeyedAnswers> keys_;
   std::optional<std::uint32_t> pages_max_;  // As last set on the connection.

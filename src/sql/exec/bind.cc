@@ -40,22 +40,22 @@ std::string quoted(std::string_view text) {
   return out + '"';
 }
 
-int bind_at(sqlite3_stmt* statement, int position, const wire::Value& value) {
-  return std::visit(Binder{statement, position}, value);
-}
-
 int bind_name(sqlite3_stmt* statement, const wire::Parameter& parameter) {
   for (const char prefix : std::array{':', '@', '$'}) {
     const std::string name = prefix + std::string(parameter.name);
     const int position = sqlite3_bind_parameter_index(statement, name.c_str());
     if (position == 0) continue;
-    if (const int code = bind_at(statement, position, parameter.value); code != SQLITE_OK)
+    if (const int code = bind_value(statement, position, parameter.value); code != SQLITE_OK)
       return code;
   }
   return SQLITE_OK;
 }
 
 }  // namespace
+
+int bind_value(sqlite3_stmt* statement, int position, const wire::Value& value) {
+  return std::visit(Binder{statement, position}, value);
+}
 
 std::optional<std::string> check_names(std::span<const wire::Parameter> parameters) {
   for (const auto& parameter : parameters) {
@@ -80,7 +80,7 @@ std::optional<std::string> bind_parameters(Connection& connection, sqlite3_stmt*
     if (!parameters[i].name.empty())
       code = bind_name(statement, parameters[i]);
     else if (in_turn)
-      code = bind_at(statement, static_cast<int>(i - start) + 1, parameters[i].value);
+      code = bind_value(statement, static_cast<int>(i - start) + 1, parameters[i].value);
   }
   if (code != SQLITE_OK) return error_text(connection, code);
   return std::nullopt;

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "sql/exec/counters.h"
 #include "sql/exec/float_text.h"
+#include "sql/extensions.h"
 #include "sql/limits/memory.h"
 #include "sql/pragmas.h"
 #include "sql/sandbox/bounded.h"
@@ -220,6 +221,7 @@ bool Connection::equip(sqlite3* db, Chance& chance, StepBudget& budget) {
 
 Status Connection::configure(const DatabaseOptions& options) {
   if (!equip(db_, chance_, budget_)) return std::unexpected(failure());
+  TRY(add_extensions(db_));
   set_float_digits(db_, options.float_digits);
   // A reader that met the WAL-index half written looks again holding the writer's lock, for a
   // moment in which the writer may want it.
@@ -306,6 +308,7 @@ Status Connection::use_foreign_keys(bool on) {
 Status Connection::restore_pragmas() {
   TRY(exec(pragmas_to_restore(foreign_keys_).c_str()));
   replace_like_again(db_);
+  TRY(restore_extension_like(db_));
   authorizer_->connection_restored();
   return {};
 }

@@ -21,6 +21,13 @@ inline constexpr char kCreateKeysIndexed[] =
     "request INTEGER,stamp INTEGER,entry INTEGER,answer BLOB,UNIQUE(hash,id))";
 inline constexpr char kInsertKey[] =
     "INSERT INTO sqlite_lockstep_keys(hash,key,request,stamp,entry,answer) VALUES(?,?,?,?,?,?)";
+// Captured changes (sql/changes/change_log.h).
+inline constexpr char kChangesTable[] = "sqlite_lockstep_changes";
+inline constexpr char kCreateChanges[] =
+    "CREATE TABLE sqlite_lockstep_changes(id INTEGER PRIMARY KEY,entry INTEGER,stamp INTEGER,"
+    "position INTEGER,more INTEGER,events BLOB)";
+inline constexpr char kInsertChanges[] =
+    "REPLACE INTO main.sqlite_lockstep_changes VALUES(?,?,?,?,?,?)";
 // Release 0.1.0 kept the chunks of an upload here. Its files may still have the table.
 inline constexpr char kPiecesTable[] = "sqlite_lockstep_load";
 inline constexpr char kCreatePieces[] =

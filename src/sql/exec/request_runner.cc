@@ -53,8 +53,9 @@ std::optional<std::string> refused_whole(const wire::Command& command) {
   return disallowed ? std::optional<std::string>("disallowed pragma") : std::nullopt;
 }
 
-RequestRunner::RequestRunner(Connection& connection, const RequestLimits& limits, WriteShare& share)
-    : connection_(connection), limits_(limits), share_(share) {
+RequestRunner::RequestRunner(Connection& connection, const RequestLimits& limits, WriteShare& share,
+                             StatementObserver* observer)
+    : connection_(connection), limits_(limits), share_(share), observer_(observer) {
   connection_.meter().report_to(&share_);
 }
 
@@ -67,6 +68,7 @@ RequestRunner::~RequestRunner() {
 void RequestRunner::forget_schema() {
   cache_.clear();
   schema_facts_.reset();
+  if (observer_ != nullptr) observer_->forget_schema();
 }
 
 Result<bool> RequestRunner::can_share(const wire::Command& command, bool foreign_keys) {
@@ -85,11 +87,11 @@ Result<bool> RequestRunner::schema_names_keys() {
 
 Result<RequestRunner::SchemaFacts> RequestRunner::schema_facts() {
   if (schema_facts_) return *schema_facts_;
-  TRY_ASSIGN(const std::string found,
-             connection_.value_of(
-                 "SELECT coalesce(max(rootpage=0)||max(instr(lower(sql),'deferred')>0)||"
-                 "max(instr(lower(sql),'sqlite_lockstep_keys')>0),'000') FROM sqlite_schema "
-                 "WHERE type='table' AND name<>'sqlite_lockstep_keys'"));
+  TRY_ASSIGN(
+      const std::string found,
+      connection_.value_of("SELECT coalesce(max(rootpage=0)||max(instr(lower(sql),'deferred')>0)||"
+                           "max(instr(lower(sql),'sqlite_lockstep_')>0),'000') FROM sqlite_schema "
+                           "WHERE type='table' AND name NOT GLOB 'sqlite_lockstep_*'"));
   return schema_facts_.emplace(SchemaFacts{.virtual_tables = found.at(0) == '1',
                                            .deferred_constraints = found.at(1) == '1',
                                            .names_keys = found.at(2) == '1'});
@@ -146,7 +148,7 @@ Result<CommandResult> RequestRunner::end_transaction(const wire::Command& comman
 void RequestRunner::begin_request(const wire::Command& command) {
   connection_.enter(command.stamp, command.seed);
   connection_.limit_write(command.db_timeout);
-  needs_alone_ = false;
+  needs_alone_ = is_for_stream_ = false;
   result_bytes_ = 0;
 }
 
@@ -255,7 +257,9 @@ Status RequestRunner::undo(Statement& statement, bool has_savepoint) {
 
 Result<StatementResult> RequestRunner::run_statement(const wire::Command& command,
                                                      Statement statement) {
-  const bool wants_rows = returns_rows(command, statement);
+  const bool wants_rows =
+      returns_rows(command, statement) || (is_for_stream_ && statement.word() == "pragma" &&
+                                           connection_.authorizer().pragma() == "journal_mode");
   const bool is_read = statement.is_read_only();
   if (connection_.budget().is_late()) return error_result(timeout_error(is_read), wants_rows);
   // The client's own transaction goes on after a result that is too large.
@@ -265,6 +269,7 @@ Result<StatementResult> RequestRunner::run_statement(const wire::Command& comman
     TRY_ASSIGN(std::optional<std::string> refusal, connection_.try_run(HostSql::save_statement));
     if (refusal) return error_result(std::move(*refusal), wants_rows);
   }
+  if (observer_ != nullptr) TRY(observer_->before_statement(statement));
   std::optional<Rows> rows;
   if (wants_rows) rows.emplace();
   std::string error;
@@ -277,13 +282,16 @@ Result<StatementResult> RequestRunner::run_statement(const wire::Command& comman
                connection_.try_run(HostSql::release_statement));
     if (error.empty()) error = refusal.value_or("");
   }
+  if (observer_ != nullptr) TRY(observer_->after_statement());
   if (!is_row_word(statement.word())) forget_schema();
   if (!error.empty() || statement.word() == "rollback") rolled_back_ = true;
   if (!error.empty()) {
     // Inside a transaction, SQLite undoes just the statement only for a failed constraint.
     const bool is_undone = (code & 0xff) == SQLITE_CONSTRAINT && connection_.in_transaction();
     if (is_shared_ && !is_undone) needs_alone_ = true;
-    return error_result(std::move(error), wants_rows);
+    return StatementResult{.outcome = SqlError{.text = std::move(error),
+                                               .rows_wanted = wants_rows,
+                                               .code = code == SQLITE_ROW ? SQLITE_TOOBIG : code}};
   }
   if (rows && rows->columns.empty()) return StatementResult{};
   if (rows) return StatementResult{.outcome = std::move(*rows), .time = {}};

@@ -15,15 +15,28 @@
 #include "sql/exec/statement.h"
 #include "sql/limits/write_share.h"
 #include "sql/result.h"
+#include "sql/stream.h"
 #include "wire/command.h"
 
 namespace lockstep::sql {
 
+// Is told of each statement of a client. A failure is the runner's.
+class StatementObserver {
+ public:
+  virtual ~StatementObserver() = default;
+  virtual Status before_statement(const Statement& statement) = 0;
+  // The statement has ended, successfully or not.
+  virtual Status after_statement() = 0;
+  // The schema may have changed.
+  virtual void forget_schema() = 0;
+};
+
 // A failure means that the connection must be closed and its unsealed pages dropped.
 class RequestRunner {
  public:
-  // `connection` and `share` outlive it.
-  RequestRunner(Connection& connection, const RequestLimits& limits, WriteShare& share);
+  // `connection`, `share` and `observer`, which may be null, outlive it.
+  RequestRunner(Connection& connection, const RequestLimits& limits, WriteShare& share,
+                StatementObserver* observer = nullptr);
   ~RequestRunner();
   RequestRunner(const RequestRunner&) = delete;
   RequestRunner& operator=(const RequestRunner&) = delete;
@@ -38,9 +51,16 @@ class RequestRunner {
   // `next` returns its statements in order, and "" at the end.
   using NextSqlFn = std::function<Result<std::string_view>()>;
   Result<CommandResult> run_alone(const wire::Command& command, const NextSqlFn& next);
+  struct StreamMode {
+    bool only_describes = false;
+    bool is_read_only = false;
+  };
+  // Runs a statement of a stream (sql/stream.h), which may begin or end a transaction.
+  Result<StatementOutcome> run_for_stream(const wire::Command& command, StreamMode mode,
+                                          StreamState& state);
   // Whether anything may have been rolled back since the last call.
   bool take_rolled_back() { return std::exchange(rolled_back_, false); }
-  // Whether a user's table mentions the table of idempotency keys.
+  // Whether a user's table mentions the table of idempotency keys or of changes.
   Result<bool> schema_names_keys();
   // The caller has changed the schema.
   void forget_schema();
@@ -67,11 +87,13 @@ class RequestRunner {
   Connection& connection_;
   const RequestLimits limits_;
   WriteShare& share_;
+  StatementObserver* const observer_;
   StatementCache cache_;
   std::optional<SchemaFacts> schema_facts_;  // nullopt: not known.
   bool rolled_back_ = false;
   // Of the running request.
   bool is_shared_ = false;
+  bool is_for_stream_ = false;
   bool needs_alone_ = false;
   std::size_t result_bytes_ = 0;
 };

@@ -23,7 +23,8 @@ Columns columns_of(sqlite3_stmt* statement) {
   for (int i = 0; i < count; ++i) {
     all.push_back({.name = text(sqlite3_column_name(statement, i)),
                    .type = to_lower(text(sqlite3_column_decltype(statement, i))),
-                   .table = text(sqlite3_column_table_name(statement, i))});
+                   .table = text(sqlite3_column_table_name(statement, i)),
+                   .declared = text(sqlite3_column_decltype(statement, i))});
   }
   return Columns(std::move(all));
 }

@@ -110,6 +110,8 @@ std::string error_text(Connection& connection, int code);
 
 // A name that rqlite's driver refuses, whatever the statement: the error text.
 std::optional<std::string> check_names(std::span<const wire::Parameter> parameters);
+// Returns SQLite's code. The bytes of the value are not copied.
+int bind_value(sqlite3_stmt* statement, int position, const wire::Value& value);
 // Binds parameters [start, ...) to the statement's positions and every named one to its name; bytes
 // are not copied. Returns an error text, or sets `used` to how many positions it consumed.
 // `counted` is the M of "got M" when there are too few.

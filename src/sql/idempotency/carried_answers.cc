@@ -24,12 +24,13 @@ bool is_clean(sqlite3* db) {
       "LIKE "
       "'sqlite!_lockstep%' ESCAPE '!') AND NOT (type='table' AND name=?1 AND tbl_name=?1 AND sql "
       "IN (?2,?5)) AND NOT (type='index' AND tbl_name=?1 AND sql IS NULL) AND NOT (type='table' "
-      "AND name=?3 AND tbl_name=?3 AND sql=?4)";
+      "AND name=?3 AND tbl_name=?3 AND sql=?4) AND NOT (type='table' AND name=?6 AND tbl_name=?6 "
+      "AND sql=?7)";
   sqlite3_stmt* statement = nullptr;
   if (sqlite3_prepare_v2(db, kForeign, -1, &statement, nullptr) != SQLITE_OK) return false;
   int position = 0;
-  for (const char* text :
-       {kKeysTable, kCreateKeys, kPiecesTable, kCreatePieces, kCreateKeysIndexed})
+  for (const char* text : {kKeysTable, kCreateKeys, kPiecesTable, kCreatePieces, kCreateKeysIndexed,
+                           kChangesTable, kCreateChanges})
     sqlite3_bind_text(statement, ++position, text, -1, SQLITE_STATIC);
   const bool none = sqlite3_step(statement) == SQLITE_DONE;
   sqlite3_finalize(statement);
@@ -149,6 +150,21 @@ std::string carry_answers(sqlite3* from, sqlite3* to, LogIndex at) {
   if (carries_some)
     if (std::string why = carry_rows(from, to); !why.empty()) return why;
   return run("COMMIT") ? "" : failure();
+}
+
+std::string carry_changes(sqlite3* from, sqlite3* to) {
+  const ReservedNames names(to);
+  const auto run = [to](const char* sql) {
+    return sqlite3_exec(to, sql, nullptr, nullptr, nullptr) == SQLITE_OK;
+  };
+  const bool brings_log = has_table(to, kChangesTable);
+  if (brings_log && !run("DELETE FROM main.sqlite_lockstep_changes")) return sqlite3_errmsg(to);
+  if (!has_table(from, kChangesTable)) return "";
+  if ((!brings_log && !run(kCreateChanges)) || !run("BEGIN")) return sqlite3_errmsg(to);
+  std::string error = for_each_row(from, "SELECT * FROM main.sqlite_lockstep_changes ORDER BY id",
+                                   to, kInsertChanges, 6);
+  if (error.empty() && !run("COMMIT")) error = sqlite3_errmsg(to);
+  return error;
 }
 
 }  // namespace lockstep::sql

@@ -15,5 +15,8 @@ namespace lockstep::sql {
 // carried them out. Of more answers than fit into some memory, only that there were some is
 // carried. Pieces of another load that it has do not stay. An error text, or "".
 std::string carry_answers(sqlite3* from, sqlite3* to, LogIndex at);
+// Call this next. It replaces the change log of `to` (sql/changes/change_log.h), whose indexes
+// belong to another history, with that of `from`. Returns an error text, or "".
+std::string carry_changes(sqlite3* from, sqlite3* to);
 
 }  // namespace lockstep::sql

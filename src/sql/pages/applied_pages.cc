@@ -30,6 +30,13 @@ Status AppliedPages::read(std::uint32_t number, Page& page) {
   return read_cached(number, page);
 }
 
+Status AppliedPages::read_uncached(std::uint32_t number, Page& page) {
+  const Held held(lock_);
+  if (number <= state_.pages && number != kLockPage) return read_from_files(number, page);
+  page.fill(0);
+  return {};
+}
+
 Status AppliedPages::read_cached(std::uint32_t number, Page& page) {
   if (number > state_.pages) {
     page.fill(0);

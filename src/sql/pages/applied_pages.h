@@ -41,6 +41,8 @@ class AppliedPages {
   // The rest is for the holder of the writer lock.
   // A page beyond the end of the database reads as zeros.
   Status read(std::uint32_t number, Page& page);
+  // The same for a scan, which must not displace the cache. The lock-byte page reads as zeros.
+  Status read_uncached(std::uint32_t number, Page& page);
   // Reads a frame of the WAL, published or not.
   Status read_frame(std::uint32_t frame, Page& page);
   // Computes the hash from all pages, bypassing the cache.

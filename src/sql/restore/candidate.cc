@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sql/extensions.h"
 #include "sql/sandbox/schema_nesting.h"
 #include "sql/util/file_header.h"
 #include "sql/util/nesting.h"
@@ -101,6 +102,10 @@ void Candidate::configure(FileSize size) {
   // This may load the schema.
   if (!Connection::equip(handle(), chance_, budget_)) {
     schema_problem_ = sqlite3_errmsg(handle());
+    return;
+  }
+  if (const Status added = add_extensions(handle()); !added) {
+    schema_problem_ = added.error().text;
     return;
   }
   // A quick check reads the pages in order, and a full one jumps about in each index.

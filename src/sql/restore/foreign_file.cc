@@ -12,6 +12,7 @@
 #include "sql/checksum/page_hash.h"
 #include "sql/exec/computed_indexes.h"
 #include "sql/exec/connection.h"
+#include "sql/extensions.h"
 #include "sql/idempotency/carried_answers.h"
 #include "sql/restore/candidate.h"
 #include "sql/restore/copy_rows.h"
@@ -84,6 +85,7 @@ Status take_over_answers(Connection& connection) {
   const std::unique_ptr<sqlite3, int (*)(sqlite3*)> nothing(opened, sqlite3_close);
   const TrustScope trust(connection.authorizer(), Trust::host);
   std::string problem = carry_answers(nothing.get(), connection.handle(), kFirstIndex);
+  if (problem.empty()) problem = carry_changes(nothing.get(), connection.handle());
   return problem.empty() ? Status() : refused(std::move(problem));
 }
 
@@ -106,6 +108,7 @@ Status copy_to_temp_file(Connection& reader) {
                                    reader.vfs().name());
   const std::unique_ptr<sqlite3, int (*)(sqlite3*)> copy(opened, sqlite3_close);
   const bool is_open = code == SQLITE_OK && Connection::equip(opened, chance, never_armed);
+  if (is_open) TRY(add_extensions(opened));
   const TrustScope trust(reader.authorizer(), Trust::host);
   const std::string problem = is_open ? copy_rows(reader.handle(), opened) : sqlite3_errmsg(opened);
   if (problem.empty()) return {};

@@ -71,6 +71,7 @@ Result<CommandResult> take_over(const LoadContext& context, std::unique_ptr<env:
     candidate = std::move(copy);
   }
   if (problem.empty()) problem = carry_answers(connection.handle(), candidate->handle(), at);
+  if (problem.empty()) problem = carry_changes(connection.handle(), candidate->handle());
   TRY(context.check_resources());
   if (!problem.empty()) return refusal(problem);
   const CountersKept counters(connection.handle());

@@ -57,8 +57,9 @@ class ScratchDatabase {
   Result<std::unique_ptr<env::File>> dump() {
     // A dump only leaves a comment for such a table, and here no user would read it.
     for (const auto& [name, table] : virtual_tables()) {
-      const std::string error = table.keeps_no_text()
-                                    ? "it is a contentless full-text index"
+      const std::string error = table.keeps_no_text() ? "it is a contentless full-text index"
+                                : table.is_of_extension()
+                                    ? "its module comes from an extension"
                                     : try_statement("SELECT * FROM " + name + " LIMIT 1");
       if (error.empty()) continue;
       std::string text = "virtual table " + name;

@@ -7,6 +7,7 @@
 #include <array>
 #include <utility>
 
+#include "sql/extensions.h"
 #include "sql/limits/meter.h"
 #include "sql/sandbox/pragma_policy.h"
 #include "sql/util/nesting.h"
@@ -29,6 +30,14 @@ std::string_view view(const char* text) {
   return text == nullptr ? ""sv : std::string_view(text);
 }
 
+std::string_view altered_table(int code, std::string_view first, std::string_view second) {
+  if (code == SQLITE_DROP_TABLE || code == SQLITE_DROP_VIEW || code == SQLITE_DROP_VTABLE)
+    return first;
+  const bool is_second =
+      code == SQLITE_ALTER_TABLE || code == SQLITE_DROP_INDEX || code == SQLITE_DROP_TRIGGER;
+  return is_second ? second : ""sv;
+}
+
 }  // namespace
 
 Authorizer::Authorizer(sqlite3* db) : db_(db) {
@@ -38,6 +47,8 @@ Authorizer::Authorizer(sqlite3* db) : db_(db) {
 void Authorizer::begin_statement(std::string first_word) {
   first_word_ = std::move(first_word);
   pragma_.clear();
+  setting_.clear();
+  schema_table_.clear();
   refusal_.clear();
   depth_ = 0;
   definitions_.clear();
@@ -121,7 +132,8 @@ int Authorizer::decide(const Action& action) {
     case SQLITE_SAVEPOINT:
       return is_modules() ? decide_modules_transaction(action) : decide_transaction(action);
     case SQLITE_CREATE_VTABLE:
-      if (!is_in(kModules, to_lower(action.second)))
+      if (!is_in(kModules, to_lower(action.second)) &&
+          !is_extension_module(to_lower(action.second)))
         return refuse("no such module: " + std::string(action.second));
       return decide_table(action);
     case SQLITE_CREATE_TEMP_INDEX:
@@ -134,6 +146,9 @@ int Authorizer::decide(const Action& action) {
     case SQLITE_DROP_TEMP_VIEW:
       return allow_for_request();
     case SQLITE_FUNCTION:
+      // The function is also switched off in every connection (sql/exec/connection.cc).
+      return action.second == "load_extension" ? refuse("no such function: load_extension")
+                                               : SQLITE_OK;
     case SQLITE_RECURSIVE:
       return SQLITE_OK;
     case SQLITE_SELECT:
@@ -165,10 +180,12 @@ int Authorizer::decide_table(const Action& action) {
   if (table == "sqlite_stmt" && trust_ != Trust::reader)
     return refuse("table sqlite_stmt is not allowed in a write");
   if (action.code == SQLITE_READ) return SQLITE_OK;
+  if (schema_table_.empty())
+    schema_table_ = altered_table(action.code, action.first, action.second);
   // `CREATE TABLE temp.x` arrives as CREATE_TABLE of the database "temp".
   // ALTER looks for what it must rename there as well, and finds nothing.
   if (action.database == "temp" && first_word_ != "alter") return allow_for_request();
-  // These hold the results of requests with an idempotency key.
+  // These hold the results of requests with an idempotency key, and captured changes.
   if (table.starts_with("sqlite_lockstep_"))
     return refuse("table " + std::string(action.first) + " may not be modified");
   return table.starts_with("sqlite_stat") ? allow_statistics() : SQLITE_OK;
@@ -178,7 +195,10 @@ int Authorizer::decide_pragma(const Action& action) {
   std::string name = to_lower(action.first);
   const PragmaRule rule = rule_of_pragma(name, action.has_second);
   if (rule == PragmaRule::refuse) return refuse("disallowed pragma: " + name);
-  if (first_word_ == "pragma" && pragma_.empty()) pragma_ = std::move(name);
+  if (first_word_ == "pragma" && pragma_.empty()) {
+    if (rule == PragmaRule::for_request || rule == PragmaRule::for_write_request) setting_ = name;
+    pragma_ = std::move(name);
+  }
   switch (rule) {
     case PragmaRule::run:
       return SQLITE_OK;

@@ -14,6 +14,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 struct sqlite3;
 struct sqlite3_stmt;
@@ -46,10 +47,14 @@ class Authorizer {
   // table or a setting (for a reader, only a setting); and one that changes the query planner's
   // statistics.
   [[nodiscard]] bool changed_connection() const { return changed_connection_; }
-  [[nodiscard]] bool changed_statistics() const { return changed_statistics_; }
+  bool take_changed_statistics() { return std::exchange(changed_statistics_, false); }
   void connection_restored() { changed_connection_ = false; }
   // The name of the PRAGMA, in lower case, if the statement is one; otherwise "".
   [[nodiscard]] const std::string& pragma() const { return pragma_; }
+  // The same, but only if the PRAGMA changes a setting of the connection.
+  [[nodiscard]] const std::string& setting() const { return setting_; }
+  // The table or view that the statement alters or drops, or whose index or trigger it drops.
+  [[nodiscard]] const std::string& schema_table() const { return schema_table_; }
   // Why the statement was refused, for a person; "" if it was not.
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
   // The statement that is stepped or ended, whoever asks for that; nullptr: none.
@@ -93,6 +98,8 @@ class Authorizer {
   bool changed_statistics_ = false;
   std::string first_word_;
   std::string pragma_;
+  std::string setting_;
+  std::string schema_table_;
   std::string refusal_;
   std::uint64_t depth_ = 0;                         // of the definitions that the statement uses
   std::set<std::string, std::less<>> definitions_;  // their names

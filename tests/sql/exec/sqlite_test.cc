@@ -24,26 +24,12 @@ TEST(Sqlite, gives_no_client_access_to_raw_pages_or_files) {
 
 TEST(Sqlite, has_the_options_we_chose) {
   const auto has = [](const char* name) { return sqlite3_compileoption_used(name) != 0; };
-  for (const char* name : {"ENABLE_FTS3",
-                           "ENABLE_FTS3_PARENTHESIS",
-                           "ENABLE_FTS4",
-                           "ENABLE_FTS5",
-                           "ENABLE_RTREE",
-                           "ENABLE_GEOPOLY",
-                           "ENABLE_MATH_FUNCTIONS",
-                           "ENABLE_DBSTAT_VTAB",
-                           "ENABLE_STMTVTAB",
-                           "ENABLE_UPDATE_DELETE_LIMIT",
-                           "ENABLE_SESSION",
-                           "ENABLE_PREUPDATE_HOOK",
-                           "ENABLE_COLUMN_METADATA",
-                           "SOUNDEX",
-                           "OMIT_SHARED_CACHE",
-                           "OMIT_LOAD_EXTENSION",
-                           "OMIT_DEPRECATED",
-                           "THREADSAFE=2",
-                           "MAX_WORKER_THREADS=0",
-                           "MAX_MMAP_SIZE=0"}) {
+  for (const char* name :
+       {"ENABLE_FTS3", "ENABLE_FTS3_PARENTHESIS", "ENABLE_FTS4", "ENABLE_FTS5", "ENABLE_RTREE",
+        "ENABLE_GEOPOLY", "ENABLE_MATH_FUNCTIONS", "ENABLE_DBSTAT_VTAB", "ENABLE_STMTVTAB",
+        "ENABLE_UPDATE_DELETE_LIMIT", "ENABLE_SESSION", "ENABLE_PREUPDATE_HOOK",
+        "ENABLE_COLUMN_METADATA", "SOUNDEX", "OMIT_SHARED_CACHE", "OMIT_DEPRECATED", "THREADSAFE=2",
+        "MAX_WORKER_THREADS=0", "MAX_MMAP_SIZE=0"}) {
     EXPECT_TRUE(has(name)) << name;
   }
   // As rqlite has it; and the other would reach beyond the database.

@@ -1,0 +1,132 @@
+#include "sql/stream/stream_statement.h"
+
+#include <sqlite3.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+
+namespace lockstep::sql {
+namespace {
+
+constexpr std::size_t kSettingBytesMax = 1024;
+
+StatementOutcome refused_statement(std::string text, int code) {
+  return {.result = {.outcome = SqlError{.text = std::move(text), .code = code}}};
+}
+
+// The positions of the parameter with this name, or of all that have it after a prefix.
+std::vector<int> positions_of(sqlite3_stmt* statement, std::string_view name) {
+  std::vector<int> positions;
+  for (const char* prefix : {"", ":", "@", "$", "?"}) {
+    const std::string whole = prefix + std::string(name);
+    const int position = sqlite3_bind_parameter_index(statement, whole.c_str());
+    if (position != 0) positions.push_back(position);
+  }
+  return positions;
+}
+
+StatementDescription description_of(Statement& statement) {
+  StatementDescription description{.parameters = {},
+                                   .columns = statement.no_rows().columns,
+                                   .is_explain = statement.is_explain(),
+                                   .is_read_only = statement.is_read_only()};
+  for (int i = 1; i <= sqlite3_bind_parameter_count(statement.get()); ++i) {
+    const char* const name = sqlite3_bind_parameter_name(statement.get(), i);
+    description.parameters.push_back(name == nullptr ? std::nullopt
+                                                     : std::optional<std::string>(name));
+  }
+  return description;
+}
+
+}  // namespace
+
+int SingleStatement::prepare() {
+  int code = SQLITE_OK;
+  while (code == SQLITE_OK && statement_.get() == nullptr && !preparer_.at_end())
+    code = preparer_.next(statement_);
+  return code;
+}
+
+std::optional<StatementOutcome> SingleStatement::bind_or_describe(bool only_describes) {
+  if (!preparer_.at_end())
+    return refused_statement(
+        "the SQL text has more than one statement; send them one by one, or as a sequence",
+        SQLITE_MISUSE);
+  if (statement_.get() == nullptr) {
+    if (!only_describes) return StatementOutcome{};
+    return refused_statement("the SQL text has no statement to describe", SQLITE_MISUSE);
+  }
+  if (only_describes) return StatementOutcome{.description = description_of(statement_)};
+  if (!connection_.authorizer().setting().empty() && text_.sql.size() > kSettingBytesMax)
+    return refused_statement("a PRAGMA that changes a setting is limited to 1024 bytes",
+                             SQLITE_TOOBIG);
+  if (auto error = bind()) return refused_statement(std::move(*error), SQLITE_RANGE);
+  return std::nullopt;
+}
+
+std::optional<std::string> SingleStatement::bind() {
+  sqlite3_stmt* const statement = statement_.get();
+  const int count = sqlite3_bind_parameter_count(statement);
+  std::vector<const wire::Value*> values(static_cast<std::size_t>(count));
+  std::size_t positional = 0;
+  for (const wire::Parameter& parameter : text_.parameters) {
+    if (!parameter.name.empty()) continue;
+    if (positional < values.size()) values[positional] = &parameter.value;
+    ++positional;
+  }
+  if (positional > values.size())
+    return "the statement has " + std::to_string(count) + " parameters, but " +
+           std::to_string(positional) + " arguments were given";
+  for (const wire::Parameter& parameter : text_.parameters) {
+    if (parameter.name.empty()) continue;
+    const std::vector<int> positions = positions_of(statement, parameter.name);
+    if (positions.empty()) return "the statement has no parameter " + std::string(parameter.name);
+    for (const int position : positions)
+      values[static_cast<std::size_t>(position - 1)] = &parameter.value;
+  }
+  for (int position = 1; position <= count; ++position) {
+    const wire::Value* const value = values[static_cast<std::size_t>(position - 1)];
+    if (value == nullptr) {
+      const char* const name = sqlite3_bind_parameter_name(statement, position);
+      return "no argument was given for parameter " +
+             (name == nullptr ? std::to_string(position) : std::string(name));
+    }
+    if (const int code = bind_value(statement, position, *value); code != SQLITE_OK)
+      return error_text(connection_, code);
+  }
+  return std::nullopt;
+}
+
+void SingleStatement::note_setting(StreamState& state) {
+  const std::string& name = connection_.authorizer().setting();
+  if (name.empty()) return;
+  if (name != "foreign_keys") {
+    state.pragmas.insert_or_assign(name, std::string(text_.sql));
+  } else if (!connection_.in_transaction()) {  // SQLite ignores it inside a transaction.
+    int is_on = 0;
+    CHECK(sqlite3_db_config(connection_.handle(), SQLITE_DBCONFIG_ENABLE_FKEY, -1, &is_on) ==
+          SQLITE_OK);
+    state.foreign_keys = is_on != 0;
+  }
+}
+
+Status apply_pragmas(Connection& connection, const StreamState& state) {
+  for (const auto& [name, sql] : state.pragmas) {
+    connection.authorizer().begin_statement("pragma");
+    if (sqlite3_exec(connection.handle(), sql.c_str(), nullptr, nullptr, nullptr) != SQLITE_OK)
+      return std::unexpected(connection.failure());
+  }
+  return {};
+}
+
+std::uint64_t digest_of(const StatementResult& result) {
+  RunningHash hash;
+  if (const auto* error = std::get_if<SqlError>(&result.outcome)) hash.add(error->text);
+  if (std::holds_alternative<Rows>(result.outcome)) add_to(hash, result);
+  return hash.value();
+}
+
+}  // namespace lockstep::sql

@@ -1,0 +1,45 @@
+// What readers and the executor both do with a statement of a stream (sql/stream.h): prepare, bind
+// and describe it, and carry the stream's PRAGMAs from one connection to the next.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "sql/exec/connection.h"
+#include "sql/exec/statement.h"
+#include "sql/stream.h"
+
+namespace lockstep::sql {
+
+// The only statement of a text. All arguments of the constructor outlive it.
+class SingleStatement {
+ public:
+  SingleStatement(Connection& connection, StatementCache* cache, const wire::Statement& text)
+      : connection_(connection), text_(text), preparer_(connection, cache, text.sql) {}
+
+  // Returns SQLite's code. A text without a statement succeeds, and statement() is then null.
+  int prepare();
+  [[nodiscard]] Statement& statement() { return statement_; }
+  // The rest needs a successful prepare(). This returns the result if the statement is not to be
+  // stepped: there is none or more than one, it is only described, or its parameters do not fit.
+  std::optional<StatementOutcome> bind_or_describe(bool only_describes);
+  // After the statement has succeeded, records it in `state` if it is a PRAGMA that sets something.
+  void note_setting(StreamState& state);
+
+ private:
+  std::optional<std::string> bind();
+
+  Connection& connection_;
+  const wire::Statement& text_;
+  Preparer preparer_;
+  Statement statement_;
+};
+
+// Repeats the stream's PRAGMAs, with the trust that is in force. `foreign_keys` is not among them.
+Status apply_pragmas(Connection& connection, const StreamState& state);
+
+// Equal for statements that have returned the same rows, or the same error.
+std::uint64_t digest_of(const StatementResult& result);
+
+}  // namespace lockstep::sql

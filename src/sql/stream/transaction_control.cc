@@ -1,0 +1,55 @@
+#include "sql/stream/transaction_control.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include "sql/util/sql_text.h"
+#include "sql/util/tokens.h"
+
+namespace lockstep::sql {
+
+TransactionControl transaction_control_of(std::string_view sql) {
+  using enum TransactionControl;
+  constexpr auto kForms = std::to_array<std::pair<std::string_view, TransactionControl>>(
+      {{"begin", begin_deferred},
+       {"begin transaction", begin_deferred},
+       {"begin deferred", begin_deferred},
+       {"begin deferred transaction", begin_deferred},
+       {"begin readonly", begin_read_only},
+       {"begin transaction readonly", begin_read_only},
+       {"begin readonly transaction", begin_read_only},
+       {"commit", commit},
+       {"commit transaction", commit},
+       {"end", commit},
+       {"end transaction", commit},
+       {"rollback", rollback},
+       {"rollback transaction", rollback}});
+  constexpr std::size_t kLongestForm = 32;
+  if (!is_transaction_word(first_word(sql))) return none;
+  std::string words;
+  Tokens tokens(sql);
+  for (auto token = tokens.next(); !token.empty(); token = tokens.next()) {
+    if (token == ";" && words.empty()) continue;
+    if (token == ";" && is_blank(sql.substr(tokens.end()))) break;
+    if (words.size() + token.size() > kLongestForm) return none;
+    words += (words.empty() ? "" : " ") + to_lower(token);
+  }
+  const auto* const form = std::ranges::find(kForms, words, &decltype(kForms)::value_type::first);
+  return form == kForms.end() ? none : form->second;
+}
+
+bool is_transaction_word(std::string_view word) {
+  return word == "begin" || word == "commit" || word == "end" || word == "rollback" ||
+         word == "savepoint" || word == "release";
+}
+
+bool is_writing_word(std::string_view word) {
+  constexpr auto kWords = std::to_array<std::string_view>(
+      {"insert", "update", "delete", "replace", "create", "drop", "alter", "attach", "detach",
+       "vacuum", "analyze", "reindex"});
+  return std::ranges::find(kWords, word) != kWords.end();
+}
+
+}  // namespace lockstep::sql
