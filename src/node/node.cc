@@ -179,6 +179,10 @@ void Node::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand
   state_->proposer.write(std::move(command), std::move(done), std::move(client));
 }
 
+Streams& Node::streams() {
+  return state_->streams;
+}
+
 std::vector<RequestStatus> Node::writes() const {
   return state_->proposer.writes();
 }

@@ -25,6 +25,8 @@
 
 namespace lockstep::node {
 
+class Streams;
+
 class Node {
  public:
   // Recovers from env.disk. Failures: what went wrong with which file, in one line; nothing was
@@ -44,6 +46,8 @@ class Node {
   // forward(). invalid: it was rolled back, because `client` ended (null: it never does), or by
   // cancel_write() or NodeOptions::write_timeout.
   void write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client = nullptr);
+  // Interactive transactions (node/stream/streams.h).
+  [[nodiscard]] Streams& streams();
   // The writes that this leader is executing, and the first of those that wait for it.
   [[nodiscard]] std::vector<RequestStatus> writes() const;
   // Rolls one of them back, unless it finishes first. False: there is no such write any more.

@@ -23,7 +23,8 @@ Proposer::Options proposer_options(const NodeOptions& options) {
           .apply_timeout = options.apply_timeout,
           .settle_timeout = 4 * options.raft.election_timeout,
           .write_timeout = options.write_timeout,
-          .observer = options.write_observer};
+          .observer = options.write_observer,
+          .restore = options.restore};
 }
 
 Applier::Options applier_options(const NodeOptions& options) {
@@ -108,6 +109,7 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
                   {.relieve =
                        [this] {
                          read_pool.interrupt(kLongRead);
+                         streams.end_snapshots(kLongRead);
                          images.release();
                        },
                    .job_done =
@@ -127,6 +129,9 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
       installer(env, applier, images, snapshotter,
                 {.reopen = [this] { end({End::Kind::reopen, {}}); }, .failed = on_failure()}),
       reads(env, rng.derive("reads"), run_number(rng), consensus, proposer, applier, read_pool),
+      streams(
+          env, options.streams, rng.derive("streams"),
+          {consensus, proposer, applier, reads, read_pool, [this] { return out_of_service(); }}),
       readiness(env, reads, applier, consensus),
       forwarder(env, options.self, run_number(rng), storage.recovered.hard.term, consensus),
       membership(env, options, consensus, proposer),
@@ -176,6 +181,10 @@ void Node::State::start(ServeForwardFn serve_in, std::function<void(End)> ended_
     const auto in_service = [this] { return !out_of_service(); };
     key_discovery.emplace(env, options, consensus, founding, joiner, in_service).start();
   }
+  if (options.archive != nullptr)
+    archiver.emplace(ArchiveContext{env, *options.archive, consensus, applier, snapshotter,
+                                    *database, options.raft.election_timeout, rng.derive("archive"),
+                                    [this] { return !failed && !out_of_service(); }, on_failure()});
   directory.start();
   room.start();
   if (const auto at = database->status(); at.applied > LogIndex{})
@@ -218,6 +227,7 @@ Applier::Listener Node::State::applier_listener() {
           .job_done =
               [this] {
                 applied_at = env.clock.now();
+                if (archiver) archiver->applied(applier.applied());
                 snapshotter.poke();
                 admit_writes();
                 proposer.execution().poke();
@@ -242,8 +252,10 @@ std::function<void(Error)> Node::State::on_failure() {
 
 void Node::State::status_changed() {
   const bool leads = consensus.core().role() == raft::Role::leader;
-  if (was_leader && !leads) proposer.leadership_lost();
-
+  if (was_leader && !leads) {
+    proposer.leadership_lost();
+    streams.leadership_lost();
+  }
   was_leader = leads;
   if (leads) joiner.elected();
   membership.status_changed();

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "node/archive/archiver.h"
 #include "node/common/opened_storage.h"
 #include "node/consensus/consensus.h"
 #include "node/consensus/handover.h"
@@ -32,6 +33,7 @@
 #include "node/snapshot/image_sender.h"
 #include "node/snapshot/installer.h"
 #include "node/snapshot/snapshotter.h"
+#include "node/stream/streams.h"
 #include "node/transport/doorkeeper.h"
 #include "node/write/applier.h"
 #include "node/write/forwarder.h"
@@ -104,6 +106,7 @@ struct Node::State {
   LogLender lender{consensus};
   Installer installer;
   ReadGate reads;
+  Streams streams;
   Readiness readiness;
   Forwarder forwarder;
   MembershipDesk membership;
@@ -120,6 +123,7 @@ struct Node::State {
   Lag lag = {};
   std::optional<DnsDiscovery> dns_discovery;
   std::optional<KeyDiscovery> key_discovery;
+  std::optional<Archiver> archiver;
 
   std::optional<TimePoint> applied_at;  // the last entry, if that was in this life
   ServeForwardFn serve;

@@ -49,7 +49,8 @@ NodeStatus Node::State::status() const {
   if (const auto error = out_of_service()) status.out_of_service = error->text;
   const bool settled = joiner.is_settled() || LOCKSTEP_BUG(ready_before_voter);
   status.ready = is_in_touch() && readiness.caught_up() && settled && !out_of_service() &&
-                 !proposer.is_refreshing();
+                 !proposer.is_refreshing() &&
+                 !(status.role == raft::Role::leader && proposer.awaits_restore());
   status.comparison = comparison_status();
   status.scrub = scrubber.status();
   status.waits_for = waits_for();
@@ -242,6 +243,8 @@ std::string Node::State::waits_for() const {
                ? "the leader's commit index"
                : "entry " + to_string(readiness.target()) +
                      " to be applied; the applied index is " + to_string(applier.applied());
+  if (proposer.awaits_restore() && consensus.core().role() == raft::Role::leader)
+    return "the backup of -auto-restore to be loaded";
   if (proposer.is_refreshing())
     return "a check of the indexes on expressions, which another version of SQLite has written";
   if (const auto rivals = joiner.rivals(); !rivals.empty())

@@ -10,6 +10,7 @@
 #include "env/env.h"
 #include "node/common/leader_changes.h"
 #include "node/common/settings.h"
+#include "node/common/stream_options.h"
 #include "node/common/types.h"
 #include "raft/core.h"
 #include "sql/database.h"
@@ -17,6 +18,8 @@
 #include "wire/frames.h"
 
 namespace lockstep::node {
+
+class ArchiveTarget;
 
 struct NodeOptions {
   NodeId self;
@@ -116,6 +119,12 @@ struct NodeOptions {
   Duration write_timeout = std::chrono::minutes(10);
   // The log holds pages, so the simulator's oracles learn here which writes an entry stands for.
   WriteObserver write_observer = {};
+  StreamOptions streams = {};
+  // Where a leader archives its log (node/archive/archiver.h). It outlives the node. May be null.
+  ArchiveTarget* archive = nullptr;
+  // Until this has ended, a leader with an empty database is not ready, and accepts only the load
+  // that has it as its client. May be null.
+  std::shared_ptr<sql::Demand> restore = {};
 };
 
 // What a cluster that this node founds alone settles on.

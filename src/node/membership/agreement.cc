@@ -101,9 +101,11 @@ Result<ClusterSettings> Agreement::raised_to(wire::ClusterVersion version,
 
 std::string Agreement::differs() const {
   const bool enforced = in_force().foreign_keys;
-  if (enforced == options_.database.foreign_keys) return "";
+  const std::string extensions = directory_.extensions().differences();
+  if (enforced == options_.database.foreign_keys) return extensions;
   return std::string("the cluster ") + (enforced ? "enforces" : "does not enforce") +
-         " foreign keys, so -fk on this node is ignored (change the setting with POST /settings)";
+         " foreign keys, so -fk on this node is ignored (change the setting with POST /settings)" +
+         (extensions.empty() ? "" : "; " + extensions);
 }
 
 }  // namespace lockstep::node

@@ -37,7 +37,8 @@ class Agreement {
   // See Node::enforce_foreign_keys() and Node::raise_version().
   void enforce_foreign_keys(bool on, Done done);
   void raise_version(wire::ClusterVersion version, Done done);
-  // Which flag of this node the cluster's settings override; one line, or empty.
+  // Which flag of this node the cluster's settings override, and which members lack an extension;
+  // one line, or empty.
   [[nodiscard]] std::string differs() const;
 
  private:

@@ -5,6 +5,7 @@
 
 #include "base/rng.h"
 #include "env/slices.h"
+#include "sql/extensions.h"
 
 namespace lockstep::node {
 namespace {
@@ -28,6 +29,9 @@ Directory::Directory(env::Env env, const NodeOptions& options, std::function<wir
       versions_(options.versions),
       room_(std::move(room)),
       consensus_(consensus),
+      extensions_(
+          self_, sql::registered_extensions().names,
+          [this](const NodeId& to, std::uint64_t id) { consensus_.post(to, wire::ProbeAsk{id}); }),
       ticker_(env, kDirectoryInterval, [this] { look(); }),
       last_probe_(kRounds + Rng(options.seed).derive("probes").next() / 2),
       probe_ticker_(env, kProbeLook, [this] { look_at_probe(); }) {}
@@ -45,16 +49,23 @@ void Directory::look() {
   for (const auto& member : membership.members) {
     if (member.id != self_ && (all || find(member.id) == nullptr))
       consensus_.post(member.id, wire::ProbeAsk{kRounds});
+    if (member.id != self_ && all) extensions_.poll(member.id);
   }
+  extensions_.forget(env_.clock.now(),
+                     [&](const NodeId& id) { return membership.find(id) != nullptr; });
   std::erase_if(entries_, [&](const auto& entry) { return !membership.find(entry.first); });
 }
 
 void Directory::on_ask(const NodeId& from, const wire::ProbeAsk& ask) {
-  consensus_.post(from, wire::ProbeReply{ask.id, api_addr_, version_, versions_, room_()});
+  std::string text =
+      ExtensionCheck::is_own_probe(ask.id) ? extensions_.on_ask(from, ask.id) : version_;
+  consensus_.post(from, wire::ProbeReply{ask.id, api_addr_, std::move(text), versions_, room_()});
 }
 
 void Directory::on_reply(const NodeId& from, wire::ProbeReply reply) {
   if (!consensus_.core().membership().find(from)) return;
+  if (ExtensionCheck::is_own_probe(reply.id))
+    return extensions_.on_reply(from, reply.id, reply.version, env_.clock.now());
   entries_[from] = {std::move(reply.api_addr), std::move(reply.version), reply.room,
                     env_.clock.now()};
   note_answer(from, reply.id, reply.versions);

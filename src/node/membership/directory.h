@@ -17,6 +17,7 @@
 #include "node/common/ticker.h"
 #include "node/common/types.h"
 #include "node/consensus/consensus.h"
+#include "node/membership/extension_check.h"
 #include "wire/frames.h"
 
 namespace lockstep::node {
@@ -46,6 +47,7 @@ class Directory {
   [[nodiscard]] const Entry* find(const NodeId& id) const;
   // Heard within the last few rounds.
   [[nodiscard]] bool reachable(const NodeId& id) const;
+  [[nodiscard]] const ExtensionCheck& extensions() const { return extensions_; }
 
  private:
   using ProbeDone = std::move_only_function<void(const Answered&, const Versions&)>;
@@ -73,6 +75,7 @@ class Directory {
   const std::function<wire::Room()> room_;  // that this node has
   Consensus& consensus_;
   std::map<NodeId, Entry> entries_;  // members only
+  ExtensionCheck extensions_;
   std::uint64_t rounds_ = 0;
   Ticker ticker_;
   std::optional<Probe> probe_;

@@ -208,7 +208,8 @@ void ReadPool::work(sql::Reader& reader, Batch& batch, sql::Seats& seats) {
               {.demand = query->terms.demand.get(),
                .stream = query->terms.stream.get(),
                .seats = job.seat == Job::Seat::held ? nullptr : &seats,
-               .trial_steps = batch.on_trial && !query->terms.first ? kTrialSteps : 0}));
+               .trial_steps = batch.on_trial && !query->terms.first ? kTrialSteps : 0,
+               .stream_read = query->terms.stream_read.get()}));
       if (*query->result) {
         query->too_late = {};  // It may be long.
         continue;

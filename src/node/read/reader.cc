@@ -89,14 +89,12 @@ void ReadGate::on_ask(const NodeId& from, const wire::ReadAsk& ask) {
 void ReadGate::strong(std::string command, ReadTerms terms, AnswerFn done) {
   if (LOCKSTEP_BUG(strong_read_unordered))
     return pool_.query(std::move(command), std::move(terms), {}, std::move(done));
-  std::string entry = wire::CommandWriter(wire::CommandKind::strong_read, false, false, {}).take();
   wire::stamp_command(command, {env_.clock.wall(), rng_.next(), consensus_.foreign_keys(), {}});
-  proposer_.write(
-      std::move(entry), life_.guard([this, command = std::move(command), terms = std::move(terms),
-                                     done = std::move(done)](Result<Answer> answer) mutable {
-        if (!answer) return done(std::move(answer));
-        pool_.query(std::move(command), std::move(terms), answer->raft_index, std::move(done));
-      }));
+  proposer_.order_read(life_.guard([this, command = std::move(command), terms = std::move(terms),
+                                    done = std::move(done)](Result<Answer> answer) mutable {
+    if (!answer) return done(std::move(answer));
+    pool_.query(std::move(command), std::move(terms), answer->raft_index, std::move(done));
+  }));
 }
 
 }  // namespace lockstep::node

@@ -211,6 +211,7 @@ void Snapshotter::compact(const std::optional<env::Disk::Space>& space) {
     std::uint64_t bytes = std::max(image / kEntryCost, options_.keep_bytes_min);
     // A short statement can log many pages. Those must not take the space that later writes need.
     if (space) bytes = std::min(bytes, space->free_bytes / kFreeSpaceShare);
+    if (archive_hold_) base = std::min(base, *archive_hold_);
     base = std::max(base, std::min(limit, log_lengths_.behind_which(bytes)));
   }
   if (base == LogIndex{}) return;

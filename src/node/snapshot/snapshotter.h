@@ -55,6 +55,8 @@ class Snapshotter {
   bool may_begin_run();
   // While set, the log keeps everything above `at`: an image that stands there is on its way.
   void hold_log(std::optional<LogIndex> at);
+  // The log keeps the entries above `at` for the archive, within its usual bound in bytes.
+  void hold_for_archive(LogIndex at) { archive_hold_ = at; }
   // No job begins any more; `done` as soon as none is under way, maybe at once.
   void halt(std::move_only_function<void()> done);
 
@@ -106,6 +108,7 @@ class Snapshotter {
   // A checkpoint that could not finish is tried again only after this much more WAL.
   std::uint64_t checkpoint_at_ = 0;
   std::optional<LogIndex> hold_;
+  std::optional<LogIndex> archive_hold_;
   std::vector<Done> asked_;    // wait for the next job to begin
   std::vector<Done> running_;  // wait for this one to end
   std::optional<std::uint64_t> keep_asked_;

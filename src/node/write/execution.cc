@@ -22,10 +22,6 @@ constexpr Duration kSlowWriteTime = milliseconds(100);
 constexpr std::uint64_t kUnappliedBytesMax = std::uint64_t{16} << 20U;
 constexpr std::size_t kUnappliedEntriesMax = 32;
 
-bool ends_node(const Error& error) {
-  return error.code == Errc::corrupt || error.code == Errc::io;
-}
-
 }  // namespace
 
 struct Execution::Step {
@@ -57,17 +53,6 @@ Execution::Execution(env::Env env, Duration time_limit, Consensus& consensus,
         poke();
       }) {}
 
-template <class Work, class Done>
-void Execution::start_job(Work work, Done done) {
-  CHECK(!std::exchange(is_busy_, true));
-  env::run_on(env_.lanes, {env::LaneKind::execute, 0}, std::move(work),
-              life_.guard([this, done = std::move(done)](auto value) mutable {
-                is_busy_ = false;
-                done(std::move(value));
-                poke();
-              }));
-}
-
 bool Execution::has_room() const {
   return unapplied_bytes_ < kUnappliedBytesMax && unapplied_.size() < kUnappliedEntriesMax;
 }
@@ -89,6 +74,7 @@ void Execution::poke() {
     is_open_ = is_discarded_ = owes_entry_ = holds_run_ = false;
     upload_ager_.stop();
     batch_.reset();
+    closed_streams_.clear();
     const auto close = [this] {
       executor_.reset();
       return true;
@@ -96,11 +82,15 @@ void Execution::poke() {
     start_job(close, [](bool) {});
   } else if (!is_open_) {
     if (may_open()) open();
+  } else if (is_held()) {
+    continue_hold();
   } else if (batch_) {
     const LogIndex at = consensus_.core().last_index().next();
     if (has_room())
       start_job([this, at] { return executor_->seal(at); },
                 [this, at](Result<sql::SealedEntry> sealed) { on_sealed(std::move(sealed), at); });
+  } else if (!closed_streams_.empty()) {
+    close_streams();
   } else if (std::exchange(owes_aging_, false)) {
     age_uploads();
   } else if (holds_run_ && unapplied_.empty()) {
@@ -137,8 +127,8 @@ void Execution::open() {
       },
       [this](const sql::DatabaseStatus& status) {
         is_open_ = true;
-        owes_entry_ =
-            status.needs_all_pages || status.is_of_other_sqlite || status.settled != status.applied;
+        owes_entry_ = status.needs_all_pages || status.is_of_other_sqlite ||
+                      status.settled != status.applied || executor_->captures_changes();
       });
 }
 
@@ -245,7 +235,8 @@ void Execution::give_back(std::size_t first, const std::optional<Error>& error) 
                     .id = write.id,
                     .bytes = write.bytes,
                     .arrived = write.arrived,
-                    .stop = write.stop ? write.stop : error});
+                    .stop = write.stop ? write.stop : error,
+                    .hold = std::move(write.hold)});
   }
   if (!is_busy_) writes.erase(writes.begin() + static_cast<std::ptrdiff_t>(first), writes.end());
   listener_.returned(std::move(back));
@@ -293,7 +284,8 @@ void Execution::watch() {
   if (!batch_ || is_discarded_) return watcher_.stop();
   Batch& batch = *batch_;
   const TimePoint now = env_.clock.now();
-  if (!batch.executed) {
+  if (batch.held && !is_busy_) return;
+  if (!batch.executed && !batch.held) {
     executor_->tell_time(now);
     const std::size_t position = executor_->position();
     if (std::exchange(batch.position, position) != position) batch.position_since = now;
@@ -321,11 +313,12 @@ void Execution::list(std::vector<RequestStatus>& out) const {
     out.push_back(status_of(batch_->writes[i], now, batch_->executed || i <= batch_->position));
 }
 
-bool Execution::cancel(std::uint64_t id) {
+bool Execution::cancel(std::uint64_t id, Error why) {
   if (!batch_ || is_discarded_) return false;
   const auto found = std::ranges::find(batch_->writes, id, &Write::id);
   if (found == batch_->writes.end()) return false;
-  stop(static_cast<std::size_t>(found - batch_->writes.begin()), write_cancelled());
+  stop(static_cast<std::size_t>(found - batch_->writes.begin()), std::move(why));
+  if (is_held()) poke();
   return true;
 }
 

@@ -8,8 +8,10 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "env/env.h"
 #include "node/common/lifeline.h"
 #include "node/common/ticker.h"
@@ -21,15 +23,16 @@ namespace lockstep::node {
 
 class Execution {
  public:
-  // Each write of a batch comes back through exactly one of the first two functions.
+  // Each write of a batch comes back through exactly one of the first three functions.
   struct Listener {
     // The entry at `at` commits these writes, with these results.
     std::function<void(raft::Position at, std::vector<Write>, std::vector<sql::CommandResult>)>
         proposed;
     // These writes have had no effect. Those without a `stop` should run again.
     std::function<void(std::vector<Write>)> returned;
-    std::function<void()> ready;        // is_ready() may have become true.
-    std::function<void(Error)> failed;  // Final.
+    std::function<void(Write)> released;  // This hold has ended with a rollback.
+    std::function<void()> ready;          // is_ready() may have become true.
+    std::function<void(Error)> failed;    // Final.
   };
   // The id of its proposals in raft::Core.
   static constexpr raft::RequestId kProposalId = 1;
@@ -41,8 +44,18 @@ class Execution {
   [[nodiscard]] bool is_ready() const;
   // Precondition: is_ready(), and the commands are stamped. `writes` may be empty.
   void run(std::vector<Write> writes, const wire::Room& room);
+  // Gives the executor to the stream that `write` stands for. Precondition: is_ready().
+  void hold(Write write, const wire::Room& room);
+  // Runs a job of that stream, whose Write has this id. If the hold is lost, `done` is dropped and
+  // the Write comes back with the reason.
+  using ProgressFn = std::move_only_function<void(sql::StreamProgress)>;
+  void run_held(std::uint64_t id, std::shared_ptr<sql::StreamWork> work, ProgressFn done);
+  // See sql::Executor::close_stream().
+  void close_stream(sql::StreamId stream);
+  [[nodiscard]] bool is_held() const { return batch_ && batch_->held && !is_discarded_; }
   // The log needs an entry even if no write comes: to end an abandoned run, to convert a
-  // database of release 0.1.0, or to rebuild indexes that another version of SQLite has written.
+  // database of release 0.1.0, to rebuild indexes that another version of SQLite has written, or to
+  // start the change log.
   [[nodiscard]] bool owes_entry() const { return owes_entry_; }
   // Whether reads could use a stale index that this leader is about to rebuild.
   [[nodiscard]] bool is_refreshing() const;
@@ -61,11 +74,23 @@ class Execution {
 
   void list(std::vector<RequestStatus>& out) const;
   // Returns false if the running batch has no such write.
-  bool cancel(std::uint64_t id);
+  bool cancel(std::uint64_t id, Error why);
   // For how long the executor has failed to react to a request to stop.
   [[nodiscard]] Duration stuck_for() const;
 
  private:
+  struct HeldJob {
+    std::shared_ptr<sql::StreamWork> work;
+    ProgressFn done;
+  };
+  struct Held {
+    wire::Room room;
+    std::deque<HeldJob> jobs = {};
+  };
+  struct HeldStep {
+    Result<sql::StreamProgress> progress;
+    Result<sql::SealedEntry> sealed = {};
+  };
   struct Batch {
     std::vector<Write> writes;
     std::deque<sql::Demand> demands = {};
@@ -76,6 +101,7 @@ class Execution {
     std::size_t position = 0;  // As last seen, and since when.
     TimePoint position_since = {};
     std::optional<TimePoint> stopped_at = {};
+    std::optional<Held> held = {};  // Until the stream's transaction commits.
   };
   struct Unapplied {
     LogIndex index;
@@ -86,6 +112,9 @@ class Execution {
 
   template <class Work, class Done>
   void start_job(Work work, Done done);
+  static bool ends_node(const Error& error) {
+    return error.code == Errc::corrupt || error.code == Errc::io;
+  }
   [[nodiscard]] bool has_room() const;
   [[nodiscard]] bool may_open() const;
   void open();
@@ -97,6 +126,11 @@ class Execution {
   void age_uploads();
   void watch();
   void stop(std::size_t position, Error why);
+  // execution_hold.cc
+  void continue_hold();
+  void on_held_step(HeldStep step, ProgressFn done);
+  void end_hold();
+  void close_streams();
 
   env::Env env_;
   const Duration time_limit_;
@@ -118,10 +152,22 @@ class Execution {
   std::deque<Unapplied> unapplied_;
   std::uint64_t unapplied_bytes_ = 0;
   std::uint64_t unapplied_pages_ = 0;
+  std::vector<sql::StreamId> closed_streams_;  // The executor has not been told yet.
   Ticker watcher_;
   Ticker upload_ager_;  // While the executor holds uploads.
   Lifeline life_;
 };
+
+template <class Work, class Done>
+void Execution::start_job(Work work, Done done) {
+  CHECK(!std::exchange(is_busy_, true));
+  env::run_on(env_.lanes, {env::LaneKind::execute, 0}, std::move(work),
+              life_.guard([this, done = std::move(done)](auto value) mutable {
+                is_busy_ = false;
+                done(std::move(value));
+                poke();
+              }));
+}
 
 // What /status shows of a write.
 RequestStatus status_of(const Write& write, TimePoint now, bool is_running);

@@ -20,6 +20,7 @@ constexpr unsigned kGatherTurnsMax = 16;
 // This many writes are executed while the log is still syncing the previous batch.
 constexpr std::size_t kWritesWorthABatch = 16;
 constexpr raft::RequestId kPaddingId = Execution::kProposalId + 1;
+constexpr raft::RequestId kReadEntryId = kPaddingId + 1;
 constexpr std::size_t kListedWritesMax = 1000;
 
 Error refusal_error(raft::Refusal reason) {
@@ -61,6 +62,11 @@ Proposer::Proposer(env::Env env, Options options, Rng rng, Consensus& consensus,
 Execution::Listener Proposer::execution_listener() {
   return {.proposed = std::bind_front(&Proposer::on_proposed, this),
           .returned = std::bind_front(&Proposer::on_returned, this),
+          .released =
+              [this](Write write) {
+                ended(write.bytes);
+                write.done(Answer{});
+              },
           .ready =
               [this] {
                 if (execution_.owes_entry()) sweeper_.start();
@@ -70,21 +76,55 @@ Execution::Listener Proposer::execution_listener() {
 }
 
 void Proposer::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client) {
-  if (closed_) return done(std::unexpected(*closed_));
+  enqueue({.command = std::move(command), .done = std::move(done), .client = std::move(client)});
+}
+
+std::uint64_t Proposer::acquire(std::string label, std::shared_ptr<WriterHold> hold,
+                                AnswerFn done) {
+  const std::uint64_t id = last_id_ + 1;
+  enqueue({.command = std::move(label), .done = std::move(done), .hold = std::move(hold)});
+  return id;
+}
+
+void Proposer::enqueue(Write write) {
+  write.id = ++last_id_;
+  // A hold bypasses the backlog, where stop() would not find it. The number of streams bounds them.
+  write.bytes = write.hold ? 0 : write.command.size();
+  write.arrived = env_.clock.now();
+  if (closed_) return write.done(std::unexpected(*closed_));
   if (consensus_.core().role() != raft::Role::leader)
-    return done(fail(Errc::not_leader, "not leader"));
-  const std::uint64_t bytes = command.size();
-  if (!backlog_.has_room_for(bytes))
-    return done(fail(Errc::busy, "too many writes are waiting; try again later"));
-  auto write = backlog_.add({.command = std::move(command),
-                             .done = std::move(done),
-                             .client = std::move(client),
-                             .id = ++last_id_,
-                             .bytes = bytes,
-                             .arrived = env_.clock.now()});
-  if (write) queue_.push_back(std::move(*write));
+    return write.done(fail(Errc::not_leader, "not leader"));
+  if (awaits_restore() && write.client != options_.restore)
+    return write.done(fail(Errc::refused, "the leader is restoring a backup; try again later"));
+  if (!backlog_.has_room_for(write.bytes))
+    return write.done(fail(Errc::busy, "too many writes are waiting; try again later"));
+  auto admitted = write.hold ? std::optional(std::move(write)) : backlog_.add(std::move(write));
+  if (admitted) queue_.push_back(std::move(*admitted));
   sweeper_.start();
   if (can_start()) schedule_flush();
+}
+
+void Proposer::advance_stamp() {
+  // Stamps never go back while this node leads, whatever the wall clock does.
+  last_stamp_ =
+      LOCKSTEP_BUG(stamps_go_back) ? env_.clock.wall() : std::max(last_stamp_, env_.clock.wall());
+}
+
+void Proposer::stamp(std::string& command) {
+  advance_stamp();
+  wire::stamp_command(command, {last_stamp_, rng_.next(), consensus_.foreign_keys(), held_room_});
+}
+
+void Proposer::order_read(AnswerFn done) {
+  const auto is_hold = [](const Write& write) { return write.hold != nullptr; };
+  if (closed_ || (!execution_.is_held() && std::ranges::none_of(queue_, is_hold)))
+    return write(wire::CommandWriter(wire::CommandKind::strong_read, false, false, {}).take(),
+                 std::move(done));
+  read_entry_.reset();
+  consensus_.propose({{.id = kReadEntryId, .payload = {}, .kind = raft::EntryKind::noop}});
+  CHECK(read_entry_);
+  const Result<raft::Position> at = *read_entry_;
+  at ? follow(*at, std::move(done)) : done(std::unexpected(at.error()));
 }
 
 void Proposer::close(std::optional<Error> reason) {
@@ -147,7 +187,8 @@ void Proposer::gather(unsigned turns_left) {
 
 bool Proposer::can_start() const {
   return !is_paused_ && execution_.is_ready() &&
-         (consensus_.disk_idle() || queue_.size() >= kWritesWorthABatch);
+         (consensus_.disk_idle() || queue_.size() >= kWritesWorthABatch ||
+          (!queue_.empty() && queue_.front().hold));
 }
 
 void Proposer::flush() {
@@ -171,9 +212,14 @@ std::optional<Error> Proposer::lacks_room_to_convert(const wire::Room& room) con
 void Proposer::start_batch() {
   const wire::Room room = listener_.room(execution_.unapplied_pages());
   if (const auto error = lacks_room_to_convert(room)) return fail_waiting(*error);
-  // Stamps never go back while this node leads, whatever the wall clock does.
-  last_stamp_ =
-      LOCKSTEP_BUG(stamps_go_back) ? env_.clock.wall() : std::max(last_stamp_, env_.clock.wall());
+  moved_at_ = env_.clock.now();
+  if (!execution_.owes_entry() && queue_.front().hold) {
+    Write holder = std::move(queue_.front());
+    queue_.pop_front();
+    held_room_ = room;
+    return execution_.hold(std::move(holder), room);
+  }
+  advance_stamp();
   const std::optional<bool> foreign_keys = consensus_.foreign_keys();
   std::vector<Write> batch;
   batch.reserve(std::min<std::size_t>(queue_.size(), options_.batch_entries_max));
@@ -181,12 +227,11 @@ void Proposer::start_batch() {
   const std::uint64_t writes_max = execution_.owes_entry() ? 0 : options_.batch_entries_max;
   for (std::uint64_t bytes = 0; !queue_.empty() && batch.size() < writes_max;) {
     bytes += queue_.front().bytes;
-    if (!batch.empty() && bytes > options_.batch_bytes_max) break;
+    if (!batch.empty() && (bytes > options_.batch_bytes_max || queue_.front().hold)) break;
     Write& write = batch.emplace_back(std::move(queue_.front()));
     queue_.pop_front();
     wire::stamp_command(write.command, {last_stamp_, rng_.next(), foreign_keys, room});
   }
-  moved_at_ = env_.clock.now();
   execution_.run(std::move(batch), room);
 }
 
@@ -196,7 +241,8 @@ void Proposer::on_proposed(raft::Position at, std::vector<Write> writes,
   const TimePoint deadline = env_.clock.now() + options_.apply_timeout;
   for (std::size_t i = 0; i < writes.size(); ++i) {
     Write& write = writes[i];
-    if (options_.observer) options_.observer(at, write.command, results[i]);
+    if (write.hold && write.hold->proposed) write.hold->proposed(at);
+    if (!write.hold && options_.observer) options_.observer(at, write.command, results[i]);
     if (LOCKSTEP_BUG(ack_before_commit)) {
       ended(write.bytes);
       write.done(Answer{std::move(results[i]), at.index});
@@ -249,10 +295,12 @@ void Proposer::fail_waiting(const Error& error) {
 
 void Proposer::accepted(const raft::Accepted& accepted) {
   if (accepted.id == Execution::kProposalId) execution_.accepted(accepted.at);
+  if (accepted.id == kReadEntryId) read_entry_ = accepted.at;
 }
 
 void Proposer::refused(const raft::Refused& refused) {
   if (refused.id == Execution::kProposalId) execution_.refused(refusal_error(refused.reason));
+  if (refused.id == kReadEntryId) read_entry_ = std::unexpected(refusal_error(refused.reason));
 }
 
 void Proposer::leadership_lost() {
@@ -297,10 +345,10 @@ std::vector<RequestStatus> Proposer::writes() const {
   return all;
 }
 
-bool Proposer::cancel(std::uint64_t id) {
+bool Proposer::stop(std::uint64_t id, Error why) {
   const auto found = std::ranges::find(queue_, id, &Write::id);
-  if (found == queue_.end()) return execution_.cancel(id);
-  found->stop = write_cancelled();
+  if (found == queue_.end()) return execution_.cancel(id, std::move(why));
+  found->stop = std::move(why);
   fail_stopped();
   return true;
 }

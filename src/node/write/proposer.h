@@ -37,6 +37,7 @@ class Proposer {
     Duration settle_timeout{};
     Duration write_timeout{};  // see NodeOptions
     WriteObserver observer = {};
+    std::shared_ptr<sql::Demand> restore = {};  // See NodeOptions::restore.
   };
   struct Listener {
     // What a batch may take of the disk, behind entries that will write so many pages.
@@ -49,6 +50,14 @@ class Proposer {
 
   // `command` is a writer's command; it is stamped here. See Node::write.
   void write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client = nullptr);
+  // Queues a stream for the executor, in order with the writes, and returns the id of its Write.
+  // `label` is a command that shows what it is doing. `done` gets the outcome of its commit, or
+  // success after its rollback, or why it has lost the executor.
+  std::uint64_t acquire(std::string label, std::shared_ptr<WriterHold> hold, AnswerFn done);
+  // Stamps a statement of the stream that holds the executor.
+  void stamp(std::string& command);
+  // Has an empty entry applied, without waiting for a stream. Errors as for write().
+  void order_read(AnswerFn done);
   // Why no write is taken for now (Errc::no_space or busy); nullopt: they are taken again. Those
   // that have been executed go on.
   void close(std::optional<Error> reason);
@@ -68,9 +77,13 @@ class Proposer {
 
   [[nodiscard]] Execution& execution() { return execution_; }
   [[nodiscard]] bool is_refreshing() const { return !closed_ && execution_.is_refreshing(); }
+  [[nodiscard]] bool awaits_restore() const {
+    return options_.restore && !options_.restore->has_ended();
+  }
   // See Node::writes() and Node::cancel_write().
   [[nodiscard]] std::vector<RequestStatus> writes() const;
-  bool cancel(std::uint64_t id);
+  bool cancel(std::uint64_t id) { return stop(id, write_cancelled()); }
+  bool stop(std::uint64_t id, Error why);
   // How far the newest stamp is ahead of the wall clock, which has been set back; zero if it is
   // not.
   [[nodiscard]] Duration stamps_ahead() const;
@@ -90,6 +103,8 @@ class Proposer {
   };
 
   Execution::Listener execution_listener();
+  void enqueue(Write write);
+  void advance_stamp();
   void ended(std::uint64_t bytes);
   [[nodiscard]] bool can_start() const;
   void flush();
@@ -120,6 +135,9 @@ class Proposer {
   Execution execution_;
   std::uint64_t last_id_ = 0;
   WallTime last_stamp_;
+  wire::Room held_room_;  // Of the stream that holds the executor.
+  std::optional<Result<raft::Position>>
+      read_entry_;        // Of the proposal that order_read() is making.
   TimePoint moved_at_{};  // the queue last had a good reason to wait
   bool flush_scheduled_ = false;
   Ticker sweeper_;  // while something is queued, pending or owed

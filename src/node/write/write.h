@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,6 +12,12 @@
 
 namespace lockstep::node {
 
+// Makes a Write a stream's claim on the executor (node/stream/streams.h).
+struct WriterHold {
+  std::function<void()> granted;                 // Execution::run_held() may be called from now on.
+  std::function<void(raft::Position)> proposed;  // The entry that commits it. May be empty.
+};
+
 struct Write {
   std::string command;
   AnswerFn done;
@@ -18,7 +25,8 @@ struct Write {
   std::uint64_t id = 0;
   std::uint64_t bytes = 0;  // Of the command.
   TimePoint arrived = {};
-  std::optional<Error> stop = {};  // Why it must not take effect any more.
+  std::optional<Error> stop = {};         // Why it must not take effect any more.
+  std::shared_ptr<WriterHold> hold = {};  // If set, `command` only shows what the stream is doing.
 
   // A client that only closes its half of the connection still gets the result of a short write.
   [[nodiscard]] bool is_abandoned(TimePoint now) const {

@@ -1,0 +1,51 @@
+// What the names of an archive's objects say: which histories exist, what can be restored from
+// them, and what retention may delete. Nothing here reads an object.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/archive/objects.h"
+
+namespace lockstep::node {
+
+// Every index from `first` to `last`, both included, can be restored.
+struct RestorableRange {
+  LogIndex first;
+  LogIndex last;
+  WallTime from;
+  WallTime until;
+};
+
+struct ArchiveHistory {
+  std::string name;
+  // Each list is ordered by `first`. Logs may overlap, after a retry or a change of leader.
+  std::vector<ObjectName> bases;
+  std::vector<ObjectName> parts;
+  std::vector<ObjectName> logs;
+
+  [[nodiscard]] std::string_view cluster() const;
+  // The log or base whose state has the highest index. Null if there are only parts.
+  [[nodiscard]] const ObjectName* tail() const;
+  [[nodiscard]] WallTime newest_time() const;
+  // The parts of `base` in order. Errc::not_found if one is missing.
+  [[nodiscard]] Result<std::vector<ObjectName>> parts_of(const ObjectName& base) const;
+  // In ascending order. Damage makes more than one, or none.
+  [[nodiscard]] std::vector<RestorableRange> ranges() const;
+  // Whether the newest base and the log after it can restore `index`.
+  [[nodiscard]] bool newest_base_reaches(LogIndex index) const;
+};
+
+// The index of the state that a log or base object holds.
+LogIndex state_index(const ObjectName& name);
+
+// Orders the histories from the oldest to the newest. Names of other files are ignored.
+std::vector<ArchiveHistory> read_catalog(const std::vector<std::string>& names);
+
+// The objects that no restore to `cutoff` or later needs, in the order in which to delete them.
+// Precondition: `current` has a base, and all `histories` belong to its cluster.
+std::vector<std::string> expired_objects(const std::vector<ArchiveHistory>& histories,
+                                         const ArchiveHistory& current, WallTime cutoff);
+
+}  // namespace lockstep::node

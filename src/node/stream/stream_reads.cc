@@ -1,0 +1,110 @@
+// The statements of a stream that run on the read pool: outside a transaction, or on the snapshot
+// of a transaction that has not written.
+#include <utility>
+
+#include "base/bugs.h"
+#include "node/read/reader.h"
+#include "node/stream/stream_state.h"
+
+namespace lockstep::node {
+namespace {
+
+constexpr Duration kStreamReadWait = seconds(10);  // For the read index to be applied.
+constexpr std::size_t kSpareSnapshotsMax = 16;
+constexpr int kSqliteGenericError = 1;
+
+}  // namespace
+
+// A stream is not destroyed while it has a request, so the callbacks may refer to it.
+void Streams::read(Stream& s) {
+  if (LOCKSTEP_BUG(stream_dirty_read) && read_through_holder(s)) return;
+  if (s.mode == Stream::Mode::reading && !s.snapshot) {
+    if (snapshots_ >= options_.snapshots_max)
+      return reply(s, std::unexpected(
+                          StreamError{StreamError::Kind::busy,
+                                      "the limit of " + std::to_string(options_.snapshots_max) +
+                                          " open read transactions was reached; try again later"}));
+    ++snapshots_;
+    if (spare_snapshots_.empty()) spare_snapshots_.push_back(std::make_unique<sql::ReadSnapshot>());
+    s.snapshot.emplace(std::move(spare_snapshots_.back()), env_.clock.now(), LogIndex{});
+    spare_snapshots_.pop_back();
+  }
+  s.read = std::make_shared<sql::Demand>();
+  if (s.snapshot && s.snapshot->is_open) return query(s);
+  parts_.gate.ask_index(kStreamReadWait, life_.guard([this, &s](Result<LogIndex> index) {
+    if (!index) return fail_read(s, index.error());
+    read_at(s, *index);
+  }));
+}
+
+void Streams::read_at(Stream& s, LogIndex index) {
+  parts_.applier.when_applied(
+      index, env_.clock.now() + kStreamReadWait, life_.guard([this, &s](bool is_applied) {
+        if (!is_applied || s.read->has_ended())
+          return fail_read(s, {Errc::timeout, "the leader has not applied its log in time"});
+        // A read that has failed may already have opened the snapshot, so the first floor stays.
+        if (s.snapshot && s.snapshot->floor == LogIndex{})
+          s.snapshot->floor = parts_.applier.applied();
+        query(s);
+      }));
+}
+
+void Streams::query(Stream& s) {
+  std::string& command = s.statement->command;
+  wire::stamp_command(command,
+                      {env_.clock.wall(), rng_.next(), parts_.consensus.foreign_keys(), {}});
+  const auto read = std::make_shared<sql::StreamRead>(
+      s.state, s.snapshot ? s.snapshot->connection.get() : nullptr, s.statement->only_describes);
+  parts_.pool.query(
+      command, {.demand = s.read, .stream_read = read}, {},
+      life_.guard([this, &s, read](const Result<Answer>& answer) { on_read(s, answer, *read); }));
+}
+
+void Streams::fail_read(Stream& s, const Error& error) {
+  const bool was_ended = std::exchange(s.read, nullptr)->has_ended();
+  if (was_ended) release_snapshot(s);
+  if (s.closed) return reply(s, std::unexpected(*s.closed));
+  if (was_ended) return reply(s, std::unexpected(*s.failure));
+  reply(s, std::unexpected(StreamError{StreamError::Kind::busy, error.text}));
+}
+
+void Streams::on_read(Stream& s, const Result<Answer>& answer, sql::StreamRead& read) {
+  if (!answer) return fail_read(s, answer.error());
+  if (!read.outcome || s.read->has_ended()) return fail_read(s, {Errc::busy, answer->result.error});
+  s.read = nullptr;
+  if (s.snapshot) s.snapshot->is_open = true;
+  if (read.needs_writer && s.is_read_only && !s.statement->only_describes)
+    return reply(s, std::unexpected(write_in_read_only()));
+  if (read.needs_writer) return write(s);
+  if (s.snapshot && !s.statement->only_describes) record(s, read);
+  s.state = std::move(read.state);
+  reply_with(s, std::move(*read.outcome));
+}
+
+// Only rows, and errors such as "no such table", tell the client something about the database.
+void Streams::record(Stream& s, const sql::StreamRead& read) {
+  const auto& outcome = read.outcome->result.outcome;
+  const auto* const error = std::get_if<sql::SqlError>(&outcome);
+  if (!std::holds_alternative<sql::Rows>(outcome) &&
+      (error == nullptr || error->code != kSqliteGenericError))
+    return;
+  if (!s.reads) s.reads.emplace(s.snapshot->floor);
+  s.reads->bytes += s.statement->command.size();
+  if (s.reads->bytes <= options_.recorded_bytes_max) {
+    s.reads->recorded.push_back({std::move(s.statement->command), read.digest});
+  } else {
+    s.reads->is_complete = false;
+    s.reads->recorded = {};
+  }
+}
+
+void Streams::release_snapshot(Stream& s) {
+  if (!s.snapshot) return;
+  s.snapshot->connection->end();
+  if (spare_snapshots_.size() < kSpareSnapshotsMax)
+    spare_snapshots_.push_back(std::move(s.snapshot->connection));
+  s.snapshot.reset();
+  --snapshots_;
+}
+
+}  // namespace lockstep::node
