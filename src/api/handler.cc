@@ -1,5 +1,6 @@
 // From a request to its endpoint: headers for every response, parameters, route, method.
 #include "api/handler.h"
+#include "api/changes/webhook.h"
 
 #include <algorithm>
 
@@ -8,6 +9,8 @@
 #include "api/db/load.h"
 #include "api/db/queued_writes.h"
 #include "api/db/statements.h"
+#include "api/hrana/endpoints.h"
+#include "api/http/cross_site.h"
 #include "api/json/json_weight.h"
 #include "api/request/access.h"
 #include "api/request/aside.h"
@@ -51,7 +54,7 @@ Responder for_client(const Context& context, const Destination& destination, con
 bool takes_long_body(const Route& route) {
   constexpr Serve kThose[] = {serve_execute, serve_query, serve_request,
                               serve_queue,   serve_load,  serve_boot};
-  return std::ranges::find(kThose, route.serve) != std::end(kThose);
+  return is_hrana(route) || std::ranges::find(kThose, route.serve) != std::end(kThose);
 }
 
 Response method_not_allowed(const Route& route) {
@@ -85,6 +88,9 @@ void enter(Context& context, const Route& route, ExchangePtr exchange) {
 }
 
 void judge(Context& context, const Route& route, ExchangePtr exchange) {
+  if (may_be_forged(exchange->request, context.options.http_allow_origin))
+    return exchange->responder.answer(text_response(
+        403, "a page of another origin sent this request; allow it with -http-allow-origin"));
   const Rule rule = rule_of(route, exchange->request.method, exchange->params);
   auto login = login_of(exchange->request.headers);
   if (login) exchange->user = login->user;
@@ -143,9 +149,12 @@ void judge_forwarded(Context& context, const Route& route, ExchangePtr exchange)
   const Rule rule = rule_of(route, exchange->request.method, exchange->params);
   const Headers& headers = exchange->request.headers;
   const auto user = std::ranges::find(headers, kUserHeader, &Headers::value_type::first);
-  if (user != headers.end() && access->may(rule, user->second))
+  if (user != headers.end() && access->may(rule, user->second)) {
+    exchange->user = user->second;
     return admit(context, route, std::move(exchange));
+  }
   auto login = login_of(headers);
+  if (login && !access->may(rule, {})) exchange->user = login->user;
   access->ask(rule, std::move(login),
               context.life.guard([&context, &route,
                                   exchange = std::move(exchange)](Access::Verdict verdict) mutable {
@@ -161,8 +170,11 @@ void serve_at(Context& context, std::shared_ptr<const Destination>&& destination
               Responder&& given, bool forwarded) {
   const auto& [route, params] = *destination;
   // The node that passed it on adds its own headers.
-  Responder responder =
+  Responder plain =
       forwarded ? std::move(given) : for_client(context, *destination, request, std::move(given));
+  Responder responder = route != nullptr && is_hrana(*route)
+                            ? hrana::with_protocol_errors(std::move(plain))
+                            : std::move(plain);
   if (request.method == "OPTIONS"sv) return responder.answer(preflight_response(context.options));
   if (!params) return responder.answer(text_response(400, params.error().text));
   if (route == nullptr) return responder.answer(empty_response(404));
@@ -263,6 +275,7 @@ void Responder::answer(Response&& response) {
 
 struct Handler::State {
   Context context;
+  std::optional<WebhookSender> webhook = {};
 };
 
 Handler::Handler(node::Node& node, const env::Clock& clock, HandlerOptions options) {
@@ -283,6 +296,7 @@ Handler::Handler(node::Node& node, const env::Clock& clock, HandlerOptions optio
                         .life = {}}});
   if (WriteQueue* queue = state_->context.options.queue.get())
     take_batches(state_->context, *queue);
+  if (state_->context.options.changes) state_->webhook.emplace(state_->context);
 }
 
 Handler::~Handler() {

@@ -5,10 +5,14 @@
 #include "api/admin/cluster.h"
 #include "api/admin/licenses.h"
 #include "api/admin/running.h"
+#include "api/changes/feed.h"
+#include "api/console/console.h"
+#include "api/console/replication.h"
 #include "api/db/backup.h"
 #include "api/db/load.h"
 #include "api/db/queued_writes.h"
 #include "api/db/statements.h"
+#include "api/hrana/endpoints.h"
 #include "api/request/replies.h"
 
 namespace lockstep::api {
@@ -26,23 +30,37 @@ using enum Permission;
 constexpr Permissions kAnyJoin{join, join_read_only, join_read_replica};
 constexpr Permissions kBoth{query, execute};
 
+// Writing needs `execute` too, which is checked for each statement.
+constexpr Route hrana_route(std::string_view path) {
+  Route route{path, true, "POST", true, query, hrana::serve_pipeline};
+  route.answer_lost_reply = hrana::answer_lost_reply;
+  return route;
+}
+
 constexpr Route kRoutes[] = {
     {"/", true, "", false, {}, serve_root},
-    {"/console", false, "", false, ui, nullptr, {}, {}, "web console"},
+    {kConsolePath, false, "GET HEAD", false, ui, serve_console},
     {"/db/execute", false, "POST", true, execute, serve_execute, "executions", "remote_executions"},
     {"/db/query", false, "GET POST", true, query, serve_query, "queries", "remote_queries"},
     {"/db/request", false, "POST", true, kBoth, serve_request, "requests", "remote_requests"},
     {"/db/queue", true, "GET POST", true, execute, serve_queue},
+    {"/db/changes", true, "GET", false, query, serve_changes},
     {"/db/hash", true, "GET", true, status, serve_hash},
     {"/db/backup", false, "GET", false, backup, serve_backup, "backups", "remote_backups"},
     {"/db/load", false, "POST", true, load, serve_load, "loads", "remote_loads"},
     {"/db/sql", false, "GET POST", true, query, serve_sql},
+    {"/v2", true, "GET", false, {}, hrana::serve_version},
+    {"/v3", true, "GET", false, {}, hrana::serve_version},
+    hrana_route("/v2/pipeline"),
+    hrana_route("/v3/pipeline"),
+    hrana_route("/v3/cursor"),
     {"/boot", true, "POST", false, load, serve_boot, "boot"},
     {"/snapshot", true, "POST", false, snapshot, serve_snapshot, "user_snapshots"},
     {"/reap", true, "POST", true, snapshot, serve_reap, "user_reaps"},
     {"/remove", false, "DELETE", true, remove, serve_remove, {}, "remote_remove_node"},
     {"/status", false, "GET", true, status, serve_status, "num_status"},
     {"/nodes", false, "GET", true, status, serve_nodes},
+    {"/replication", true, "GET", true, status, serve_replication},
     {"/settings", true, "GET POST", true, status, serve_settings},
     {"/leader",
      true,
@@ -89,7 +107,17 @@ std::size_t number_of(const Route* route) {
 }
 
 bool is_sql(const Route& route) {
-  return route.serve == serve_execute || route.serve == serve_query || route.serve == serve_request;
+  return route.serve == serve_execute || route.serve == serve_query ||
+         route.serve == serve_request || is_hrana(route);
+}
+
+bool is_hrana(const Route& route) {
+  return route.serve == hrana::serve_pipeline;
+}
+
+bool is_hrana(std::string_view target) {
+  const Route* const route = find_route(target.substr(0, target.find('?')));
+  return route != nullptr && is_hrana(*route);
 }
 
 bool allows(const Route& route, std::string_view method) {

@@ -13,6 +13,7 @@
 
 #include "bench/connection.h"
 #include "bench/requests.h"
+#include "bench/transfer.h"
 
 namespace lockstep::bench {
 namespace {
@@ -23,6 +24,7 @@ struct Slot {
   Connection connection;
   Clock::time_point since;  // sent (closed loop) or due (open loop)
   bool open = false;
+  Transfers transfers = {};
 };
 
 // CPU time of a process, from /proc; 0 if it is gone.
@@ -89,7 +91,7 @@ class Runner {
       idle_.pop_front();
       slot.since = since;
       slot.open = true;
-      TRY(slot.connection.send(make_request(options_, ++number_)));
+      TRY(send_next(slot));
     }
     return {};
   }
@@ -118,9 +120,10 @@ class Runner {
     TRY(slot.connection.on_writable());
     TRY_ASSIGN(const bool done, slot.connection.on_readable());
     if (!done || !slot.open) return {};
+    const Reply reply = slot.connection.reply();
+    if (auto request = slot.transfers.next(reply)) return slot.connection.send(std::move(*request));
     slot.open = false;
     note(slot.since, Clock::now() - slot.since);
-    const Reply reply = slot.connection.reply();
     if (!is_good(options_, reply)) {
       ++measured_.errors;
       if (measured_.first_error.empty())
@@ -138,7 +141,14 @@ class Runner {
       return {};
     }
     slot.open = true;
-    return slot.connection.send(make_request(options_, ++number_));
+    return send_next(slot);
+  }
+
+  Status send_next(Slot& slot) {
+    ++number_;
+    return slot.connection.send(options_.work == Work::transfer
+                                    ? slot.transfers.begin(options_, number_)
+                                    : make_request(options_, number_));
   }
 
   // No request begins any more.

@@ -38,10 +38,24 @@ Status read_targets(const std::string& text, Options& into) {
 }
 
 Status read_work(const std::string& text, Work& into) {
-  static const std::map<std::string, Work> kWorks = {
-      {"write", Work::write}, {"read", Work::read}, {"ready", Work::ready}};
+  static const std::map<std::string, Work> kWorks = {{"write", Work::write},
+                                                     {"read", Work::read},
+                                                     {"ready", Work::ready},
+                                                     {"transfer", Work::transfer}};
   const auto it = kWorks.find(text);
-  if (it == kWorks.end()) return fail(Errc::invalid, "--work must be write, read or ready");
+  if (it == kWorks.end())
+    return fail(Errc::invalid, "--work must be write, read, ready or transfer");
+  into = it->second;
+  return {};
+}
+
+Status read_transaction(const std::string& text, Transaction& into) {
+  static const std::map<std::string, Transaction> kForms = {{"deferred", Transaction::deferred},
+                                                            {"immediate", Transaction::immediate},
+                                                            {"request", Transaction::request}};
+  const auto it = kForms.find(text);
+  if (it == kForms.end())
+    return fail(Errc::invalid, "--transaction must be deferred, immediate or request");
   into = it->second;
   return {};
 }
@@ -71,7 +85,11 @@ usage: lockstep-bench [options]
                         (default 127.0.0.1:4001)
   --ca FILE             PEM certificate of the nodes' CA (default: the system's CAs)
   --user USER:PASSWORD  credentials for HTTP basic authentication
-  --work KIND           write: an INSERT; read: a point SELECT; ready: GET /readyz (default write)
+  --work KIND           write: an INSERT; read: a point SELECT; ready: GET /readyz; transfer: a
+                        transaction of a SELECT and two UPDATEs, which counts as one request
+                        (default write)
+  --transaction FORM    of a transfer. deferred or immediate: five Hrana requests, from that form
+                        of BEGIN to COMMIT; request: one POST /db/request (default deferred)
   --level LEVEL         read consistency: none, weak, linearizable or strong (default weak)
   --connections N       keep-alive connections, each with one request in flight (default 1)
   --statements N        statements per request (default 1)
@@ -79,7 +97,7 @@ usage: lockstep-bench [options]
   --requests N          stop after N requests instead of after --seconds
   --rate N              open loop at N requests/s; latency counts from when a request was due
                         (default 0: closed loop, where a connection sends after each response)
-  --rows N              rows in the table for reads (default 1000)
+  --rows N              rows in the table for reads and transfers (default 1000)
   --sql SQL             run this statement instead, on existing tables; its ? is bound to each
                         number from 1 to --rows before any number repeats
   --keys PREFIX         send each write with the Idempotency-Key PREFIX-N; use a new PREFIX for
@@ -101,6 +119,7 @@ Result<Options> parse_options(const std::vector<std::string>& arguments) {
   Options options;
   const std::map<std::string, std::function<Status(const std::string&)>> with_value = {
       {"--target", [&](auto& v) { return read_targets(v, options); }},
+      {"--transaction", [&](auto& v) { return read_transaction(v, options.transaction); }},
       {"--work", [&](auto& v) { return read_work(v, options.work); }},
       {"--level", [&](auto& v) { return read_level(v, options.level); }},
       {"--connections",
@@ -157,7 +176,7 @@ Result<Options> parse_options(const std::vector<std::string>& arguments) {
     return fail(Errc::invalid, "--log cannot be used with --disk");
   if (!options.keys.empty() && options.work != Work::write)
     return fail(Errc::invalid, "--keys requires --work write");
-  if (!options.sql.empty() && options.work == Work::ready)
+  if (!options.sql.empty() && options.work != Work::write && options.work != Work::read)
     return fail(Errc::invalid, "--sql requires --work write or read");
   return options;
 }

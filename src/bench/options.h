@@ -11,13 +11,16 @@
 
 namespace lockstep::bench {
 
-enum class Work { write, read, ready };
+enum class Work { write, read, ready, transfer };
+// How a transfer is sent: over Hrana after BEGIN or BEGIN IMMEDIATE, or as one request.
+enum class Transaction { deferred, immediate, request };
 
 struct Options {
   std::vector<HostPort> targets = {{"127.0.0.1", 4001}};  // connections are spread over them
   bool https = false;                                     // all targets
   tls::Settings tls = {.side = tls::Side::client, .speaks_http = true};
   Work work = Work::write;
+  Transaction transaction = Transaction::deferred;
   std::string level = "weak";  // read
   unsigned connections = 1;
   unsigned statements = 1;  // per request

@@ -18,14 +18,6 @@ std::string get(const Options& options, const std::string& target) {
   return begin(options, "GET " + target) + "\r\n";
 }
 
-std::string post(const Options& options, const std::string& target, const std::string& body,
-                 const std::string& key = {}) {
-  return begin(options, "POST " + target) +
-         (key.empty() ? key : "Idempotency-Key: " + key + "\r\n") +
-         "Content-Type: application/json\r\nContent-Length: " + std::to_string(body.size()) +
-         "\r\n\r\n" + body;
-}
-
 constexpr char kInsert[] = "INSERT INTO lockstep_bench(value) VALUES(?)";
 constexpr char kSelect[] = "SELECT value FROM lockstep_bench WHERE id=?";
 
@@ -59,6 +51,16 @@ std::string body_of(std::string_view sql, const std::vector<std::uint64_t>& valu
   return body + ']';
 }
 
+}  // namespace
+
+std::string post(const Options& options, const std::string& target, const std::string& body,
+                 const std::string& key) {
+  return begin(options, "POST " + target) +
+         (key.empty() ? key : "Idempotency-Key: " + key + "\r\n") +
+         "Content-Type: application/json\r\nContent-Length: " + std::to_string(body.size()) +
+         "\r\n\r\n" + body;
+}
+
 // Scattered over the rows; each once before any comes again, as the stride is prime (unless it
 // divides the rows).
 std::uint64_t row_at(const Options& options, std::uint64_t number) {
@@ -66,14 +68,12 @@ std::uint64_t row_at(const Options& options, std::uint64_t number) {
   return 1 + number * kStride % options.rows;
 }
 
-}  // namespace
-
 std::vector<std::string> preparation(const Options& options) {
   if (options.work == Work::ready || !options.sql.empty()) return {};
   std::vector<std::string> requests = {post(
       options, "/db/execute",
       R"x(["CREATE TABLE IF NOT EXISTS lockstep_bench (id INTEGER PRIMARY KEY, value INTEGER)"])x")};
-  if (options.work == Work::read) {
+  if (options.work != Work::write) {
     requests.push_back(post(
         options, "/db/execute",
         R"x([["WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<?) INSERT OR IGNORE INTO lockstep_bench SELECT i,i FROM n",)x" +

@@ -10,6 +10,11 @@
 
 namespace lockstep::bench {
 
+// `key` is an Idempotency-Key, or empty.
+std::string post(const Options& options, const std::string& target, const std::string& body,
+                 const std::string& key = {});
+// The id of the row for the `number`-th statement.
+std::uint64_t row_at(const Options& options, std::uint64_t number);
 // Requests to send once before the run: the table, and for reads its rows.
 std::vector<std::string> preparation(const Options& options);
 // The `number`-th request of the run.

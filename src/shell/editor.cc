@@ -16,6 +16,7 @@
 namespace lockstep::shell {
 namespace {
 
+constexpr int kTickMs = 250;
 constexpr int kEntriesMax = 10000;
 constexpr std::size_t kShownMax = 200;  // candidates
 
@@ -24,6 +25,7 @@ constexpr std::size_t kShownMax = 200;  // candidates
 struct Editor::Impl {
   int stop;
   std::function<Completion(std::string_view)> complete;
+  std::function<void()> tick;
   std::string prompt = {};
   bool interrupted = false;
   bool mistyped = false;       // The line got a byte that is not UTF-8, shown as U+FFFD.
@@ -63,7 +65,10 @@ struct Editor::Impl {
     }
     while (true) {
       std::array<pollfd, 2> entries{{{STDIN_FILENO, POLLIN, 0}, {stop, POLLIN, 0}}};
-      if (::poll(entries.data(), entries.size(), -1) < 0) {
+      tick();
+      const int ready = ::poll(entries.data(), entries.size(), kTickMs);
+      if (ready == 0) continue;
+      if (ready < 0) {
         if (errno == EINTR) continue;  // The window changed; libedit's handler has seen to it.
         return -1;
       }
@@ -130,8 +135,10 @@ struct Editor::Impl {
   }
 };
 
-Editor::Editor(int stop, std::function<Completion(std::string_view)> complete)
-    : impl_(std::make_unique<Impl>(Impl{.stop = stop, .complete = std::move(complete)})) {
+Editor::Editor(int stop, std::function<Completion(std::string_view)> complete,
+               std::function<void()> tick)
+    : impl_(std::make_unique<Impl>(
+          Impl{.stop = stop, .complete = std::move(complete), .tick = std::move(tick)})) {
   Impl& self = *impl_;
   self.history = ::history_init();
   HistEvent event{};

@@ -16,8 +16,10 @@ class Editor {
   enum class Input { line, interrupted, over };  // `over`: Ctrl-D on an empty line
 
   // `stop` becomes readable when Ctrl-C comes; reading it is the caller's. `complete` is asked for
-  // what may follow a line that ends at the cursor.
-  Editor(int stop, std::function<Completion(std::string_view)> complete);
+  // what may follow a line that ends at the cursor. `tick` is called several times a second while
+  // the editor waits for a key.
+  Editor(int stop, std::function<Completion(std::string_view)> complete,
+         std::function<void()> tick);
   ~Editor();
   Editor(const Editor&) = delete;
   Editor& operator=(const Editor&) = delete;

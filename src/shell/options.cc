@@ -252,6 +252,8 @@ std::string usage(std::string_view program) {
       " [flags] [NODE,NODE...]    NODE is HOST[:PORT] or a URL\n       " + std::string(program) +
       " import SOURCE DATA_DIR    create a data directory from an rqlite data directory or a "
       "SQLite file\n       " +
+      std::string(program) +
+      " restore --archive FILE ... rebuild a SQLite file from an archive\n       " +
       std::string(program) + " certs DIR [NAME...]       create certificates for TLS\n\n";
   for (const Flag& each : kFlags) {
     std::string flag = "  -" + std::string(each.letter) + ", --" + std::string(each.name) + ' ' +

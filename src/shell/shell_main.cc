@@ -1,5 +1,5 @@
-// lockstep: the shell. See usage() in options.cc and docs/guide/shell.md. `lockstep import` is the
-// node's; `lockstep certs` makes certificates.
+// lockstep: the shell. See usage() in options.cc and docs/guide/shell.md. lockstepd carries out
+// `lockstep import` and `lockstep restore`; `lockstep certs` makes certificates.
 #include <unistd.h>
 
 #include <clocale>
@@ -80,18 +80,17 @@ int run(const std::string& program, const std::vector<std::string>& arguments) {
   return 1;
 }
 
-// Data folders are made by the node's own program, which stands beside this one or in the PATH.
-// Comes back only if it is in neither place.
-int make_data_folder(const std::string& program, char** arguments) {
+// Passes a subcommand to lockstepd, which is beside this program or in the PATH. Returns only if it
+// is in neither place.
+int run_in_lockstepd(const std::string& program, char** arguments) {
   std::string beside(4096, '\0');
   const ssize_t length = ::readlink("/proc/self/exe", beside.data(), beside.size());
   beside.resize(length > 0 ? static_cast<std::size_t>(length) : 0);
   beside = beside.substr(0, beside.rfind('/') + 1) + "lockstepd";
   ::execv(beside.c_str(), arguments);
   ::execvp("lockstepd", arguments);
-  std::fprintf(stderr,
-               "%s: import needs lockstepd; install it in the same directory or in the PATH\n",
-               program.c_str());
+  std::fprintf(stderr, "%s: %s needs lockstepd; install it in the same directory or in the PATH\n",
+               program.c_str(), arguments[1]);
   return 1;
 }
 
@@ -104,7 +103,8 @@ int main(int argc, char** argv) {
   (void)std::signal(SIGXFSZ, SIG_IGN);
   const std::string path = argc > 0 ? argv[0] : "lockstep";
   const std::string program = path.substr(path.rfind('/') + 1);
-  if (argc > 1 && std::string_view(argv[1]) == "import") return make_data_folder(program, argv);
+  const std::string_view verb = argc > 1 ? argv[1] : "";
+  if (verb == "import" || verb == "restore") return run_in_lockstepd(program, argv);
   const std::vector<std::string> arguments(argv + 1, argv + argc);
   if (!arguments.empty() && arguments[0] == "certs")
     return run_certs(program, std::span(arguments).subspan(1));

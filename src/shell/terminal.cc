@@ -138,11 +138,12 @@ void run_terminal(Shell& shell) {
   session.output.watch(session.stop);
   if (!welcome(session)) return shell.quit(1);
   Schema schema(session);
-  Editor editor(interrupts.descriptor(), [&](std::string_view typed) {
+  const auto complete_word = [&](std::string_view typed) {
     Completion found = complete(typed, schema.names());
     if (found.is_file) found.candidates = files_like(std::string(typed.substr(found.begin)));
     return found;
-  });
+  };
+  Editor editor(interrupts.descriptor(), complete_word, [&] { shell.runner().keep_alive(); });
   History history(history_path(), history_size());
   for (const std::string& entry : history.entries()) editor.remember(entry);
 

@@ -21,7 +21,7 @@ TEST(Login, is_read_from_the_header) {
   EXPECT_TRUE(login_of({{"authorization", authorization_of({"a", std::string(6'000, 'x')})}}));
   EXPECT_FALSE(login_of({{"authorization", authorization_of({"a", std::string(7'000, 'x')})}}));
   for (const char* none : {"", "Basic", "Basic ", "Basic Ym9i", "Basic Ym9iOmE6Yg",
-                           "Basic  Og==", "Bearer Ym9iOmE6Yg==", "Basic YgA6eA=="})
+                           "Basic  Og==", "Digest Ym9iOmE6Yg==", "Basic YgA6eA=="})
     EXPECT_FALSE(login_of({{"authorization", none}})) << none;
   EXPECT_FALSE(login_of({{"authorization", "x"}, {"authorization", "Basic Og=="}}));
 }
@@ -62,10 +62,10 @@ class AccessTest : public HandlerTest {
 TEST_F(AccessTest, strangers_are_refused_before_anything_is_done) {
   guard(Standing::leader);
   const char* const kGuarded[] = {
-      "/db/execute", "/db/query",     "/db/request", "/db/backup", "/db/load",  "/db/sql",
-      "/db/hash",    "/boot",         "/snapshot",   "/reap",      "/remove",   "/status",
-      "/nodes",      "/settings",     "/leader",     "/readyz",    "/licenses", "/metrics",
-      "/debug/vars", "/debug/pprof/", "/console/",   "/statements"};
+      "/db/execute", "/db/query",     "/db/request", "/db/backup",  "/db/load",   "/db/sql",
+      "/db/hash",    "/boot",         "/snapshot",   "/reap",       "/remove",    "/status",
+      "/nodes",      "/settings",     "/leader",     "/readyz",     "/licenses",  "/metrics",
+      "/debug/vars", "/debug/pprof/", "/console/",   "/statements", "/db/changes"};
   for (const char* path : kGuarded) {
     for (const char* method : {"GET", "POST", "DELETE"}) {
       const auto refused = send(method, path, "[\"SELECT 1\"]");

@@ -67,8 +67,7 @@ TEST_F(HandlerTest, checks_come_in_rqlite_s_order) {
 
 TEST_F(HandlerTest, what_is_missing_fails_loudly) {
   start(Standing::leader);
-  EXPECT_EQ(get("/console").status, 501u);
-  EXPECT_EQ(get("/console").body, "not implemented: web console\n");
+  EXPECT_EQ(get("/debug/pprof").status, 501u);
   EXPECT_EQ(post("/db/execute?queue", R"(["A"])").body, "not implemented: queued writes\n");
   EXPECT_TRUE(script_.calls.empty());
 }

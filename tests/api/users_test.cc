@@ -62,7 +62,9 @@ const std::vector<Place> kPlaces{
     // What rqlite does not have, or not so.
     {"GET", "/status", {"status", "join", "join-read-only", "join-read-replica"}},
     {"GET", "/metrics", {"status"}},
+    {"GET", "/replication", {"status"}},
     {"GET", "/db/hash", {"status"}},
+    {"GET", "/db/changes", {"query"}},
     {"GET", "/settings", {"status"}},
     {"POST", "/settings", {"leader-ops"}},
     // Parameters that are no good open nothing.
@@ -108,8 +110,11 @@ TEST(Users, mixed_requests_need_both_permissions) {
 }
 
 TEST(Users, every_endpoint_has_a_rule) {
-  for (const Route& route : all_routes())
-    EXPECT_EQ(route.needs == Permissions{}, route.path == "/") << route.path;
+  // These routes only redirect, or tell a libSQL client that its protocol version is supported.
+  for (const Route& route : all_routes()) {
+    const bool is_public = route.path == "/" || route.path == "/v2" || route.path == "/v3";
+    EXPECT_EQ(route.needs == Permissions{}, is_public) << route.path;
+  }
 }
 
 TEST(Users, what_everybody_may_needs_no_name_and_adds_up) {

@@ -2,9 +2,12 @@
 
 #include <boost/json/parse.hpp>
 
+#include "api/admin/changes_status.h"
 #include "api/admin/status_json.h"
+#include "api/admin/transactions.h"
 #include "api/json/json_object.h"
 #include "api/json/json_response.h"
+#include "api/request/access.h"
 #include "api/request/forwarding.h"
 #include "api/request/replies.h"
 #include "api/text/user_text.h"
@@ -50,7 +53,23 @@ void serve_status(Context& context, ExchangePtr exchange) {
   extras.folder = context.options.folder;
   extras.folder_facts = context.options.folder_facts.get();
   extras.store = context.options.store_status;
-  if (context.options.host_status) extras.host = context.options.host_status();
+  if (context.options.host_status) {
+    for (auto& [name, json] : context.options.host_status()) {
+      if (name.starts_with("store."))
+        extras.store.emplace_back(name.substr(name.find('.') + 1), std::move(json));
+      else
+        extras.host.emplace_back(name, std::move(json));
+    }
+  }
+  extras.store.emplace_back("cdc", changes_store_json(context));
+  if (context.options.changes) extras.host.emplace_back("cdc", changes_json(context));
+  // SQL text may hold data, so it needs the same permissions as GET /statements.
+  const Access* const access = context.options.access;
+  const bool shows_details =
+      access == nullptr ||
+      access->may({.all = {Permission::status, Permission::query}}, exchange->user);
+  extras.host.emplace_back("transactions",
+                           transactions_json(streams_status(context), shows_details));
   std::string json = status_json(context.node.status(), extras);
   const std::string& key = exchange->params.key;
   if (!key.empty()) return exchange->responder.answer(json_response(select_json(json, key)));

@@ -1,7 +1,11 @@
 // GET /metrics, for Prometheus and whoever reads its format; GET /debug/vars, for dashboards made
 // for rqlite: of its names those that count something here.
+#include <map>
+
+#include "api/admin/changes_status.h"
 #include "api/admin/cluster.h"
 #include "api/admin/metrics_text.h"
+#include "api/admin/transactions.h"
 #include "api/json/json_object.h"
 #include "api/json/json_response.h"
 #include "api/request/replies.h"
@@ -236,8 +240,11 @@ void serve_metrics(Context& context, ExchangePtr exchange) {
   write_storage(out, status);
   if (context.options.folder_facts) write_disk(out, *context.options.folder_facts);
   write_requests(out, *context.options.counters);
+  write_transactions(out, streams_status(context));
   if (context.options.queue) write_queue(out, context.options.queue->status());
+  write_changes(out, context);
   if (context.options.process_facts) write_process(out, context.options.process_facts());
+  if (context.options.host_metrics) context.options.host_metrics(out);
   Response response{.status = 200, .headers = {}, .body = out.take()};
   response.headers.emplace_back("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
   exchange->responder.answer(std::move(response));
@@ -248,8 +255,18 @@ void serve_debug_vars(Context& context, ExchangePtr exchange) {
       context.options.process_facts ? context.options.process_facts() : ProcessFacts{};
   const Counters& counters = *context.options.counters;
   const node::NodeStatus status = context.node.status();
-  const std::pair<std::string_view, std::string> all[] = {
-      {"cluster", JsonObject().number("num_join_req", status.joins.asked).print()},
+  std::map<std::string_view, JsonObject> of_host;
+  for (const DebugVar& var : changes_vars(context))
+    of_host[var.section].number(var.name, var.value);
+  if (context.options.host_vars) {
+    for (const DebugVar& var : context.options.host_vars())
+      of_host[var.section].number(var.name, var.value);
+  }
+  std::map<std::string_view, std::string> all = {
+      {"cluster", JsonObject()
+                      .number("num_client_force_new_conn", facts.peer_reconnects)
+                      .number("num_join_req", status.joins.asked)
+                      .print()},
       {"cmdline", command_line(facts)},
       {"http", counters_json(counters, &Route::counter, false,
                              queue_counters(context.options.queue.get()))},
@@ -261,7 +278,7 @@ void serve_debug_vars(Context& context, ExchangePtr exchange) {
                        .number("upgrade_fail", 0)
                        .number("upgrade_ok", 0)
                        .print()},
-      {"store", JsonObject()
+      {"store", of_host["store"]
                     .number("num_backups", succeeded(counters, "/db/backup"))
                     .number("num_boots", succeeded(counters, "/boot"))
                     .number("num_ignored_joins", status.joins.known)
@@ -274,6 +291,7 @@ void serve_debug_vars(Context& context, ExchangePtr exchange) {
                     .number("num_restores_start_skipped", context.began_with_snapshot ? 1 : 0)
                     .number("num_snapshots", status.snapshots)
                     .print_sorted()}};
+  for (const auto& [section, vars] : of_host) all.emplace(section, vars.print_sorted());
   std::string body = "{\n";
   for (const auto& [name, json] : all) {
     const std::string& key = exchange->params.key;

@@ -7,6 +7,7 @@
 #include "api/text/go_format.h"
 #include "api/text/go_time.h"
 #include "base/hash.h"
+#include "sql/extensions.h"
 #include "sql/fingerprint.h"
 #include "sql/pragmas.h"
 #include "sql/util/file_layout.h"
@@ -145,6 +146,20 @@ std::string pragmas_json(const node::NodeStatus& status, const sql::Pragmas& pra
       .print();
 }
 
+std::string extension_names_json() {
+  std::vector<std::string> names;
+  for (const std::string& name : sql::registered_extensions().names)
+    names.push_back(json_quoted(name));
+  return json_array(names);
+}
+
+std::string db_conf_json(const node::NodeStatus& status) {
+  JsonObject conf;
+  conf.boolean("fk_constraints", enforces_keys(status));
+  if (!sql::registered_extensions().names.empty()) conf.raw("extensions", extension_names_json());
+  return conf.print();
+}
+
 std::string sqlite_json(const node::NodeStatus& status, const StatusExtras& extras) {
   const sql::SqliteBuild& build = extras.sqlite;
   std::vector<std::string> options;
@@ -154,7 +169,7 @@ std::string sqlite_json(const node::NodeStatus& status, const StatusExtras& extr
   if (const FolderFacts* folder = extras.folder_facts)
     sqlite.text("last_modified", wall_time(folder->modified)).number("size", folder->main_bytes);
   return sqlite.raw("compile_options", json_array(options))
-      .raw("extensions", "[]")
+      .raw("extensions", extension_names_json())
       .raw("mem_stats", JsonObject()
                             .number("page_count", status.pages)
                             .number("page_size", sql::kPageBytes)
@@ -207,7 +222,7 @@ std::string store_json(const node::NodeStatus& status, const StatusExtras& extra
       .text("cluster_id", status.cluster.is_nil() ? "" : to_string(status.cluster))
       .raw("comparison", comparison)
       .number("db_applied_index", status.applied.value)
-      .raw("db_conf", JsonObject().boolean("fk_constraints", enforces_keys(status)).print())
+      .raw("db_conf", db_conf_json(status))
       .boolean("disk_full", status.disk_full)
       .raw("frames_turned_away", turned_away)
       .number("fsm_index", status.applied.value)
@@ -257,7 +272,10 @@ std::string status_json(const node::NodeStatus& status, const StatusExtras& extr
                          .text("api_addr", status.api_addr)
                          .text("https", status.api_addr.starts_with("https://") ? "true" : "false")
                          .print_sorted());
-  all.raw("extensions", JsonObject().text("dir", "").raw("names", "[]").print());
+  all.raw("extensions", JsonObject()
+                            .text("dir", sql::registered_extensions().source)
+                            .raw("names", extension_names_json())
+                            .print());
   all.raw("http", JsonObject()
                       .text("auth", extras.auth ? "enabled" : "disabled")
                       .text("bind_addr", extras.http_adv_addr)

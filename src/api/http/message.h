@@ -27,8 +27,8 @@ class BodyRest {
 };
 
 // The headers of a request that mean something here. Others need not be passed on.
-inline constexpr std::string_view kHeededHeaders[] = {"authorization", "content-type",
-                                                      "idempotency-key", "x-request-id"};
+inline constexpr std::string_view kHeededHeaders[] = {
+    "accept", "authorization", "content-type", "idempotency-key", "last-event-id", "x-request-id"};
 
 struct Request {
   std::string method;  // "GET", "POST", ...
@@ -67,6 +67,8 @@ class Outlet {
   // of it. put() waits until the client has taken most of those before. False: nobody wants more.
   virtual void begin(Response head) = 0;
   virtual bool put(std::string piece) = 0;
+  // Whether put() would return without waiting. If so, the event loop may call it too.
+  [[nodiscard]] virtual bool has_room() { return true; }
   // Any lane, any turn: put() returns false, now and from now on.
   virtual void close() = 0;
 };

@@ -18,9 +18,18 @@ namespace lockstep::api {
 
 class Access;
 class Audit;
+class MetricsText;
 class WriteQueue;
+struct ChangeService;
 
 enum class MemoryFor { request, answer };
+
+// A counter of GET /debug/vars. The names are string literals.
+struct DebugVar {
+  std::string_view section;
+  std::string_view name;
+  std::uint64_t value = 0;
+};
 
 struct HandlerOptions {
   std::string version;            // X-Rqlite-Version
@@ -35,6 +44,9 @@ struct HandlerOptions {
   // them the handler counts for itself, and what only the host knows is left out.
   std::shared_ptr<Counters> counters = nullptr;
   std::function<ProcessFacts()> process_facts = {};
+  // What services of the host add to those two pages. Either may be empty.
+  std::function<void(MetricsText&)> host_metrics = {};
+  std::function<std::vector<DebugVar>()> host_vars = {};
   // Judges the clients of this node; outlives the handler. Null: everybody may do everything.
   Access* access = nullptr;
   // Hears what clients of this node do that matters later; outlives the handler. Null: nobody does.
@@ -54,6 +66,10 @@ struct HandlerOptions {
   // For what is written later; it outlives one node, so that a node that is opened again goes on
   // with it. Needs `turns`. Null: POST /db/execute?queue is answered 501.
   std::shared_ptr<WriteQueue> queue = nullptr;
+  // Null without -cdc-config. It outlives one node too, and needs `turns`.
+  std::shared_ptr<ChangeService> changes = nullptr;
+  // Whether the server is shutting down, which ends change feeds. May be empty.
+  std::function<bool()> is_stopping = {};
   // For short waits (the next try after a change of leader); outlives the handler.
   // Without it nothing waits: the next try is made at once.
   env::Turns* turns = nullptr;
@@ -67,6 +83,9 @@ struct HandlerOptions {
   // they said. 0 or null: none.
   Duration slow_query{};
   LogSink* log = nullptr;
+  // Returns 64 unpredictable bits, for batons. If it is empty, a seeded generator is used, which is
+  // fit only for simulation and tests.
+  std::function<std::uint64_t()> secure_random = {};
 };
 
 // What every response to a client carries.

@@ -34,10 +34,11 @@ struct ProcessFacts {
   std::uint64_t failed_handshakes = 0;    // of clients, over TLS
   // When they expire, by what they are for.
   std::vector<std::pair<std::string, WallTime>> certificates;
-  std::uint64_t peer_links = 0;      // from other nodes, now
-  std::uint64_t frames_dropped = 0;  // to other nodes
-  std::uint64_t images_taken = 0;    // a database that came whole from another node
-  std::uint64_t repairs = 0;         // of corrupt storage, begun since the process started
+  std::uint64_t peer_links = 0;       // from other nodes, now
+  std::uint64_t frames_dropped = 0;   // to other nodes
+  std::uint64_t peer_reconnects = 0;  // connections that replaced a broken one
+  std::uint64_t images_taken = 0;     // a database that came whole from another node
+  std::uint64_t repairs = 0;          // of corrupt storage, begun since the process started
 };
 
 }  // namespace lockstep::api

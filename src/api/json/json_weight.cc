@@ -30,7 +30,9 @@ void JsonWeight::pass_string(std::string_view body) {
 
 // Deeper commas part the bytes of one blob.
 void JsonWeight::outside_string(char c) {
-  if (depth_ == 0 && c != '[') {
+  if (depth_ == 0) is_object_ = c == '{';
+  if (is_object_ && (c == ',' || c == ':' || c == '[')) bytes_ += kNodeBytes;
+  if (depth_ == 0 && c != '[' && !is_object_) {
     is_over_ = c != ' ' && c != '\t' && c != '\r' && c != '\n' && !kUtf8Bom.contains(c);
   } else if (c == '"') {
     in_string_ = true;
@@ -38,9 +40,9 @@ void JsonWeight::outside_string(char c) {
     ++depth_;
   } else if (c == ']' || c == '}') {
     is_over_ = --depth_ == 0;
-  } else if (c == ',' && depth_ == 1) {
+  } else if (!is_object_ && c == ',' && depth_ == 1) {
     bytes_ += kStatementBytes;
-  } else if (c == ':' || (c == ',' && depth_ == 2)) {
+  } else if (!is_object_ && (c == ':' || (c == ',' && depth_ == 2))) {
     bytes_ += kValueBytes;
   }
 }

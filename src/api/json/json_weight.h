@@ -13,9 +13,11 @@ class JsonWeight {
   // In the command, decoded from it, and of a statement its result.
   static constexpr std::uint64_t kStatementBytes = 192;
   static constexpr std::uint64_t kValueBytes = 64;
+  // A body that is an object (api/hrana/) is parsed into a tree, with a node per name and value.
+  static constexpr std::uint64_t kNodeBytes = 32;
 
   // `body`: all of it so far; only what is new since the last call is looked at. In bytes; 0 for
-  // what is no JSON array. Whether it is well-formed is for the parser to say.
+  // what is no JSON array or object. Whether it is well-formed is for the parser to say.
   std::uint64_t of(std::string_view body);
 
  private:
@@ -25,6 +27,7 @@ class JsonWeight {
   std::size_t seen_ = 0;
   std::size_t depth_ = 0;  // 1: between statements; 2: between the values of one
   bool in_string_ = false;
+  bool is_object_ = false;
   bool is_over_ = false;  // nothing that follows is parsed
   std::uint64_t bytes_ = 0;
 };

@@ -1,23 +1,33 @@
 #include "api/request/access.h"
 
 #include "api/request/replies.h"
+#include "api/text/lenient_base64.h"
 #include "base/base64.h"
 #include "base/check.h"
 
 namespace lockstep::api {
 namespace {
 
-constexpr std::string_view kScheme = "basic ";
+constexpr std::string_view kBasicScheme = "basic ";
+constexpr std::string_view kBearerScheme = "bearer ";
 // Anybody may send one, and it is decoded and hashed in a turn.
 constexpr std::size_t kAuthorizationBytesMax = 8u << 10;
 
-bool is_basic(std::string_view value) {
-  if (value.size() < kScheme.size()) return false;
-  for (std::size_t i = 0; i < kScheme.size(); ++i) {
+bool has_scheme(std::string_view value, std::string_view scheme) {
+  if (value.size() < scheme.size()) return false;
+  for (std::size_t i = 0; i < scheme.size(); ++i) {
     const char c = value[i];
-    if ((c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c) != kScheme[i]) return false;
+    if ((c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c) != scheme[i]) return false;
   }
   return true;
+}
+
+// Returns what should be "USER:PASSWORD". Base64 has no colon, so the two forms of a token differ.
+std::optional<std::string> credentials_in(std::string_view value) {
+  if (has_scheme(value, kBasicScheme)) return from_base64(value.substr(kBasicScheme.size()));
+  if (!has_scheme(value, kBearerScheme)) return std::nullopt;
+  const std::string_view token = value.substr(kBearerScheme.size());
+  return token.contains(':') ? std::string(token) : from_lenient_base64(token);
 }
 
 }  // namespace
@@ -26,8 +36,8 @@ std::optional<Login> login_of(const Headers& headers) {
   for (const auto& [name, value] : headers) {
     if (name != "authorization") continue;
     // The first one counts.
-    if (!is_basic(value) || value.size() > kAuthorizationBytesMax) return std::nullopt;
-    const auto text = from_base64(std::string_view(value).substr(kScheme.size()));
+    if (value.size() > kAuthorizationBytesMax) return std::nullopt;
+    const auto text = credentials_in(value);
     // A zero byte would end the password for crypt(3), whatever follows.
     if (!text || text->find('\0') != std::string::npos) return std::nullopt;
     const std::size_t colon = text->find(':');

@@ -35,7 +35,8 @@ inline constexpr char kUserHeader[] = "lockstep-user";
 // For node::NodeOptions::judge_join. `access` outlives what is returned.
 decltype(node::NodeOptions::judge_join) judge_of_joins(Access& access);
 
-// What the header Authorization says (RFC 7617). Nothing: there is none, or none of this form.
+// The credentials in the Authorization header: Basic (RFC 7617), or a bearer token that is
+// USER:PASSWORD or its base64. Returns nullopt if there is no header of these forms.
 std::optional<Login> login_of(const Headers& headers);
 // The other way round: the header's value.
 std::string authorization_of(const Login& login);

@@ -15,6 +15,10 @@
 
 namespace lockstep::api {
 
+namespace hrana {
+class Sessions;
+}
+
 struct Context {
   node::Node& node;
   const env::Clock& clock;
@@ -31,6 +35,7 @@ struct Context {
   Destinations destinations = {};
   std::uint64_t loads = 0;  // that began to come in pieces
   PieceOrder piece_order = {};
+  std::shared_ptr<hrana::Sessions> sessions = {};  // Null until this node serves a stream.
 
   [[nodiscard]] bool leads() const { return node.core().role() == raft::Role::leader; }
 };

@@ -22,7 +22,8 @@ TimePoint deadline_of(const Exchange& exchange) {
 }
 
 bool has_results(const Exchange& exchange) {
-  return exchange.destination->route->path.starts_with("/db/");
+  const Route& route = *exchange.destination->route;
+  return route.path.starts_with("/db/") || is_hrana(route);
 }
 
 // Serves the request from the start, after a pause: meanwhile this node may have become the leader
@@ -52,6 +53,8 @@ void undecided(Context& context, ExchangePtr exchange, const Error& error) {
     exchange->sent_again = true;
     return pass_on(context, std::move(exchange));
   }
+  if (const auto answer_lost_reply = exchange->destination->route->answer_lost_reply)
+    return answer_lost_reply(context, std::move(exchange), error);
   // The leader waits for that as long as this node waits for the leader.
   if (!exchange->is_write && error.code == Errc::timeout &&
       context.node.applied().value < exchange->params.min_index)

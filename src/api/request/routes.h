@@ -26,6 +26,8 @@ struct Route {
   // Returns the response if this node's own state shows that the request succeeded. May be null.
   std::optional<Response> (*observed_outcome)(const Context& context, const Exchange& exchange,
                                               const std::optional<NodeId>& asked) = nullptr;
+  // Responds if the outcome stays unknown. Null: the response has the form of rqlite's API.
+  void (*answer_lost_reply)(Context& context, ExchangePtr exchange, const Error& error) = nullptr;
 };
 
 // Null: 404.
@@ -36,6 +38,10 @@ std::size_t number_of(const Route* route);
 bool allows(const Route& route, std::string_view method);
 // It carries out SQL of the client's.
 bool is_sql(const Route& route);
+// It runs statements on a stream, and its errors have the form of that protocol (api/hrana/).
+bool is_hrana(const Route& route);
+// The same for the route that a request target leads to, if there is one.
+bool is_hrana(std::string_view target);
 // What such a request needs its client to be allowed.
 Rule rule_of(const Route& route, std::string_view method, const Params& params);
 // The same; nothing if it leads nowhere.

@@ -12,6 +12,7 @@
 #include "host/cli/import_source.h"
 #include "host/cli/import_target.h"
 #include "host/cli/patience.h"
+#include "host/extensions/extension_loader.h"
 #include "migration/convert.h"
 
 namespace lockstep::host {
@@ -34,6 +35,8 @@ has the newest log, and import that node.
 
   -fk=true|false   whether rqlite ran with -fk; required if replaying the log depends on it
   -force           import even if replayed log entries may give other rows than they did in rqlite
+  -extensions-path=PATHS
+                   the SQLite extensions that the schema or the log needs, as for lockstepd
   -h               print this help and exit
 
 Exit code: 0 on success; 1 if the import failed; 2 for wrong arguments; 3 if nothing was imported
@@ -44,6 +47,7 @@ struct Line {
   std::string from;
   std::string to;  // empty: only look
   std::optional<bool> foreign_keys;
+  std::string extensions_path;
   bool force = false;
   bool help = false;
 };
@@ -70,6 +74,8 @@ Result<Line> parse(std::span<const std::string_view> arguments) {
       line.foreign_keys = true;
     else if (flag == "fk=false")
       line.foreign_keys = false;
+    else if (flag.starts_with("extensions-path="))
+      line.extensions_path = flag.substr(flag.find('=') + 1);
     else
       return wrong("unknown flag " + std::string(argument));
   }
@@ -216,6 +222,8 @@ int run_import(std::span<const std::string_view> arguments) {
   if (::stat(line->from.c_str(), &info) != 0)
     return failed(Error{Errc::not_found, line->from + ": no such file or directory"});
   if (const Status apart = check_apart(*line); !apart) return failed(apart.error());
+  if (const Status loaded = load_extensions(line->extensions_path); !loaded)
+    return failed(loaded.error());
   Patience patience("lockstep import");
   std::random_device device;
   const migration::Options options{

@@ -1,6 +1,6 @@
 // lockstepd: one node. Prepares the process, reads the flags, runs the server. `lockstepd run` is
 // the same in a container, `lockstepd probe` asks a node whether it is well, `lockstepd import`
-// makes a data folder of another program's.
+// makes a data folder of another program's, and `lockstepd restore` reads an archive.
 #include <fcntl.h>
 #include <malloc.h>
 #include <pthread.h>
@@ -20,6 +20,7 @@
 
 #include "base/bugs.h"
 #include "base/version.h"
+#include "host/archive/restore_command.h"
 #include "host/cli/health_probe.h"
 #include "host/cli/import_command.h"
 
@@ -173,14 +174,16 @@ int switch_a_bug_on() {
 
 int choose(std::vector<std::string_view> arguments) {
   if (const int wrong = switch_a_bug_on(); wrong != 0) return wrong;
-  const std::string_view verb = arguments.empty() ? "" : arguments.front();
-  if (verb != "run" && verb != "probe" && verb != "import") return run(arguments, {});
-  arguments.erase(arguments.begin());
+  const auto is_tool = [](std::string_view word) { return word == "import" || word == "restore"; };
   // In a container, the entry point has said `run` already.
-  const bool imports = verb == "run" && !arguments.empty() && arguments.front() == "import";
-  if (imports) arguments.erase(arguments.begin());
-  if (imports || verb != "run") lockstep::host::release_hangups();
-  if (imports || verb == "import") return lockstep::host::run_import(arguments);
+  if (arguments.size() > 1 && arguments[0] == "run" && is_tool(arguments[1]))
+    arguments.erase(arguments.begin());
+  const std::string_view verb = arguments.empty() ? "" : arguments.front();
+  if (verb != "run" && verb != "probe" && !is_tool(verb)) return run(arguments, {});
+  arguments.erase(arguments.begin());
+  if (verb != "run") lockstep::host::release_hangups();
+  if (verb == "import") return lockstep::host::run_import(arguments);
+  if (verb == "restore") return lockstep::host::run_restore(arguments);
   if (verb == "run") return run_in_container(std::move(arguments));
   const std::string address = from_environment("HTTP_ADDR");
   return lockstep::host::run_health_probe(arguments, address.empty() ? "localhost:4001" : address);

@@ -143,6 +143,11 @@ Status check_count(std::string_view flag, std::uint64_t value) {
   return fail(Errc::invalid, "flag -" + std::string(flag) + ": must be from 1 to 1000000");
 }
 
+Status check_maintenance_interval(std::string_view flag, Duration value) {
+  if (value == Duration{} || (value >= seconds(1) && value <= std::chrono::hours(8760))) return {};
+  return fail(Errc::invalid, "flag -" + std::string(flag) + ": must be 0, or from 1s to 8760h");
+}
+
 }  // namespace
 
 Status check_new_replica(const Config& config) {
@@ -162,6 +167,12 @@ Status check_config(const Config& config) {
   if (config.http_allow_origin.find_first_of("\r\n") != std::string::npos)
     return fail(Errc::invalid, "flag -http-allow-origin: must not contain a line break");
   TRY(check_join(config));
+  if (!config.auto_restore.empty() && !config.join.empty() && config.bootstrap_expect == 0)
+    return fail(Errc::invalid,
+                "flag -auto-restore: a node that joins a cluster gets its data from that cluster; "
+                "remove the flag, or set -bootstrap-expect");
+  TRY(check_maintenance_interval("auto-vacuum-int", config.auto_vacuum_interval));
+  TRY(check_maintenance_interval("auto-optimize-int", config.auto_optimize_interval));
   TRY(check_positive("join-interval", config.join_interval));
   TRY(check_positive("bootstrap-expect-timeout", config.bootstrap_expect_timeout));
   if (config.raft_heartbeat_timeout < milliseconds(1))

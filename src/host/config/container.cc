@@ -9,6 +9,7 @@
 #include <cctype>
 #include <charconv>
 #include <optional>
+#include <sstream>
 #include <utility>
 
 #include "base/duration.h"
@@ -65,14 +66,31 @@ bool has_flag(std::span<const std::string_view> arguments, std::string_view flag
   });
 }
 
+// As in rqlite's image, each key of SQLITE_EXTENSIONS stands for an archive in /opt/extensions.
+Status read_extension_variables(const Lookup& lookup, bool has_path_flag, Container& container) {
+  std::string keys = lookup("SQLITE_EXTENSIONS");
+  const std::string custom = lookup("CUSTOM_SQLITE_EXTENSIONS_PATH");
+  if (keys.empty() && custom.empty()) return {};
+  const std::string names = keys.empty()     ? "CUSTOM_SQLITE_EXTENSIONS_PATH"
+                            : custom.empty() ? "SQLITE_EXTENSIONS"
+                                             : "SQLITE_EXTENSIONS or CUSTOM_SQLITE_EXTENSIONS_PATH";
+  if (has_path_flag)
+    return fail(Errc::invalid, names + " cannot be combined with -extensions-path; set only one");
+  std::ranges::replace(keys, ',', ' ');
+  std::istringstream words(keys);
+  std::string paths;
+  for (std::string key; words >> key;) paths += "/opt/extensions/" + key + ".zip,";
+  paths += custom;
+  if (paths.ends_with(',')) paths.pop_back();
+  container.flags.push_back("-extensions-path=" + paths);
+  container.launch.variables.push_back({names, "flag -extensions-path:"});
+  return {};
+}
+
 }  // namespace
 
 Result<Container> read_container(const Lookup& lookup, const ContainerHost& host,
                                  std::span<const std::string_view> arguments) {
-  for (const char* name : {"SQLITE_EXTENSIONS", "CUSTOM_SQLITE_EXTENSIONS_PATH"}) {
-    if (!lookup(name).empty())
-      return fail(Errc::invalid, std::string(name) + ": SQLite extensions are not supported yet");
-  }
   struct Variable {
     const char* name;
     std::string flag;
@@ -92,6 +110,7 @@ Result<Container> read_container(const Lookup& lookup, const ContainerHost& host
       container.flags.push_back(flag + "=" + (value.empty() ? otherwise : value));
   }
   if (!has_flag(arguments, "-fk")) read_enable_fk(lookup("ENABLE_FK"), container);
+  TRY(read_extension_variables(lookup, has_flag(arguments, "-extensions-path"), container));
   container.fallback = {.data_folder = lookup("DATA_DIR"), .host = host.full_name};
   if (container.fallback.data_folder.empty()) {
     container.fallback.data_folder = host.data.path;

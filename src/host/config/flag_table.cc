@@ -239,6 +239,14 @@ std::vector<Flag> timeout_flags() {
                "Time after which the leader rolls back a write request that is still running. 0 "
                "means no limit.",
                &Config::write_timeout),
+      duration("transaction-idle-timeout",
+               "Time without a request after which the leader rolls back an interactive "
+               "transaction that blocks other writes. 0 means no limit.",
+               &Config::transaction_idle_timeout),
+      duration("transaction-timeout",
+               "Longest time for which an interactive transaction may block other writes. 0 means "
+               "no limit.",
+               &Config::transaction_timeout),
       positive(
           duration("cluster-connect-timeout", "Timeout of one attempt to connect to another node.",
                    &Config::cluster_connect_timeout),
@@ -252,6 +260,15 @@ std::vector<Flag> storage_flags() {
               "Enforce foreign keys in a cluster that this node bootstraps. POST /settings changes "
               "it later.",
               &Config::foreign_keys),
+      text(
+          "extensions-path", "paths",
+          "SQLite extensions to load: a comma-separated list of shared libraries, directories, and "
+          "zip or tar.gz archives. Give every node the same extensions.",
+          &Config::extensions_path),
+      text("cdc-config", "value",
+           "Capture changes for GET /db/changes: feed, or also send them to a URL or to stdout, or "
+           "the name of a JSON file with these settings. Give it to every voter.",
+           &Config::cdc_config),
       number("raft-snap",
              "Number of new Raft log entries that triggers a snapshot. Log compaction keeps 1.25 "
              "times this many entries for slow followers.",
@@ -274,6 +291,26 @@ std::vector<Flag> storage_flags() {
              set_max_memory,
              "a quarter of the machine's or cgroup's memory; below 1 GiB, half of it, at most 256 "
              "MiB"),
+  };
+}
+
+std::vector<Flag> backup_flags() {
+  return {
+      text("auto-backup", "file",
+           "JSON file that configures periodic backups to a directory, S3 or Google Cloud Storage.",
+           &Config::auto_backup),
+      text("auto-restore", "file",
+           "JSON file that names a backup, which a new cluster loads before it accepts writes.",
+           &Config::auto_restore),
+      text("archive", "file",
+           "JSON file that names a directory or bucket to which the leader archives every "
+           "transaction, for point-in-time recovery.",
+           &Config::archive),
+      duration("auto-vacuum-int", "Interval at which the leader runs VACUUM. 0 means never.",
+               &Config::auto_vacuum_interval),
+      duration("auto-optimize-int",
+               "Interval at which the leader runs PRAGMA optimize. 0 means never.",
+               &Config::auto_optimize_interval),
   };
 }
 
@@ -317,8 +354,6 @@ std::vector<Flag> compatibility_flags() {
       idle("db-max-ro-conns", "number",
            "the number of read connections depends on the number of CPUs"),
       switched_off("raft-leader-lease-timeout"),
-      switched_off("auto-vacuum-int"),
-      switched_off("auto-optimize-int"),
   };
 }
 
@@ -332,6 +367,7 @@ const std::vector<FlagGroup>& flag_groups() {
       {"Security between nodes", peer_security_flags()},
       {"Timeouts", timeout_flags()},
       {"Storage and memory", storage_flags()},
+      {"Backup and maintenance", backup_flags()},
       {"Queued writes", queue_flags()},
       {"Logging", logging_flags()},
       {"Compatibility", compatibility_flags()},

@@ -24,12 +24,17 @@ const Flag* find_flag(Text name) {
 
 // rqlite's other flags, between blanks.
 constexpr Text kUnsupported =
-    " extensions-path cdc-config otlp-endpoint otlp-interval otlp-insecure "
-    "otlp-no-verify otlp-ca-cert otlp-cert otlp-key auto-backup auto-restore "
+    " otlp-endpoint otlp-interval otlp-insecure "
+    "otlp-no-verify otlp-ca-cert otlp-cert otlp-key "
     "cpu-profile mem-profile trace-profile "
     "on-disk-path http-no-verify ";
 
 std::unexpected<Error> unknown(Text name) {
+  if (name.starts_with("otlp-"))
+    return fail(Errc::invalid,
+                fmt::format("flag -{} is not supported: Lockstep does not push OTLP. Let the "
+                            "collector's Prometheus receiver scrape /metrics instead",
+                            without_credentials(name)));
   const bool rqlite = kUnsupported.find(fmt::format(" {} ", name)) != Text::npos;
   if (rqlite) return fail(Errc::invalid, fmt::format("flag -{} is not supported yet", name));
   return fail(Errc::invalid,

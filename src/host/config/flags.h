@@ -52,6 +52,8 @@ struct Config {
   std::string disco_config;
   bool non_voter = false;
   bool foreign_keys = false;
+  std::string extensions_path;  // See host/extensions/extension_files.h.
+  std::string cdc_config;       // See host/cdc/cdc_config.h.
   bool allow_mixed_sql = false;
   LogLevel raft_log_level = LogLevel::info;
   bool log_json = false;
@@ -59,7 +61,9 @@ struct Config {
   Duration raft_heartbeat_timeout = milliseconds(300);
   Duration raft_election_timeout = milliseconds(300);
   Duration raft_apply_timeout = seconds(10);
-  Duration write_timeout = std::chrono::minutes(10);  // 0: no limit
+  Duration write_timeout = std::chrono::minutes(10);       // 0: no limit
+  Duration transaction_idle_timeout = seconds(5);          // 0: no limit
+  Duration transaction_timeout = std::chrono::minutes(5);  // 0: no limit
   Duration cluster_connect_timeout = seconds(2);
   std::uint64_t raft_snap = 8192;
   std::uint64_t raft_snap_wal_size = 4u << 20;  // 0: never for that reason
@@ -76,7 +80,12 @@ struct Config {
   bool raft_cluster_remove_shutdown = false;
   Duration raft_reap_node_timeout{};            // 0: never
   Duration raft_reap_read_only_node_timeout{};  // 0: never
-  std::vector<std::string> notes;               // about flags, for the log
+  std::string auto_backup;  // See host/backup/backup_config.h for these three files.
+  std::string auto_restore;
+  std::string archive;
+  Duration auto_vacuum_interval{};                           // 0: never
+  Duration auto_optimize_interval = std::chrono::hours(24);  // 0: never
+  std::vector<std::string> notes;                            // about flags, for the log
 };
 
 enum class Want { run, help, version };

@@ -27,7 +27,9 @@ constexpr std::string_view kHelpUsage =
     "accepts -http-ca-cert, -http-cert, -http-key and -insecure.\n"
     "  lockstepd import <source> <data directory>\n"
     "      Create a data directory from an rqlite data directory or a SQLite file. See lockstepd "
-    "import -h.\n";
+    "import -h.\n"
+    "  lockstepd restore --archive <file> ...\n"
+    "      Rebuild a SQLite file from an archive. See lockstepd restore -h.\n";
 
 constexpr std::string_view kHelpEnd =
     "\n"

@@ -115,6 +115,14 @@ Status JsonSettings::read(std::string_view key, std::uint64_t& value) const {
   return {};
 }
 
+Status JsonSettings::read(std::string_view key, std::int64_t& value) const {
+  const auto* found = find(key);
+  if (found == nullptr) return {};
+  if (!found->is_int64()) return invalid(key, "must be a whole number, without quotes");
+  value = found->get_int64();
+  return {};
+}
+
 Status JsonSettings::read(std::string_view key, std::vector<std::string>& value) const {
   const auto* found = find(key);
   if (found == nullptr) return {};

@@ -30,6 +30,7 @@ class JsonSettings {
   Status read(std::string_view key, std::string& value) const;
   Status read(std::string_view key, bool& value) const;
   Status read(std::string_view key, std::uint64_t& value) const;
+  Status read(std::string_view key, std::int64_t& value) const;
   Status read(std::string_view key, std::vector<std::string>& value) const;
   // Returns an empty object if the key is absent.
   [[nodiscard]] Result<JsonSettings> object(std::string_view key) const;

@@ -44,6 +44,11 @@ bool HttpOutlet::put(std::string piece) {
   return true;
 }
 
+bool HttpOutlet::has_room() {
+  const std::lock_guard lock(mutex_);
+  return closed_ || bytes_.size() < kWaitingBytesMax;
+}
+
 void HttpOutlet::close() {
   {
     const std::lock_guard lock(mutex_);

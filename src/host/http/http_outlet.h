@@ -24,6 +24,7 @@ class HttpOutlet final : public api::Outlet, public std::enable_shared_from_this
 
   void begin(api::Response head) override;
   bool put(std::string piece) override;
+  bool has_room() override;
   void close() override;
 
   // The rest is the strand's. Something was put into it; or nothing ever was, and something may be.

@@ -11,6 +11,7 @@
 #include <fstream>
 #include <optional>
 
+#include "api/http/cross_site.h"
 #include "base/check.h"
 #include "host/http/known_head.h"
 
@@ -92,10 +93,15 @@ class RequestParser final : public http::basic_parser<true> {
     if (request.headers.size() > kHeededMax) error = http::error::header_limit;
     if (field == http::field::host) {
       ++hosts_;
+      host_ = std_view(value);
       if (!is_host(value)) refuse(400, "malformed Host header", error);
     } else if (field == http::field::transfer_encoding) {
       ++codings_;
       if (!iequals(value, "chunked")) refuse(501, "unsupported transfer encoding", error);
+    } else if (field == http::field::origin) {
+      origin_ = std_view(value);
+    } else if (iequals(name, "sec-fetch-site")) {
+      fetch_site_ = std_view(value);
     } else if (field == http::field::expect) {
       if (!iequals(value, "100-continue")) refuse(417, "unsupported expectation", error);
       expects_continue = http_version >= 11;
@@ -135,6 +141,8 @@ class RequestParser final : public http::basic_parser<true> {
     return are_free;
   }
   void on_header_impl(error_code& error) override {
+    if (api::is_foreign_origin(origin_, fetch_site_, host_))
+      request.headers.emplace_back(api::kForeignOriginHeader, origin_);
     if (hosts_ > 1) return refuse(400, "more than one Host header", error);
     if (hosts_ == 0 && http_version >= 11) return refuse(400, "missing Host header", error);
     if (codings_ > 0 && http_version < 11)
@@ -145,6 +153,7 @@ class RequestParser final : public http::basic_parser<true> {
   void on_response_impl(int, View, int, error_code&) override {}
   void on_finish_impl(error_code&) override {}
 
+  std::string host_, origin_, fetch_site_;
   unsigned hosts_ = 0;
   unsigned codings_ = 0;
 };

@@ -7,6 +7,8 @@
 #include <boost/asio/post.hpp>
 #include <utility>
 
+#include "api/hrana/failure.h"
+#include "api/request/routes.h"
 #include "base/no_memory.h"
 #include "host/http/http_connection.h"
 #include "host/runtime/loop.h"
@@ -231,7 +233,7 @@ void HttpSession::parse() {
 
 void HttpSession::turn_away() {
   turned_away_ = true;
-  connection_->parser.reset();
+  discard_request();
   change(Doing::taking);
   deadline_ = kNever;
   // The buffer is in use by the read that is under way, and goes with it.
@@ -278,7 +280,9 @@ void HttpSession::hand_over() {
       is_head_ ? nullptr : outlet_);
   parser.request().demand = demand_;
   parser.request().awaits_write = awaits_write_;
-  if (clients_->options.audit != nullptr) parser.request().client = connection_->client_name();
+  // The audit log shows the address, and so does /status for a stream (/v2 and /v3).
+  if (clients_->options.audit != nullptr || parser.request().target.starts_with("/v"))
+    parser.request().client = connection_->client_name();
   parser.request().rest = body_rest_;
   clients_->handle(std::move(parser.request()), std::move(responder));
 }
@@ -288,8 +292,14 @@ void HttpSession::refuse(unsigned status, std::string_view text) {
   http_1_0_ = false;
   is_head_ = false;
   lingers_ = true;
+  discard_request();
+  api::Response response = text_response(status, text);
+  answer(refuses_hrana_ ? api::hrana::in_protocol_form(std::move(response)) : std::move(response));
+}
+
+void HttpSession::discard_request() {
+  if (api::is_hrana(connection_->parser.request().target)) refuses_hrana_ = true;
   connection_->parser.reset();
-  answer(text_response(status, text));
 }
 
 // Who answers early does not want the rest of it.

@@ -68,6 +68,7 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   void dispatch();
   void hand_over();
   void refuse(unsigned status, std::string_view text);
+  void discard_request();
   void refuse_for_room();
   void end_body();
   void linger();
@@ -99,8 +100,9 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   std::uint64_t header_bytes_ = 0;  // of this request
   std::uint64_t untaken_ = 0;       // bytes that the client had not taken when we last looked
   bool reading_ = false;            // a read is under way
-  bool turned_away_ = false;        // 503 comes next
-  bool continued_ = false;          // "100 Continue" was sent
+  bool refuses_hrana_ = false;  // The refused request needs an error in the form of that protocol.
+  bool turned_away_ = false;    // 503 comes next
+  bool continued_ = false;      // "100 Continue" was sent
   bool keep_alive_ = true;
   bool http_1_0_ = false;
   bool is_head_ = false;

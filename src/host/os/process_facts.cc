@@ -35,13 +35,18 @@ std::uint64_t open_files() {
   return count;
 }
 
-// The JSON of -disco-config may hold a password or token.
+// The JSON of -disco-config and the URL of -cdc-config may hold a password or token.
 void hide_inline_configuration(std::vector<std::string>& words) {
   for (std::size_t i = 1; i < words.size(); ++i) {
     const std::size_t json = words[i].find('{');
     const bool is_value = words[i - 1].ends_with("-disco-config") ||
                           words[i].substr(0, json).contains("-disco-config=");
     if (is_value && json != std::string::npos) words[i] = words[i].substr(0, json) + "***";
+    const std::size_t scheme = words[i].find("://");
+    const bool is_endpoint = words[i - 1].ends_with("-cdc-config") ||
+                             words[i].substr(0, scheme).contains("-cdc-config=");
+    if (is_endpoint && scheme != std::string::npos)
+      words[i] = words[i].substr(0, scheme) + "://***";
   }
 }
 

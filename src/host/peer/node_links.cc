@@ -45,6 +45,7 @@ NodeLinks::Counts NodeLinks::counts() const {
 void NodeLinks::describe(api::ProcessFacts& facts) const {
   facts.peer_links = listener_->links();
   facts.frames_dropped = peers_->dropped();
+  facts.peer_reconnects = peers_->reconnects();
   if (keys_)
     if (const auto expires = keys_->incoming->state().expires)
       facts.certificates.emplace_back("node", *expires);

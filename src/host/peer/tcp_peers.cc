@@ -83,6 +83,7 @@ struct TcpPeers::Shared {
   std::optional<NameLookups> strangers_lookups{std::in_place, loop, kStrangersLookupsMax};
   std::optional<Handshakes> handshakes;  // those of strangers with this node wait elsewhere
   std::uint64_t dropped = 0;
+  std::uint64_t reconnects = 0;
   std::uint64_t queued_bytes = 0;  // of all links
 };
 
@@ -104,7 +105,8 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
       return;
     }
     last_used_ = shared_->loop.now();
-    count(size);
+    queued_bytes_ += size;
+    shared_->queued_bytes += size;
     const auto header = link_header(frame);
     queue_.push_back({.header = header, .bytes = std::move(frame), .queued = last_used_});
     if (state_ == State::idle) connect();
@@ -154,6 +156,7 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
     if (!outcome.stream)
       return broken("cannot reach " + address_ + ": " + outcome.trouble, outcome.is_refused);
     stream_ = std::move(outcome.stream);
+    if (known_place_) ++shared_->reconnects;
     known_place_ = outcome.place;
     state_ = State::connected;
     is_refused_ ? begin_trial() : believe();
@@ -295,10 +298,6 @@ class TcpPeers::Link : public std::enable_shared_from_this<Link> {
     }
   }
 
-  void count(std::uint64_t bytes) {
-    queued_bytes_ += bytes;
-    shared_->queued_bytes += bytes;
-  }
   void discount(std::uint64_t bytes) {
     queued_bytes_ -= bytes;
     shared_->queued_bytes -= bytes;
@@ -387,6 +386,10 @@ void TcpPeers::stop() {
   if (shared_ && shared_->handshakes) shared_->handshakes->stop();
   if (shared_) shared_->strangers_lookups.reset();
   shared_.reset();
+}
+
+std::uint64_t TcpPeers::reconnects() const {
+  return shared_ ? shared_->reconnects : 0;
 }
 
 std::uint64_t TcpPeers::dropped() const {

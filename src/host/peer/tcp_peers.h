@@ -61,6 +61,8 @@ class TcpPeers final : public env::Peers {
 
   // Frames dropped so far, for the status page.
   [[nodiscard]] std::uint64_t dropped() const;
+  // Connections opened so far to replace a broken one to the same address.
+  [[nodiscard]] std::uint64_t reconnects() const;
 
  private:
   class Link;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "api/hrana/failure.h"
 #include "api/request/access.h"
 #include "api/request/routes.h"
 #include "host/http/http_message.h"
@@ -51,6 +52,8 @@ HttpClients::Handle serve_closed(const api::HandlerOptions& options,
       if (is_stranger) node.damage.clear();
       api::Response response =
           verdict == Verdict::allowed ? answer_to(request, node) : api::refusal(verdict, false);
+      if (api::is_hrana(request.target))
+        response = api::hrana::in_protocol_form(std::move(response));
       response.common = std::move(common);
       responder.answer(std::move(response));
     };

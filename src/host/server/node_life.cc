@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/changes/change_service.h"
 #include "base/check.h"
 #include "base/rng.h"
 #include "host/discovery/discovery_service.h"
@@ -113,11 +114,14 @@ node::NodeOptions NodeLife::options_of_this_life() const {
   auto options = node_options(options_.config, options_.advertised,
                               Rng(options_.seed).derive("life", lives_).next());
   options.recover_members = options_.recover_members;
+  options.restore = options_.restore;
   options.database.memory = options_.memory;
+  if (options_.changes) options.database.capture = options_.changes->capture;
   options.database.shared_temp_files = share_descriptors().temp_files;
   options.new_cluster = options_.new_cluster;
   options.may_join = !options_.config.join.empty();
   if (options_.discovery != nullptr) options_.discovery->attach(options);
+  options.archive = options_.archive;
   if (options_.login)
     options.join_as = [login = options_.login] { return login().value_or(Login{}); };
   if (options_.access != nullptr) options.judge_join = api::judge_of_joins(*options_.access);
@@ -297,6 +301,8 @@ void NodeLife::serve() {
   Life& life = *life_;
   auto options = options_.handler();
   options.turns = &life.turns;
+  options.changes = options_.changes;
+  options.is_stopping = [this] { return last_; };
   life.handler = std::make_unique<api::Handler>(*life.node, loop_, std::move(options));
   life.node->start(
       [handler = life.handler.get()](wire::Forward request, std::shared_ptr<sql::Demand> demand,

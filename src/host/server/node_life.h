@@ -41,8 +41,11 @@ class NodeLife {
     api::Access* access = nullptr;  // judges who joins; outlives this. Null: everybody may
     // Who this node is for those it asks for the way to the cluster; may be empty.
     std::function<std::optional<api::Login>()> login = {};
-    HttpsClient* https = nullptr;           // for their HTTPS addresses; outlives this object
-    DiscoveryService* discovery = nullptr;  // It is null without -disco-mode.
+    HttpsClient* https = nullptr;               // for their HTTPS addresses; outlives this object
+    DiscoveryService* discovery = nullptr;      // It is null without -disco-mode.
+    std::shared_ptr<sql::Demand> restore = {};  // See node::NodeOptions.
+    node::ArchiveTarget* archive = nullptr;     // It is null without -archive.
+    std::shared_ptr<api::ChangeService> changes = nullptr;  // It is null without -cdc-config.
     // The members to go on with after a lost quorum, until forget_recovery().
     std::optional<raft::Membership> recover_members = {};
   };

@@ -1,7 +1,12 @@
 #include "host/server/node_options.h"
 
-#include <algorithm>
+#include <openssl/rand.h>
 
+#include <algorithm>
+#include <array>
+#include <bit>
+
+#include "base/check.h"
 #include "base/rng.h"
 #include "base/version.h"
 #include "host/runtime/job_watch.h"
@@ -15,6 +20,12 @@ namespace {
 constexpr int kHeartbeatsPerTimeout = 6;
 // Two histories of one cluster that part come to the same term by chance once in so many cases.
 constexpr std::uint64_t kFirstTermJumpMax = 1u << 16;
+
+std::uint64_t draw_secure_bits() {
+  std::array<unsigned char, sizeof(std::uint64_t)> bytes{};
+  CHECK(RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) == 1);
+  return std::bit_cast<std::uint64_t>(bytes);
+}
 
 }  // namespace
 
@@ -39,6 +50,7 @@ api::HandlerOptions handler_options(const Config& config, const Advertised& adve
   options.store_status = store_status(config);
   options.folder = config.data_folder;
   options.slow_query = config.slow_query;
+  options.secure_random = &draw_secure_bits;
   return options;
 }
 
@@ -71,6 +83,8 @@ node::NodeOptions node_options(const Config& config, const Advertised& advertise
   options.wal_bytes_max = config.db_wal_max_size;
   options.apply_timeout = config.raft_apply_timeout;
   options.write_timeout = config.write_timeout;
+  options.streams.idle_timeout = config.transaction_idle_timeout;
+  options.streams.total_timeout = config.transaction_timeout;
   options.scrub_interval = config.scrub_interval;
   return options;
 }

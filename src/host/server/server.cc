@@ -12,12 +12,16 @@
 #include "api/handler.h"
 #include "api/request/write_queue.h"
 #include "api/text/user_text.h"
+#include "host/archive/archive_service.h"
 #include "host/auth/audit_log.h"
 #include "host/auth/authenticator.h"
+#include "host/backup/backup_services.h"
+#include "host/cdc/cdc_service.h"
 #include "host/config/config_check.h"
 #include "host/config/flag_error.h"
 #include "host/discovery/discovery_service.h"
 #include "host/disk/posix_disk.h"
+#include "host/extensions/extension_loader.h"
 #include "host/http/http_ports.h"
 #include "host/log/stderr_log.h"
 #include "host/net/credentials_watch.h"
@@ -37,6 +41,7 @@
 #include "host/server/join_resolver.h"
 #include "host/server/node_life.h"
 #include "host/server/recovery_file.h"
+#include "host/server/server_facts.h"
 #include "host/server/service_notifier.h"
 #include "host/server/service_status.h"
 
@@ -61,7 +66,6 @@ struct Server::State {
   Status set_up();
   Status open_ports();
   void watch_credentials();
-  Status read_recovery();
   void make_life();
   api::HandlerOptions handler_options();
   api::ProcessFacts facts() const;
@@ -100,6 +104,9 @@ struct Server::State {
   std::unique_ptr<HttpsClient> https;       // for -join
   std::unique_ptr<CredentialsWatch> watch;  // null: there are no TLS files
   std::unique_ptr<DiscoveryService> discovery;
+  BackupServices backups{loop, log, config};
+  std::unique_ptr<ArchiveService> archive;  // It is null without -archive.
+  std::unique_ptr<CdcService> cdc;          // null: there is no -cdc-config
   std::unique_ptr<NodeLife> life;
   std::unique_ptr<Caretaker> caretaker;   // of the present life
   std::optional<node::Lifeline> present;  // likewise: what polls this life
@@ -121,7 +128,11 @@ Status Server::State::set_up() {
   TRY(check_new_replica(config));
   for (const std::string& note : config.notes) log.write(LogLevel::info, "flags", note);
   for (const std::string& warning : launch.warnings) log.write(LogLevel::warning, "flags", warning);
+  TRY(naming_flag("-extensions-path", load_extensions(config.extensions_path, &log)));
   TRY_ASSIGN(discovery, DiscoveryService::open(loop, config));
+  TRY(backups.configure([this](const Error& error) { fatal(error); }));
+  TRY_ASSIGN(archive, ArchiveService::open(loop, config.archive));
+  TRY_ASSIGN(cdc, CdcService::open(loop, config.cdc_config));
   if (!config.auth.empty()) {
     TRY_ASSIGN(users,
                naming_flag("-auth", Authenticator::open(loop, log, config.auth, config.join_as)));
@@ -135,7 +146,7 @@ Status Server::State::set_up() {
   disk->report_file_size_limit(log);
   TRY(http->listen_at_socket_file(config));
   watch_credentials();
-  TRY(read_recovery());
+  TRY_ASSIGN(recovery, read_forced_recovery(config, advertised, log));
   log.release();
   make_life();
   links->peers().name_members([this](const auto& address) { return life->member_at(address); });
@@ -173,16 +184,6 @@ void Server::State::watch_credentials() {
   if (!watched.empty()) watch = std::make_unique<CredentialsWatch>(loop, log, std::move(watched));
 }
 
-Status Server::State::read_recovery() {
-  const NodeId self = node_options(config, advertised, seed).self;
-  TRY_ASSIGN(recovery, read_recovery_file(config.data_folder, self, advertised.raft_addr));
-  if (recovery)
-    log.write(LogLevel::warning, "recovery",
-              "forced recovery: replacing the cluster membership with the " +
-                  std::to_string(recovery->members.size()) + " member(s) in raft/peers.json");
-  return {};
-}
-
 void Server::State::make_life() {
   life = std::make_unique<NodeLife>(
       loop, log, *disk, links->peers(),
@@ -196,6 +197,9 @@ void Server::State::make_life() {
                         .login = [this] { return users ? users->own_login() : std::nullopt; },
                         .https = https.get(),
                         .discovery = discovery.get(),
+                        .restore = backups.restore_gate(),
+                        .archive = archive.get(),
+                        .changes = cdc ? cdc->shared() : nullptr,
                         .recover_members = recovery},
       NodeLife::Events{.opened = [this] { opened(); },
                        .closing = [this] { closing(); },
@@ -207,23 +211,11 @@ api::HandlerOptions Server::State::handler_options() {
   api::HandlerOptions options = host::handler_options(config, advertised);
   options.folder_facts = folder_facts;
   options.host_status = [this] {
-    return host_status(
-        {.http_bind_addr = config.http_addr,
-         .http_auth = users != nullptr,
-         .http_allow_origin = config.http_allow_origin,
-         .raft_adv_addr = advertised.raft_addr,
-         .http_connections = http->api().connections(),
-         .http_requests = http->api().requests(),
-         .http_held_bytes = http->api().held_bytes(),
-         .http_held_bytes_max = config.max_memory,
-         .http_tls = tls_status(config, http->credentials().get(), http->api().failed_handshakes()),
-         .write_queue = api::queue_json(*write_queue),
-         .longest_turn = loop.longest_turn(),
-         .longest_turn_cpu = loop.longest_turn_cpu(),
-         .mux = links->status(advertised.raft_addr),
-         .peer_links = links->counts().incoming,
-         .frames_dropped = links->counts().frames_dropped,
-         .disco = discovery ? discovery->status() : ""});
+    HostFacts facts = port_facts(config, advertised, *http, *links, loop);
+    facts.http_auth = users != nullptr;
+    facts.write_queue = api::queue_json(*write_queue);
+    if (discovery) facts.disco = discovery->status();
+    return host_status(facts);
   };
   options.counters = counters;
   options.process_facts = [this] { return facts(); };
@@ -232,6 +224,8 @@ api::HandlerOptions Server::State::handler_options() {
   options.take_memory = [this](auto... asked) { return http->api().take_memory(asked...); };
   options.queue = write_queue;
   options.log = &log;
+  backups.add_reports(options);
+  if (archive) archive->extend(options);
   return options;
 }
 
@@ -258,6 +252,7 @@ void Server::State::opened() {
   log.write(LogLevel::info, "node",
             "node " + life->node()->status().self.value + " started: " + where());
   present.emplace();
+  backups.attach(*life->node());
   // To open a node takes one, in which nobody could be served.
   loop.post([this] { loop.forget_turns(); });
   say_when_ready();
@@ -271,6 +266,7 @@ HttpServer::Handle Server::State::before_open() {
 }
 
 void Server::State::closing() {
+  backups.detach();
   present.reset();
   http->set_handler(before_open());
   caretaker.reset();
@@ -352,6 +348,7 @@ void Server::State::fatal(const Error& error) {
 // what it used.
 void Server::State::take_apart() {
   stop.reset();
+  backups.stop();
   caretaker.reset();
   present.reset();
   if (http) http->close_all();
@@ -384,7 +381,9 @@ int Server::run() {
   }
   state.wait_for_signal();
   state.loop.post([&state] {
-    state.life->begin();
+    state.backups.prepare([&state] {
+      if (!state.stop) state.life->begin();
+    });
     state.notifier.started();
   });
   state.loop.run();

@@ -133,6 +133,9 @@ std::string Runner::path(bool transaction, bool only_reads) const {
 void Runner::run(const Statement& statement) {
   const Kind kind = kind_of(statement.sql);
   const bool open = transaction_.has_value();
+  const bool is_typed = session_.settings.interactive && session_.place.empty();
+  const bool begins = !open && (kind == Kind::begin || kind == Kind::savepoint);
+  if ((live_ || (is_typed && begins)) && run_live(statement.sql, kind)) return;
   if (kind == Kind::begin && !open) {
     begin();
   } else if (kind == Kind::savepoint && !open) {
@@ -164,7 +167,36 @@ void Runner::run(const Statement& statement) {
   }
 }
 
+bool Runner::run_live(const std::string& sql, Kind kind) {
+  if (const std::string obstacle = obstacle_in(sql); !obstacle.empty()) {
+    session_.report_error(obstacle);
+    return true;
+  }
+  const bool begins = !live_;
+  if (begins) live_.emplace(session_, foreign_keys_);
+  Shown shown(session_, 0, false);
+  shown.statements = {&sql, 1};
+  const Status sent = live_->run(sql, kind, shown);
+  if (!live_->is_open()) abandon();
+  if (begins && !sent && sent.error().code == Errc::not_found) return false;
+  if (!sent) session_.report_failure(sent.error());
+  if (begins && live_)
+    session_.note("From its first write until it ends, this transaction blocks all other writes.");
+  return true;
+}
+
+void Runner::keep_alive() {
+  if (live_) live_->keep_alive();
+}
+
+void Runner::abandon() {
+  transaction_.reset();
+  if (live_) live_->close();
+  live_.reset();
+}
+
 void Runner::read(const std::string& sql) {
+  if (live_ && run_live(sql, Kind::read)) return;
   Session::Batch batch{.path = "/db/query?level=" + session_.settings.level,
                        .statements = {json_quoted(sql)},
                        .repeat = client::Repeat::safely};
@@ -190,7 +222,7 @@ void Runner::run_alone(const std::string& sql, client::Repeat repeat) {
 
 void Runner::begin() {
   transaction_ = Transaction{{}};
-  if (session_.settings.interactive)
+  if (session_.settings.interactive && session_.place.empty())
     session_.note("Statements are buffered until COMMIT, and then run as one transaction.");
 }
 
@@ -221,7 +253,7 @@ void Runner::miss_statements() {
 }
 
 Status Runner::check_outside() {
-  if (!transaction_) return {};
+  if (!in_transaction()) return {};
   miss_statements();
   return fail(Errc::invalid, "this command cannot run inside a transaction");
 }
@@ -309,8 +341,8 @@ Status Runner::commit_as_dump(const Transaction& transaction) {
 }
 
 void Runner::finish() {
-  if (!transaction_) return;
-  transaction_.reset();
+  if (!in_transaction()) return;
+  abandon();
   session_.report_error(
       "the input ended before COMMIT; nothing was changed by the open transaction");
 }

@@ -1,12 +1,13 @@
-// Runner: statements, one after another, each as a request of its own. From BEGIN to COMMIT they
-// are kept, and go as one request that is carried out whole or not at all: there are no
-// transactions over several requests.
+// Runner: statements, one after another, each as a request of its own. A transaction that is typed
+// at a terminal is interactive (shell/session/live_transaction.h). That of a script is buffered
+// from BEGIN to COMMIT, and goes as one request that is carried out whole or not at all.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "shell/session/live_transaction.h"
 #include "shell/session/session.h"
 #include "shell/util/kind.h"
 #include "shell/util/splitter.h"
@@ -29,8 +30,10 @@ class Runner {
   // Some that were meant to come will not: an open transaction will not be committed.
   void miss_statements();
   // Forgets an open transaction.
-  void abandon() { transaction_.reset(); }
-  [[nodiscard]] bool in_transaction() const { return transaction_.has_value(); }
+  void abandon();
+  [[nodiscard]] bool in_transaction() const { return transaction_ || live_; }
+  // Call this often while the shell waits for a person.
+  void keep_alive();
   // As PRAGMA foreign_keys was given last, if it was.
   [[nodiscard]] std::optional<bool> foreign_keys() const { return foreign_keys_; }
 
@@ -46,6 +49,8 @@ class Runner {
   };
 
   void run_alone(const std::string& sql, client::Repeat repeat);
+  // Returns false if the node has no interactive transactions.
+  bool run_live(const std::string& sql, Kind kind);
   void begin();
   void keep(const Statement& statement, Kind kind);
   void spoil(std::string_view why);
@@ -56,6 +61,7 @@ class Runner {
 
   Session& session_;
   std::optional<Transaction> transaction_;
+  std::optional<LiveTransaction> live_;
   // Set by PRAGMA foreign_keys; a node forgets it with the request, so it goes along with each
   // write.
   std::optional<bool> foreign_keys_;

@@ -112,10 +112,15 @@ TEST(Container, an_error_names_the_variable_only_if_it_set_the_flag) {
   EXPECT_EQ(container_of(variables, arguments)->launch.name_variable(error), error);
 }
 
-TEST(Container, what_has_no_meaning_here_is_refused_by_name) {
-  const auto container = container_of({{"SQLITE_EXTENSIONS", "icu"}});
-  ASSERT_FALSE(container);
-  EXPECT_NE(container.error().text.find("SQLITE_EXTENSIONS"), std::string::npos);
+TEST(Container, the_extension_variables_become_the_flag_and_exclude_it) {
+  const Variables variables{{"SQLITE_EXTENSIONS", "icu, misc"},
+                            {"CUSTOM_SQLITE_EXTENSIONS_PATH", "/x"}};
+  EXPECT_EQ(container_of(variables)->flags.back(),
+            "-extensions-path=/opt/extensions/icu.zip,/opt/extensions/misc.zip,/x");
+  const std::vector<std::string_view> arguments{"-extensions-path=/y"};
+  const auto both = container_of(variables, arguments);
+  ASSERT_FALSE(both);
+  EXPECT_TRUE(both.error().text.contains("cannot be combined with -extensions-path"));
 }
 
 TEST(Container, this_machine_has_names) {

@@ -106,9 +106,10 @@ TEST(Flags, mistakes_are_named_in_one_line) {
             "no spaces");
   EXPECT_EQ(trouble_of({"a", "-fk"}), "flags must come before the data directory: -fk");
   EXPECT_EQ(trouble_of({"-nonsense", "d"}), "unknown flag -nonsense (-h lists all flags)");
-  EXPECT_EQ(trouble_of({"-auto-backup", "x", "d"}), "flag -auto-backup is not supported yet");
+  EXPECT_EQ(trouble_of({"-cpu-profile", "x", "d"}), "flag -cpu-profile is not supported yet");
   EXPECT_EQ(trouble_of({"-join-as", "x", "d"}),
             "flag -join-as requires -auth, the file that holds the user's password");
+  EXPECT_TRUE(trouble_of({"-otlp-endpoint", "x", "d"}).contains("scrape /metrics instead"));
   EXPECT_EQ(trouble_of({"-node-id"}), "flag -node-id needs a value");
   EXPECT_EQ(trouble_of({"-join-attempts", "x", "d"}),
             "flag -join-attempts: \"x\" is not a valid number; write digits only, without a unit");

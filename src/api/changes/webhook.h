@@ -1,0 +1,69 @@
+// WebhookSender delivers the change log to the webhook while this node leads: one batch at a time,
+// in order, each until it is accepted. The high-water mark is stored in the replicated log, so the
+// next leader repeats only what was accepted since the mark was last stored. On every node it also
+// keeps ChangeService::log_state current. Event-loop thread only.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "api/changes/change_service.h"
+#include "api/request/context.h"
+#include "sql/changes/change_query.h"
+
+namespace lockstep::api {
+
+class WebhookSender {
+ public:
+  // Precondition: the context has `changes` and `turns`, and is destroyed together with this.
+  explicit WebhookSender(Context& context);
+
+ private:
+  // A commit, or up to 64 stored parts of one. Its events are joined on a worker, being many MiB.
+  struct Group {
+    sql::ChangePart head;  // Without events.
+    std::vector<std::string> events = {};
+    std::size_t bytes = 0;
+  };
+  struct Batch {
+    std::shared_ptr<const std::string> body;
+    std::uint64_t through = 0;  // It completes the commits up to this index.
+    std::uint64_t attempts = 0;
+    Duration backoff{};
+  };
+
+  void after(Duration pause, void (WebhookSender::*next)());
+  void tick();
+  void note_state(const std::optional<sql::ChangeLogState>& state);
+  void store_mark();
+  void step();
+  void take(sql::ChangePage page);
+  void skip_gap(std::uint64_t floor);
+  void add_part(sql::ChangePart part);
+  [[nodiscard]] bool is_batch_full() const;
+  void send_batch();
+  static std::string body_of(std::string start, std::vector<Group> groups);
+  void transmit();
+  void sent(const Status& status);
+  void accept(std::uint64_t through);
+  void log(LogLevel level, const std::string& text) const;
+
+  Context& context_;
+  ChangeService& service_;
+  const WebhookOptions& options_;
+  Term term_;  // The rest is reset when the term changes.
+  std::optional<sql::ChangeCursor> cursor_;
+  std::optional<Group> joined_;  // The parts that were read of the next group.
+  std::deque<Group> groups_;     // They wait for a batch.
+  TimePoint due_;                // When the first of them must go.
+  std::optional<Batch> batch_;
+  TimePoint next_warning_;
+  bool is_storing_mark_ = false;
+};
+
+}  // namespace lockstep::api

@@ -1,0 +1,110 @@
+// The Cluster view: this node's health, the members with their roles and lag, and live charts.
+import {getJson, may, messageOf, poll, request, session, urlOf} from './api.js';
+import {createChart} from './chart.js';
+import {ask, badge, button, card, div, fill, h, notice, span, table, update, updateRows} from './dom.js';
+import {count, duration, oneLine, rounded, size} from './format.js';
+import {consoleOf, monitor, readMembers} from './monitor.js';
+
+/** @typedef {{id: string, match_index?: number, lag?: number, last_contact_ms?: number}} Progress */
+
+function facts() {
+  const {store, node} = monitor.status;
+  const voters = monitor.members.filter(member => member.voter);
+  const reachable = voters.filter(member => member.reachable);
+  return Object.entries({
+    Leader: oneLine(store.leader.node_id) || 'none',
+    'Voters reachable': voters.length > 0 ? `${reachable.length} of ${voters.length}` : '–',
+    Term: count(store.raft.term),
+    'Commit index': count(store.raft.commit_index),
+    Database: size(store.sqlite3.db_size),
+    Uptime: duration(Math.round((Date.parse(node.current_time) - Date.parse(node.start_time)) / 1000)),
+  }).map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value)));
+}
+
+function problems() {
+  const {store} = monitor.status;
+  return [
+    store.out_of_service ? notice('bad', store.out_of_service) :
+      store.waits_for && notice('warn', `This node is waiting for ${store.waits_for}.`),
+    store.disk_full && notice('bad', 'The disk of this node is full, so writes are refused.'),
+    store.settings && store.settings.differs && notice('warn', store.settings.differs),
+  ];
+}
+
+/** @returns {import('./main.js').View} */
+export function clusterView() {
+  const summary = h('dl', {class: 'facts card'});
+  const warnings = h('div', {class: 'stack', role: 'status'});
+  const failure = h('div', {role: 'alert'});
+  const members = h('tbody');
+  const raw = h('pre', {class: 'scroll'});
+  const rawDetails = h('details', {class: 'card'}, h('summary', {}, 'Status as JSON'), raw);
+  /** @param {number} value */
+  const perSecond = value => `${rounded(Math.round(value * 10) / 10)}/s`;
+  const charts = [
+    createChart('Requests to this node', [{key: 'reads', name: 'query', tone: 'good'},
+      {key: 'writes', name: 'execute, request', tone: 'second'}], perSecond, 5),
+    createChart('Latency on this node', [{key: 'p50', name: 'p50', tone: 'good'},
+      {key: 'p99', name: 'p99', tone: 'warn'}], duration, 0.001),
+    createChart('Commits in the cluster', [{key: 'commits', name: 'log entries', tone: 'second'}], perSecond, 5),
+  ];
+  /** @type {Progress[]} */
+  let progress = [];
+
+  /** @param {string} id */
+  async function transferLeadership(id) {
+    const question = `Make node ${oneLine(id)} the leader?`;
+    if (!await ask(question, 'Writes pause briefly during the transfer.', 'Transfer')) return;
+    fill(failure);
+    await request(urlOf('leader', {wait: true}),
+      {method: 'POST', headers: {'Content-Type': 'application/json'}, body: JSON.stringify({id})},
+    ).catch(error => fill(failure, notice('bad', `The transfer failed: ${messageOf(error)}`)));
+  }
+
+  /** @param {import('./monitor.js').Member} member */
+  function cellsOf(member) {
+    const {id, voter, reachable} = member;
+    const leads = id === monitor.status.store.leader.node_id;
+    /** @type {Progress} */
+    const {lag, last_contact_ms: silence} = progress.find(each => each.id === id) || {id};
+    return [
+      span('', h('strong', {}, oneLine(id)), id === session.node_id && span('muted', ' (this node)')),
+      leads ? badge('good', 'Leader') : badge('plain', voter ? 'Follower' : 'Read replica'),
+      reachable ? span('dot good', 'Reachable') : span('dot bad', 'Unreachable'),
+      lag === undefined ? '–' : `${count(lag)} ${lag === 1 ? 'entry' : 'entries'}`,
+      silence === undefined || leads ? '–' : duration(silence / 1000),
+      consoleOf(member) && h('a', {href: consoleOf(member)}, oneLine(String(member.api_addr).replace(/^\w+:\/\//, ''))),
+      span('muted', oneLine(member.version || '')),
+      may('leader-ops') && voter && reachable && !leads && button('Make leader', () => transferLeadership(id), 'small'),
+    ];
+  }
+
+  function draw() {
+    if (!monitor.status) return;
+    element.classList.toggle('stale', !monitor.responds);
+    update(summary, ...facts());
+    update(warnings, ...problems());
+    updateRows(members, new Map(monitor.members.map(member => [member.id, cellsOf(member)])));
+    for (const chart of charts) chart.draw();
+  }
+
+  // The JSON stays as it was when it was opened, so that it can be read and copied.
+  rawDetails.addEventListener('toggle', () => fill(raw, JSON.stringify(monitor.status, null, 2)));
+  const element = div('stack', warnings, failure, summary,
+    card('Members',
+      table(['Node', 'Role', 'State', 'Lag', 'Last contact', 'Address', 'Version', ''], members, 'members')),
+    div('columns', ...charts.map(chart => chart.element)), rawDetails);
+  return {
+    element,
+    show(signal) {
+      monitor.events.addEventListener('change', draw, {signal});
+      draw();
+      // The banner and the warnings explain these failures: the node is gone, or has no leader.
+      poll(1000, signal, () => readMembers().then(draw, draw));
+      poll(1000, signal, async () => {
+        progress = await getJson(urlOf('replication', {timeout: '2s'})).then(reply => reply.members, () => []);
+        draw();
+      });
+    },
+  };
+}

@@ -1,0 +1,22 @@
+// The routes of Hrana over HTTP, libSQL's protocol for interactive transactions
+// (docs/guide/transactions.md). Streams live on the leader, and other nodes forward every request.
+// Event-loop thread only.
+#pragma once
+
+#include "api/request/context.h"
+
+namespace lockstep::api::hrana {
+
+// GET /v2 and GET /v3.
+void serve_version(Context& context, ExchangePtr exchange);
+// POST /v2/pipeline, /v3/pipeline and /v3/cursor.
+void serve_pipeline(Context& context, ExchangePtr exchange);
+
+// Responds to a forwarded request whose reply did not arrive. The outcome is unknown only if the
+// request could have committed something.
+void answer_lost_reply(Context& context, ExchangePtr exchange, const Error& error);
+
+// Wraps a responder so that every error reaches it in the protocol's form.
+Responder with_protocol_errors(Responder responder);
+
+}  // namespace lockstep::api::hrana

@@ -1,0 +1,129 @@
+#include "api/hrana/failure.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "api/json/json_response.h"
+#include "api/request/replies.h"
+
+namespace lockstep::api::hrana {
+namespace {
+
+// libSQL's TypeScript client reads an error's code only if the type has no parameters.
+constexpr std::string_view kJsonMediaType = "application/json";
+
+// By primary result code. A statement that fails without a code counts as SQLITE_ERROR.
+constexpr auto kSqliteCodeNames = std::to_array<std::string_view>(
+    {"SQLITE_ERROR",    "SQLITE_ERROR",   "SQLITE_INTERNAL", "SQLITE_PERM",     "SQLITE_ABORT",
+     "SQLITE_BUSY",     "SQLITE_LOCKED",  "SQLITE_NOMEM",    "SQLITE_READONLY", "SQLITE_INTERRUPT",
+     "SQLITE_IOERR",    "SQLITE_CORRUPT", "SQLITE_NOTFOUND", "SQLITE_FULL",     "SQLITE_CANTOPEN",
+     "SQLITE_PROTOCOL", "SQLITE_EMPTY",   "SQLITE_SCHEMA",   "SQLITE_TOOBIG",   "SQLITE_CONSTRAINT",
+     "SQLITE_MISMATCH", "SQLITE_MISUSE",  "SQLITE_NOLFS",    "SQLITE_AUTH",     "SQLITE_FORMAT",
+     "SQLITE_RANGE",    "SQLITE_NOTADB"});
+
+Code code_of_sqlite(int extended_code) {
+  const auto primary = static_cast<std::size_t>(extended_code) & 0xffU;
+  return {kSqliteCodeNames.at(primary < kSqliteCodeNames.size() ? primary : 0), 400};
+}
+
+Failure failure_of_response(const Response& response) {
+  std::string text = response.body;
+  if (text.ends_with('\n')) text.pop_back();
+  if (response.is_broken) return failure(kOutcomeUnknown, text);
+  switch (response.status) {
+    case 400:
+      return failure(kInvalidRequest, text);
+    case 401:
+      return failure(kUnauthorized,
+                     "the credentials are missing or wrong, or the user lacks the query "
+                     "permission; send Basic credentials or the bearer token USER:PASSWORD");
+    case 403:
+      return failure({kUnauthorized.name, 403}, text);
+    case 404:
+      return failure(kLeaderTooOld,
+                     "the leader runs a version of Lockstep without interactive transactions; "
+                     "finish the upgrade or transfer the leadership");
+    case 405:
+      return failure({kInvalidRequest.name, 405}, "this endpoint does not accept the method");
+    case 413:
+      return failure(kRequestTooLarge, text);
+    case 503:
+      return failure(kUnavailable, text + "; the request was not executed");
+    default:
+      return failure(
+          response.status < 500 ? Code{kInvalidRequest.name, response.status} : kOutcomeUnknown,
+          text);
+  }
+}
+
+}  // namespace
+
+Failure failure(Code code, std::string_view message) {
+  return {code,
+          std::string(message.substr(0, kErrorTextBytesMax)) + " (" + std::string(code.name) + ")"};
+}
+
+Failure failure_of(const node::StreamError& error) {
+  using Kind = node::StreamError::Kind;
+  switch (error.kind) {
+    case Kind::sql:
+      return {code_of_sqlite(error.sqlite_code), error.text.substr(0, kErrorTextBytesMax)};
+    case Kind::busy:
+      return failure(kBusy, error.text);
+    case Kind::conflict:
+      return failure(kBusySnapshot, error.text);
+    case Kind::timed_out:
+      return failure(kTransactionTimeout, error.text);
+    case Kind::aborted:
+      return failure(kTransactionAborted, error.text);
+    case Kind::unknown:
+      return failure(kOutcomeUnknown, error.text);
+    case Kind::closed:
+      return failure(kStreamExpired, "the stream has expired: " + error.text);
+    case Kind::key_taken:
+      return failure(kKeyReused, error.text);
+    case Kind::repeated:
+      return failure(kAlreadyCommitted, error.text);
+  }
+  std::unreachable();
+}
+
+void append_error(std::string& out, const Failure& failure) {
+  out += R"({"message":)";
+  append_json_string(out, failure.message);
+  out += R"(,"code":")";
+  out += failure.code.name;
+  out += "\"}";
+}
+
+Response json_response(unsigned status, std::string body) {
+  Response response{.status = status, .headers = {}, .body = std::move(body)};
+  response.headers.emplace_back("Content-Type", kJsonMediaType);
+  return response;
+}
+
+Response error_response(const Failure& failure) {
+  std::string body;
+  append_error(body, failure);
+  // libsql-client-go reports only this member of an error response.
+  body.back() = ',';
+  body += R"("error":)";
+  append_json_string(body, failure.message);
+  body += '}';
+  return json_response(failure.code.status, std::move(body));
+}
+
+Response in_protocol_form(Response response) {
+  if (response.status < 400 || response.status == kMisdirected) return response;
+  const auto type = std::ranges::find(response.headers, std::string_view("Content-Type"),
+                                      &Headers::value_type::first);
+  if (type != response.headers.end() && type->second == kJsonMediaType) return response;
+  Response converted = error_response(failure_of_response(response));
+  for (auto& header : response.headers)
+    if (header.first != "Content-Type") converted.headers.push_back(std::move(header));
+  converted.common = std::move(response.common);
+  return converted;
+}
+
+}  // namespace lockstep::api::hrana

@@ -1,0 +1,52 @@
+// The errors of Hrana, with the codes that docs/guide/transactions.md lists. Pure; any thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "api/http/message.h"
+#include "node/stream/stream_types.h"
+
+namespace lockstep::api::hrana {
+
+struct Code {
+  std::string_view name;
+  unsigned status = 0;  // Of the response, if the whole request fails with this code.
+};
+
+inline constexpr Code kInvalidRequest{"INVALID_REQUEST", 400};
+inline constexpr Code kStreamExpired{"STREAM_EXPIRED", 400};
+inline constexpr Code kBatonReused{"BATON_REUSED", 400};
+inline constexpr Code kUnauthorized{"UNAUTHORIZED", 401};
+inline constexpr Code kBusySnapshot{"SQLITE_BUSY_SNAPSHOT", 409};
+inline constexpr Code kTransactionTimeout{"TRANSACTION_TIMEOUT", 409};
+inline constexpr Code kTransactionAborted{"TRANSACTION_ABORTED", 409};
+inline constexpr Code kAlreadyCommitted{"ALREADY_COMMITTED", 409};
+inline constexpr Code kRequestTooLarge{"REQUEST_TOO_LARGE", 413};
+inline constexpr Code kKeyReused{"IDEMPOTENCY_KEY_REUSED", 422};
+inline constexpr Code kOutcomeUnknown{"OUTCOME_UNKNOWN", 500};
+inline constexpr Code kResponseTooLarge{"RESPONSE_TOO_LARGE", 500};
+inline constexpr Code kLeaderTooOld{"LEADER_TOO_OLD", 501};
+inline constexpr Code kBusy{"SQLITE_BUSY", 503};
+inline constexpr Code kUnavailable{"UNAVAILABLE", 503};
+
+struct Failure {
+  Code code;
+  std::string message;
+};
+
+// Appends the code to the message, because some drivers show their callers nothing else.
+Failure failure(Code code, std::string_view message);
+// An error of SQLite keeps its message unchanged, because ORMs match on it.
+Failure failure_of(const node::StreamError& error);
+
+// Appends the protocol's Error object.
+void append_error(std::string& out, const Failure& failure);
+Response json_response(unsigned status, std::string body);
+Response error_response(const Failure& failure);
+// Turns an error response of the layers that all routes share (authentication, admission,
+// forwarding) into the protocol's. Any other response is returned unchanged.
+Response in_protocol_form(Response response);
+
+}  // namespace lockstep::api::hrana

@@ -1,0 +1,336 @@
+#include "api/hrana/pipeline.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <limits>
+#include <utility>
+
+#include "api/db/statements.h"
+#include "api/hrana/json_tree.h"
+#include "api/json/json_number.h"
+#include "api/text/go_format.h"
+#include "api/text/lenient_base64.h"
+#include "base/hash.h"
+#include "sql/util/nesting.h"
+#include "wire/command.h"
+
+namespace lockstep::api::hrana {
+namespace {
+
+using Json = JsonTree::Value;
+
+// In the order of their enumerations.
+constexpr auto kOperationNames =
+    std::to_array<std::string_view>({"close", "execute", "batch", "sequence", "describe",
+                                     "store_sql", "close_sql", "get_autocommit"});
+constexpr auto kConditionNames =
+    std::to_array<std::string_view>({"ok", "error", "not", "and", "or", "is_autocommit"});
+constexpr auto kJsonTypeNames = std::to_array<std::string_view>(
+    {"null", "true or false", "a number", "a string", "an array", "an object"});
+enum class ValueType : std::uint8_t { null, integer, real, text, blob };
+constexpr auto kValueTypeNames =
+    std::to_array<std::string_view>({"null", "integer", "float", "text", "blob"});
+
+wire::CommandWriter writer_of(std::string_view sql) {
+  wire::CommandWriter writer(wire::CommandKind::request, false, false, {});
+  writer.statement(sql);
+  return writer;
+}
+
+// An error's text is the path from the value being read, a colon, and the complaint. Each caller
+// puts its own part of the path in front, so a valid body costs no path.
+std::unexpected<Error> wrong(std::string_view member, std::string_view complaint) {
+  return fail(Errc::invalid, fmt::format("{}{}: {}", member.empty() ? "" : ".", member, complaint));
+}
+
+template <class T>
+Result<T> inside(std::string_view member, Result<T> result) {
+  if (!result) result.error().text.insert(0, fmt::format(".{}", member));
+  return result;
+}
+
+Result<std::optional<Json>> optional_member(Json object, std::string_view name, JsonType type) {
+  if (object.type() != JsonType::object) return wrong("", "must be an object");
+  const std::optional<Json> found = object.find(name);
+  if (!found || found->type() == type) return found;
+  return wrong(name, fmt::format("must be {}", kJsonTypeNames.at(std::to_underlying(type))));
+}
+
+Result<Json> member(Json object, std::string_view name, JsonType type) {
+  TRY_ASSIGN(const std::optional<Json> found, optional_member(object, name, type));
+  if (!found) return wrong(name, "is missing");
+  return *found;
+}
+
+// Calls read(element) for each element of the array `name`.
+template <class Read>
+Status for_each_in(Json object, std::string_view name, bool is_required, Read read) {
+  TRY_ASSIGN(const std::optional<Json> array, optional_member(object, name, JsonType::array));
+  if (!array) return is_required ? Status(wrong(name, "is missing")) : Status();
+  std::size_t index = 0;
+  for (const Json element : *array) {
+    if (Status status = read(element); !status)
+      return inside(fmt::format("{}[{}]", name, index), std::move(status));
+    ++index;
+  }
+  return {};
+}
+
+template <class Enum, std::size_t Count>
+Result<Enum> type_of(Json object, const std::array<std::string_view, Count>& names) {
+  TRY_ASSIGN(const Json type, member(object, "type", JsonType::string));
+  const auto found = std::ranges::find(names, type.text());
+  if (found != names.end()) return static_cast<Enum>(found - names.begin());
+  return wrong("type", fmt::format("must be one of {}", fmt::join(names, ", ")));
+}
+
+Result<std::int32_t> int32_member(Json object, std::string_view name) {
+  TRY_ASSIGN(const Json number, member(object, name, JsonType::number));
+  const std::optional<std::int64_t> value = parse_integer(number.text());
+  if (!value || !std::in_range<std::int32_t>(*value))
+    return wrong(name, "must be a 32-bit integer");
+  return static_cast<std::int32_t>(*value);
+}
+
+// A number beyond the range of a double is an infinity, as in results.
+double real_of(std::string_view number) {
+  const double sign = number.starts_with('-') ? -1.0 : 1.0;
+  const Result<Number> parsed = parse_number(number);
+  if (!parsed) return sign * std::numeric_limits<double>::infinity();
+  const double value = std::visit([](auto each) { return static_cast<double>(each); }, *parsed);
+  return value == 0 ? sign * 0.0 : value;
+}
+
+Status read_argument(Json value, std::string_view name, wire::CommandWriter& writer) {
+  TRY_ASSIGN(const ValueType type, type_of<ValueType>(value, kValueTypeNames));
+  if (type == ValueType::null) {
+    writer.parameter(name, wire::Null{});
+  } else if (type == ValueType::integer) {
+    const std::optional<Json> digits = value.find("value");
+    const auto integer = digits ? parse_integer(digits->text()) : std::nullopt;
+    if (!integer) return wrong("value", "must be a 64-bit integer in a string, such as \"42\"");
+    writer.parameter(name, *integer);
+  } else if (type == ValueType::real) {
+    TRY_ASSIGN(const Json number, member(value, "value", JsonType::number));
+    writer.parameter(name, real_of(number.text()));
+  } else if (type == ValueType::text) {
+    TRY_ASSIGN(const Json text, member(value, "value", JsonType::string));
+    writer.parameter(name, text.text());
+  } else {
+    TRY_ASSIGN(const Json base64, member(value, "base64", JsonType::string));
+    const std::optional<std::string> bytes = from_lenient_base64(base64.text());
+    if (!bytes) return wrong("base64", "is not valid base64");
+    writer.parameter(name, wire::BlobBytes{*bytes});
+  }
+  return {};
+}
+
+Status read_named_argument(Json argument, wire::CommandWriter& writer) {
+  TRY_ASSIGN(const Json name, member(argument, "name", JsonType::string));
+  if (name.text().empty() || name.text().contains('\0'))
+    return wrong("name", "must not be empty or contain a zero byte");
+  TRY_ASSIGN(const Json value, member(argument, "value", JsonType::object));
+  return inside("value", read_argument(value, name.text(), writer));
+}
+
+class PipelineReader {
+ public:
+  explicit PipelineReader(Endpoint endpoint) : pipeline_{.endpoint = endpoint} {
+    digest_.add(std::to_underlying(endpoint));
+  }
+
+  Result<Pipeline> read(Json body) {
+    TRY_ASSIGN(const std::optional<Json> baton, optional_member(body, "baton", JsonType::string));
+    if (baton && !baton->text().empty()) pipeline_.baton = baton->text();
+    if (pipeline_.endpoint == Endpoint::cursor) {
+      TRY(read_batch(body, pipeline_.operations.emplace_back(Operation::Kind::batch)));
+    } else {
+      TRY(for_each_in(body, "requests", true, [this](Json each) { return read_operation(each); }));
+    }
+    pipeline_.digest = digest_.value();
+    return std::move(pipeline_);
+  }
+  [[nodiscard]] bool exceeded_limit() const { return exceeded_limit_; }
+
+ private:
+  Status within(std::size_t count, std::size_t limit, std::string_view what) {
+    if (count <= limit) return {};
+    exceeded_limit_ = true;
+    return wrong("", fmt::format("exceeds the limit of {} {}", limit, what));
+  }
+  Status count_step() { return within(++steps_, kStepsMax, "requests and steps in one body"); }
+
+  Status read_operation(Json request) {
+    using enum Operation::Kind;
+    TRY(count_step());
+    if (pipeline_.closes()) return wrong("", "follows a request that closes the stream");
+    TRY_ASSIGN(const Operation::Kind kind, type_of<Operation::Kind>(request, kOperationNames));
+    digest_.add(name_of(kind));
+    Operation& operation = pipeline_.operations.emplace_back(kind);
+    if (kind == execute) return read_statement(request, operation.steps.emplace_back());
+    if (kind == batch) return read_batch(request, operation);
+    if (kind == close || kind == get_autocommit) return {};
+    std::string_view text;
+    if (kind == sequence || kind == describe) {
+      TRY_ASSIGN(text, read_text_or_id(request, operation.sql));
+    } else {
+      TRY(read_id(request, operation.sql));
+    }
+    if (kind == store_sql) {
+      TRY_ASSIGN(text, read_text(request));
+    }
+    if (kind == describe) {
+      operation.steps.push_back({command_of(text), std::exchange(operation.sql, {})});
+    } else if (kind == store_sql || !operation.sql.id) {
+      operation.sql.text = std::make_shared<const std::string>(text);
+    }
+    return {};
+  }
+
+  Result<std::string_view> read_text(Json object) {
+    TRY_ASSIGN(const Json text, member(object, "sql", JsonType::string));
+    if (text.text().contains('\0'))
+      return wrong("sql", "contains a zero byte; pass such a value as an argument");
+    TRY(within(text.text().size(), kCommandBytesMax, "bytes of SQL"));
+    if (const auto deep = sql::find_too_deep(text.text(), sql::kAdmittedNesting))
+      return wrong("sql", "is nested too deeply: " + deep->reason);
+    digest_.add(text.text());
+    return text.text();
+  }
+
+  Status read_id(Json object, SqlText& sql) {
+    TRY_ASSIGN(sql.id, int32_member(object, "sql_id"));
+    digest_.add(static_cast<std::uint64_t>(*sql.id));
+    pipeline_.uses_stored_sql = true;
+    return {};
+  }
+
+  // Returns an empty text if the object has an id. Precondition: it is an object.
+  Result<std::string_view> read_text_or_id(Json object, SqlText& sql) {
+    const bool has_text = object.find("sql").has_value();
+    if (has_text == object.find("sql_id").has_value())
+      return wrong("", "must have exactly one of sql and sql_id");
+    if (has_text) return read_text(object);
+    TRY(read_id(object, sql));
+    return std::string_view();
+  }
+
+  Status read_statement(Json parent, Step& step) {
+    TRY_ASSIGN(const Json statement, member(parent, "stmt", JsonType::object));
+    return inside("stmt", read_statement_members(statement, step));
+  }
+
+  Status read_statement_members(Json statement, Step& step) {
+    TRY_ASSIGN(const std::string_view text, read_text_or_id(statement, step.stored));
+    wire::CommandWriter writer = writer_of(text);
+    TRY(for_each_in(statement, "args", false,
+                    [&](Json each) { return read_argument(each, "", writer); }));
+    TRY(for_each_in(statement, "named_args", false,
+                    [&](Json each) { return read_named_argument(each, writer); }));
+    TRY_ASSIGN(const std::optional<Json> wants_rows,
+               optional_member(statement, "want_rows", JsonType::boolean));
+    step.wants_rows = !wants_rows || wants_rows->text() == "true";
+    step.command = writer.take();
+    digest_.add(wire::digest_of(step.command));
+    digest_.add(step.wants_rows ? 1U : 0U);
+    return within(step.command.size(), kCommandBytesMax, "bytes of SQL and arguments");
+  }
+
+  Status read_batch(Json parent, Operation& operation) {
+    TRY_ASSIGN(const Json batch, member(parent, "batch", JsonType::object));
+    const auto read_step = [&](Json each) -> Status {
+      TRY(count_step());
+      const std::size_t index = operation.steps.size();
+      Step& step = operation.steps.emplace_back();
+      TRY_ASSIGN(const std::optional<Json> condition,
+                 optional_member(each, "condition", JsonType::object));
+      if (condition) TRY(inside("condition", read_condition(*condition, index, 1, step.condition)));
+      return read_statement(each, step);
+    };
+    return inside("batch", for_each_in(batch, "steps", true, read_step));
+  }
+
+  // `step` is the index of the step that the condition guards.
+  Status read_condition(Json object, std::size_t step, std::size_t depth, Condition& condition) {
+    using enum Condition::Kind;
+    TRY(within(depth, kConditionDepthMax, "nested conditions"));
+    TRY(within(++conditions_, kConditionsMax, "conditions in one body"));
+    TRY_ASSIGN(condition.kind, type_of<Condition::Kind>(object, kConditionNames));
+    const auto read_operand = [&](Json each) {
+      return read_condition(each, step, depth + 1, condition.operands.emplace_back());
+    };
+    if (condition.kind == ok || condition.kind == error) {
+      TRY_ASSIGN(const std::int32_t earlier, int32_member(object, "step"));
+      if (earlier < 0 || std::cmp_greater_equal(earlier, step))
+        return wrong("step", "must be the index of an earlier step");
+      condition.step = static_cast<std::uint32_t>(earlier);
+    } else if (condition.kind == negation) {
+      TRY_ASSIGN(const Json operand, member(object, "cond", JsonType::object));
+      TRY(inside("cond", read_operand(operand)));
+    } else if (condition.kind != is_autocommit) {
+      TRY(for_each_in(object, "conds", true, read_operand));
+    }
+    digest_.add(kConditionNames.at(std::to_underlying(condition.kind)));
+    digest_.add(condition.step + condition.operands.size());
+    return {};
+  }
+
+  Pipeline pipeline_;
+  RunningHash digest_;
+  std::size_t steps_ = 0;
+  std::size_t conditions_ = 0;
+  bool exceeded_limit_ = false;
+};
+
+}  // namespace
+
+bool Condition::holds(const std::vector<StepOutcome>& earlier, bool is_autocommit) const {
+  const auto is_true = [&](const Condition& each) { return each.holds(earlier, is_autocommit); };
+  switch (kind) {
+    case Kind::ok:
+      return earlier.at(step) == StepOutcome::ok;
+    case Kind::error:
+      return earlier.at(step) == StepOutcome::error;
+    case Kind::negation:
+      return !is_true(operands.front());
+    case Kind::all:
+      return std::ranges::all_of(operands, is_true);
+    case Kind::any:
+      return std::ranges::any_of(operands, is_true);
+    case Kind::is_autocommit:
+      return is_autocommit;
+  }
+  std::unreachable();
+}
+
+std::string_view name_of(Operation::Kind kind) {
+  return kOperationNames.at(std::to_underlying(kind));
+}
+
+std::expected<Pipeline, Failure> parse_pipeline(std::string_view body, Endpoint endpoint) {
+  const Result<JsonTree> tree = JsonTree::parse(body);
+  if (!tree) return std::unexpected(failure(kInvalidRequest, "invalid JSON: " + tree.error().text));
+  PipelineReader reader(endpoint);
+  Result<Pipeline> pipeline = reader.read(tree->root());
+  if (pipeline) return std::move(*pipeline);
+  const std::string& text = pipeline.error().text;
+  return std::unexpected(failure(reader.exceeded_limit() ? kRequestTooLarge : kInvalidRequest,
+                                 text.starts_with('.') ? text.substr(1) : "the body" + text));
+}
+
+std::string command_of(std::string_view sql) {
+  return writer_of(sql).take();
+}
+
+std::string with_sql(std::string_view command, std::string_view sql) {
+  const wire::Command decoded = wire::decode_command(command).value();
+  wire::CommandWriter writer = writer_of(sql);
+  for (const wire::Parameter& parameter : decoded.statements.front().parameters)
+    writer.parameter(parameter.name, parameter.value);
+  return writer.take();
+}
+
+}  // namespace lockstep::api::hrana

@@ -1,0 +1,100 @@
+#include "api/hrana/response_body.h"
+
+#include <utility>
+
+namespace lockstep::api::hrana {
+namespace {
+
+constexpr std::size_t kPieceBytes = 64U << 10U;
+
+std::string error_json(const Failure& failure) {
+  std::string out;
+  append_error(out, failure);
+  return out;
+}
+
+std::string ok_prefix(Operation::Kind kind) {
+  return R"({"type":"ok","response":{"type":")" + std::string(name_of(kind)) + '"';
+}
+
+}  // namespace
+
+std::string response_head(Endpoint endpoint, const std::optional<std::string>& baton) {
+  return R"({"baton":)" + (baton ? '"' + *baton + '"' : "null") + R"(,"base_url":null)" +
+         (endpoint == Endpoint::cursor ? "}\n" : ",");
+}
+
+void ResponseBody::Pieces::append(std::string text) {
+  size += text.size();
+  if (!all.empty() && all.back().size() + text.size() <= kPieceBytes)
+    all.back() += text;
+  else
+    all.push_back(std::move(text));
+}
+
+ResponseBody::ResponseBody(Endpoint endpoint) : endpoint_(endpoint) {
+  if (endpoint_ == Endpoint::pipeline) results_.append(R"("results":[)");
+}
+
+void ResponseBody::begin_result(std::string_view text) {
+  if (operations_++ > 0) results_.append(",");
+  results_.append(std::string(text));
+}
+
+void ResponseBody::add(Operation::Kind kind, Rendered result) {
+  if (!result)
+    return begin_result(R"({"type":"error","error":)" + error_json(result.error()) + "}");
+  begin_result(ok_prefix(kind));
+  if (!result->empty()) results_.append(R"(,"result":)");
+  results_.append(std::move(*result));
+  results_.append("}}");
+}
+
+void ResponseBody::add_autocommit(bool is_autocommit) {
+  begin_result(ok_prefix(Operation::Kind::get_autocommit));
+  results_.append(is_autocommit ? R"(,"is_autocommit":true}})" : R"(,"is_autocommit":false}})");
+}
+
+void ResponseBody::begin_batch() {
+  steps_ = 0;
+  if (endpoint_ == Endpoint::cursor) return;
+  begin_result(ok_prefix(Operation::Kind::batch));
+  results_.append(R"(,"result":{"step_results":[)");
+}
+
+void ResponseBody::add_step(std::optional<Rendered> result) {
+  const std::size_t step = steps_++;
+  const bool is_ok = result && result->has_value();
+  const bool has_failed = result && !is_ok;
+  if (endpoint_ == Endpoint::cursor) {
+    if (is_ok) results_.append(std::move(**result));
+    if (has_failed)
+      results_.append(R"({"type":"step_error","step":)" + std::to_string(step) + R"(,"error":)" +
+                      error_json(result->error()) + "}\n");
+    return;
+  }
+  if (step > 0) {
+    results_.append(",");
+    step_errors_.append(",");
+  }
+  step_errors_.append(has_failed ? error_json(result->error()) : "null");
+  results_.append(is_ok ? std::move(**result) : "null");
+}
+
+void ResponseBody::end_batch() {
+  if (endpoint_ == Endpoint::cursor) return;
+  results_.append(R"(],"step_errors":[)");
+  for (std::string& piece : step_errors_.all) results_.append(std::move(piece));
+  step_errors_ = {};
+  results_.append("]}}}");
+}
+
+std::string ResponseBody::take(std::string head) {
+  if (endpoint_ == Endpoint::pipeline) results_.append("]}");
+  head.reserve(head.size() + results_.size);
+  for (std::string& piece : results_.all) head += std::string(std::move(piece));
+  results_ = {};
+  return head;
+}
+
+}  // namespace lockstep::api::hrana

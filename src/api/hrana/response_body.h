@@ -1,0 +1,56 @@
+// Assembles the body of a pipeline's or a cursor's response while its statements run. The body is
+// kept in pieces, so that adding a long result copies nothing. Not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <expected>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "api/hrana/failure.h"
+#include "api/hrana/pipeline.h"
+
+namespace lockstep::api::hrana {
+
+// What render_result() returned, or why there is no result.
+using Rendered = std::expected<std::string, Failure>;
+
+// A response is the head followed by the results. Only the results are stored with a key.
+std::string response_head(Endpoint endpoint, const std::optional<std::string>& baton);
+
+class ResponseBody {
+ public:
+  explicit ResponseBody(Endpoint endpoint);
+
+  // Adds the outcome of an operation other than a batch. An empty text stands for no result.
+  void add(Operation::Kind kind, Rendered result);
+  void add_autocommit(bool is_autocommit);
+  void begin_batch();
+  // Adds the next step of the batch; nullopt if it was skipped.
+  void add_step(std::optional<Rendered> result);
+  void end_batch();
+
+  [[nodiscard]] std::size_t size() const { return results_.size + step_errors_.size; }
+  // Returns `head` followed by the results, and leaves the object empty. Takes linear time.
+  std::string take(std::string head);
+
+ private:
+  struct Pieces {
+    std::vector<std::string> all;
+    std::size_t size = 0;
+
+    void append(std::string text);
+  };
+
+  void begin_result(std::string_view text);
+
+  Endpoint endpoint_;
+  Pieces results_;
+  Pieces step_errors_;  // Of the current batch. They follow its results.
+  std::size_t operations_ = 0;
+  std::size_t steps_ = 0;  // Of the current batch.
+};
+
+}  // namespace lockstep::api::hrana

@@ -1,0 +1,144 @@
+#include "api/hrana/results.h"
+
+#include <algorithm>
+#include <cmath>
+#include <span>
+#include <string_view>
+
+#include "api/json/json_response.h"
+#include "api/text/go_format.h"
+#include "base/base64.h"
+
+namespace lockstep::api::hrana {
+namespace {
+
+constexpr std::size_t kSampledCells = 1024;
+constexpr std::uint64_t kBytesPerValue = sizeof(sql::Cell) + 40;
+
+std::size_t content_size(const sql::Cell& cell) {
+  if (const auto* text = std::get_if<std::string>(&cell)) return text->size();
+  if (const auto* blob = std::get_if<sql::Bytes>(&cell)) return blob->value.size();
+  return 0;
+}
+
+struct ValueWriter {
+  std::string& out;
+
+  void operator()(wire::Null) const { out += R"({"type":"null"})"; }
+  void operator()(std::int64_t value) const {
+    out += R"({"type":"integer","value":")";
+    out += std::to_string(value);
+    out += "\"}";
+  }
+  // SQLite turns NaN into NULL.
+  void operator()(double value) const {
+    out += R"({"type":"float","value":)";
+    if (std::isfinite(value))
+      append_json_number(out, value);
+    else
+      out += value < 0 ? "-1e999" : "1e999";
+    out += '}';
+  }
+  void operator()(const std::string& value) const {
+    out += R"({"type":"text","value":)";
+    append_json_string(out, value);
+    out += '}';
+  }
+  void operator()(const sql::Bytes& value) const {
+    out += R"({"type":"blob","base64":")";
+    append_base64(out, value.value);
+    while (out.back() == '=') out.pop_back();
+    out += "\"}";
+  }
+};
+
+void append_columns(std::string& out, const sql::Columns& columns) {
+  out += R"("cols":[)";
+  for (const sql::Column& column : columns) {
+    out += &column == columns.begin() ? R"({"name":)" : R"(,{"name":)";
+    append_json_string(out, column.name);
+    out += R"(,"decltype":)";
+    if (column.declared.empty())
+      out += "null";
+    else
+      append_json_string(out, column.declared);
+    out += '}';
+  }
+  out += ']';
+}
+
+// Returns false as soon as the limit is exceeded.
+bool append_rows(std::string& out, const sql::Rows& rows, const ResultFormat& format) {
+  const std::size_t width = rows.columns.size();
+  for (std::size_t first = 0; first < rows.cells.size(); first += width) {
+    out += format.cursor_step ? R"({"type":"row","row":[)" : first == 0 ? "[" : ",[";
+    for (const sql::Cell& cell : std::span(rows.cells).subspan(first, width)) {
+      if (out.size() + content_size(cell) > format.bytes_max) return false;
+      std::visit(ValueWriter{out}, cell);
+      out += ',';
+    }
+    out.back() = ']';
+    if (format.cursor_step) out += "}\n";
+  }
+  return true;
+}
+
+void append_counters(std::string& out, const sql::Counters& counters) {
+  out += R"("affected_row_count":)";
+  out += std::to_string(counters.rows_affected);
+  out += R"(,"last_insert_rowid":)";
+  out += counters.rows_affected == 0 ? "null" : '"' + std::to_string(counters.last_insert_id) + '"';
+}
+
+void append_description(std::string& out, const sql::StatementDescription& description) {
+  out += R"({"params":[)";
+  for (const std::optional<std::string>& name : description.parameters) {
+    out += &name == description.parameters.data() ? R"({"name":)" : R"(,{"name":)";
+    if (name)
+      append_json_string(out, *name);
+    else
+      out += "null";
+    out += '}';
+  }
+  out += "],";
+  append_columns(out, description.columns);
+  out += description.is_explain ? R"(,"is_explain":true)" : R"(,"is_explain":false)";
+  out += description.is_read_only ? R"(,"is_readonly":true})" : R"(,"is_readonly":false})";
+}
+
+}  // namespace
+
+std::optional<std::string> render_result(const sql::StatementOutcome& outcome,
+                                         const ResultFormat& format) {
+  std::string out;
+  if (outcome.description) {
+    append_description(out, *outcome.description);
+  } else {
+    const auto* const rows = std::get_if<sql::Rows>(&outcome.result.outcome);
+    const auto& step = format.cursor_step;
+    out += step ? R"({"type":"step_begin","step":)" + std::to_string(*step) + "," : "{";
+    append_columns(out, rows != nullptr ? rows->columns : sql::Columns());
+    out += step ? "}\n" : R"(,"rows":[)";
+    if (rows != nullptr && format.wants_rows && !append_rows(out, *rows, format))
+      return std::nullopt;
+    out += step ? R"({"type":"step_end",)" : "],";
+    append_counters(out, outcome.counters);
+    out += step ? "}\n" : "}";
+  }
+  if (out.size() > format.bytes_max) return std::nullopt;
+  return out;
+}
+
+std::uint64_t weight_of(const sql::StatementOutcome& outcome) {
+  if (const auto& description = outcome.description)
+    return description->columns.bytes() + (description->parameters.size() * kBytesPerValue);
+  const auto* const rows = std::get_if<sql::Rows>(&outcome.result.outcome);
+  if (rows == nullptr) return 0;
+  const std::size_t sampled = std::min(rows->cells.size(), kSampledCells);
+  std::uint64_t bytes = 0;
+  for (const sql::Cell& cell : std::span(rows->cells).first(sampled))
+    bytes += kBytesPerValue + (2 * content_size(cell));
+  return rows->columns.bytes() + (sampled == 0 ? 0 : bytes / sampled * rows->cells.size());
+}
+
+}  // namespace lockstep::api::hrana

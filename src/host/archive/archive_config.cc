@@ -1,0 +1,91 @@
+#include "host/archive/archive_config.h"
+
+#include <chrono>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+#include "base/duration.h"
+#include "host/config/json_settings.h"
+#include "host/os/small_file.h"
+
+namespace lockstep::host {
+namespace {
+
+constexpr std::size_t kArchiveConfigBytesMax = 1U << 20U;
+constexpr std::size_t kArchiveObjectBytesMax = 128U << 20U;
+
+Status read_period(const JsonSettings& json, std::string_view key, Duration least, Duration most,
+                   Duration& value) {
+  std::string text;
+  TRY(json.read(key, text));
+  if (text.empty()) return {};
+  const auto parsed = parse_duration(text);
+  if (!parsed || *parsed < least || *parsed > most)
+    return json.invalid(key, "must be a duration from " + to_string(least) + " to " +
+                                 to_string(most) + ", with a unit of ms, s, m or h");
+  value = *parsed;
+  return {};
+}
+
+Result<ArchiveConfig> parse_archive_config(std::string_view text, StoreAccess access,
+                                           std::size_t connections) {
+  constexpr Duration kLongest = std::chrono::hours(100'000);
+  TRY_ASSIGN(const JsonSettings json, JsonSettings::parse(text));
+  TRY(json.allow_only({"version", "type", "sub", "interval", "base_interval", "retention"}));
+  std::uint64_t version = 1;
+  TRY(json.read("version", version));
+  if (version != 1) return json.invalid("version", "must be 1");
+  ArchiveConfig config;
+  node::ArchivePolicy& policy = config.policy;
+  TRY(read_period(json, "interval", milliseconds(10), seconds(60), policy.interval));
+  TRY(read_period(json, "base_interval", seconds(1), kLongest, policy.base_interval));
+  TRY(read_period(json, "retention", seconds(1), kLongest, policy.retention));
+  while (config.stores.size() < connections) {
+    TRY_ASSIGN(StoreLocation location, open_object_store(json, access));
+    config.stores.emplace_back(std::move(location));
+  }
+  return config;
+}
+
+}  // namespace
+
+ArchiveStore::ArchiveStore(StoreLocation location)
+    : store_(std::move(location.store)), prefix_(std::move(location.key)) {
+  if (!prefix_.ends_with('/')) prefix_ += '/';
+}
+
+Status ArchiveStore::put(const std::string& name, const std::string& bytes) {
+  return store_->put(prefix_ + name, bytes);
+}
+
+Result<std::string> ArchiveStore::get(const std::string& name) {
+  std::string bytes;
+  TRY(store_->get(prefix_ + name, [&](std::string_view piece) -> Status {
+    if (bytes.size() + piece.size() > kArchiveObjectBytesMax)
+      return fail(Errc::corrupt, "the archive object " + name + " is corrupt: it exceeds 128 MiB");
+    bytes += piece;
+    return {};
+  }));
+  return bytes;
+}
+
+Result<std::vector<std::string>> ArchiveStore::list(const std::string& prefix) {
+  TRY_ASSIGN(std::vector<ObjectInfo> objects, store_->list(prefix_ + prefix));
+  std::vector<std::string> names;
+  names.reserve(objects.size());
+  for (ObjectInfo& object : objects)
+    names.push_back(std::move(object.key.erase(0, prefix_.size())));
+  return names;
+}
+
+Result<ArchiveConfig> read_archive_config(const std::string& path, StoreAccess access,
+                                          std::size_t connections) {
+  const auto text = read_small_file(path, kArchiveConfigBytesMax);
+  if (!text) return fail(Errc::invalid, text.error().text);
+  auto config = parse_archive_config(*text, access, connections);
+  if (!config) return fail(Errc::invalid, path + ": " + config.error().text);
+  return config;
+}
+
+}  // namespace lockstep::host

@@ -1,0 +1,83 @@
+#include "host/backup/backup_config.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <cstdint>
+#include <string_view>
+
+#include "base/duration.h"
+#include "host/config/json_settings.h"
+#include "host/os/small_file.h"
+
+namespace lockstep::host {
+namespace {
+
+// Accepts a duration such as "5m", or a number of nanoseconds.
+Status read_period(const JsonSettings& json, std::string_view key, Duration& value) {
+  std::string text;
+  std::uint64_t count = 0;
+  if (json.read(key, text)) {
+    if (!text.empty()) value = parse_duration(text).value_or(Duration{});
+  } else {
+    value = json.read(key, count) ? Duration(count) : Duration{};
+  }
+  if (value >= milliseconds(1) && value <= std::chrono::hours(8760)) return {};
+  return json.invalid(key,
+                      R"(must be a duration from "1ms" to "8760h", with a unit of ms, s, m or h)");
+}
+
+// One file may serve both flags, so each accepts the keys of the other.
+Result<JsonSettings> parse_backup_json(const std::string& text) {
+  TRY_ASSIGN(JsonSettings json, JsonSettings::parse(text));
+  TRY(json.allow_only({"version", "type", "sub", "interval", "no_compress", "timestamp", "vacuum",
+                       "timeout", "continue_on_failure"}));
+  std::uint64_t version = 1;
+  TRY(json.read("version", version));
+  if (version > 1) return json.invalid("version", "must be 1");
+  return json;
+}
+
+Result<BackupConfig> parse_backup_config(const std::string& text) {
+  TRY_ASSIGN(const JsonSettings json, parse_backup_json(text));
+  BackupConfig config;
+  TRY(read_period(json, "interval", config.interval));
+  TRY(json.read("no_compress", config.no_compress));
+  TRY(json.read("timestamp", config.timestamp));
+  TRY(json.read("vacuum", config.vacuum));
+  TRY_ASSIGN(config.target, open_object_store(json, StoreAccess::write));
+  return config;
+}
+
+Result<RestoreConfig> parse_restore_config(const std::string& text) {
+  TRY_ASSIGN(const JsonSettings json, parse_backup_json(text));
+  RestoreConfig config;
+  TRY(read_period(json, "timeout", config.timeout));
+  TRY(json.read("continue_on_failure", config.continue_on_failure));
+  TRY_ASSIGN(config.source, open_object_store(json, StoreAccess::read));
+  return config;
+}
+
+template <class Parsed>
+Result<Parsed> read_config_file(std::string_view flag, const std::string& path,
+                                Result<Parsed> (*parse)(const std::string&)) {
+  if (path.starts_with('{'))
+    return fail(Errc::invalid, fmt::format("flag {}: give the name of a file, not JSON", flag));
+  const auto text = read_small_file(path, std::size_t{1} << 20);
+  if (!text) return fail(Errc::invalid, fmt::format("flag {}: {}", flag, text.error().text));
+  auto config = parse(*text);
+  if (config) return config;
+  return fail(Errc::invalid, fmt::format("flag {}: {}: {}", flag, path, config.error().text));
+}
+
+}  // namespace
+
+Result<BackupConfig> read_backup_config(const std::string& path) {
+  return read_config_file("-auto-backup", path, parse_backup_config);
+}
+
+Result<RestoreConfig> read_restore_config(const std::string& path) {
+  return read_config_file("-auto-restore", path, parse_restore_config);
+}
+
+}  // namespace lockstep::host

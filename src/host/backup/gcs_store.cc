@@ -1,0 +1,214 @@
+#include "host/backup/gcs_store.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+#include <boost/json/value.hpp>
+#include <cstdint>
+#include <cstdlib>
+#include <utility>
+
+#include "api/json/json_object.h"
+#include "host/backup/gcs_token.h"
+#include "host/backup/remote_requests.h"
+#include "host/config/json_settings.h"
+#include "host/os/entropy.h"
+
+namespace lockstep::host {
+namespace {
+
+constexpr unsigned kResumeIncomplete = 308;
+
+class GcsStore final : public ObjectStore {
+ public:
+  GcsStore(std::string endpoint, std::string bucket, GcsToken token,
+           std::unique_ptr<CurlClient> client)
+      : endpoint_(std::move(endpoint)),
+        bucket_(std::move(bucket)),
+        token_(std::move(token)),
+        client_(std::move(client)) {}
+
+  Status put_stream(const std::string& key, const ObjectSource& source,
+                    const std::string& id) override {
+    api::JsonObject resource;
+    resource.text("name", key);
+    if (!id.empty())
+      resource.raw("metadata", api::JsonObject().text("rqlite-auto-backup-id", id).print());
+    const std::string url = fmt::format("{}/upload/storage/v1/b/{}/o", endpoint_, bucket_);
+    PartReader parts(source);
+    TRY_ASSIGN(std::string_view part, parts.next(kUploadPartBytes));
+    if (parts.is_last()) return put_whole(key, url, resource.print(), part);
+
+    TRY_ASSIGN(const CurlResponse created,
+               send("POST", url + "?uploadType=resumable",
+                    {{"content-type", "application/json; charset=UTF-8"}}, resource.print()));
+    TRY(check(created, "POST", key));
+    const std::string session(created.header("location"));
+    for (std::uint64_t offset = 0;; offset += kUploadPartBytes) {
+      TRY(put_chunk(key, session, offset, part, parts.is_last()));
+      if (parts.is_last()) return {};
+      TRY_ASSIGN(part, parts.next(kUploadPartBytes));
+    }
+  }
+
+  Status get(const std::string& key, const ObjectSink& sink) override {
+    const auto make = [&](const CurlHeaders& range) {
+      return authorize("GET", object_url(key) + "?alt=media", range, {});
+    };
+    TRY_ASSIGN(const CurlResponse response,
+               download_with_retries(*client_, make, "x-goog-generation", sink));
+    return check(response, "GET", key);
+  }
+
+  Result<std::string> backup_id(const std::string& key) override {
+    TRY_ASSIGN(const CurlResponse response, send("GET", object_url(key)));
+    if (response.status == 404) return std::string();
+    TRY(check(response, "GET", key));
+    return json_text_at(response.body, "/metadata/rqlite-auto-backup-id");
+  }
+
+  Result<std::vector<ObjectInfo>> list(const std::string& prefix) override {
+    const std::string url =
+        fmt::format("{}/storage/v1/b/{}/o?prefix={}", endpoint_, bucket_, percent_encode(prefix));
+    std::vector<ObjectInfo> objects;
+    std::string token;
+    do {
+      TRY_ASSIGN(const CurlResponse page,
+                 send("GET", token.empty() ? url : url + "&pageToken=" + percent_encode(token)));
+      TRY(check(page, "GET", prefix));
+      boost::system::error_code error;
+      const boost::json::value json = boost::json::parse(page.body, error);
+      if (!json.is_object())
+        return fail(Errc::io, fmt::format("the listing of {} is not JSON", describe(prefix)));
+      if (const auto* items = json.find_pointer("/items", error);
+          items != nullptr && items->is_array()) {
+        for (const auto& item : items->get_array()) {
+          const std::string text = boost::json::serialize(item);
+          objects.push_back({json_text_at(text, "/name"),
+                             std::strtoull(json_text_at(text, "/size").c_str(), nullptr, 10)});
+        }
+      }
+      token = json_text_at(page.body, "/nextPageToken");
+    } while (!token.empty());
+    std::ranges::sort(objects, {}, &ObjectInfo::key);
+    return objects;
+  }
+
+  Status remove(const std::string& key) override {
+    TRY_ASSIGN(const CurlResponse response, send("DELETE", object_url(key)));
+    return response.status == 404 ? Status{} : check(response, "DELETE", key);
+  }
+
+  void cancel() override { client_->cancel(); }
+  [[nodiscard]] std::string describe(const std::string& key) const override {
+    return fmt::format("gs://{}/{}", bucket_, key);
+  }
+
+ private:
+  [[nodiscard]] std::string object_url(const std::string& key) const {
+    return fmt::format("{}/storage/v1/b/{}/o/{}", endpoint_, bucket_, percent_encode(key));
+  }
+
+  Result<CurlRequest> authorize(const char* method, const std::string& url,
+                                const CurlHeaders& headers, std::string_view body) {
+    TRY_ASSIGN(const std::string token, token_.get(*client_));
+    CurlRequest request;
+    request.method = method;
+    request.url = url;
+    request.headers = headers;
+    request.headers.emplace_back("authorization", "Bearer " + token);
+    request.body = body;
+    request.timeout = {};
+    request.max_body_bytes = kUploadPartBytes;
+    return request;
+  }
+
+  Result<CurlResponse> send(const char* method, const std::string& url,
+                            const CurlHeaders& headers = {}, std::string_view body = {}) {
+    return send_with_retries(*client_, [&] { return authorize(method, url, headers, body); });
+  }
+
+  Status check(const CurlResponse& response, std::string_view method, const std::string& key) {
+    if (response.ok()) return {};
+    if (response.status == 401) token_.forget();
+    const std::string reason =
+        percent_encode(json_text_at(response.body, "/error/errors/0/reason").substr(0, 64));
+    const bool is_denied = response.status == 401 || response.status == 403;
+    return fail(response.status == 404 ? Errc::not_found : Errc::io,
+                fmt::format("{} {} returned status {}{}{}{}", method, describe(key),
+                            response.status, reason.empty() ? "" : " ", reason,
+                            is_denied ? "; check the permissions of the service account" : ""));
+  }
+
+  Status put_whole(const std::string& key, const std::string& url, const std::string& resource,
+                   std::string_view content) {
+    const std::string boundary = fmt::format("{:016x}{:016x}", draw_seed(), draw_seed());
+    const std::string body = fmt::format(
+        "--{0}\r\nContent-Type: application/json; charset=UTF-8\r\n\r\n{1}\r\n"
+        "--{0}\r\nContent-Type: application/octet-stream\r\n\r\n{2}\r\n--{0}--\r\n",
+        boundary, resource, content);
+    TRY_ASSIGN(const CurlResponse response,
+               send("POST", url + "?uploadType=multipart",
+                    {{"content-type", "multipart/related; boundary=" + boundary}}, body));
+    return check(response, "POST", key);
+  }
+
+  // The server may keep only the beginning of a chunk. Its Range header says how much it has.
+  Status put_chunk(const std::string& key, const std::string& session, std::uint64_t offset,
+                   std::string_view chunk, bool is_last) {
+    const std::uint64_t end = offset + chunk.size();
+    const std::string total = is_last ? std::to_string(end) : "*";
+    while (true) {
+      const std::string range = fmt::format("bytes {}-{}/{}", offset, end - 1, total);
+      TRY_ASSIGN(const CurlResponse response,
+                 send("PUT", session, {{"content-range", range}}, chunk));
+      if (response.status != kResumeIncomplete) return check(response, "PUT", key);
+      const std::string kept(response.header("range"));
+      const std::uint64_t stored =
+          kept.starts_with("bytes=0-") ? std::strtoull(kept.substr(8).c_str(), nullptr, 10) + 1 : 0;
+      if (stored == end && !is_last) return {};
+      if (stored <= offset || stored >= end)
+        return fail(Errc::io, fmt::format("the upload of {} stopped at byte {} of {}",
+                                          describe(key), stored, end));
+      chunk.remove_prefix(stored - offset);
+      offset = stored;
+    }
+  }
+
+  const std::string endpoint_;
+  const std::string bucket_;
+  GcsToken token_;
+  const std::unique_ptr<CurlClient> client_;
+};
+
+}  // namespace
+
+Result<StoreLocation> open_gcs_store(const JsonSettings& sub) {
+  TRY(sub.allow_only({"project_id", "bucket", "name", "credentials_path", "endpoint"}));
+  std::string bucket;
+  std::string name;
+  std::string key_file;
+  std::string given = "https://storage.googleapis.com";
+  TRY(sub.read("bucket", bucket));
+  TRY(sub.read("name", name));
+  TRY(sub.read("credentials_path", key_file));
+  TRY(sub.read("endpoint", given));
+  if (bucket.empty() || percent_encode(bucket) != bucket)
+    return sub.invalid("bucket", "must be the name of a bucket, without gs:// or a path");
+  if (name.empty()) return sub.invalid("name", "is required");
+  const auto endpoint = parse_store_endpoint(given);
+  if (!endpoint)
+    return sub.invalid("endpoint", "must be a host or an http(s) URL, without a user or query");
+  if (key_file.empty() || key_file.contains('{'))
+    return sub.invalid("credentials_path", "must be the path of a service account's key file");
+  auto token = GcsToken::from_key_file(key_file);
+  if (!token) return sub.invalid("credentials_path", "is not usable: " + token.error().text);
+  TRY_ASSIGN(auto client, CurlClient::open());
+  return StoreLocation{
+      std::make_unique<GcsStore>(endpoint->url(), bucket, std::move(*token), std::move(client)),
+      name};
+}
+
+}  // namespace lockstep::host

@@ -1,0 +1,33 @@
+#include "host/backup/node_requests.h"
+
+#include <utility>
+#include <variant>
+
+#include "api/json/json_request.h"
+
+namespace lockstep::host {
+
+Status outcome_of(const Result<node::Answer>& answer) {
+  if (!answer) return std::unexpected(answer.error());
+  if (!answer->result.error.empty()) return fail(Errc::invalid, answer->result.error);
+  for (const sql::StatementResult& statement : answer->result.statements) {
+    if (const auto* error = std::get_if<sql::SqlError>(&statement.outcome))
+      return fail(Errc::invalid, error->text);
+  }
+  return {};
+}
+
+void has_user_schema(node::Node& node, node::ReadLevel level,
+                     std::move_only_function<void(Result<bool>)> done) {
+  node.read(
+      level,
+      api::single_statement("SELECT 1 FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*' LIMIT 1",
+                            {.kind = wire::CommandKind::query}),
+      seconds(30), [done = std::move(done)](const Result<node::Answer>& answer) mutable {
+        if (const Status read = outcome_of(answer); !read)
+          return done(std::unexpected(read.error()));
+        done(!std::get<sql::Rows>(answer->result.statements.at(0).outcome).cells.empty());
+      });
+}
+
+}  // namespace lockstep::host

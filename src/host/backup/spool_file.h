@@ -1,0 +1,38 @@
+// A temporary copy of a database in the data directory. The file has no name, so a crash leaves
+// nothing behind. All calls block, and one thread uses it at a time.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/result.h"
+
+namespace lockstep::host {
+
+class SpoolFile {
+ public:
+  explicit SpoolFile(std::string directory) : directory_(std::move(directory)) {}
+  ~SpoolFile() { clear(); }
+  SpoolFile(const SpoolFile&) = delete;
+  SpoolFile& operator=(const SpoolFile&) = delete;
+
+  // Fails with Errc::no_space rather than take the last 256 MiB of the disk, or its last tenth if
+  // that is less, because the node needs that space for writes.
+  Status append(std::string_view bytes);
+  // Returns up to `bytes` bytes, and nothing at the end.
+  [[nodiscard]] Result<std::string> read(std::uint64_t offset, std::size_t bytes) const;
+  void clear();
+  [[nodiscard]] std::uint64_t size() const { return size_; }
+
+ private:
+  [[nodiscard]] std::unexpected<Error> failure(std::string_view action) const;
+
+  const std::string directory_;
+  int descriptor_ = -1;
+  std::uint64_t size_ = 0;
+};
+
+}  // namespace lockstep::host

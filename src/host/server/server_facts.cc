@@ -1,0 +1,42 @@
+#include "host/server/server_facts.h"
+
+#include <string>
+
+#include "host/http/http_ports.h"
+#include "host/peer/node_links.h"
+#include "host/runtime/loop.h"
+#include "host/server/recovery_file.h"
+
+namespace lockstep::host {
+
+HostFacts port_facts(const Config& config, const Advertised& advertised, HttpPorts& http,
+                     NodeLinks& links, const Loop& loop) {
+  return {.http_bind_addr = config.http_addr,
+          .http_allow_origin = config.http_allow_origin,
+          .raft_adv_addr = advertised.raft_addr,
+          .http_connections = http.api().connections(),
+          .http_requests = http.api().requests(),
+          .http_held_bytes = http.api().held_bytes(),
+          .http_held_bytes_max = config.max_memory,
+          .http_tls = tls_status(config, http.credentials().get(), http.api().failed_handshakes()),
+          .write_queue = {},
+          .longest_turn = loop.longest_turn(),
+          .longest_turn_cpu = loop.longest_turn_cpu(),
+          .mux = links.status(advertised.raft_addr),
+          .peer_links = links.counts().incoming,
+          .frames_dropped = links.counts().frames_dropped};
+}
+
+Result<std::optional<raft::Membership>> read_forced_recovery(const Config& config,
+                                                             const Advertised& advertised,
+                                                             LogSink& log) {
+  const NodeId self = node_options(config, advertised, /*seed=*/0).self;
+  TRY_ASSIGN(auto members, read_recovery_file(config.data_folder, self, advertised.raft_addr));
+  if (members)
+    log.write(LogLevel::warning, "recovery",
+              "forced recovery: replacing the cluster membership with the " +
+                  std::to_string(members->members.size()) + " member(s) in raft/peers.json");
+  return members;
+}
+
+}  // namespace lockstep::host

@@ -1,0 +1,46 @@
+// Streams need a real node, so tests of the handler must not reach them. These definitions keep the
+// linker from taking the real ones, which would bring the real Node along with the fake.
+#include <cstdlib>
+
+#include "node/node.h"
+#include "node/stream/streams.h"
+
+namespace lockstep::node {
+
+// NOLINTBEGIN(performance-unnecessary-value-param): the signatures are those of the real class.
+Streams& Node::streams() {
+  std::abort();
+}
+Result<StreamId> Streams::open(Owner /*owner*/) {
+  std::abort();
+}
+void Streams::close(StreamId /*id*/, std::string /*reason*/) {
+  std::abort();
+}
+bool Streams::is_open(StreamId /*id*/) const {
+  std::abort();
+}
+bool Streams::is_autocommit(StreamId /*id*/) const {
+  std::abort();
+}
+void Streams::begin_request(StreamId /*id*/, StreamRequest /*request*/) {
+  std::abort();
+}
+void Streams::execute(StreamId /*id*/, std::string /*command*/, StatementFn /*done*/) {
+  std::abort();
+}
+void Streams::describe(StreamId /*id*/, std::string /*command*/, StatementFn /*done*/) {
+  std::abort();
+}
+void Streams::end_request(StreamId /*id*/, std::string /*response*/, RequestEndFn /*done*/) {
+  std::abort();
+}
+void Streams::find_key(IdempotencyKey /*key*/, RequestEndFn /*done*/) {
+  std::abort();
+}
+StreamsStatus Streams::status() const {
+  std::abort();
+}
+// NOLINTEND(performance-unnecessary-value-param)
+
+}  // namespace lockstep::node

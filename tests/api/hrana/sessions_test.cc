@@ -1,0 +1,99 @@
+#include "api/hrana/sessions.h"
+
+#include <gtest/gtest.h>
+
+#include "base/rng.h"
+
+namespace lockstep::api::hrana {
+namespace THIS_FILE {
+
+class HranaSessions : public testing::Test {
+ protected:
+  std::string open(node::StreamId stream) {
+    sessions_.add(stream, "ann");
+    return sessions_.issue_baton(stream, false);
+  }
+  // Returns the code of the failure, or "".
+  std::string_view resolve(node::StreamId stream, std::vector<Operation> operations) {
+    last_ = {.operations = std::move(operations), .uses_stored_sql = true};
+    const auto resolved = sessions_.resolve_stored_sql(stream, last_);
+    return resolved ? "" : resolved.error().code.name;
+  }
+  static Operation store(std::int32_t id, std::string text) {
+    return {.kind = Operation::Kind::store_sql,
+            .sql = {id, std::make_shared<const std::string>(std::move(text))}};
+  }
+  static Operation use(std::int32_t id) { return {.kind = Operation::Kind::sequence, .sql = {id}}; }
+  static Operation drop(std::int32_t id) {
+    return {.kind = Operation::Kind::close_sql, .sql = {id}};
+  }
+
+  Sessions sessions_{[rng = Rng(1)]() mutable { return rng.next(); }};
+  Pipeline last_;
+};
+
+TEST_F(HranaSessions, a_baton_is_valid_once_and_for_its_user) {
+  const std::string first = open(7);
+  EXPECT_EQ(sessions_.find(first, "ann").stream, 7U);
+  EXPECT_FALSE(sessions_.find(first, "ann").is_used);
+  EXPECT_FALSE(sessions_.find(first, "bob").stream);
+  sessions_.use_baton(7);
+  EXPECT_TRUE(sessions_.find(first, "ann").is_used);
+  EXPECT_FALSE(sessions_.find("", "ann").stream);
+  const std::string second = sessions_.issue_baton(7, true);
+  EXPECT_TRUE(was_issued_in_transaction(second));
+  EXPECT_FALSE(was_issued_in_transaction(first));
+  sessions_.use_baton(7);
+  EXPECT_FALSE(sessions_.find(first, "ann").stream);
+}
+
+TEST_F(HranaSessions, only_the_newest_reasons_are_kept_and_only_for_their_user) {
+  const std::string baton = open(1);
+  sessions_.remove(1, "idle");
+  EXPECT_FALSE(sessions_.find(baton, "ann").stream);
+  EXPECT_EQ(sessions_.find(baton, "bob").reason, "");
+  for (node::StreamId stream = 2; stream <= kRememberedClosedStreamsMax + 1; ++stream) {
+    ASSERT_EQ(sessions_.find(baton, "ann").reason, "idle");
+    open(stream);
+    sessions_.remove(stream, "other");
+  }
+  EXPECT_EQ(sessions_.find(baton, "ann").reason, "");
+}
+
+TEST_F(HranaSessions, an_id_has_the_text_of_its_place_in_the_pipeline) {
+  open(1);
+  ASSERT_EQ(resolve(1, {store(5, "A"), use(5), drop(5), drop(6), store(5, "B"), use(5)}), "");
+  EXPECT_EQ(*last_.operations[1].sql.text, "A");
+  EXPECT_EQ(*last_.operations[5].sql.text, "B");
+}
+
+TEST_F(HranaSessions, a_refused_pipeline_stores_and_frees_nothing) {
+  open(1);
+  ASSERT_EQ(resolve(1, {store(5, "A")}), "");
+  EXPECT_EQ(resolve(1, {store(6, "B"), store(5, "C")}), "INVALID_REQUEST");
+  EXPECT_EQ(resolve(1, {drop(5), use(6)}), "INVALID_REQUEST");
+  EXPECT_EQ(resolve(1, {use(5)}), "");
+}
+
+TEST_F(HranaSessions, stored_sql_is_bounded_for_each_stream_and_for_all) {
+  std::vector<Operation> many;
+  for (std::int32_t id = 0; std::cmp_less(id, kStoredTextsMax); ++id)
+    many.push_back(store(id, "A"));
+  open(100);
+  EXPECT_EQ(resolve(100, many), "");
+  EXPECT_EQ(resolve(100, {store(-1, "A")}), "REQUEST_TOO_LARGE");
+  sessions_.remove(100, "closed");
+
+  const Operation large = store(1, std::string(kStoredBytesMax - 1'000, ' '));
+  const node::StreamId fitting = kAllStoredBytesMax / kStoredBytesMax;
+  for (node::StreamId stream = 0; stream <= fitting; ++stream) {
+    open(stream);
+    EXPECT_EQ(resolve(stream, {large}), stream < fitting ? "" : "UNAVAILABLE");
+  }
+  EXPECT_EQ(resolve(0, {store(2, std::string(1'000, ' '))}), "REQUEST_TOO_LARGE");
+  sessions_.remove(0, "closed");
+  EXPECT_EQ(resolve(fitting, {large}), "");
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::api::hrana

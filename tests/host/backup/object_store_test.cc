@@ -1,0 +1,138 @@
+// Listing, removal and part boundaries. ci/e2e/backup tests uploads and downloads with real nodes.
+#include "host/backup/object_store.h"
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+#include <openssl/evp.h>
+#include <openssl/pem.h>
+#include <openssl/rsa.h>
+
+#include <filesystem>
+#include <fstream>
+#include <utility>
+
+#include "api/json/json_object.h"
+#include "host/backup/remote_requests.h"
+#include "host/config/json_settings.h"
+#include "tests/host/support/world.h"
+#include "tests/small_server.h"
+
+namespace lockstep::host {
+namespace THIS_FILE {
+
+std::unique_ptr<ObjectStore> store_of(std::string_view type, const api::JsonObject& sub) {
+  const auto json = api::JsonObject().text("type", type).raw("sub", sub.print()).print();
+  return open_object_store(JsonSettings::parse(json).value(), StoreAccess::write).value().store;
+}
+
+std::string listing(ObjectStore& store, const std::string& prefix) {
+  const auto objects = store.list(prefix);
+  if (!objects) return objects.error().text;
+  std::string text;
+  for (const ObjectInfo& object : *objects) text += fmt::format("{}={} ", object.key, object.bytes);
+  return text;
+}
+
+std::string url_of(SmallServer& server) {
+  return fmt::format("http://127.0.0.1:{}", server.address().port);
+}
+
+TEST(FileStore, lists_by_prefix_and_removes) {
+  const TemporaryFolder folder;
+  const auto store =
+      store_of("file", api::JsonObject().text("dir", folder.path()).text("name", "n"));
+  for (const char* key : {"a/log/2", "a/log/1", "a/base", "b"}) ASSERT_TRUE(store->put(key, key));
+  EXPECT_EQ(listing(*store, ""), "a/base=6 a/log/1=7 a/log/2=7 b=1 ");
+  EXPECT_TRUE(store->remove("a/log/1"));
+  EXPECT_TRUE(store->remove("a/log/1"));
+  EXPECT_EQ(listing(*store, "a/l"), "a/log/2=7 ");
+  EXPECT_EQ(listing(*store, "c/"), "");
+  EXPECT_EQ(store->put("../outside", "").error().code, Errc::invalid);
+  store->cancel();
+  EXPECT_EQ(store->put("b", "").error().code, Errc::refused);
+}
+
+TEST(FileStore, failed_upload_keeps_the_old_object_and_its_id) {
+  const TemporaryFolder folder;
+  const auto store =
+      store_of("file", api::JsonObject().text("dir", folder.path()).text("name", "n"));
+  std::string_view old = "old";
+  ASSERT_TRUE(store->put_stream("n", [&] { return std::exchange(old, {}); }, "1"));
+  bool is_first = true;
+  const auto failing = [&]() -> Result<std::string_view> {
+    if (std::exchange(is_first, false)) return "longer";
+    return fail(Errc::io, "broken");
+  };
+  EXPECT_FALSE(store->put_stream("n", failing, "2"));
+  EXPECT_EQ(listing(*store, "n"), "n=3 ");
+  EXPECT_EQ(store->backup_id("n"), "1");
+  EXPECT_EQ(std::distance(std::filesystem::directory_iterator(folder.path()), {}), 2);
+  ASSERT_TRUE(store->remove("n"));
+  EXPECT_EQ(store->backup_id("n"), "");
+}
+
+TEST(PartReader, full_last_part_is_known_to_be_last) {
+  std::string_view all = "abcdef";
+  const ObjectSource source = [&] { return std::exchange(all, {}); };
+  PartReader parts(source);
+  EXPECT_EQ(parts.next(3), "abc");
+  EXPECT_FALSE(parts.is_last());
+  EXPECT_EQ(parts.next(3), "def");
+  EXPECT_TRUE(parts.is_last());
+}
+
+TEST(S3Store, follows_the_pages_of_a_listing) {
+  SmallServer server([](auto& asked) {
+    if (asked.line().starts_with("DELETE")) return SmallServer::answer(404, "");
+    return SmallServer::answer(
+        200, asked.line().contains("/b/?continuation-token=x%2By&list-type=2&prefix=p%2F")
+                 ? "<ListBucketResult><Contents><Key>p/2</Key><Size>5</Size></Contents>"
+                   "</ListBucketResult>"
+                 : "<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>x+y"
+                   "</NextContinuationToken><Contents><Key>p/&amp;</Key><Size>4</Size></Contents>"
+                   "</ListBucketResult>");
+  });
+  api::JsonObject sub;
+  sub.text("endpoint", url_of(server)).text("bucket", "b").text("path", "p");
+  const auto store = store_of("s3", sub.text("access_key_id", "i").text("secret_access_key", "s"));
+  EXPECT_EQ(listing(*store, "p/"), "p/&=4 p/2=5 ");
+  EXPECT_TRUE(store->remove("p/3"));
+  EXPECT_EQ(server.asked().back().line(), "DELETE /b/p/3 HTTP/1.1");
+}
+
+std::string new_rsa_key() {
+  const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key(EVP_RSA_gen(2048), EVP_PKEY_free);
+  const std::unique_ptr<BIO, decltype(&BIO_free)> pem(BIO_new(BIO_s_mem()), BIO_free);
+  PEM_write_bio_PrivateKey(pem.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+  std::string text(BIO_ctrl_pending(pem.get()), '\0');
+  BIO_read(pem.get(), text.data(), static_cast<int>(text.size()));
+  return text;
+}
+
+TEST(GcsStore, follows_the_pages_of_a_listing) {
+  SmallServer server([](auto& asked) {
+    if (asked.line().contains("/token"))
+      return SmallServer::answer(200, R"({"access_token":"t","expires_in":3600})");
+    if (asked.line().starts_with("DELETE")) return SmallServer::answer(404, "");
+    return SmallServer::answer(
+        200, asked.line().contains("/b/b/o?prefix=p%2F&pageToken=x%2By")
+                 ? R"({"items":[{"name":"p/2","size":"5"}]})"
+                 : R"({"nextPageToken":"x+y","items":[{"name":"p/1","size":"4"}]})");
+  });
+  const TemporaryFolder folder;
+  const std::string account = folder.path() + "/account.json";
+  std::ofstream(account) << api::JsonObject()
+                                .text("client_email", "e")
+                                .text("private_key", new_rsa_key())
+                                .text("token_uri", url_of(server) + "/token")
+                                .print();
+  api::JsonObject sub;
+  sub.text("endpoint", url_of(server)).text("bucket", "b").text("name", "p");
+  const auto store = store_of("gcs", sub.text("credentials_path", account));
+  EXPECT_EQ(listing(*store, "p/"), "p/1=4 p/2=5 ");
+  EXPECT_TRUE(store->remove("p/3"));
+  EXPECT_EQ(server.asked().back().line(), "DELETE /storage/v1/b/b/o/p%2F3 HTTP/1.1");
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::host
