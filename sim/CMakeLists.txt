@@ -1,5 +1,5 @@
-# The rooms of the simulator, from the ground up: check, machine, judges, world, clients, run. check/ is a
-# library of its own, for other programs to judge histories with. NAME_main.cc is the program lockstep-NAME.
+# The rooms of the simulator, from the ground up: check, machine, judges, world, clients, run, workload, app,
+# serve. check/ is a library of its own, for other programs to judge histories with. NAME_main.cc is the program lockstep-NAME.
 file(GLOB_RECURSE check_sources CONFIGURE_DEPENDS check/*.cc)
 file(GLOB_RECURSE sim_sources CONFIGURE_DEPENDS machine/*.cc judges/*.cc world/*.cc clients/*.cc run/*.cc)
 list(FILTER check_sources EXCLUDE REGEX "_main\\.cc$")
@@ -12,13 +12,30 @@ target_link_libraries(lockstep_check PUBLIC lockstep_base_sim)
 
 add_library(lockstep_sim STATIC ${sim_sources})
 lockstep_batch_by_folder(lockstep_sim)
+# The timeline page is compiled in.
+foreach(file page.html model.js plots.js view.js)
+  string(MAKE_C_IDENTIFIER ${file} variable)
+  file(READ run/explain/page/${file} ${variable})
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS run/explain/page/${file})
+endforeach()
+configure_file(run/explain/page/page_text.cc.in page_text.cc @ONLY)
+target_sources(lockstep_sim PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/page_text.cc)
 target_include_directories(lockstep_sim PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(lockstep_sim PUBLIC lockstep_check lockstep_api_sim PRIVATE lockstep_sqlite3)
+
+# Tests of the user's own SQL and application. serve/ has the sockets, and parses HTTP with the server's own code.
+file(GLOB app_sources CONFIGURE_DEPENDS workload/*.cc app/*.cc serve/*.cc)
+foreach(file http_parser.cc http_message.cc known_head.cc)
+  list(APPEND app_sources ${CMAKE_SOURCE_DIR}/src/host/http/${file})
+endforeach()
+add_library(lockstep_sim_app STATIC ${app_sources})
+lockstep_batch_by_folder(lockstep_sim_app)
+target_link_libraries(lockstep_sim_app PUBLIC lockstep_sim)
 
 add_executable(lockstep-check check/check_main.cc)
 target_link_libraries(lockstep-check PRIVATE lockstep_check)
 add_executable(lockstep-sim run/sim_main.cc)
-target_link_libraries(lockstep-sim PRIVATE lockstep_sim)
+target_link_libraries(lockstep-sim PRIVATE lockstep_sim_app)
 if(TCMALLOC AND NOT LOCKSTEP_SANITIZE)
   target_link_libraries(lockstep-sim PRIVATE ${TCMALLOC})
   target_link_options(lockstep-sim PRIVATE -static-libstdc++)

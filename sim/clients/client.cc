@@ -11,16 +11,9 @@ namespace lockstep::sim {
 namespace {
 
 constexpr Duration kRetryPauseMax = milliseconds(300);
-constexpr std::uint64_t kProcessStride = 1'000;  // process numbers of one client lie this far apart
 constexpr Duration kBeat = milliseconds(100);    // of clients that ask in step
 constexpr std::uint64_t kJitterMax = 5'000'000;  // ns
 constexpr std::size_t kLongAnswer = 1u << 20;    // no answer here is as long
-
-// With others, answers of a second try would have to be told apart from those of the first.
-bool can_have_key(Act act) {
-  return act == Act::write || act == Act::cas || act == Act::increment || act == Act::transfer ||
-         act == Act::insert_random;
-}
 
 bool gathers(const api::WriteQueue::Options& queue) {
   return std::min({queue.capacity, queue.batch_size, queue.bytes_max, queue.batch_bytes_max}) > 1 &&
@@ -41,6 +34,22 @@ std::size_t draw_weighted(Rng& rng, const std::array<unsigned, n>& weights) {
 
 }  // namespace
 
+// With others, answers of a second try would have to be told apart from those of the first.
+bool can_have_key(Act act) {
+  return act == Act::write || act == Act::cas || act == Act::increment || act == Act::transfer ||
+         act == Act::insert_random || is_interactive(act);
+}
+
+void cancel_a_write(World& world, std::uint64_t choice) {
+  const auto leader = world.leader();
+  if (!leader) return;
+  world.machine(*leader).as_step([&world, choice](node::Node& node) {
+    const auto writes = node.writes();
+    if (!writes.empty() && node.cancel_write(writes[choice % writes.size()].id))
+      world.trace().count(Sign::cancelled_write);
+  });
+}
+
 void add_unanswered(const Task& task, std::uint64_t client, std::int64_t called, Record& record) {
   if (task.act != Act::write && task.act != Act::cas && task.act != Act::transaction) return;
   const Exchange exchange;
@@ -55,10 +64,11 @@ void add_unanswered(const Task& task, std::uint64_t client, std::int64_t called,
                 record);
 }
 
-Client::Client(World& world, Record& record, std::uint64_t number)
+Client::Client(World& world, Record& record, std::uint64_t number, ClientObserver* observer)
     : world_(world),
       record_(record),
       number_(number),
+      observer_(observer),
       rng_(world.rng().derive("client", number)),
       process_(number),
       in_step_(world.rng().derive("clients in step").chance(1, 4)),
@@ -68,6 +78,13 @@ void Client::start(TimePoint until) {
   until_ = until;
   idle_ = false;
   think();
+}
+
+void Client::perform(Operation operation) {
+  idle_ = false;
+  given_ = std::move(operation);
+  record_.last_value = std::max(record_.last_value, given_->task.value);
+  invoke(given_->task, given_->unified);
 }
 
 void Client::think() {
@@ -143,31 +160,32 @@ Task Client::draw_task() {
 }
 
 void Client::act() {
-  Call call{.task = draw_task(), .request = {}, .called = world_.now().time_since_epoch().count()};
+  const Task task = draw_task();
   const bool unified = rng_.chance(1, 4);
-  call.request =
-      make_request(call.task, world_.swarm().keys, world_.swarm().client_timeout, unified);
-  if (call.task.rounds > 0 && rng_.chance(1, 5)) cancel_a_write_soon();
-  send(std::move(call));
+  if (task.rounds > 0 && rng_.chance(1, 5)) cancel_a_write_soon();
+  invoke(task, unified);
 }
 
-// As an operator would, it cancels one of the writes that the leader lists, of any client.
+void Client::invoke(const Task& task, bool unified) {
+  if (observer_ != nullptr) observer_->invoked(task, unified);
+  if (is_interactive(task.act)) return begin_interactive(task);
+  send({.task = task,
+        .request = make_request(task, world_.swarm().keys, world_.swarm().client_timeout, unified),
+        .called = world_.now().time_since_epoch().count()});
+}
+
 void Client::cancel_a_write_soon() {
   const auto span = static_cast<std::uint64_t>(world_.swarm().lanes.statement_pause_max.count());
   const Duration delay(rng_.below(3 * span));
-  world_.queue().after(delay, [&world = world_, choice = rng_.next()] {
-    const auto leader = world.leader();
-    if (!leader) return;
-    world.machine(*leader).as_step([&world, choice](node::Node& node) {
-      const auto writes = node.writes();
-      if (!writes.empty() && node.cancel_write(writes[choice % writes.size()].id))
-        world.trace().count(Sign::cancelled_write);
-    });
+  world_.queue().after(delay, [this, choice = rng_.next()] {
+    if (observer_ != nullptr) observer_->cancels(choice);
+    cancel_a_write(world_, choice);
   });
 }
 
 void Client::add_request_in_flight(Record& record) const {
   if (in_flight_) add_unanswered(in_flight_->task, process_, in_flight_->called, record);
+  if (interactive_) add_interactive(record);
 }
 
 void Client::send(Call call) {
@@ -187,11 +205,25 @@ void Client::send(Call call) {
     if (world_.machine(i).running())
       call.applied = std::min(call.applied, world_.machine(i).node().applied());
   if (world_.trace().enabled()) trace_invoke(world_.trace(), process_, call.task);
+  if (observer_ != nullptr) observer_->sent_request();
   api::Request request = call.request;
   world_.clients().send(machine, std::move(request), world_.swarm().client_timeout,
                         [this, call = std::move(call)](const Exchange& exchange) mutable {
                           answered(std::move(call), exchange);
                         });
+}
+
+std::optional<Operation::Retry> Client::next_retry(const Call& call) {
+  const bool may_retry = call.task.has_key && call.may_have_happened;
+  if (given_) {
+    if (!may_retry || given_->retries.empty()) return std::nullopt;
+    const Operation::Retry retry = given_->retries.front();
+    given_->retries.erase(given_->retries.begin());
+    return retry;
+  }
+  const Duration pause(rng_.below(static_cast<std::uint64_t>(kRetryPauseMax.count())));
+  if (!may_retry || world_.now() + pause >= until_) return std::nullopt;
+  return Operation::Retry{draw_machine(), pause};
 }
 
 void Client::answered(Call call, const Exchange& exchange) {
@@ -205,10 +237,10 @@ void Client::answered(Call call, const Exchange& exchange) {
   if (call.may_have_happened && answer.outcome == check::Outcome::fail)
     answer.outcome = check::Outcome::info;
   call.may_have_happened = answer.outcome == check::Outcome::info;
-  const Duration pause(rng_.below(static_cast<std::uint64_t>(kRetryPauseMax.count())));
-  if (call.task.has_key && call.may_have_happened && world_.now() + pause < until_) {
-    call.task.machine = draw_machine();
-    world_.queue().after(pause,
+  if (const auto retry = next_retry(call)) {
+    call.task.machine = retry->machine;
+    if (observer_ != nullptr) observer_->retries(call.task, retry->pause);
+    world_.queue().after(retry->pause,
                          [this, call = std::move(call)]() mutable { send(std::move(call)); });
     return;
   }
@@ -218,7 +250,12 @@ void Client::answered(Call call, const Exchange& exchange) {
   judge_round(call, exchange, answer);
   judge_standing(call, exchange, answer);
   const bool is_kept = call.task.has_key && answer.outcome == check::Outcome::ok;
-  if (is_kept && call.task.value % 4 == 0) abuse_key(call.task);
+  if (given_) {
+    if (is_kept && given_->reuse_key_on) abuse_key(call.task, *given_->reuse_key_on);
+    idle_ = true;
+    return;
+  }
+  if (is_kept && call.task.value % 4 == 0) abuse_key(call.task, draw_machine());
   // A row of queued writes at one node: else a batch would hardly ever have three.
   const bool goes_on = call.task.act == Act::queue && answer.outcome == check::Outcome::ok &&
                        gathers(world_.swarm().write_queue) && world_.now() < until_;
@@ -226,9 +263,7 @@ void Client::answered(Call call, const Exchange& exchange) {
     // Odd ones are not waited for.
     call.task.value = record_.last_value =
         (record_.last_value + static_cast<std::int64_t>(rng_.between(1, 14))) | 1;
-    call.request =
-        make_request(call.task, world_.swarm().keys, world_.swarm().client_timeout, false);
-    return send(std::move(call));
+    return invoke(call.task, false);
   }
   think();
 }
@@ -293,12 +328,16 @@ void Client::judge_standing(const Call& call, const Exchange& exchange, const An
 }
 
 // A key belongs to the request that it came with. Another one is not carried out, whoever is asked.
-void Client::abuse_key(const Task& task) {
+void Client::abuse_key(const Task& task, std::size_t machine) {
+  if (observer_ != nullptr) {
+    observer_->reuses_key(task, machine);
+    observer_->sent_request();
+  }
   const Act act = task.act == Act::increment ? Act::insert_random : Act::increment;
   const Task other{.act = act, .value = task.value, .has_key = true};
   const Duration timeout = world_.swarm().client_timeout;
   world_.clients().send(
-      draw_machine(), make_request(other, world_.swarm().keys, timeout, false), timeout,
+      machine, make_request(other, world_.swarm().keys, timeout, false), timeout,
       [this, op = task.value](const Exchange& exchange) {
         const Answer answer = read_answer(exchange);
         if (exchange.fate != Fate::answered) return;

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <array>
 #include <utility>
 #include <vector>
 
@@ -11,9 +10,6 @@
 namespace lockstep::sim {
 namespace {
 
-constexpr std::array<const char*, 2> kTables = {"la", "lb"};
-constexpr std::int64_t kListsEach = 3;
-constexpr std::int64_t kStepsMax = 4;
 // Takes nothing for a key, so this always fails.
 constexpr const char* kFailure = R"j(["INSERT INTO la(k, x) VALUES(NULL, 0)"])j";
 constexpr std::uint64_t kTimeless = 1'000'000'000;  // process numbers of those without a time
@@ -40,7 +36,7 @@ struct Plan {
 Plan plan_of(std::int64_t value) {
   Plan plan;
   if (value == 0) {
-    for (std::size_t table = 0; table < kTables.size(); ++table) {
+    for (std::size_t table = 0; table < kListTables.size(); ++table) {
       for (std::int64_t list = 1; list <= kListsEach; ++list) {
         plan.steps.push_back({.table = table, .list = list});
       }
@@ -49,12 +45,12 @@ Plan plan_of(std::int64_t value) {
   }
   Rng rng = Rng(static_cast<std::uint64_t>(value)).derive("transaction");
   const bool reads = rng.chance(1, 4);
-  for (std::uint64_t count = rng.between(1, kStepsMax); count > 0; --count) {
+  for (std::uint64_t count = rng.between(1, kListStepsMax); count > 0; --count) {
     Step step;
     step.appends = rng.chance(1, 2) && !reads;
-    step.table = rng.below(kTables.size());
+    step.table = rng.below(kListTables.size());
     step.list = static_cast<std::int64_t>(rng.between(1, kListsEach));
-    step.element = value * kStepsMax + static_cast<std::int64_t>(plan.steps.size());
+    step.element = value * kListStepsMax + static_cast<std::int64_t>(plan.steps.size());
     plan.steps.push_back(step);
   }
   plan.fails = rng.chance(1, 6) && !plan.only_reads();
@@ -62,7 +58,7 @@ Plan plan_of(std::int64_t value) {
 }
 
 std::string sql_of(const Step& step) {
-  const char* table = kTables[step.table];
+  const char* table = kListTables[step.table];
   if (!step.appends) {
     return fmt::format(R"(["SELECT x FROM {} WHERE k = ? ORDER BY id", {}])", table, step.list);
   }
@@ -123,7 +119,7 @@ std::optional<std::string> add_transaction(const Observed& seen, Record& record)
   for (const Step& step : plan.steps) {
     t.steps.push_back(
         {.appends = step.appends,
-         .key = record.lists.names.of(fmt::format("{}{}", kTables[step.table], step.list)),
+         .key = record.lists.names.of(fmt::format("{}{}", kListTables[step.table], step.list)),
          .element = step.appends ? record.lists.names.of(std::to_string(step.element)) : 0,
          .known = false});
   }

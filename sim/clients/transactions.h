@@ -3,12 +3,19 @@
 // check::check_isolation().
 #pragma once
 
+#include <array>
+#include <cstdint>
 #include <optional>
 #include <string>
 
 #include "sim/clients/workload.h"
 
 namespace lockstep::sim {
+
+inline constexpr std::array<const char*, 2> kListTables = {"la", "lb"};
+inline constexpr std::int64_t kListsEach = 3;
+// Step i of a transaction appends the element Task::value * kListStepsMax + i.
+inline constexpr std::int64_t kListStepsMax = 4;
 
 // The statements that make its tables, as the body of one request. They may be repeated.
 std::string transactions_setup();

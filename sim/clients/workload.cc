@@ -78,6 +78,8 @@ std::string body_of(const Task& task, std::size_t keys) {
     case Act::any:
     case Act::queue:
     case Act::order:
+    case Act::interactive_lists:
+    case Act::interactive_bank:
     case Act::count_:
       break;
   }

@@ -86,4 +86,11 @@ Result<CommittedLog> replay_committed(const RaftOracle& raft, const WireOracle& 
   return log;
 }
 
+EntryAt committed_entries(const RaftOracle& raft, const WireOracle& wire) {
+  return [&raft, &wire](LogIndex index) -> const raft::Entry* {
+    if (index == LogIndex{} || index.value > raft.committed().size()) return nullptr;
+    return wire.entry(index, raft.committed()[index.value - 1].term);
+  };
+}
+
 }  // namespace lockstep::sim

@@ -10,6 +10,7 @@
 
 #include "base/result.h"
 #include "sim/check/history/history.h"
+#include "sim/judges/lineage/entry_lineage.h"
 #include "sim/judges/raft_oracle.h"
 #include "sim/judges/wire_oracle.h"
 #include "sim/judges/write_oracle.h"
@@ -26,5 +27,8 @@ struct CommittedLog {
 // Errc::not_found: the content of a committed entry is not known.
 Result<CommittedLog> replay_committed(const RaftOracle& raft, const WireOracle& wire,
                                       const WriteOracle& writes);
+
+// Both oracles must outlive the result.
+EntryAt committed_entries(const RaftOracle& raft, const WireOracle& wire);
 
 }  // namespace lockstep::sim

@@ -24,7 +24,8 @@ struct Text {
   std::string operator()(std::monostate) const { return "nothing"; }
   std::string operator()(const sql::SqlError& error) const { return "error: " + error.text; }
   std::string operator()(const sql::Counters& counters) const {
-    return fmt::format("id {}, {} changed", counters.last_insert_id, counters.rows_affected);
+    return fmt::format("last_insert_id {}, rows_affected {}", counters.last_insert_id,
+                       counters.rows_affected);
   }
   std::string operator()(const sql::Rows& rows) const {
     std::string text;
@@ -46,6 +47,12 @@ std::string text_of(const wire::Command& command) {
   std::string text = command.transaction ? "transaction " : "";
   for (const auto& each : command.statements) text += fmt::format("[{:.300}]", each.sql);
   return text;
+}
+
+std::size_t row_count(const sql::CommandResult& table) {
+  const auto* const rows =
+      table.statements.empty() ? nullptr : std::get_if<sql::Rows>(&table.statements[0].outcome);
+  return rows == nullptr || rows->columns.empty() ? 0 : rows->cells.size() / rows->columns.size();
 }
 
 // Of a transaction that was left open only the first error is told: a later one may be such.
@@ -81,6 +88,7 @@ Differential::Differential(Violations& violations, TimePoint now,
                            const sql::DatabaseOptions& options)
     : violations_(violations),
       now_(now),
+      options_(options),
       has_few_steps_(options.limits.write_steps_max < sql::RequestLimits{}.write_steps_max),
       keys_(violations, now, options.keys) {
   auto opened = sql::Database::open(disk_, options);
@@ -94,6 +102,12 @@ Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWri
   Unknown unknown = Unknown::nothing;
   for (const ExecutedWrite& write : writes) {
     TRY_ASSIGN(const wire::Command command, wire::decode_command(write.command));
+    if (write.is_of_stream) {
+      // A stream has counters of its own. Its client checks its results.
+      plain_->run(command);
+      unknown = Unknown::counters;
+      continue;
+    }
     if (!is_executed(command, write.result)) continue;
     // The replica has no state between two requests of a batch that plain SQLite could go on from.
     unknown =
@@ -131,10 +145,15 @@ Differential::Unknown Differential::follow(const wire::Command& command,
   if (std::ranges::any_of(command.statements, vacuums) && excluded("the last row ID after VACUUM"))
     return command.statements.size() == 1 ? Unknown::counters : Unknown::all;
   violations_.judged("write result differs from plain SQLite");
-  if (said != right)
-    violations_.report(
-        now_, "write result differs from plain SQLite",
-        fmt::format("index {}: {}: {}", index.value, text_of(command), difference(said, right)));
+  if (said == right || violations_.any()) return Unknown::nothing;
+  const std::string cause = first_divergence(index);
+  // After a divergence, the request that reveals it is of little interest.
+  violations_.report(
+      now_, "write result differs from plain SQLite",
+      cause.empty()
+          ? fmt::format("index {}: {}: {}", index.value, text_of(command), difference(said, right))
+          : fmt::format("{}A later write (at {} in the log) then returned a wrong result.", cause,
+                        index.value));
   return Unknown::nothing;
 }
 
@@ -156,7 +175,7 @@ Status Differential::take_counters() {
   return {};
 }
 
-Status Differential::compare_rows() {
+Result<std::string> Differential::table_difference() {
   TRY_ASSIGN(std::string bytes, file());
   auto found = PlainSqlite(std::move(bytes)).tables();
   for (const auto& [name, rows] : plain_->tables()) {
@@ -166,10 +185,49 @@ Status Differential::compare_rows() {
     const std::string said = text_of(found[name]);
     const std::string right = text_of(rows);
     if (said != right)
-      violations_.report(now_, "rows differ from plain SQLite",
-                         "table " + name + ": " + difference(said, right));
+      return fmt::format("table {} has {} rows, and in plain SQLite {}: {}", name,
+                         row_count(found[name]), row_count(rows), difference(said, right));
   }
+  return "";
+}
+
+Status Differential::compare_rows() {
+  TRY_ASSIGN(const std::string differs, table_difference());
+  if (differs.empty() || violations_.any()) return {};
+  const std::string cause = first_divergence(status().applied.next());
+  violations_.report(now_, "rows differ from plain SQLite", cause.empty() ? differs : cause);
   return {};
+}
+
+std::string Differential::first_divergence(LogIndex end) const {
+  if (!log_) return "";
+  Violations ignored;
+  Differential again(ignored, now_, options_);
+  for (LogIndex at{1}; at < end; at = at.next()) {
+    const raft::Entry* const entry = log_(at);
+    if (entry == nullptr) break;
+    const auto writes = writes_->writes(at, entry->term);
+    if (!again.apply(*entry, writes)) break;
+    const std::string differs = writes.empty() ? "" : again.table_difference().value_or("");
+    if (differs.empty()) continue;
+    // Of a batch, a request that failed is the likeliest to have left something behind.
+    const auto has_failed = [](const ExecutedWrite& each) {
+      return !each.result.error.empty() ||
+             std::ranges::any_of(each.result.statements, &sql::failed);
+    };
+    const auto failed = std::ranges::find_if(writes, has_failed);
+    const ExecutedWrite& shown = failed != writes.end() ? *failed : writes.front();
+    const wire::Command command = wire::decode_command(shown.command).value();
+    return fmt::format(
+        "the tables first differ after index {}, which holds {}{:.260}.\nIt returned "
+        "{:.200}{}.\nThen {}\n",
+        at.value, writes.size() == 1 ? "" : fmt::format("{} requests, among them ", writes.size()),
+        text_of(command), text_of(shown.result),
+        failed != writes.end() && is_all_or_nothing(command) ? ", so it should have had no effect"
+                                                             : "",
+        differs);
+  }
+  return "";
 }
 
 }  // namespace lockstep::sim

@@ -7,8 +7,10 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 
 #include "sim/judges/key_oracle.h"
+#include "sim/judges/lineage/entry_lineage.h"
 #include "sim/judges/plain_sqlite.h"
 #include "sim/judges/violation.h"
 #include "sim/judges/write_oracle.h"
@@ -30,6 +32,13 @@ class Differential {
   // Differences are reported to `violations`, which outlives it, as found at `now`.
   Differential(Violations& violations, TimePoint now, const sql::DatabaseOptions& options);
 
+  // A wrong result may be due to a much earlier request. With the log at hand, a violation names
+  // the first entry after which the tables differ. Both arguments outlive it.
+  void locate_with(EntryAt log, const WriteOracle& writes) {
+    log_ = std::move(log);
+    writes_ = &writes;
+  }
+
   // The next entry, from index 1 on, with the requests that it commits. A failure is the
   // replica's, and final.
   Status apply(const raft::Entry& entry, std::span<const ExecutedWrite> writes);
@@ -45,12 +54,19 @@ class Differential {
   Unknown follow(const wire::Command& command, const sql::CommandResult& result, LogIndex index);
   bool is_executed(const wire::Command& command, const sql::CommandResult& result);
   Result<std::string> file();
+  // How the tables differ, or "".
+  Result<std::string> table_difference();
+  // A sentence on the first entry before `end` after which they do, with a newline; or "".
+  [[nodiscard]] std::string first_divergence(LogIndex end) const;
   // Plain SQLite goes on from what the node's database has.
   Status take_all();
   Status take_counters();
 
   Violations& violations_;
   TimePoint now_;
+  const sql::DatabaseOptions options_;
+  EntryAt log_;
+  const WriteOracle* writes_ = nullptr;
   bool has_few_steps_;
   SimDisk disk_{Rng(1)};
   std::unique_ptr<sql::Database> database_;

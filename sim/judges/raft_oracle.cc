@@ -151,14 +151,27 @@ void RaftOracle::after_step(TimePoint now, std::size_t number, const node::Node&
   }
 }
 
+// A node must use the newest membership in its log, committed or not.
+std::string RaftOracle::ignored_membership(const raft::Core& core) const {
+  for (const auto& [index, members] : std::views::reverse(memberships_)) {
+    if (index <= core.membership_index()) break;
+    if (core.term_at(index) != committed_[index.value - 1].term) continue;
+    return fmt::format(
+        ". It uses the membership of entry {} (its commit index is {}), although its log holds a "
+        "newer one in entry {}",
+        core.membership_index().value, core.commit().value, index.value);
+  }
+  return "";
+}
+
 // [Election Safety] and [Leader Completeness].
 void RaftOracle::on_leader(TimePoint now, std::size_t number, const raft::Core& core) {
   violations_.judged("two leaders in one term");
   const auto [found, fresh] = leaders_.emplace(core.term(), number);
   if (!fresh && found->second != number) {
     report(now, "two leaders in one term", number,
-           fmt::format("became leader although {} is already the leader of term {}",
-                       names_[found->second], core.term().value));
+           fmt::format("became leader although {} is already the leader of term {}{}",
+                       names_[found->second], core.term().value, ignored_membership(core)));
   }
   for (std::uint64_t i = std::max<std::uint64_t>(core.first_index().value, 1);
        i <= committed_.size(); ++i) {
@@ -168,9 +181,10 @@ void RaftOracle::on_leader(TimePoint now, std::size_t number, const raft::Core& 
     if (known.term == Term{} || known.seen_term >= core.term()) continue;
     violations_.judged("leader lacks a committed entry");
     if (core.term_at(LogIndex{i}) == known.term) continue;
-    report(now, "leader lacks a committed entry", number,
-           fmt::format("became leader of term {} without the committed entry at index {} (term {})",
-                       core.term().value, i, known.term.value));
+    report(
+        now, "leader lacks a committed entry", number,
+        fmt::format("became leader of term {} without the committed entry at index {} (term {}){}",
+                    core.term().value, i, known.term.value, ignored_membership(core)));
     return;
   }
 }
@@ -229,9 +243,16 @@ void RaftOracle::on_leader_commit(TimePoint now, std::size_t number, const raft:
   const raft::Membership& after = core.membership();
   if (holders(after, core.commit()) >= majority_of(after)) return;
   if (holders(before, core.commit()) >= majority_of(before)) return;
+  std::string durable;
+  for (std::size_t i = 0; i < names_.size(); ++i)
+    if (const raft::Member* member = after.find(NodeId{names_[i]}))
+      durable += fmt::format("{}{}{} {}", durable.empty() ? "" : ", ", names_[i],
+                             member->voter ? "" : " (a learner)", seen_[i].durable.value);
   report(now, "entry committed without a quorum", number,
-         fmt::format("committed index {}, which is durable on only {} of {} voters",
-                     core.commit().value, holders(after, core.commit()), after.voter_count()));
+         fmt::format("committed index {}, which is durable on only {} of {} voters; expected {}. "
+                     "The logs are durable up to: {}",
+                     core.commit().value, holders(after, core.commit()), after.voter_count(),
+                     majority_of(after), durable));
 }
 
 // A leader changes the membership only once it has committed an entry of its own term (Ongaro,

@@ -66,6 +66,7 @@ class RaftOracle {
   void check_change(TimePoint now, std::size_t number, const raft::Core& core);
   void check_base(TimePoint now, std::size_t number, const raft::Core& core);
   [[nodiscard]] std::size_t holders(const raft::Membership& membership, LogIndex index) const;
+  [[nodiscard]] std::string ignored_membership(const raft::Core& core) const;
   void report(TimePoint now, Rule rule, std::size_t number, std::string text);
 
   Violations& violations_;

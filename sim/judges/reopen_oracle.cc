@@ -5,7 +5,9 @@
 #include <span>
 #include <vector>
 
+#include "sim/judges/lineage/entry_lineage.h"
 #include "sql/database.h"
+#include "storage/meta/manifest.h"
 
 namespace lockstep::sim {
 namespace {
@@ -13,6 +15,59 @@ namespace {
 // Of the moments at which a node stands at a new index, one in so many.
 constexpr std::uint64_t kOneIn = 24;
 constexpr const char* kFiles[] = {"db.sqlite", "db.sqlite-wal", "manifest", "sums-0", "sums-1"};
+
+void copy_database_files(Machine& machine, SimDisk& copy) {
+  for (const char* name : kFiles)
+    if (auto bytes = machine.disk().contents(name)) copy.put(name, std::move(*bytes));
+}
+
+// Where the node has compacted its log, this takes the entry of the newest term that fits.
+EntryAt log_of(Machine& machine, const WireOracle& wire) {
+  return [&core = machine.node().core(), &wire](LogIndex index) {
+    return wire.newest_entry(
+        index, core.term_at(std::max(index, core.first_index().prev())).value_or(Term{}));
+  };
+}
+
+// Opens another copy, to find the first step that goes wrong: the manifest, the opening, or the
+// applying of several entries at once. Returns a sentence, or "".
+std::string first_wrong_step(Machine& machine, const sql::DatabaseOptions& options,
+                             const EntryAt& log, LogIndex last) {
+  SimDisk copy(Rng(1));
+  copy_database_files(machine, copy);
+  const auto manifest = storage::Manifest::open(copy);
+  if (!manifest || !(*manifest)->current()) return "";
+  const storage::DurableState state = *(*manifest)->current();
+  const auto commit = last_page_commit(log, state.index);
+  const std::string recorded = state.page_sum ? state_with_hash(log, last, *state.page_sum) : "";
+  const bool is_right =
+      commit ? state.page_sum == commit->header.hash_after : recorded.contains("empty");
+  if (state.page_sum && !is_right && (commit || recorded.contains("entry")))
+    return fmt::format(". Its manifest names index {}, but records the pages of {}; expected {}",
+                       state.index.value, recorded,
+                       commit ? fmt::format("the state after entry {}", commit->index.value)
+                              : "the empty database");
+  auto opened = sql::Database::open(copy, options);
+  if (!opened) return "";
+  sql::Database& database = **opened;
+  for (LogIndex at = state.index.next(); at <= last; at = at.next())
+    if (log(at) == nullptr || !database.apply({log(at), 1})) return "";
+  if (database.counted_hash() == machine.node().newest_hash().hash)
+    return fmt::format(
+        ". The copy opened at index {}, and is right if it applies the entries up to index {} one "
+        "at a time instead of together",
+        state.index.value, last.value);
+  if (!commit || !database.durable_point()) return "";
+  const storage::DurableState now = database.durable();
+  const wire::PageEntryHeader right = last_page_commit(log, last)->header;
+  if (now.page_sum != right.hash_after ||
+      (now.last_insert_id == right.last_insert_id && now.rows_affected == right.rows_affected))
+    return "";
+  return fmt::format(
+      ". The pages are right, but the copy has last_insert_rowid() {} and changes() {}; expected "
+      "{} and {}",
+      now.last_insert_id, now.rows_affected, right.last_insert_id, right.rows_affected);
+}
 
 }  // namespace
 
@@ -25,15 +80,18 @@ void ReopenOracle::after_step(TimePoint now, Machine& machine, const node::NodeO
 
 void ReopenOracle::compare(TimePoint now, Machine& machine, const node::NodeOptions& options) {
   SimDisk copy(rng_.derive("copy", compared_));
-  for (const char* name : kFiles)
-    if (auto bytes = machine.disk().contents(name)) copy.put(name, std::move(*bytes));
+  copy_database_files(machine, copy);
   sql::DatabaseOptions fresh = options.database;
   fresh.seed = rng_.next();
+  const auto cause = [&] {
+    return first_wrong_step(machine, fresh, log_of(machine, wire_),
+                            machine.node().newest_hash().index);
+  };
   const auto fails = [&](const Error& error) {
-    violations_.report(
-        now, "database copy does not open",
-        machine.name() +
-            ": opening a copy of its database and applying the log failed: " + error.text);
+    violations_.report(now, "database copy does not open",
+                       machine.name() +
+                           ": opening a copy of its database and applying the log failed: " +
+                           error.text + cause());
   };
   violations_.judged("database copy does not open");
   auto opened = sql::Database::open(copy, fresh);
@@ -62,15 +120,15 @@ void ReopenOracle::compare(TimePoint now, Machine& machine, const node::NodeOpti
   if (*counted != database.status().hash)
     violations_.report(
         now, "database hash does not match its pages",
-        fmt::format(
-            "{} at index {}: the incremental hash is {:016x}, but the pages hash to {:016x}",
-            machine.name(), point.index.value, database.status().hash, *counted));
+        fmt::format("a copy of the files of {}, reopened and brought to index {}, has the "
+                    "incremental hash {:016x}, but its pages hash to {:016x}{}",
+                    machine.name(), point.index.value, database.status().hash, *counted, cause()));
   if (database.status().hash == point.hash) return;
   violations_.report(
       now, "database differs after reopening",
       fmt::format("{} at index {}: the running database has hash {:016x}, but a reopened copy has "
-                  "{:016x} after applying the same entries",
-                  machine.name(), point.index.value, point.hash, database.status().hash));
+                  "{:016x} after applying the same entries{}",
+                  machine.name(), point.index.value, point.hash, database.status().hash, cause()));
 }
 
 }  // namespace lockstep::sim

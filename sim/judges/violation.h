@@ -81,6 +81,10 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "event livelock",
     // sim/world/discovery.h
     "discovery led to two clusters",
+    // sim/world/archive_oracle.h
+    "archive restores the wrong state",
+    "archive has a gap",
+    "archive does not catch up",
     // The end of a run.
     "no progress",
     "request never answered",
@@ -105,9 +109,16 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "table differs from the log",
     "database differs from log replay",
     "response differs from log replay",
+    // sim/clients/interactive/interactive_transaction.h
+    "stream state lost or shared",
+    "aborted transaction continued",
     // sim/judges/differential.h
     "write result differs from plain SQLite",
     "rows differ from plain SQLite",
+    // sim/judges/changes/change_oracle.h
+    "change feed differs from the database",
+    "change feed out of order or incomplete",
+    "webhook missed a change",
     // sim/judges/key_oracle.h
     "idempotency key kept for the wrong time",
     // sim/clients/dump_loader.h
@@ -119,6 +130,8 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     // sim/clients/loader.h, sim/run/seed/last_load.h
     "invalid restore acknowledged",
     "restore outcome contradicts response",
+    // sim/workload/; it is checked only in runs with the user's own SQL.
+    "SQL invariant violated",
 });
 inline constexpr std::size_t kRuleCount = kRules.size();
 using Judged = std::array<std::uint64_t, kRuleCount>;
@@ -166,6 +179,10 @@ class Violations {
   void report(TimePoint when, Rule rule, std::string text) {
     if (clients_only_ && !clients_notice(rule)) return;
     if (!first_) first_ = Violation{std::string(rule.name()), std::move(text), when};
+  }
+  // Ends the run as a violation would, but with an empty rule: the run has no verdict.
+  void give_up() {
+    if (!first_) first_ = Violation{};
   }
   // From here on a broken promise counts only if clients_notice() it.
   void hear_clients_only() { clients_only_ = true; }

@@ -204,4 +204,10 @@ const raft::Entry* WireOracle::entry(LogIndex index, Term term) const {
   return found == entries_.end() ? nullptr : &found->second;
 }
 
+const raft::Entry* WireOracle::newest_entry(LogIndex index, Term term_max) const {
+  const auto after = entries_.upper_bound({index, term_max});
+  if (after == entries_.begin() || std::prev(after)->second.index != index) return nullptr;
+  return &std::prev(after)->second;
+}
+
 }  // namespace lockstep::sim

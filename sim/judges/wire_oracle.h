@@ -49,6 +49,12 @@ class WireOracle {
 
   // Content of an entry, if it was ever sent or stored.
   [[nodiscard]] const raft::Entry* entry(LogIndex index, Term term) const;
+  // Of the entries at this index, the one of the newest term up to `term_max`; or null.
+  [[nodiscard]] const raft::Entry* newest_entry(LogIndex index, Term term_max) const;
+  // Frees the entries up to `last`.
+  void drop_entries(LogIndex last) {
+    entries_.erase(entries_.begin(), entries_.lower_bound({last.next(), Term{}}));
+  }
 
  private:
   struct Promised {

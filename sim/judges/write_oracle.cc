@@ -34,6 +34,21 @@ void WriteOracle::proposed(TimePoint now, raft::Position at, ExecutedWrite write
   batches_[{at.index, at.term}].push_back(std::move(write));
 }
 
+void WriteOracle::proposed_by_stream(raft::Position at, std::span<const std::string> commands) {
+  wire::CommandWriter joined(wire::CommandKind::request, false, false, {});
+  bool is_empty = true;
+  for (const std::string& command : commands) {
+    const std::string_view sql = wire::first_sql_of(command);
+    // These concern only the stream's own connection, and a replay has one connection for all.
+    if (sql.starts_with("PRAGMA") || sql.contains(" temp.")) continue;
+    joined.statement(sql);
+    is_empty = false;
+  }
+  if (is_empty) return;
+  batches_[{at.index, at.term}].push_back(
+      {.command = joined.take(), .result = {}, .is_of_stream = true});
+}
+
 std::span<const ExecutedWrite> WriteOracle::writes(LogIndex index, Term term) const {
   const auto found = batches_.find({index, term});
   if (found == batches_.end()) return {};

@@ -19,6 +19,8 @@ namespace lockstep::sim {
 struct ExecutedWrite {
   std::string command;  // A stamped wire::Command.
   sql::CommandResult result;
+  // The command joins the statements that a stream ran with success. It has no `result`.
+  bool is_of_stream = false;
 };
 
 // Clients write this text only in transactions that they roll back.
@@ -33,6 +35,8 @@ class WriteOracle {
 
   // A leader has proposed the entry at `at`, and this is the next request of its batch.
   void proposed(TimePoint now, raft::Position at, ExecutedWrite write);
+  // The same for an entry of a stream, as node::StreamObserver reports it.
+  void proposed_by_stream(raft::Position at, std::span<const std::string> commands);
   // The requests that an entry commits, in the order of execution.
   [[nodiscard]] std::span<const ExecutedWrite> writes(LogIndex index, Term term) const;
 

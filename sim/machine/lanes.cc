@@ -52,8 +52,13 @@ std::size_t SimLanes::jobs() const {
   return count;
 }
 
+void SimLanes::hold_applier(bool held) {
+  applier_held_ = held;
+  if (Lane& lane = lane_of({env::LaneKind::apply, 0}); !lane.busy) start_next(lane);
+}
+
 void SimLanes::start_next(Lane& lane) {
-  lane.busy = !lane.jobs.empty();
+  lane.busy = !lane.jobs.empty() && !(applier_held_ && lane.kind == env::LaneKind::apply);
   if (!lane.busy) return;
   const Duration delay = draw_up_to(lane.rng, options_.start_delay_max);
   const auto stall = stalled_.find(lane.kind);

@@ -44,6 +44,8 @@ class SimLanes final : public env::Lanes {
   [[nodiscard]] unsigned read_lanes() const override { return options_.read_lanes; }
   // Lanes of this kind take no further job before `until`, as threads that get no processor.
   void stall(env::LaneKind kind, TimePoint until) { stalled_[kind] = until; }
+  // Stalls the apply lane until the next call with `held` false.
+  void hold_applier(bool held);
   // Inside a job, before an operation of its disk.
   void may_pause();
   // For DatabaseOptions::yield_in_write. Does nothing outside a job of an execute lane.
@@ -86,6 +88,7 @@ class SimLanes final : public env::Lanes {
   std::map<env::LaneKind, TimePoint> stalled_;
   Lane* running_ = nullptr;  // a job of it is under way in this moment
   bool ending_ = false;
+  bool applier_held_ = false;
   static inline SimLanes* executing_ = nullptr;  // Its execute lane is running in this moment.
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/changes/change_service.h"
 #include "base/check.h"
 #include "sim/machine/outlet.h"
 #include "storage/log/log_format.h"
@@ -172,6 +173,8 @@ Status Machine::start_node() {
   auto options = node_template_(starts_);
   options.was_member = was_member_;
   options.database.yield_in_write = &SimLanes::pause_in_statement;
+  auto changes = host_.change_service(clock_, *p.turns);
+  if (changes) options.database.capture = changes->capture;
   scarcity_.govern(options);
   auto opened = node::Node::open(env, std::move(options));
   take_disk_time();
@@ -184,13 +187,14 @@ Status Machine::start_node() {
     write_queue_ = std::make_shared<api::WriteQueue>(std::move(queue));
   }
   api::HandlerOptions api{.version = "sim",
-                          .http_adv_addr = options_.name + ":4001",
+                          .http_adv_addr = options_.http_address,
                           .http_allow_origin = "",
                           .host_status = {},
                           .piece_bytes = options_.answer_piece_bytes,
                           .staged_from = options_.staged_piece_bytes,
                           .staged_piece_bytes = options_.staged_piece_bytes,
                           .queue = write_queue_,
+                          .changes = std::move(changes),
                           .turns = p.turns.get(),
                           .sqlite = {"sim", 0, "", "", "", {}}};
   scarcity_.govern(api);

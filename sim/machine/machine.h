@@ -56,6 +56,11 @@ class MachineHost {
   virtual void before_sync(Machine& /*machine*/, std::string_view /*file*/) {}
   // It writes to the write-ahead file of its database. Likewise.
   virtual void wal_written(Machine& /*machine*/) {}
+  // The -cdc-config of a process that starts, or null.
+  virtual std::shared_ptr<api::ChangeService> change_service(const env::Clock& /*clock*/,
+                                                             env::Turns& /*turns*/) {
+    return nullptr;
+  }
 };
 
 struct DiskSpeed {
@@ -78,6 +83,7 @@ class Machine {
     api::WriteQueue::Options write_queue = {};
     Scarcity::Options scarcity = {};
     Loss death_loss = Loss::all;  // what a disk that dies in a job loses, if it is a power loss
+    std::string http_address = name + ":4001";
   };
   // What is needed to start a process.
   using NodeTemplate = std::function<node::NodeOptions(std::uint64_t start)>;
@@ -103,6 +109,10 @@ class Machine {
   void pause();
   void resume();
   void stall(env::LaneKind lane, Duration span);
+  // See SimLanes::hold_applier(). It ends with the process.
+  void hold_applier(bool held) {
+    if (alive()) process_->lanes->hold_applier(held);
+  }
 
   // A node runs here.
   [[nodiscard]] bool running() const { return alive() && process_->node != nullptr; }
@@ -138,6 +148,11 @@ class Machine {
 
   void set_disk_speed(DiskSpeed speed);
   [[nodiscard]] const DiskSpeed& disk_speed() const { return disk_speed_; }
+  // Other disk latencies from now on, and another schedule for the next process.
+  void reseed(std::uint64_t salt) {
+    rng_ = rng_.derive("reseed", salt);
+    disk_rng_ = disk_rng_.derive("reseed", salt);
+  }
   void set_drift(std::int64_t ppm);
   void jump_clock(Duration by);
   void jump_wall(std::int64_t by_ms);

@@ -70,6 +70,10 @@ class SimNetwork {
   void heal(bool calm);
   // For frames to come; links keep their speed.
   void set_options(const Options& options) { options_ = options; }
+  void reseed(std::uint64_t salt) {
+    rng_ = rng_.derive("reseed", salt);
+    late_ = late_.derive("reseed", salt);
+  }
 
   [[nodiscard]] std::size_t machines() const { return addresses_.size(); }
   [[nodiscard]] std::uint64_t frames_sent() const { return frames_sent_; }

@@ -11,21 +11,6 @@
 namespace lockstep::sim {
 namespace {
 
-// Seconds with up to six decimals and an optional "s", as the trace and the reports print them.
-Result<TimePoint> parse_virtual_time(std::string_view flag, std::string_view value) {
-  const std::string_view text = value.substr(0, value.size() - (value.ends_with('s') ? 1 : 0));
-  const std::string whole(text.substr(0, text.find('.')));
-  std::string fraction(text.substr(std::min(text.size(), whole.size() + 1)));
-  if (whole.empty() || whole.size() > 9 || fraction.size() > 6 ||
-      (whole + fraction).find_first_not_of("0123456789") != std::string::npos)
-    return fail(Errc::invalid,
-                fmt::format("{} {}: expected seconds of virtual time with up to six decimals, such "
-                            "as 12.5",
-                            flag, value));
-  fraction.resize(6, '0');
-  return TimePoint(microseconds(std::stoll(whole + fraction)));
-}
-
 std::vector<std::string> split_list(std::string_view list) {
   std::vector<std::string> items(1);
   for (const char c : list) {
@@ -49,6 +34,20 @@ Status add_kinds(std::string_view list, TraceFilter& filter) {
 }
 
 }  // namespace
+
+Result<TimePoint> parse_virtual_time(std::string_view flag, std::string_view value) {
+  const std::string_view text = value.substr(0, value.size() - (value.ends_with('s') ? 1 : 0));
+  const std::string whole(text.substr(0, text.find('.')));
+  std::string fraction(text.substr(std::min(text.size(), whole.size() + 1)));
+  if (whole.empty() || whole.size() > 9 || fraction.size() > 6 ||
+      (whole + fraction).find_first_not_of("0123456789") != std::string::npos)
+    return fail(Errc::invalid,
+                fmt::format("{} {}: expected seconds of virtual time with up to six decimals, such "
+                            "as 12.5",
+                            flag, value));
+  fraction.resize(6, '0');
+  return TimePoint(microseconds(std::stoll(whole + fraction)));
+}
 
 bool is_debug_flag(std::string_view name) {
   constexpr auto kFlags =

@@ -23,6 +23,8 @@ struct DebugOptions {
   [[nodiscard]] bool traces() const { return verbose || !trace_file.empty(); }
 };
 
+// Seconds with up to six decimals and an optional "s", as the trace and the reports print them.
+Result<TimePoint> parse_virtual_time(std::string_view flag, std::string_view value);
 // Whether `name` is one of these flags, all of which but --verbose take a value.
 bool is_debug_flag(std::string_view name);
 Status set_debug_flag(std::string_view name, std::string_view value, DebugOptions& options);

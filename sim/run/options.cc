@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <optional>
 #include <utility>
@@ -103,6 +104,20 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
     options.failures = value;
     return {};
   }
+  if (name == "--replay" || name == "--plan") {
+    if (value.empty()) return fail(Errc::invalid, fmt::format("{} needs a file name", name));
+    (name == "--replay" ? options.replay_file : options.plan_file) = value;
+    return {};
+  }
+  if (name == "--workload") {
+    if (value.empty()) return fail(Errc::invalid, "--workload needs a file name");
+    options.workload_file = value;
+    return {};
+  }
+  if (name == "--bug-until") {
+    TRY_ASSIGN(options.bug_until, parse_virtual_time(name, value));
+    return {};
+  }
   const auto number = to_number(value);
   if (!number)
     return fail(Errc::invalid, fmt::format("{} {}: expected a non-negative integer", name, value));
@@ -120,6 +135,7 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
   if (name == "--scale") options.scale = small;
   if (name == "--soak") options.hours = small;
   if (name == "--limit") options.limit_s = small;
+  if (name == "--shrink-limit") options.shrink_limit_s = small;
   return {};
 }
 
@@ -127,15 +143,18 @@ bool takes_value(std::string_view name) {
   return name == "--seed" || name == "--seeds" || name == "--jobs" || name == "--bug" ||
          name == "--scale" || name == "--limit" || name == "--shard" || name == "--histories" ||
          name == "--scenario" || name == "--find-scenario" || name == "--write-scenario" ||
-         name == "--soak" || name == "--junit" || name == "--failures" || is_debug_flag(name);
+         name == "--soak" || name == "--junit" || name == "--failures" || name == "--replay" ||
+         name == "--plan" || name == "--shrink-limit" || name == "--bug-until" ||
+         name == "--workload" || is_debug_flag(name);
 }
 
 Status check_debug_combination(const SimOptions& options) {
   const DebugOptions& debug = options.debug;
-  const bool one_seed = options.single && options.first_seed == options.last_seed;
+  const bool one_seed = (options.single && options.first_seed == options.last_seed) ||
+                        !options.replay_file.empty() || options.shrink || options.causality;
   const bool looks_inside = debug.traces() || debug.at || !debug.report_file.empty();
   if (looks_inside && !one_seed)
-    return fail(Errc::invalid, "--verbose, --trace, --at and --report require --seed");
+    return fail(Errc::invalid, "--verbose, --trace, --at and --report require --seed or --replay");
   if (looks_inside && !options.found_story_file.empty() && !debug.verbose)
     return fail(
         Errc::invalid,
@@ -147,6 +166,35 @@ Status check_debug_combination(const SimOptions& options) {
     return fail(Errc::invalid,
                 "--at stops the run before its verdict, so it cannot be combined with --json, "
                 "--junit, --knossos or --porcupine");
+  return {};
+}
+
+Status check_plan_combination(const SimOptions& options, bool seeds_given) {
+  const bool replays = !options.replay_file.empty();
+  if (replays && (seeds_given || options.shards > 1 || options.scale != 1))
+    return fail(Errc::invalid,
+                "--replay runs a plan in place of a seed, so it cannot be combined "
+                "with --seed, --seeds, --shard or --scale");
+  const bool has_other_mode =
+      options.hours > 0 || !options.story_file.empty() || !options.found_story_file.empty();
+  if ((replays || options.shrink || options.causality) && has_other_mode)
+    return fail(Errc::invalid,
+                "--replay, --shrink and --causality cannot be combined with --soak or a scenario");
+  const bool needs_own_clients = has_other_mode || replays || options.shrink || options.causality ||
+                                 options.foreign || !options.histories.empty();
+  if (!options.workload_file.empty() && needs_own_clients)
+    return fail(Errc::invalid,
+                "--workload cannot be combined with --shrink, --replay, --causality, --soak, a "
+                "scenario or histories, which all use the built-in workloads");
+  if (options.shrink && options.causality)
+    return fail(Errc::invalid, "use --shrink first, and then --causality with --replay");
+  if (!options.shrink &&
+      (!options.plan_file.empty() || options.shrink_limit_s != SimOptions().shrink_limit_s))
+    return fail(Errc::invalid,
+                "--plan and --shrink-limit require --shrink; --replay FILE runs a plan");
+  if (options.bug_until && (options.bug == Bug::none || options.shrink || options.causality))
+    return fail(Errc::invalid,
+                "--bug-until requires --bug, and cannot be combined with --shrink or --causality");
   return {};
 }
 
@@ -183,6 +231,10 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
       options.foreign = check::Foreign::porcupine;
     } else if (!value && name == "--twice") {
       options.twice = true;
+    } else if (!value && name == "--shrink") {
+      options.shrink = true;
+    } else if (!value && name == "--causality") {
+      options.causality = true;
     } else if (!value && name == "--json") {
       options.json = true;
     } else if (!value && name == "--fail-fast") {
@@ -191,9 +243,10 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
       return fail(Errc::invalid, "unknown option " + arguments[i]);
     }
   }
-  if (!seeds_given && !options.help && !options.list_bugs) {
-    return fail(Errc::invalid, "either --seed N or --seeds A..B is required");
+  if (!seeds_given && options.replay_file.empty() && !options.help && !options.list_bugs) {
+    return fail(Errc::invalid, "either --seed N or --seeds A..B is required, or --replay FILE");
   }
+  TRY(check_plan_combination(options, seeds_given));
   TRY(check_debug_options(options.debug));
   TRY(check_debug_combination(options));
   const bool has_story = !options.story_file.empty() || !options.found_story_file.empty();
@@ -220,13 +273,19 @@ std::string_view sim_usage() {
   return R"(usage: lockstep-sim --seed N [--trace FILE]
        lockstep-sim --seed N --at TIME [--node NAME [--sql QUERY]]
        lockstep-sim --seeds A..B [--jobs N] [--twice] [--bug NAME]
+       lockstep-sim --seed N --shrink [--plan FILE]
+       lockstep-sim --replay FILE
        lockstep-sim --seed N --write-scenario FILE [--bug NAME]
+       lockstep-sim serve [--seed N]                put a simulated cluster behind real ports
+       lockstep-sim test --seeds A..B -- COMMAND    run an application's test against each seed
 
 Runs a Lockstep cluster in a deterministic simulation, injects network, disk, clock and process
 faults, and checks invariants. The same binary and seed always produce the same run.
 
   --seed N               run one seed; print its configuration and trace hash, or a failure report
   --seeds A..B           run seeds A to B; print a summary and the report of the lowest failing seed
+  --workload FILE        run the schema, transactions and SQL invariants in FILE instead of the
+                         built-in workloads
   --jobs N               use N processes (default: one per CPU)
   --shard I/N            split the seeds into N parts and run part I, counted from 0
   --twice                run each seed twice and fail if the trace hashes differ
@@ -241,6 +300,7 @@ faults, and checks invariants. The same binary and seed always produce the same 
   --limit S              fail a seed after S seconds of CPU time (default 60); a soak test gets
                          S more seconds for each simulated day
   --bug NAME             enable an injected bug and stop at the first violation
+  --bug-until TIME       switch the injected bug off at this virtual time
   --list-bugs            list the injected bugs
   --scenario FILE        use the fault schedule in FILE instead of random faults (also --story)
   --write-scenario FILE  reduce the faults of a failing seed to a scenario and write it to FILE;
@@ -255,7 +315,16 @@ faults, and checks invariants. The same binary and seed always produce the same 
   --version              print the version and commit
   -h, --help             print this help
 
-With --seed:
+From a failure to its cause (with --seeds, for the lowest failing seed):
+  --shrink               reduce the run to a short plan of faults and client operations that
+                         violates the same invariant, write it to a file, and replay it
+  --plan FILE            the file for --shrink (default: seed-N.plan, or shrunk.plan for a replay)
+  --shrink-limit S       stop shrinking after S seconds of CPU time in all processes (default 45)
+  --replay FILE          run a plan in place of a seed, and say where it diverges from its recording
+  --causality            continue the run from many moments with other faults, and show when the
+                         failure became likely and when certain; --report draws the curve
+
+With --seed or --replay:
   --report FILE          write an HTML page with a timeline of roles, faults, messages and
                          client operations
   --trace FILE           write every event to FILE; "-" is standard output
@@ -272,19 +341,42 @@ With --seed:
   --sql QUERY            with --at and --node: run QUERY on a copy of that node's database instead
 
 Exit status: 0 no violation; 1 a violation (the last lines give the seed and the replay command),
-or a sweep of 1000 or more seeds left something unexercised; 2 bad usage, or an output file
-cannot be written.
+or a sweep of 1000 or more seeds left something unexercised; 2 bad usage, a bad plan, or an
+output file cannot be written.
 With --knossos or --porcupine also: 1 the external checker disagrees, 2 it reached no verdict,
 3 it could not be run.
 
-See simulator.md, debugging.md and ci.md in docs/testing/, and chaos.md for the scenario format.
+See simulator.md, applications.md, debugging.md, plans.md and ci.md in docs/testing/, and chaos.md for scenarios.
 )";
 }
 
+void use_plan(SimOptions& options, Plan plan, std::string file) {
+  // A sweep counts beyond its last seed.
+  options.first_seed = options.last_seed = std::min(plan.noise, UINT64_MAX - 1);
+  options.single = true;
+  options.scale = 1;
+  options.plan = std::move(plan);
+  options.replay_file = std::move(file);
+}
+
+std::string shell_word(std::string_view text) {
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 || std::string_view("_-./+,:=@").contains(static_cast<char>(c));
+  };
+  if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
+  std::string word = "'";
+  for (const char c : text) word += c == '\'' ? "'\\''" : std::string(1, c);
+  return word + "'";
+}
+
 std::string replay_command(const SimOptions& options, std::uint64_t seed) {
-  std::string command = fmt::format("lockstep-sim --seed {}", seed);
+  if (options.replay_instead) return options.replay_instead(seed);
+  std::string command = options.plan ? "lockstep-sim --replay " + shell_word(options.replay_file)
+                                     : fmt::format("lockstep-sim --seed {}", seed);
   if (options.bug != Bug::none) command += fmt::format(" --bug {}", bug_name(options.bug));
+  if (options.bug_until) command += " --bug-until " + seconds_text(*options.bug_until);
   if (!options.story_file.empty()) command += fmt::format(" --scenario {}", options.story_file);
+  if (!options.workload_file.empty()) command += " --workload " + shell_word(options.workload_file);
   if (options.scale != 1) command += fmt::format(" --scale {}", options.scale);
   if (options.hours > 0) command += fmt::format(" --soak {}", options.hours);
   if (options.limit_s != SimOptions().limit_s)

@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "sim/check/foreign.h"
 #include "sim/run/debug_options.h"
+#include "sim/run/plan/plan.h"
 #include "sim/run/scenario/story.h"
 #include "sim/run/seed/run.h"
 
@@ -48,6 +49,20 @@ struct SimOptions {
   std::string failures;                   // Directory for the report of each failing seed.
   bool stats = false;                     // Print the tables of counters.
   DebugOptions debug;
+  std::string replay_file;    // --replay: to be read into `plan`.
+  std::optional<Plan> plan;   // It runs in place of the seed; see use_plan().
+  std::string workload_file;  // --workload: to be read, and run through `run_instead`.
+  bool shrink = false;
+  std::string plan_file;         // For the shrunk plan; empty: the default name.
+  unsigned shrink_limit_s = 45;  // Of CPU time, in all workers together.
+  bool causality = false;
+  std::string causality_json;          // Its result, for --json and --report.
+  std::optional<TimePoint> bug_until;  // The injected bug is switched off at this time.
+  bool records = false;                // Fill in SeedReport::recording.
+  // Runs in place of run_seed(), if set.
+  std::function<SeedReport(std::uint64_t seed, const RunOptions&)> run_instead;
+  // Builds replay_command() for a subcommand, if set.
+  std::function<std::string(std::uint64_t seed)> replay_instead;
   // The failure that this run replays, to fill in SeedReport::diagnosis.
   std::optional<SeedReport> explains;
   std::function<void(World&)> watch;  // as RunOptions::watch
@@ -56,6 +71,10 @@ struct SimOptions {
 // Errc::invalid: one line saying what is wrong.
 Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments);
 std::string_view sim_usage();
+// Makes the options replay `plan`, which is saved in `file`, in place of their seeds.
+void use_plan(SimOptions& options, Plan plan, std::string file);
+// `text` as one word of a shell command, quoted if necessary.
+std::string shell_word(std::string_view text);
 // The command that replays one seed under these options.
 std::string replay_command(const SimOptions& options, std::uint64_t seed);
 

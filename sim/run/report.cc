@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cstdio>
 #include <utility>
 
 #include "base/codec.h"
@@ -28,7 +30,37 @@ std::string stale_text(const Staleness& staleness) {
                      staleness.stale[3]);
 }
 
+std::string totals_text(const auto& report) {
+  return fmt::format("{}, {}, {}, {}", counted(report.events, "event"),
+                     counted(report.strikes, "fault"), counted(report.leaders, "leader"),
+                     counted(report.entries, "entry", "entries"));
+}
+
+// The result does not depend on the order in which the seeds finish.
+Warnings common_warnings(const Warnings& some, const Warnings& others) {
+  const auto is_shorter = [](const std::string& a, const std::string& b) {
+    return a.size() != b.size() ? a.size() < b.size() : a < b;
+  };
+  Warnings common;
+  for (const auto& [position, text] : some)
+    if (const auto other = others.find(position); other != others.end())
+      common[position] = std::max(text, other->second, is_shorter);
+  return common;
+}
+
 }  // namespace
+
+std::string counted(std::uint64_t count, std::string_view noun, std::string_view plural) {
+  if (count != 1 && !plural.empty()) return fmt::format("{} {}", count, plural);
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+void print_warnings(std::string_view heading, const Warnings& warnings) {
+  if (warnings.empty()) return;
+  std::fflush(stdout);
+  fmt::print(stderr, "lockstep-sim: warning: {}:\n", heading);
+  for (const auto& [position, text] : warnings) fmt::print(stderr, "  {}\n", text);
+}
 
 std::string encode(const SeedReport& report) {
   Encoder out;
@@ -56,6 +88,16 @@ std::string encode(const SeedReport& report) {
   out.boolean(report.interrupted);
   out.string(report.diagnosis);
   out.string(report.error);
+  out.boolean(report.is_replay);
+  out.string(report.recording);
+  out.u64(report.checkpoints.size());
+  for (const std::uint16_t checkpoint : report.checkpoints) out.u64(checkpoint);
+  out.u64(report.warnings.size());
+  for (const auto& [position, text] : report.warnings) {
+    out.u64(position);
+    out.string(text);
+  }
+  out.i64(report.cpu_time.count());
   return out.take();
 }
 
@@ -86,12 +128,23 @@ Result<SeedReport> decode_report(std::string_view bytes) {
   report.interrupted = in.boolean();
   report.diagnosis = in.string();
   report.error = in.string();
+  report.is_replay = in.boolean();
+  report.recording = in.string();
+  report.checkpoints.resize(std::min<std::uint64_t>(in.u64(), bytes.size()));
+  for (std::uint16_t& checkpoint : report.checkpoints)
+    checkpoint = static_cast<std::uint16_t>(in.u64());
+  for (auto left = std::min<std::uint64_t>(in.u64(), bytes.size()); left > 0; --left) {
+    const std::uint64_t position = in.u64();
+    report.warnings[position] = in.string();
+  }
+  report.cpu_time = Duration(in.i64());
   if (violated) report.violation = std::move(violation);
   if (!in.complete()) return fail(Errc::corrupt, "a worker process sent a malformed seed report");
   return report;
 }
 
 void SweepReport::add(const SeedReport& report) {
+  warnings = seeds == 0 ? report.warnings : common_warnings(warnings, report.warnings);
   ++seeds;
   events += report.events;
   strikes += report.strikes;
@@ -122,21 +175,18 @@ std::vector<std::string> SweepReport::missing() const {
 
 std::string describe(const SeedReport& report, bool stats) {
   return fmt::format(
-      "seed {}\n{}\n{:.3f} s of virtual time, {} events, {} faults, {} leaders, {} entries\n{}"
-      "hash {:016x}\n",
-      report.seed, report.swarm, static_cast<double>(report.virtual_time / milliseconds(1)) / 1000,
-      report.events, report.strikes, report.leaders, report.entries,
+      "{}\n{}\n{:.3f} s of virtual time, {}\n{}hash {:016x}\n",
+      report.is_replay ? "the plan passed" : run_name(report), report.swarm,
+      static_cast<double>(report.virtual_time / milliseconds(1)) / 1000, totals_text(report),
       stats ? counts_text(report.counts) + stale_text(report.staleness) : "", report.hash);
 }
 
 std::string describe(const SweepReport& report, bool stats) {
-  std::string text = fmt::format(
-      "{} seeds, {} violated an invariant; {} h {} min of virtual time, {} events, {} faults, {} "
-      "leaders, {} "
-      "entries\n",
-      report.seeds, report.violated.size(), report.virtual_time / std::chrono::hours(1),
-      report.virtual_time / std::chrono::minutes(1) % 60, report.events, report.strikes,
-      report.leaders, report.entries);
+  std::string text =
+      fmt::format("{}, {} violated an invariant; {} h {} min of virtual time, {}\n",
+                  counted(report.seeds, "seed"), report.violated.size(),
+                  report.virtual_time / std::chrono::hours(1),
+                  report.virtual_time / std::chrono::minutes(1) % 60, totals_text(report));
   if (stats)
     text += report.coverage.describe() + counts_text(report.counts) + stale_text(report.staleness);
   const auto never = report.missing();

@@ -16,6 +16,11 @@ namespace lockstep::sim {
 std::string encode(const SeedReport& report);
 Result<SeedReport> decode_report(std::string_view bytes);
 
+// "1 fault", "2 faults". The default `plural` is `noun` with an s.
+std::string counted(std::uint64_t count, std::string_view noun, std::string_view plural = "");
+// Prints them to standard error, below `heading`. Prints nothing if there are none.
+void print_warnings(std::string_view heading, const Warnings& warnings);
+
 // Sums over seeds.
 struct SweepReport {
   bool tries_all = true;  // marathons do not mean to
@@ -30,6 +35,7 @@ struct SweepReport {
   std::array<Record::Count, kActs> counts{};
   Staleness staleness;
   std::uint64_t last_hash = 0;  // Of the seed that was added last.
+  Warnings warnings;            // Only those that every seed has, each with its longest text.
 
   void add(const SeedReport& report);
   // What so many seeds should have tried and have not: faults without any effect, rules never

@@ -6,12 +6,14 @@
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
+#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
 #include <string_view>
 #include <utility>
 
 #include "sim/check/history/printable.h"
+#include "sim/run/replay/plan_settings.h"
 
 namespace lockstep::sim {
 namespace {
@@ -61,6 +63,16 @@ boost::json::object failure_json(std::uint64_t seed, const FailedSeed& failed,
   return out;
 }
 
+boost::json::object plan_json(const SweepResults& results, const SimOptions& options) {
+  boost::json::object out;
+  out["file"] = check::printable(options.replay_file);
+  out["faults"] = count_faults(*options.plan);
+  out["operations"] = count_operations(*options.plan);
+  if (options.plan->hash) out["identical"] = *options.plan->hash == results.totals.last_hash;
+  if (options.plan->hash) out["comparison"] = results.divergence;
+  return out;
+}
+
 }  // namespace
 
 std::string results_json(const SweepResults& results, const SimOptions& options) {
@@ -75,7 +87,13 @@ std::string results_json(const SweepResults& results, const SimOptions& options)
   out["events"] = totals.events;
   out["faults"] = totals.strikes;
   if (options.single) out["hash"] = fmt::format("{:016x}", totals.last_hash);
+  if (options.plan) out["plan"] = plan_json(results, options);
+  if (!options.causality_json.empty())
+    out["causality"] = boost::json::parse(options.causality_json);
   out["unexercised"] = boost::json::array(results.unexercised.begin(), results.unexercised.end());
+  boost::json::array warnings;
+  for (const auto& [position, text] : totals.warnings) warnings.emplace_back(text);
+  out["warnings"] = std::move(warnings);
   boost::json::array failures;
   for (const auto& [seed, failed] : results.failed)
     failures.push_back(failure_json(seed, failed, options));
@@ -95,7 +113,8 @@ std::string results_junit(const SweepResults& results, const SimOptions& options
       "errors=\"0\">\n",
       seeds.size() + gaps, results.failed.size() + gaps, options.first_seed, options.last_seed);
   for (const std::uint64_t seed : seeds) {
-    const std::string name = fmt::format("seed {}", seed);
+    const std::string name =
+        options.plan ? xml_text("plan " + options.replay_file) : fmt::format("seed {}", seed);
     const auto failed = results.failed.find(seed);
     xml += failed == results.failed.end()
                ? fmt::format("    <testcase classname=\"lockstep-sim\" name=\"{}\"/>\n", name)

@@ -26,6 +26,7 @@ struct SweepResults {
   std::vector<std::uint64_t> passed;  // In the order of completion; filled only for --junit.
   std::map<std::uint64_t, FailedSeed> failed;
   std::vector<std::string> unexercised;  // Coverage gaps that fail the sweep.
+  std::string divergence;                // For a replay, the result of compare_with_recording().
 
   [[nodiscard]] bool ok() const { return failed.empty() && unexercised.empty(); }
 };

@@ -15,6 +15,7 @@
 #include "sim/run/output_files.h"
 #include "sim/run/scenario/story_world.h"
 #include "sim/run/seed/marathon.h"
+#include "sim/run/seed/player.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -51,6 +52,7 @@ SeedReport SeedWorker::run(std::uint64_t seed) {
   if (!debug_.report_file.empty()) timeline_.emplace();
   RunOptions run{
       .scale = options_.scale, .watch = [this](World& world) { watch(world); }, .live = &live_};
+  if (options_.records || options_.plan) run.recorder = &recorder_;
   if (trace_ != nullptr || evidence_ || timeline_ || debug_.at)
     run.events = [this](const TraceEvent& event) { on_event(event); };
   if (!options_.histories.empty())
@@ -66,11 +68,12 @@ SeedReport SeedWorker::run(std::uint64_t seed) {
     show_state(world.now());
   };
   SeedReport report = run_once(run);
+  report.seed = seed;
   finish(report, true);
   if (!options_.twice || evidence_ || debug_.at) return report;
   live_.on_end = nullptr;
-  const SeedReport again =
-      run_once({.scale = options_.scale, .watch = options_.watch, .live = &live_});
+  const SeedReport again = run_once(
+      {.scale = options_.scale, .watch = [this](World& world) { prepare(world); }, .live = &live_});
   if (again.hash != report.hash && !report.violation) {
     report.violation = Violation{
         .rule = std::string(kNotDeterministic),
@@ -81,19 +84,33 @@ SeedReport SeedWorker::run(std::uint64_t seed) {
 }
 
 SeedReport SeedWorker::run_once(const RunOptions& run) {
+  if (options_.run_instead) return options_.run_instead(seed_, run);
+  if (options_.plan) return run_plan(*options_.plan, run);
   if (options_.hours > 0) return run_marathon(seed_, options_.hours, run);
   const Story story = options_.draws_stories ? draw_story(Rng(seed_)) : options_.story;
   return story.steps.empty() ? run_seed(seed_, run) : tell_story(story, seed_, run);
 }
 
+std::string SeedWorker::name() const {
+  return options_.plan ? "the plan" : fmt::format("seed {}", seed_);
+}
+
+void SeedWorker::prepare(World& world) const {
+  if (options_.bug_until) {
+    switch_bug_on(options_.bug);
+    world.queue().at(*options_.bug_until, [] { switch_bug_on(Bug::none); });
+  }
+  if (options_.watch) options_.watch(world);
+}
+
 void SeedWorker::watch(World& world) {
-  for (const std::string& name : debug_.filter.nodes)
-    if (!machine_named(world, name))
-      error_ = fmt::format("--node {}: seed {} has the nodes n1 to n{}", name, seed_, world.size());
+  for (const std::string& node : debug_.filter.nodes)
+    if (!machine_named(world, node))
+      error_ = fmt::format("--node {}: {} has the nodes n1 to n{}", node, name(), world.size());
   if (!error_.empty()) exit_(report_so_far());
   if (debug_.at || evidence_)
     world.trace().before_each_step([this](TimePoint next) { before_step(next); });
-  if (options_.watch) options_.watch(world);
+  prepare(world);
 }
 
 void SeedWorker::on_event(const TraceEvent& event) {
@@ -125,7 +142,7 @@ void SeedWorker::before_step(TimePoint next) {
 void SeedWorker::show_state(TimePoint time) {
   World& world = *live_.world;
   if (debug_.sql.empty()) {
-    fmt::print("seed {} at {} s\n", seed_, seconds_text(time));
+    fmt::print("{} at {} s\n", name(), seconds_text(time));
     for (const std::string& line : cluster_.lines()) fmt::print("{}\n", line);
   }
   for (const std::string& name : debug_.filter.nodes) {
@@ -150,6 +167,9 @@ SeedReport SeedWorker::report_so_far() {
   report.events = world.queue().events_run();
   report.virtual_time = world.now().time_since_epoch();
   if (options_.story.steps.empty()) report.swarm = describe(world.swarm());
+  report.is_replay = options_.plan.has_value();
+  if (options_.plan) report.swarm = describe_plan(*options_.plan);
+  if (options_.records || options_.plan) add_recording(recorder_, report);
   finish(report, false);
   return report;
 }
@@ -179,10 +199,10 @@ void SeedWorker::finish(SeedReport& report, bool complete) {
 
 // The replay of a failure replaces the page of the first run, because only it has the evidence.
 void SeedWorker::write_page(const SeedReport& report, bool complete) {
-  Timeline::Summary summary{.headline = fmt::format("seed {} passed", seed_), .text = report.swarm};
+  Timeline::Summary summary{.headline = name() + " passed", .text = report.swarm};
   if (!complete)
     summary.headline =
-        fmt::format("seed {} stopped at {} s", seed_, seconds_text(TimePoint(report.virtual_time)));
+        fmt::format("{} stopped at {} s", name(), seconds_text(TimePoint(report.virtual_time)));
   if (const SeedReport& verdict = evidence_ ? *options_.explains : report; verdict.violation) {
     summary.headline = violation_headline(verdict);
     summary.violation = verdict.violation->when;
@@ -192,6 +212,7 @@ void SeedWorker::write_page(const SeedReport& report, bool complete) {
     summary.marked_operations = evidence_->events.operations();
     if (evidence_->events.looks_back()) summary.relevant = evidence_->events.moment();
   }
+  summary.causality = options_.causality_json;
   const Status written =
       write_output_file("--report", debug_.report_file, timeline_->html(summary));
   if (!written) error_ = written.error().text;

@@ -13,6 +13,7 @@
 #include "sim/run/explain/failure_report.h"
 #include "sim/run/explain/timeline.h"
 #include "sim/run/options.h"
+#include "sim/run/replay/recorder.h"
 #include "sim/run/seed/run.h"
 
 namespace lockstep::sim {
@@ -33,7 +34,9 @@ class SeedWorker {
 
  private:
   SeedReport run_once(const RunOptions& run);
+  [[nodiscard]] std::string name() const;
   void watch(World& world);
+  void prepare(World& world) const;
   void on_event(const TraceEvent& event);
   void stop_trace();
   void before_step(TimePoint next);
@@ -49,6 +52,7 @@ class SeedWorker {
   std::string error_;
   std::uint64_t seed_ = 0;
   LiveRun live_;
+  PlanRecorder recorder_;
   ClusterState cluster_;
   std::optional<Evidence> evidence_;
   std::optional<Timeline> timeline_;

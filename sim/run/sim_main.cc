@@ -18,8 +18,11 @@
 #include "base/version.h"
 #include "sim/run/explain/failure_report.h"
 #include "sim/run/options.h"
+#include "sim/run/plan_commands.h"
+#include "sim/run/replay/plan_settings.h"
 #include "sim/run/story_search.h"
 #include "sim/run/sweep_command.h"
+#include "sim/serve/commands.h"
 
 namespace {
 
@@ -33,7 +36,9 @@ void list_bugs() {
 
 int run(const sim::SimOptions& options) {
   if (options.bug != Bug::none) switch_bug_on(options.bug);
-  const auto status = sim::run_sweep_command(options);
+  const auto status = options.shrink      ? sim::run_shrink_command(options)
+                      : options.causality ? sim::run_causality_command(options)
+                                          : sim::run_sweep_command(options);
   if (!status) fmt::print(stderr, "lockstep-sim: {}\n", status.error().text);
   return status.value_or(2);
 }
@@ -68,14 +73,18 @@ int seek_story(const sim::SimOptions& options) {
   return 2;
 }
 
-// With --story.
-int read_and_tell(sim::SimOptions options) {
+template <class Parsed>
+Result<Parsed> parse_file(const std::string& path, Result<Parsed> (*parse)(std::string_view)) {
   std::ostringstream text;
   errno = 0;
-  text << std::ifstream(options.story_file).rdbuf();
-  auto story = text || errno == 0
-                   ? sim::parse_story(text.str())
-                   : fail(Errc::io, std::string("cannot read the file: ") + std::strerror(errno));
+  text << std::ifstream(path).rdbuf();
+  if (text || errno == 0) return parse(text.str());
+  return fail(Errc::io, std::string("cannot read the file: ") + std::strerror(errno));
+}
+
+// With --story.
+int read_and_tell(sim::SimOptions options) {
+  auto story = parse_file(options.story_file, sim::parse_story);
   if (!story) {
     fmt::print(stderr, "lockstep-sim: {}: {}\n", options.story_file, story.error().text);
     return 2;
@@ -96,6 +105,24 @@ int run_with_folder(sim::SimOptions options) {
   return status;
 }
 
+int read_and_replay(sim::SimOptions options) {
+  auto plan = parse_file(options.replay_file, sim::parse_plan);
+  const auto swarm = plan ? sim::plan_swarm(*plan) : std::unexpected(plan.error());
+  if (!swarm) {
+    fmt::print(stderr, "lockstep-sim: {}: {}\n", options.replay_file, swarm.error().text);
+    return 2;
+  }
+  sim::use_plan(options, std::move(*plan), options.replay_file);
+  return run_with_folder(std::move(options));
+}
+
+int read_and_run_workload(sim::SimOptions options) {
+  const Status loaded = sim::use_workload_file(options);
+  if (loaded) return run(options);
+  fmt::print(stderr, "lockstep-sim: {}\n", loaded.error().text);
+  return 2;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -103,7 +130,9 @@ int main(int argc, char** argv) {
     std::fputs(lockstep::version_text("lockstep-sim").c_str(), stdout);
     return 0;
   }
-  const auto options = sim::parse_sim_options(std::vector<std::string>(argv + 1, argv + argc));
+  const std::vector<std::string> arguments(argv + 1, argv + argc);
+  if (sim::is_app_command(arguments)) return sim::run_app_command(arguments);
+  const auto options = sim::parse_sim_options(arguments);
   if (!options) {
     fmt::print(stderr, "lockstep-sim: {}\nRun lockstep-sim --help for usage.\n",
                options.error().text);
@@ -119,5 +148,7 @@ int main(int argc, char** argv) {
   }
   if (!options->found_story_file.empty()) return seek_story(*options);
   if (!options->story_file.empty()) return read_and_tell(*options);
+  if (!options->replay_file.empty()) return read_and_replay(*options);
+  if (!options->workload_file.empty()) return read_and_run_workload(*options);
   return run_with_folder(*options);
 }

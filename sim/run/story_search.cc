@@ -3,7 +3,6 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
-#include <map>
 #include <utility>
 
 #include "sim/run/scenario/story_chronicle.h"
@@ -25,18 +24,6 @@ SimOptions for_seeds(const SimOptions& given, std::uint64_t first, std::uint64_t
   options.scale = given.scale;
   options.limit_s = given.limit_s;
   return options;
-}
-
-// No story is to depend on which process is quicker.
-void sweep_in_order(const SimOptions& options, const std::function<bool(const SeedReport&)>& each) {
-  std::map<std::uint64_t, SeedReport> early;
-  std::uint64_t next = options.first_seed;
-  run_sweep(options, [&](const SeedReport& report) {
-    early[report.seed] = report;
-    while (early.contains(next))
-      if (!each(early.extract(next++).mapped())) return false;
-    return true;
-  });
 }
 
 StoryTrial trial_by(const SimOptions& given) {

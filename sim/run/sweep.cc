@@ -16,6 +16,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -36,7 +37,7 @@ namespace {
 using RealClock = std::chrono::steady_clock;
 
 constexpr std::size_t kErrorTailMax = 4096;  // bytes kept of what a child wrote to standard error
-constexpr std::uint32_t kReportMax = 1u << 20;
+constexpr std::uint32_t kReportMax = 1u << 30;  // The recording of a long run is large.
 // A process keeps the memory that its largest run needed, in ever smaller pieces: after so many
 // seeds a new one takes its place.
 constexpr unsigned kSeedsOfWorker = 100;
@@ -64,7 +65,10 @@ void write_all(int fd, std::string_view bytes) {
   }
 }
 
-void send_report(int fd, const SeedReport& report) {
+void send_report(int fd, SeedReport report) {
+  static std::chrono::nanoseconds reported{};  // Only worker processes change it.
+  const auto used = used_by(::getpid());
+  report.cpu_time = used - std::exchange(reported, used);
   const std::string bytes = encode(report);
   const auto size = static_cast<std::uint32_t>(bytes.size());
   std::string framed(sizeof size, '\0');
@@ -265,6 +269,7 @@ class Sweep {
     if (child.seeds_done == kSeedsOfWorker) return start(child);
     SeedReport report = child.interrupted.value_or(SeedReport{});
     report.seed = child.next;
+    report.is_replay = options_.plan.has_value();
     report.violation = Violation{.rule = std::string(child.hung ? kTimedOut : kCrashed),
                                  .text = cause(child, status),
                                  .when = TimePoint(report.virtual_time)};
@@ -311,6 +316,17 @@ class Sweep {
 
 void run_sweep(const SimOptions& options, const std::function<bool(const SeedReport&)>& each) {
   Sweep(options, each).run();
+}
+
+void sweep_in_order(const SimOptions& options, const std::function<bool(const SeedReport&)>& each) {
+  std::map<std::uint64_t, SeedReport> early;
+  std::uint64_t next = options.first_seed;
+  run_sweep(options, [&](const SeedReport& report) {
+    early[report.seed] = report;
+    while (early.contains(next))
+      if (!each(early.extract(next++).mapped())) return false;
+    return true;
+  });
 }
 
 std::string explain_failure(const SimOptions& given, const SeedReport& failure) {

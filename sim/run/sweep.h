@@ -14,6 +14,9 @@ namespace lockstep::sim {
 // stops early once `each` returns false. The bug of the options is switched on already.
 void run_sweep(const SimOptions& options, const std::function<bool(const SeedReport&)>& each);
 
+// Likewise, but in the order of the seeds, so that nothing depends on which process is quicker.
+void sweep_in_order(const SimOptions& options, const std::function<bool(const SeedReport&)>& each);
+
 // Returns the failure report of a seed that run_sweep() reported with a violation. It replays the
 // seed with tracing in another process. If the replay differs, the report has no state or events.
 std::string explain_failure(const SimOptions& options, const SeedReport& failure);

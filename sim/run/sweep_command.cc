@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <cstddef>
 #include <cstdint>
 #include <cstdio>
 #include <optional>
@@ -14,6 +15,7 @@
 #include "sim/run/output_files.h"
 #include "sim/run/report.h"
 #include "sim/run/results.h"
+#include "sim/run/seed/player.h"
 #include "sim/run/sweep.h"
 
 namespace lockstep::sim {
@@ -26,7 +28,7 @@ class SweepCommand {
         has_scenario_(!options.story_file.empty()),
         shows_progress_(!options.single && !options.json && has_terminal()),
         text_(options.debug.trace_file == "-" ? stderr : stdout) {
-    results_.totals.tries_all = options.hours == 0 && !has_scenario_;
+    results_.totals.tries_all = options.hours == 0 && !has_scenario_ && !options.run_instead;
   }
 
   Result<int> run() {
@@ -36,6 +38,7 @@ class SweepCommand {
     run_sweep(options_, [this](const SeedReport& report) { return take(report); });
     if (shows_progress_) fmt::print("\r");
     if (!run_error_.empty()) return fail(Errc::io, run_error_);
+    TRY(check_input_took_effect());
     if (!keeps_reports() && lowest_failure_)
       results_.failed.begin()->second.report = explain_failure(options_, *lowest_failure_);
     if (options_.bug == Bug::none && !stopped_early_)
@@ -57,6 +60,7 @@ class SweepCommand {
     if (!run_error_.empty()) return false;
     results_.totals.add(report);
     if (has_scenario_ && !report.swarm.empty()) ++untriggered_;
+    if (options_.plan) results_.divergence = compare_with_recording(*options_.plan, report);
     print_progress(report);
     if (!report.violation) {
       if (!options_.junit.empty()) results_.passed.push_back(report.seed);
@@ -67,6 +71,20 @@ class SweepCommand {
     // runs it fails.
     stopped_early_ = options_.fail_fast || (options_.bug != Bug::none && !has_scenario_);
     return !stopped_early_;
+  }
+
+  [[nodiscard]] Status check_input_took_effect() const {
+    const SweepReport& totals = results_.totals;
+    if (options_.plan)
+      print_warnings(fmt::format("these steps of {} did not take effect as written",
+                                 check::printable(options_.replay_file)),
+                     totals.warnings);
+    if (options_.workload_file.empty()) return {};
+    const std::string file = check::printable(options_.workload_file);
+    print_warnings(fmt::format("these transactions of {} never succeeded", file), totals.warnings);
+    const bool any_succeeded = totals.counts[static_cast<std::size_t>(Act::transaction)].ok > 0;
+    if (any_succeeded || totals.warnings.empty()) return {};
+    return fail(Errc::invalid, file + ": no transaction succeeded, so the run proves nothing");
   }
 
   // Each report costs a replay, so text output has one only for the lowest failing seed.
@@ -92,6 +110,7 @@ class SweepCommand {
 
   void print_progress(const SeedReport& report) const {
     if (options_.json) return;
+    if (!results_.divergence.empty() && !options_.debug.at) print_comparison(report);
     const bool passed = !report.violation && !options_.debug.at;
     if (options_.single && (passed || options_.stats))
       fmt::print(text_, "{}", describe(report, options_.stats));
@@ -105,6 +124,16 @@ class SweepCommand {
     std::fflush(stdout);
   }
 
+  void print_comparison(const SeedReport& report) const {
+    const Plan& plan = *options_.plan;
+    fmt::print(text_, "{}\n", results_.divergence);
+    if (report.hash == plan.hash) return;
+    if (plan.bug.empty() || plan.bug == bug_name(options_.bug))
+      fmt::print(text_, "the plan, the code or the version of SQLite has changed since then\n");
+    else
+      fmt::print(text_, "it was recorded with --bug {}\n", check::printable(plan.bug));
+  }
+
   [[nodiscard]] int print_json() const {
     fmt::print("{}", results_json(results_, options_));
     return 0;
@@ -113,13 +142,12 @@ class SweepCommand {
   // Returns the exit status of the external checker, or 0 without one.
   [[nodiscard]] int print_text() const {
     if (has_scenario_ && !options_.debug.at) {
-      fmt::print(text_, "the scenario violated an invariant in {} of {} runs\n",
-                 results_.failed.size(), results_.totals.seeds);
+      fmt::print(text_, "the scenario violated an invariant in {} of {}\n", results_.failed.size(),
+                 counted(results_.totals.seeds, "run"));
       if (untriggered_ > 0)
-        fmt::print(
-            text_,
-            "in {} runs a step was not triggered; run one seed with --seed to see which step\n",
-            untriggered_);
+        fmt::print(text_,
+                   "in {} a step was not triggered; run one seed with --seed to see which step\n",
+                   counted(untriggered_, "run"));
     } else if (!options_.single) {
       fmt::print("{}", describe(results_.totals, options_.stats));
     }

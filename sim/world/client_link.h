@@ -49,6 +49,8 @@ class ClientLink {
   // No request or answer is lost or late from here on.
   void calm() { options_.loss_per_10k = options_.late_per_10k = 0; }
   void set_options(Options options) { options_ = options; }
+  void reseed(std::uint64_t salt) { rng_ = rng_.derive("reseed", salt); }
+  [[nodiscard]] std::uint64_t requests_sent() const { return last_id_; }
 
   // A request that waits at a running, unpaused process for longer than `bound`: one line about it.
   [[nodiscard]] std::optional<std::string> overdue(Duration bound) const;

@@ -243,6 +243,30 @@ void draw_key_expiry(Rng rng, Swarm& swarm) {
                               .age_ms = pick<std::int64_t>(rng, {300, 3'000})};
 }
 
+void draw_interactive(Rng rng, Swarm& swarm) {
+  if (!rng.chance(1, 8)) return;
+  swarm.acts[static_cast<std::size_t>(Act::interactive_lists)] = pick(rng, {40u, 150u});
+  swarm.acts[static_cast<std::size_t>(Act::interactive_bank)] = pick(rng, {10u, 60u});
+  node::StreamOptions& streams = swarm.node.streams;
+  streams.idle_timeout = pick(rng, {60, 200, 600}) * milliseconds(1);
+  streams.total_timeout = pick(rng, {150, 300'000, 300'000}) * milliseconds(1);
+  streams.read_idle_timeout = pick(rng, {100, 2'000}) * milliseconds(1);
+  streams.stream_idle_timeout = pick(rng, {500, 3'000}) * milliseconds(1);
+  streams.streams_max = pick<std::size_t>(rng, {4, 10'000, 10'000});
+  streams.snapshots_max = pick<std::size_t>(rng, {2, 256, 256});
+  streams.connections_max = pick<std::size_t>(rng, {1, 64});
+  streams.recorded_bytes_max = pick<std::size_t>(rng, {100, 1u << 20, 1u << 20});
+}
+
+// The oracle's copy cannot follow all generated SQL, and large rows would make it slow.
+void draw_changes(Rng rng, Swarm& swarm) {
+  if (!rng.chance(1, 10) || swarm.draws(Act::any) || swarm.ballast_bytes > 0) return;
+  swarm.changes.enabled = true;
+  if (rng.chance(1, 4)) swarm.changes.retention_bytes = pick<std::uint64_t>(rng, {4'000, 40'000});
+  swarm.changes.part_bytes = pick<std::size_t>(rng, {60, 2'000, 256u << 10});
+  swarm.changes.failures_per_100 = pick<unsigned>(rng, {0, 20, 70});
+}
+
 }  // namespace
 
 Fault fault_of(Refusal variant) {
@@ -275,6 +299,14 @@ Swarm calm_swarm() {
   return swarm;
 }
 
+void limit_generated_sql(Swarm& swarm) {
+  // Some statements of the grammar are endless. These bounds are the cluster's, and all tables
+  // have them.
+  swarm.node.database.limits.steps_max = swarm.node.database.limits.write_steps_max = 600'000;
+  swarm.lanes.statement_pause_max = milliseconds(1);
+  swarm.node.database.step_limit = 3'000;
+}
+
 Swarm draw_swarm(Rng rng) {
   Swarm swarm = calm_swarm();
   Rng shape = rng.derive("shape");
@@ -285,6 +317,8 @@ Swarm draw_swarm(Rng rng) {
   swarm.expect = rng.derive("expect").chance(1, 4) && swarm.nodes > 1;
   draw_faults(rng.derive("faults"), swarm);
   draw_discovery(rng.derive("discovery"), swarm);
+  // Stream 10 selects none of the seeds that were saved for other injected bugs.
+  swarm.archives = rng.derive("archive", 10).chance(1, 8);
   Rng loads = rng.derive("loads");
   swarm.loads = loads.chance(1, 4);
   swarm.staged_piece_bytes = pick<std::size_t>(loads, {3'000, 10'000, 40'000});
@@ -308,11 +342,7 @@ Swarm draw_swarm(Rng rng) {
   if (rng.derive("any request").chance(1, 30)) {
     swarm.safety = std::min<Duration>(swarm.safety, seconds(12));
     swarm.acts[static_cast<std::size_t>(Act::any)] = 20;
-    // Some statements of the grammar are endless. These bounds are the cluster's, and all tables
-    // have them.
-    swarm.node.database.limits.steps_max = swarm.node.database.limits.write_steps_max = 600'000;
-    swarm.lanes.statement_pause_max = milliseconds(1);
-    swarm.node.database.step_limit = 3'000;
+    limit_generated_sql(swarm);
   }
   if (rng.derive("orders").chance(1, 12)) swarm.acts[static_cast<std::size_t>(Act::order)] = 60;
   swarm.node.database.foreign_keys =
@@ -336,6 +366,8 @@ Swarm draw_swarm(Rng rng) {
   swarm.has_calm = swarm.any_fault() && rng.derive("calm").chance(1, 3);
   draw_ballast(rng.derive("ballast"), swarm);
   draw_write_timeout(rng.derive("write timeout"), swarm);
+  draw_interactive(rng.derive("interactive transactions"), swarm);
+  draw_changes(rng.derive("cdc"), swarm);
   return swarm;
 }
 

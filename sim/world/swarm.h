@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "api/request/write_queue.h"
 #include "base/rng.h"
@@ -82,10 +83,16 @@ enum class Act : std::uint8_t {
   any,          // sim/clients/any_request.h
   queue,        // sim/clients/queued.h
   order,        // sim/clients/orders.h
+  // sim/clients/interactive/
+  interactive_lists,
+  interactive_bank,
   count_
 };
 inline bool is_read(Act act) {
   return act == Act::read || act == Act::read_many || act == Act::read_bank;
+}
+inline bool is_interactive(Act act) {
+  return act == Act::interactive_lists || act == Act::interactive_bank;
 }
 inline constexpr std::size_t kActs = static_cast<std::size_t>(Act::count_);
 const char* act_name(Act act);
@@ -103,6 +110,14 @@ struct Swarm {
     bool dead_record = false;
     bool starts_partitioned = false;
   } discovery;
+  bool archives = false;  // See sim/world/archive.h.
+  // See sim/world/changes.h.
+  struct Changes {
+    bool enabled = false;
+    std::uint64_t retention_bytes = 256u << 20;
+    std::size_t part_bytes = 256u << 10;
+    unsigned failures_per_100 = 0;  // Of the webhook.
+  } changes;
   std::size_t nodes = 3;  // voters
   bool learner = false;   // one more machine, which never votes
   bool expect = false;    // the voters found the cluster together, instead of joining the first
@@ -135,8 +150,15 @@ struct Swarm {
   bool asks_for_grounds = false;
   // With that: copies of disks lose power in every new situation.
   bool tries_power_losses = false;
+  // False switches off the oracles whose memory grows with the run (sim/app/session.h).
+  bool keeps_history = true;
+  // The "host:port" that each machine advertises for HTTP. Empty: "n1:4001" and so on.
+  std::vector<std::string> http_addresses;
   std::array<unsigned, kActs> acts{};  // weights
   [[nodiscard]] bool draws(Act act) const { return acts[static_cast<std::size_t>(act)] > 0; }
+  [[nodiscard]] bool has_lists() const {
+    return draws(Act::transaction) || draws(Act::interactive_lists);
+  }
   std::array<unsigned, 4> levels{};        // weights of read levels, weakest first
   Duration think_max = milliseconds(200);  // between two requests of a client
   Duration client_timeout = seconds(1);
@@ -163,11 +185,17 @@ struct Swarm {
 
   [[nodiscard]] std::size_t machines() const { return nodes + (learner ? 1 : 0); }
   [[nodiscard]] bool any_fault() const;
+  [[nodiscard]] std::string http_address(std::size_t machine) const {
+    return http_addresses.empty() ? "n" + std::to_string(machine + 1) + ":4001"
+                                  : http_addresses[machine];
+  }
 };
 
 // The defaults of a scripted drama: three nodes, a fast and faultless world.
 Swarm calm_swarm();
 Swarm draw_swarm(Rng rng);
+// Applies the limits that a swarm with Act::any needs.
+void limit_generated_sql(Swarm& swarm);
 // A few lines for people.
 std::string describe(const Swarm& swarm);
 

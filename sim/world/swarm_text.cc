@@ -66,6 +66,8 @@ constexpr std::array<const char*, kActs> kActNames = {
     "generated SQL",
     "queued write",
     "generated transaction",
+    "interactive transaction",
+    "interactive transfer",
 };
 
 }  // namespace
@@ -99,6 +101,7 @@ std::string describe(const Swarm& swarm) {
     if (damages && swarm.damaged_max > 1) faults += " (up to two nodes)";
   }
   if (swarm.scarcity) faults += ", memory pressure and slow clients";
+  if (swarm.changes.failures_per_100 > 0) faults += ", webhook failures";
   if (swarm.has_calm) faults += "; one calm period";
   const node::NodeOptions& node = swarm.node;
   return fmt::format(
@@ -127,7 +130,7 @@ std::string describe(const Swarm& swarm) {
       node.database.overlay_pages, node.database.entry_bytes, node.database.entry_pages,
       swarm.slow_writes_per_100, ms(swarm.lanes.statement_pause_max), ms(node.write_timeout),
       ms(swarm.fault_interval), ms(swarm.fault_length_max), faults.empty() ? "none" : faults,
-      describe_discovery(swarm));
+      describe_discovery(swarm) + (swarm.archives ? "\narchive: on" : ""));
 }
 
 }  // namespace lockstep::sim

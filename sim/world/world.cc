@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/judges/committed_log.h"
 #include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
@@ -13,7 +14,6 @@ namespace {
 
 // A wait that needs more is a loop of its own making, and is reported as one.
 constexpr std::uint64_t kEventsMax = 20'000'000;
-constexpr Duration kStopAfterFailedSync = seconds(10);
 
 std::string machine_name(std::size_t number) {
   return "n" + std::to_string(number + 1);
@@ -87,7 +87,7 @@ ClientLink::Options World::client_options() const {
 void World::watch_frame(std::size_t from, std::string_view bytes) {
   if (on_frame) on_frame(bytes);
   Machine& machine = *machines_[from];
-  if (machine.running() && !is_of_this_cluster(machine)) return;
+  if (!swarm_.keeps_history || (machine.running() && !is_of_this_cluster(machine))) return;
   const auto frame = wire::decode_frame(bytes);
   const Promise promise = wire_oracle_.sent(now(), from, frame);
   if (frame) upgrades_.oracle().sent(now(), machine, *frame);
@@ -141,7 +141,8 @@ void World::add_machine(std::size_t number) {
                            .answer_piece_bytes = swarm_.answer_piece_bytes,
                            .staged_piece_bytes = swarm_.staged_piece_bytes,
                            .write_queue = swarm_.write_queue,
-                           .scarcity = swarm_.scarcity};
+                           .scarcity = swarm_.scarcity,
+                           .http_address = swarm_.http_address(number)};
   machines_.push_back(
       std::make_unique<Machine>(queue_, trace_, network_, *this, rng, std::move(options),
                                 [this, number](std::uint64_t start_number) {
@@ -156,7 +157,7 @@ node::NodeOptions World::node_options(std::size_t number, std::uint64_t start) c
   const std::string name = machine_name(number);
   options.self = NodeId{name};
   options.raft_addr = machines_[number]->raft_address();
-  options.api_addr = "http://" + name + ":4001";
+  options.api_addr = "http://" + swarm_.http_address(number);
   options.versions = upgrades_.binary_of(number);
   options.voter = number < swarm_.nodes;
   if (number < lives_.size()) options.recover_members = lives_[number].recover_members;
@@ -224,6 +225,7 @@ void World::start_machine(std::size_t number) {
     trace_.count(Sign::opened_slowly);
     pause(number, opens_for);
   }
+  if (started && !swarm_.keeps_history) return;
   if (started) standing_.recovered(now(), number);
   if (started) conduct_.recovered(now(), machine);
   if (started && !is_of_this_cluster(machine)) return;
@@ -271,6 +273,7 @@ bool World::is_of_this_cluster(const Machine& machine) {
 }
 
 void World::after_step(Machine& machine) {
+  if (!swarm_.keeps_history) return;
   const std::size_t number = machine.number();
   standing_.after_step(queue_.now(), machine);
   read_oracle_->after_step(now(), number, machine.node().core());
@@ -289,7 +292,7 @@ void World::after_step(Machine& machine) {
   wire_oracle_.after_step(queue_.now(), number, machine.node().core());
   if (swarm_.asks_for_grounds) conduct_.after_step(now(), machine);
   if (swarm_.asks_for_grounds) standing_.check_leader(now(), machine);
-  hash_oracle_->after_step(queue_.now(), number, machine.node());
+  observe_hash(machine);
   if (!lives_[number].rotten || !excluded("copies of corrupt files"))
     reopen_oracle_->after_step(queue_.now(), machine, swarm_.node);
   if (raft_oracle_->leaders().size() == leaders_seen_) return;
@@ -324,26 +327,17 @@ void World::process_ended(Machine& machine, std::optional<node::End> end) {
                       end->error.text.contains("is in use by a node at") &&
                       excluded("empty nodes that meet their ID in another cluster");
   if (end && !explained && !misled) {
+    const EntryAt log = committed_entries(raft_oracle(), wire_oracle());
     violations_.report(queue_.now(), "node stopped without a fault",
-                       machine.name() + ": " + end->error.text);
+                       machine.name() + ": " + with_lineage(log, end->error.text));
   }
   restart_later(machine.number(), std::max<Duration>(life.restart_after, milliseconds(10)));
 }
 
-void World::write_failed(Machine& machine) {
-  lives_[machine.number()].may_stop = true;
-}
-
-void World::sync_failed(Machine& machine) {
-  const std::size_t number = machine.number();
-  lives_[number].may_stop = lives_[number].sync_failed = true;
-  queue_.after(kStopAfterFailedSync, [this, number, start = machine.starts()] {
-    check_stopped_after_failed_sync(number, start);
-  });
-}
-
 void World::log_written(Machine& machine, std::string_view bytes) {
-  if (!machine.running() || is_of_this_cluster(machine))
+  if (!swarm_.keeps_history)
+    wire_oracle_.stored(queue_.now(), bytes);
+  else if (!machine.running() || is_of_this_cluster(machine))
     conduct_.stored(machine.number(), wire_oracle_.stored(queue_.now(), bytes));
   if (swarm_.asks_for_grounds && machine.running()) conduct_.writes(now(), machine, bytes);
   if (swarm_.draws(Fault::bit_rot)) check_mending(machine, bytes);
@@ -355,20 +349,6 @@ void World::before_sync(Machine& machine, std::string_view file) {
   if (on_sync) on_sync(number, file);
   if (lives_[number].sync_failed && excluded("copies of corrupt files")) return;
   if (may_copy_disk(number)) power_oracle_.before_sync(machine, file);
-}
-
-void World::check_stopped_after_failed_sync(std::size_t number, std::uint64_t start) {
-  const Machine& machine = *machines_[number];
-  const bool lives = machine.running() && machine.starts() == start;
-  if (lives && (machine.paused() || lives_[number].hangs)) {
-    queue_.after(kStopAfterFailedSync,
-                 [this, number, start] { check_stopped_after_failed_sync(number, start); });
-    return;
-  }
-  violations_.judged("node kept running after a failed sync");
-  if (!lives) return;
-  violations_.report(now(), "node kept running after a failed sync",
-                     machine.name() + " must stop when a sync fails, but is still running");
 }
 
 bool World::run_until(const std::function<bool()>& enough, Duration bound) {

@@ -28,6 +28,7 @@
 #include "sim/machine/network.h"
 #include "sim/machine/trace.h"
 #include "sim/machine/util/excluded.h"
+#include "sim/world/archive.h"
 #include "sim/world/client_link.h"
 #include "sim/world/discovery.h"
 #include "sim/world/neighbours.h"
@@ -35,6 +36,8 @@
 #include "sim/world/upgrades.h"
 
 namespace lockstep::sim {
+
+class SimChanges;
 
 // How a machine belongs to the cluster.
 enum class Membership { none, learner, voter };
@@ -125,6 +128,8 @@ class World final : public MachineHost {
   // Takes back what lasts of heal(): frames and requests are lost and late again, and nobody starts
   // who was removed.
   void relapse();
+  // From here on, the network and the disks draw other delays and losses.
+  void reseed(std::uint64_t salt);
 
   // Who leads, as far as running machines know: the leader of the highest term.
   [[nodiscard]] std::optional<std::size_t> leader() const;
@@ -151,9 +156,13 @@ class World final : public MachineHost {
   [[nodiscard]] SimNetwork& network() { return network_; }
   [[nodiscard]] ClientLink& clients() { return *clients_; }
   [[nodiscard]] Upgrades& upgrades() { return upgrades_; }
+  [[nodiscard]] SimArchive& archive() { return archive_; }
+  // Null unless the nodes capture changes (sim/world/changes.h).
+  [[nodiscard]] SimChanges* changes();
   [[nodiscard]] Violations& violations() { return violations_; }
   [[nodiscard]] const RaftOracle& raft_oracle() const { return *raft_oracle_; }
   [[nodiscard]] const WireOracle& wire_oracle() const { return wire_oracle_; }
+  [[nodiscard]] WireOracle& wire_oracle() { return wire_oracle_; }
   [[nodiscard]] const WriteOracle& write_oracle() const { return write_oracle_; }
   [[nodiscard]] const HashOracle& hash_oracle() const { return *hash_oracle_; }
   [[nodiscard]] const ReopenOracle& reopen_oracle() const { return *reopen_oracle_; }
@@ -194,6 +203,8 @@ class World final : public MachineHost {
   void write_failed(Machine& machine) override;
   void log_written(Machine& machine, std::string_view bytes) override;
   void before_sync(Machine& machine, std::string_view file) override;
+  std::shared_ptr<api::ChangeService> change_service(const env::Clock& clock,
+                                                     env::Turns& turns) override;
   void wal_written(Machine& machine) override {
     if (on_wal_write) on_wal_write(machine.number());
   }
@@ -233,6 +244,7 @@ class World final : public MachineHost {
   void add_machine(std::size_t number);
   node::NodeOptions node_options(std::size_t number, std::uint64_t start) const;
   node::NodeOptions observed(std::size_t number, node::NodeOptions options);
+  void observe_hash(const Machine& machine);
   void watch_frame(std::size_t from, std::string_view bytes);
   void ask_for_ground(Machine& machine, const wire::Frame& frame, Promise promise);
   [[nodiscard]] bool may_copy_disk(std::size_t machine) const;
@@ -266,6 +278,8 @@ class World final : public MachineHost {
   ConductOracle conduct_;
   PowerOracle power_oracle_;
   Upgrades upgrades_{*this};
+  SimArchive archive_{*this};
+  std::shared_ptr<SimChanges> changes_;
   std::unique_ptr<ReadOracle> read_oracle_;
   std::unique_ptr<RaftOracle> raft_oracle_;
   std::unique_ptr<HashOracle> hash_oracle_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/judges/committed_log.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 
@@ -17,6 +18,7 @@ constexpr Duration kLateFrameInterval = milliseconds(10);
 // No network holds a frame for ever; and who hears nothing but what was true long ago, from where
 // others were then, cannot find them.
 constexpr Duration kFramesAreLateFor = seconds(20);
+constexpr Duration kStopAfterFailedSync = seconds(10);
 
 }  // namespace
 
@@ -55,6 +57,32 @@ void World::fail_syncs(std::size_t number, unsigned count) {
 void World::fail_writes(std::size_t number, unsigned count) {
   trace_.emit(EventKind::fault, "fail_writes", number, {{"count", count}});
   machines_[number]->disk().fail_writes(count);
+}
+
+void World::write_failed(Machine& machine) {
+  lives_[machine.number()].may_stop = true;
+}
+
+void World::sync_failed(Machine& machine) {
+  const std::size_t number = machine.number();
+  lives_[number].may_stop = lives_[number].sync_failed = true;
+  queue_.after(kStopAfterFailedSync, [this, number, start = machine.starts()] {
+    check_stopped_after_failed_sync(number, start);
+  });
+}
+
+void World::check_stopped_after_failed_sync(std::size_t number, std::uint64_t start) {
+  const Machine& machine = *machines_[number];
+  const bool lives = machine.running() && machine.starts() == start;
+  if (lives && (machine.paused() || lives_[number].hangs)) {
+    queue_.after(kStopAfterFailedSync,
+                 [this, number, start] { check_stopped_after_failed_sync(number, start); });
+    return;
+  }
+  violations_.judged("node kept running after a failed sync");
+  if (!lives) return;
+  violations_.report(now(), "node kept running after a failed sync",
+                     machine.name() + " must stop when a sync fails, but is still running");
 }
 
 void World::set_full(std::size_t number, bool full) {
@@ -193,6 +221,7 @@ void World::heal() {
   network_.heal(true);
   clients_->calm();
   if (discovery_) discovery_->set_faulty(false);
+  archive_.set_faulty(false);
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     Machine& machine = *machines_[i];
     machine.disk().fail_syncs(0);
@@ -215,10 +244,17 @@ void World::heal() {
 
 void World::relapse() {
   if (discovery_) discovery_->set_faulty(true);
+  archive_.set_faulty(true);
   network_.set_options(swarm_.network);
   clients_->set_options(client_options());
   for (const auto& machine : machines_) machine->scarcity().allow(true);
   queue_.cancel(restoring_members_);
+}
+
+void World::reseed(std::uint64_t salt) {
+  network_.reseed(salt);
+  clients_->reseed(salt);
+  for (const auto& machine : machines_) machine->reseed(salt);
 }
 
 std::optional<std::size_t> World::leader() const {
@@ -298,6 +334,8 @@ std::string names_in(const raft::Membership& membership) {
 
 std::string World::progress_text() const {
   std::string text;
+  std::string waited_for;
+  std::string stopped;  // Why the first node that is out of service is so.
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     const Machine& machine = *machines_[i];
     if (!machine.running()) {
@@ -313,9 +351,14 @@ std::string World::progress_text() const {
         machine.name(), role_text(core.role()), core.term().value, core.last_index().value,
         core.commit().value, machine.node().applied().value, names_in(core.membership()),
         to_string(status.cluster).substr(0, 8));
-    text += status.waits_for.empty() ? "; " : fmt::format(", waits for {}; ", status.waits_for);
+    const bool is_same = std::exchange(waited_for, status.waits_for) == status.waits_for;
+    text += waited_for.empty() ? "; "
+                               : fmt::format(", waits for {}; ", is_same ? "the same" : waited_for);
+    if (stopped.empty())
+      stopped = status.out_of_service.substr(0, status.out_of_service.find(". "));
   }
-  return text;
+  if (stopped.empty()) return text;
+  return text + "\n" + with_lineage(committed_entries(raft_oracle(), wire_oracle()), stopped);
 }
 
 std::optional<api::Response> World::ask(std::size_t number, api::Request request, Duration bound) {

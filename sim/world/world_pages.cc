@@ -5,10 +5,24 @@
 #include "sim/machine/turn_watch.h"
 #include "sim/world/command_text.h"
 #include "sim/world/world.h"
+#include "wire/command.h"
 
 namespace lockstep::sim {
 
 node::NodeOptions World::observed(std::size_t number, node::NodeOptions options) {
+  if (!swarm_.keeps_history) return options;
+  options.streams.observer = [this, number](raft::Position at,
+                                            const std::vector<std::string>& commands) {
+    const Machine& machine = *machines_[number];
+    if (machine.running() && is_of_this_cluster(machine))
+      TurnWatch::unwatched([&] { write_oracle_.proposed_by_stream(at, commands); });
+    if (!trace_.enabled()) return;
+    std::string text;
+    for (const std::string& command : commands)
+      text.append(text.empty() ? "" : "; ").append(wire::first_sql_of(command));
+    trace_.emit(EventKind::sql, "execute", number,
+                {{"index", at.index.value}, {"term", at.term.value}, {"text", text}});
+  };
   options.write_observer = [this, number, next = std::move(options.write_observer)](
                                raft::Position at, std::string_view command,
                                const sql::CommandResult& result) {
@@ -24,7 +38,13 @@ node::NodeOptions World::observed(std::size_t number, node::NodeOptions options)
       });
     if (next) next(at, command, result);
   };
+  archive_.configure(number, options);
   return options;
+}
+
+void World::observe_hash(const Machine& machine) {
+  hash_oracle_->after_step(now(), machine.number(), machine.node());
+  archive_.after_step(machine);
 }
 
 }  // namespace lockstep::sim

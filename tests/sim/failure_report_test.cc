@@ -11,6 +11,7 @@
 #include <set>
 #include <sstream>
 #include <string>
+#include <vector>
 
 #include "base/bugs.h"
 #include "base/check.h"
@@ -52,6 +53,83 @@ TEST(FailureReport, looks_back_to_both_executions_of_a_duplicated_write) {
   const std::string text = report_of(Bug::forward_retried, "history contradicts the committed log");
   EXPECT_GE(occurrences(text, "execute index="), 2U) << text;
   EXPECT_TRUE(text.contains("client  invoke")) << text;
+}
+
+// The report of the first seed with the bug, of any invariant, that has `part`; or "".
+std::string report_with(Bug bug, const std::string& part) {
+  SimOptions options;
+  options.last_seed = 60;
+  options.jobs = 1;
+  switch_bug_on(bug);
+  std::string text;
+  run_sweep(options, [&](const SeedReport& report) {
+    if (report.violation) text = explain_failure(options, report);
+    EXPECT_LE(std::ranges::count(text, '\n'), std::ptrdiff_t{kReportLinesMax}) << text;
+    // Undoes the wrapping of lines.
+    for (std::size_t at = 0; (at = text.find("\n          ")) != std::string::npos;)
+      text.replace(at, 11, " ");
+    if (!text.contains(part)) text.clear();
+    return text.empty();
+  });
+  switch_bug_on(Bug::none);
+  return text;
+}
+
+TEST(FailureReport, traces_an_entry_that_cannot_be_applied_to_its_execution) {
+  const std::string text = report_with(Bug::executor_opens_early, "its leader executed it on");
+  EXPECT_TRUE(text.contains("had not yet applied all entries of earlier terms")) << text;
+}
+
+TEST(FailureReport, names_the_first_request_after_which_the_tables_differ) {
+  const std::string text = report_with(Bug::failed_transaction_kept, "the tables first differ");
+  EXPECT_TRUE(text.contains("constraint failed")) << text;
+}
+
+TEST(FailureReport, says_what_a_reopened_database_gets_wrong) {
+  EXPECT_NE(report_with(Bug::counters_forgotten, "The pages are right, but the copy has last_"),
+            "");
+  EXPECT_NE(report_with(Bug::replica_applies_differently, "one at a time instead of together"), "");
+}
+
+TEST(Findings, name_the_missing_sync_of_the_file_that_the_violation_names) {
+  const auto findings_of = [](const char* text, bool is_synced) {
+    Findings findings({"repair started without a fault", text, {}});
+    int second = 0;
+    const auto add = [&](EventKind kind, const char* type, const char* file) {
+      findings.add({0, TimePoint(seconds(++second)), kind, type, "n1", {{"file", file}}}, false);
+    };
+    add(EventKind::disk, "write", "db.sqlite-wal");
+    add(EventKind::disk, is_synced ? "sync" : "read", "db.sqlite-wal");
+    add(EventKind::disk, "sync", "manifest");
+    add(EventKind::fault, "power_loss", "");
+    add(EventKind::disk, "sync", "db.sqlite-wal");
+    return findings.lines();
+  };
+  EXPECT_EQ(findings_of("n1: WAL: frame 1 is not valid", false),
+            std::vector<std::string>{
+                "When n1 lost power at 4.000000 s, db.sqlite-wal had not been synced since a write "
+                "at 1.000000 s, although the manifest was synced after that, at 3.000000 s."});
+  EXPECT_TRUE(findings_of("n1: WAL: frame 1 is not valid", true).empty());
+  EXPECT_TRUE(findings_of("n1: sums-0 ends early", false).empty());
+}
+
+TEST(Findings, name_messages_that_go_to_the_old_address_of_a_node) {
+  Findings findings({"no progress", "", TimePoint(seconds(9))});
+  const TimePoint late(seconds(8));
+  findings.add({0, {}, EventKind::fault, "address_change", "n3", {{"address", "n3:4003"}}}, false);
+  findings.add(
+      {0, late, EventKind::message, "receive", "n2", {{"name", "PreVote"}, {"from", "n3"}}}, false);
+  findings.add({0,
+                late,
+                EventKind::message,
+                "drop",
+                "n2",
+                {{"name", "PreVoteReply"}, {"to", "n3:4002"}, {"cause", "wrong_address"}}},
+               false);
+  ASSERT_EQ(findings.lines().size(), 1U);
+  EXPECT_TRUE(
+      findings.lines()[0].ends_with("(PreVoteReply) to its old address n3:4002, although it "
+                                    "receives messages from the new one."));
 }
 
 TEST(FailureReport, a_failed_check_keeps_its_time_settings_events_and_history) {

@@ -17,6 +17,7 @@ namespace {
 constexpr std::size_t kWrapColumn = 120;
 constexpr std::size_t kEventColumnsMax = 170;
 constexpr std::size_t kActualLinesMax = 8;
+constexpr std::size_t kFindingLinesMax = 5;
 
 using Lines = std::vector<std::string>;
 
@@ -36,9 +37,27 @@ Lines wrapped(std::string_view text) {
   return lines;
 }
 
+// A violation of liveness lists the term and indexes of each node, as the table below it does.
+std::string without_node_indexes(std::string text) {
+  for (std::size_t end = 0; (end = text.find(", members", end)) != std::string::npos; ++end) {
+    const std::size_t begin = text.rfind(" in term ", end);
+    if (begin == std::string::npos || text.find(';', begin) < end) continue;
+    text.erase(begin, end - begin);
+    end = begin;
+  }
+  return text;
+}
+
+void add_findings(const Findings& findings, Lines& out) {
+  Lines lines = wrapped(check::printable(fmt::format("{}", fmt::join(findings.lines(), " "))));
+  lines.resize(std::min(lines.size(), kFindingLinesMax));
+  for (const std::string& line : lines)
+    out.push_back((&line == lines.data() ? "observed: " : "          ") + line);
+}
+
 // The end stays, because that is where a crashed process prints its failed CHECK.
-void add_actual(const Violation& violation, Lines& out) {
-  Lines lines = wrapped(check::printable_lines(violation.text));
+void add_actual(const std::string& text, Lines& out) {
+  Lines lines = wrapped(check::printable_lines(text));
   if (lines.size() > kActualLinesMax) {
     const std::size_t omitted = lines.size() - kActualLinesMax + 1;
     const auto first = lines.begin() + kActualLinesMax / 2;
@@ -58,7 +77,7 @@ std::string trace_command(std::string_view replay, TimePoint moment) {
 }  // namespace
 
 std::string violation_headline(const SeedReport& report) {
-  return fmt::format("seed {} violated an invariant at {} s: {}", report.seed,
+  return fmt::format("{} violated an invariant at {} s: {}", run_name(report),
                      seconds_text(report.violation->when), report.violation->rule);
 }
 
@@ -68,7 +87,9 @@ std::string failure_report(const SeedReport& report, const Evidence* evidence,
   Lines lines{violation_headline(report)};
   if (const Invariant* invariant = find_invariant(violation.rule))
     lines.push_back(fmt::format("expected: {}", invariant->expected));
-  add_actual(violation, lines);
+  const bool repeats_table = evidence != nullptr && violation.rule == "no progress";
+  add_actual(repeats_table ? without_node_indexes(violation.text) : violation.text, lines);
+  if (evidence != nullptr) add_findings(evidence->findings, lines);
   if (!report.swarm.empty()) lines.push_back(report.swarm.substr(0, report.swarm.find('\n')));
   if (evidence != nullptr) {
     lines.push_back(fmt::format("state at {} s:", seconds_text(evidence->events.moment())));

@@ -1,5 +1,5 @@
-// The short report of a failing seed: the invariant, expected against actual, each node's state,
-// the relevant events and the commands to continue with.
+// The short report of a failing seed: the invariant, expected against actual, what the trace
+// shows about it, each node's state, the relevant events and the commands to continue with.
 #pragma once
 
 #include <cstddef>
@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "sim/run/explain/cluster_state.h"
+#include "sim/run/explain/findings.h"
 #include "sim/run/explain/relevant_events.h"
 #include "sim/run/seed/run.h"
 
@@ -17,11 +18,12 @@ inline constexpr std::size_t kReportLinesMax = 38;
 
 // What a traced replay of the failing seed has shown.
 struct Evidence {
-  explicit Evidence(const Violation& violation) : events(violation) {}
+  explicit Evidence(const Violation& violation) : events(violation), findings(violation) {}
   // Returns whether it is a direct event.
   bool add(const TraceEvent& event) {
     cluster_now.add(event);
     const bool direct = events.add(event);
+    findings.add(event, direct);
     if (direct) cluster_then = cluster_now;
     return direct;
   }
@@ -31,6 +33,7 @@ struct Evidence {
   }
 
   RelevantEvents events;
+  Findings findings;
   ClusterState cluster_now;
   ClusterState cluster_then;  // As of the last direct event.
 };

@@ -46,8 +46,10 @@ void add_line(std::string_view line, Focus& focus) {
     const auto number = whole_number(word(i));
     if (!number) continue;
     if (before == "tag" || before == "op") focus.operations.insert(*number);
+    if (before == "element") focus.elements.insert(*number);
     const bool is_second = word(i - 2) == "again" || word(i - 3) == "indexes";
-    if (before == "index" || before == "indexes" || before == "entry" || is_second)
+    if (before == "index" || before == "indexes" || before == "entry" || before == "Entry" ||
+        is_second)
       focus.indexes.insert(*number);
   }
 }
@@ -64,6 +66,13 @@ Focus focus_of(std::string_view text) {
   return focus;
 }
 
+std::optional<std::uint64_t> stuck_entry_in(std::string_view text) {
+  const std::size_t end = text.find(" cannot be applied");
+  if (end == std::string_view::npos) return std::nullopt;
+  const auto words = words_of(text.substr(0, end));
+  return words.empty() ? std::nullopt : whole_number(words.back());
+}
+
 bool mentions_number(std::string_view text, std::uint64_t number) {
   return std::ranges::count(words_of(text), std::to_string(number)) > 0;
 }
@@ -75,6 +84,10 @@ std::uint64_t first_number(std::string_view text) {
 }
 
 bool is_bystander_line(std::string_view line) {
+  const std::string_view first = line.substr(0, line.find('\n'));
+  const bool is_level =
+      first.starts_with("  ") && (first.contains(": invalid - ") || first.ends_with(": valid"));
+  if (is_level) return !first.starts_with("  strict-serializable");
   return line.starts_with("  concurrent:") || line.starts_with("  and ");
 }
 

@@ -1,5 +1,7 @@
 #include "sim/run/explain/relevant_events.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -16,19 +18,35 @@ constexpr Duration kLateVerdict = seconds(2);
 bool is_alert(const TraceEvent& event) {
   if (event.kind == EventKind::disk)
     return event.type.ends_with("failed") || event.type == "no_space";
-  // The simulator gives nodes conflicting flags on purpose, which they warn about at each start.
+  // The simulator gives nodes conflicting flags on purpose, which they warn about at each start. It
+  // also replays old messages, whose senders look like removed nodes.
   return event.kind == EventKind::log && event.type != "settings" &&
-         !event.text("severity").empty();
+         !event.text("severity").empty() &&
+         !event.text("text").starts_with("ignoring messages from");
 }
 
 }  // namespace
 
 RelevantEvents::RelevantEvents(const Violation& violation)
-    : focus_(focus_of(violation.text)), violated_at_(violation.when) {
+    : focus_(focus_of(violation.text)),
+      is_sql_invariant_(violation.rule == "SQL invariant violated"),
+      violated_at_(violation.when) {
   const Invariant* invariant = find_invariant(violation.rule);
   topic_ = invariant == nullptr ? Topic::liveness : invariant->topic;
+  // The index is followed by the user's own words and rows, which name no node or operation.
+  if (is_sql_invariant_) focus_ = focus_of(violation.text.substr(0, violation.text.find(',')));
   // These texts list the state of every node, which singles nothing out.
-  if (topic_ == Topic::liveness) focus_ = {};
+  if (topic_ != Topic::liveness) return;
+  focus_ = {};
+  // A cluster that cannot apply an entry went wrong when it made that entry.
+  if (!stuck_entry_in(violation.text)) return;
+  topic_ = Topic::database;
+  stuck_entry_ = stuck_entry_in(violation.text);
+  focus_.indexes = {*stuck_entry_};
+  // Other leaders may have put entries at that index before.
+  if (const std::size_t term = violation.text.find(fmt::format("Entry {} (term ", *stuck_entry_));
+      term != std::string::npos)
+    stuck_term_ = first_number(violation.text.substr(violation.text.find('(', term)));
 }
 
 bool RelevantEvents::on_focus_node(const TraceEvent& event) const {
@@ -55,6 +73,9 @@ bool RelevantEvents::is_context(const TraceEvent& event) const {
 // A write's `op` number is among the parameters of an INSERT. Of a compare-and-set it is the first
 // parameter; the last is the number of the earlier write that it expects.
 bool RelevantEvents::carries_operation(const std::string& sql, const std::string& values) const {
+  const auto is_appended = [&](std::uint64_t element) { return mentions_number(values, element); };
+  if (sql.contains(" la") || sql.contains(" lb"))
+    return std::ranges::any_of(focus_.elements, is_appended);
   return std::ranges::any_of(writes_, [&](std::uint64_t op) {
     if (sql.contains("UPDATE kv")) return first_number(values) == op;
     return sql.contains("INSERT") && mentions_number(values, op);
@@ -70,6 +91,12 @@ bool RelevantEvents::is_direct(const TraceEvent& event) {
       focus_.operations.insert(op);
     if (!focus_.operations.contains(op)) return at_index && topic_ == Topic::requests;
     if (event.text("level").empty()) writes_.insert(op);
+    return true;
+  }
+  // Only the last entry of a large transaction has an `sql` event.
+  if (event.kind == EventKind::index && stuck_entry_ && event.number("last") >= stuck_entry_ &&
+      event.number("last_term") >= stuck_term_) {
+    stuck_entry_.reset();
     return true;
   }
   if (event.kind == EventKind::sql) {
@@ -123,9 +150,9 @@ void RelevantEvents::add_topical(const TraceEvent& event) {
 
 // Without a direct event, the latest requests are the best lead.
 bool RelevantEvents::is_recent_request(const TraceEvent& event) const {
-  return topic_ == Topic::requests && direct_.empty() && focus_.operations.empty() &&
-         focus_.invoked_at.empty() &&
-         (event.kind == EventKind::sql || event.kind == EventKind::client);
+  if (event.kind != EventKind::sql && event.kind != EventKind::client) return false;
+  return is_sql_invariant_ || (topic_ == Topic::requests && direct_.empty() &&
+                               focus_.operations.empty() && focus_.invoked_at.empty());
 }
 
 bool RelevantEvents::add(const TraceEvent& event) {
@@ -155,7 +182,7 @@ std::vector<TraceEvent> RelevantEvents::select(std::size_t limit) const {
   const Background& background = looks_back() ? then_ : now_;
   // If the violation names no node, the nodes of the direct events take that place.
   const auto is_involved = [this](const TraceEvent& event) {
-    return !focus_.nodes.empty() || direct_.empty() || event.node.empty() ||
+    return is_sql_invariant_ || !focus_.nodes.empty() || direct_.empty() || event.node.empty() ||
            event.type == "leader" || std::ranges::any_of(direct_, [&event](const Kept& kept) {
              return kept.event.node == event.node;
            });
@@ -174,7 +201,7 @@ std::vector<TraceEvent> RelevantEvents::select(std::size_t limit) const {
   fill(direct_, limit - limit / 5);
   fill(background.alerts, is_liveness ? limit / 3 : 2, is_liveness ? TimePoint{} : recent);
   fill(background.context, limit / 4);
-  fill(background.topical, limit, is_liveness ? TimePoint{} : recent);
+  fill(background.topical, limit, is_liveness || is_sql_invariant_ ? TimePoint{} : recent);
   fill(direct_, limit);
   fill(background.context, limit / 4, recent);
   std::vector<TraceEvent> events;

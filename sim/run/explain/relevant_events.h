@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -65,6 +66,10 @@ class RelevantEvents {
 
   Topic topic_;
   Focus focus_;
+  bool is_sql_invariant_;  // The user's invariant, which any earlier request may have broken.
+  // The entry that the cluster cannot apply, until a node has appended one at its index.
+  std::optional<std::uint64_t> stuck_entry_;
+  std::uint64_t stuck_term_ = 0;
   TimePoint violated_at_;
   TimePoint last_direct_{};
   std::uint64_t sequence_ = 0;

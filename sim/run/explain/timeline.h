@@ -2,29 +2,19 @@
 // newest 50,000 role, node, fault and client events, and the 4,000 message events before a moment.
 #pragma once
 
-#include <cstdint>
 #include <deque>
-#include <optional>
-#include <set>
 #include <string>
 
 #include "base/time.h"
 #include "sim/machine/trace_event.h"
+#include "sim/run/explain/page/page.h"
 
 namespace lockstep::sim {
 
 class Timeline {
  public:
-  // What the page says about the run.
-  struct Summary {
-    std::string headline;
-    std::string text;
-    std::optional<TimePoint> violation = {};
-    // Where the relevant events are, if that is long before the violation. The page then has the
-    // messages up to the last call of hold_messages().
-    std::optional<TimePoint> relevant = {};
-    std::set<std::uint64_t> marked_operations = {};
-  };
+  // With `relevant`, the page has the messages up to the last call of hold_messages().
+  using Summary = PageSummary;
 
   void add(const TraceEvent& event);
   void hold_messages() { held_messages_ = messages_; }

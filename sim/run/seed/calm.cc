@@ -39,24 +39,23 @@ bool all_have_applied(World& world, LogIndex index) {
 
 }  // namespace
 
-void run_calm_period(World& world, Nemesis& nemesis, TimePoint faults_end) {
-  if (world.violations().any()) return;
-  nemesis.stop();
+bool run_calm_period(World& world) {
   world.heal();
   const TimePoint deadline = world.now() + kCalmBound;
   world.violations().judged("no progress");
   const auto index = commit_a_write(world, deadline);
   const bool has_progressed =
       index && world.run_until([&] { return all_have_applied(world, *index); }, kCalmBound);
-  if (!has_progressed)
-    return world.violations().report(
-        world.now(), "no progress",
-        fmt::format("{} within {} s of a calm period: {}",
-                    index ? "a node did not apply entry " + to_string(*index)
-                          : std::string("no write was committed"),
-                    kCalmBound / seconds(1), world.progress_text()));
+  if (!has_progressed) {
+    world.violations().report(world.now(), "no progress",
+                              fmt::format("{} within {} s of a calm period: {}",
+                                          index ? "a node did not apply entry " + to_string(*index)
+                                                : std::string("no write was committed"),
+                                          kCalmBound / seconds(1), world.progress_text()));
+    return false;
+  }
   world.relapse();
-  nemesis.resume(faults_end);
+  return true;
 }
 
 }  // namespace lockstep::sim

@@ -2,13 +2,12 @@
 // restarts it.
 #pragma once
 
-#include "sim/run/seed/nemesis.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
 
-// Heals all faults, requires every node to apply a new write while the clients go on, and lets the
-// nemesis resume until `faults_end`. Reports to world.violations().
-void run_calm_period(World& world, Nemesis& nemesis, TimePoint faults_end);
+// Heals all faults, requires every node to apply a new write while the clients go on, and lets
+// messages be lost again. The caller injects no fault meanwhile. False: it reported a violation.
+bool run_calm_period(World& world);
 
 }  // namespace lockstep::sim

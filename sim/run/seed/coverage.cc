@@ -12,6 +12,7 @@ namespace {
 constexpr auto kRareRefusal = static_cast<std::size_t>(Refusal::full_rename);
 // Two of five machines have to be damaged at once: seeds 160022001..160023000 have no such run.
 constexpr auto kRareSign = static_cast<std::size_t>(Sign::damaged_beside);
+constexpr std::size_t kUserRule = Rule("SQL invariant violated").number();
 constexpr std::uint64_t kSeedsForRare = 10'000;
 
 template <class Numbers>
@@ -80,7 +81,7 @@ std::vector<std::string> Coverage::missing(std::uint64_t seeds) const {
     if (refusals[i] == 0 && (i != kRareRefusal || seeds >= kSeedsForRare))
       names.push_back(kRefusalNames[i]);
   for (std::size_t i = 0; i < kRuleCount; ++i)
-    if (judged[i] == 0) names.push_back("invariant: " + std::string(kRules[i]));
+    if (judged[i] == 0 && i != kUserRule) names.push_back("invariant: " + std::string(kRules[i]));
   return names;
 }
 

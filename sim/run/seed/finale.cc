@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "sim/clients/answer.h"
+#include "sim/clients/changes/change_client.h"
 #include "sim/clients/client.h"
 #include "sim/run/seed/replay.h"
 
@@ -86,7 +87,7 @@ bool last_reads(World& world, Record& record) {
       if (!insist(world, record, task)) return false;
     }
     if (!insist(world, record, {.act = Act::read_many, .level = level, .machine = i})) return false;
-    if (!world.swarm().draws(Act::transaction)) continue;
+    if (!world.swarm().has_lists()) continue;
     if (!insist(world, record, {.act = Act::transaction, .level = level, .machine = i}))
       return false;
   }
@@ -232,7 +233,7 @@ bool set_up(World& world, Duration bound) {
          for_act(Act::any, any_setup_request(Act::any)) &&
          for_act(Act::order, any_setup_request(Act::order)) &&
          for_act(Act::evolve, evolution_request()) &&
-         for_act(Act::transaction, transactions_request());
+         (!world.swarm().has_lists() || insist_on_setup(world, bound, transactions_request()));
 }
 
 std::optional<Tables> read_tables(World& world, std::size_t machine) {
@@ -272,6 +273,7 @@ void run_finale(World& world, Record& record, bool is_set_up) {
   if (world.violations().any()) return;
   const auto tables = compare_tables(world);
   if (tables) judge_tables(world, record, *tables);
+  if (!world.violations().any()) drain_changes(world);
   if (!world.violations().any()) judge_replay(world, record);
 }
 

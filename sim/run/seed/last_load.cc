@@ -7,9 +7,11 @@
 #include <utility>
 
 #include "sim/clients/answer.h"
+#include "sim/clients/changes/change_client.h"
 #include "sim/clients/loader.h"
 #include "sim/clients/workload.h"
 #include "sim/run/seed/finale.h"
+#include "sim/world/changes.h"
 
 namespace lockstep::sim {
 namespace {
@@ -78,6 +80,14 @@ void judge_key(World& world) {
                                   before->body + " to " + after->body);
 }
 
+// The feed continues across a load, and reports it.
+void judge_load_event(World& world) {
+  drain_changes(world);
+  if (world.changes() == nullptr || world.changes()->oracle().has_reported_load()) return;
+  world.violations().report(world.now(), "change feed out of order or incomplete",
+                            "the database was replaced, but the feed has no LOAD event");
+}
+
 void judge(World& world, const Exchange& exchange) {
   const Told told = told_by(exchange);
   std::optional<bool> first;
@@ -133,6 +143,7 @@ void run_last_load(World& world) {
   // Else the file may take the place of all between two looks.
   const bool is_loaded = told_by(*answer) == Told::loaded;
   if (has_key && is_loaded && !world.violations().any()) judge_key(world);
+  if (is_loaded && !world.violations().any()) judge_load_event(world);
 }
 
 }  // namespace lockstep::sim

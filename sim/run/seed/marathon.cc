@@ -28,7 +28,8 @@ Swarm draw_marathon(const Rng& rng, bool is_busy) {
   } while ((swarm.machines() > 3 || swarm.ballast_bytes > 0 || swarm.draws(Fault::trade_address)) &&
            excluded("expensive configurations in soak tests"));
   swarm.acts = {};
-  swarm.faults_from_start = swarm.reopens = swarm.tries_power_losses = false;
+  swarm.changes = {};
+  swarm.faults_from_start = swarm.reopens = swarm.tries_power_losses = swarm.archives = false;
   node::NodeOptions& node = swarm.node;
   for (Duration* time : {&node.raft.election_timeout, &node.raft.heartbeat_interval,
                          &swarm.fault_length_max, &swarm.restart_max})

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/rng.h"
+#include "sim/run/replay/fault_injector.h"
 #include "sim/run/seed/fault_tally.h"
 #include "sim/world/swarm.h"
 #include "sim/world/world.h"
@@ -16,8 +17,8 @@ namespace lockstep::sim {
 
 class Nemesis {
  public:
-  // `world` outlives it.
-  explicit Nemesis(World& world);
+  // `world` and `recorder`, which may be null, outlive it.
+  explicit Nemesis(World& world, PlanRecorder* recorder = nullptr);
 
   // Strikes until `until`. Ending what it began is World::heal()'s business.
   void start(TimePoint until);
@@ -45,33 +46,37 @@ class Nemesis {
   void react_to_syncs();
   void react_to_applying();
   void react_to_reopenings();
-  void crash_soon(Fault fault, std::size_t machine, Crash crash, Duration within);
+  void crash_soon(Fault fault, const Cause& cause, Crash how, Duration within);
+  Cause saw(Trigger trigger, std::size_t machine);
+  void crash(std::size_t machine, Crash how, Duration restart, const Cause& cause = {});
+  void crash_in_io(std::size_t machine, std::uint64_t operations, Crash how, Duration restart,
+                   const Cause& cause = {});
+  // These draw the fault's length, or the delay of the restart.
+  void for_a_while(PlanStep step, const Cause& cause = {});
+  void with_restart(Verb verb, std::size_t machine);
+  void fail_sync(std::size_t machine);
   void count(Fault fault) {
     world_.trace().emit(EventKind::nemesis, "inject", Trace::kCluster,
                         {{"name", fault_name(fault)}});
     tally_.struck(fault, world_.trace().signs());
   }
   void storm(std::size_t machine, bool follow_leader, std::uint64_t left);
-  void cut_for_a_while();
   void isolate(std::size_t machine);
   void isolate_leader();
   void bend_clock(Fault fault, std::size_t machine);
-  void slow_disk(std::size_t machine);
-  void stall(std::size_t machine);
-  void stall_sometimes(std::size_t machine, unsigned one_in);
-  void change_member(std::size_t machine);
-  void remove(std::size_t machine, std::optional<std::size_t> asked);
+  void stall(std::size_t machine, const Cause& cause = {});
+  void stall_sometimes(std::size_t machine, unsigned one_in, const Cause& cause);
+  void change_member(std::size_t machine, const Cause& cause = {});
+  void remove(std::size_t machine, std::optional<std::size_t> asked, const Cause& cause = {});
   void rot(std::size_t machine);
-  void fill_disk(std::size_t machine);
+  void record_corruption(std::size_t machine);
   void lose_disk(std::size_t machine);
   void roll_back(std::size_t machine);
   void roll_back_soon(std::size_t machine);
-  std::optional<std::size_t> damageable(std::size_t machine);
   void hand_over();
   void recover();
-  void pause_in_round(std::size_t machine);
-  void snapshot_in_fetch(std::size_t receiver);
-  void snapshot(std::size_t machine);
+  void pause_in_round(const Cause& cause);
+  void snapshot_in_fetch(const Cause& cause);
 
   [[nodiscard]] bool wants(Fault fault) const;
   [[nodiscard]] bool active() const { return world_.now() < until_; }
@@ -83,14 +88,14 @@ class Nemesis {
   Crash draw_crash(bool power);
 
   World& world_;
+  PlanRecorder* recorder_;
+  FaultInjector injector_;
   Rng rng_;
   Rng reactions_;
   Rng folder_calls_;
   TimePoint until_{};
   FaultTally tally_;
   std::uint64_t strikes_ = 0;
-  std::uint64_t cuts_ = 0;
-  std::vector<std::size_t> damaged_;
   bool is_scheduled_ = false;
   bool goes_back_ = false;  // a disk is about to
 };

@@ -4,6 +4,11 @@
 
 namespace lockstep::sim {
 
+Cause Nemesis::saw(Trigger trigger, std::size_t machine) {
+  if (recorder_ != nullptr) return recorder_->saw(trigger, machine);
+  return {.trigger = trigger, .node = machine};
+}
+
 void Nemesis::begin_founding() {
   const auto& faults = world_.swarm().faults;
   if (faults[static_cast<std::size_t>(Fault::lost_founder)] == 0) return;
@@ -12,7 +17,7 @@ void Nemesis::begin_founding() {
   const Duration restart(reactions_.below(1'000'000'000));
   world_.queue().after(within, [this, machine, restart] {
     count(Fault::lost_founder);
-    world_.lose_disk(machine, restart, true);
+    injector_.inject(step_on(Verb::lose_disk, machine).set(Param::restart, restart));
   });
 }
 
@@ -22,9 +27,11 @@ void Nemesis::react_to_promises() {
                       wants(Fault::stalled_lane);
   if (!wanted) return;
   world_.on_promise = [this](std::size_t machine, Promise promise) {
-    if (promise == Promise::vote || promise == Promise::image_ask) stall_sometimes(machine, 30);
-    if (promise == Promise::read_round) return pause_in_round(machine);
-    if (promise == Promise::image_ask) return snapshot_in_fetch(machine);
+    const Cause cause = saw(trigger_of(promise), machine);
+    if (promise == Promise::vote || promise == Promise::image_ask)
+      stall_sometimes(machine, 30, cause);
+    if (promise == Promise::read_round) return pause_in_round(cause);
+    if (promise == Promise::image_ask) return snapshot_in_fetch(cause);
     const bool vote = promise == Promise::vote;
     const Fault fault = vote ? Fault::crash_after_vote : Fault::crash_after_ack;
     if (!wants(fault)) return;
@@ -32,77 +39,81 @@ void Nemesis::react_to_promises() {
     const bool power = reactions_.chance(2, 3);
     const auto loss = static_cast<Loss>(reactions_.below(5));
     const Duration within(reactions_.below(400'000));
-    crash_soon(fault, machine, {.power = power, .loss = loss}, within);
+    crash_soon(fault, cause, {.power = power, .loss = loss}, within);
   };
 }
 
 // Terms, cuts of the log and images then meet jobs that were given before them.
-void Nemesis::stall_sometimes(std::size_t machine, unsigned one_in) {
+void Nemesis::stall_sometimes(std::size_t machine, unsigned one_in, const Cause& cause) {
   if (!wants(Fault::stalled_lane) || !reactions_.chance(1, one_in)) return;
   count(Fault::stalled_lane);
-  stall(machine);
+  stall(machine, cause);
 }
 
 // Long enough for the others to elect another one, so that what it hears first when it wakes up are
 // answers to a question of a time that is over.
-void Nemesis::pause_in_round(std::size_t machine) {
+void Nemesis::pause_in_round(const Cause& cause) {
   if (!wants(Fault::pause_in_round) || !reactions_.chance(1, 60)) return;
   count(Fault::pause_in_round);
   const Duration election = world_.swarm().node.raft.election_timeout;
   const Duration more(reactions_.below(static_cast<std::uint64_t>(6 * election.count())));
-  world_.pause(machine, 2 * election + more);
+  injector_.inject(step_on(Verb::pause, cause.node).set(Param::length, 2 * election + more), cause);
 }
 
 // What the sender has pinned, or the receiver has begun to compare with, is what a checkpoint
 // changes.
-void Nemesis::snapshot_in_fetch(std::size_t receiver) {
+void Nemesis::snapshot_in_fetch(const Cause& cause) {
   if (!wants(Fault::snapshot_in_fetch) || !reactions_.chance(1, 10)) return;
   const bool at_sender = reactions_.chance(1, 2);
   const Duration within(reactions_.below(10'000'000));
-  world_.queue().after(within, [this, receiver, at_sender] {
+  world_.queue().after(within, [this, cause, at_sender] {
     if (!active()) return;
     count(Fault::snapshot_in_fetch);
-    snapshot(at_sender ? world_.leader().value_or(receiver) : receiver);
+    const std::size_t machine = at_sender ? world_.leader().value_or(cause.node) : cause.node;
+    injector_.inject(step_on(Verb::snapshot, machine), cause);
   });
 }
 
 void Nemesis::react_to_admissions() {
   if (!wants(Fault::crash_admitted)) return;
   world_.on_admitted = [this](std::size_t machine) {
+    const Cause cause = saw(Trigger::admitted, machine);
     if (!wants(Fault::crash_admitted) || !reactions_.chance(2, 3)) return;
-    if (reactions_.chance(1, 3)) return slow_disk(machine);
+    if (reactions_.chance(1, 3)) return for_a_while(step_on(Verb::slow_disk, machine), cause);
     const auto loss = static_cast<Loss>(reactions_.below(5));
     const Duration within(reactions_.below(50'000'000));
-    crash_soon(Fault::crash_admitted, machine, {.power = true, .loss = loss}, within);
+    crash_soon(Fault::crash_admitted, cause, {.power = true, .loss = loss}, within);
   };
 }
 
 void Nemesis::react_to_leaders() {
   world_.on_new_leader = [this](std::size_t machine) {
-    stall_sometimes(reactions_.below(world_.size()), 5);
+    const Cause cause = saw(Trigger::elected, machine);
+    stall_sometimes(reactions_.below(world_.size()), 5, cause);
     // A change asked of a leader that has committed nothing yet is the dangerous one.
     if (wants(Fault::change_member) && reactions_.chance(1, 4)) {
       const std::size_t target = reactions_.below(world_.size());
       const Duration within(reactions_.below(10'000'000));
-      world_.queue().after(within, [this, target] { change_member(target); });
+      world_.queue().after(within, [this, target, cause] { change_member(target, cause); });
     }
     if (!wants(Fault::crash_new_leader) || !reactions_.chance(1, 3)) return;
     const bool power = reactions_.chance(1, 3);
     // Long enough to replicate something, short enough to leave it undecided.
     const Duration within(reactions_.below(reactions_.chance(1, 2) ? 5'000'000 : 100'000'000));
-    crash_soon(Fault::crash_new_leader, machine, {.power = power, .loss = Loss::all}, within);
+    crash_soon(Fault::crash_new_leader, cause, {.power = power, .loss = Loss::all}, within);
   };
 }
 
 void Nemesis::react_to_log_writes() {
   if (!wants(Fault::crash_in_append)) return;
   world_.on_log_write = [this](std::size_t machine) {
+    const Cause cause = saw(Trigger::log_write, machine);
     if (!wants(Fault::crash_in_append) || !reactions_.chance(1, 150)) return;
     const auto loss = static_cast<Loss>(reactions_.between(1, 4));
     const Duration restart(reactions_.below(200'000'000));
     // This write is the last thing that the process does.
     count(Fault::crash_in_append);
-    world_.crash_in_job(machine, 0, {.power = true, .loss = loss}, restart);
+    crash_in_io(machine, 0, {.power = true, .loss = loss}, restart, cause);
   };
 }
 
@@ -110,13 +121,13 @@ void Nemesis::react_to_log_writes() {
 // vote, a checkpoint or an installation.
 void Nemesis::react_to_syncs() {
   world_.on_sync = [this](std::size_t machine, std::string_view file) {
+    const Cause cause = saw(trigger_of_sync(file), machine);
     const bool ends_checkpoint =
         file == "db.sqlite" && world_.swarm().refusals.has(Refusal::full_overwrite);
     // For a moment only: it is tried again before anything else has changed.
     if (ends_checkpoint && wants(Fault::full_disk) && reactions_.chance(1, 40)) {
       count(Fault::full_disk);
-      world_.set_full(machine, true);
-      world_.queue().after(Duration::zero(), [this, machine] { world_.set_full(machine, false); });
+      injector_.inject(step_on(Verb::disk_full, machine), cause);
     }
     const bool is_rare = file == "vote" || file.starts_with("tmp.image");
     if (file.contains("log-") || !reactions_.chance(1, is_rare ? 100 : 1'000)) return;
@@ -124,9 +135,9 @@ void Nemesis::react_to_syncs() {
     const Fault fault = kOfDisks[reactions_.below(kOfDisks.size())];
     if (!wants(fault)) return;
     count(fault);
-    if (fault == Fault::failed_sync) world_.fail_syncs(machine, 1);
-    if (fault == Fault::failed_write) world_.fail_writes(machine, 1);
-    if (fault == Fault::full_disk) fill_disk(machine);
+    if (fault == Fault::failed_sync) injector_.inject(step_on(Verb::fail_syncs, machine), cause);
+    if (fault == Fault::failed_write) injector_.inject(step_on(Verb::fail_writes, machine), cause);
+    if (fault == Fault::full_disk) for_a_while(step_on(Verb::disk_full, machine), cause);
   };
 }
 
@@ -135,9 +146,10 @@ void Nemesis::react_to_syncs() {
 void Nemesis::react_to_applying() {
   if (!world_.swarm().draws(Act::order)) return;
   world_.on_wal_write = [this](std::size_t machine) {
+    const Cause cause = saw(Trigger::wal_write, machine);
     if (!wants(Fault::full_disk) || !reactions_.chance(1, 300)) return;
     count(Fault::full_disk);
-    fill_disk(machine);
+    for_a_while(step_on(Verb::disk_full, machine), cause);
   };
 }
 
@@ -145,20 +157,20 @@ void Nemesis::react_to_applying() {
 void Nemesis::react_to_reopenings() {
   if (!wants(Fault::die_in_job)) return;
   world_.on_reopen = [this](std::size_t machine) {
+    const Cause cause = saw(Trigger::reopen, machine);
     if (!wants(Fault::die_in_job) || !reactions_.chance(1, 2)) return;
     const std::uint64_t operations = reactions_.below(60);
     const bool power = reactions_.chance(2, 3);
     const auto loss = static_cast<Loss>(reactions_.below(5));
-    world_.machine(machine).crash_in_job(
-        operations, {.power = power && !world_.swarm().steady_power, .loss = loss});
+    crash_in_io(machine, operations, {.power = power, .loss = loss}, {}, cause);
   };
 }
 
-void Nemesis::crash_soon(Fault fault, std::size_t machine, Crash crash, Duration within) {
-  world_.queue().after(within, [this, fault, machine, crash] {
+void Nemesis::crash_soon(Fault fault, const Cause& cause, Crash how, Duration within) {
+  world_.queue().after(within, [this, fault, cause, how] {
     if (!active()) return;
     count(fault);
-    world_.crash(machine, crash, draw_restart());
+    crash(cause.node, how, draw_restart(), cause);
   });
 }
 

@@ -9,8 +9,10 @@
 #include "api/json/json_request.h"
 #include "api/json/json_response.h"
 #include "sim/clients/any_request.h"
+#include "sim/judges/committed_log.h"
 #include "sim/judges/differential.h"
 #include "sim/run/seed/replayed_reads.h"
+#include "sim/world/changes.h"
 
 namespace lockstep::sim {
 namespace {
@@ -56,6 +58,8 @@ void judge_replay(World& world, const Record& record) {
                               "applying the committed log failed: " + error.text);
   };
   Differential database(world.violations(), world.now(), options);
+  database.locate_with(committed_entries(world.raft_oracle(), world.wire_oracle()),
+                       world.write_oracle());
   ReplayedReads reads(world.violations(), world.now(), record.reads);
   const auto& committed = world.raft_oracle().committed();
   for (std::size_t i = 0; i < committed.size(); ++i) {
@@ -66,6 +70,8 @@ void judge_replay(World& world, const Record& record) {
     if (const Status applied = database.apply(*entry, writes); !applied)
       return fails(applied.error());
     reads.judge_after(entry->index, writes, database.plain());
+    if (world.changes() != nullptr)
+      world.changes()->oracle().judge_entry(world.now(), *entry, database.plain());
     for (auto [given, end] = record.given.equal_range(i + 1); given != end; ++given)
       judge_answer(world, given->second, entry->index, writes);
   }

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "sim/clients/client.h"
-#include "sim/clients/dump_loader.h"
-#include "sim/clients/key_sender.h"
-#include "sim/clients/loader.h"
+#include "sim/run/replay/plan_settings.h"
+#include "sim/run/replay/recorder.h"
+#include "sim/run/replay/workloads.h"
 #include "sim/run/seed/calm.h"
 #include "sim/run/seed/final_record.h"
 #include "sim/run/seed/finale.h"
@@ -22,20 +22,6 @@ namespace {
 constexpr Duration kFormBound = seconds(20);
 constexpr Duration kLoadMax = seconds(10);  // after the end of the faults
 
-// Forms the cluster and its tables; true if both stand. With faults from the start they may not.
-bool begin(World& world, Nemesis& nemesis) {
-  nemesis.begin_founding();
-  world.start();
-  const Swarm& swarm = world.swarm();
-  if (swarm.faults_from_start) {
-    nemesis.start(world.now() + swarm.safety);
-    return set_up(world, swarm.safety / 2);
-  }
-  // Legal: not formed in time. The network may be that bad; the finale, without faults, insists.
-  if (!world.run_until([&world] { return world.converged(); }, kFormBound)) return false;
-  return set_up(world, kFormBound);
-}
-
 using Clients = std::vector<std::unique_ptr<Client>>;
 
 bool all_idle(const Clients& clients) {
@@ -44,12 +30,35 @@ bool all_idle(const Clients& clients) {
 
 // How long clients may need that ask for the last time after so long.
 Duration idle_bound(const Swarm& swarm, Duration last) {
-  return last + swarm.client_timeout + seconds(1);
+  return last + swarm.client_timeout + interactive_bound(swarm) + seconds(1);
+}
+
+// Requests of workloads are counted only while faults are injected.
+void record_marker(PlanRecorder* recorder, Verb marker) {
+  if (recorder == nullptr) return;
+  recorder->add({.verb = marker});
+  recorder->count_requests(marker == Verb::ready);
+}
+
+void pause_faults(World& world, Nemesis& nemesis, TimePoint end, PlanRecorder* recorder) {
+  record_marker(recorder, Verb::calm);
+  nemesis.stop();
+  if (run_calm_period(world)) nemesis.resume(end);
+  if (recorder != nullptr) recorder->count_requests(true);
+}
+
+void start_workloads(World& world, Workloads& workloads, PlanRecorder* recorder) {
+  for (const std::string_view name : Workloads::wanted_by(world.swarm())) {
+    PlanStep step{.verb = Verb::workload, .name = std::string(name)};
+    if (recorder != nullptr) recorder->add(step.set(Param::length, world.swarm().safety));
+    workloads.start(name, world.now() + world.swarm().safety);
+  }
 }
 
 // In every other run the clients go on for a while after the faults have ended: a cluster has to
 // come to itself under load.
-void safety_phase(World& world, Nemesis& nemesis, Record& record, Clients& clients) {
+void safety_phase(World& world, Nemesis& nemesis, Record& record, Clients& clients,
+                  PlanRecorder* recorder) {
   const Swarm& swarm = world.swarm();
   const TimePoint end = world.now() + swarm.safety;
   if (!swarm.faults_from_start) nemesis.start(end);
@@ -58,12 +67,12 @@ void safety_phase(World& world, Nemesis& nemesis, Record& record, Clients& clien
   const Duration load = goes_on ? Duration(rng.below(static_cast<std::uint64_t>(kLoadMax.count())))
                                 : Duration::zero();
   for (std::size_t i = 0; i < swarm.clients; ++i) {
-    clients.push_back(std::make_unique<Client>(world, record, i));
+    clients.push_back(std::make_unique<Client>(world, record, i, recorder));
     clients.back()->start(end + load);
   }
   if (swarm.has_calm && !swarm.faults_from_start) {
     world.run_for(Duration(rng.below(static_cast<std::uint64_t>(swarm.safety.count()))));
-    run_calm_period(world, nemesis, end);
+    if (!world.violations().any()) pause_faults(world, nemesis, end, recorder);
   }
   if (goes_on)
     world.run_for(end - std::min(end, world.now()));
@@ -90,6 +99,10 @@ LiveRunScope::~LiveRunScope() {
   live_->record = nullptr;
 }
 
+std::string run_name(const SeedReport& report) {
+  return report.is_replay ? "the plan" : "seed " + std::to_string(report.seed);
+}
+
 SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
   Swarm swarm = draw_swarm(Rng(seed).derive("swarm"));
   swarm.safety *= options.scale;
@@ -97,44 +110,72 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
   report.seed = seed;
   report.swarm = describe(swarm);
   World world(seed, std::move(swarm), options.events);
-  Nemesis nemesis(world);
+  PlanRecorder* const recorder = options.recorder;
+  if (recorder != nullptr) {
+    Plan plan{.noise = seed};
+    store_settings(world.swarm(), plan);
+    recorder->begin(world, std::move(plan));
+  }
+  Nemesis nemesis(world, recorder);
+  Workloads workloads(world);
   Record record;
   Clients clients;
   const LiveRunScope live(options.live, world,
                           [&] { return final_record(world, record, clients); });
   if (options.watch) options.watch(world);
-  const bool is_set_up = begin(world, nemesis);
-  Loader loader(world);
-  DumpLoader dump_loader(world);
-  KeySender key_sender(world);
-  const TimePoint faults_end = world.now() + world.swarm().safety;
-  if (is_set_up && world.swarm().loads) loader.start(faults_end);
-  // Generated SQL has step limits that no dump fits.
-  if (is_set_up && world.swarm().loads && !world.swarm().draws(Act::any))
-    dump_loader.start(faults_end);
-  if (is_set_up && world.swarm().expires_keys) key_sender.start(faults_end);
-  if (is_set_up && !world.violations().any()) safety_phase(world, nemesis, record, clients);
+  nemesis.begin_founding();
+  world.start();
+  if (world.swarm().faults_from_start) nemesis.start(world.now() + world.swarm().safety);
+  const bool is_set_up = form_cluster(world);
+  if (is_set_up && !world.violations().any()) {
+    record_marker(recorder, Verb::ready);
+    start_workloads(world, workloads, recorder);
+    safety_phase(world, nemesis, record, clients, recorder);
+  }
   if (!world.violations().any()) {
     // A cluster that has not formed in time is healed before its faults are over.
     nemesis.stop();
+    record_marker(recorder, Verb::heal);
     world.heal();
     world.run_until([&clients] { return all_idle(clients); }, idle_bound(world.swarm(), kLoadMax));
-    run_finale(world, record, is_set_up);
+    finish_run(world, record, is_set_up, report);
   }
-  if (!world.violations().any()) judge_histories(world, record, &report.staleness);
-  if (world.swarm().loads && !world.violations().any()) run_last_load(world);
   if (options.record) options.record(final_record(world, record, clients));
   report.counts = record.counts;
   complete_report(world, nemesis, report);
+  if (recorder != nullptr) add_recording(*recorder, report);
   return report;
 }
 
+bool form_cluster(World& world) {
+  if (world.swarm().faults_from_start) return set_up(world, world.swarm().safety / 2);
+  // Legal: not formed in time. The network may be that bad; the finale, without faults, insists.
+  if (!world.run_until([&world] { return world.converged(); }, kFormBound)) return false;
+  return set_up(world, kFormBound);
+}
+
+void finish_run(World& world, Record& record, bool is_set_up, SeedReport& report) {
+  run_finale(world, record, is_set_up);
+  if (!world.violations().any()) judge_histories(world, record, &report.staleness);
+  if (world.swarm().loads && !world.violations().any()) run_last_load(world);
+  if (!world.violations().any()) world.archive().finish();
+}
+
+void add_recording(const PlanRecorder& recorder, SeedReport& report) {
+  report.recording = plan_text(recorder.plan(TimePoint(report.virtual_time)));
+  report.checkpoints = recorder.checkpoints();
+}
+
 void complete_report(World& world, Nemesis& nemesis, SeedReport& report) {
+  report.strikes = nemesis.strikes();
+  report.coverage.faults = nemesis.finish();
+  complete_report(world, report);
+}
+
+void complete_report(World& world, SeedReport& report) {
   report.hash = world.trace().hash();
   report.events = world.queue().events_run();
-  report.strikes = nemesis.strikes();
   report.leaders = world.raft_oracle().leaders().size();
-  report.coverage.faults = nemesis.finish();
   report.coverage.signs = world.trace().signs();
   report.coverage.judged = world.violations().judged();
   report.entries = world.raft_oracle().committed().size();
@@ -143,6 +184,7 @@ void complete_report(World& world, Nemesis& nemesis, SeedReport& report) {
       report.coverage.refusals[what] += world.machine(i).disk().refusals()[what];
   report.virtual_time = world.now().time_since_epoch();
   report.violation = world.violations().first();
+  if (report.violation && report.violation->rule.empty()) report.violation.reset();  // Given up.
 }
 
 }  // namespace lockstep::sim

@@ -4,8 +4,10 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "sim/clients/workload.h"
 #include "sim/judges/violation.h"
@@ -16,6 +18,7 @@
 namespace lockstep::sim {
 
 class Nemesis;
+class PlanRecorder;
 class World;
 
 // Access to a run from outside its steps, such as after a failed CHECK.
@@ -43,7 +46,12 @@ struct RunOptions {
   std::function<void(const Record&)> record = {};  // gets what clients saw, if set, at the end
   std::function<void(World&)> watch = {};          // gets the world, if set, before it starts
   LiveRun* live = nullptr;                         // describes the run while it lasts, if set
+  PlanRecorder* recorder = nullptr;                // writes the run down as a plan, if set
 };
+
+// The parts of the user's input that a run did not carry out: a printable line for each, keyed by
+// its position in the input.
+using Warnings = std::map<std::uint64_t, std::string>;
 
 struct SeedReport {
   std::uint64_t seed = 0;
@@ -61,12 +69,29 @@ struct SeedReport {
   bool interrupted = false;  // A signal ended the process; this describes the run up to then.
   std::string diagnosis;     // The failure report, if the run was a replay that collected evidence.
   std::string error;         // Why the output that the options ask for could not be produced.
+  bool is_replay = false;    // The run was that of a plan, and `seed` is its noise.
+  // With a recorder: the run as the text of a plan, and the checkpoints of the replayed plan.
+  std::string recording;
+  std::vector<std::uint16_t> checkpoints;
+  Warnings warnings;
+  Duration cpu_time{};  // Filled in by a sweep.
 };
+
+// "seed 7", or "the plan".
+std::string run_name(const SeedReport& report);
 
 // Deterministic: the same seed and scale give the same report, in any process that has switched on
 // the same bugs.
 SeedReport run_seed(std::uint64_t seed, const RunOptions& options);
-// Once, when the run is over: fills in what these two know.
+
+// The phases that a seed shares with the replay of a plan. After World::start(): forms the cluster
+// and its tables. False: not in time, which is legal.
+bool form_cluster(World& world);
+// After World::heal(), once the clients are idle: the final checks.
+void finish_run(World& world, Record& record, bool is_set_up, SeedReport& report);
+// Once, when the run is over: fills in what these know.
+void complete_report(World& world, SeedReport& report);
 void complete_report(World& world, Nemesis& nemesis, SeedReport& report);
+void add_recording(const PlanRecorder& recorder, SeedReport& report);
 
 }  // namespace lockstep::sim

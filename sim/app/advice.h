@@ -1,0 +1,24 @@
+// Recognises the usual mistakes of a client of a replicated database in the journal of a session.
+// Each piece of advice states facts of the journal, which need not be what made the test fail.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "sim/app/journal.h"
+
+namespace lockstep::sim {
+
+// How the run failed.
+enum class Symptom : std::uint8_t { none, command_failed, invariant_violated };
+
+struct Advice {
+  std::vector<std::string> sentences;  // At most one for each kind of mistake; printable.
+  std::set<std::uint64_t> requests;    // The IDs of the requests that they name.
+};
+
+Advice advise(const Journal& journal, Symptom symptom);
+
+}  // namespace lockstep::sim

@@ -1,0 +1,154 @@
+#include "sim/app/app_report.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <ranges>
+
+#include "base/hash.h"
+#include "sim/app/advice.h"
+#include "sim/check/history/printable.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr std::size_t kAppReportColumns = 110;
+constexpr std::size_t kFaultLinesMax = 5;
+constexpr std::size_t kRequestLinesMax = 8;
+constexpr std::size_t kOutputLinesMax = 6;
+constexpr std::size_t kLabelledLinesMax = 8;
+constexpr std::size_t kOutputLineBytesMax = 200;
+
+// The named requests, then those with faults, then the newest, as far as there is room.
+std::vector<std::string> relevant_requests(const Journal& journal, std::set<std::uint64_t> ids) {
+  const auto add = [&](std::size_t limit, const auto& is_wanted) {
+    for (const RequestRecord& request : journal | std::views::reverse)
+      if (ids.size() < limit && is_wanted(request)) ids.insert(request.id);
+  };
+  add(kRequestLinesMax - 2, [](const RequestRecord& request) { return request.fault.has_value(); });
+  add(ids.empty() ? kRequestLinesMax : std::min(ids.size() + 2, kRequestLinesMax),
+      [](const RequestRecord& /*request*/) { return true; });
+  std::vector<std::string> lines;
+  for (const RequestRecord& request : journal)
+    if (ids.contains(request.id)) lines.push_back(request_line(request));
+  return lines;
+}
+
+// Appends `text`, wrapped at spaces, with `label` in the margin of its first line.
+void add_labelled(std::string_view label, std::string_view text, std::vector<std::string>& lines) {
+  for (std::size_t count = 0; !text.empty() && count < kLabelledLinesMax; ++count) {
+    std::size_t end = std::min(text.find('\n'), text.size());
+    if (end > kAppReportColumns) end = std::min(end, text.rfind(' ', kAppReportColumns));
+    lines.push_back(fmt::format("{:8}{}", count == 0 ? label : "", text.substr(0, end)));
+    text.remove_prefix(std::min(text.size(), end + 1));
+  }
+}
+
+void add_output(std::string_view output, std::vector<std::string>& lines) {
+  std::vector<std::string> newest;
+  while (!output.empty() && newest.size() < kOutputLinesMax) {
+    const std::size_t newline = output.find_last_of("\r\n");
+    const std::string_view line = output.substr(newline + 1);
+    if (!line.empty())
+      newest.push_back("  " + check::printable(abbreviate(line, kOutputLineBytesMax)));
+    output = output.substr(0, newline == std::string_view::npos ? 0 : newline);
+  }
+  if (!newest.empty()) lines.emplace_back("end of the command's output:");
+  lines.insert(lines.end(), newest.rbegin(), newest.rend());
+}
+
+// In the order of their injection.
+std::vector<std::string> fault_lines(const Session& session) {
+  std::vector<std::string> lines;
+  auto demanded = session.demanded().begin();
+  const auto add_demanded_before = [&](std::uint64_t request) {
+    for (; demanded != session.demanded().end() && demanded->after_request < request; ++demanded)
+      lines.push_back(fmt::format("  {} on demand at {} s: {}", demanded->name,
+                                  seconds_text(demanded->when), demanded->effect));
+  };
+  for (const RequestRecord& request : session.journal()) {
+    add_demanded_before(request.id);
+    if (request.fault)
+      lines.push_back(fmt::format("  {}{} at {}: {}", name_of(request.fault->kind),
+                                  request.is_fault_on_demand ? " on demand" : "",
+                                  request_name(request), request.fault_effect));
+  }
+  add_demanded_before(session.requests() + 1);
+  return lines;
+}
+
+}  // namespace
+
+AppRun summarize_session(Session& session, const std::optional<Violation>& of_command) {
+  AppRun run{.seed = session.options().seed,
+             .violation = session.violation() ? session.violation() : of_command,
+             .faults = session.injected(),
+             .has_all_faults = session.injected().size() < kSessionFaultsMax,
+             .fault_count = session.fault_count(),
+             .unused_faults = unused_faults(session),
+             .requests = session.requests(),
+             .virtual_time = session.world().now().time_since_epoch(),
+             .events = session.world().queue().events_run()};
+  RunningHash hash;
+  for (const RequestRecord& request : session.journal()) hash.add(request_line(request));
+  run.hash = hash.value();
+  if (!run.violation) return run;
+  run.signature = run.violation->rule + ": " +
+                  (session.violation() ? session.commits().violated_invariant() : of_command->text);
+  Advice advice = advise(session.journal(), session.violation() ? Symptom::invariant_violated
+                                                                : Symptom::command_failed);
+  if (session.is_broken())
+    advice.sentences = {"This is one of Lockstep's own invariants. Please report it as a bug."};
+  run.advice = std::move(advice.sentences);
+  run.marked_requests = std::move(advice.requests);
+  run.request_lines = relevant_requests(session.journal(), run.marked_requests);
+  run.fault_lines = fault_lines(session);
+  return run;
+}
+
+Warnings unused_faults(const Session& session) {
+  Warnings unused;
+  const std::vector<AppFault>& listed = session.options().faults.listed;
+  const bool knows_all = session.injected().size() < kSessionFaultsMax;
+  for (std::size_t i = 0; knows_all && i < listed.size(); ++i) {
+    if (std::ranges::count(session.injected(), listed[i]) > 0) continue;
+    unused[i] = fmt::format(
+        "{}: {}", faults_text({listed[i]}),
+        listed[i].place >= session.next_place()
+            ? "the run ended before request " + place_text(session.next_place())
+            : "there was no such attempt, faults were paused, or there was no node to act on");
+  }
+  if (session.armed())
+    unused[listed.size()] = fmt::format("{} on demand: the run ended while it was pending",
+                                        name_of(session.armed()->kind));
+  return unused;
+}
+
+std::string app_headline(const AppRun& run) {
+  if (!run.violation) return fmt::format("seed {} passed", run.seed);
+  return fmt::format("seed {} failed at {} s: {}", run.seed, seconds_text(run.violation->when),
+                     run.violation->rule);
+}
+
+std::string app_report(const AppRun& run, std::string_view note, std::string_view replay) {
+  std::vector<std::string> lines{app_headline(run)};
+  add_labelled("actual:", check::printable_lines(run.violation->text), lines);
+  for (const std::string& sentence : run.advice) add_labelled("advice:", sentence, lines);
+  const std::size_t faults = run.fault_lines.size();
+  const std::size_t shown = std::min(faults, kFaultLinesMax);
+  lines.push_back(fmt::format("faults: {}{}{}{}", faults, note.empty() ? "" : ", ", note,
+                              shown < faults ? fmt::format("; the last {} are", shown) : ""));
+  lines.insert(lines.end(), run.fault_lines.end() - static_cast<std::ptrdiff_t>(shown),
+               run.fault_lines.end());
+  if (run.requests == 0)
+    lines.emplace_back("the command sent no request to the cluster");
+  else
+    lines.push_back(fmt::format("requests ({} of {}):", run.request_lines.size(), run.requests));
+  lines.insert(lines.end(), run.request_lines.begin(), run.request_lines.end());
+  add_output(run.output, lines);
+  if (!replay.empty()) lines.push_back("replay: " + check::printable(replay));
+  return fmt::format("{}\n", fmt::join(lines, "\n"));
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,54 @@
+// The result of running an application against a session, and its report of at most 40 lines.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sim/app/session.h"
+#include "sim/run/seed/run.h"
+
+namespace lockstep::sim {
+
+// The rules that a test command can break, beside those of sim/judges/violation.h.
+inline constexpr std::string_view kCommandFailed = "command failed";
+inline constexpr std::string_view kCommandTimedOut = "command timed out";
+
+struct AppRun {
+  std::uint64_t seed = 0;
+  std::optional<Violation> violation = {};
+  // Two runs have failed in the same way if this is equal: the rule, and the name of the invariant
+  // or the exit status.
+  std::string signature = {};
+  std::vector<AppFault> faults = {};
+  bool has_all_faults = true;     // False if the session had too many to remember.
+  std::uint64_t fault_count = 0;  // Including the faults on demand.
+  Warnings unused_faults = {};
+  std::uint64_t requests = 0;
+  Duration virtual_time{};
+  std::uint64_t events = 0;
+  std::uint64_t hash = 0;   // Of the journal, which holds no port numbers.
+  std::string output = {};  // The end of what the command printed.
+
+  // These are filled in only for a failure.
+  std::vector<std::string> advice = {};
+  std::vector<std::string> fault_lines = {};
+  std::vector<std::string> request_lines = {};
+  std::set<std::uint64_t> marked_requests = {};
+};
+
+// The session's own violation takes precedence over `of_command`.
+AppRun summarize_session(Session& session, const std::optional<Violation>& of_command);
+
+// The listed faults that the session has not injected, and a pending fault on demand.
+Warnings unused_faults(const Session& session);
+inline constexpr std::string_view kUnusedFaultsHeading = "these faults were never injected";
+
+std::string app_headline(const AppRun& run);
+// `note` follows the number of faults, and may be empty. So may `replay`.
+std::string app_report(const AppRun& run, std::string_view note, std::string_view replay);
+
+}  // namespace lockstep::sim

@@ -1,0 +1,55 @@
+// CommitWatch follows the committed log of a session. It notes in the journal which request each
+// commit came from, checks the user's invariants, and then frees the entry.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "sim/app/journal.h"
+#include "sim/workload/invariant_checker.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+
+class CommitWatch {
+ public:
+  // Precondition: the world has not started. It and `journal` outlive this object.
+  CommitWatch(World& world, Journal& journal, std::vector<SqlInvariant> invariants);
+
+  // Call this after every event, before a node can drop an entry from its log.
+  void poll();
+
+  // The first violation, if any. Invariants are not checked after it.
+  [[nodiscard]] const std::optional<Violation>& violation() const { return violation_; }
+  [[nodiscard]] const std::string& violated_invariant() const { return violated_invariant_; }
+  [[nodiscard]] Status all_were_checked() const { return checker_.all_were_checked(); }
+  [[nodiscard]] const std::vector<std::string>& skipped() const { return checker_.skipped(); }
+  [[nodiscard]] LogIndex committed() const { return committed_; }
+
+  // Called when a leader has executed a request as a write, inside the leader's step.
+  std::function<void(RequestRecord& request)> on_proposed;
+
+ private:
+  void proposed(raft::Position at, const std::vector<std::string>& commands, bool of_stream,
+                bool may_change);
+  void commit(const raft::Entry& entry);
+
+  World& world_;
+  Journal& journal_;
+  InvariantChecker checker_;
+  LogIndex committed_;
+  // The IDs of the requests in each entry that is not committed yet.
+  std::multimap<std::pair<LogIndex, Term>, std::uint64_t> proposals_;
+  std::optional<Violation> violation_;
+  std::string violated_invariant_;
+};
+
+// Null if the journal has dropped it.
+RequestRecord* find_request(Journal& journal, std::uint64_t id);
+
+}  // namespace lockstep::sim

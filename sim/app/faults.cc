@@ -1,0 +1,123 @@
+#include "sim/app/faults.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+#include "base/duration.h"
+#include "base/rng.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr auto kAppFaultNames =
+    std::to_array<std::string_view>({"lose-response", "lose-request", "kill-in-request",
+                                     "kill-leader", "kill-follower", "partition", "stale-read"});
+// A seed gives a fault to one request in so many.
+constexpr auto kFaultIntervals = std::to_array<std::uint64_t>({4, 10, 25});
+
+bool read_positive(std::string_view text, std::uint64_t& value) {
+  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
+  return problem == std::errc{} && end == text.data() + text.size() && value > 0;
+}
+
+// `text` is "STEP[.ATTEMPT][:LENGTH]".
+std::optional<AppFault> placed_fault(AppFaultKind kind, std::string_view text) {
+  AppFault fault{.kind = kind, .length = has_length(kind) ? seconds(1) : Duration::zero()};
+  if (const std::size_t colon = text.find(':'); colon != std::string_view::npos) {
+    const auto length = parse_duration(text.substr(colon + 1));
+    if (!length || !has_length(kind) || *length > kAppFaultLengthMax) return std::nullopt;
+    fault.length = *length;
+    text = text.substr(0, colon);
+  }
+  const std::size_t dot = text.find('.');
+  if (dot != std::string_view::npos && !read_positive(text.substr(dot + 1), fault.place.attempt))
+    return std::nullopt;
+  return read_positive(text.substr(0, dot), fault.place.step) ? std::optional(fault) : std::nullopt;
+}
+
+Status add_fault_item(std::string_view item, FaultChoice& choice) {
+  const std::size_t at = item.find('@');
+  const auto kind = app_fault_kind(item.substr(0, at));
+  if (!kind)
+    return fail(Errc::invalid, fmt::format("unknown fault \"{}\"; the faults are {}",
+                                           item.substr(0, at), fmt::join(kAppFaultNames, ", ")));
+  if (at == std::string_view::npos) {
+    choice.kinds.push_back(*kind);
+    return {};
+  }
+  const auto fault = placed_fault(*kind, item.substr(at + 1));
+  if (!fault)
+    return fail(Errc::invalid,
+                fmt::format("{}: expected a request such as {}@7 or {}@7.2{}", item, name_of(*kind),
+                            name_of(*kind), has_length(*kind) ? ":800ms" : ""));
+  if (std::ranges::count(choice.listed, fault->place, &AppFault::place) > 0)
+    return fail(Errc::invalid, fmt::format("{}: that request already has a fault", item));
+  choice.listed.push_back(*fault);
+  return {};
+}
+
+}  // namespace
+
+std::string_view name_of(AppFaultKind kind) {
+  return kAppFaultNames.at(static_cast<std::size_t>(kind));
+}
+
+std::optional<AppFaultKind> app_fault_kind(std::string_view name) {
+  const auto* const found = std::ranges::find(kAppFaultNames, name);
+  if (found == kAppFaultNames.end()) return std::nullopt;
+  return static_cast<AppFaultKind>(found - kAppFaultNames.begin());
+}
+
+bool has_length(AppFaultKind kind) {
+  return kind != AppFaultKind::lose_response && kind != AppFaultKind::lose_request;
+}
+
+std::string place_text(RequestPlace place) {
+  return place.attempt == 1 ? std::to_string(place.step)
+                            : fmt::format("{}.{}", place.step, place.attempt);
+}
+
+std::string faults_text(const std::vector<AppFault>& faults) {
+  std::string text;
+  for (const AppFault& fault : faults) {
+    text += fmt::format("{}{}@{}", text.empty() ? "" : ",", name_of(fault.kind),
+                        place_text(fault.place));
+    if (has_length(fault.kind)) text += ":" + to_string(fault.length);
+  }
+  return text.empty() ? "none" : text;
+}
+
+std::optional<AppFault> FaultChoice::at(std::uint64_t seed, RequestPlace place) const {
+  if (const auto found = std::ranges::find(listed, place, &AppFault::place); found != listed.end())
+    return *found;
+  if (kinds.empty()) return std::nullopt;
+  const Rng of_seed = Rng(seed).derive("application faults");
+  const std::uint64_t interval =
+      kFaultIntervals.at(of_seed.derive("interval").below(kFaultIntervals.size()));
+  Rng rng = of_seed.derive("step", place.step).derive("attempt", place.attempt);
+  if (!rng.chance(1, interval)) return std::nullopt;
+  AppFault fault{.kind = kinds[rng.below(kinds.size())], .place = place};
+  if (has_length(fault.kind)) fault.length = milliseconds(100 * rng.between(1, 20));
+  return fault;
+}
+
+Result<FaultChoice> parse_faults(std::string_view text) {
+  FaultChoice choice;
+  if (text == "none") return choice;
+  if (text == "all") {
+    for (const std::string_view name : kAppFaultNames) TRY(add_fault_item(name, choice));
+    return choice;
+  }
+  for (std::size_t from = 0; from <= text.size();) {
+    const std::size_t end = std::min(text.find(',', from), text.size());
+    TRY(add_fault_item(text.substr(from, end - from), choice));
+    from = end + 1;
+  }
+  return choice;
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,172 @@
+#include "sim/app/journal.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <variant>
+
+#include "api/http/params.h"
+#include "api/http/url.h"
+#include "api/json/json_request.h"
+#include "base/hash.h"
+#include "sim/check/history/printable.h"
+#include "sim/machine/trace.h"
+#include "sim/workload/sql_text.h"
+#include "wire/command.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr std::size_t kSqlBytesShown = 70;
+constexpr std::size_t kValueBytesShown = 30;
+constexpr std::size_t kResultBytesShown = 60;
+// The errors of a whole request are short, so longer responses are not searched for them.
+constexpr std::size_t kErrorResponseBytesMax = 16U << 10U;
+
+// docs/guide/consistency.md and transactions.md list these errors.
+constexpr auto kUnknownOutcomes = std::to_array<std::string_view>(
+    {"may or may not take effect", "leadership lost", "OUTCOME_UNKNOWN", "BATON_REUSED"});
+constexpr auto kTransientFailures =
+    std::to_array<std::string_view>({"leader not found", "\"stale read", "STREAM_EXPIRED",
+                                     "TRANSACTION_ABORTED", "TRANSACTION_TIMEOUT", "UNAVAILABLE"});
+
+struct ValueText {
+  std::string operator()(wire::Null /*null*/) const { return "NULL"; }
+  std::string operator()(std::int64_t number) const { return std::to_string(number); }
+  std::string operator()(double number) const { return fmt::format("{}", number); }
+  std::string operator()(std::string_view text) const { return fmt::format("'{}'", text); }
+  std::string operator()(wire::BlobBytes blob) const {
+    return fmt::format("blob {:x}", hash64(blob.bytes));
+  }
+};
+
+std::string on_one_line(std::string_view text, std::size_t limit) {
+  std::string line;
+  for (const char c : text) {
+    const bool is_space = std::string_view(" \t\r\n").contains(c);
+    if (!is_space || (!line.empty() && line.back() != ' ')) line += is_space ? ' ' : c;
+    if (line.size() > limit + 1) break;
+  }
+  if (line.ends_with(' ')) line.pop_back();
+  return abbreviate(line, limit);
+}
+
+std::string without_literals(std::string_view sql) {
+  std::string rest;
+  bool in_string = false;
+  for (const char c : sql) {
+    in_string = in_string != (c == '\'');
+    if (!in_string && !std::string_view("0123456789-.").contains(c)) rest += c;
+  }
+  return rest;
+}
+
+// The text of the first JSON string that follows `key`, with its escapes as they are.
+std::string_view string_after(std::string_view json, std::string_view key) {
+  const std::size_t at = json.find(key);
+  const std::size_t quote = at == std::string_view::npos ? at : json.find('"', at + key.size());
+  if (quote == std::string_view::npos) return "";
+  std::size_t end = quote + 1;
+  while (end < json.size() && json[end] != '"') end += json[end] == '\\' ? 2 : 1;
+  return json.substr(quote + 1, end - quote - 1);
+}
+
+}  // namespace
+
+StatementsSummary summarize_commands(const std::vector<std::string>& commands) {
+  StatementsSummary summary;
+  RunningHash hash;
+  RunningHash shape;
+  bool shows_write = false;
+  for (const std::string& bytes : commands) {
+    const auto command = wire::decode_command(bytes);
+    if (!command) continue;
+    for (const wire::Statement& statement : command->statements) {
+      std::vector<std::string> values;
+      hash.add(statement.sql);
+      shape.add(without_literals(statement.sql));
+      for (const wire::Parameter& parameter : statement.parameters)
+        hash.add(values.emplace_back(std::visit(ValueText{}, parameter.value)));
+      const std::string sql = on_one_line(statement.sql, kSqlBytesShown);
+      const std::string keyword = first_keyword(sql);
+      const bool writes = keyword != "SELECT" && keyword != "BEGIN";
+      if (shows_write || (!writes && !summary.sql.empty())) continue;
+      shows_write = writes;
+      summary.sql = sql;
+      if (!values.empty())
+        summary.sql += fmt::format(
+            " [{}]", on_one_line(fmt::format("{}", fmt::join(values, ", ")), kValueBytesShown));
+    }
+  }
+  summary.fingerprint = hash.value();
+  summary.shape = shape.value();
+  return summary;
+}
+
+RequestRecord describe_request(const api::Request& request) {
+  RequestRecord record;
+  const api::Target target = api::parse_target(request.target).value_or(api::Target{});
+  const api::Params params = api::parse_params(target.raw_query).value_or(api::Params{});
+  const std::string& path = target.path;
+  record.route = abbreviate(request.method + " " + path, kSqlBytesShown);
+  for (const auto& [name, value] : request.headers)
+    if (name == "idempotency-key") record.key = abbreviate(value, wire::kKeyBytesMax);
+  record.is_hrana =
+      request.method == "POST" && (path.starts_with("/v2/") || path.starts_with("/v3/"));
+  const bool has_statements = path.starts_with("/db/execute") || path.starts_with("/db/query") ||
+                              path.starts_with("/db/request");
+  if (has_statements || record.is_hrana || path.starts_with("/db/load")) record.place.emplace();
+  if (record.is_hrana)
+    record.sql = on_one_line(string_after(request.body, "\"sql\""), kSqlBytesShown);
+  if (!has_statements) return record;
+  record.is_queued = params.queue;
+  record.is_local_read = params.level == api::Level::none && !path.starts_with("/db/execute");
+  const std::string command =
+      api::parse_statements(request.body, {})
+          .value_or(api::single_statement(params.q.value_or(request.body), {}));
+  StatementsSummary summary = summarize_commands({command});
+  record.fingerprint = summary.fingerprint;
+  record.sql = std::move(summary.sql);
+  return record;
+}
+
+void describe_response(const api::Response* response, RequestRecord& record) {
+  if (response == nullptr) {
+    record.outcome = check::Outcome::info;
+    record.result = "no response";
+    return;
+  }
+  const std::string_view body = std::string_view(response->body).substr(0, kErrorResponseBytesMax);
+  std::string_view error = string_after(body, record.is_hrana ? "\"message\":" : "\"error\":");
+  if (error.empty() && response->status >= 400) error = body;
+  const auto mentions = [&](const auto& texts) {
+    return !error.empty() && std::ranges::any_of(texts, [body](std::string_view text) {
+      return body.contains(text);
+    });
+  };
+  record.outcome = check::Outcome::ok;
+  if (response->status == 503 || response->status == 408 || mentions(kTransientFailures))
+    record.outcome = check::Outcome::fail;
+  if (mentions(kUnknownOutcomes)) record.outcome = check::Outcome::info;
+  record.result = std::to_string(response->status);
+  if (!error.empty()) record.result += " " + on_one_line(error, kResultBytesShown);
+}
+
+std::string request_name(const RequestRecord& record) {
+  return record.place ? "request " + place_text(*record.place) : check::printable(record.route);
+}
+
+std::string request_line(const RequestRecord& record) {
+  std::string line =
+      fmt::format("{:>6} {:>10} n{} {}", record.place ? place_text(*record.place) : "",
+                  seconds_text(record.sent), record.node + 1, record.route);
+  if (!record.sql.empty()) line += " " + record.sql;
+  line += " -> " + (record.outcome ? record.result : "in progress");
+  if (record.committed_at > 0) line += fmt::format(", committed at index {}", record.committed_at);
+  if (record.missed_commit > 0) line += fmt::format(", without index {}", record.missed_commit);
+  return check::printable(line);
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,73 @@
+// The journal of a session: the application's newest requests, with what the client saw of each and
+// what the cluster did with it. Reports and advice are derived from it alone.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "api/http/message.h"
+#include "base/time.h"
+#include "sim/app/faults.h"
+#include "sim/check/history/history.h"
+
+namespace lockstep::sim {
+
+// Older requests are dropped.
+inline constexpr std::size_t kJournalRequestsMax = 10'000;
+
+struct RequestRecord {
+  std::uint64_t id = 0;               // Counts all requests of the session, from 1.
+  std::optional<RequestPlace> place;  // Only a request with SQL has one.
+  TimePoint sent{};
+  std::size_t node = 0;
+  std::string route;  // The method and the path.
+  std::string sql;    // The beginning of the first statement, with its values.
+  std::string key;    // The Idempotency-Key.
+  bool is_hrana = false;
+  bool is_queued = false;
+  bool is_local_read = false;  // It asks for level `none`.
+  // Equal for requests with the same statements and values. For Hrana it is known only once the
+  // request commits, and covers the whole transaction.
+  std::uint64_t fingerprint = 0;
+  // Likewise, but without the values, numbers and strings. It is known once the request is
+  // proposed.
+  std::uint64_t shape = 0;
+
+  std::optional<AppFault> fault;
+  std::string fault_effect;  // What that did, as a phrase.
+  bool is_fault_on_demand = false;
+
+  // `ok` includes SQL errors and bad requests; `fail` and `info` call for a retry.
+  std::optional<check::Outcome> outcome;  // Empty while the request is open.
+  std::string result;                     // What the client saw.
+  bool is_proposed = false;               // A leader has executed it as a write.
+  std::uint64_t committed_at = 0;         // The log index, if it changed the database.
+  std::uint64_t missed_commit = 0;        // A write that this local read came too early to see.
+};
+
+using Journal = std::deque<RequestRecord>;
+
+// Fills in what the request itself says.
+RequestRecord describe_request(const api::Request& request);
+// Fills in `outcome` and `result`. `response` is null if the connection is reset.
+void describe_response(const api::Response* response, RequestRecord& record);
+
+struct StatementsSummary {
+  std::uint64_t fingerprint = 0;
+  std::uint64_t shape = 0;
+  std::string sql;  // As in RequestRecord.
+};
+// Of encoded wire::Commands. The summary shows the first statement that is not a SELECT or BEGIN.
+StatementsSummary summarize_commands(const std::vector<std::string>& commands);
+
+// "request 7.2", or the route of a request without SQL.
+std::string request_name(const RequestRecord& record);
+// One printable line without its end.
+std::string request_line(const RequestRecord& record);
+
+}  // namespace lockstep::sim

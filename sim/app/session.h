@@ -1,0 +1,153 @@
+// Session: a simulated cluster that serves the requests of a real application. It has no sockets
+// and reads no clock, so the same seed and the same sequence of calls give the same responses. Its
+// memory does not grow with the number of requests.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "api/http/message.h"
+#include "sim/app/commit_watch.h"
+#include "sim/app/faults.h"
+#include "sim/app/journal.h"
+#include "sim/app/node_faults.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+
+// A session remembers its first so many faults.
+inline constexpr std::size_t kSessionFaultsMax = 10'000;
+
+// A fault of a node that the control endpoint injected.
+struct DemandedFault {
+  std::string name;  // Of the route.
+  std::string effect;
+  TimePoint when{};
+  std::uint64_t after_request = 0;  // The ID of the newest request at that time.
+};
+
+struct SessionOptions {
+  std::uint64_t seed = 1;
+  std::vector<std::string> addresses = {};  // The "host:port" of each node.
+  FaultChoice faults = {};
+  std::vector<SqlInvariant> invariants = {};
+  bool foreign_keys = false;
+  std::optional<WallTime> start_time = {};
+  // The caller moves virtual time, so the session adds no pauses between requests.
+  bool follows_real_time = false;
+  Trace::Sink events = {};
+  std::function<void(const RequestRecord&)> on_finished = {};
+  std::function<void(const DemandedFault&)> on_demanded = {};
+};
+
+class Session {
+ public:
+  // Gets the response, or nothing if the connection is to be reset.
+  using Reply = std::move_only_function<void(std::optional<api::Response>)>;
+
+  // Forms the cluster.
+  explicit Session(SessionOptions options);
+
+  // Returns the request's ID. `reply` is called once, in this call or in a later one that lets time
+  // pass. If no other request is open, a pause in virtual time comes first.
+  std::uint64_t submit(std::size_t node, api::Request request, Reply reply);
+  // The client has closed the connection. Does nothing if the request is finished.
+  void disconnect(std::uint64_t id);
+  // Lets time pass until a request finishes, but for at most `span`.
+  void step(Duration span);
+  // Lets all of `span` pass.
+  void advance(Duration span);
+  void set_wall_clock(WallTime now);
+  // Ends all faults, and lets time pass until every node has caught up.
+  void heal();
+
+  [[nodiscard]] bool has_open_requests() const { return !calls_.empty(); }
+  // An open request is waiting behind another client's transaction. Virtual time should then pass
+  // no faster than real time, or that transaction would time out at once.
+  [[nodiscard]] bool waits_for_client() const;
+
+  // Injects a fault that involves no request. Errc::refused: there is no such node at present.
+  Result<std::string> inject(AppFaultKind kind, Duration length);
+  // NodeFaults::delay(), once the node has applied what is committed now.
+  std::string make_stale(std::size_t node, Duration length);
+  // The next write gets this fault; for `lose_request`, the next request with SQL does.
+  void arm(std::optional<AppFault> fault) { armed_ = fault; }
+  [[nodiscard]] const std::optional<AppFault>& armed() const { return armed_; }
+  // Records a node's fault on demand. It lasts its full length, however often the client fails.
+  void keep_fault(std::string_view name, std::string effect);
+  // Whether the faults of SessionOptions are injected.
+  void allow_faults(bool allowed) { allows_faults_ = allowed; }
+
+  // The first violation of an invariant of the user's, or of Lockstep's own.
+  [[nodiscard]] std::optional<Violation> violation();
+  // One of Lockstep's own invariants is violated, and no more time can pass.
+  [[nodiscard]] bool is_broken() { return world_.violations().any(); }
+  [[nodiscard]] const Journal& journal() const { return journal_; }
+  [[nodiscard]] std::uint64_t requests() const { return last_id_; }
+  // The faults of SessionOptions that took effect.
+  [[nodiscard]] const std::vector<AppFault>& injected() const { return injected_; }
+  // The newest kSessionFaultsMax calls of keep_fault().
+  [[nodiscard]] const std::deque<DemandedFault>& demanded() const { return demanded_; }
+  // The place of the next request with SQL.
+  [[nodiscard]] RequestPlace next_place() const { return place_; }
+  [[nodiscard]] std::uint64_t fault_count() const { return fault_count_; }
+  [[nodiscard]] const SessionOptions& options() const { return options_; }
+  [[nodiscard]] const CommitWatch& commits() const { return commits_; }
+  [[nodiscard]] NodeFaults& node_faults() { return node_faults_; }
+  [[nodiscard]] World& world() { return world_; }
+
+ private:
+  struct Call {
+    RequestRecord* record = nullptr;  // The journal keeps it while the call is open.
+    std::uint64_t start = 0;          // Of the process that has the request.
+    std::shared_ptr<sql::Demand> demand;
+    Reply reply;
+    std::optional<api::Response> response = {};
+  };
+
+  void run_until(const std::function<bool()>& enough, Duration bound);
+  void pause_before_request();
+  void begin_fault(RequestRecord& record);
+  void note_fault(RequestRecord& record, AppFault fault, std::string effect);
+  void note_armed_fault(RequestRecord& record, std::string effect);
+  void strike_write(RequestRecord& record);
+  void finish_calls();
+  void finish(std::uint64_t id);
+  void count_outcome(const RequestRecord& record);
+  void trace_request(const RequestRecord& record);
+  // The write that occupies the leader's writer, unless its client has lost track of it.
+  [[nodiscard]] std::optional<std::uint64_t> open_transaction() const;
+
+  SessionOptions options_;
+  Journal journal_;
+  std::map<std::uint64_t, Call> calls_;
+  World world_;  // Destroying its nodes can still answer calls.
+  CommitWatch commits_;
+  NodeFaults node_faults_{world_};
+  std::uint64_t last_id_ = 0;
+  std::uint64_t finished_ = 0;
+  RequestPlace place_;
+  std::optional<RequestPlace> last_place_;  // Concurrent requests share a place, but not its fault.
+  bool allows_faults_ = true;
+  bool keeps_faults_ = false;
+  std::optional<AppFault> armed_;
+  std::vector<AppFault> injected_;
+  std::deque<DemandedFault> demanded_;
+  std::uint64_t fault_count_ = 0;
+  unsigned failures_ = 0;  // Since the application last made progress.
+  unsigned successes_in_a_row_ = 0;
+  bool last_failed_ = false;
+  std::uint64_t acknowledged_ = 0;  // The index of the newest write that a client saw succeed.
+  bool has_streams_ = false;
+  std::optional<std::uint64_t> abandoned_transaction_;
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,131 @@
+#include "sim/clients/changes/change_client.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <string_view>
+
+#include "sim/world/changes.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr Duration kChangeTimeout = seconds(5);
+constexpr Duration kDrainBound = seconds(120);
+constexpr std::uint64_t kChangePauseMaxMs = 400;
+
+constexpr char kChangeTables[] = R"j([
+"CREATE TABLE IF NOT EXISTS ca(id INTEGER PRIMARY KEY, u UNIQUE, r REAL, b DEFAULT x'00ff')",
+"CREATE TABLE IF NOT EXISTS cw(v, twice AS (v * 2), k TEXT PRIMARY KEY) WITHOUT ROWID",
+"CREATE TRIGGER IF NOT EXISTS ct BEFORE INSERT ON ca BEGIN INSERT INTO cw(k, v) VALUES('k' || (new.u % 5), 1) ON CONFLICT DO UPDATE SET v = v + 1; END"])j";
+
+// {0} and {1} are small numbers, so that rows conflict.
+constexpr auto kChangeStatements = std::to_array<std::string_view>({
+    "INSERT INTO ca(u, r) VALUES({0}, {1}), ({1}, 0.5)",
+    "INSERT OR FAIL INTO ca(u) VALUES({0}), ({1})",
+    "INSERT OR ROLLBACK INTO ca(u) VALUES({0}), ({1})",
+    "INSERT OR IGNORE INTO ca(u, b) VALUES({0}, 'text') RETURNING id",
+    "REPLACE INTO ca(id, u) VALUES({0} + 1, {1})",
+    "UPDATE ca SET u = u + 1 WHERE u > {0}",
+    "UPDATE ca SET id = id + 100 WHERE u = {0}",
+    "UPDATE cw SET k = 'k{0}' WHERE v % 2 = {1} % 2",
+    "DELETE FROM ca WHERE u % 3 = {0} % 3",
+    "DELETE FROM cw",
+    "SAVEPOINT s",
+    "SAVEPOINT s",
+    "ROLLBACK TO s",
+    "ROLLBACK TO s",
+    "RELEASE s",
+    "CREATE TABLE cs AS SELECT u, r FROM ca WHERE u < {0}",
+    "ALTER TABLE cs ADD COLUMN added DEFAULT {0}",
+    "UPDATE cs SET r = {0} WHERE u < {1}",
+    "DROP TABLE cs",
+});
+
+api::Request feed_request_after(std::uint64_t since) {
+  return {.method = "GET",
+          .target = fmt::format("/db/changes?follow=false&blob_array&since={}", since),
+          .headers = {},
+          .body = ""};
+}
+
+void take_feed(World& world, std::uint64_t since, const api::Response& response) {
+  ChangeOracle& oracle = world.changes()->oracle();
+  if (response.status == 200) oracle.read(world.now(), since, response.body);
+  if (response.status == 410) oracle.refused(world.now(), since, response.body);
+}
+
+}  // namespace
+
+ChangeClient::ChangeClient(World& world) : world_(world), rng_(world.rng().derive("changes")) {}
+
+void ChangeClient::start(TimePoint until) {
+  if (world_.changes() == nullptr) return;
+  until_ = until;
+  later(&ChangeClient::write);
+  later(&ChangeClient::read);
+}
+
+void ChangeClient::later(void (ChangeClient::*next)()) {
+  const TimePoint when = world_.now() + milliseconds(rng_.below(kChangePauseMaxMs) + 1);
+  if (when < until_) world_.queue().at(when, [this, next] { (this->*next)(); });
+}
+
+void ChangeClient::write() {
+  const std::uint64_t form = rng_.below(8);
+  const bool has_begin = form >= 5;
+  std::string body = has_begin ? R"(["BEGIN",)" : "[";
+  for (std::uint64_t left = rng_.between(1, 7); left > 0; --left) {
+    const std::string_view text = kChangeStatements.at(rng_.below(kChangeStatements.size()));
+    const std::uint64_t first = rng_.below(20);
+    const std::uint64_t second = rng_.below(20);
+    body += '"' + fmt::format(fmt::runtime(text), first, second) + "\",";
+  }
+  body += has_begin ? R"("COMMIT"])" : R"("SELECT 1"])";
+  const std::size_t machine = rng_.below(world_.size());
+  world_.clients().send(
+      machine,
+      {.method = "POST",
+       .target = form == 1 ? "/db/execute?timeout=2s&transaction" : "/db/execute?timeout=2s",
+       .headers = {{"content-type", "application/json"}},
+       .body = form == 0 ? kChangeTables : body},
+      kChangeTimeout, [this](const Exchange&) { later(&ChangeClient::write); });
+}
+
+// Some reads go back, which shows whether the nodes agree.
+void ChangeClient::read() {
+  std::uint64_t since = world_.changes()->oracle().position();
+  if (rng_.chance(1, 4)) since -= std::min(since, rng_.below(30));
+  const std::size_t machine = rng_.below(world_.size());
+  world_.clients().send(machine, feed_request_after(since), kChangeTimeout,
+                        [this, since](const Exchange& exchange) {
+                          if (exchange.fate == Fate::answered)
+                            take_feed(world_, since, exchange.response);
+                          later(&ChangeClient::read);
+                        });
+}
+
+void drain_changes(World& world) {
+  if (world.changes() == nullptr) return;
+  world.changes()->heal();
+  ChangeOracle& oracle = world.changes()->oracle();
+  const std::uint64_t committed = world.raft_oracle().committed().size();
+  const TimePoint end = world.now() + kDrainBound;
+  while (oracle.position() < committed && !world.violations().any()) {
+    if (world.now() >= end)
+      return world.violations().report(
+          world.now(), "no progress",
+          fmt::format("the change feed stays at index {} of {}", oracle.position(), committed));
+    const std::uint64_t since = oracle.position();
+    const auto response =
+        world.ask(world.leader().value_or(0), feed_request_after(since), kDrainBound);
+    if (response) take_feed(world, since, *response);
+    if (oracle.position() < committed) world.run_for(milliseconds(100));
+  }
+  world.run_until([&oracle] { return oracle.is_delivered(); }, kDrainBound);
+  oracle.judge_delivery(world.now());
+}
+
+}  // namespace lockstep::sim

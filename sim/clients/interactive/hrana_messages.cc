@@ -1,0 +1,85 @@
+#include "sim/clients/interactive/hrana_messages.h"
+
+#include <fmt/format.h>
+
+#include <boost/json.hpp>
+#include <string_view>
+#include <utility>
+
+#include "sim/clients/answer.h"
+
+namespace lockstep::sim {
+namespace {
+
+namespace json = boost::json;
+
+// The accessors below return null, or an empty value, where the document has something else.
+const json::value& member_at(const json::value& root, std::string_view pointer) {
+  static const json::value kNull;
+  boost::system::error_code error;
+  const json::value* const found = root.find_pointer(pointer, error);
+  return found == nullptr ? kNull : *found;
+}
+
+std::string string_at(const json::value& root, std::string_view pointer) {
+  const json::string* const found = member_at(root, pointer).if_string();
+  return found == nullptr ? std::string() : std::string(*found);
+}
+
+const json::array& array_at(const json::value& root, std::string_view pointer) {
+  static const json::array kEmpty;
+  const json::array* const found = member_at(root, pointer).if_array();
+  return found == nullptr ? kEmpty : *found;
+}
+
+HranaError hrana_error(const json::value& error) {
+  return {.code = string_at(error, "/code"), .message = string_at(error, "/message")};
+}
+
+}  // namespace
+
+api::Request hrana_request(const std::string& baton, std::span<const std::string> statements,
+                           bool closes) {
+  std::string steps;
+  for (std::size_t i = 0; i < statements.size(); ++i) {
+    steps += fmt::format(R"({}{{"stmt":{{"sql":"{}"}})", i == 0 ? "" : ",", statements[i]);
+    steps += i == 0 ? "}" : fmt::format(R"(,"condition":{{"type":"ok","step":{}}}}})", i - 1);
+  }
+  // A node must give up on a lost forwarded request before the final checks expect its response.
+  return {.method = "POST",
+          .target = "/v3/pipeline?timeout=10s",
+          .headers = {{"content-type", "application/json"}},
+          .body = fmt::format(
+              R"({{"requests":[{{"type":"batch","batch":{{"steps":[{}]}}}}{}],"baton":{}}})", steps,
+              closes ? R"(,{"type":"close"})" : "", baton.empty() ? "null" : '"' + baton + '"')};
+}
+
+Result<HranaReply> read_hrana_reply(const api::Response& response) {
+  const auto malformed = [&response] {
+    return fail(Errc::invalid, fmt::format("expected a Hrana response, got HTTP {} {:.300}",
+                                           response.status, response.body));
+  };
+  boost::system::error_code error;
+  const json::value body = json::parse(response.body, error);
+  if (error) return malformed();
+  if (response.status != 200) return HranaReply{.error = hrana_error(body)};
+  HranaReply reply{.baton = string_at(body, "/baton")};
+  const json::array& results = array_at(body, "/results/0/response/result/step_results");
+  const json::array& errors = array_at(body, "/results/0/response/result/step_errors");
+  if (results.empty() || results.size() != errors.size()) return malformed();
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    const bool is_skipped = results[i].is_null() && errors[i].is_null();
+    if (is_skipped != reply.error.has_value()) return malformed();
+    if (!errors[i].is_null()) reply.error = hrana_error(errors[i]);
+    if (reply.error) continue;
+    std::vector<std::int64_t>& column = reply.results.emplace_back();
+    for (const json::value& row : array_at(results[i], "/rows")) {
+      const auto cell = to_integer(string_at(row, "/0/value"));
+      if (!cell) return malformed();
+      column.push_back(*cell);
+    }
+  }
+  return reply;
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,189 @@
+#include "sim/run/plan/plan.h"
+
+#include <algorithm>
+#include <bit>
+#include <iterator>
+#include <map>
+#include <utility>
+
+#include "base/check.h"
+
+namespace lockstep::sim {
+
+const VerbInfo& verb_info(Verb verb) {
+  using P = Param;
+  using T = Targets;
+  // An operation takes every parameter of a request, and ignores those that do not apply to it.
+  const auto operation = [](std::string_view name) {
+    return VerbInfo{
+        name,
+        T::one,
+        {P::op, P::key, P::expected, P::level, P::min_index, P::freshness, P::strict, P::backup,
+         P::bytes, P::rounds, P::db_timeout, P::seed, P::unified, P::idempotent, P::reuse_key},
+        "retry"};
+  };
+  static const VerbInfo kVerbs[] = {
+      {"ready", T::none, {}},
+      {"calm", T::none, {}},
+      {"heal", T::none, {}},
+      {"reseed", T::none, {P::seed}},
+      {"kill", T::one, {P::restart}},
+      {"power_loss", T::one, {P::loses, P::restart}},
+      {"crash_in_io", T::one, {P::operations, P::power, P::loses, P::restart}},
+      {"pause", T::one, {P::length}},
+      {"slow_start", T::one, {P::length, P::restart}},
+      {"stall", T::one, {P::worker, P::length}},
+      {"partition", T::set, {P::length}},
+      {"block_inbound", T::one, {P::length}},
+      {"block_outbound", T::one, {P::length}},
+      {"clog", T::one, {P::to, P::length}},
+      {"foreign_messages", T::none, {P::length}},
+      {"change_address", T::one, {P::restart}},
+      {"swap_address", T::one, {P::restart}},
+      {"slow_disk", T::one, {P::length}},
+      {"hang_disk", T::one, {P::length}},
+      {"disk_full", T::one, {P::length}},
+      {"fail_syncs", T::one, {P::count}},
+      {"fail_writes", T::one, {P::count}},
+      {"fail_directory", T::one, {P::call}},
+      {"corrupt", T::one, {P::seed, P::skip}},
+      {"lose_disk", T::one, {P::restart}},
+      {"save_disk", T::one, {}},
+      {"restore_disk", T::one, {P::restart}},
+      {"clock_jump", T::one, {P::by}},
+      {"clock_drift", T::one, {P::ppm, P::length}},
+      {"wall_clock_jump", T::one, {P::by}},
+      {"snapshot", T::one, {}},
+      {"transfer_leadership", T::none, {P::to}},
+      {"remove_member", T::one, {P::force, P::via}},
+      {"demote", T::one, {}},
+      {"restore_member", T::one, {}},
+      {"forced_recovery", T::none, {}, "restarts"},
+      {"swap_binary", T::none, {}},
+      {"raise_version", T::none, {P::length}},
+      {"cancel_write", T::none, {P::seed}},
+      {"workload", T::name, {P::length}},
+      operation("write"),
+      operation("cas"),
+      operation("read"),
+      operation("read_all"),
+      operation("increment"),
+      operation("transfer"),
+      operation("read_bank"),
+      operation("insert"),
+      operation("schema_change"),
+      operation("transaction"),
+      operation("generated_sql"),
+      operation("queued_write"),
+      operation("generated_transaction"),
+      operation("interactive_transaction"),
+      operation("interactive_transfer"),
+  };
+  static_assert(std::size(kVerbs) == static_cast<std::size_t>(Verb::count_));
+  return kVerbs[static_cast<std::size_t>(verb)];
+}
+
+const ParamInfo& param_info(Param param) {
+  using T = ParamType;
+  constexpr std::int64_t kLong = kPlanTimeMax.count();
+  constexpr std::int64_t kMany = 1'000'000'000;
+  static const ParamInfo kInfos[] = {
+      {"op", T::number, 1, kMany},
+      {"key", T::number, 1, 100},
+      {"expected", T::number, 0, kMany},
+      {"level", T::choice, 0, 0, {"none", "weak", "linearizable", "strong"}},
+      {"min_index", T::number, 0, kMany},
+      {"freshness", T::duration, 0, kLong},
+      {"strict", T::flag},
+      {"backup", T::flag},
+      {"bytes", T::number, 0, 4 << 20},
+      {"rounds", T::number, 0, 10'000},
+      {"db_timeout", T::duration, 0, kLong},
+      {"seed", T::bits},
+      {"skip", T::number, 0, 100'000'000},
+      {"unified", T::flag},
+      {"idempotent", T::flag},
+      {"reuse_key", T::node},
+      {"to", T::node},
+      {"via", T::node},
+      {"force", T::flag},
+      {"worker", T::choice, 0, 0, {"log", "apply", "background", "read"}},
+      {"call", T::choice, 0, 0, {"rename", "sync", "list"}},
+      {"count", T::number, 1, 1'000},
+      {"operations", T::number, 0, kMany},
+      {"power", T::flag},
+      {"loses",
+       T::choice,
+       0,
+       0,
+       {"all", "suffix", "some_writes", "some_512B_sectors", "some_4KiB_sectors"}},
+      {"ppm", T::number, -500'000, 500'000},
+      {"by", T::duration, -kLong, kLong},
+      {"for", T::duration, 0, kLong},
+      {"restart", T::duration, 0, kLong},
+      {"on",
+       T::choice,
+       0,
+       0,
+       {"elected", "admitted", "vote", "ack", "read_round", "snapshot_request", "log_write",
+        "wal_write", "vote_sync", "database_sync", "file_sync", "reopen"}},
+      {"of", T::node},
+      {"nth", T::number, 1, kMany},
+      {"after", T::duration, 0, kLong},
+  };
+  static_assert(std::size(kInfos) == kParams);
+  return kInfos[static_cast<std::size_t>(param)];
+}
+
+std::size_t PlanStep::node() const {
+  CHECK(nodes != 0);
+  return static_cast<std::size_t>(std::countr_zero(nodes));
+}
+
+// A node or a choice is stored as its index plus one, so that zero means "not given".
+std::optional<std::size_t> PlanStep::node(Param param) const {
+  if (get(param) == 0) return std::nullopt;
+  return static_cast<std::size_t>(get(param) - 1);
+}
+
+std::size_t PlanStep::choice(Param param, std::size_t otherwise) const {
+  return node(param).value_or(otherwise);
+}
+
+PlanStep& PlanStep::set(Param param, std::int64_t value) {
+  params[static_cast<std::size_t>(param)] = value;
+  return *this;
+}
+
+PlanStep& PlanStep::set_index(Param param, std::optional<std::size_t> index) {
+  return set(param, index ? static_cast<std::int64_t>(*index) + 1 : 0);
+}
+
+void PlanStep::map_nodes(const std::function<std::size_t(std::size_t)>& map) {
+  std::uint64_t mapped = 0;
+  for (std::size_t i = 0; i < kPlanNodesMax; ++i)
+    if ((nodes >> i & 1) != 0) mapped |= std::uint64_t{1} << map(i);
+  nodes = mapped;
+  if (leader) leader = map(*leader);
+  for (NodeDelay& each : delays) each.node = map(each.node);
+  for (const Param param : {Param::reuse_key, Param::to, Param::via, Param::of})
+    if (const auto named = node(param)) set_index(param, map(*named));
+}
+
+PlanStep step_on(Verb verb, std::size_t node) {
+  return {.verb = verb, .nodes = std::uint64_t{1} << node};
+}
+
+void sort_steps(std::vector<PlanStep>& steps) {
+  std::multimap<Duration, PlanStep> by_time;
+  for (PlanStep& step : steps) by_time.emplace(step.at, std::move(step));
+  steps.clear();
+  for (auto& [time, step] : by_time) steps.push_back(std::move(step));
+}
+
+const PlanStep* Plan::find(Verb verb) const {
+  const auto found = std::ranges::find(steps, verb, &PlanStep::verb);
+  return found == steps.end() ? nullptr : &*found;
+}
+
+}  // namespace lockstep::sim

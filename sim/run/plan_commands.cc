@@ -1,0 +1,148 @@
+#include "sim/run/plan_commands.h"
+
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <cstdio>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "sim/check/history/printable.h"
+#include "sim/run/explain/failure_report.h"
+#include "sim/run/output_files.h"
+#include "sim/run/replay/plan_settings.h"
+#include "sim/run/report.h"
+#include "sim/run/seed/player.h"
+#include "sim/run/shrink/causality.h"
+#include "sim/run/shrink/shrinker.h"
+#include "sim/run/sweep.h"
+#include "sim/run/sweep_command.h"
+
+namespace lockstep::sim {
+namespace {
+
+// A longer plan is only written to its file.
+constexpr std::size_t kPrintedStepsMax = 60;
+// A trial is ended after this multiple of the failing run's CPU time, plus kTrialLimitMinS.
+constexpr int kTrialLimitFactor = 10;
+constexpr unsigned kTrialLimitMinS = 5;
+
+std::FILE* text_stream(const SimOptions& options) {
+  return options.json || options.debug.trace_file == "-" ? stderr : stdout;
+}
+
+std::optional<SeedReport> lowest_failure(SimOptions options) {
+  options.debug = {};
+  options.histories.clear();
+  std::optional<SeedReport> failure;
+  sweep_in_order(options, [&failure](const SeedReport& report) {
+    if (report.violation) failure = report;
+    return !failure;
+  });
+  return failure;
+}
+
+Trials trials_for(const SimOptions& given, const SeedReport& failure) {
+  SimOptions options;
+  options.jobs = given.jobs;
+  options.scale = given.scale;
+  options.watch = given.watch;
+  options.records = true;
+  options.first_seed = 0;
+  options.limit_s =
+      kTrialLimitMinS + static_cast<unsigned>(kTrialLimitFactor * failure.cpu_time / seconds(1));
+  const auto workers = [options](std::uint64_t count, const Trials::Job& job, const auto& each) {
+    SimOptions batch = options;
+    batch.last_seed = count - 1;
+    batch.run_instead = job;
+    sweep_in_order(batch, each);
+  };
+  return {workers, given.bug, failure};
+}
+
+Trials::Job failing_run(const SimOptions& options, const SeedReport& failure) {
+  return [&options, seed = failure.seed](std::uint64_t, const RunOptions& run) {
+    return options.plan ? run_plan(*options.plan, run) : run_seed(seed, run);
+  };
+}
+
+// The ordinary command reports a run that passes, and writes the files that the options ask for.
+Result<int> report_no_failure(const SimOptions& options, std::string_view flag) {
+  const auto status = options.single || options.json || !options.junit.empty()
+                          ? run_sweep_command(options)
+                          : Result<int>(0);
+  fmt::print(text_stream(options), "no invariant was violated, so {} has nothing to do\n", flag);
+  return status;
+}
+
+std::string shrink_summary(const Plan& before, const Shrunk& shrunk, const Trials& trials) {
+  return fmt::format(
+      "shrunk in {} and {:.1f} s of CPU time: faults {} -> {}, operations {} -> {}\n{}"
+      "the plan also fails with {} of {} other noise seeds{}\n",
+      counted(trials.runs(), "run"),
+      static_cast<double>(trials.cpu_time() / milliseconds(1)) / 1'000, count_faults(before),
+      count_faults(shrunk.plan), count_operations(before), count_operations(shrunk.plan),
+      shrunk.reached_limit ? "the search reached --shrink-limit; to continue it, add --shrink to "
+                             "the replay command\n"
+                           : "",
+      shrunk.fails_with_other_noise, kRobustnessTrials,
+      trials.has_bug() ? ", and passes without the injected bug" : "");
+}
+
+}  // namespace
+
+Result<int> run_shrink_command(const SimOptions& options) {
+  std::FILE* const text = text_stream(options);
+  const auto failure = lowest_failure(options);
+  if (!failure) return report_no_failure(options, "--shrink");
+  std::string path = options.plan_file;
+  if (path.empty())
+    path = options.plan ? "shrunk.plan" : fmt::format("seed-{}.plan", failure->seed);
+  fmt::print(text, "{}\n", violation_headline(*failure));
+  std::fflush(text);
+  Trials trials = trials_for(options, *failure);
+  TRY_ASSIGN(FailingPlan start, trials.record(failing_run(options, *failure)));
+  if (trials.has_bug() && trials.run({start.plan, {}, true}).violation)
+    return fail(Errc::invalid,
+                "the run also fails without the injected bug; shrink it without --bug");
+  const Plan before = start.plan;
+  // This finds a path that cannot be written before the search, and keeps a plan if it is
+  // interrupted.
+  TRY(write_output_file("--plan", path, plan_text(before)));
+  Shrunk shrunk = shrink(trials, std::move(start), seconds(options.shrink_limit_s));
+  shrunk.plan.bug = trials.has_bug() ? bug_name(options.bug) : "";
+  const std::string saved = plan_text(shrunk.plan);
+  TRY(write_output_file("--plan", path, saved));
+  fmt::print(text, "{}wrote {}", shrink_summary(before, shrunk, trials), check::printable(path));
+  const bool is_short = shrunk.plan.steps.size() <= kPrintedStepsMax;
+  fmt::print(text, "{}\n", is_short ? ":\n\n" + saved : "");
+
+  SimOptions replay = options;
+  TRY_ASSIGN(Plan plan, parse_plan(saved));
+  use_plan(replay, std::move(plan), path);
+  return run_sweep_command(replay);
+}
+
+Result<int> run_causality_command(const SimOptions& options) {
+  const auto failure = lowest_failure(options);
+  if (!failure) return report_no_failure(options, "--causality");
+  Trials trials = trials_for(options, *failure);
+  TRY_ASSIGN(const FailingPlan failing, trials.record(failing_run(options, *failure)));
+  if (failing.run.violation->when != failure->violation->when)
+    fmt::print(
+        stderr,
+        "lockstep-sim: the recording of this run fails at {} s instead of {} s, so the times "
+        "of the curve may differ from those of the report\n",
+        seconds_text(failing.run.violation->when), seconds_text(failure->violation->when));
+  const Causality causality = analyse_causality(trials, failing);
+  if (!options.json) fmt::print(text_stream(options), "{}\n", causality_text(causality));
+
+  SimOptions report = options;
+  report.first_seed = report.last_seed = failure->seed;
+  report.single = true;
+  report.causality_json = causality_json(causality);
+  return run_sweep_command(report);
+}
+
+}  // namespace lockstep::sim

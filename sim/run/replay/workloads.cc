@@ -1,0 +1,40 @@
+#include "sim/run/replay/workloads.h"
+
+#include <array>
+
+#include "base/check.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr std::string_view kInvalidRestores = "invalid_restores";
+constexpr std::string_view kSqlDumps = "sql_dumps";
+constexpr std::string_view kExpiringKeys = "expiring_keys";
+constexpr std::string_view kChangeFeed = "change_feed";
+constexpr std::array kWorkloadNames = {kInvalidRestores, kSqlDumps, kExpiringKeys, kChangeFeed};
+
+}  // namespace
+
+std::span<const std::string_view> Workloads::names() {
+  return kWorkloadNames;
+}
+
+std::vector<std::string_view> Workloads::wanted_by(const Swarm& swarm) {
+  std::vector<std::string_view> wanted;
+  if (swarm.loads) wanted.push_back(kInvalidRestores);
+  // Generated SQL has step limits that no dump fits.
+  if (swarm.loads && !swarm.draws(Act::any)) wanted.push_back(kSqlDumps);
+  if (swarm.expires_keys) wanted.push_back(kExpiringKeys);
+  if (swarm.changes.enabled) wanted.push_back(kChangeFeed);
+  return wanted;
+}
+
+void Workloads::start(std::string_view name, TimePoint until) {
+  if (name == kInvalidRestores) return loader_.start(until);
+  if (name == kSqlDumps) return dump_loader_.start(until);
+  if (name == kChangeFeed) return change_client_.start(until);
+  CHECK(name == kExpiringKeys);
+  key_sender_.start(until);
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,35 @@
+// Workloads: the clients that choose their own requests and check the responses themselves. A seed
+// starts those that its swarm asks for, and a plan starts them by name.
+#pragma once
+
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "sim/clients/changes/change_client.h"
+#include "sim/clients/dump_loader.h"
+#include "sim/clients/key_sender.h"
+#include "sim/clients/loader.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+
+class Workloads {
+ public:
+  // `world` outlives it.
+  explicit Workloads(World& world)
+      : loader_(world), dump_loader_(world), key_sender_(world), change_client_(world) {}
+
+  static std::span<const std::string_view> names();
+  static std::vector<std::string_view> wanted_by(const Swarm& swarm);
+  // At most once for each of names(). The workload begins no request after `until`.
+  void start(std::string_view name, TimePoint until);
+
+ private:
+  Loader loader_;
+  DumpLoader dump_loader_;
+  KeySender key_sender_;
+  ChangeClient change_client_;
+};
+
+}  // namespace lockstep::sim

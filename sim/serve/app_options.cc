@@ -1,0 +1,291 @@
+#include "sim/serve/app_options.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <charconv>
+#include <cstdio>
+#include <cstring>
+#include <ctime>
+#include <optional>
+#include <utility>
+
+#include "sim/check/history/printable.h"
+#include "sim/run/options.h"
+#include "sim/serve/descriptor.h"
+#include "sim/workload/invariant_checker.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr std::uint64_t kAppNodesMax = 9;
+constexpr std::uint64_t kPortMax = 65'535 - kAppNodesMax;
+constexpr std::uint64_t kSecondsMax = 1'000'000;
+constexpr std::uint64_t kJobsMax = 1'024;
+constexpr std::uint64_t kStartTimeMax = 32'503'680'000;  // The year 3000.
+// A sweep counts beyond its last seed.
+constexpr std::uint64_t kSeedMax = INT64_MAX;
+
+constexpr auto kValueFlags =
+    std::to_array<std::string_view>({"--seed", "--nodes", "--port", "--faults", "--invariant",
+                                     "--invariants", "--clock", "--start-time"});
+constexpr auto kTestValueFlags = std::to_array<std::string_view>(
+    {"--seeds", "--jobs", "--timeout", "--shrink-limit", "--junit", "--report"});
+constexpr auto kReplayedFlags = std::to_array<std::string_view>(
+    {"--nodes", "--port", "--invariant", "--invariants", "--clock", "--start-time", "--timeout"});
+
+template <class Number>
+Status read_number(std::string_view text, std::uint64_t min, std::uint64_t max, Number& number) {
+  std::uint64_t value = 0;
+  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (problem != std::errc{} || end != text.data() + text.size() || value < min || value > max)
+    return fail(Errc::invalid, fmt::format("expected a number from {} to {}", min, max));
+  number = static_cast<Number>(value);
+  return {};
+}
+
+Status read_seeds(std::string_view text, AppOptions& options) {
+  const std::size_t dots = text.find("..");
+  const std::string_view last = dots == std::string_view::npos ? text : text.substr(dots + 2);
+  if (read_number(text.substr(0, dots), 0, kSeedMax, options.first_seed) &&
+      read_number(last, options.first_seed, kSeedMax, options.last_seed))
+    return {};
+  return fail(Errc::invalid, "expected an ascending range such as 1..100");
+}
+
+Status add_invariants(const std::vector<SqlInvariant>& invariants, SessionOptions& session) {
+  if (invariants.empty())
+    return fail(Errc::invalid, "the file has no section \"-- @invariant NAME\"");
+  for (const SqlInvariant& invariant : invariants) {
+    TRY(check_syntax(invariant));
+    session.invariants.push_back(invariant);
+  }
+  return {};
+}
+
+Result<std::string> read_whole_file(const std::string& path) {
+  const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  std::string text;
+  std::array<char, 1U << 16U> buffer;
+  ssize_t count = -1;
+  while (file.get() >= 0 && (count = ::read(file.get(), buffer.data(), buffer.size())) > 0) {
+    text.append(buffer.data(), static_cast<std::size_t>(count));
+    if (text.size() > kWorkloadBytesMax)
+      return fail(Errc::invalid,
+                  fmt::format("the file is larger than {} MiB", kWorkloadBytesMax >> 20U));
+  }
+  if (count < 0)
+    return fail(Errc::io, fmt::format("cannot read the file: {}", std::strerror(errno)));
+  return text;
+}
+
+// May replace `value` by what a replay must be given.
+Status set_session_flag(std::string_view name, std::string& value, SessionOptions& session) {
+  if (name == "--faults") {
+    TRY_ASSIGN(session.faults, parse_faults(value));
+  } else if (name == "--invariant") {
+    TRY_ASSIGN(const SqlInvariant invariant, parse_invariant(value));
+    return add_invariants({invariant}, session);
+  } else if (name == "--invariants") {
+    TRY_ASSIGN(const WorkloadFile file, read_workload_file(value));
+    return add_invariants(file.invariants, session);
+  } else if (name == "--clock") {
+    if (value != "stepped" && value != "real")
+      return fail(Errc::invalid, "expected stepped or real");
+    session.follows_real_time = value == "real";
+  } else {
+    if (value == "now") value = std::to_string(std::time(nullptr));
+    std::int64_t unix_seconds = 0;
+    if (!read_number(value, 0, kStartTimeMax, unix_seconds))
+      return fail(Errc::invalid, "expected \"now\", or a Unix time in seconds");
+    session.start_time = WallTime{unix_seconds * 1'000};
+  }
+  return {};
+}
+
+Status set_app_flag(std::string_view name, std::string& value, AppOptions& options) {
+  if (name == "--seed") TRY(read_number(value, 0, kSeedMax, options.first_seed));
+  if (name == "--seed" || name == "--seeds") return read_seeds(value, options);
+  if (name == "--nodes") return read_number(value, 1, kAppNodesMax, options.nodes);
+  if (name == "--port") return read_number(value, 1, kPortMax, options.port);
+  if (name == "--jobs") return read_number(value, 1, kJobsMax, options.jobs);
+  if (name == "--timeout") return read_number(value, 1, kSecondsMax, options.timeout_s);
+  if (name == "--shrink-limit") return read_number(value, 0, kSecondsMax, options.shrink_limit_s);
+  if (name == "--junit" || name == "--report") {
+    if (value.empty()) return fail(Errc::invalid, "expected a file name");
+    (name == "--junit" ? options.junit : options.report) = value;
+    return {};
+  }
+  if (name == "--faults") options.faults = value;
+  return set_session_flag(name, value, options.session);
+}
+
+Status set_app_switch(const std::string& word, AppOptions& options) {
+  if (word == "-h" || word == "--help") {
+    options.help = true;
+  } else if (word == "--verbose") {
+    options.verbose = true;
+  } else if (word == "--foreign-keys") {
+    options.session.foreign_keys = true;
+    options.replay_flags += " " + word;
+  } else if (options.is_test && (word == "--json" || word == "--fail-fast")) {
+    (word == "--json" ? options.json : options.fail_fast) = true;
+  } else if (options.is_test && !word.starts_with('-')) {
+    return fail(Errc::invalid, fmt::format("unexpected {}; put -- before the command", word));
+  } else {
+    return fail(Errc::invalid, "unknown option " + word);
+  }
+  return {};
+}
+
+Status check_test_options(const AppOptions& options, bool has_seeds) {
+  if (!has_seeds) return fail(Errc::invalid, "either --seeds A..B or --seed N is required");
+  if (options.command.empty())
+    return fail(Errc::invalid, "the test command is missing; put it after --");
+  if (options.port != 0 && options.jobs > 1)
+    return fail(Errc::invalid,
+                "--port cannot be combined with --jobs: each job needs its own ports");
+  if (options.verbose && (options.first_seed != options.last_seed || options.json))
+    return fail(Errc::invalid, "--verbose requires --seed, and cannot be combined with --json");
+  return {};
+}
+
+void print_now(const std::string& text) {
+  std::fwrite(text.data(), 1, text.size(), stdout);
+  std::fflush(stdout);
+}
+
+void print_fault_on_demand(const DemandedFault& fault) {
+  print_now(fmt::format("       fault {} on demand: {}\n", fault.name, fault.effect));
+}
+
+void print_request(const RequestRecord& request) {
+  std::string text = request_line(request) + "\n";
+  if (request.fault)
+    text +=
+        fmt::format("       fault {}: {}\n", name_of(request.fault->kind), request.fault_effect);
+  print_now(text);
+}
+
+constexpr std::string_view kClusterFlagsHelp =
+    R"(  --faults LIST          all (default), none, or a list of these, from which the seed draws:
+                         lose-response, lose-request, kill-in-request, kill-leader, kill-follower,
+                         partition, stale-read; lose-response@7 is that fault at request 7
+  --invariant SQL        a query that must return no rows after every commit; may be repeated
+  --invariants FILE      read such queries from the @invariant sections of FILE
+  --nodes N              the number of nodes (default 3, at most 9)
+  --port N               use ports N, N+1, ... for the nodes, and the next one for the control
+                         endpoint (default: any free ports)
+  --foreign-keys         enforce foreign keys
+  --clock MODE           stepped (default): virtual time passes only with requests; real: it
+                         follows real time, and runs do not repeat exactly
+  --start-time TIME      start the nodes' clocks at this Unix time, or "now" (default: November
+                         2023, or now with --clock real)
+  --verbose              print every request
+  -h, --help             print this help
+)";
+
+}  // namespace
+
+Result<WorkloadFile> read_workload_file(const std::string& path) {
+  TRY_ASSIGN(const std::string text, read_whole_file(path));
+  TRY_ASSIGN(WorkloadFile workload, parse_workload(text));
+  for (const std::string& warning : workload.warnings)
+    fmt::print(stderr, "lockstep-sim: warning: {}: {}\n", check::printable(path), warning);
+  return workload;
+}
+
+Result<AppOptions> parse_app_options(const std::vector<std::string>& arguments) {
+  AppOptions options;
+  options.is_test = arguments.front() == "test";
+  options.session.faults = parse_faults(options.faults).value();
+  bool has_seeds = false;
+  for (auto word = arguments.begin() + 1; word != arguments.end(); ++word) {
+    if (options.is_test && *word == "--") {
+      options.command.assign(word + 1, arguments.end());
+      break;
+    }
+    const std::size_t equals = word->find('=');
+    const std::string name = word->substr(0, equals);
+    if (std::ranges::count(kValueFlags, name) == 0 &&
+        !(options.is_test && std::ranges::count(kTestValueFlags, name) > 0)) {
+      TRY(set_app_switch(*word, options));
+      continue;
+    }
+    if (equals == std::string::npos && ++word == arguments.end())
+      return fail(Errc::invalid, name + " needs a value");
+    std::string value = equals == std::string::npos ? *word : word->substr(equals + 1);
+    if (const Status set = set_app_flag(name, value, options); !set)
+      return fail(Errc::invalid, fmt::format("{} {}: {}", name, value, set.error().text));
+    if (std::ranges::count(kReplayedFlags, name) > 0)
+      options.replay_flags += fmt::format(" {} {}", name, shell_word(value));
+    has_seeds = has_seeds || name.starts_with("--seed");
+  }
+  if (options.is_test && !options.help) TRY(check_test_options(options, has_seeds));
+  return options;
+}
+
+SessionOptions session_options(const AppOptions& options, std::uint64_t seed, const Ports& ports) {
+  SessionOptions session = options.session;
+  session.seed = seed;
+  session.addresses = ports.node_addresses;
+  if (options.verbose) session.on_finished = print_request;
+  if (options.verbose) session.on_demanded = print_fault_on_demand;
+  return session;
+}
+
+std::string app_usage(bool is_test) {
+  if (!is_test)
+    return fmt::format(R"(usage: lockstep-sim serve [--seed N] [OPTIONS]
+
+Puts a simulated cluster behind HTTP ports on 127.0.0.1, and prints their URLs. Any client works
+against it. The seed injects faults, and so does a POST to the control endpoint: /kill-leader,
+/partition, /stale-read, /lose-response and others. SIGINT or SIGTERM stops it and discards the data.
+
+  --seed N               the seed (default 1)
+{}
+Exit status: 0 no violation; 1 an invariant was violated; 2 bad usage, a port is in use, or an
+invariant could never be checked.
+
+See docs/testing/applications.md.
+)",
+                       kClusterFlagsHelp);
+  return fmt::format(R"(usage: lockstep-sim test --seeds A..B [OPTIONS] -- COMMAND [ARGUMENT...]
+
+Runs COMMAND once for each seed, against a new simulated cluster with that seed's faults. COMMAND
+finds the cluster in LOCKSTEP_URL and LOCKSTEP_URLS, the control endpoint in LOCKSTEP_SIM_CONTROL,
+and the seed in LOCKSTEP_SIM_SEED. A seed fails if COMMAND does, or if an invariant is violated.
+The faults of the lowest failing seed are shrunk, and reported with advice and a replay command.
+
+  --seeds A..B           run seeds A to B
+  --seed N               run one seed
+  --jobs N               run N seeds at a time (default 1)
+  --fail-fast            stop at the first failing seed
+  --timeout S            fail a seed if COMMAND runs for more than S seconds (default 60)
+  --shrink-limit S       begin no run for shrinking after S seconds (default 60); 0 turns it off
+  --json                 print the results as one JSON document instead of text
+  --junit FILE           write the results to FILE as JUnit XML, with one test case per seed
+  --report FILE          write an HTML timeline of the shrunk failure, or else of the last seed
+{}
+Exit status: 0 every seed passed; 1 a seed failed; 2 bad usage, COMMAND cannot be run or sent no
+request, an invariant could never be checked, or an output file cannot be written.
+
+See docs/testing/applications.md.
+)",
+                     kClusterFlagsHelp);
+}
+
+std::string app_replay_command(const AppOptions& options, std::uint64_t seed,
+                               std::string_view faults) {
+  std::string command = fmt::format("lockstep-sim test --seed {}", seed);
+  if (faults != "all") command += " --faults " + shell_word(faults);
+  command += options.replay_flags + " --";
+  for (const std::string& word : options.command) command += " " + shell_word(word);
+  return command;
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,55 @@
+// The command lines of `lockstep-sim serve` and `lockstep-sim test`.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "sim/app/session.h"
+#include "sim/serve/http_front.h"
+#include "sim/workload/workload_file.h"
+
+namespace lockstep::sim {
+
+struct AppOptions {
+  bool is_test = false;
+  bool help = false;
+  std::uint64_t first_seed = 1;
+  std::uint64_t last_seed = 1;
+  std::size_t nodes = 3;
+  unsigned port = 0;
+  std::string faults = "all";  // As it was given.
+  SessionOptions session;      // Without the seed and the addresses.
+  bool verbose = false;
+
+  // Only for `test`.
+  std::vector<std::string> command;
+  unsigned jobs = 1;
+  unsigned timeout_s = 60;
+  unsigned shrink_limit_s = 60;
+  bool fail_fast = false;
+  bool json = false;
+  std::string junit;
+  std::string report;
+  // The flags, other than the seed and the faults, that a replay needs; each with a space before
+  // it.
+  std::string replay_flags;
+};
+
+// `arguments` begins with "serve" or "test". Reads the files of --invariants. Errc::invalid: one
+// line on what is wrong.
+Result<AppOptions> parse_app_options(const std::vector<std::string>& arguments);
+// The session for one seed. With --verbose it prints each request to standard output.
+SessionOptions session_options(const AppOptions& options, std::uint64_t seed, const Ports& ports);
+std::string app_usage(bool is_test);
+// The command that runs one seed with these faults.
+std::string app_replay_command(const AppOptions& options, std::uint64_t seed,
+                               std::string_view faults);
+
+// Reads and parses the file, and prints its warnings to standard error.
+Result<WorkloadFile> read_workload_file(const std::string& path);
+
+}  // namespace lockstep::sim

@@ -1,0 +1,57 @@
+// HttpFront connects a Session to real HTTP ports on 127.0.0.1: one for each node, and one for the
+// control endpoint. It runs on the caller's thread, and decides when virtual time passes.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "sim/app/session.h"
+#include "sim/serve/descriptor.h"
+
+namespace lockstep::sim {
+
+// The listening sockets. The last one is the control endpoint's.
+struct Ports {
+  std::vector<Descriptor> sockets;
+  std::vector<std::string> node_addresses;  // "host:port"
+  std::string control_address;
+
+  // The variables that tell an application of these ports, each as "NAME=value".
+  [[nodiscard]] std::vector<std::string> environment(std::uint64_t seed) const;
+};
+// Consecutive ports from `first` on; if that is 0, the kernel chooses each.
+Result<Ports> open_ports(std::size_t nodes, unsigned first);
+
+class HttpFront {
+ public:
+  // Both outlive it. Requests may still be open afterwards, but time must not pass.
+  HttpFront(const Ports& ports, Session& session);
+  ~HttpFront();
+
+  // Serves what has arrived. If nothing has, it first waits for at most `wait`, or until one of the
+  // descriptors `also` is readable.
+  void serve_once(std::chrono::milliseconds wait, const std::vector<int>& also);
+
+ private:
+  struct Connection;
+  [[nodiscard]] std::chrono::milliseconds patience(std::chrono::milliseconds wait) const;
+  void accept_on(std::size_t port);
+  void receive(Connection& connection);
+  void parse(Connection& connection);
+  void dispatch(Connection& connection);
+  void pass_time();
+
+  const Ports& ports_;
+  Session& session_;
+  std::list<Connection> connections_;
+  std::size_t connections_max_;
+  std::chrono::steady_clock::time_point time_passed_at_ = std::chrono::steady_clock::now();
+};
+
+}  // namespace lockstep::sim

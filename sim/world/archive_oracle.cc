@@ -1,0 +1,168 @@
+#include "sim/world/archive_oracle.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <span>
+#include <string_view>
+
+#include "base/hash.h"
+
+namespace lockstep::sim {
+namespace {
+
+class RestoredFile final : public env::File {
+ public:
+  Result<std::size_t> read(std::uint64_t offset, std::span<char> into) override {
+    return offset > bytes_.size() ? 0 : bytes_.copy(into.data(), into.size(), offset);
+  }
+  Status write(std::uint64_t offset, std::string_view bytes) override {
+    if (offset > bytes_.size()) bytes_.resize(offset);
+    bytes_.replace(offset, bytes.size(), bytes);
+    return {};
+  }
+  Status sync() override { return {}; }
+  Status truncate(std::uint64_t size) override {
+    bytes_.resize(size);
+    return {};
+  }
+  Result<std::uint64_t> size() override { return bytes_.size(); }
+
+  // The database hash, counted from the file and not taken from the restore's own check.
+  [[nodiscard]] std::uint64_t hash(node::ArchivedState state) const {
+    state.page_sum = 0;
+    for (std::size_t at = 0; at < bytes_.size(); at += wire::kPageSize)
+      state.page_sum +=
+          hash64(std::string_view(bytes_).substr(at, wire::kPageSize), at / wire::kPageSize + 1);
+    return state.hash();
+  }
+
+ private:
+  std::string bytes_;
+};
+
+}  // namespace
+
+Result<std::string> ArchiveOracle::get(const std::string& name) const {
+  const auto found = objects_.find(name);
+  if (found == objects_.end()) return fail(Errc::not_found, name + " does not exist");
+  return found->second;
+}
+
+std::vector<std::string> ArchiveOracle::list(const std::string& prefix) const {
+  std::vector<std::string> names;
+  for (const auto& [name, bytes] : objects_)
+    if (name.starts_with(prefix)) names.push_back(name);
+  return names;
+}
+
+void ArchiveOracle::remove(const std::string& name) {
+  objects_.erase(name);
+  const std::string history = name.substr(0, name.find('/'));
+  const auto base = objects_.lower_bound(history + "/base");
+  if (base == objects_.end() || !base->first.starts_with(history + "/base"))
+    retired_.insert(history);
+}
+
+void ArchiveOracle::after_step(const node::Node& node) {
+  const wire::HashPoint point = node.newest_hash();
+  if (point.index == LogIndex{} || !node.core().term_at(point.index)) return;
+  hashes_[node.core().membership_at(point.index).cluster].try_emplace(point.index, point.hash);
+}
+
+void ArchiveOracle::check(TimePoint now) {
+  auto histories = node::read_catalog(list(""));
+  std::erase_if(histories, [this](const node::ArchiveHistory& history) {
+    return history.bases.empty() || retired_.contains(history.name);
+  });
+  if (histories.empty()) return;
+  for (const node::ArchiveHistory& history : histories) {
+    violations_.judged("archive has a gap");
+    const LogIndex end = node::state_index(*history.tail());
+    if (!history.newest_base_reaches(end))
+      return violations_.report(now, "archive has a gap",
+                                fmt::format("{} and the log after it do not reach index {}",
+                                            to_string(history.bases.back()), end.value));
+  }
+  const node::ArchiveHistory& history = histories[rng_.below(histories.size())];
+  const auto ranges = history.ranges();
+  const node::RestorableRange& range = ranges[rng_.below(ranges.size())];
+  const LogIndex index{rng_.between(range.first.value, range.last.value)};
+  const auto span = static_cast<std::uint64_t>(range.until.unix_ms - range.from.unix_ms);
+  switch (rng_.below(4)) {
+    case 0:
+      check_restore(
+          now, history,
+          {.index = std::max(range.first, std::min(range.last, history.bases.back().last))});
+      break;
+    case 1:
+      check_restore(now, history, {.index = range.last});
+      break;
+    case 2:
+      // A stale base of a deposed leader may have any time, and no log.
+      if (ranges.size() == 1 && history.bases.front().last == range.first)
+        check_restore(now, history,
+                      {.time = WallTime{range.from.unix_ms +
+                                        static_cast<std::int64_t>(rng_.below(span + 1))}});
+      break;
+    default:
+      check_damaged(now, history, index);
+  }
+  check_restore(now, history, {.index = index});
+}
+
+bool ArchiveOracle::check_index(TimePoint now, const node::Node& node, LogIndex index) {
+  for (const auto& history : node::read_catalog(list(to_string(node.core().membership().cluster))))
+    for (const node::RestorableRange& range : history.ranges()) {
+      if (index < range.first || index > range.last) continue;
+      check_restore(now, history, {.index = index});
+      return true;
+    }
+  return false;
+}
+
+void ArchiveOracle::check_restore(TimePoint now, const node::ArchiveHistory& history,
+                                  const node::RestorePoint& point) {
+  RestoredFile file;
+  const auto restored = node::restore_archive(
+      history, point, [this](const std::string& name) { return get(name); }, file);
+  if (!restored)
+    return violations_.report(now, "archive restores the wrong state", restored.error().text);
+  if (point.index && restored->index != *point.index)
+    return violations_.report(now, "archive restores the wrong state",
+                              fmt::format("a restore to index {} ended at {}", point.index->value,
+                                          restored->index.value));
+  check_hash(now, history, restored->index, file.hash(restored->state));
+}
+
+void ArchiveOracle::check_damaged(TimePoint now, node::ArchiveHistory history, LogIndex index) {
+  auto& objects = rng_.chance(1, 2) ? history.logs : history.parts;
+  if (objects.empty()) return;
+  const auto victim = objects.begin() + static_cast<std::ptrdiff_t>(rng_.below(objects.size()));
+  const std::string damaged = to_string(*victim);
+  if (rng_.chance(1, 2)) objects.erase(victim);
+  const auto read = [this, &damaged](const std::string& name) {
+    auto bytes = get(name);
+    if (bytes && name == damaged) (*bytes)[rng_.below(bytes->size())] ^= 1;
+    return bytes;
+  };
+  RestoredFile file;
+  if (const auto restored = node::restore_archive(history, {.index = index}, read, file))
+    check_hash(now, history, index, file.hash(restored->state));
+}
+
+void ArchiveOracle::check_hash(TimePoint now, const node::ArchiveHistory& history, LogIndex index,
+                               std::uint64_t hash) {
+  for (const auto& [cluster, hashes] : hashes_) {
+    const auto known = hashes.find(index);
+    if (to_string(cluster) != history.cluster() || known == hashes.end()) continue;
+    violations_.judged("archive restores the wrong state");
+    if (known->second == hash) continue;
+    violations_.report(now, "archive restores the wrong state",
+                       fmt::format("history {} gives the hash {:016x} at index {}, where a replica "
+                                   "had {:016x}",
+                                   history.name, hash, index.value, known->second));
+  }
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,68 @@
+#include "sim/world/changes.h"
+
+#include <string>
+#include <utility>
+
+#include "sim/machine/turn_watch.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr std::uint64_t kWebhookDelayMaxMs = 60;
+
+bool may_lose_changes(const Swarm& swarm) {
+  return swarm.changes.retention_bytes < Swarm::Changes{}.retention_bytes ||
+         swarm.draws(Fault::full_disk);
+}
+
+}  // namespace
+
+SimChanges::SimChanges(World& world)
+    : world_(world),
+      rng_(world.rng().derive("webhook")),
+      oracle_(world.violations(), may_lose_changes(world.swarm())) {}
+
+Status SimChanges::receive(const std::string& body) {
+  const unsigned failures = is_healed_ ? 0 : world_.swarm().changes.failures_per_100;
+  if (rng_.chance(failures, 100)) return fail(Errc::io, "the response has HTTP status 503");
+  TurnWatch::unwatched([&] { oracle_.received(world_.now(), body); });
+  if (rng_.chance(failures, 200)) return fail(Errc::timeout, "the response was lost");
+  return {};
+}
+
+std::shared_ptr<api::ChangeService> SimChanges::new_service(const env::Clock& clock,
+                                                            env::Turns& turns) {
+  const Swarm::Changes& drawn = world_.swarm().changes;
+  auto service = std::make_shared<api::ChangeService>();
+  service->sink = "the webhook";
+  service->capture->has_webhook = true;
+  service->capture->retention_bytes = drawn.retention_bytes;
+  service->capture->part_bytes = drawn.part_bytes;
+  service->webhook = {.service_id = "sim",
+                      .schema_events = true,
+                      .high_watermark_interval = milliseconds(300),
+                      .min_backoff = milliseconds(200)};
+  service->transmit = [this, &clock, &turns](const std::shared_ptr<const std::string>& body,
+                                             api::ChangeService::SentFn sent) {
+    const Duration delay = milliseconds(rng_.below(kWebhookDelayMaxMs) / 2);
+    turns.at(
+        clock.now() + delay, [this, &clock, &turns, body, delay, sent = std::move(sent)]() mutable {
+          turns.at(clock.now() + delay,
+                   [status = receive(*body), sent = std::move(sent)]() mutable { sent(status); });
+        });
+  };
+  return service;
+}
+
+SimChanges* World::changes() {
+  if (swarm_.changes.enabled && !changes_) changes_ = std::make_shared<SimChanges>(*this);
+  return changes_.get();
+}
+
+std::shared_ptr<api::ChangeService> World::change_service(const env::Clock& clock,
+                                                          env::Turns& turns) {
+  return changes() == nullptr ? nullptr : changes_->new_service(clock, turns);
+}
+
+}  // namespace lockstep::sim
