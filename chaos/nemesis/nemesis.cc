@@ -174,8 +174,12 @@ Result<std::string> Nemesis::await_voters(std::size_t nodes) {
 }
 
 std::optional<std::size_t> Nemesis::leader() const {
-  std::optional<std::size_t> newest;
-  std::uint64_t newest_term = 0;
+  const auto found = leader_with_term();
+  return found ? std::optional(found->node) : std::nullopt;
+}
+
+std::optional<Nemesis::Leader> Nemesis::leader_with_term() const {
+  std::optional<Leader> newest;
   for (std::size_t i = 0; i < cluster_.places().size(); ++i) {
     const auto page = get_page(cluster_.places()[i], "/status?key=store.raft", milliseconds(200));
     const auto raft = check::DatumReader(page.value_or("{}")).next();
@@ -183,9 +187,7 @@ std::optional<std::size_t> Nemesis::leader() const {
     const auto* term = raft ? raft->find("term") : nullptr;
     if (state == nullptr || term == nullptr || state->text != "Leader") continue;
     const std::uint64_t number = check::to_unsigned(term->text).value_or(0);
-    if (newest && number <= newest_term) continue;
-    newest = i;
-    newest_term = number;
+    if (!newest || number > newest->term) newest = Leader{i, number};
   }
   return newest;
 }

@@ -52,6 +52,23 @@ class Nemesis {
   };
   static std::span<const Kind> kinds();
 
+  // The following also serve the replay of plans (chaos/plan/), and may be called from any thread.
+  // What all nodes can have, in the words of the agents' `can`.
+  [[nodiscard]] const std::set<std::string>& able() const { return able_; }
+  // Cluster::ask(), which also tells the workload if a process ends or starts.
+  Result<std::string> ask(std::size_t node, const std::string& line);
+  struct Leader {
+    std::size_t node = 0;
+    std::uint64_t term = 0;
+  };
+  // Of the nodes that take themselves for the leader, the one of the newest term.
+  [[nodiscard]] std::optional<Leader> leader_with_term() const;
+  [[nodiscard]] std::optional<std::size_t> leader() const;
+  static constexpr Duration kReadyPatience = seconds(30);
+  // Waits for all nodes that clients use.
+  [[nodiscard]] bool await_ready(Duration patience = kReadyPatience);
+  Result<std::string> remove_member(const std::string& id, std::size_t asked);
+
  private:
   using Step = std::function<Result<std::string>()>;
 
@@ -71,24 +88,18 @@ class Nemesis {
   // Whether a node may lose its data or its seat now, and the others are still a majority that has
   // everything.
   [[nodiscard]] bool can_spare_one();
-  Result<std::string> ask(std::size_t node, const std::string& line);
   Result<std::string> ask_all(const std::string& line);
   [[nodiscard]] const Place& place_of(std::size_t node) const {
     return node < cluster_.places().size() ? cluster_.places()[node] : *cluster_.spare();
   }
   [[nodiscard]] std::string name_of(std::size_t node) const { return place_of(node).name; }
 
-  // Of those that take themselves for the leader, the one of the newest term.
-  [[nodiscard]] std::optional<std::size_t> leader() const;
   std::size_t any() { return rng_.below(cluster_.places().size()); }
   std::size_t leader_or_any() { return leader().value_or(any()); }
   [[nodiscard]] std::size_t next_to(std::size_t node) const {
     return (node + 1) % cluster_.places().size();
   }
-  static constexpr Duration kReadyPatience = seconds(30);
   [[nodiscard]] bool await_ready(const Place& place, Duration patience);
-  // All that clients use.
-  [[nodiscard]] bool await_ready(Duration patience = kReadyPatience);
 
   // The kinds.
   void kill(std::size_t node);
@@ -137,7 +148,6 @@ class Nemesis {
   void half_clients(std::size_t node);
 
   // member_faults.cc
-  Result<std::string> remove_member(const std::string& id, std::size_t asked);
   void lose_disk(std::size_t node);
   void remove(std::size_t node);
   void add_fourth();

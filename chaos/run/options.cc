@@ -224,7 +224,8 @@ Result<Options> parse_options(const std::vector<Text>& arguments, const std::str
     return fail(Errc::invalid, "check: give the directory of a run, such as chaos-out/seed-1");
   if (options.verb == Verb::replay && options.subject.empty())
     return fail(Errc::invalid,
-                "replay: give a scenario file, as written by lockstep-sim --write-scenario");
+                "replay: give a plan or scenario file, as written by lockstep-sim --shrink or "
+                "--write-scenario");
   if (options.swarm.jobs == 0 ||
       (options.swarm.jobs > 1 && options.swarm.backend != Backend::namespaces))
     return fail(Errc::invalid,
@@ -250,7 +251,7 @@ std::string usage() {
 
 Usage:
   lockstep-chaos run [FLAGS]              run with random faults; stops at the first bug (alias: swarm)
-  lockstep-chaos replay SCENARIO [FLAGS]  replay a scenario from lockstep-sim until it violates an invariant
+  lockstep-chaos replay FILE [FLAGS]      replay a plan or scenario from lockstep-sim until it violates an invariant
   lockstep-chaos table [FLAGS]            run each fault alone; print stale reads by read level as Markdown
   lockstep-chaos check DIRECTORY          check the history of an earlier run again
   lockstep-chaos doctor [--lockstepd=F]   list the faults, and what the unavailable ones need

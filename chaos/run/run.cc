@@ -10,7 +10,10 @@
 
 #include "chaos/nemesis/log_fragments.h"
 #include "chaos/nemesis/nemesis.h"
-#include "chaos/run/report.h"
+#include "chaos/plan/plan_player.h"
+#include "chaos/report/report.h"
+#include "chaos/report/role_watch.h"
+#include "chaos/run/interactive_runs.h"
 #include "chaos/util/text.h"
 #include "chaos/workload/finale.h"
 #include "sim/check/history_parse.h"
@@ -50,6 +53,10 @@ std::vector<std::string> draw_flags(Rng rng) {
 
 // In half of the runs: the kernel's own ways with a broken network are to be seen as well.
 bool wants_messages(const SwarmOptions& options, std::uint64_t seed) {
+  if (options.plan)
+    return std::ranges::any_of(
+        map_faults(*options.plan, {.nodes = cluster_size(options)}),
+        [](const MappedFault& each) { return each.trigger.kind == RealTrigger::Kind::message; });
   if (!options.story.steps.empty())
     return std::ranges::any_of(options.story.steps, sim::is_of_messages, &sim::StoryStep::deed);
   if (options.faults.empty()) return !options.null_run && Rng(seed).derive("proxy").chance(1, 2);
@@ -60,7 +67,8 @@ bool wants_messages(const SwarmOptions& options, std::uint64_t seed) {
 
 Result<std::unique_ptr<Cluster>> raise(const SwarmOptions& options, std::uint64_t seed,
                                        const std::string& folder) {
-  ClusterOptions cluster{.program = options.program,
+  ClusterOptions cluster{.nodes = options.plan ? cluster_size(options) : ClusterOptions().nodes,
+                         .program = options.program,
                          .other_program = options.other_program,
                          .flags = draw_flags(Rng(seed).derive("flags")),
                          .folder = folder,
@@ -69,6 +77,9 @@ Result<std::unique_ptr<Cluster>> raise(const SwarmOptions& options, std::uint64_
                          .proxied = wants_messages(options, seed),
                          .first_port = options.port,
                          .names = options.nodes};
+  if (const auto limit = idle_limit_for(options, seed))
+    cluster.flags.push_back(
+        fmt::format("-transaction-idle-timeout={}ms", *limit / milliseconds(1)));
   switch (options.backend) {
     case Backend::processes:
       return raise_processes(cluster);
@@ -112,7 +123,9 @@ class Run {
                    .timeout = options.null_run ? kNullTimeout : Workload::Options().timeout,
                    .used_before =
                        options.backend == Backend::agents || options.backend == Backend::docker,
-                   .disks_fill = true}),
+                   .disks_fill = true,
+                   .idle_limit = idle_limit_for(options, seed),
+                   .disconnects = !options.null_run}),
         journal_(folder + "/faults.jsonl", workload_.began()),
         nemesis_(cluster, workload_, journal_, {.seed = seed, .only = options.faults}) {}
 
@@ -128,6 +141,9 @@ class Run {
           "no progress\nthe cluster accepted no write within 60 s of starting; see the node logs"};
       return;
     }
+    std::vector<Place> places = cluster_.places();
+    if (cluster_.spare() != nullptr) places.push_back(*cluster_.spare());
+    RoleWatch roles(std::move(places), workload_.began());
     const auto began = std::chrono::steady_clock::now();
     workload_.start();
     break_it(summary);
@@ -138,13 +154,10 @@ class Run {
       add(verdict, {Cause::impossible_answer, "invalid response\n" + *wrong});
     add_unless_excused(verdict, see_progress(cluster_.places(), workload_));
     add_unless_excused(verdict, compare_replicas(cluster_.places()));
+    const std::vector<sim::TraceEvent> role_changes = roles.stop();
     judge_record(summary);
     summary.faults = journal_.counts();
-    const auto& steps = options_.story.steps;
-    const bool calm = steps.empty()
-                          ? options_.null_run
-                          : std::ranges::all_of(steps, sim::is_cure, &sim::StoryStep::deed);
-    if (!calm && verdict.cause == Cause::none && journal_.sum().effective == 0)
+    if (has_faults() && verdict.cause == Cause::none && journal_.sum().effective == 0)
       verdict = {Cause::inconclusive,
                  "no fault had an observable effect; try a larger --seconds or other --faults"};
     if (options_.null_run && summary.unknown > 0)
@@ -152,24 +165,47 @@ class Run {
                                        "faults; the machine may be overloaded",
                                        summary.unknown)));
     if (is_bug(verdict.cause)) keep_data(cluster_, folder_);
-    std::vector<Place> places = cluster_.places();
-    if (cluster_.spare() != nullptr) places.push_back(*cluster_.spare());
     std::ofstream(folder_ + "/report.html")
         << render_report({.title = fmt::format("seed {}", seed_),
                           .command = replay_command(options_, seed_),
                           .verdict = verdict,
-                          .places = places,
+                          .places = cluster_.places(),
+                          .roles = role_changes,
                           .faults = journal_.entries(),
+                          .calls = workload_.calls(),
                           .history = seen_,
-                          .clients = workload_.lanes(),
-                          .spare = cluster_.spare()});
+                          .lanes = workload_.lanes(),
+                          .healed = healed_,
+                          .noticed = noticed_});
   }
 
  private:
+  [[nodiscard]] bool has_faults() const {
+    if (options_.plan)
+      return std::ranges::any_of(options_.plan->steps, sim::is_fault, &sim::PlanStep::verb);
+    const auto& steps = options_.story.steps;
+    return steps.empty() ? !options_.null_run
+                         : !std::ranges::all_of(steps, sim::is_cure, &sim::StoryStep::deed);
+  }
+
+  Verdict replay(Summary& summary) {
+    if (!options_.plan) return nemesis_.tell(options_.story);
+    PlanPlayer player(*options_.plan, cluster_, nemesis_, workload_, journal_);
+    summary.limitations = player.limitations();
+    return player.play();
+  }
+
+  // Takes the verdict of the nemesis, which has just healed the last fault.
+  void end_faults(Verdict& verdict, Verdict of_nemesis) {
+    healed_ = std::chrono::steady_clock::now() - workload_.began();
+    if (is_bug(of_nemesis.cause)) noticed_ = healed_;
+    add(verdict, std::move(of_nemesis));
+  }
+
   void break_it(Summary& summary) {
-    if (!options_.story.steps.empty()) {
+    if (options_.plan || !options_.story.steps.empty()) {
       std::this_thread::sleep_for(kStoryCalm);
-      add(summary.verdict, nemesis_.tell(options_.story));
+      end_faults(summary.verdict, replay(summary));
       std::this_thread::sleep_for(kCalm);
       return;
     }
@@ -188,7 +224,7 @@ class Run {
     if (options_.null_run) {
       std::this_thread::sleep_until(end);
     } else {
-      add(summary.verdict, nemesis_.run(end));
+      end_faults(summary.verdict, nemesis_.run(end));
     }
     const Deadline whole = std::chrono::steady_clock::now();
     summary.rate_during = (workload_.answered() - before) * seconds(1) / (whole - began);
@@ -243,6 +279,8 @@ class Run {
   Journal journal_;
   Nemesis nemesis_;
   check::History seen_;  // as clients saw it, with what they never knew
+  Duration healed_{};
+  std::optional<Duration> noticed_;
 };
 
 constexpr std::array<const char*, 4> kLevels{"none", "weak", "linearizable", "strong"};
@@ -297,6 +335,7 @@ void save(const Summary& summary, const std::string& path) {
   file << fmt::format("operations {} {}\n", summary.operations, summary.unknown);
   file << fmt::format("rate {} {}\n", summary.rate_before, summary.rate_during);
   file << fmt::format("times {} {}\n", summary.used.count(), summary.recovery.count());
+  for (const std::string& line : summary.limitations) file << "limitation " << line << "\n";
   file << fmt::format("verdict {}\n{}", static_cast<int>(summary.verdict.cause),
                       summary.verdict.words);
 }
@@ -328,6 +367,8 @@ Summary load_summary(const std::string& path) {
         words >> count;
         *each = Duration(count);
       }
+    } else if (what == "limitation") {
+      summary.limitations.push_back(line.substr(what.size() + 1));
     } else if (what == "verdict") {
       int cause = 0;
       words >> cause;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "chaos/nemesis/journal.h"
 #include "chaos/run/swarm.h"
@@ -31,6 +32,8 @@ struct Summary {
   // From the healing of the last fault until clients had half of rate_before again, or were waited
   // for no longer. Zero: not measured.
   Duration recovery{};
+  // Of a plan: a line for each fault that the cluster had to omit or change.
+  std::vector<std::string> limitations = {};
 };
 
 // Breaks a cluster and judges. Everything is written to `folder`, which is there: faults.jsonl,

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <sys/wait.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
@@ -13,6 +14,7 @@
 #include <utility>
 
 #include "chaos/nemesis/story_map.h"
+#include "chaos/plan/plan_map.h"
 #include "chaos/run/run.h"
 #include "chaos/util/text.h"
 #include "sim/check/history_parse.h"
@@ -109,7 +111,9 @@ void print_run(const SwarmOptions& options, std::uint64_t seed, const Summary& s
                  : fmt::format("{} of {} faults had an effect", faults.effective, faults.asked),
              summary.operations, summary.unknown,
              static_cast<double>(took / milliseconds(1)) / 1000);
-  std::string details = indented(summary.verdict.words);
+  std::string details;
+  for (const std::string& line : summary.limitations) details += indented(line);
+  details += indented(summary.verdict.words);
   if (summary.rate_before > 0 && faults.asked > 0)
     details += fmt::format("  throughput: {} ops/s before the faults, {} ops/s during them\n",
                            summary.rate_before, summary.rate_during);
@@ -146,6 +150,11 @@ void print_totals(const Totals& totals) {
              totals.staleness.stale[0], totals.staleness.reads[0], totals.staleness.stale[1],
              totals.staleness.reads[1], totals.staleness.stale[2], totals.staleness.reads[2],
              totals.staleness.stale[3], totals.staleness.reads[3]);
+}
+
+int not_replayed() {
+  fmt::print("NOT-REPLAYED: {}\n", kNoFaultReplayed);
+  return static_cast<int>(Cause::inconclusive);
 }
 
 }  // namespace
@@ -203,7 +212,15 @@ int run_swarm(const SwarmOptions& options) {
 }
 
 int run_replay(const SwarmOptions& options, std::uint64_t tries) {
-  fmt::print("{}", describe_mapping(options.story));
+  const RealCluster cluster{.nodes = cluster_size(options)};
+  fmt::print("{}", options.plan ? describe_mapping(*options.plan, cluster)
+                                : describe_mapping(options.story));
+  const auto faults =
+      options.plan ? map_faults(*options.plan, cluster) : std::vector<MappedFault>();
+  const auto never_replayed =
+      std::ranges::count_if(faults, [](const MappedFault& each) { return !each.omitted.empty(); });
+  if (!faults.empty() && never_replayed == std::ssize(faults)) return not_replayed();
+  auto omitted = never_replayed;
   std::uint64_t missed = 0;
   Verdict last;
   for (std::uint64_t i = 0; i < tries; ++i) {
@@ -213,9 +230,14 @@ int run_replay(const SwarmOptions& options, std::uint64_t tries) {
     const auto began = std::chrono::steady_clock::now();
     const Summary summary = run_apart(options, seed, folder);
     print_run(options, seed, summary, folder, std::chrono::steady_clock::now() - began);
+    if (summary.verdict.words == kNoFaultReplayed) return not_replayed();
+    omitted =
+        never_replayed + std::ranges::count_if(summary.limitations, [](const std::string& line) {
+          return line.contains("NOT REPLAYED");
+        });
     if (is_bug(summary.verdict.cause)) {
       const std::string& words = summary.verdict.words;
-      const std::string& there = options.story.breaks;
+      const std::string& there = options.plan ? options.plan->violates : options.story.breaks;
       fmt::print("REPRODUCED at try {}: {}{}\n", i + 1,
                  printable(words.substr(0, words.find('\n'))),
                  there.empty() ? "" : " (in the simulator: " + printable(there) + ")");
@@ -225,8 +247,11 @@ int run_replay(const SwarmOptions& options, std::uint64_t tries) {
     if (summary.verdict.cause != Cause::none) last = summary.verdict;
   }
   if (missed < tries) {
-    fmt::print("CLEAN: no invariant was violated (complete replays of the scenario: {})\n",
-               tries - missed);
+    fmt::print("CLEAN: no invariant was violated (complete replays of the {}: {}){}\n",
+               options.plan ? "plan" : "scenario", tries - missed,
+               omitted == 0 ? ""
+                            : fmt::format(", but {} of its {} faults were not replayed", omitted,
+                                          faults.size()));
     return 0;
   }
   fmt::print("{}: {}\n", last.cause == Cause::infrastructure ? "INFRA" : "TRIGGER-MISSED",

@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "chaos/workload/verdict.h"
 #include "sim/check/foreign.h"
+#include "sim/run/plan/plan.h"
 #include "sim/run/scenario/story.h"
 
 namespace lockstep::chaos {
@@ -38,14 +39,21 @@ struct SwarmOptions {
   bool null_run = false;  // no fault: a control
   std::optional<check::Foreign> foreign = {};  // is asked about each run that ours find well
   sim::Story story = {};                       // in place of drawn faults, if it has steps
-  std::string story_file = {};                 // that it was read from
+  std::optional<sim::Plan> plan = {};          // likewise
+  std::string story_file = {};                 // that either was read from
   bool program_given = false;                  // `program` comes from --lockstepd
 };
 
+// The nodes that clients use: as many as a plan has, unless the cluster exists already.
+inline std::size_t cluster_size(const SwarmOptions& options) {
+  const bool is_given = options.backend == Backend::agents || options.backend == Backend::docker;
+  return options.plan && !is_given ? options.plan->nodes : options.nodes.size();
+}
+
 // The exit code of the worst run.
 int run_swarm(const SwarmOptions& options);
-// Tells the story of the options to up to so many clusters, until one breaks a promise. The exit
-// code: of that; inconclusive if the story missed its moment each time.
+// Tells the story or plan of the options to up to so many clusters, until one breaks a promise. The
+// exit code: of that; inconclusive if the story missed its moment each time.
 int run_replay(const SwarmOptions& options, std::uint64_t tries);
 // One fault after another, each alone in `tries` runs: prints a table, in Markdown, of the reads at
 // each level that were stale meanwhile. The exit code of the worst run.

@@ -5,6 +5,7 @@
 #include <numeric>
 
 #include "chaos/cluster/http_client.h"
+#include "sim/clients/interactive/interactive_transaction.h"
 
 namespace lockstep::chaos {
 namespace {
@@ -136,6 +137,10 @@ sim::Task Workload::draw(Rng& rng) {
   const bool follows = rng.chance(1, 2) && preferred < places_.size();
   const std::size_t any = rng.below(places_.size());
   task.machine = follows ? preferred : any;
+  if (options_.idle_limit && rng.chance(1, 12)) {
+    task.act = rng.chance(1, 3) ? Act::interactive_bank : Act::interactive_lists;
+    task.seed = rng.next();
+  }
   const std::lock_guard lock(mutex_);
   if (task.act == Act::cas) {
     task.expected = last_seen_[static_cast<std::size_t>(task.key)];
@@ -143,7 +148,9 @@ sim::Task Workload::draw(Rng& rng) {
   }
   if (task.act == Act::transfer)
     task.key = static_cast<std::int64_t>(rng.between(1, sim::kAccounts));
-  task.has_key = (task.act == Act::increment || task.act == Act::insert_random) && rng.chance(1, 2);
+  task.has_key = (task.act == Act::increment || task.act == Act::insert_random ||
+                  sim::is_interactive(task.act)) &&
+                 rng.chance(1, 2);
   task.value = ++record_.last_value;
   return task;
 }
@@ -186,7 +193,38 @@ Workload::Reply Workload::send(Clients& clients, const sim::Task& task, bool uni
   return reply;
 }
 
+Outcome Workload::perform_interactive(Clients& clients, const sim::Task& task,
+                                      std::uint64_t process) {
+  sim::InteractiveTransaction transaction(task, {.nodes = places_.size(),
+                                                 .timeout = options_.timeout,
+                                                 .idle_limit = *options_.idle_limit,
+                                                 .disks_fill = options_.disks_fill});
+  const std::int64_t called = now();
+  while (const auto next = transaction.next()) {
+    std::this_thread::sleep_for(next->pause);
+    const Duration timeout = options_.disconnects ? next->timeout : options_.timeout;
+    transaction.receive(clients[next->node].ask(next->request, timeout));
+  }
+  const std::int64_t returned = now();
+  const sim::Answer& answer = transaction.answer();
+  if (answer.outcome == Outcome::ok) ++answered_;
+  const std::lock_guard lock(mutex_);
+  transaction.add_to(record_, process, called, returned);
+  const bool is_first_wrong = transaction.objection() && !impossible_;
+  calls_.push_back(call_of({.task = task,
+                            .exchange = {.fate = sim::Fate::answered, .response = {}},
+                            .answer = answer,
+                            .client = process,
+                            .called = called,
+                            .returned = returned,
+                            .node = {}},
+                           is_first_wrong));
+  if (is_first_wrong) impossible_ = transaction.objection()->text;
+  return answer.outcome;
+}
+
 Outcome Workload::perform(Clients& clients, const sim::Task& task, std::uint64_t process) {
+  if (sim::is_interactive(task.act)) return perform_interactive(clients, task, process);
   const std::uint64_t life = lives_[task.machine];
   const std::int64_t called = now();
   auto [exchange, answer] = send(clients, task, process % 4 == 0);
@@ -204,6 +242,7 @@ Outcome Workload::perform(Clients& clients, const sim::Task& task, std::uint64_t
   if (answer.outcome == Outcome::ok) ++answered_;
   const std::lock_guard lock(mutex_);
   const auto wrong = sim::add_to_record(seen, record_);
+  calls_.push_back(call_of(seen, wrong && !impossible_));
   if (wrong && !impossible_)
     impossible_ =
         std::string(sim::act_name(task.act)) + " at " + places_[task.machine].name + ": " + *wrong;

@@ -16,6 +16,7 @@
 
 #include "base/rng.h"
 #include "chaos/cluster/cluster.h"
+#include "chaos/workload/call.h"
 #include "sim/clients/workload.h"
 
 namespace lockstep::chaos {
@@ -31,6 +32,9 @@ class Workload {
     Duration timeout = seconds(1);
     bool used_before = false;  // the cluster may have had the tables of another run
     bool disks_fill = false;   // "database or disk is full" is an answer that can be
+    // -transaction-idle-timeout of the nodes. Without it, no interactive transactions are sent.
+    std::optional<Duration> idle_limit = {};
+    bool disconnects = true;  // Some interactive clients do not wait for their response.
   };
 
   // `places` outlives it.
@@ -59,6 +63,7 @@ class Workload {
 
   // Precondition: stopped.
   [[nodiscard]] sim::Record& record() { return record_; }
+  [[nodiscard]] const std::vector<Call>& calls() const { return calls_; }
   // Operation::client modulo this: the thread that called it; the last one is that of insist().
   [[nodiscard]] std::size_t lanes() const { return options_.clients + 1; }
   // The moment from which the record counts.
@@ -76,6 +81,8 @@ class Workload {
   // What has a key goes to one node after another, until one knows what became of it.
   Reply send(Clients& clients, const sim::Task& task, bool unified) const;
   check::Outcome perform(Clients& clients, const sim::Task& task, std::uint64_t process);
+  check::Outcome perform_interactive(Clients& clients, const sim::Task& task,
+                                     std::uint64_t process);
   [[nodiscard]] std::int64_t now() const;
   [[nodiscard]] std::string answering_node(const sim::Exchange& exchange, std::size_t asked) const;
 
@@ -92,6 +99,7 @@ class Workload {
 
   mutable std::mutex mutex_;  // guards what follows while clients run
   sim::Record record_;
+  std::vector<Call> calls_;
   std::vector<std::int64_t> last_seen_;  // by key; what a cas may expect
   std::optional<std::string> impossible_;
 };
