@@ -40,6 +40,10 @@ foreach(source ${sources})
     target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/src/host/discovery/dns_lookup.cc
                    ${CMAKE_SOURCE_DIR}/src/host/discovery/leader_record.cc)
   endif()
+  if(name STREQUAL "fuzz_workload")
+    target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/sim/workload/workload_file.cc
+                   ${CMAKE_SOURCE_DIR}/sim/workload/sql_text.cc)
+  endif()
   if(name STREQUAL "fuzz_rqlite")
     target_link_libraries(${name} PRIVATE lockstep_migration_sim)
   endif()
