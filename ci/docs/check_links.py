@@ -13,6 +13,7 @@ ROOT = Path(__file__).resolve().parents[2]
 FOLDERS = ["chaos", "ci", "deps", "docs", "fuzz", "jepsen", "sim", "src", "tests"]
 LINK = re.compile(r"\]\((?!\w+:)([^)\s]+)\)")
 NAMED_PAGE = re.compile(r"\bdocs/[\w/-]+\.md(?:#[\w-]+)?")
+URL = re.compile(r"\bhttps?://\S+")
 CODE_BLOCK = re.compile(r"^```.*?^```", re.M | re.S)
 
 
@@ -28,7 +29,7 @@ def references(file: Path) -> Iterator[tuple[str, Path]]:
     if file.suffix == ".md":
         for link in LINK.findall(re.sub(r"`[^`\n]*`", "", CODE_BLOCK.sub("", text))):
             yield link, (file.parent / (link.partition("#")[0] or file.name)).resolve()
-    for name in NAMED_PAGE.findall(text):
+    for name in NAMED_PAGE.findall(URL.sub("", text)):
         yield name, ROOT / name.partition("#")[0]
 
 

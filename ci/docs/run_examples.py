@@ -9,6 +9,7 @@ import argparse
 import contextlib
 import os
 import re
+import shutil
 import signal
 import socket
 import subprocess
@@ -88,6 +89,7 @@ def main() -> int:
     examples = [example for page in options.page for example in read_examples(page, ports)]
     with tempfile.TemporaryDirectory(prefix="lockstep-docs.", ignore_cleanup_errors=True) as name:
         scratch = Path(name)
+        shutil.copytree(ROOT / "docs/examples", scratch / "docs/examples")
         exit_code = run(examples, options.bin.resolve(), scratch)
         started = len(list(scratch.glob("*.out")))
         failures = 0

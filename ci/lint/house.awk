@@ -11,7 +11,8 @@ BEGIN {
   floor["client"] = 6; floor["tls"] = 6
   # The rooms of sim/. Other programs judge with check/, which therefore knows nothing but base/.
   sim_floor["check"] = 0; sim_floor["machine"] = 1; sim_floor["judges"] = 2; sim_floor["world"] = 3
-  sim_floor["clients"] = 4; sim_floor["run"] = 5
+  sim_floor["clients"] = 4; sim_floor["run"] = 5; sim_floor["workload"] = 6; sim_floor["app"] = 7
+  sim_floor["serve"] = 8
 
   # What must not be named below host/ nor in sim/, and why. The left side is a regular
   # expression for code without comments and strings.
@@ -91,10 +92,10 @@ function enter_file(   parts) {
   room = top == "src" || top == "sim" ? parts[2] : ""
   if (is_cpp && (top == "src" && !(room in floor) || top == "sim" && !(room in sim_floor)))
     report("floors", top "/" room " is not a known module. Give it a layer in ci/lint/house.awk")
-  # A program's main, the sweep over many processes, files and the talk to foreign judges are of this world;
+  # A program's main, the sweep over many processes, files, sim/serve/ and the talk to foreign judges are of this world;
   # everything else in sim/ is of the simulated one.
   pure = is_cpp && ((top == "src" && floor[room] < 6) ||
-                    (top == "sim" && FILENAME !~ /_main\.cc$|^sim\/run\/(sweep|histories|output_files)\.cc$|^sim\/check\/foreign\.cc$/))
+                    (top == "sim" && room != "serve" && FILENAME !~ /_main\.cc$|^sim\/run\/(sweep|histories|output_files)\.cc$|^sim\/check\/foreign\.cc$/))
   lock_table = room == "sql" && FILENAME ~ /(shm|_locks)[^\/]*$/
   check_opening()
 }
@@ -165,9 +166,11 @@ function check_include(   name, parts, other, reasoned) {
 
   if (name ~ /\.\.\//) report("floors", "includes a file by ../")
   if (top == "src" && other == "sim") report("floors", "src/ includes sim/: " name)
-  if (top == "sim" && other == "host") report("floors", "sim/ includes host/: " name)
+  # sim/serve/ borrows the server's HTTP parser and writer, which touch no socket.
+  if (top == "sim" && other == "host" && !(room == "serve" && name ~ /^host\/http\/http_(parser|message)\.h$/))
+    report("floors", "sim/ includes host/: " name)
   if (top == "sim" && $0 ~ /"/) {
-    if (other == "sim" && sim_floor[parts[2]] > sim_floor[room] ||
+    if (other == "sim" && sim_floor[parts[2]] > sim_floor[room] && file != "sim/run/sim_main.cc" ||
         room == "check" && other != "base" && !(other == "sim" && parts[2] == "check"))
       report("floors", "sim/" room "/ includes a module that is not in a lower layer: " name)
   }

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy, shellcheck, go vet, flake8 and mypy on the files that are not exempt.
+"""Runs clang-tidy, shellcheck, go vet, flake8, mypy, tsc and eslint on all but the exempt files.
 
 Files that existed in release 0.1.0 are exempt, and ci/lint/exempt.txt lists them. mypy skips
 tests. The exit code is 1 if a linter reports a problem.
 """
 import argparse
 import os
+import re
 import subprocess
 import sys
 from collections import defaultdict
@@ -16,7 +17,12 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 SOURCE_ROOTS = [".ci", "chaos", "ci", "deps", "docs", "fuzz", "jepsen", "sim", "src", "tests"]
 DATA_FOLDERS = ["fuzz/corpus", "tests/data"]
-LANGUAGES = {".c": "C++", ".cc": "C++", ".h": "C++", ".go": "Go", ".py": "Python", ".sh": "shell"}
+# These scripts are joined into one page and share their globals, so they cannot be checked alone.
+JOINED_SCRIPTS = "sim/run/explain/page/*.js"
+# Scripts in other folders import modules from this one.
+SHARED_MODULES = "ci/console"
+LANGUAGES = {".c": "C++", ".cc": "C++", ".h": "C++", ".go": "Go", ".js": "JavaScript",
+             ".py": "Python", ".sh": "shell"}
 EXEMPT_LIST = "ci/lint/exempt.txt"
 # The preset compiles each file alone, so its compilation database has an entry for each.
 CONFIGURE = ["cmake", "--preset", "clang", "-Wno-dev"]
@@ -41,6 +47,7 @@ def new_files() -> list[Path]:
                  "Update the line of a moved file, and remove the line of a deleted one.")
     return [file for top in SOURCE_ROOTS for file in sorted(Path(top).rglob("*"))
             if file.is_file() and not file.is_symlink() and file not in exempt
+            and not file.match(JOINED_SCRIPTS)
             and not any(file.is_relative_to(data) for data in DATA_FOLDERS)]
 
 
@@ -48,15 +55,37 @@ def is_test(file: Path) -> bool:
     return file.parts[0] == "tests" or file.stem.endswith("_test")
 
 
+def batches(files: list[Path]) -> list[list[Path]]:
+    """Groups C++ files by folder, because parsing library headers is most of clang-tidy's time.
+
+    The unity build already joins the files of a library, so their names do not collide. Tests,
+    fuzz targets and files with a main function are not written to be joined.
+    """
+    groups: dict[Path, list[Path]] = defaultdict(list)
+    for file in files:
+        alone = file.suffix != ".h" and (
+            file.parts[0] in ("deps", "fuzz", "tests") or file.stem.endswith("main"))
+        groups[file if alone else file.parent].append(file)
+    return [sorted(group, key=lambda file: file.suffix == ".h") for group in groups.values()]
+
+
 def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
     names = [str(file) for file in files]
     if language == "C++":
         subprocess.run(CONFIGURE, check=True, stdout=subprocess.DEVNULL)
-        for name in names:
+        for first, *others in batches(files):
+            checked = "|".join(re.escape("/".join(file.parts[-2:])) for file in [first, *others])
             yield ["clang-tidy-19", "--quiet", "--config-file=.clang-tidy", "-p", DATABASE,
-                   f"--extra-arg=-I{ROOT}", name]
+                   f"--extra-arg=-I{ROOT}", f"--header-filter=(^|/)({checked})$",
+                   *(f"--extra-arg=-include{file.resolve()}" for file in others), str(first)]
     elif language == "shell":
         yield ["shellcheck", "--external-sources", *names]
+    elif language == "JavaScript":
+        yield ["tsc", "--allowJs", "--checkJs", "--noEmit", "--strict", "--skipLibCheck",
+               "--target", "es2021", "--lib", "es2021,dom,dom.iterable", *names]
+        # A Node.js that is not Debian's does not look for modules in Debian's folders.
+        yield ["env", "NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs", "eslint", "--no-eslintrc",
+               "--no-ignore", "--config=ci/lint/eslintrc.json", "--format=unix", *names]
     elif language == "Go":
         for package in sorted({file.parent for file in files}):
             yield ["env", f"--chdir={package}", "go", "vet", "."]
@@ -64,7 +93,8 @@ def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
         yield ["flake8", "--config=.flake8", *names]
         for file in files:
             if not is_test(file):
-                yield ["mypy", "--strict", "--cache-dir=build/mypy", str(file)]
+                yield ["env", f"MYPYPATH={SHARED_MODULES}", "mypy", "--strict",
+                       "--cache-dir=build/mypy", str(file)]
 
 
 def passes(command: list[str]) -> bool:

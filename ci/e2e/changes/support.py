@@ -1,0 +1,127 @@
+"""Three real nodes, a reader of their change feed and a webhook, for the tests in this folder."""
+import base64
+import http.client
+import json
+import sys
+import tempfile
+import threading
+import unittest
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
+
+ROOT = Path(__file__).resolve().parents[3]
+BIN = Path(sys.argv.pop(1)) if len(sys.argv) > 1 else ROOT / "build/release/bin"
+sys.path.append(str(ROOT / "ci/console"))
+from nodes import PASSWORD, Nodes, wait_until  # noqa: E402
+
+Json = dict[str, Any]
+NUMBERS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)"
+__all__ = ["BIN", "NUMBERS", "Cluster", "Webhook", "wait_until"]
+
+
+class Cluster(Nodes):
+    """`config` is the value of -cdc-config, or the content of its file."""
+
+    def __init__(self, cleanup: unittest.TestCase, config: str | Json) -> None:
+        folder = Path(cleanup.enterContext(tempfile.TemporaryDirectory()))
+        if isinstance(config, dict):
+            (folder / "cdc.json").write_text(json.dumps(config), encoding="utf-8-sig")
+            config = str(folder / "cdc.json")
+        super().__init__(BIN / "lockstepd", folder, f"-cdc-config={config}")
+        cleanup.addCleanup(self.kill)
+        self.start(1, 2, 3)
+
+    def write(self, *statements: object, parameters: str = "") -> int:
+        """Returns the log index. The statements may fail."""
+        status, body = self.request(
+            min(self.processes), f"/db/execute?raft_index&{parameters}", statements
+        )
+        assert status == 200 and "raft_index" in body, body
+        return int(json.loads(body)["raft_index"])
+
+    @contextmanager
+    def open(
+        self, node: int, path: str, body: bytes | None = None, headers: dict[str, str] | None = None
+    ) -> Iterator[http.client.HTTPResponse]:
+        login = base64.b64encode(f"admin:{PASSWORD}".encode()).decode()
+        with closing(http.client.HTTPConnection(self.http[node], timeout=60)) as connection:
+            connection.request(
+                "GET" if body is None else "POST",
+                path,
+                body,
+                {"Authorization": f"Basic {login}", **(headers or {})},
+            )
+            yield connection.getresponse()
+
+    def feed(self, since: int, parameters: str = "", node: int = 0) -> tuple[int, str]:
+        """Reads all that was committed before the call."""
+        node = node or max(self.processes)
+        wait_until(
+            lambda: "values" in self.request(node, "/db/query?level=linearizable", ["SELECT 1"])[1],
+            "the node to be current",
+        )
+        return self.request(node, f"/db/changes?follow=false&since={since}&{parameters}")
+
+    def lines(self, since: int, parameters: str = "", node: int = 0) -> list[Json]:
+        status, body = self.feed(since, parameters, node)
+        assert status == 200, body
+        return [json.loads(line) for line in body.splitlines()]
+
+    def events(self, since: int, parameters: str = "", node: int = 0) -> list[Json]:
+        return [event for line in self.lines(since, parameters, node) for event in line["events"]]
+
+    def status(self, node: int = 0) -> Any:
+        return json.loads(self.request(node or self.leader(), "/status?key=cdc")[1])
+
+    def logs(self) -> str:
+        return "".join(path.read_text() for path in self.folder.glob("*.log"))
+
+
+class Webhook:
+    """Responds with `status`, and keeps the batches that it accepts."""
+
+    def __init__(self, cleanup: unittest.TestCase) -> None:
+        self.status = 200
+        self.attempts = 0
+        self.batches: list[Json] = []
+        self.last_request = ("", "")
+        webhook = self
+
+        class Handler(BaseHTTPRequestHandler):
+            def do_POST(self) -> None:
+                batch = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+                status = webhook.status
+                webhook.last_request = (self.path, self.headers.get("Authorization", ""))
+                webhook.attempts += 1
+                if status < 300:
+                    webhook.batches.append(batch)
+                self.send_response(status)
+                self.end_headers()
+
+            def log_message(self, *arguments: object, **named: object) -> None:
+                pass
+
+        server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
+        cleanup.addCleanup(server.server_close)
+        cleanup.addCleanup(server.shutdown)
+        self.address = f"127.0.0.1:{server.server_port}"
+
+    def groups(self) -> list[Json]:
+        """Without repetitions, in the order of their first arrival."""
+        return list(
+            {
+                (group["index"], group.get("part", 0)): group
+                for batch in list(self.batches)
+                for group in batch["payload"]
+            }.values()
+        )
+
+    def wait_for(self, index: int) -> None:
+        wait_until(
+            lambda: any(group["index"] == index and "more" not in group for group in self.groups()),
+            f"the webhook to receive index {index}",
+        )
