@@ -94,6 +94,43 @@ groups:
           summary: "The replica consistency check on {{ $labels.instance }} says {{ $labels.result }}"
           description: "The nodes do not hold the same data. Compare GET /db/hash on all nodes, and read their logs."
 
+      - alert: LockstepBackupFailing
+        expr: lockstep_auto_backup_consecutive_failures > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The automatic backups of {{ $labels.instance }} are failing"
+          description: "The stored backup is out of date. Read auto_backups.last_error in GET /status."
+
+      - alert: LockstepArchiveBehind
+        # A healthy archive lags by up to its `interval`, which is at most a minute, plus an upload.
+        expr: lockstep_archive_lag_seconds > 120
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The archive of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
+          description: "Recent transactions cannot be restored. The target fails or is too slow; read archive.error in GET /status."
+
+      - alert: LockstepArchiveFailing
+        # Bases and deletions can fail while the log is archived on time.
+        expr: increase(lockstep_archive_failures_total[5m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Requests from {{ $labels.instance }} to the archive's target keep failing"
+          description: "Read archive.error in GET /status, and the node's log."
+
+      - alert: LockstepArchiveGap
+        expr: increase(lockstep_archive_gaps_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} started a new archive history in the last hour"
+          description: "The time between the two histories cannot be restored. The node's log says why."
+
       - alert: LockstepCertificateExpiring
         expr: lockstep_certificate_expires_seconds - time() < 14 * 86400
         labels:
