@@ -26,6 +26,7 @@ namespace {
 constexpr Duration kRollbackPoll = milliseconds(5);
 // A seed may heal its faults this long before its workloads end.
 constexpr Duration kWorkloadOverrun = seconds(1);
+constexpr const char* kTooLate = "dropped, because it could not begin before `calm` or `heal`";
 constexpr Duration kLastRequestsBound = seconds(11);
 
 // The machine for each node name of the plan.
@@ -214,8 +215,7 @@ class Player {
   }
 
   void inject(PlanStep step, const Cause& cause) {
-    if (!allows_faults_ && !may_follow_heal(step.verb))
-      return warn(step, "dropped, because it could not begin before `calm` or `heal`");
+    if (!allows_faults_ && !may_follow_heal(step.verb)) return warn(step, kTooLate);
     warnings_.erase(step.line);
     if (step.verb == Verb::corrupt || step.verb == Verb::lose_disk ||
         step.verb == Verb::save_disk) {
@@ -283,6 +283,8 @@ class Player {
                         .leader = trigger == Trigger::elected ? machine : working_leader(world_)};
       armed = armed_.erase(armed);
       const Duration after = step.duration(Param::after);
+      // The run may end before the delay does.
+      warn(step, kTooLate);
       if (after == Duration::zero() && acts_within_event(step.verb))
         inject(on_machines(step), cause);
       else
