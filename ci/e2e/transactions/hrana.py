@@ -137,6 +137,8 @@ class Cluster:
     ) -> Iterator[http.client.HTTPSConnection]:
         """Sends a POST, or without a body a GET, and disconnects when the context ends."""
         headers = {"Authorization": f"Bearer {token}"} if token else {}
+        if body is not None:
+            headers["Content-Type"] = "application/json"
         if key:
             headers["Idempotency-Key"] = key
         with closing(
