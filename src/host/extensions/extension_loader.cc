@@ -79,7 +79,8 @@ Result<sql::Extension> load_library(const std::string& name, std::string_view co
                        "loaded, so remove any others");
   if (is_truncated(content)) return cannot_load(name, "the file is truncated");
   TRY_ASSIGN(const std::string path, copy_to_memory(name, content));
-  void* const library = ::dlopen(path.c_str(), RTLD_NOW | RTLD_LOCAL);
+  // SQLite also loads with RTLD_GLOBAL, and some bundles rely on the symbols of an earlier library.
+  void* const library = ::dlopen(path.c_str(), RTLD_NOW | RTLD_GLOBAL);
   if (library == nullptr) {
     std::string_view reason = ::dlerror();
     if (!reason.starts_with(path + ": ")) return cannot_load(name, reason);
