@@ -177,7 +177,7 @@ endif()
 if(host_sources)
   add_library(lockstep_host STATIC ${host_sources})
   lockstep_batch_by_folder(lockstep_host)
-  # Asio is to take its memory by `new`, which waits for it (src/base/no_memory.h).
+  # Asio must allocate with `new`, which reports a failure (src/base/no_memory.h).
   target_compile_definitions(lockstep_host PUBLIC BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC BOOST_ASIO_DISABLE_BOOST_ALIGN)
   target_link_libraries(lockstep_host PUBLIC lockstep_api lockstep_migration lockstep_tls Boost::program_options Threads::Threads ${CRYPT}
                         ${ARCHIVE} ${CMAKE_DL_LIBS})

@@ -1,7 +1,5 @@
 #include "base/no_memory.h"
 
-#include <cstdlib>
-
 namespace lockstep {
 namespace {
 
@@ -22,19 +20,17 @@ MayFindNoMemory::~MayFindNoMemory() {
   if (memory_keeper != nullptr) memory_keeper->may_fail(false);
 }
 
-bool wait_for_memory() {
-  return memory_keeper != nullptr && memory_keeper->wait();
+void allocation_refused(std::size_t bytes) {
+  if (memory_keeper != nullptr) memory_keeper->refused(bytes);
+}
+
+void fail_allocation(std::size_t bytes) {
+  allocation_refused(bytes);
+  throw std::bad_alloc();
 }
 
 void will_fill(void* block, std::size_t bytes) {
   if (memory_keeper != nullptr) memory_keeper->prepare(block, bytes);
-}
-
-void* reallocate_or_wait(void* block, std::size_t bytes) {
-  for (;;) {
-    void* const got = std::realloc(block, bytes);
-    if (got != nullptr || bytes == 0 || !wait_for_memory()) return got;
-  }
 }
 
 }  // namespace lockstep

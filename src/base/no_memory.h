@@ -1,6 +1,6 @@
-// What becomes of an allocation that the machine refuses. Where it is for one client, who can be
-// told, it fails. Anywhere else it waits for the process's MemoryKeeper, if there is one, to make
-// room (host/runtime/memory_reserve.h). Any thread.
+// What happens when the operating system refuses an allocation. If it is for a single client, that
+// client's request fails. Otherwise the process's MemoryKeeper, if there is one, ends the process
+// (host/runtime/out_of_memory.h). These functions may be called on any thread.
 #pragma once
 
 #include <cstddef>
@@ -12,8 +12,8 @@ class MemoryKeeper {
  public:
   // The calling thread's allocations may fail from now on, or no longer; calls nest.
   virtual void may_fail(bool may) = 0;
-  // As wait_for_memory().
-  virtual bool wait() = 0;
+  // See allocation_refused().
+  virtual void refused(std::size_t bytes) = 0;
   // As will_fill().
   virtual void prepare(void* block, std::size_t bytes) = 0;
 
@@ -32,13 +32,13 @@ class MayFindNoMemory {
   MayFindNoMemory& operator=(const MayFindNoMemory&) = delete;
 };
 
-// After a refusal. True: try again. False: it is to fail.
-bool wait_for_memory();
+// Reports a refused allocation of about `bytes`. It returns only if the caller may fail.
+void allocation_refused(std::size_t bytes);
+// Calls allocation_refused(), and throws std::bad_alloc if that returns.
+[[noreturn]] void fail_allocation(std::size_t bytes);
 // Of a long block that a library of C has got from std::malloc(): the keeper may know how to make
 // its first use cheaper.
 void will_fill(void* block, std::size_t bytes);
-// std::realloc(), for libraries of C, which waits likewise.
-void* reallocate_or_wait(void* block, std::size_t bytes);
 
 // False: `work` was cut short, for there was no memory.
 template <class Work>

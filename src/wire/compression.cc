@@ -16,21 +16,17 @@ constexpr int kLevel = 1;
 constexpr int kCursoryLevel = -50;
 constexpr std::size_t kSampleBytes = 8u << 10;
 
-// The library takes memory of its own for each call: to be refused it says nothing of the bytes.
-template <class Call>
-std::size_t with_memory(Call call) {
-  for (;;) {
-    const std::size_t result = call();
-    if (ZSTD_getErrorCode(result) != ZSTD_error_memory_allocation) return result;
-    if (!wait_for_memory()) throw std::bad_alloc();
-  }
+// Passes on a result of zstd for `bytes` of data, unless zstd could not allocate its context. That
+// failure must not be taken for corrupt data.
+std::size_t unless_out_of_memory(std::size_t result, std::size_t bytes) {
+  if (ZSTD_getErrorCode(result) == ZSTD_error_memory_allocation) fail_allocation(bytes);
+  return result;
 }
 
 std::string compress_at(int level, std::string_view plain) {
   std::string packed(ZSTD_compressBound(plain.size()), '\0');
-  const std::size_t size = with_memory([&] {
-    return ZSTD_compress(packed.data(), packed.size(), plain.data(), plain.size(), level);
-  });
+  const std::size_t size = unless_out_of_memory(
+      ZSTD_compress(packed.data(), packed.size(), plain.data(), plain.size(), level), plain.size());
   CHECK(ZSTD_isError(size) == 0);
   packed.resize(size);
   return packed;
@@ -58,8 +54,8 @@ std::optional<std::string> compress_if_it_pays(std::string_view plain) {
 
 Result<std::string> decompress(std::string_view packed, std::size_t size) {
   std::string plain(size, '\0');
-  const std::size_t got = with_memory(
-      [&] { return ZSTD_decompress(plain.data(), size, packed.data(), packed.size()); });
+  const std::size_t got =
+      unless_out_of_memory(ZSTD_decompress(plain.data(), size, packed.data(), packed.size()), size);
   if (ZSTD_isError(got) != 0 || got != size)
     return fail(Errc::corrupt, "a compressed chunk does not decompress to its declared size");
   return plain;

@@ -11,6 +11,9 @@
 
 namespace lockstep::api {
 
+// The most that zlib allocates for a stream with these parameters, roughly.
+constexpr std::size_t kZlibStateBytes = 256u << 10;
+
 struct GzipWriter::State {
   z_stream stream{};
 
@@ -34,12 +37,9 @@ GzipWriter::GzipWriter() : state_(std::make_unique<State>()) {
   constexpr int kWindowBits = 15;
   constexpr int kGzip = 16;
   constexpr int kMemoryLevel = 8;
-  int code = Z_OK;
-  do {
-    code = deflateInit2(&state_->stream, Z_BEST_SPEED, Z_DEFLATED, kWindowBits + kGzip,
-                        kMemoryLevel, Z_DEFAULT_STRATEGY);
-  } while (code == Z_MEM_ERROR && wait_for_memory());
-  if (code == Z_MEM_ERROR) throw std::bad_alloc();
+  const int code = deflateInit2(&state_->stream, Z_BEST_SPEED, Z_DEFLATED, kWindowBits + kGzip,
+                                kMemoryLevel, Z_DEFAULT_STRATEGY);
+  if (code == Z_MEM_ERROR) fail_allocation(kZlibStateBytes);
   CHECK(code == Z_OK);
 }
 
@@ -62,11 +62,8 @@ struct GzipReader::State {
 
 GzipReader::GzipReader() : state_(std::make_unique<State>()) {
   constexpr int kGzipWindowBits = 15 + 16;
-  int code = Z_OK;
-  do {
-    code = inflateInit2(&state_->stream, kGzipWindowBits);
-  } while (code == Z_MEM_ERROR && wait_for_memory());
-  if (code == Z_MEM_ERROR) throw std::bad_alloc();
+  const int code = inflateInit2(&state_->stream, kGzipWindowBits);
+  if (code == Z_MEM_ERROR) fail_allocation(kZlibStateBytes);
   CHECK(code == Z_OK);
 }
 

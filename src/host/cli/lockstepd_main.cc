@@ -29,7 +29,7 @@
 #include "host/config/flags.h"
 #include "host/os/loopback_check.h"
 #include "host/runtime/hangups.h"
-#include "host/runtime/memory_reserve.h"
+#include "host/runtime/out_of_memory.h"
 #include "host/server/server.h"
 #include "sql/fingerprint.h"
 #include "sql/sandbox/bounded.h"
@@ -141,7 +141,7 @@ int run(std::vector<std::string_view> arguments, const lockstep::host::Container
                        loopback_warning("raft", line->config.raft_addr)})
     if (warning) launch.warnings.push_back(std::move(*warning));
   launch.notify_socket = from_environment("NOTIFY_SOCKET");
-  keep_memory_reserve();
+  exit_when_out_of_memory();
   return Server(std::move(line->config), std::move(launch)).run();
 }
 

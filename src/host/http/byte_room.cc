@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
-#include <new>
 #include <utility>
 
 #include "base/no_memory.h"
@@ -24,30 +23,22 @@ void* map(std::size_t size) {
   return ::mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 }
 
-// As `new` does.
-template <class Allocate>
-void* insist(Allocate allocate, const void* refused) {
-  for (;;) {
-    if (void* const got = allocate(); got != refused) return got;
-    if (!wait_for_memory()) throw std::bad_alloc();
-  }
-}
-
 }  // namespace
 
 void ByteRoom::grow(std::size_t size, std::size_t kept) {
   if (size <= size_) return;
   size = std::max(size, 2 * size_);
   if (!is_mapped(size)) {
-    void* const moved = insist([&] { return std::realloc(data_, size); }, nullptr);
+    void* const moved = std::realloc(data_, size);
+    if (moved == nullptr) fail_allocation(size);
     data_ = static_cast<char*>(moved);
     size_ = size;
     return;
   }
   size = (size + kPageBytes - 1) / kPageBytes * kPageBytes;
   const bool moves = is_mapped(size_);
-  void* const pages = insist(
-      [&] { return moves ? ::mremap(data_, size_, size, MREMAP_MAYMOVE) : map(size); }, MAP_FAILED);
+  void* const pages = moves ? ::mremap(data_, size_, size, MREMAP_MAYMOVE) : map(size);
+  if (pages == MAP_FAILED) fail_allocation(size);
   if (!moves && kept > 0) std::memcpy(pages, data_, kept);
   if (!moves) release();
   data_ = static_cast<char*>(pages);

@@ -10,7 +10,6 @@
 #include "host/http/http_session.h"
 #include "host/os/hardware.h"
 #include "host/runtime/loop.h"
-#include "host/runtime/memory_reserve.h"
 
 namespace lockstep::host {
 
@@ -25,7 +24,6 @@ constexpr Duration kWatchInterval = milliseconds(25);
 constexpr Duration kTimeForBody = seconds(1);
 // So many are looked at for one that may go: that is done for each new connection.
 constexpr std::ptrdiff_t kLookedAtMax = 256;
-constexpr std::uint64_t kWorthWhileBytes = 64u << 10;
 constexpr std::uint64_t kShortBytes = 16u << 10;
 
 }  // namespace
@@ -92,8 +90,6 @@ void HttpClients::next_to_read() {
   loop.post([weak = weak_from_this()] {
     const auto self = weak.lock();
     if (!self || self->to_read_.empty()) return;
-    self->reading_stands_ = self->lacks_memory();
-    if (self->reading_stands_) return;
     if (serve_first(self->to_read_, &HttpSession::read_now)) self->next_to_read();
   });
 }
@@ -112,35 +108,6 @@ bool HttpClients::serve_first(Line& line, void (HttpSession::*go_on)()) {
   // Legal: that closed them all.
   if (!line.empty()) line.pop_front();
   return !line.empty();
-}
-
-bool HttpClients::lacks_memory() {
-  if (short_since_) return true;
-  if (!options.memory || !memory_is_short()) return false;
-  short_since_ = loop.now();
-  watch_memory();
-  return true;
-}
-
-void HttpClients::watch_memory() {
-  loop.at(loop.now() + kWatchInterval, [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    if (!look_at_memory()) {
-      self->short_since_.reset();
-      if (std::exchange(self->reading_stands_, false)) self->next_to_read();
-      return;
-    }
-    const std::uint64_t half = self->held_ / 2;
-    while (self->held_ > half &&
-           (self->turn_one_away(kWorthWhileBytes) || self->cut_one(kWorthWhileBytes, false))) {
-    }
-    const TimePoint long_ago = self->loop.now() - self->options.wait_when_full;
-    if (*self->short_since_ <= long_ago)
-      for (const auto& session : self->all({Doing::waiting}))
-        if (session->asked_at() <= long_ago && !session->awaits_write()) session->close();
-    self->watch_memory();
-  });
 }
 
 // Streams are no more than there are lanes. They alone may fill what reads always leave, and
@@ -170,7 +137,7 @@ std::uint64_t HttpClients::least_to_shed() const {
 
 void HttpClients::make_room() {
   const std::uint64_t least = least_to_shed();
-  while (held_ > may_hold() && (turn_one_away(least) || cut_one(least, true))) {
+  while (held_ > may_hold() && (turn_one_away(least) || cut_one(least))) {
   }
 }
 
@@ -219,9 +186,9 @@ bool HttpClients::turn_one_away(std::uint64_t least) {
   return true;
 }
 
-bool HttpClients::cut_one(std::uint64_t least, bool spares_streams) {
-  const auto held = [spares_streams](const HttpSession* session) {
-    return spares_streams && session->is_fed() ? 0 : session->held();
+bool HttpClients::cut_one(std::uint64_t least) {
+  const auto held = [](const HttpSession* session) {
+    return session->is_fed() ? 0 : session->held();
   };
   const List& taking = list(Doing::taking);
   const auto longest = std::ranges::max_element(taking, {}, held);

@@ -99,10 +99,6 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   // Likewise, where the request of this one has grown. That may have to go before all is full; and
   // then so do requests that have waited long, if they hold most of the room.
   void make_room_for(const HttpSession& asking);
-  // The machine is short of memory (host/runtime/memory_reserve.h): nobody is to be accepted, and
-  // whoever is to be read stands in line. Meanwhile half of what is held is ended likewise, again
-  // and again; and if that does not help, so is what has waited long for its answer.
-  [[nodiscard]] bool lacks_memory();
   // The connection that may go for another: which has asked for nothing for the longest time, or
   // has been sending the header of its request, or else has sent the least of a body that takes
   // long; of the last two, among those that began first. Null: there is none.
@@ -140,8 +136,7 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   [[nodiscard]] std::uint64_t least_to_shed() const;
   // The longest, unless it holds less than `least`. False: there is none.
   bool turn_one_away(std::uint64_t least);
-  bool cut_one(std::uint64_t least, bool spares_streams);
-  void watch_memory();
+  bool cut_one(std::uint64_t least);
   void next_to_read();
   void next_to_write();
   void work_now(HttpSession& session, Work work);
@@ -162,8 +157,6 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
   std::uint64_t held_ = 0;
   std::uint64_t streams_ = 0;
   bool watching_ = false;
-  std::optional<TimePoint> short_since_;  // of memory
-  bool reading_stands_ = false;           // for that
   Line to_read_;
   Line to_write_;
   std::deque<std::pair<std::shared_ptr<HttpSession>, Work>> to_work_;

@@ -18,7 +18,6 @@
 #include "host/log/quiet_log.h"
 #include "host/net/handshakes.h"
 #include "host/runtime/loop.h"
-#include "host/runtime/memory_reserve.h"
 
 namespace lockstep::host {
 
@@ -135,7 +134,6 @@ void HttpServer::State::listen(Door& door) {
 void HttpServer::State::accept(Door& door) {
   if (clients->loop.now() < opens_at) return pause(door);
   for (int i = 0; i < kAcceptsPerTurn; ++i) {
-    if (clients->lacks_memory()) return pause(door);
     HttpSession* const other = clients->full() ? clients->dispensable() : nullptr;
     if (clients->full() && other == nullptr) {
       clients->dismiss_for(waiting_at(door.acceptor.native_handle()));
@@ -212,12 +210,6 @@ void HttpServer::State::sweep() {
     if (cancelled) return;
     self->clients->loop.begin_turn();
     self->clients->close_silent();
-    if (self->clients->lacks_memory())
-      self->log.write(LogLevel::warning, "http",
-                      "memory allocation failed: pausing requests and closing the connections that "
-                      "hold the most memory; add memory or lower -max-memory");
-    else if (self->clients->options.memory)
-      (void)look_at_memory();
     self->sweep();
   });
 }

@@ -132,8 +132,7 @@ std::size_t HttpSession::bytes_so_far() const {
 
 void HttpSession::read() {
   reading_ = true;
-  if (body_rest_ || bytes_so_far() >= kLongBytes || clients_->lacks_memory())
-    return clients_->read_in_turn(shared_from_this());
+  if (body_rest_ || bytes_so_far() >= kLongBytes) return clients_->read_in_turn(shared_from_this());
   read_now();
 }
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "host/runtime/memory_reserve.h"
+#include "host/runtime/out_of_memory.h"
 
 namespace lockstep::host {
 
@@ -71,9 +71,9 @@ Lane::Lane(Completions& completions, Traits traits)
   start_thread(!traits_.is_spare);
 }
 
-void Lane::start_thread(bool waits) {
+void Lane::start_thread(bool is_essential) {
   const auto body = [this] { serve(); };
-  thread_ = waits ? start_thread_when_possible(body) : std::thread(body);
+  thread_ = is_essential ? start_thread_or_exit(body) : std::thread(body);
   (void)::pthread_setname_np(thread_.native_handle(), traits_.name.c_str());
 }
 

@@ -57,8 +57,7 @@ class Lane final : public IdleJob {
     // From the start, to everybody, at the processors and, where the disk's scheduler knows of it,
     // at the disk.
     bool is_humble = false;
-    // Without a thread to be had at once the constructor throws std::system_error, and does not
-    // wait.
+    // If the thread cannot start, the constructor throws std::system_error and the process goes on.
     bool is_spare = false;
   };
   Lane(Completions& completions, Traits traits);
@@ -94,7 +93,7 @@ class Lane final : public IdleJob {
   void done_here() override;
   [[nodiscard]] bool done_late() override;
   void pass_on() override;
-  void start_thread(bool waits = true);
+  void start_thread(bool is_essential = true);
   void serve();
   Thread run_all(std::deque<Job>& round);
   Thread run(Job& job);

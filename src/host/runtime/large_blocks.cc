@@ -34,7 +34,7 @@ long page_faults() {
   return usage.ru_minflt;
 }
 
-// To ask takes memory, for which the thread that frees it must not wait.
+// Reading the figure allocates, and a failure here must not end the process.
 bool has_much() {
   std::uint64_t bytes = 0;
   return if_there_is_memory([&] { bytes = resident_bytes(); }) && bytes >= kMuchBytes;

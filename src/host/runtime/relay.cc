@@ -11,7 +11,7 @@
 
 #include "base/check.h"
 #include "host/runtime/large_blocks.h"
-#include "host/runtime/memory_reserve.h"
+#include "host/runtime/out_of_memory.h"
 
 namespace lockstep::host {
 
@@ -62,7 +62,7 @@ void Relay::run(const std::function<Next()>& step) {
 void Relay::start_thread(const std::function<Next()>& step, bool holds) {
   const std::lock_guard lock(mutex_);
   missing_.store(false, std::memory_order_relaxed);
-  started_.push_back(start_thread_when_possible([this, &step, holds] { serve(step, holds); }));
+  started_.push_back(start_thread_or_exit([this, &step, holds] { serve(step, holds); }));
   (void)::pthread_setname_np(started_.back().native_handle(), "loop");
 }
 
@@ -78,7 +78,6 @@ void Relay::retire() {
 
 void Relay::serve(const std::function<Next()>& step, bool holds) {
   leave_large_blocks_to_others();
-  let_use_memory_reserve();
   ask_for_short_slices();
   while (holds || stand_by()) {
     if (missing_.load(std::memory_order_relaxed)) start_thread(step, false);

@@ -51,11 +51,9 @@ struct Keeper {
   if (!std::exchange(had_keeper, true)) {
     thread_local const Keeper keeper;
   }
-  for (;;) {
-    if (void* const block = std::malloc(bytes))
-      return lockstep::host::with_huge_pages(block, bytes);
-    if (!lockstep::wait_for_memory()) throw std::bad_alloc();
-  }
+  void* const block = std::malloc(bytes);
+  if (block == nullptr) lockstep::fail_allocation(bytes);
+  return lockstep::host::with_huge_pages(block, bytes);
 }
 
 }  // namespace

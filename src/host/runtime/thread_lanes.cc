@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "host/runtime/lane.h"
 #include "host/runtime/loop.h"
-#include "host/runtime/memory_reserve.h"
 
 namespace lockstep::host {
 
@@ -76,7 +75,7 @@ bool ThreadLanes::hire(env::LaneId id) {
   std::erase(dismissed_, id.number);
   std::unique_ptr<Lane>& lane = lanes_[kFirstReadLane + id.number];
   if (lane != nullptr) return true;
-  if (stopped_ || memory_is_short()) return false;
+  if (stopped_) return false;
   try {
     lane = std::make_unique<Lane>(
         *completions_,

@@ -10,7 +10,7 @@
 #include "api/request/access.h"
 #include "host/http/http_server.h"
 #include "host/runtime/loop.h"
-#include "host/runtime/memory_reserve.h"
+#include "host/runtime/out_of_memory.h"
 
 namespace lockstep::host {
 
@@ -208,7 +208,7 @@ void GracefulStop::finish() {
 void end_soon(int exit_code) {
   // How long the end of the process waits for jobs that are under way.
   static constexpr Duration kLastJobs = seconds(5);
-  start_thread_when_possible([exit_code] {
+  start_thread_or_exit([exit_code] {
     std::this_thread::sleep_for(kLastJobs);
     std::fputs(
         "shutdown timed out after 5 s with a worker still busy; exiting now. Committed entries are "

@@ -81,7 +81,7 @@ Blob join(FreightReceiver::Portion portion) {
   std::vector<std::string>& waiting = portion.front->waiting;
   std::ranges::move(portion.pieces, std::back_inserter(waiting));
   const auto reserve = [&] { all.reserve(portion.frame_bytes); };
-  // Nobody waits for memory on a sender's word.
+  // A size that the sender has only announced must not be able to end the process.
   if (portion.is_last)
     reserve();
   else if (!if_there_is_memory(reserve))

@@ -42,17 +42,15 @@ void* memory_of(Header* header) {
 
 // A query is told that there is none, and tells its client; an entry has nobody to tell.
 Header* ask_machine(Header* old, std::uint32_t bytes) {
-  for (;;) {
-    const std::size_t size = sizeof(Header) + bytes;
-    void* const got = old == nullptr ? std::malloc(size) : std::realloc(old, size);
-    if (got != nullptr && old == nullptr && size >= kLongBlockBytes) will_fill(got, size);
-    if (got != nullptr) return static_cast<Header*>(got);
-    const Meter* const meter = Meter::in_force();
-    if (meter != nullptr && meter->is_of_read()) return nullptr;
-    if (wait_for_memory()) continue;
-    ++watch().refused;
-    return nullptr;
-  }
+  const std::size_t size = sizeof(Header) + bytes;
+  void* const got = old == nullptr ? std::malloc(size) : std::realloc(old, size);
+  if (got != nullptr && old == nullptr && size >= kLongBlockBytes) will_fill(got, size);
+  if (got != nullptr) return static_cast<Header*>(got);
+  const Meter* const meter = Meter::in_force();
+  if (meter != nullptr && meter->is_of_read()) return nullptr;
+  allocation_refused(size);
+  ++watch().refused;
+  return nullptr;
 }
 
 // The meter that counts this piece now; nullptr: none does.

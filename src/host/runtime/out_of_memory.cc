@@ -1,0 +1,50 @@
+#include "host/runtime/out_of_memory.h"
+
+#include <unistd.h>
+
+#include <cstdio>
+#include <system_error>
+
+#include "base/no_memory.h"
+#include "host/runtime/large_blocks.h"
+
+namespace lockstep::host {
+namespace {
+
+constinit thread_local int scopes_that_may_fail = 0;
+
+class ExitingKeeper final : public MemoryKeeper {
+ public:
+  void may_fail(bool may) override { scopes_that_may_fail += may ? 1 : -1; }
+  void refused(std::size_t bytes) override {
+    if (scopes_that_may_fail > 0) return;
+    // The log cannot be used here, because it allocates.
+    (void)std::fprintf(stderr,
+                       "fatal: out of memory: the system refused %zu bytes. Add memory, raise "
+                       "ulimit -v or lower -max-memory, and restart the node\n",
+                       bytes);
+    ::_exit(1);
+  }
+  void prepare(void* block, std::size_t bytes) override { with_huge_pages(block, bytes); }
+};
+
+}  // namespace
+
+void exit_when_out_of_memory() {
+  static ExitingKeeper keeper;
+  set_memory_keeper(keeper);
+}
+
+std::thread start_thread_or_exit(const std::function<void()>& body) {
+  try {
+    return std::thread(body);
+  } catch (const std::system_error& error) {
+    (void)std::fprintf(stderr,
+                       "fatal: cannot start a thread: %s. Raise the limit on tasks or memory "
+                       "(ulimit -u or -v, TasksMax, pids.max), and restart the node\n",
+                       error.what());
+    ::_exit(1);
+  }
+}
+
+}  // namespace lockstep::host
