@@ -33,8 +33,7 @@ foreach(source ${sources})
     target_link_libraries(${name} PRIVATE lockstep_shell)
   endif()
   if(name STREQUAL "fuzz_request")  # all else of host/ needs the real world
-    target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/src/host/http/http_parser.cc
-                   ${CMAKE_SOURCE_DIR}/src/host/http/known_head.cc)
+    target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/src/host/http/http_parser.cc)
   endif()
   if(name STREQUAL "fuzz_discovery")
     target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/src/host/discovery/dns_lookup.cc

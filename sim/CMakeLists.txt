@@ -25,7 +25,7 @@ target_link_libraries(lockstep_sim PUBLIC lockstep_check lockstep_api_sim PRIVAT
 
 # Tests of the user's own SQL and application. serve/ has the sockets, and parses HTTP with the server's own code.
 file(GLOB app_sources CONFIGURE_DEPENDS workload/*.cc app/*.cc serve/*.cc)
-foreach(file http_parser.cc http_message.cc known_head.cc)
+foreach(file http_parser.cc http_message.cc)
   list(APPEND app_sources ${CMAKE_SOURCE_DIR}/src/host/http/${file})
 endforeach()
 add_library(lockstep_sim_app STATIC ${app_sources})

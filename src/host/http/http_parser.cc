@@ -13,7 +13,6 @@
 
 #include "api/http/cross_site.h"
 #include "base/check.h"
-#include "host/http/known_head.h"
 
 namespace lockstep::host {
 
@@ -162,10 +161,8 @@ class RequestParser final : public http::basic_parser<true> {
 
 struct HttpParser::Impl {
   HttpLimits limits;
-  KnownHead known;
   std::optional<api::Request> request;
-  bool is_known = false;                // it is whole, and needed no parser
-  std::optional<RequestParser> parser;  // from the first bytes of any other
+  std::optional<RequestParser> parser;  // Empty until the first bytes of a request arrive.
   error_code error;
 
   std::size_t begin(std::string_view bytes);
@@ -182,7 +179,6 @@ HttpParser::~HttpParser() = default;
 void HttpParser::reset() {
   impl_->parser.reset();
   impl_->request.emplace();  // An assignment would keep the room of a long body.
-  impl_->is_known = false;
   impl_->error = {};
 }
 
@@ -192,22 +188,12 @@ std::size_t HttpParser::put(std::string_view bytes) {
 }
 
 std::size_t HttpParser::Impl::begin(std::string_view bytes) {
-  if (const std::size_t used = known.read(bytes, *request)) {
-    is_known = true;
-    return used;
-  }
   parser.emplace(*request);
   parser->eager(true);
   parser->header_limit(limits.header_bytes_max);
   parser->body_limit(limits.body_bytes_max);
   parser->held_max = limits.body_bytes_max;
-  const std::size_t used = parse(bytes);
-  const bool is_plain = !error && parser->is_done() && parser->http_version == 11 &&
-                        parser->keep_alive() && !parser->chunked() && !parser->expects_continue;
-  const bool keeps_limits = limits.header_bytes_max >= KnownHead::kBytesMax &&
-                            limits.body_bytes_max >= KnownHead::kBytesMax;
-  if (is_plain && keeps_limits) known.learn(bytes.substr(0, used), *request);
-  return used;
+  return parse(bytes);
 }
 
 std::size_t HttpParser::Impl::parse(std::string_view bytes) {
@@ -237,7 +223,7 @@ void HttpParser::Impl::bound_unused(std::string_view bytes) {
 
 HttpParser::State HttpParser::state() const {
   if (impl_->error) return State::refused;
-  if (!impl_->parser) return impl_->is_known ? State::done : State::header;
+  if (!impl_->parser) return State::header;
   if (impl_->parser->is_done()) return State::done;
   return impl_->parser->is_header_done() ? State::body : State::header;
 }
@@ -246,13 +232,13 @@ api::Request& HttpParser::request() {
   return *impl_->request;
 }
 bool HttpParser::keep_alive() const {
-  return impl_->is_known || impl_->parser->keep_alive();
+  return impl_->parser->keep_alive();
 }
 bool HttpParser::http_1_0() const {
-  return !impl_->is_known && impl_->parser->http_version < 11;
+  return impl_->parser->http_version < 11;
 }
 bool HttpParser::expects_continue() const {
-  return !impl_->is_known && impl_->parser->expects_continue;
+  return impl_->parser->expects_continue;
 }
 
 unsigned HttpParser::refusal_status() const {
