@@ -1,112 +1,163 @@
 #include "base/duration.h"
 
-#include <array>
 #include <cstdint>
-#include <limits>
-#include <utility>
 
 namespace lockstep {
-
 namespace {
 
-constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
+constexpr std::uint64_t kDurationMax = std::uint64_t{1} << 63;  // magnitude; negative only
 
-// Longest names first where one is a prefix of another ("ms" before "m").
-constexpr std::array<std::pair<std::string_view, std::int64_t>, 8> kUnits{{
+struct Unit {
+  std::string_view name;
+  std::uint64_t nanoseconds;
+};
+constexpr Unit kUnits[] = {
     {"ns", 1},
     {"us", 1'000},
-    {"µs", 1'000},
+    {"\xc2\xb5s", 1'000},  // U+00B5 micro sign
+    {"\xce\xbcs", 1'000},  // U+03BC Greek mu
     {"ms", 1'000'000},
     {"s", 1'000'000'000},
     {"m", 60'000'000'000},
     {"h", 3'600'000'000'000},
-    {"μs", 1'000},  // the Greek letter; Go takes both
-}};
+};
 
-bool digit(char c) {
+bool is_decimal_digit(char c) {
   return c >= '0' && c <= '9';
 }
 
-// Eats digits; false on overflow.
-bool eat_digits(std::string_view& text, std::int64_t& value, std::int64_t& scale) {
-  while (!text.empty() && digit(text.front())) {
-    const std::int64_t d = text.front() - '0';
-    if (value > (kMax - d) / 10) return false;
-    value = value * 10 + d;
-    if (scale > 0) {
-      if (scale > kMax / 10) return false;
-      scale *= 10;
+const Unit* find_unit(std::string_view name) {
+  for (const auto& unit : kUnits) {
+    if (unit.name == name) return &unit;
+  }
+  return nullptr;
+}
+
+// Takes leading digits off `text`; empty if their value passes 2^63.
+std::optional<std::uint64_t> take_integer(std::string_view& text) {
+  std::uint64_t value = 0;
+  while (!text.empty() && is_decimal_digit(text.front())) {
+    if (value > kDurationMax / 10) return std::nullopt;
+    value = value * 10 + static_cast<std::uint64_t>(text.front() - '0');
+    if (value > kDurationMax) return std::nullopt;
+    text.remove_prefix(1);
+  }
+  return value;
+}
+
+// A decimal fraction: digits / scale. Digits that would not fit change less than a nanosecond and
+// are skipped.
+struct Fraction {
+  std::uint64_t digits = 0;
+  std::uint64_t scale = 1;
+};
+
+Fraction take_fraction(std::string_view& text) {
+  Fraction fraction;
+  while (!text.empty() && is_decimal_digit(text.front())) {
+    if (fraction.scale < 1'000'000'000'000'000'000) {
+      fraction.digits = fraction.digits * 10 + static_cast<std::uint64_t>(text.front() - '0');
+      fraction.scale *= 10;
     }
     text.remove_prefix(1);
   }
-  return true;
+  return fraction;
 }
 
-std::int64_t eat_unit(std::string_view& text) {
-  for (const auto& [name, nanos] : kUnits) {
-    if (!text.starts_with(name)) continue;
-    text.remove_prefix(name.size());
-    return nanos;
+// One "number unit" pair in nanoseconds.
+std::optional<std::uint64_t> take_part(std::string_view& text) {
+  const std::size_t before = text.size();
+  const auto whole = take_integer(text);
+  if (!whole) return std::nullopt;
+  bool any_digit = text.size() != before;
+  Fraction fraction;
+  if (!text.empty() && text.front() == '.') {
+    text.remove_prefix(1);
+    const std::size_t fraction_before = text.size();
+    fraction = take_fraction(text);
+    any_digit = any_digit || text.size() != fraction_before;
   }
-  return 0;
+  if (!any_digit) return std::nullopt;
+  std::size_t name_size = 0;
+  while (name_size < text.size() && text[name_size] != '.' && !is_decimal_digit(text[name_size])) {
+    ++name_size;
+  }
+  const Unit* unit = find_unit(text.substr(0, name_size));
+  if (unit == nullptr) return std::nullopt;
+  text.remove_prefix(name_size);
+  if (*whole > kDurationMax / unit->nanoseconds) return std::nullopt;
+  __extension__ using Wide = unsigned __int128;
+  const auto part =
+      static_cast<std::uint64_t>(Wide{fraction.digits} * unit->nanoseconds / fraction.scale);
+  const std::uint64_t value = *whole * unit->nanoseconds + part;
+  if (value > kDurationMax) return std::nullopt;
+  return value;
+}
+
+// value / 10^digits without trailing zeros: "1.5", "2".
+void append_decimal(std::string& out, std::uint64_t value, int digits) {
+  std::uint64_t scale = 1;
+  for (int i = 0; i < digits; ++i) scale *= 10;
+  out += std::to_string(value / scale);
+  std::uint64_t rest = value % scale;
+  if (rest == 0) return;
+  out += '.';
+  while (rest != 0) {
+    scale /= 10;
+    out += static_cast<char>('0' + rest / scale);
+    rest %= scale;
+  }
 }
 
 }  // namespace
 
-Result<Duration> parse_duration(std::string_view text) {
-  const auto bad = [&] {
-    return fail(Errc::invalid, "\"" + std::string(text) +
-                                   "\" is not a valid duration (examples: 300ms, 1.5s, 1h30m)");
-  };
-  std::string_view rest = text;
-  if (rest == "0") return Duration{};
-  if (rest.empty()) return bad();
-  std::int64_t total = 0;
-  while (!rest.empty()) {
-    if (!digit(rest.front()) && rest.front() != '.') return bad();
-    const bool starts_with_digit = digit(rest.front());
-    std::int64_t whole = 0;
-    std::int64_t no_scale = 0;
-    if (!eat_digits(rest, whole, no_scale)) return bad();
-    std::int64_t fraction = 0;
-    std::int64_t scale = 1;
-    if (rest.starts_with('.')) {
-      rest.remove_prefix(1);
-      const std::size_t before = rest.size();
-      if (!eat_digits(rest, fraction, scale)) return bad();
-      if (!starts_with_digit && rest.size() == before) return bad();
-    }
-    const std::int64_t unit = eat_unit(rest);
-    if (unit == 0 || whole > kMax / unit) return bad();
-    const auto part = static_cast<std::int64_t>(static_cast<__int128>(fraction) * unit / scale);
-    if (whole * unit > kMax - part || whole * unit + part > kMax - total) return bad();
-    total += whole * unit + part;
+std::string to_string(Duration duration) {
+  const std::int64_t count = duration.count();
+  if (count == 0) return "0s";
+  std::string out = count < 0 ? "-" : "";
+  const auto value =
+      count < 0 ? ~static_cast<std::uint64_t>(count) + 1 : static_cast<std::uint64_t>(count);
+  if (value < 1'000) return out + std::to_string(value) + "ns";
+  if (value < 1'000'000) {
+    append_decimal(out, value, 3);
+    return out + "\xc2\xb5s";
   }
-  return Duration(total);
+  if (value < 1'000'000'000) {
+    append_decimal(out, value, 6);
+    return out + "ms";
+  }
+  constexpr std::uint64_t kMinute = 60'000'000'000;
+  const std::uint64_t minutes = value / kMinute;
+  if (minutes >= 60) out += std::to_string(minutes / 60) + 'h';
+  if (minutes > 0) out += std::to_string(minutes % 60) + 'm';
+  append_decimal(out, value % kMinute, 9);
+  return out + "s";
 }
 
-std::string to_string(Duration duration) {
-  const std::int64_t ns = duration.count();
-  if (ns == 0) return "0s";
-  const auto decimal = [](std::int64_t value, std::int64_t unit) {
-    std::string text = std::to_string(value / unit);
-    std::int64_t rest = value % unit;
-    if (rest == 0) return text;
-    text += '.';
-    for (std::int64_t place = unit / 10; rest > 0; place /= 10) {
-      text += static_cast<char>('0' + rest / place);
-      rest %= place;
-    }
-    return text;
-  };
-  if (ns < 1'000) return std::to_string(ns) + "ns";
-  if (ns < 1'000'000) return decimal(ns, 1'000) + "µs";
-  if (ns < 1'000'000'000) return decimal(ns, 1'000'000) + "ms";
-  const std::int64_t minutes = ns / 60'000'000'000;
-  std::string text = decimal(ns % 60'000'000'000, 1'000'000'000) + "s";
-  if (minutes > 0) text = std::to_string(minutes % 60) + "m" + text;
-  if (minutes >= 60) text = std::to_string(minutes / 60) + "h" + text;
-  return text;
+std::optional<Duration> parse_signed_duration(std::string_view text) {
+  bool negative = false;
+  if (!text.empty() && (text.front() == '-' || text.front() == '+')) {
+    negative = text.front() == '-';
+    text.remove_prefix(1);
+  }
+  if (text == "0") return Duration::zero();
+  if (text.empty()) return std::nullopt;
+  std::uint64_t sum = 0;
+  while (!text.empty()) {
+    const auto part = take_part(text);
+    if (!part || *part > kDurationMax - sum) return std::nullopt;
+    sum += *part;
+  }
+  if (negative) return Duration(static_cast<std::int64_t>(~sum + 1));
+  if (sum >= kDurationMax) return std::nullopt;
+  return Duration(static_cast<std::int64_t>(sum));
+}
+
+Result<Duration> parse_duration(std::string_view text) {
+  const auto duration = parse_signed_duration(text);
+  if (duration && !text.starts_with('-')) return *duration;
+  return fail(Errc::invalid, "\"" + std::string(text) +
+                                 "\" is not a valid duration (examples: 300ms, 1.5s, 1h30m)");
 }
 
 }  // namespace lockstep

@@ -2,6 +2,7 @@
 // flags are written that way.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -10,6 +11,9 @@
 
 namespace lockstep {
 
+// Parses like Go's time.ParseDuration: "300ms", "-1.5h", "2h45m". Only "0" needs no unit, and
+// fractions of a nanosecond are dropped. Returns nothing if the text is invalid or out of range.
+std::optional<Duration> parse_signed_duration(std::string_view text);
 // Errc::invalid: "X is not a valid duration". Negative durations are invalid too: no flag takes
 // one.
 Result<Duration> parse_duration(std::string_view text);

@@ -8,6 +8,8 @@
 #include <charconv>
 #include <cmath>
 
+#include "base/duration.h"
+
 namespace lockstep::api {
 namespace THIS_FILE {
 
@@ -89,7 +91,7 @@ TEST(GoFormat, durations_parse_as_in_go) {
       {"-9223372036854775808ns", -kMax - 1},
   };
   for (const auto& [text, nanoseconds] : table) {
-    const auto duration = parse_duration(text);
+    const auto duration = parse_signed_duration(text);
     ASSERT_TRUE(duration) << text;
     EXPECT_EQ(duration->count(), nanoseconds) << text;
   }
@@ -116,7 +118,7 @@ TEST(GoFormat, bad_durations_are_refused) {
                            "99999999999999999999s",
                            "1s-1s",
                            "5S"}) {
-    EXPECT_FALSE(parse_duration(text)) << text;
+    EXPECT_FALSE(parse_signed_duration(text)) << text;
   }
 }
 
@@ -136,19 +138,19 @@ TEST(GoFormat, durations_print_as_in_go) {
       {-1'500, "-1.5\xc2\xb5s"},
   };
   for (const auto& [nanoseconds, text] : table) {
-    EXPECT_EQ(format_duration(Duration(nanoseconds)), text);
+    EXPECT_EQ(lockstep::to_string(Duration(nanoseconds)), text);
   }
 }
 
 RC_GTEST_PROP(GoFormat, printed_durations_parse_back, (std::int64_t nanoseconds)) {
-  const auto back = parse_duration(format_duration(Duration(nanoseconds)));
+  const auto back = parse_signed_duration(lockstep::to_string(Duration(nanoseconds)));
   RC_ASSERT(back.has_value());
   RC_ASSERT(back->count() == nanoseconds);
 }
 
 RC_GTEST_PROP(GoFormat, no_text_breaks_the_duration_parser, (std::string text)) {
-  const auto duration = parse_duration(text);
-  if (duration) RC_ASSERT(parse_duration(format_duration(*duration)) == duration);
+  const auto duration = parse_signed_duration(text);
+  if (duration) RC_ASSERT(parse_signed_duration(lockstep::to_string(*duration)) == duration);
 }
 
 TEST(GoFormat, integers_parse_as_in_go) {

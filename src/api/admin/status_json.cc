@@ -6,6 +6,7 @@
 #include "api/json/json_response.h"
 #include "api/text/go_format.h"
 #include "api/text/go_time.h"
+#include "base/duration.h"
 #include "base/hash.h"
 #include "sql/extensions.h"
 #include "sql/fingerprint.h"
@@ -48,7 +49,7 @@ std::string_view role_name(raft::Role role) {
 std::string last_contact(const node::NodeStatus& status) {
   if (status.role == raft::Role::leader) return "0";
   if (!status.leader_contact_age) return json_quoted("never");
-  return json_quoted(format_duration(*status.leader_contact_age));
+  return json_quoted(lockstep::to_string(*status.leader_contact_age));
 }
 
 std::uint64_t other_voters(const node::NodeStatus& status) {
@@ -283,7 +284,7 @@ std::string status_json(const node::NodeStatus& status, const StatusExtras& extr
   all.raw("node", JsonObject()
                       .text("current_time", wall_time(extras.current_time))
                       .text("start_time", wall_time(extras.start_time))
-                      .text("uptime", format_duration(extras.uptime))
+                      .text("uptime", lockstep::to_string(extras.uptime))
                       .print_sorted());
   all.raw("store", store_json(status, extras));
   if (extras.last_backup) all.text("last_backup_time", wall_time(*extras.last_backup));
@@ -309,7 +310,7 @@ std::string node_json(const node::NodeStatus& status, const node::PeerStatus& pe
     const Duration took = is_self ? Duration::zero() : answered->at(peer.member.id);
     std::string in_seconds;
     append_json_number(in_seconds, static_cast<double>(took.count()) / 1e9);
-    object.raw("time", in_seconds).text("time_s", format_duration(took));
+    object.raw("time", in_seconds).text("time_s", lockstep::to_string(took));
   }
   if (!reachable) object.text("error", "timeout waiting for node to respond");
   return object.print();

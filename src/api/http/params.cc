@@ -6,6 +6,7 @@
 
 #include "api/http/url.h"
 #include "api/text/go_format.h"
+#include "base/duration.h"
 
 namespace lockstep::api {
 namespace {
@@ -83,7 +84,7 @@ Status check_values(const Values& values) {
   }
   for (const Name name :
        std::initializer_list<Name>{"timeout", "freshness", "db_timeout", "linearizable_timeout"}) {
-    if (values.contains(name) && !parse_duration(values[name])) {
+    if (values.contains(name) && !parse_signed_duration(values[name])) {
       return fail(Errc::invalid, std::string(kNames[name.at]) + " is not a valid duration");
     }
   }
@@ -134,7 +135,7 @@ Level parse_level(const std::string& text) {
 
 // Within [0, a day]: what a client writes must not make time overflow.
 std::optional<Duration> duration_of(std::string_view value) {
-  const auto duration = parse_duration(value);
+  const auto duration = parse_signed_duration(value);
   if (!duration) return std::nullopt;
   return std::clamp(*duration, Duration::zero(), Duration(std::chrono::hours(24)));
 }

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/text/go_format.h"
 #include "api/text/user_text.h"
+#include "base/duration.h"
 #include "base/utf8.h"
 
 namespace lockstep::api {
@@ -85,7 +85,7 @@ void RequestNote::finish(Response& response, Duration took) const {
   response.headers.insert(response.headers.end(), headers_.begin(), headers_.end());
   if (slow_ == Duration{} || took < slow_) return;
   log_->write(LogLevel::warning, "slow",
-              "request took " + format_duration(took) + ", status " +
+              "request took " + lockstep::to_string(took) + ", status " +
                   std::to_string(response.status) + (id_.empty() ? "" : ", id " + id_) + ": " +
                   what_);
 }

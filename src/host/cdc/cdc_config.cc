@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "api/text/go_format.h"
+#include "base/duration.h"
 #include "host/config/json_settings.h"
 #include "host/os/small_file.h"
 #include "sql/util/sql_text.h"
@@ -47,7 +47,7 @@ Status read_cdc_duration(const JsonSettings& json, std::string_view key, Duratio
   if (json.read(key, nanoseconds))
     read = Duration(static_cast<Duration::rep>(nanoseconds));
   else if (json.read(key, text))
-    read = api::parse_duration(text);
+    read = parse_signed_duration(text);
   if (read == Duration::zero()) return {};
   if (!read || *read < milliseconds(1) || *read > kCdcDurationMax)
     return json.invalid(
