@@ -4,6 +4,7 @@
 
 #include <array>
 #include <utility>
+#include "base/text/json_string.h"
 #include "chaos/nemesis/fault_names.h"
 #include "chaos/util/text.h"
 
@@ -12,23 +13,15 @@ namespace {
 
 constexpr std::array<const char*, 4> kStages{"asked", "installed", "effective", "healed"};
 
-std::string json_quoted(const std::string& text) {
-  std::string out = "\"";
-  for (const char c : printable(text)) {
-    if (c == '"' || c == '\\') out += '\\';
-    out += c;
-  }
-  return out + "\"";
-}
-
 }  // namespace
 
 void Journal::write(Entry entry) {
   entry.at = std::chrono::steady_clock::now() - began_;
   file_ << fmt::format(R"({{"at_ms":{},"fault":"{}","where":{},"state":"{}","{}":{}}})",
                        entry.at / milliseconds(1), former_fault_name(entry.fault),
-                       json_quoted(entry.where), kStages[static_cast<std::size_t>(entry.stage)],
-                       entry.reached ? "evidence" : "failed", json_quoted(entry.words))
+                       json_string(printable(entry.where)),
+                       kStages[static_cast<std::size_t>(entry.stage)],
+                       entry.reached ? "evidence" : "failed", json_string(printable(entry.words)))
         << std::endl;
   entries_.push_back(std::move(entry));
 }

@@ -17,7 +17,7 @@ constexpr std::size_t kBytesPerStatement = 200;
 
 std::string quoted(std::string_view text) {
   std::string out;
-  api::append_json_string(out, text);
+  append_json_string(out, text);
   return out;
 }
 

@@ -12,6 +12,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/text/json_string.h"
 #include "sim/workload/sql_text.h"
 
 namespace lockstep::sim {
@@ -37,10 +38,6 @@ std::optional<std::int64_t> integer_in(std::string_view text) {
   const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (problem != std::errc{} || end != text.data() + text.size()) return std::nullopt;
   return value;
-}
-
-std::string json_string(std::string_view text) {
-  return boost::json::serialize(boost::json::string_view(text));
 }
 
 bool is_utf8_text(std::string_view text) {

@@ -83,4 +83,21 @@ std::string to_valid_utf8(std::string_view text) {
   return out;
 }
 
+bool is_control(std::uint32_t code_point) {
+  const auto within = [code_point](std::uint32_t first, std::uint32_t last) {
+    return code_point >= first && code_point <= last;
+  };
+  return code_point < 0x20 || within(0x7f, 0x9f) || code_point == 0x61c || within(0x200e, 0x200f) ||
+         within(0x2028, 0x202e) || within(0x2066, 0x2069);
+}
+
+std::uint32_t code_point_of(std::string_view sequence) {
+  std::uint32_t code_point = static_cast<unsigned char>(sequence[0]);
+  if (sequence.size() > 1) code_point &= 0x7fU >> sequence.size();
+  for (const char byte : sequence.substr(1)) {
+    code_point = code_point << 6 | (static_cast<unsigned char>(byte) & 0x3fU);
+  }
+  return code_point;
+}
+
 }  // namespace lockstep

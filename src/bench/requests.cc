@@ -1,6 +1,7 @@
 #include "bench/requests.h"
 
 #include "base/base64.h"
+#include "base/text/json_string.h"
 
 namespace lockstep::bench {
 namespace {
@@ -20,24 +21,6 @@ std::string get(const Options& options, const std::string& target) {
 
 constexpr char kInsert[] = "INSERT INTO lockstep_bench(value) VALUES(?)";
 constexpr char kSelect[] = "SELECT value FROM lockstep_bench WHERE id=?";
-
-std::string json_string(std::string_view text) {
-  constexpr char kHex[] = "0123456789abcdef";
-  std::string out = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') {
-      out += '\\';
-      out += c;
-    } else if (static_cast<unsigned char>(c) < 0x20) {
-      out += "\\u00";
-      out += kHex[(c >> 4) & 15];
-      out += kHex[c & 15];
-    } else {
-      out += c;
-    }
-  }
-  return out + '"';
-}
 
 // The same text every time, so that a server may keep it prepared; the values differ.
 std::string body_of(std::string_view sql, const std::vector<std::uint64_t>& values) {

@@ -172,7 +172,7 @@ TEST(Input, text_of_a_history_is_escaped_in_every_explanation) {
   ASSERT_TRUE(lists);
   expect_escaped(describe(check_isolation(*lists), Isolation::strict_serializable));
   expect_escaped(error_of(replaced(kRead, "\"ok\"", hostile)));
-  expect_escaped(json_string(history.operations[0].key));
+  EXPECT_EQ(json_string(history.operations[0].key), R"("\u001b[2J\u009b\u202e\n")");
   EXPECT_EQ(printable("\xc3\xa9\x9b"), "\xc3\xa9\\x9b");
 }
 

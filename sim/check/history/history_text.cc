@@ -197,23 +197,6 @@ Datum DatumReader::atom() {
           .items = {}};
 }
 
-std::string json_string(std::string_view text) {
-  std::string out = "\"";
-  for (std::size_t at = 0; at < text.size();) {
-    const std::size_t length = utf8_length(text, at);
-    const std::string_view sequence = text.substr(at, std::max<std::size_t>(length, 1));
-    if (sequence == "\"" || sequence == "\\") out.push_back('\\');
-    if (length > 0 && is_control(code_point_of(sequence))) {
-      out += fmt::format("\\u{:04x}", code_point_of(sequence));
-    } else {
-      out += sequence;
-    }
-    at += sequence.size();
-  }
-  out.push_back('"');
-  return out;
-}
-
 std::optional<std::uint64_t> to_unsigned(std::string_view text) {
   std::uint64_t out = 0;
   const auto end = text.data() + text.size();

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/text/json_string.h"
 #include "sim/check/history/history.h"
 
 namespace lockstep::check {
@@ -51,8 +52,6 @@ class DatumReader {
   std::size_t counted_ = 0;
 };
 
-// In quotes, as JSON has it. Every control character is escaped.
-std::string json_string(std::string_view text);
 // Decimal without sign; nothing if it is none or too large.
 std::optional<std::uint64_t> to_unsigned(std::string_view text);
 std::optional<std::int64_t> to_signed(std::string_view text);

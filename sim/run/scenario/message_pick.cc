@@ -63,7 +63,7 @@ Status MessagePick::check() const {
     std::string known = fmt::format("{}", fmt::join(kRaftTypes, ", "));
     for (const OtherType& each : kOtherTypes) known.append(", ").append(each.name);
     return fail(Errc::invalid, fmt::format("unknown message type {}; expected one of: {}",
-                                           check::json_string(type), known));
+                                           json_string(type), known));
   }
   if (term > 0 || index > 0)
     return fail(Errc::invalid, "a " + type + " message cannot be selected by term or index");

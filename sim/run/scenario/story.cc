@@ -49,7 +49,7 @@ std::optional<Deed> deed_by_name(std::string_view name) {
 template <std::size_t n>
 std::string not_one_of(std::string_view key, const check::Datum& value,
                        const std::array<const char*, n>& names) {
-  return fmt::format("\"{}\" is {}; expected one of: {}", key, check::json_string(value.name()),
+  return fmt::format("\"{}\" is {}; expected one of: {}", key, json_string(value.name()),
                      fmt::join(names, ", "));
 }
 
@@ -111,7 +111,7 @@ Result<StoryStep> parse_step(const check::Datum& datum, std::size_t number) {
         return wrong(fmt::format(R"("{}" must be an integer from 1 to 10000)", key));
       (key == "nth" ? step.nth : step.one_in) = count;
     } else {
-      return wrong("unknown key " + check::json_string(key) +
+      return wrong("unknown key " + json_string(key) +
                    "; expected one of: when, after_ms, do, who, at, message, nth, one_in");
     }
   }
@@ -183,10 +183,9 @@ std::string to_json(const Story& story) {
     text += "}";
   }
   text += "]";
-  if (!story.breaks.empty()) text += ",\n \"breaks\": " + check::json_string(story.breaks);
+  if (!story.breaks.empty()) text += ",\n \"breaks\": " + json_string(story.breaks);
   for (const std::string& each : story.untold)
-    text += (&each == story.untold.data() ? ",\n \"not_mappable\": [" : ", ") +
-            check::json_string(each);
+    text += (&each == story.untold.data() ? ",\n \"not_mappable\": [" : ", ") + json_string(each);
   return text + (story.untold.empty() ? "}\n" : "]}\n");
 }
 

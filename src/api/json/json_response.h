@@ -8,6 +8,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "base/text/json_string.h"
 #include "base/time.h"
 #include "sql/result.h"
 
@@ -47,12 +48,7 @@ Result<std::size_t> rendered_length(const Envelope& envelope, const RenderOption
 Result<std::string> render(const Envelope& envelope, const RenderOptions& options,
                            std::size_t length);
 
-// Appends `text` as a JSON string with Go's escaping (HTML characters, U+2028/9, invalid UTF-8 to
-// U+FFFD).
-void append_json_string(std::string& out, std::string_view text);
-// The same without the quotes: a piece of a string, cut between characters.
-void append_json_text(std::string& out, std::string_view text);
-// The same JSON re-indented with 4 spaces as Go's json.Indent does. Precondition: `compact` is
+// The JSON re-indented with 4 spaces as Go's json.Indent does. Precondition: `compact` is
 // valid JSON.
 std::string indent_json(std::string_view compact);
 

@@ -18,23 +18,6 @@ bool looks_like_utf16(std::string_view text) {
   return zero(0) == zero(2) && zero(1) == zero(3) && zero(0) != zero(1);
 }
 
-// `sequence` is one well-formed UTF-8 sequence.
-std::uint32_t code_point_of(std::string_view sequence) {
-  std::uint32_t code = static_cast<unsigned char>(sequence.front());
-  if (sequence.size() > 1) code &= 0x7fU >> sequence.size();
-  for (const char byte : sequence.substr(1))
-    code = code << 6U | (static_cast<unsigned char>(byte) & 0x3fU);
-  return code;
-}
-
-bool affects_display(std::uint32_t code) {
-  const bool control = code < 0x20 || (code >= 0x7f && code <= 0x9f);
-  const bool direction_mark = code == 0x061c || code == 0x200e || code == 0x200f;
-  const bool separator_or_override = code >= 0x2028 && code <= 0x202e;
-  const bool isolate = code >= 0x2066 && code <= 0x2069;
-  return control || direction_mark || separator_or_override || isolate;
-}
-
 }  // namespace
 
 std::string_view without_bom(std::string_view text) {
@@ -75,7 +58,7 @@ std::string escape_controls(std::string_view text) {
     const std::string_view sequence = text.substr(at, length);
     at += length;
     const std::uint32_t code = code_point_of(sequence);
-    if (!affects_display(code))
+    if (!is_control(code))
       out += sequence;
     else if (code == '\n')
       out += "\\n";

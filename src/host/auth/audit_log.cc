@@ -38,12 +38,12 @@ std::string time_of(WallTime time) {
 
 std::string line_of(WallTime time, const api::AuditEvent& event) {
   std::string line = "{\"time\":";
-  api::append_json_string(line, time_of(time));
+  append_json_string(line, time_of(time));
   const std::pair<std::string_view, std::string_view> texts[] = {
       {"kind", event.kind}, {"user", event.user}, {"from", event.from}, {"what", event.what}};
   for (const auto& [name, value] : texts) {
     line += ",\"" + std::string(name) + "\":";
-    api::append_json_string(line, value);
+    append_json_string(line, value);
   }
   return api::escape_controls(line) +
          (event.allowed ? ",\"allowed\":true}\n" : ",\"allowed\":false}\n");

@@ -55,9 +55,9 @@ std::string NodeLinks::status(const std::string& address) const {
   std::string json = "{";
   const auto text = [&](std::string_view name, const std::string& value) {
     if (json.size() > 1) json += ',';
-    api::append_json_string(json, name);
+    append_json_string(json, name);
     json += ':';
-    api::append_json_string(json, value);
+    append_json_string(json, value);
   };
   text("addr", address);
   if (keys_) {

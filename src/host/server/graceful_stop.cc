@@ -40,7 +40,7 @@ wire::Forward remove_request(const NodeId& id, const std::string& user) {
   request.target = "/remove";
   if (!user.empty()) request.headers.emplace_back(api::kUserHeader, user);
   request.body = "{\"id\":";
-  api::append_json_string(request.body, id.value);
+  append_json_string(request.body, id.value);
   request.body += '}';
   return request;
 }

@@ -134,7 +134,7 @@ std::string tls_status(const Config& config, const Credentials* credentials,
 std::vector<std::pair<std::string, std::string>> store_status(const Config& config) {
   const auto text = [](std::string_view value) {
     std::string json;
-    api::append_json_string(json, value);
+    append_json_string(json, value);
     return json;
   };
   const auto time = [&](Duration value) { return text(to_string(value)); };

@@ -106,7 +106,7 @@ Status show(Shell& shell, const Arguments&) {
       {"host", to_string(session.nodes.present())},
       {"hosts", hosts.substr(1)},
       {"mode", std::string(name_of(now.look.mode))},
-      {"nullvalue", json_quoted(now.look.null)},
+      {"nullvalue", json_string(now.look.null)},
       {"output", path.empty() ? "stdout" : path},
       {"timer", word(now.timer)},
       {"transaction", shell.runner().in_transaction() ? "open" : "none"},

@@ -84,7 +84,7 @@ Status reap(Shell& shell, const Arguments&) {
 Status remove_node(Shell& shell, const Arguments& arguments) {
   TRY(shell.session().ask({.method = "DELETE",
                            .target = "/remove",
-                           .body = "{\"id\":" + json_quoted(arguments[0]) + '}'},
+                           .body = "{\"id\":" + json_string(arguments[0]) + '}'},
                           Repeat::never));
   print(shell, "node " + arguments[0] + " removed\n");
   return {};
@@ -106,7 +106,7 @@ Status step_down(Shell& shell, const Arguments& arguments) {
   Request request{.method = "POST", .target = "/leader?wait=true"};
   if (!arguments.empty()) {
     request.headers.emplace_back("Content-Type", "application/json");
-    request.body = "{\"id\":" + json_quoted(arguments[0]) + '}';
+    request.body = "{\"id\":" + json_string(arguments[0]) + '}';
   }
   TRY(shell.session().ask(request, Repeat::never));
   print(shell, "leadership transferred\n");

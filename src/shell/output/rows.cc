@@ -113,7 +113,7 @@ class Objects final : public Base {
  public:
   using Base::Base;
   void begin(const Json& columns) override {
-    for (const Json& each : columns.items) names_.push_back(json_quoted(each.text));
+    for (const Json& each : columns.items) names_.push_back(json_string(each.text));
     output_.write("[");
   }
   void row(const Json& cells) override {

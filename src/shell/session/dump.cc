@@ -232,10 +232,10 @@ class Dump {
 
   Status write(const DumpedSchema& schema, const std::vector<Part>& parts, Writer& writer) {
     Session::Batch batch{.path = "/db/query?transaction&level=" + session_.settings.level,
-                         .statements = {json_quoted(kSchema), json_quoted(kColumns)},
+                         .statements = {json_string(kSchema), json_string(kColumns)},
                          .repeat = client::Repeat::safely};
     for (const Part& part : parts)
-      if (!part.query.empty()) batch.statements.push_back(json_quoted(part.query));
+      if (!part.query.empty()) batch.statements.push_back(json_string(part.query));
     TRY(target_.write("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n"));
     TRY(session_.send(batch, writer));
     TRY(writer.finish());

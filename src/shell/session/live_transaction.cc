@@ -13,7 +13,7 @@ constexpr unsigned kNoSuchRoute = 404;
 constexpr std::string_view kGetAutocommit = R"({"type":"get_autocommit"})";
 
 std::string execute_request(std::string_view sql) {
-  return R"({"type":"execute","stmt":{"sql":)" + json_quoted(sql) + "}}";
+  return R"({"type":"execute","stmt":{"sql":)" + json_string(sql) + "}}";
 }
 
 Json scalar(Json::Kind kind, std::string_view text) {
@@ -75,7 +75,7 @@ Result<Json> LiveTransaction::send(std::string_view requests, const client::Pati
   request.headers.emplace_back("Content-Type", "application/json");
   // A baton is unique, so it serves as the key with which a commit can be sent again.
   if (commits && baton) request.headers.emplace_back("Idempotency-Key", "shell-" + *baton);
-  request.body = R"({"baton":)" + (baton ? json_quoted(*baton) : "null") + R"(,"requests":[)" +
+  request.body = R"({"baton":)" + (baton ? json_string(*baton) : "null") + R"(,"requests":[)" +
                  std::string(requests) + "]}";
   const auto answer = session_.nodes.ask(request, patience,
                                          commits ? client::Repeat::safely : client::Repeat::never);

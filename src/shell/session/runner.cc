@@ -198,7 +198,7 @@ void Runner::abandon() {
 void Runner::read(const std::string& sql) {
   if (live_ && run_live(sql, Kind::read)) return;
   Session::Batch batch{.path = "/db/query?level=" + session_.settings.level,
-                       .statements = {json_quoted(sql)},
+                       .statements = {json_string(sql)},
                        .repeat = client::Repeat::safely};
   Shown shown(session_, 0, false);
   const Status sent = session_.send(batch, shown);
@@ -209,8 +209,8 @@ void Runner::run_alone(const std::string& sql, client::Repeat repeat) {
   Session::Batch batch{
       .path = path(false, repeat == client::Repeat::safely), .statements = {}, .repeat = repeat};
   const bool with_pragma = foreign_keys_ && repeat == client::Repeat::never;
-  if (with_pragma) batch.statements.push_back(json_quoted(foreign_keys_pragma(*foreign_keys_)));
-  batch.statements.push_back(json_quoted(sql));
+  if (with_pragma) batch.statements.push_back(json_string(foreign_keys_pragma(*foreign_keys_)));
+  batch.statements.push_back(json_string(sql));
   // /db/request needs the permission to execute, even for a read.
   if (repeat == client::Repeat::safely && batch.path.starts_with("/db/request"))
     batch.narrower_path = "/db/query" + batch.path.substr(batch.path.find('?'));
@@ -278,7 +278,7 @@ void Runner::commit() {
   if (foreign_keys_) return commit_as_text(transaction);
   Session::Batch batch{.path = path(true), .statements = {}};
   for (const std::string& each : transaction.statements)
-    batch.statements.push_back(json_quoted(each));
+    batch.statements.push_back(json_string(each));
   Shown shown(session_, 0, true);
   shown.statements = transaction.statements;
   shown.places = transaction.places;

@@ -138,7 +138,7 @@ Status Session::send(const Batch& batch, Results& results) {
 Result<std::vector<Json>> Session::rows_of(const std::string& sql) {
   Kept kept;
   TRY(send({.path = "/db/query?level=" + settings.level,
-            .statements = {json_quoted(sql)},
+            .statements = {json_string(sql)},
             .repeat = client::Repeat::safely},
            kept));
   return std::move(kept.rows);

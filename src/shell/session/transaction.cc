@@ -11,7 +11,7 @@ namespace {
 TransactionOutcome send_writes(Session& session, const std::string& path,
                                const std::vector<std::string>& statements) {
   Session::Batch batch{.path = path, .statements = {}};
-  for (const std::string& each : statements) batch.statements.push_back(json_quoted(each));
+  for (const std::string& each : statements) batch.statements.push_back(json_string(each));
   FirstError results;
   TransactionOutcome outcome;
   outcome.status = session.send(batch, results);

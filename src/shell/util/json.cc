@@ -19,35 +19,6 @@ std::string_view Json::text_of(std::string_view key) const {
   return member == nullptr ? std::string_view() : member->text;
 }
 
-std::string json_quoted(std::string_view text) {
-  constexpr char kHex[] = "0123456789abcdef";
-  std::string out = "\"";
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    auto c = static_cast<unsigned char>(text[i]);
-    // U+0080..U+009F are C2 80..9F in UTF-8.
-    const bool c1 = c == 0xC2 && i + 1 < text.size() &&
-                    (static_cast<unsigned char>(text[i + 1]) & 0xE0) == 0x80;
-    if (c == '"' || c == '\\') {
-      out += '\\';
-      out += text[i];
-    } else if (c == '\n') {
-      out += "\\n";
-    } else if (c == '\t') {
-      out += "\\t";
-    } else if (c == '\r') {
-      out += "\\r";
-    } else if (c < 0x20 || c == 0x7F || c1) {
-      if (c1) c = static_cast<unsigned char>(text[++i]);
-      out += "\\u00";
-      out += kHex[c >> 4];
-      out += kHex[c & 15];
-    } else {
-      out += text[i];
-    }
-  }
-  return out + '"';
-}
-
 std::string to_text(const Json& value) {
   std::string out;
   switch (value.kind) {
@@ -57,7 +28,7 @@ std::string to_text(const Json& value) {
     case Json::Kind::number:
       return value.text;
     case Json::Kind::string:
-      return json_quoted(value.text);
+      return json_string(value.text);
     case Json::Kind::array:
     case Json::Kind::object:
       break;
@@ -65,7 +36,7 @@ std::string to_text(const Json& value) {
   const bool object = value.kind == Json::Kind::object;
   for (std::size_t i = 0; i < value.items.size(); ++i) {
     if (i > 0) out += ',';
-    if (object) out += json_quoted(value.keys[i]) + ':';
+    if (object) out += json_string(value.keys[i]) + ':';
     out += to_text(value.items[i]);
   }
   return object ? '{' + out + '}' : '[' + out + ']';

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/text/json_string.h"
 
 namespace lockstep::shell {
 
@@ -25,9 +26,6 @@ struct Json {
   [[nodiscard]] std::string_view text_of(std::string_view key) const;
 };
 
-// "text" with quotes and escapes. Control characters are always escaped, DEL and U+0080..U+009F
-// too.
-std::string json_quoted(std::string_view text);
 // On one line, as it came.
 std::string to_text(const Json& value);
 

@@ -1,10 +1,12 @@
-// JSON strings, byte for byte as Go's encoding/json writes them.
-#include <array>
+#include "base/text/json_string.h"
 
-#include "api/json/json_response.h"
+#include <algorithm>
+#include <array>
+#include <cstdint>
+
 #include "base/utf8.h"
 
-namespace lockstep::api {
+namespace lockstep {
 namespace {
 
 constexpr std::string_view kHexDigits = "0123456789abcdef";
@@ -17,7 +19,8 @@ constexpr auto kIsPlain = [] {
   return plain;
 }();
 
-void append_escaped(std::string& out, unsigned char c) {
+// Precondition: `c` is below U+10000.
+void append_escaped(std::string& out, std::uint32_t c) {
   switch (c) {
     case '"':
     case '\\':
@@ -40,9 +43,8 @@ void append_escaped(std::string& out, unsigned char c) {
       out += "\\t";
       return;
     default:
-      out += "\\u00";
-      out += kHexDigits[c >> 4];
-      out += kHexDigits[c & 15];
+      out += "\\u";
+      for (const unsigned shift : {12u, 8u, 4u, 0u}) out += kHexDigits[c >> shift & 15];
   }
 }
 
@@ -93,4 +95,20 @@ void append_json_text(std::string& out, std::string_view text) {
   out += text.substr(plain_from);
 }
 
-}  // namespace lockstep::api
+std::string json_string(std::string_view text) {
+  std::string out = "\"";
+  for (std::size_t at = 0; at < text.size();) {
+    const std::size_t length = utf8_length(text, at);
+    const std::string_view sequence = text.substr(at, std::max<std::size_t>(length, 1));
+    const std::uint32_t c = code_point_of(sequence);
+    if (length > 0 && (c == '"' || c == '\\' || is_control(c)))
+      append_escaped(out, c);
+    else
+      out += sequence;
+    at += sequence.size();
+  }
+  out += '"';
+  return out;
+}
+
+}  // namespace lockstep
