@@ -179,7 +179,7 @@ if(host_sources)
   lockstep_batch_by_folder(lockstep_host)
   # Asio must allocate with `new`, which reports a failure (src/base/no_memory.h).
   target_compile_definitions(lockstep_host PUBLIC BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC BOOST_ASIO_DISABLE_BOOST_ALIGN)
-  target_link_libraries(lockstep_host PUBLIC lockstep_api lockstep_migration lockstep_tls Boost::program_options Threads::Threads ${CRYPT}
+  target_link_libraries(lockstep_host PUBLIC lockstep_api lockstep_migration lockstep_client Boost::program_options Threads::Threads ${CRYPT}
                         ${ARCHIVE} ${CMAKE_DL_LIBS})
   foreach(main ${host_mains})
     get_filename_component(program ${main} NAME_WE)
@@ -190,7 +190,7 @@ if(host_sources)
   endforeach()
 endif()
 
-# Programs that know nothing of the node but HTTP, and what they have in common.
+# The HTTP client of all programs.
 file(GLOB client_sources CONFIGURE_DEPENDS src/client/*.cc)
 add_library(lockstep_client STATIC ${client_sources})
 target_link_libraries(lockstep_client PUBLIC lockstep_base lockstep_tls)

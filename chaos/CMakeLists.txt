@@ -4,7 +4,8 @@ list(FILTER chaos_sources EXCLUDE REGEX "_main\\.cc$|/shim/[^/]*$")
 # The format of links between nodes, which the proxy reads, needs nothing else of the host's.
 add_library(lockstep_chaos STATIC ${chaos_sources} ${CMAKE_SOURCE_DIR}/src/host/peer/link.cc)
 lockstep_batch_by_folder(lockstep_chaos)
-target_link_libraries(lockstep_chaos PUBLIC lockstep_sim Threads::Threads)
+# The simulation build of base comes first, so that lockstep_client uses it too.
+target_link_libraries(lockstep_chaos PUBLIC lockstep_sim lockstep_base_sim lockstep_client Threads::Threads)
 add_executable(lockstep-chaos run/chaos_main.cc)
 target_link_libraries(lockstep-chaos PRIVATE lockstep_chaos)
 lockstep_install_program(lockstep-chaos tools)
@@ -24,7 +25,7 @@ install(TARGETS lockstepd-bent DESTINATION ${tools_folder}/chaos COMPONENT tools
 # The same with the switchable bugs, which must be found out (ci/faults/chaos_teeth). It is built when it is asked for.
 set(CMAKE_UNITY_BUILD OFF)
 add_library(lockstep_host_sim STATIC EXCLUDE_FROM_ALL ${host_sources})
-target_link_libraries(lockstep_host_sim PUBLIC lockstep_api_sim lockstep_migration_sim lockstep_tls
+target_link_libraries(lockstep_host_sim PUBLIC lockstep_api_sim lockstep_migration_sim lockstep_base_sim lockstep_client
                       Boost::program_options Threads::Threads ${CRYPT} ${ARCHIVE} ${CMAKE_DL_LIBS})
 add_executable(lockstepd-with-bugs EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/src/host/cli/lockstepd_main.cc shim/hardware.cc)
 target_link_libraries(lockstepd-with-bugs PRIVATE lockstep_host_sim)

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "chaos/util/socket.h"
+#include "chaos/util/deadline.h"
 #include "host/peer/link.h"
 
 namespace lockstep::chaos {

@@ -19,8 +19,9 @@
 
 #include "chaos/agent/agent.h"
 #include "chaos/cluster/isolate.h"
-#include "chaos/util/socket.h"
+#include "chaos/util/deadline.h"
 #include "chaos/util/tool.h"
+#include "client/link.h"
 
 namespace lockstep::chaos {
 namespace {
@@ -42,15 +43,15 @@ class AgentCluster : public Cluster {
       return fail(Errc::io, fmt::format("cannot reach the agent of {} at {}:{}: {}", place.name,
                                         place.address, place.agent_port, error.text));
     };
-    Socket socket;
-    if (const Status s = socket.open(place.address, place.agent_port, deadline); !s)
+    auto link = client::Link::open({place.address, place.agent_port}, timeout_at(deadline));
+    if (!link) return silent(link.error());
+    if (const Status s = link->send_all(line + "\n", timeout_at(deadline)); !s)
       return silent(s.error());
-    if (const Status s = socket.send(line + "\n", deadline); !s) return silent(s.error());
     std::string answer;
     while (!answer.ends_with('\n')) {
-      const auto more = socket.receive(answer, deadline);
+      const auto more = link->receive_some(timeout_at(deadline));
       if (!more) return silent(more.error());
-      if (!*more) return silent({Errc::io, "connection closed"});
+      answer += *more;
     }
     answer.pop_back();
     if (!answer.starts_with("ok "))

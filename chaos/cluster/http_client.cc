@@ -2,66 +2,29 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <charconv>
+#include <cctype>
 #include <cstdlib>
-#include <string_view>
+#include <utility>
+
+#include "chaos/util/deadline.h"
 
 namespace lockstep::chaos {
 namespace {
 
 using sim::Fate;
 
-bool same_name(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  };
-  return std::ranges::equal(a, b, {}, lower, lower);
-}
-
-// "HTTP/1.1 200 OK" and the header lines, without the empty one.
-void read_head(std::string_view head, api::Response& response) {
-  response.status = 0;
-  if (head.size() >= 12) std::from_chars(head.data() + 9, head.data() + 12, response.status);
-  while (true) {
-    const std::size_t line_end = head.find("\r\n");
-    if (line_end == std::string_view::npos) return;
-    head.remove_prefix(line_end + 2);
-    const auto line = head.substr(0, head.find("\r\n"));
-    const std::size_t colon = line.find(": ");
-    if (colon != std::string_view::npos)
-      response.headers.emplace_back(line.substr(0, colon), line.substr(colon + 2));
+// The workloads compare header names as the node spells them, such as X-Rqlite-Served-By.
+api::Response response_of(client::Answer answer) {
+  api::Response response{.status = answer.status, .headers = {}, .body = std::move(answer.body)};
+  for (auto& [name, value] : answer.headers) {
+    for (std::size_t i = 0; i < name.size(); ++i)
+      if (i == 0 || name[i - 1] == '-') name[i] = static_cast<char>(std::toupper(name[i]));
+    response.headers.emplace_back(std::move(name), std::move(value));
   }
-}
-
-std::size_t body_bytes(const api::Response& response) {
-  std::size_t bytes = 0;
-  for (const auto& [name, value] : response.headers) {
-    if (same_name(name, "Content-Length"))
-      std::from_chars(value.data(), value.data() + value.size(), bytes);
-  }
-  return bytes;
+  return response;
 }
 
 }  // namespace
-
-Result<api::Response> receive(Socket& socket, Deadline deadline) {
-  std::string bytes;
-  std::size_t head = std::string::npos;
-  while ((head = bytes.find("\r\n\r\n")) == std::string::npos) {
-    TRY_ASSIGN(const bool more, socket.receive(bytes, deadline));
-    if (!more) return fail(Errc::io, "connection closed");
-  }
-  api::Response response;
-  read_head(std::string_view(bytes).substr(0, head), response);
-  const std::size_t size = head + 4 + body_bytes(response);
-  while (bytes.size() < size) {
-    TRY_ASSIGN(const bool more, socket.receive(bytes, deadline));
-    if (!more) return fail(Errc::io, "connection closed");
-  }
-  response.body = bytes.substr(head + 4, size - head - 4);
-  return response;
-}
 
 std::string bytes_of(const api::Request& request, const Place& place) {
   std::string bytes =
@@ -73,13 +36,21 @@ std::string bytes_of(const api::Request& request, const Place& place) {
 
 sim::Exchange HttpClient::ask(const api::Request& request, Duration timeout) {
   const Deadline deadline = std::chrono::steady_clock::now() + timeout;
-  // Nothing was sent as long as there is no connection.
-  if (!socket_.fresh() && !socket_.open(place_.address, place_.http_port, deadline))
-    return {.fate = Fate::refused, .response = {}};
-  const Status sent = socket_.send(bytes_of(request, place_), deadline);
-  auto response = sent ? receive(socket_, deadline) : std::unexpected(sent.error());
-  if (response) return {.fate = Fate::answered, .response = std::move(*response)};
-  socket_.close();
+  if (!connection_ || !connection_->usable()) {
+    connection_.reset();
+    auto opened =
+        client::HttpConnection::open({place_.address, place_.http_port}, timeout_at(deadline));
+    // Nothing was sent as long as there is no connection.
+    if (!opened) return {.fate = Fate::refused, .response = {}};
+    connection_ = std::move(*opened);
+  }
+  auto answer = connection_->exchange({.method = request.method,
+                                       .target = request.target,
+                                       .headers = {request.headers.begin(), request.headers.end()},
+                                       .body = request.body},
+                                      timeout_at(deadline));
+  if (answer) return {.fate = Fate::answered, .response = response_of(std::move(*answer))};
+  connection_.reset();
   return {.fate = Fate::timed_out, .response = {}};
 }
 

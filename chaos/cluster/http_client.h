@@ -2,9 +2,12 @@
 // as the simulator's clients are told: answered, certainly not executed, or nobody knows.
 #pragma once
 
+#include <optional>
+#include <string>
+
 #include "api/handler.h"
 #include "chaos/cluster/cluster.h"
-#include "chaos/util/socket.h"
+#include "client/http.h"
 #include "sim/world/client_link.h"
 
 namespace lockstep::chaos {
@@ -13,12 +16,12 @@ class HttpClient {
  public:
   // `place` outlives it.
   explicit HttpClient(const Place& place) : place_(place) {}
-  // Waits at most `timeout`, from connecting to the last byte of the answer.
+  // Gives up if the response has not begun within `timeout`, or then pauses for that long.
   sim::Exchange ask(const api::Request& request, Duration timeout);
 
  private:
   const Place& place_;
-  Socket socket_;
+  std::optional<client::HttpConnection> connection_;
 };
 
 // GET of one page by a connection of its own; the body, if the status is 200.
@@ -30,8 +33,6 @@ std::optional<double> get_metric(const Place& place, const std::string& name);
 
 // A request as it is sent.
 std::string bytes_of(const api::Request& request, const Place& place);
-// The next answer, whole. Errc::io, Errc::timeout: socket.h.
-Result<api::Response> receive(Socket& socket, Deadline deadline);
 
 // One request by a connection of its own: status and body, if the status is 2xx. Errc::refused: it
 // is another one, or there was no answer in time.

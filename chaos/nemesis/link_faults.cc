@@ -5,6 +5,7 @@
 
 #include "chaos/cluster/http_client.h"
 #include "chaos/nemesis/nemesis.h"
+#include "client/socket.h"
 
 namespace lockstep::chaos {
 
@@ -50,9 +51,9 @@ void Nemesis::cut_four(const std::vector<std::pair<std::size_t, std::size_t>>& a
 void Nemesis::unplug(std::size_t node) {
   if (!await_ready()) return;
   const Place& place = place_of(node);
-  const auto connect = [&place] {
-    return Socket().open(place.address, place.http_port,
-                         std::chrono::steady_clock::now() + milliseconds(100));
+  const auto connect = [&place]() -> Status {
+    TRY(client::connect_to({place.address, place.http_port}, {.silence = milliseconds(100)}));
+    return {};
   };
   play(
       place.name, [&] { return ask(node, "unplug"); },

@@ -1,11 +1,12 @@
 // Faults that leave a node whole and make its life hard: too little processor, and bad clients.
 #include <fmt/format.h>
 
-#include <array>
 #include <thread>
+#include <vector>
 
 #include "chaos/cluster/http_client.h"
 #include "chaos/nemesis/nemesis.h"
+#include "client/answer_parser.h"
 
 namespace lockstep::chaos {
 namespace {
@@ -19,23 +20,24 @@ class Crowd {
 
   // A failure is Errc::refused throughout: it is the node's doing, not this machine's.
   Result<std::string> begin(std::string_view bytes) {
-    for (Socket& each : sockets_) TRY(each.open(place_.address, place_.http_port, soon()));
+    while (links_.size() < kSize) {
+      TRY_ASSIGN(client::Link link, client::Link::open({place_.address, place_.http_port}, kSoon));
+      links_.push_back(std::move(link));
+    }
     TRY(send(bytes));
     return fmt::format("{} clients have sent {} bytes each", kSize, bytes.size());
   }
   Status send(std::string_view bytes) {
-    for (Socket& each : sockets_)
-      if (!each.send(bytes, soon())) return fail(Errc::refused, "the node closed a connection");
+    for (client::Link& each : links_)
+      if (!each.send_all(bytes, kSoon)) return fail(Errc::refused, "the node closed a connection");
     return {};
   }
   Result<std::string> take_answers() {
-    for (Socket& each : sockets_)
-      if (!receive(each, soon())) return fail(Errc::refused, "a client received no response");
+    for (client::Link& each : links_)
+      if (!receive_response(each)) return fail(Errc::refused, "a client received no response");
     return "every client received a complete response";
   }
-  void leave() {
-    for (Socket& each : sockets_) each.close();
-  }
+  void leave() { links_.clear(); }
   // Whether the node, by its own count, has them or is rid of them.
   [[nodiscard]] Result<std::string> seen(bool there) const {
     const auto open = get_metric(place_, "lockstep_http_connections");
@@ -46,11 +48,21 @@ class Crowd {
   }
 
  private:
-  static constexpr int kSize = 32;
-  static Deadline soon() { return Steady::now() + seconds(3); }
+  static constexpr std::size_t kSize = 32;
+  static constexpr client::Patience kSoon{.silence = seconds(3)};
+
+  static Status receive_response(client::Link& link) {
+    const client::Receiver keep_body;
+    client::AnswerParser parser(keep_body);
+    while (!parser.done()) {
+      TRY_ASSIGN(const std::string bytes, link.receive_some(kSoon));
+      TRY(parser.put(bytes));
+    }
+    return {};
+  }
 
   const Place& place_;
-  std::array<Socket, kSize> sockets_;
+  std::vector<client::Link> links_;
 };
 
 // The mean of some, each at another moment.

@@ -13,7 +13,7 @@
 #include "base/rng.h"
 #include "chaos/cluster/cluster.h"
 #include "chaos/nemesis/journal.h"
-#include "chaos/util/socket.h"
+#include "chaos/util/deadline.h"
 #include "chaos/workload/verdict.h"
 #include "chaos/workload/workload.h"
 #include "sim/run/scenario/story.h"

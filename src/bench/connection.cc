@@ -2,21 +2,12 @@
 
 #include <poll.h>
 
-#include <charconv>
 #include <utility>
 
 namespace lockstep::bench {
 namespace {
 
-// Value of a header in a lower-cased head, or empty.
-std::string_view header(std::string_view head, std::string_view name) {
-  const std::size_t at = head.find(name);
-  if (at == std::string_view::npos) return {};
-  auto value = head.substr(at + name.size());
-  value = value.substr(0, value.find("\r\n"));
-  while (!value.empty() && value.front() == ' ') value.remove_prefix(1);
-  return value;
-}
+const client::Receiver kKeepBody;
 
 }  // namespace
 
@@ -27,8 +18,7 @@ Result<Connection> Connection::open(const HostPort& address,
 }
 
 Status Connection::send(std::string_view request) {
-  in_.clear();
-  head_bytes_ = body_bytes_ = 0;
+  parser_ = std::make_unique<client::AnswerParser>(kKeepBody);
   unsent_.assign(request);
   return on_writable();
 }
@@ -48,33 +38,15 @@ Result<bool> Connection::on_readable() {
     TRY_ASSIGN(const auto got, link_.receive(buffer));
     if (got.ended) return fail(Errc::io, "the server closed the connection");
     if (got.wants != 0) return false;
-    in_.append(buffer, got.bytes);
-    if (complete()) return true;
+    if (!parser_ || parser_->done())
+      return fail(Errc::io, "the server sent an unrequested response");
+    TRY(parser_->put({buffer, got.bytes}));
+    if (parser_->done()) return true;
   }
-}
-
-bool Connection::complete() {
-  if (head_bytes_ == 0) {
-    const std::size_t end = in_.find("\r\n\r\n");
-    if (end == std::string::npos) return false;
-    head_bytes_ = end + 4;
-    std::string head = in_.substr(0, end + 2);
-    for (char& c : head)
-      if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-    const auto length = header(head, "\r\ncontent-length:");
-    std::from_chars(length.data(), length.data() + length.size(), body_bytes_);
-  }
-  return in_.size() >= head_bytes_ + body_bytes_;
 }
 
 Reply Connection::reply() const {
-  Reply reply;
-  // "HTTP/1.1 200 OK"
-  const auto space = in_.find(' ');
-  if (space != std::string::npos && in_.size() >= space + 4)
-    std::from_chars(in_.data() + space + 1, in_.data() + space + 4, reply.status);
-  reply.body = std::string_view(in_).substr(head_bytes_, body_bytes_);
-  return reply;
+  return {.status = parser_->answer().status, .body = parser_->answer().body};
 }
 
 Result<Reply> Connection::exchange(std::string_view request) {

@@ -1,6 +1,5 @@
 // Connection: one kept-alive HTTP/1.1 connection that sends one prepared request at a time and
-// recognises the end of its answer. Just enough HTTP for a load generator: Content-Length answers
-// only. Non-blocking; single-threaded.
+// recognises the end of its answer. Non-blocking; single-threaded.
 #pragma once
 
 #include <memory>
@@ -10,6 +9,7 @@
 
 #include "base/host_port.h"
 #include "base/result.h"
+#include "client/answer_parser.h"
 #include "client/link.h"
 
 namespace lockstep::bench {
@@ -38,13 +38,10 @@ class Connection {
 
  private:
   explicit Connection(client::Link link) : link_(std::move(link)) {}
-  bool complete();
 
   client::Link link_;
   std::string unsent_;
-  std::string in_;
-  std::size_t head_bytes_ = 0;  // 0: the head is not complete
-  std::size_t body_bytes_ = 0;
+  std::unique_ptr<client::AnswerParser> parser_;  // Null before the first request.
 };
 
 }  // namespace lockstep::bench

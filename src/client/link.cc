@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <utility>
@@ -71,6 +72,26 @@ Result<Link::Moved> Link::receive(std::span<char> room) {
 Result<Link::Moved> Link::send(std::string_view bytes) {
   if (channel_) return judge(channel_->write(bytes));
   return judge_plain(::send(descriptor(), bytes.data(), bytes.size(), MSG_NOSIGNAL), POLLOUT);
+}
+
+Status Link::send_all(std::string_view bytes, const Patience& patience) {
+  while (!bytes.empty()) {
+    TRY_ASSIGN(const Moved sent, send(bytes));
+    if (sent.ended) return fail(Errc::io, "the server closed the connection");
+    if (sent.wants != 0) TRY(wait_for(descriptor(), sent.wants, patience));
+    bytes.remove_prefix(sent.bytes);
+  }
+  return {};
+}
+
+Result<std::string> Link::receive_some(const Patience& patience) {
+  std::array<char, 16384> room{};
+  while (true) {
+    TRY_ASSIGN(const Moved got, receive(room));
+    if (got.ended) return fail(Errc::io, "the server closed the connection");
+    if (got.wants == 0) return std::string(room.data(), got.bytes);
+    TRY(wait_for(descriptor(), got.wants, patience));
+  }
 }
 
 // Over TLS bytes may have come that are nobody's answer: tickets for the next connection.

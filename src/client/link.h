@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "base/host_port.h"
@@ -33,6 +34,11 @@ class Link {
   // An Error ends the link. After `wants`, the next call of send() must begin with the same bytes.
   Result<Moved> receive(std::span<char> room);
   Result<Moved> send(std::string_view bytes);
+
+  // Blocks until all bytes are sent. Errc::timeout: the other side accepted none for too long.
+  Status send_all(std::string_view bytes, const Patience& patience);
+  // Blocks until some bytes arrive, and returns them. Errc::io: the connection has ended.
+  Result<std::string> receive_some(const Patience& patience);
 
   // Nobody has closed it, or sent anything that was not asked for.
   [[nodiscard]] bool is_quiet();

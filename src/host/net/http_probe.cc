@@ -6,12 +6,12 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/write.hpp>
-#include <charconv>
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include "api/request/access.h"
+#include "client/answer_parser.h"
 #include "host/net/https_client.h"
 #include "host/net/stream.h"
 #include "host/runtime/loop.h"
@@ -138,18 +138,19 @@ bool wants_https(const ProbeResult& answer) {
 }
 
 ProbeResult parse_http_answer(std::string_view bytes) {
-  const ProbeResult not_http{.kind = ProbeResult::Kind::not_http,
-                             .why = "the response is not HTTP (this may be a Raft port)"};
-  if (!bytes.starts_with("HTTP/1.") || bytes.size() < 12) return not_http;
-  unsigned status = 0;
-  const auto [end, error] = std::from_chars(bytes.data() + 9, bytes.data() + 12, status);
-  if (error != std::errc() || end != bytes.data() + 12) return not_http;
-  const std::size_t body = bytes.find("\r\n\r\n");
-  if (body == std::string_view::npos) return not_http;
+  const client::Receiver keep_body;
+  client::AnswerParser parser(keep_body);
+  Status parsed = parser.put(bytes);
+  if (parsed && !parser.done()) parsed = parser.end();
+  client::Answer& answer = parser.answer();
+  if (answer.status == 0)
+    return {.kind = ProbeResult::Kind::not_http,
+            .why = "the response is not HTTP (this may be a Raft port)"};
+  if (!parsed) return {.why = "the response is incomplete or malformed: " + parsed.error().text};
   return {.kind = ProbeResult::Kind::http,
-          .status = status,
-          .body = std::string(bytes.substr(body + 4)),
-          .why = "HTTP status " + std::to_string(status)};
+          .status = answer.status,
+          .body = std::move(answer.body),
+          .why = "HTTP status " + std::to_string(answer.status)};
 }
 
 }  // namespace lockstep::host

@@ -46,7 +46,8 @@ void http_probe(Loop& loop, const HostPort& address, const ProbeQuestion& questi
 // What a server of HTTPS says to who speaks plain HTTP.
 bool wants_https(const ProbeResult& answer);
 
-// Takes a whole HTTP/1.x answer apart; not_http if it is none.
+// Parses all that a server sent. The kind is not_http without a status line, and silent if the
+// response is cut off.
 ProbeResult parse_http_answer(std::string_view bytes);
 
 }  // namespace lockstep::host

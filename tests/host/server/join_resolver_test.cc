@@ -249,6 +249,8 @@ TEST(HttpProbe, answers_are_told_apart) {
   EXPECT_EQ(good.body, "body");
   for (const char* bad : {"", "HTTP/1.1", "HTTP/1.1 2x0 OK\r\n\r\n", "SSH-2.0\r\n\r\n"})
     EXPECT_EQ(parse_http_answer(bad).kind, Kind::not_http) << bad;
+  EXPECT_EQ(parse_http_answer("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nbody").kind,
+            Kind::silent);
 }
 
 }  // namespace THIS_FILE
