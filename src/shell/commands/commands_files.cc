@@ -6,13 +6,13 @@
 #include <charconv>
 #include <cstdio>
 #include <cstring>
+#include <functional>
 #include <memory>
 #include <utility>
 
 #include "shell/commands/commands.h"
 #include "shell/commands/shell.h"
 #include "shell/output/progress.h"
-#include "shell/session/dump.h"
 #include "shell/session/import.h"
 #include "shell/session/restore.h"
 #include "shell/util/input_file.h"
@@ -23,11 +23,6 @@ namespace lockstep::shell {
 namespace {
 
 using client::Answer;
-
-// The node has no such endpoint, or not yet.
-bool is_missing(const Answer& answer) {
-  return answer.status == 404 || answer.status == 501;
-}
 
 Status backup(Shell& shell, const Arguments& arguments) {
   Session& session = shell.session();
@@ -79,18 +74,18 @@ std::vector<std::string> names_of(std::span<const std::string> arguments) {
   return names;
 }
 
-Status dump_into(Session& session, const std::vector<std::string>& tables, const DumpTarget& into) {
+Status dump_into(Session& session, const std::vector<std::string>& tables,
+                 const std::function<Status(std::string_view)>& write) {
   std::string target = "/db/backup?fmt=sql";
   for (const std::string& each : tables)
     target += (&each == &tables.front() ? "&tables=" : "%2C") + url_escaped(each);
   const client::Receiver receiver = [&](const Answer&, std::string_view piece) {
-    return into.write(piece);
+    return write(piece);
   };
   TRY_ASSIGN(const Answer answer, session.nodes.ask({.target = target}, session.long_patience(),
                                                     client::Repeat::never, receiver));
   if (answer.status == 200) return {};
-  if (!is_missing(answer)) return fail(Errc::refused, session.refusal(answer, "backup"));
-  return dump(session, tables, into);
+  return fail(Errc::refused, session.refusal(answer, "backup"));
 }
 
 // Without a file it goes where results go, once it is complete.
@@ -104,12 +99,7 @@ Status dump_to_output(Session& session) {
     if (std::fwrite(text.data(), 1, text.size(), file.get()) != text.size()) return failure();
     return {};
   };
-  const auto clear = [&]() -> Status {
-    if (std::fflush(file.get()) != 0 || ::ftruncate(::fileno(file.get()), 0) != 0) return failure();
-    std::rewind(file.get());
-    return {};
-  };
-  TRY(dump_into(session, {}, {.write = write, .clear = clear}));
+  TRY(dump_into(session, {}, write));
   if (std::fflush(file.get()) != 0) return failure();
   std::rewind(file.get());
   std::string piece(1u << 16, '\0');
@@ -139,8 +129,7 @@ Status dump_database(Shell& shell, const Arguments& arguments) {
       progress.add(text.size());
       return file.write(text);
     };
-    TRY(dump_into(session, names_of(std::span(arguments).subspan(1)),
-                  {.write = write, .clear = [&] { return file.clear(); }}));
+    TRY(dump_into(session, names_of(std::span(arguments).subspan(1)), write));
   }
   TRY(file.complete());
   session.output.write("SQL text file written successfully\n");

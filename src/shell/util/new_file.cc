@@ -53,12 +53,6 @@ Status NewFile::write(std::string_view bytes) {
   return {};
 }
 
-Status NewFile::clear() {
-  if (std::fflush(file_) != 0 || ::ftruncate(::fileno(file_), 0) != 0) return failure();
-  std::rewind(file_);
-  return {};
-}
-
 Status NewFile::complete() {
   if (std::fflush(file_) != 0 || ::fsync(::fileno(file_)) != 0) return failure();
   const auto move = [&]() -> Status {

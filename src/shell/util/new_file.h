@@ -22,8 +22,6 @@ class NewFile {
 
   // Errc::io: the disk takes no more, for the reason in the text.
   Status write(std::string_view bytes);
-  // Begins again with an empty file.
-  Status clear();
   // If the old or the new file is a SQLite database, this also removes the old side files.
   Status complete();
 
