@@ -249,7 +249,7 @@ void Node::raise_version(wire::ClusterVersion version, std::move_only_function<v
 }
 
 void Node::recovery_finished() {
-  state_->consensus.end_recovery();
+  state_->consensus.identity().end_recovery();
 }
 
 void Node::meet(const std::vector<std::string>& addresses) {

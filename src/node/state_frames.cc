@@ -104,14 +104,15 @@ bool Node::State::receive(Result<wire::Frame> decoded) {
   if (failed) return false;
   auto frame = doorkeeper.admit(
       std::move(decoded),
-      {options.self, consensus.cluster(), consensus.other_names(), consensus.core().membership(),
-       consensus.since(), consensus.was_nameless(),
-       [this](const wire::Frame& each) { return consensus.is_mending(each); }, options.versions});
+      {options.self, consensus.identity().cluster(), consensus.identity().other_ids(),
+       consensus.core().membership(), consensus.since(), consensus.identity().had_no_id(),
+       [this](const wire::Frame& each) { return consensus.identity().is_repair_request(each); },
+       options.versions});
   if (!frame) {
     if (doorkeeper.claim()) claims.heed(*doorkeeper.claim(), founding.is_listening());
     return false;
   }
-  const bool same = consensus.is_own(frame->cluster);
+  const bool same = consensus.identity().is_own(frame->cluster);
   frame->from == options.self ? heed_namesake(*frame) : heed(*frame, same);
   return same && !frame->cluster.is_nil();
 }
@@ -127,8 +128,9 @@ void Node::State::heed_namesake(wire::Frame& frame) {
     joiner.on_reply({frame.from, frame.reply_to, frame.cluster}, *reply);
   const auto* ask = std::get_if<wire::JoinAsk>(&frame.body);
   // Another cluster may give its nodes the same names: that is no copy, and its data is its own.
-  const bool tells = !frame.cluster.is_nil() && !consensus.cluster().is_nil();
-  if (tells && !consensus.is_own(frame.cluster) && frame.cluster != consensus.recovered_from()) {
+  const bool tells = !frame.cluster.is_nil() && !consensus.identity().cluster().is_nil();
+  if (tells && !consensus.identity().is_own(frame.cluster) &&
+      frame.cluster != consensus.identity().recovered_from()) {
     if (ask != nullptr) membership.on_join_ask(frame.cluster, *ask);
     return;
   }
@@ -150,7 +152,8 @@ void Node::State::heed(wire::Frame& frame, bool same) {
     return FrameVisitor{*this, frame.from, frame.reply_to,
                         frame.cluster}(std::get<wire::JoinAsk>(frame.body));
   }
-  if (!same && consensus.is_mending(frame)) consensus.note_mending(frame.from);
+  if (!same && consensus.identity().is_repair_request(frame))
+    consensus.identity().note_repair_request(frame.from);
   const bool noted = same || member == nullptr;
   if (noted && !consensus.note_sender(frame.from, frame.reply_to, frame.cluster)) {
     doorkeeper.turn_away_copy(frame, consensus.address_of(frame.from));

@@ -19,7 +19,7 @@ NodeStatus Node::State::status() const {
   status.self = options.self;
   status.raft_addr = options.raft_addr;
   status.api_addr = options.api_addr;
-  status.cluster = consensus.cluster();
+  status.cluster = consensus.identity().cluster();
   status.holds_data = !is_new || !core.membership().members.empty();
   status.role = core.role();
   status.voter = core.membership().is_voter(options.self);
@@ -45,7 +45,7 @@ NodeStatus Node::State::status() const {
   status.disk_full = log_full || database_full;
   status.removed = joiner.was_removed();
   status.was_member = joiner.was_member();
-  status.recovering = consensus.is_recovering();
+  status.recovering = consensus.identity().is_recovering();
   if (const auto error = out_of_service()) status.out_of_service = error->text;
   const bool settled = joiner.is_settled() || LOCKSTEP_BUG(ready_before_voter);
   status.ready = is_in_touch() && readiness.caught_up() && settled && !out_of_service() &&
@@ -234,7 +234,7 @@ std::string Node::State::waits_for() const {
     return "a Raft log write that has been pending for at least " + to_string(kTouchLost) +
            " (stalled disk or out of memory)";
   if (!is_in_touch()) return "contact from the leader, node " + core.leader()->value;
-  if (consensus.is_recovering())
+  if (consensus.identity().is_recovering())
     return "the forced recovery in raft/peers.json to commit; if the cluster is running without a "
            "recovery, delete the file and restart this node";
   if (fetcher.busy()) return "a snapshot" + (no_image.empty() ? "" : ": " + no_image);

@@ -5,7 +5,6 @@
 
 #include "base/check.h"
 #include "node/common/settings.h"
-#include "node/startup/recovery.h"
 #include "wire/frames.h"
 
 namespace lockstep::node {
@@ -30,30 +29,24 @@ namespace {
 // A disk may be as slow as this, and works.
 constexpr std::uint64_t kSlowDiskBytesPerMs = 10'000;
 
-LogIndex last_membership_of(ClusterId cluster, const raft::Recovered& recovered) {
-  LogIndex last = recovered.base_membership.cluster == cluster ? recovered.base.index : LogIndex{};
-  for (const auto& [index, membership] : recovered.memberships)
-    if (membership.cluster == cluster) last = index;
-  return last;
-}
-
 }  // namespace
 
 Consensus::Consensus(env::Env env, Options options, storage::RaftLog& log, storage::VoteFile& vote,
                      raft::Recovered recovered, Listener listener)
+    : Consensus({options.cluster, recovered}, env, std::move(options), log, vote,
+                std::move(recovered), std::move(listener)) {}
+
+Consensus::Consensus(const ClusterIdentity::Stored& stored, env::Env env, Options&& options,
+                     storage::RaftLog& log, storage::VoteFile& vote, raft::Recovered&& recovered,
+                     Listener&& listener)
     : env_(env),
       self_(options.raft.self),
       raft_addr_(std::move(options.raft_addr)),
-      cluster_(options.cluster.id),
       since_(options.since),
-      recovered_from_(options.cluster.recovered_from),
-      recovery_(options.cluster.recovery),
-      recovering_(options.cluster.recovering),
-      recovered_after_(last_membership_of(recovered_from_, recovered)),
-      named_at_(last_membership_of(cluster_, recovered)),
-      recover_members_(std::move(options.recover_members)),
       log_(log),
       core_(options.raft, options.seed, std::move(recovered), env.clock.now()),
+      identity_(core_, stored, std::move(options.recover_members),
+                [this](ClusterId cluster) { store_cluster_id(cluster); }),
       events_(env.log, self_, core_, options.leader_changes),
       cache_(options.cache_bytes_max),
       writer_(env, log, vote, options.log_batch_bytes_max,
@@ -145,7 +138,7 @@ void Consensus::admit(const storage::VoteFile::Admission& admission, ClusterId c
                    storage::VoteFile& vote) { return vote.store_admission(admission, cluster); },
                [this, admission, cluster, done = std::move(done)]() mutable {
                  core_.set_fence(admission.fence);
-                 cluster_ = cluster;
+                 identity_.admitted(cluster);
                  since_ = admission.since;
                  done();
                });
@@ -160,98 +153,13 @@ void Consensus::keep_claims(bool founded_alone, ClusterId claimed_by) {
   });
 }
 
-bool Consensus::is_by_recovery(ClusterId name) const {
-  return name != recovered_from_ && is_name_by_recovery(recovery_, name);
-}
-
-bool Consensus::is_recovering() const {
-  if (!recovering_) return false;
-  // What is known to be committed right after a start may be far behind; and what is not durable
-  // here yet, this node may forget again.
-  const LogIndex kept = core_.apply_limit();
-  return kept <= recovered_after_ || !is_by_recovery(core_.membership_at(kept).cluster);
-}
-
-void Consensus::end_recovery() {
-  if (!recovering_ || is_recovering()) return;
-  recovering_ = false;
-  keep_name();
-}
-
-// The same file was given a second time, and this node knew of the first only by its log, where it
-// comes by the name that the second one gave.
-void Consensus::follow_name() {
-  if (recovering_ || cluster_.is_nil() || core_.commit() < core_.fence().index) return;
-  const ClusterId name = committed_membership().cluster;
-  if (name == cluster_ || !is_by_recovery(name)) return;
-  if (core_.membership_index_at(core_.commit()) > named_at_) keep_name();
-}
-
-void Consensus::keep_name() {
-  cluster_ = committed_membership().cluster;
-  named_at_ = core_.membership_index_at(core_.commit());
-  writer_.note([cluster = cluster_](storage::VoteFile& vote) {
+void Consensus::store_cluster_id(ClusterId cluster) {
+  writer_.note([cluster](storage::VoteFile& vote) {
     auto kept = vote.cluster();
     kept.id = cluster;
     kept.recovering = false;
     return vote.store_cluster(kept);
   });
-}
-
-// The name that the recovery has given the cluster, as far as this node's log goes, committed or
-// not; nil if it has none there.
-ClusterId Consensus::name_in_log() const {
-  const ClusterId name = core_.is_recovering() ? ClusterId{} : core_.membership().cluster;
-  return is_by_recovery(name) ? name : ClusterId{};
-}
-
-bool Consensus::is_mending(const wire::Frame& frame) const {
-  const bool asks = std::holds_alternative<wire::LogAsk>(frame.body) ||
-                    std::holds_alternative<wire::ImageAsk>(frame.body) ||
-                    std::holds_alternative<wire::PieceReply>(frame.body);
-  const bool of_before =
-      !recovery_.is_nil() && !recovered_from_.is_nil() && frame.cluster == recovered_from_;
-  return asks && of_before && core_.membership().find(frame.from) != nullptr &&
-         !core_.membership().has_replaced(frame.from, frame.since);
-}
-
-// Members of the recovery know what they call it; those who came later only what their log says,
-// and who mends its storage what it was called before.
-ClusterId Consensus::cluster_for(const NodeId& to, const wire::FrameBody& body) const {
-  const auto* piece = std::get_if<wire::Piece>(&body);
-  const bool mends = std::holds_alternative<wire::LogReply>(body) ||
-                     (piece != nullptr && piece->track == wire::Track::requests) ||
-                     std::holds_alternative<wire::ImageReply>(body);
-  if (mends && mending_.contains(to)) return recovered_from_;
-  if (by_recovery_.contains(to)) return recovery_;
-  const bool later = is_recovering() && recover_members_.find(to) == nullptr;
-  return later && !name_in_log().is_nil() ? name_in_log() : cluster();
-}
-
-std::array<ClusterId, 2> Consensus::other_names() const {
-  return {recovery_, is_recovering() ? name_in_log() : ClusterId{}};
-}
-
-bool Consensus::was_nameless() const {
-  const LogIndex first = std::max(core_.first_index().prev(), LogIndex{1});
-  if (core_.last_index() < first) return false;
-  const raft::Membership& oldest = core_.membership_at(first);
-  return !oldest.members.empty() && oldest.cluster.is_nil();
-}
-
-bool Consensus::is_own(ClusterId cluster) const {
-  if (cluster == this->cluster()) return true;
-  return !cluster.is_nil() && (cluster == other_names()[0] || cluster == other_names()[1]);
-}
-
-ClusterId Consensus::cluster() const {
-  if (recovering_) return is_recovering() ? recovery_ : committed_membership().cluster;
-  if (!cluster_.is_nil()) return cluster_;
-  // The founding entry is the same on every founder: no other can take its place.
-  const bool founder = core_.first_index() == LogIndex{1} && core_.last_index() >= LogIndex{1} &&
-                       core_.commit() == LogIndex{};
-  if (founder) return core_.membership_at(LogIndex{1}).cluster;
-  return committed_membership().cluster;
 }
 
 const raft::Membership& Consensus::committed_membership() const {
@@ -320,7 +228,7 @@ void Consensus::carry_out(raft::Effects& effects) {
   for (const auto& refused : effects.refused) listener_.refused(refused);
   for (const auto& granted : effects.reads) listener_.read_granted(granted);
   if (effects.contradicted) listener_.contradicted();
-  follow_name();
+  identity_.follow_log();
   if (effects.image_wanted) listener_.image_wanted(*effects.image_wanted);
   if (effects.apply_more) listener_.apply_more();
 }

@@ -4,7 +4,6 @@
 // consensus_posts.cc: what goes to other nodes.
 #pragma once
 
-#include <array>
 #include <functional>
 #include <map>
 #include <set>
@@ -13,6 +12,7 @@
 #include "env/env.h"
 #include "node/common/leader_changes.h"
 #include "node/common/lifeline.h"
+#include "node/consensus/cluster_identity.h"
 #include "node/consensus/entry_cache.h"
 #include "node/consensus/log_writer.h"
 #include "node/consensus/raft_event_log.h"
@@ -110,30 +110,13 @@ class Consensus {
   // How long the oldest write that is under way has been so, but for the time that its length
   // accounts for; zero if none is.
   [[nodiscard]] Duration disk_waits() const;
-  // The cluster that this node belongs to; nil if to none, or to one without a name. It is what the
-  // node was told when it was let in, or else what the log says for certain.
-  [[nodiscard]] ClusterId cluster() const;
-  // The cluster that this one went on from after its quorum was lost for good; nil if none.
-  [[nodiscard]] ClusterId recovered_from() const { return recovered_from_; }
+  [[nodiscard]] ClusterIdentity& identity() { return identity_; }
+  [[nodiscard]] const ClusterIdentity& identity() const { return identity_; }
   // Since when this node is a member, as far as it was told (raft::Member::since).
   [[nodiscard]] raft::Position since() const { return since_; }
   // Its place is another one's by now, who was let in later under the same id: what the log says of
   // that id is not of this node.
   [[nodiscard]] bool is_replaced() const { return core_.membership().has_replaced(self_, since_); }
-  // What else it is called: by members of its last recovery among themselves, and, while that is
-  // not known to be over, by this node's log. Nil: nothing.
-  [[nodiscard]] std::array<ClusterId, 2> other_names() const;
-  // The log still knows members of a cluster without a name.
-  [[nodiscard]] bool was_nameless() const;
-  // Whether `cluster` means this node's, by any of its names.
-  [[nodiscard]] bool is_own(ClusterId cluster) const;
-  // Whether a frame is of a member of the last recovery that has to mend its storage before it can
-  // take part, and knows its cluster by the name of before only.
-  [[nodiscard]] bool is_mending(const wire::Frame& frame) const;
-  // A recovery is asked for (NodeOptions::recover_members), and not committed yet.
-  [[nodiscard]] bool is_recovering() const;
-  // The recovery is over, and asked for no more.
-  void end_recovery();
   // The newest membership that is committed as far as this node knows, and where it stands.
   [[nodiscard]] const raft::Membership& committed_membership() const;
   // Whether the cluster enforces foreign keys (node/common/settings.h); nullopt: it has not settled
@@ -157,10 +140,13 @@ class Consensus {
   // A frame came from `id`, which says that it listens at `address` and belongs to `cluster`.
   // False: see AddressBook::note().
   [[nodiscard]] bool note_sender(const NodeId& id, const std::string& address, ClusterId cluster);
-  // `id` is_mending(), and asked for a part of log or database: it is answered as it asks.
-  void note_mending(const NodeId& id) { mending_.insert(id); }
 
  private:
+  // The core consumes `recovered`, so `stored` is derived from it first.
+  Consensus(const ClusterIdentity::Stored& stored, env::Env env, Options&& options,
+            storage::RaftLog& log, storage::VoteFile& vote, raft::Recovered&& recovered,
+            Listener&& listener);
+
   template <class Step>
   void step(Step step);
   void carry_out(raft::Effects& effects);
@@ -172,11 +158,7 @@ class Consensus {
                                   const wire::FrameBody& body) const;
   void persisted(Ticket ticket);
   void set_deadline(TimePoint deadline);
-  [[nodiscard]] ClusterId cluster_for(const NodeId& to, const wire::FrameBody& body) const;
-  [[nodiscard]] ClusterId name_in_log() const;
-  [[nodiscard]] bool is_by_recovery(ClusterId name) const;
-  void follow_name();
-  void keep_name();
+  void store_cluster_id(ClusterId cluster);
   friend class ElectionHold;
   void hold_elections(bool held);
   void look_at_deadline();
@@ -184,19 +166,10 @@ class Consensus {
   env::Env env_;
   const NodeId self_;
   const std::string raft_addr_;
-  ClusterId cluster_;
   raft::Position since_;
-  const ClusterId recovered_from_;
-  const ClusterId recovery_;
-  bool recovering_;
-  const LogIndex recovered_after_;  // the last membership before the recovery, as the log had it
-  LogIndex named_at_;               // the last one by the name `cluster_`, likewise
-  const raft::Membership recover_members_;
-  // Members that know their cluster by the name of its recovery alone: so they are spoken to.
-  std::set<NodeId> by_recovery_;
-  std::set<NodeId> mending_;
   storage::RaftLog& log_;
   raft::Core core_;
+  ClusterIdentity identity_;
   RaftEventLog events_;
   EntryCache cache_;
   LogWriter writer_;

@@ -112,7 +112,7 @@ void Consensus::post(const NodeId& to, wire::FrameBody body) {
 void Consensus::post_to(const std::string& address, const NodeId& to, wire::FrameBody body) {
   if (address.empty()) return;
   const auto* member = core_.membership().find(to);
-  const ClusterId cluster = cluster_for(to, body);
+  const ClusterId cluster = identity_.id_for(to, body);
   const std::optional<Load> load = load_of(body);
   const auto version = wire::is_handshake(body) ? wire::kFirstVersion : cluster_version();
   wire::Frame frame{.from = self_,
@@ -144,10 +144,7 @@ bool Consensus::is_strangers(const std::string& address, const NodeId& to,
 
 bool Consensus::note_sender(const NodeId& id, const std::string& address, ClusterId cluster) {
   if (!addresses_.note(env_.clock.now(), id, address, core_.membership())) return false;
-  const bool is_member = core_.membership().find(id) != nullptr;
-  const bool by_recovery = is_member && !recovery_.is_nil() && cluster == recovery_;
-  by_recovery ? void(by_recovery_.insert(id)) : void(by_recovery_.erase(id));
-  mending_.erase(id);
+  identity_.note_sender(id, cluster);
   return true;
 }
 

@@ -159,12 +159,13 @@ void DnsDiscovery::contact_members() {
     const Reply* reply = recent_reply(peer);
     if (reply == nullptr || reply->stage != PeerStage::member) continue;
     addresses.push_back(reply->address);
-    if (consensus_.is_own(reply->cluster) || std::exchange(warned_of_foreign_, true)) continue;
+    if (consensus_.identity().is_own(reply->cluster) || std::exchange(warned_of_foreign_, true))
+      continue;
     env_.log.write(LogLevel::warning, "discovery",
                    fmt::format("DNS lists {}, where node {} belongs to cluster {}. This node stays "
                                "in cluster {}; check the DNS name in -disco-config",
                                address, reply->id.value, to_string(reply->cluster),
-                               to_string(consensus_.cluster())));
+                               to_string(consensus_.identity().cluster())));
   }
   joiner_.use_discovered(std::move(addresses));
 }

@@ -33,7 +33,7 @@ void KeyDiscovery::start() {
 
 env::LeaderRecord KeyDiscovery::own_record(bool bootstrapping) const {
   return {options_.self.value, options_.api_addr, options_.raft_addr, bootstrapping,
-          bootstrapping ? "" : to_string(consensus_.cluster())};
+          bootstrapping ? "" : to_string(consensus_.identity().cluster())};
 }
 
 void KeyDiscovery::tick() {
@@ -83,8 +83,9 @@ void KeyDiscovery::publish() {
 // cluster's.
 bool KeyDiscovery::is_foreign(const env::LeaderRecord& record) const {
   const raft::Member* member = consensus_.core().membership().find(NodeId{record.id});
-  return !record.cluster_id.empty() && record.cluster_id != to_string(consensus_.cluster()) &&
-         record.cluster_id != to_string(consensus_.recovered_from()) &&
+  return !record.cluster_id.empty() &&
+         record.cluster_id != to_string(consensus_.identity().cluster()) &&
+         record.cluster_id != to_string(consensus_.identity().recovered_from()) &&
          (member == nullptr || member->address != record.raft_addr);
 }
 

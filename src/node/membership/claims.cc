@@ -82,7 +82,7 @@ bool Claims::on_reply(ClusterId cluster, const wire::FoundReply& reply) {
   if (reply.id != nonce_) return false;
   const bool unsure = founded_alone_ && is_alone();
   const bool is_true = !cluster.is_nil() && cluster != recovered_from_ &&
-                       cluster != consensus_.cluster() &&
+                       cluster != consensus_.identity().cluster() &&
                        reply.founders.find(options_.self) != nullptr;
   if (!is_true || by_ || !(unsure || listened_)) return true;
   by_ = cluster;

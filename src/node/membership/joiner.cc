@@ -244,7 +244,7 @@ void Joiner::on_foreign(const Sender& from, const std::string& reason) {
                          "(DELETE /remove) and join it again with an empty data directory");
     return;
   }
-  if (!from.cluster.is_nil() && from.cluster == consensus_.recovered_from()) return;
+  if (!from.cluster.is_nil() && from.cluster == consensus_.identity().recovered_from()) return;
   if (!foreign_because_.empty()) return;
   // Only a cluster of one is likely to be the stray, which `reason` advises to start again empty.
   const bool stays = consensus_.core().membership().members.size() > 1 || options_.discovers();
@@ -265,7 +265,7 @@ void Joiner::on_left_out(const std::string& reason) {
   if (rivals().empty()) {
     env_.log.write(LogLevel::warning, "join", reason);
     rivals_ = reason;
-    rivals_left_ = consensus_.cluster();
+    rivals_left_ = consensus_.identity().cluster();
   }
   rivals_heard_at_ = env_.clock.now();
   if (is_silent()) left_out_because_ = reason;
@@ -273,7 +273,7 @@ void Joiner::on_left_out(const std::string& reason) {
 
 std::string Joiner::rivals() const {
   const bool lately = env_.clock.now() - rivals_heard_at_ < kRivalsLast;
-  return lately && rivals_left_ == consensus_.cluster() ? rivals_ : "";
+  return lately && rivals_left_ == consensus_.identity().cluster() ? rivals_ : "";
 }
 
 // One that is a cluster by itself would serve beside the other, of the same name and cluster.
@@ -290,7 +290,8 @@ void Joiner::on_reply(const Sender& from, const wire::JoinReply& reply) {
   if (reply.answer == Answer::foreign) return on_foreign(from, reply.reason);
   if (reply.answer == Answer::left_out) return on_left_out(reply.reason);
   if (reply.answer == Answer::taken) return on_taken(reply.reason);
-  const bool strange = !consensus_.cluster().is_nil() && !consensus_.is_own(from.cluster);
+  const bool strange =
+      !consensus_.identity().cluster().is_nil() && !consensus_.identity().is_own(from.cluster);
   if (strange && !from.cluster.is_nil()) return;
   ++answers_;
   const bool names_leader =

@@ -39,17 +39,18 @@ void MembershipDesk::on_join_ask(ClusterId theirs, const wire::JoinAsk& ask) {
 }
 
 void MembershipDesk::heed(ClusterId theirs, const wire::JoinAsk& ask, bool may_join) {
-  const ClusterId mine = consensus_.cluster();
-  if (!theirs.is_nil() && !consensus_.is_own(theirs)) {
+  const ClusterId mine = consensus_.identity().cluster();
+  if (!theirs.is_nil() && !consensus_.identity().is_own(theirs)) {
     if (mine.is_nil()) return;  // It cannot tell yet.
-    if (theirs == consensus_.recovered_from() && is_in(consensus_.core().membership(), ask))
+    if (theirs == consensus_.identity().recovered_from() &&
+        is_in(consensus_.core().membership(), ask))
       return reply_to_join(ask, Answer::left_out,
                            "node " + options_.self.value + " was recovered into cluster " +
                                to_string(mine) + " by a raft/peers.json that lists node " +
                                ask.member.id.value + ": start node " + ask.member.id.value +
                                " with the same file, or remove it from that cluster and start it "
                                "with an empty data directory and -join");
-    if (theirs == consensus_.recovered_from())
+    if (theirs == consensus_.identity().recovered_from())
       return reply_to_join(ask, Answer::left_out,
                            "node " + options_.self.value + " was recovered into cluster " +
                                to_string(mine) + " without node " + ask.member.id.value +
