@@ -91,10 +91,12 @@ def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
             yield ["env", f"--chdir={package}", "go", "vet", "."]
     else:
         yield ["flake8", "--config=.flake8", *names]
-        for file in files:
-            if not is_test(file):
-                yield ["env", f"MYPYPATH={SHARED_MODULES}", "mypy", "--strict",
-                       "--cache-dir=build/mypy", str(file)]
+        # Folders reuse module names, and runs in parallel can corrupt a shared cache.
+        sources = [file for file in files if not is_test(file)]
+        for folder in sorted({file.parent for file in sources}):
+            yield ["env", f"MYPYPATH={SHARED_MODULES}", "mypy", "--strict", "--scripts-are-modules",
+                   f"--cache-dir={os.devnull}",
+                   *(str(file) for file in sources if file.parent == folder)]
 
 
 def passes(command: list[str]) -> bool:
