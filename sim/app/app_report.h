@@ -13,7 +13,7 @@
 
 namespace lockstep::sim {
 
-// The rules that a test command can break, beside those of sim/judges/violation.h.
+// The invariants that a test command can violate, besides those in sim/judges/violation.h.
 inline constexpr std::string_view kCommandFailed = "command failed";
 inline constexpr std::string_view kCommandTimedOut = "command timed out";
 

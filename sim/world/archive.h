@@ -1,5 +1,5 @@
 // The simulated archive target. If Swarm::archives is set, every node archives to it. Requests are
-// slow, fail in outages, and may take effect after they have failed. ArchiveOracle judges the
+// slow, fail in outages, and may take effect after they have failed. ArchiveOracle checks the
 // stored objects. Otherwise every method does nothing.
 #pragma once
 

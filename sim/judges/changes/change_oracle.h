@@ -1,4 +1,4 @@
-// ChangeOracle judges change data capture. One consumer follows GET /db/changes across nodes. What
+// ChangeOracle checks change data capture. One consumer follows GET /db/changes across nodes. What
 // it reads, applied to an empty database, must give the rows of the committed log at every index.
 // The webhook must receive the same commits, each at least once and first in commit order.
 #pragma once
