@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "base/utf8.h"
 #include "sim/check/history/encoding.h"
 #include "sim/check/history/printable.h"
 

@@ -1,5 +1,4 @@
 // Dot-commands that read and write files: results, scripts, whole databases.
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
