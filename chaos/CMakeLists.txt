@@ -26,7 +26,7 @@ install(TARGETS lockstepd-bent DESTINATION ${tools_folder}/chaos COMPONENT tools
 set(CMAKE_UNITY_BUILD OFF)
 add_library(lockstep_host_sim STATIC EXCLUDE_FROM_ALL ${host_sources})
 target_link_libraries(lockstep_host_sim PUBLIC lockstep_api_sim lockstep_migration_sim lockstep_base_sim lockstep_client
-                      Boost::program_options Threads::Threads ${CRYPT} ${ARCHIVE} ${CMAKE_DL_LIBS})
+                      Threads::Threads ${CRYPT} ${ARCHIVE} ${CMAKE_DL_LIBS})
 add_executable(lockstepd-with-bugs EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/src/host/cli/lockstepd_main.cc shim/hardware.cc)
 target_link_libraries(lockstepd-with-bugs PRIVATE lockstep_host_sim)
 target_include_directories(lockstepd-with-bugs PRIVATE ${CMAKE_SOURCE_DIR})

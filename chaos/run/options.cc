@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "base/bugs.h"
+#include "base/flags/command_line.h"
 #include "chaos/nemesis/fault_names.h"
 #include "chaos/nemesis/nemesis.h"
 
@@ -91,56 +92,57 @@ Setter number_into(Take take) {
 
 const std::map<Text, Setter>& setters(Verb verb) {
   static const std::map<Text, Setter> kSwarm{
-      {"backend", [](Options& o, Text value) { return set_backend(o.swarm, value); }},
-      {"faults", [](Options& o, Text value) { return set_faults(o.swarm, value); }},
-      {"seed", number_into([](Options& o, std::uint64_t n) { o.swarm.seed = n; })},
-      {"seconds",
+      {"--backend", [](Options& o, Text value) { return set_backend(o.swarm, value); }},
+      {"--faults", [](Options& o, Text value) { return set_faults(o.swarm, value); }},
+      {"--seed", number_into([](Options& o, std::uint64_t n) { o.swarm.seed = n; })},
+      {"--seconds",
        number_into([](Options& o, std::uint64_t n) { o.swarm.run_length = seconds(n); })},
-      {"minutes",
+      {"--minutes",
        number_into([](Options& o, std::uint64_t n) { o.swarm.length = std::chrono::minutes(n); })},
-      {"port", number_into([](Options& o, std::uint64_t n) {
+      {"--port", number_into([](Options& o, std::uint64_t n) {
          o.swarm.port = static_cast<std::uint16_t>(n);
        })},
-      {"jobs", number_into([](Options& o, std::uint64_t n) { o.swarm.jobs = n; })},
-      {"rate", number_into([](Options& o, std::uint64_t n) { o.swarm.rate = n; })},
-      {"out", text_into([](Options& o) -> std::string& { return o.swarm.folder; })},
-      {"lockstepd", text_into([](Options& o) -> std::string& { return o.swarm.program; })},
-      {"other-lockstepd",
+      {"--jobs", number_into([](Options& o, std::uint64_t n) { o.swarm.jobs = n; })},
+      {"--rate", number_into([](Options& o, std::uint64_t n) { o.swarm.rate = n; })},
+      {"--out", text_into([](Options& o) -> std::string& { return o.swarm.folder; })},
+      {"--lockstepd", text_into([](Options& o) -> std::string& { return o.swarm.program; })},
+      {"--other-lockstepd",
        text_into([](Options& o) -> std::string& { return o.swarm.other_program; })},
-      {"bug", set_bug},
-      {"nodes",
+      {"--bug", set_bug},
+      {"--nodes",
        [](Options& o, Text value) -> Status { return o.swarm.nodes = list(value), Status(); }},
   };
   static const std::map<Text, Setter> kAgent{
-      {"port", number_into([](Options& o, std::uint64_t n) {
+      {"--port", number_into([](Options& o, std::uint64_t n) {
          o.agent.port = static_cast<std::uint16_t>(n);
        })},
-      {"data-dir", text_into([](Options& o) -> std::string& { return o.agent.folder; })},
-      {"folder", text_into([](Options& o) -> std::string& { return o.agent.folder; })},
-      {"disk-mib", number_into([](Options& o, std::uint64_t n) { o.agent.disk_bytes = n << 20; })},
-      {"uid",
+      {"--data-dir", text_into([](Options& o) -> std::string& { return o.agent.folder; })},
+      {"--folder", text_into([](Options& o) -> std::string& { return o.agent.folder; })},
+      {"--disk-mib",
+       number_into([](Options& o, std::uint64_t n) { o.agent.disk_bytes = n << 20; })},
+      {"--uid",
        number_into([](Options& o, std::uint64_t n) { o.agent.uid = static_cast<unsigned>(n); })},
-      {"log", text_into([](Options& o) -> std::string& { return o.agent.log; })},
-      {"other-lockstepd",
+      {"--log", text_into([](Options& o) -> std::string& { return o.agent.log; })},
+      {"--other-lockstepd",
        text_into([](Options& o) -> std::string& { return o.agent.other_program; })},
-      {"messages",
+      {"--messages",
        number_into([](Options& o, std::uint64_t n) { o.agent.touches_messages = n != 0; })},
   };
   static const std::map<Text, Setter> kReplay = [] {
     auto all = kSwarm;
-    all.erase("faults");
-    all.erase("jobs");
-    all.emplace("tries", number_into([](Options& o, std::uint64_t n) { o.tries = n; }));
+    all.erase("--faults");
+    all.erase("--jobs");
+    all.emplace("--tries", number_into([](Options& o, std::uint64_t n) { o.tries = n; }));
     return all;
   }();
   static const std::map<Text, Setter> kTable = [] {
     auto all = kSwarm;
-    all.erase("minutes");
-    all.erase("jobs");
-    all.emplace("tries", kReplay.at("tries"));
+    all.erase("--minutes");
+    all.erase("--jobs");
+    all.emplace("--tries", kReplay.at("--tries"));
     return all;
   }();
-  static const std::map<Text, Setter> kDoctor{{"lockstepd", kSwarm.at("lockstepd")}};
+  static const std::map<Text, Setter> kDoctor{{"--lockstepd", kSwarm.at("--lockstepd")}};
   static const std::map<Text, Setter> kNone;
   if (verb == Verb::doctor) return kDoctor;
   if (verb == Verb::agent) return kAgent;
@@ -149,31 +151,19 @@ const std::map<Text, Setter>& setters(Verb verb) {
   return verb == Verb::swarm || verb == Verb::heal ? kSwarm : kNone;
 }
 
-Status take(Options& options, Text argument) {
-  const bool has_subject = options.verb == Verb::check || options.verb == Verb::replay;
-  if (has_subject && !argument.starts_with("--") && options.subject.empty()) {
-    options.subject = argument;
-    return {};
-  }
-  const bool judges = options.verb == Verb::swarm || options.verb == Verb::check;
-  if (judges && (argument == "--knossos" || argument == "--porcupine")) {
+Status take(Options& options, const Argument& argument) {
+  const auto& [name, value] = argument;
+  if (name.empty()) {
+    if ((options.verb != Verb::check && options.verb != Verb::replay) || !options.subject.empty())
+      return fail(Errc::invalid,
+                  "unknown argument " + value + " for this command; see lockstep-chaos -h");
+    options.subject = value;
+  } else if (name == "--knossos" || name == "--porcupine") {
     options.swarm.foreign =
-        argument == "--knossos" ? check::Foreign::knossos : check::Foreign::porcupine;
-    return {};
+        name == "--knossos" ? check::Foreign::knossos : check::Foreign::porcupine;
+  } else if (const Status set = setters(options.verb).at(name)(options, value); !set) {
+    return fail(Errc::invalid, name + "=" + value + ": " + set.error().text);
   }
-  const std::size_t equals = argument.find('=');
-  const auto& known = setters(options.verb);
-  const auto setter = argument.starts_with("--") && equals != Text::npos
-                          ? known.find(argument.substr(2, equals - 2))
-                          : known.end();
-  if (argument.starts_with("--") && known.contains(argument.substr(2)))
-    return fail(Errc::invalid, std::string(argument) + " needs a value: write " +
-                                   std::string(argument) + "=VALUE");
-  if (setter == known.end())
-    return fail(Errc::invalid, "unknown argument " + std::string(argument) +
-                                   " for this command; see lockstep-chaos -h");
-  const Status set = setter->second(options, argument.substr(equals + 1));
-  if (!set) return fail(Errc::invalid, std::string(argument) + ": " + set.error().text);
   return {};
 }
 
@@ -209,14 +199,20 @@ Result<Options> parse_options(const std::vector<Text>& arguments, const std::str
   options.verb = verb->second;
   options.swarm.rootless = ::geteuid() != 0;
   if (options.verb == Verb::table) options.tries = 1;
-  for (std::size_t i = 1; i < arguments.size(); ++i) {
-    if (options.verb == Verb::agent && arguments[i] == "--") {
-      options.agent.command.assign(arguments.begin() + static_cast<std::ptrdiff_t>(i) + 1,
-                                   arguments.end());
-      break;
-    }
-    if (arguments[i] == "-h" || arguments[i] == "--help") return Options();
-    TRY(take(options, arguments[i]));
+  const auto end =
+      options.verb == Verb::agent ? std::ranges::find(arguments, "--") : arguments.end();
+  if (end != arguments.end()) options.agent.command.assign(end + 1, arguments.end());
+  std::vector<Text> with_value;
+  for (const auto& [name, setter] : setters(options.verb)) with_value.push_back(name);
+  std::vector<Text> switches;
+  if (options.verb == Verb::swarm || options.verb == Verb::check)
+    switches = {"--knossos", "--porcupine"};
+  const auto given = split_command_line(std::vector<std::string>(arguments.begin() + 1, end),
+                                        with_value, switches);
+  if (!given) return fail(Errc::invalid, given.error().text + "; see lockstep-chaos -h");
+  for (const Argument& argument : *given) {
+    if (argument.name == "--help") return Options();
+    TRY(take(options, argument));
   }
   if (options.verb == Verb::agent && options.agent.command.empty())
     return fail(Errc::invalid, "agent: give the node's command line after --");

@@ -186,7 +186,7 @@ function check_include(   name, parts, other, reasoned) {
     # Sockets of the strand: only the few files that own one include these.
     if (is_header && file != "src/host/net/stream.h" && file != "src/host/http/http_connection.h") report("boost", "Boost is included by a header: " name)
     # The judges in sim/ read the answers that clients got, which are JSON, as what rqlite says of its snapshots.
-    else if (room != "api" && floor[room] != 6 && !((top == "sim" || room == "migration") && name ~ /^boost\/json/))
+    else if (room != "api" && file != "src/base/flags/command_line.cc" && floor[room] != 6 && !((top == "sim" || room == "migration") && name ~ /^boost\/json/))
       report("boost", "Boost is allowed only in api/ and the programs (JSON also in sim/ and migration/): " name)
     if (pure && name ~ /^boost\/(asio|beast)/) report("asio", "banned here: " name)
   }

@@ -14,6 +14,7 @@
 
 #include <fmt/format.h>
 
+#include "base/flags/command_line.h"
 #include "base/utf8.h"
 #include "base/version.h"
 #include "sim/check/evidence.h"
@@ -102,7 +103,15 @@ std::optional<Format> format_of(std::string_view name) {
 std::optional<std::string> take_option(std::string_view name, std::string_view value,
                                        Options& options) {
   const std::string text(value);
-  if (name == "--model") {
+  if (name.empty()) {
+    options.files.push_back(text);
+  } else if (name == "--json") {
+    options.json = true;
+  } else if (name == "--porcupine" || name == "--knossos") {
+    options.foreign = name == "--knossos" ? Foreign::knossos : Foreign::porcupine;
+  } else if (name == "--no-minimise") {
+    options.limits.minimise_steps_max = 0;
+  } else if (name == "--model") {
     const auto model = model_of(value);
     options.question = value == "levels"        ? Question::levels
                        : value == "list-append" ? Question::isolation
@@ -134,8 +143,6 @@ std::optional<std::string> take_option(std::string_view name, std::string_view v
     } else {
       options.limits.steps_max = static_cast<std::uint64_t>(number);
     }
-  } else {
-    return fmt::format("unknown option: {}", name);
   }
   return std::nullopt;
 }
@@ -294,36 +301,21 @@ Report judge_file(const std::string& file, const Options& options) {
 
 int run(int argc, char** argv) {
   Options options;
-  for (int i = 1; i < argc; ++i) {
-    std::string_view argument = argv[i];
-    if (argument == "-h" || argument == "--help") {
+  const auto refuse = [](const std::string& error) {
+    fmt::print(stderr, "lockstep-check: {}\n{}", printable(error), kUsage);
+    return kBadInput;
+  };
+  const auto given = split_command_line(std::vector<std::string>(argv + 1, argv + argc),
+                                        {"--model", "--isolation", "--format", "--init",
+                                         "--failed-cas", "--time-limit", "--steps-max"},
+                                        {"--json", "--porcupine", "--knossos", "--no-minimise"});
+  if (!given) return refuse(given.error().text);
+  for (const auto& [name, value] : *given) {
+    if (name == "--help") {
       fmt::print("{}", kUsage);
       return 0;
     }
-    if (argument == "--json") {
-      options.json = true;
-    } else if (argument == "--porcupine") {
-      options.foreign = Foreign::porcupine;
-    } else if (argument == "--knossos") {
-      options.foreign = Foreign::knossos;
-    } else if (argument == "--no-minimise") {
-      options.limits.minimise_steps_max = 0;
-    } else if (argument.starts_with("--")) {
-      const std::size_t equals = argument.find('=');
-      std::string_view value;
-      if (equals != std::string_view::npos) {
-        value = argument.substr(equals + 1);
-        argument = argument.substr(0, equals);
-      } else if (i + 1 < argc) {
-        value = argv[++i];
-      }
-      if (const auto error = take_option(argument, value, options)) {
-        fmt::print(stderr, "lockstep-check: {}\n{}", printable(*error), kUsage);
-        return kBadInput;
-      }
-    } else {
-      options.files.emplace_back(argument);
-    }
+    if (const auto error = take_option(name, value, options)) return refuse(*error);
   }
   if (options.files.empty()) {
     fmt::print(stderr, "{}", kUsage);

@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <vector>
 
@@ -47,13 +46,6 @@ Result<TimePoint> parse_virtual_time(std::string_view flag, std::string_view val
                             flag, value));
   fraction.resize(6, '0');
   return TimePoint(microseconds(std::stoll(whole + fraction)));
-}
-
-bool is_debug_flag(std::string_view name) {
-  constexpr auto kFlags =
-      std::to_array<std::string_view>({"--trace", "--trace-format", "--node", "--kind", "--from",
-                                       "--to", "--at", "--sql", "--report"});
-  return std::ranges::count(kFlags, name) > 0;
 }
 
 Status set_debug_flag(std::string_view name, std::string_view value, DebugOptions& options) {

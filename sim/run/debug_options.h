@@ -1,6 +1,7 @@
 // The flags of lockstep-sim that look inside one run: the trace, its filters, --at and --report.
 #pragma once
 
+#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,8 +26,10 @@ struct DebugOptions {
 
 // Seconds with up to six decimals and an optional "s", as the trace and the reports print them.
 Result<TimePoint> parse_virtual_time(std::string_view flag, std::string_view value);
-// Whether `name` is one of these flags, all of which but --verbose take a value.
-bool is_debug_flag(std::string_view name);
+// These flags take a value. --verbose is a switch.
+inline constexpr auto kDebugFlags =
+    std::to_array<std::string_view>({"--trace", "--trace-format", "--node", "--kind", "--from",
+                                     "--to", "--at", "--sql", "--report"});
 Status set_debug_flag(std::string_view name, std::string_view value, DebugOptions& options);
 // Refuses flags that would have no effect without another one.
 Status check_debug_options(const DebugOptions& options);

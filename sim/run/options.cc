@@ -8,6 +8,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/flags/command_line.h"
+
 namespace lockstep::sim {
 namespace {
 
@@ -69,7 +71,7 @@ std::string_view current_name(std::string_view name) {
 
 // Options that take a value.
 Status set_value(std::string_view name, std::string_view value, SimOptions& options) {
-  if (is_debug_flag(name)) return set_debug_flag(name, value, options.debug);
+  if (std::ranges::count(kDebugFlags, name) > 0) return set_debug_flag(name, value, options.debug);
   if (name == "--seeds") return set_seeds(value, options);
   if (name == "--shard") return set_shard(value, options);
   if (name == "--bug") {
@@ -89,29 +91,15 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
     (name == "--scenario" ? options.story_file : options.found_story_file) = value;
     return {};
   }
-  if (name == "--histories") {
-    if (value.empty()) return fail(Errc::invalid, "--histories needs a directory name");
-    options.histories = value;
-    return {};
-  }
-  if (name == "--junit") {
-    if (value.empty()) return fail(Errc::invalid, "--junit needs a file name");
-    options.junit = value;
-    return {};
-  }
-  if (name == "--failures") {
-    if (value.empty()) return fail(Errc::invalid, "--failures needs a directory name");
-    options.failures = value;
-    return {};
-  }
-  if (name == "--replay" || name == "--plan") {
-    if (value.empty()) return fail(Errc::invalid, fmt::format("{} needs a file name", name));
-    (name == "--replay" ? options.replay_file : options.plan_file) = value;
-    return {};
-  }
-  if (name == "--workload") {
-    if (value.empty()) return fail(Errc::invalid, "--workload needs a file name");
-    options.workload_file = value;
+  for (const auto& [flag, path] : {std::pair("--histories", &options.histories),
+                                   {"--junit", &options.junit},
+                                   {"--failures", &options.failures},
+                                   {"--replay", &options.replay_file},
+                                   {"--plan", &options.plan_file},
+                                   {"--workload", &options.workload_file}}) {
+    if (name != flag) continue;
+    if (value.empty()) return fail(Errc::invalid, fmt::format("{} needs a path", name));
+    *path = value;
     return {};
   }
   if (name == "--bug-until") {
@@ -139,13 +127,36 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
   return {};
 }
 
-bool takes_value(std::string_view name) {
-  return name == "--seed" || name == "--seeds" || name == "--jobs" || name == "--bug" ||
-         name == "--scale" || name == "--limit" || name == "--shard" || name == "--histories" ||
-         name == "--scenario" || name == "--find-scenario" || name == "--write-scenario" ||
-         name == "--soak" || name == "--junit" || name == "--failures" || name == "--replay" ||
-         name == "--plan" || name == "--shrink-limit" || name == "--bug-until" ||
-         name == "--workload" || is_debug_flag(name);
+// Returns false if `name` is not a switch.
+bool set_switch(std::string_view name, SimOptions& options) {
+  if (name == "--knossos" || name == "--porcupine") {
+    options.foreign = name == "--knossos" ? check::Foreign::knossos : check::Foreign::porcupine;
+    return true;
+  }
+  for (const auto& [flag, is_on] : {std::pair("--help", &options.help),
+                                    {"--list-bugs", &options.list_bugs},
+                                    {"--verbose", &options.debug.verbose},
+                                    {"--stats", &options.stats},
+                                    {"--twice", &options.twice},
+                                    {"--shrink", &options.shrink},
+                                    {"--causality", &options.causality},
+                                    {"--json", &options.json},
+                                    {"--fail-fast", &options.fail_fast}})
+    if (name == flag) return *is_on = true;
+  return false;
+}
+
+Result<std::vector<Argument>> split_sim_arguments(const std::vector<std::string>& arguments) {
+  std::vector<std::string_view> with_value = {
+      "--seed",           "--seeds",        "--jobs",      "--bug",      "--scale",
+      "--limit",          "--shard",        "--histories", "--scenario", "--find-scenario",
+      "--write-scenario", "--soak",         "--junit",     "--failures", "--replay",
+      "--plan",           "--shrink-limit", "--bug-until", "--workload", "--story",
+      "--write-story",    "--find-story",   "--marathon"};
+  with_value.insert(with_value.end(), kDebugFlags.begin(), kDebugFlags.end());
+  return split_command_line(arguments, with_value,
+                            {"--list-bugs", "--verbose", "--stats", "--knossos", "--porcupine",
+                             "--twice", "--shrink", "--causality", "--json", "--fail-fast"});
 }
 
 Status check_debug_combination(const SimOptions& options) {
@@ -203,45 +214,11 @@ Status check_plan_combination(const SimOptions& options, bool seeds_given) {
 Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) {
   SimOptions options;
   bool seeds_given = false;
-  for (std::size_t i = 0; i < arguments.size(); ++i) {
-    std::string name = arguments[i];
-    std::optional<std::string> value;
-    if (const auto equals = name.find('='); equals != std::string::npos) {
-      value = name.substr(equals + 1);
-      name.resize(equals);
-    }
-    if (takes_value(current_name(name))) {
-      if (!value && i + 1 == arguments.size()) {
-        return fail(Errc::invalid, name + " needs a value");
-      }
-      if (!value) value = arguments[++i];
-      TRY(set_value(current_name(name), *value, options));
-      seeds_given = seeds_given || name == "--seed" || name == "--seeds";
-    } else if (!value && (name == "-h" || name == "--help")) {
-      options.help = true;
-    } else if (!value && name == "--list-bugs") {
-      options.list_bugs = true;
-    } else if (!value && name == "--verbose") {
-      options.debug.verbose = true;
-    } else if (!value && name == "--stats") {
-      options.stats = true;
-    } else if (!value && name == "--knossos") {
-      options.foreign = check::Foreign::knossos;
-    } else if (!value && name == "--porcupine") {
-      options.foreign = check::Foreign::porcupine;
-    } else if (!value && name == "--twice") {
-      options.twice = true;
-    } else if (!value && name == "--shrink") {
-      options.shrink = true;
-    } else if (!value && name == "--causality") {
-      options.causality = true;
-    } else if (!value && name == "--json") {
-      options.json = true;
-    } else if (!value && name == "--fail-fast") {
-      options.fail_fast = true;
-    } else {
-      return fail(Errc::invalid, "unknown option " + arguments[i]);
-    }
+  TRY_ASSIGN(const auto given, split_sim_arguments(arguments));
+  for (const auto& [name, value] : given) {
+    if (name.empty()) return fail(Errc::invalid, "unknown option " + value);
+    if (!set_switch(name, options)) TRY(set_value(current_name(name), value, options));
+    seeds_given = seeds_given || name == "--seed" || name == "--seeds";
   }
   if (!seeds_given && options.replay_file.empty() && !options.help && !options.list_bugs) {
     return fail(Errc::invalid, "either --seed N or --seeds A..B is required, or --replay FILE");

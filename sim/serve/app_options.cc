@@ -14,6 +14,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/flags/command_line.h"
 #include "sim/check/history/printable.h"
 #include "sim/run/options.h"
 #include "sim/serve/descriptor.h"
@@ -124,22 +125,16 @@ Status set_app_flag(std::string_view name, std::string& value, AppOptions& optio
   return set_session_flag(name, value, options.session);
 }
 
-Status set_app_switch(const std::string& word, AppOptions& options) {
-  if (word == "-h" || word == "--help") {
-    options.help = true;
-  } else if (word == "--verbose") {
-    options.verbose = true;
-  } else if (word == "--foreign-keys") {
-    options.session.foreign_keys = true;
-    options.replay_flags += " " + word;
-  } else if (options.is_test && (word == "--json" || word == "--fail-fast")) {
-    (word == "--json" ? options.json : options.fail_fast) = true;
-  } else if (options.is_test && !word.starts_with('-')) {
-    return fail(Errc::invalid, fmt::format("unexpected {}; put -- before the command", word));
-  } else {
-    return fail(Errc::invalid, "unknown option " + word);
-  }
-  return {};
+// Returns false if `name` is not a switch.
+bool set_app_switch(const std::string& name, AppOptions& options) {
+  if (name == "--foreign-keys") options.replay_flags += " " + name;
+  for (const auto& [flag, is_on] : {std::pair("--help", &options.help),
+                                    {"--verbose", &options.verbose},
+                                    {"--foreign-keys", &options.session.foreign_keys},
+                                    {"--json", &options.json},
+                                    {"--fail-fast", &options.fail_fast}})
+    if (name == flag) return *is_on = true;
+  return false;
 }
 
 Status check_test_options(const AppOptions& options, bool has_seeds) {
@@ -204,21 +199,20 @@ Result<AppOptions> parse_app_options(const std::vector<std::string>& arguments) 
   options.is_test = arguments.front() == "test";
   options.session.faults = parse_faults(options.faults).value();
   bool has_seeds = false;
-  for (auto word = arguments.begin() + 1; word != arguments.end(); ++word) {
-    if (options.is_test && *word == "--") {
-      options.command.assign(word + 1, arguments.end());
-      break;
-    }
-    const std::size_t equals = word->find('=');
-    const std::string name = word->substr(0, equals);
-    if (std::ranges::count(kValueFlags, name) == 0 &&
-        !(options.is_test && std::ranges::count(kTestValueFlags, name) > 0)) {
-      TRY(set_app_switch(*word, options));
-      continue;
-    }
-    if (equals == std::string::npos && ++word == arguments.end())
-      return fail(Errc::invalid, name + " needs a value");
-    std::string value = equals == std::string::npos ? *word : word->substr(equals + 1);
+  std::vector<std::string_view> with_value(kValueFlags.begin(), kValueFlags.end());
+  std::vector<std::string_view> switches = {"--verbose", "--foreign-keys"};
+  const auto end = options.is_test ? std::ranges::find(arguments, "--") : arguments.end();
+  if (end != arguments.end()) options.command.assign(end + 1, arguments.end());
+  if (options.is_test) {
+    with_value.insert(with_value.end(), kTestValueFlags.begin(), kTestValueFlags.end());
+    switches.insert(switches.end(), {"--json", "--fail-fast"});
+  }
+  TRY_ASSIGN(auto given, split_command_line({arguments.begin() + 1, end}, with_value, switches));
+  for (auto& [name, value] : given) {
+    if (name.empty() && options.is_test)
+      return fail(Errc::invalid, fmt::format("unexpected {}; put -- before the command", value));
+    if (name.empty()) return fail(Errc::invalid, "unknown option " + value);
+    if (set_app_switch(name, options)) continue;
     if (const Status set = set_app_flag(name, value, options); !set)
       return fail(Errc::invalid, fmt::format("{} {}: {}", name, value, set.error().text));
     if (std::ranges::count(kReplayedFlags, name) > 0)

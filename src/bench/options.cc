@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 
+#include "base/flags/command_line.h"
 #include "client/url.h"
 
 namespace lockstep::bench {
@@ -40,11 +41,12 @@ Status read_targets(const std::string& text, Options& into) {
 Status read_work(const std::string& text, Work& into) {
   static const std::map<std::string, Work> kWorks = {{"write", Work::write},
                                                      {"read", Work::read},
+                                                     {"mixed", Work::mixed},
                                                      {"ready", Work::ready},
                                                      {"transfer", Work::transfer}};
   const auto it = kWorks.find(text);
   if (it == kWorks.end())
-    return fail(Errc::invalid, "--work must be write, read, ready or transfer");
+    return fail(Errc::invalid, "--work must be write, read, mixed, ready or transfer");
   into = it->second;
   return {};
 }
@@ -85,9 +87,10 @@ usage: lockstep-bench [options]
                         (default 127.0.0.1:4001)
   --ca FILE             PEM certificate of the nodes' CA (default: the system's CAs)
   --user USER:PASSWORD  credentials for HTTP basic authentication
-  --work KIND           write: an INSERT; read: a point SELECT; ready: GET /readyz; transfer: a
-                        transaction of a SELECT and two UPDATEs, which counts as one request
-                        (default write)
+  --work KIND           write: an INSERT; read: a point SELECT; mixed: SELECTs and UPDATEs in
+                        turn; ready: GET /readyz; transfer: a transaction of a SELECT and two
+                        UPDATEs, which counts as one request (default write)
+  --etcd                the nodes are etcd servers: write and read keys through its JSON gateway
   --transaction FORM    of a transfer. deferred or immediate: five Hrana requests, from that form
                         of BEGIN to COMMIT; request: one POST /db/request (default deferred)
   --level LEVEL         read consistency: none, weak, linearizable or strong (default weak)
@@ -97,7 +100,7 @@ usage: lockstep-bench [options]
   --requests N          stop after N requests instead of after --seconds
   --rate N              open loop at N requests/s; latency counts from when a request was due
                         (default 0: closed loop, where a connection sends after each response)
-  --rows N              rows in the table for reads and transfers (default 1000)
+  --rows N              rows in the table for read, mixed and transfer (default 1000)
   --sql SQL             run this statement instead, on existing tables; its ? is bound to each
                         number from 1 to --rows before any number repeats
   --keys PREFIX         send each write with the Idempotency-Key PREFIX-N; use a new PREFIX for
@@ -146,32 +149,22 @@ Result<Options> parse_options(const std::vector<std::string>& arguments) {
          return {};
        }},
   };
-  for (std::size_t i = 0; i < arguments.size(); ++i) {
-    std::string name = arguments[i];
-    if (name == "-h" || name == "--help") {
-      options.help = true;
-      continue;
-    }
-    if (name == "--json") {
-      options.json = true;
-      continue;
-    }
-    std::string value;
-    const std::size_t equals = name.find('=');
-    const bool inline_value = equals != std::string::npos;
-    if (inline_value) {
-      value = name.substr(equals + 1);
-      name.resize(equals);
-    }
-    const auto it = with_value.find(name);
-    if (it == with_value.end())
-      return fail(Errc::invalid, "unknown option " + client::without_password(name) + " (see -h)");
-    if (!inline_value) {
-      if (++i == arguments.size()) return fail(Errc::invalid, name + " needs a value");
-      value = arguments[i];
-    }
-    TRY(it->second(value));
+  std::vector<std::string_view> names;
+  for (const auto& [name, setter] : with_value) names.push_back(name);
+  const auto given = split_command_line(arguments, names, {"--json", "--etcd"});
+  if (!given) return fail(Errc::invalid, given.error().text + " (see -h)");
+  for (const auto& [name, value] : *given) {
+    if (name.empty())
+      return fail(Errc::invalid, "unknown option " + client::without_password(value) + " (see -h)");
+    options.help |= name == "--help";
+    options.json |= name == "--json";
+    options.etcd |= name == "--etcd";
+    if (with_value.contains(name)) TRY(with_value.at(name)(value));
   }
+  if (options.etcd && (!options.sql.empty() || options.statements > 1 ||
+                       (options.work != Work::write && options.work != Work::read)))
+    return fail(Errc::invalid,
+                "--etcd requires --work write or read, without --sql or --statements");
   if (!options.log.empty() && !options.disk.empty())
     return fail(Errc::invalid, "--log cannot be used with --disk");
   if (!options.keys.empty() && options.work != Work::write)

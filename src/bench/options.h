@@ -11,7 +11,7 @@
 
 namespace lockstep::bench {
 
-enum class Work { write, read, ready, transfer };
+enum class Work { write, read, mixed, ready, transfer };
 // How a transfer is sent: over Hrana after BEGIN or BEGIN IMMEDIATE, or as one request.
 enum class Transaction { deferred, immediate, request };
 
@@ -34,6 +34,7 @@ struct Options {
   std::string log;   // a file for the time and latency of every request
   std::uint64_t server_pid = 0;  // reports the CPU time of this process for the run; 0 = do not
   std::string disk;  // a folder: measure the bare 4 KiB overwrite + fdatasync there instead
+  bool etcd = false;
   bool json = false;
   bool help = false;
 };

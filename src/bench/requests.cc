@@ -22,6 +22,8 @@ std::string get(const Options& options, const std::string& target) {
 constexpr char kInsert[] = "INSERT INTO lockstep_bench(value) VALUES(?)";
 constexpr char kSelect[] = "SELECT value FROM lockstep_bench WHERE id=?";
 
+constexpr char kUpdate[] = "UPDATE lockstep_bench SET value=value+1 WHERE id=?";
+
 // The same text every time, so that a server may keep it prepared; the values differ.
 std::string body_of(std::string_view sql, const std::vector<std::uint64_t>& values) {
   const std::string quoted = json_string(sql);
@@ -32,6 +34,15 @@ std::string body_of(std::string_view sql, const std::vector<std::uint64_t>& valu
     body += '[' + quoted + (takes_value ? ',' + std::to_string(values[i]) : "") + ']';
   }
   return body + ']';
+}
+
+std::string etcd_request(const Options& options, bool writes, std::uint64_t number) {
+  std::string encoded;
+  append_base64(encoded, "lockstep_bench/" + std::to_string(number));
+  const std::string key = R"({"key":")" + encoded + '"';
+  if (writes) return post(options, "/v3/kv/put", key + R"(,"value":"MQ=="})");
+  return post(options, "/v3/kv/range",
+              key + (options.level == "none" ? R"(,"serializable":true})" : "}"));
 }
 
 }  // namespace
@@ -53,6 +64,12 @@ std::uint64_t row_at(const Options& options, std::uint64_t number) {
 
 std::vector<std::string> preparation(const Options& options) {
   if (options.work == Work::ready || !options.sql.empty()) return {};
+  if (options.etcd) {
+    std::vector<std::string> puts;
+    for (std::uint64_t row = 1; options.work == Work::read && row <= options.rows; ++row)
+      puts.push_back(etcd_request(options, true, row));
+    return puts;
+  }
   std::vector<std::string> requests = {post(
       options, "/db/execute",
       R"x(["CREATE TABLE IF NOT EXISTS lockstep_bench (id INTEGER PRIMARY KEY, value INTEGER)"])x")};
@@ -67,15 +84,17 @@ std::vector<std::string> preparation(const Options& options) {
 
 std::string make_request(const Options& options, std::uint64_t number) {
   if (options.work == Work::ready) return get(options, "/readyz");
-  const bool writes = options.work == Work::write;
+  const bool inserts = options.work == Work::write;
+  const bool writes = inserts || (options.work == Work::mixed && number % 2 == 1);
+  if (options.etcd) return etcd_request(options, writes, writes ? number : row_at(options, number));
   const bool ours = options.sql.empty();
   std::vector<std::uint64_t> values(options.statements);
   for (unsigned i = 0; i < options.statements; ++i) {
     const std::uint64_t statement = number * options.statements + i;
-    values[i] = writes && ours ? statement : row_at(options, statement);
+    values[i] = inserts && ours ? statement : row_at(options, statement);
   }
   std::string_view sql = options.sql;
-  if (ours) sql = writes ? kInsert : kSelect;
+  if (ours) sql = inserts ? kInsert : writes ? kUpdate : kSelect;
   return post(options, writes ? "/db/execute" : "/db/query?level=" + options.level,
               body_of(sql, values),
               options.keys.empty() ? "" : options.keys + '-' + std::to_string(number));

@@ -95,8 +95,9 @@ TEST(Options, standard_names_and_their_aliases_mean_the_same) {
     EXPECT_TRUE(usage().contains(word)) << word;
 }
 
-TEST(Options, a_flag_without_a_value_shows_the_syntax) {
-  EXPECT_TRUE(trouble_of({"run", "--seed", "7"}).contains("--seed=VALUE"));
+TEST(Options, a_value_may_be_the_next_word_and_must_not_be_missing) {
+  EXPECT_EQ(parse_options({"run", "--seed", "7"}, "/b")->swarm.seed, 7u);
+  EXPECT_TRUE(trouble_of({"run", "--seed"}).contains("--seed needs a value"));
 }
 
 TEST(Options, the_command_to_repeat_a_run_names_its_nodes_and_binary) {
