@@ -1,6 +1,6 @@
 #!/bin/bash
 # The case `maintenance` of ci/measure: schema changes and bulk writes on a large table, on three nodes with default
-# flags. Source after measure_lib.sh and measure_rqlite.sh.
+# flags. Source after measure_lib.sh and measure_peers.sh.
 # shellcheck disable=SC2154  # The options, the node tables and $work are set by ci/measure and measure_lib.sh.
 
 # maintain TITLE SQL...: runs the statements as one transaction, then a small write, which must succeed at once.
@@ -44,7 +44,7 @@ row_maintenance() {
   if [[ -n $container_mb ]]; then serve_three_in_containers; else serve_three; fi
   execute a '["CREATE TABLE small(n)", "INSERT INTO small VALUES(0)"]'
   maintain "INSERT of $rows rows" "CREATE TABLE orders($columns, extra TEXT)" \
-    "$(rows_sql "$rows") INSERT INTO orders SELECT i, i * 7919 % 500000, 'order ' || (i * 31 % 100003) || ' of item ' \
+    "$(numbers "$rows") INSERT INTO orders SELECT i, i * 7919 % 500000, 'order ' || (i * 31 % 100003) || ' of item ' \
 || (i % 977), hex(randomblob(85)) FROM n"
   figure maintenance "the database has $(($(value_of a 'PRAGMA page_count') * 4096 / 1000000)) MB"
   maintain "CREATE INDEX" "CREATE INDEX by_customer ON orders(customer)"

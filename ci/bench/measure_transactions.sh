@@ -54,11 +54,13 @@ idle_stream_memory() {
 }
 
 plain_writes_beside_previous() {
-  systems=(lockstep previous) server_of=([lockstep]=$bin/lockstepd [previous]=$previous)
+  systems=(lockstep previous) sql_systems=(lockstep previous) server_of=([lockstep]=$bin/lockstepd [previous]=$previous)
   start_systems 3
   printf '| Plain writes on three nodes (target: within 3 %%) | Lockstep | Previous | Ratio |\n'
-  compare "64 writers (writes/s)" load_result per_second 64
-  compare "One writer (p50, µs)" load_result p50_us 1
+  in_turns systems sample_rate 64
+  compare "64 writers (writes/s)" rate
+  in_turns systems sample_one_writer
+  compare "One writer (p50, µs)" p50
 }
 
 row_transactions() {
