@@ -96,8 +96,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-Wno-subobject-linkage --param=max-inline-insns-auto=30)
 endif()
 add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
-# Two that other programs have their own of, and one with `using enum`.
-set_source_files_properties(src/host/os/hardware.cc src/host/runtime/small_blocks.cc src/api/routes.cc
+# One that other programs have their own of, and one with `using enum`.
+set_source_files_properties(src/host/os/hardware.cc src/api/routes.cc
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # One library per folder and floor. Each exists twice: as it runs in production, and for simulation with the

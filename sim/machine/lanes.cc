@@ -26,7 +26,9 @@ SimLanes::~SimLanes() {
 }
 
 SimLanes::Lane& SimLanes::lane_of(env::LaneId id) {
-  CHECK(id.kind == env::LaneKind::read ? id.number < options_.read_lanes : id.number == 0);
+  const bool is_long = id.kind == env::LaneKind::long_read;
+  const bool is_pooled = id.kind == env::LaneKind::read || id.kind == env::LaneKind::compute;
+  CHECK(id.number < (is_long ? options_.long_read_lanes : is_pooled ? options_.read_lanes : 1));
   const Key key(id.kind, id.number);
   const auto found = lanes_.find(key);
   if (found != lanes_.end()) return found->second;
@@ -34,7 +36,7 @@ SimLanes::Lane& SimLanes::lane_of(env::LaneId id) {
   Lane& lane = lanes_.try_emplace(key, rng_.derive("lane", number)).first->second;
   lane.kind = id.kind;
   lane.pauses_per_1k = options_.pauses_per_1k;
-  if (id.kind == env::LaneKind::read) lane.pauses_per_1k += options_.read_pauses_per_1k;
+  if (id.kind == env::LaneKind::read || is_long) lane.pauses_per_1k += options_.read_pauses_per_1k;
   if (options_.pauses_per_1k > 0 || id.kind == env::LaneKind::execute)
     lane.fiber = std::make_unique<Fiber>();
   return lane;

@@ -22,6 +22,7 @@ class SimLanes final : public env::Lanes {
  public:
   struct Options {
     unsigned read_lanes = 2;
+    unsigned long_read_lanes = 1;
     Duration start_delay_max = microseconds(200);  // until a free lane takes a job
     Duration work_max = microseconds(50);          // a job's own computing
     // Of operations of the disk, those before which a job pauses, for up to pause_max; 0: each job
@@ -42,6 +43,7 @@ class SimLanes final : public env::Lanes {
 
   void run(env::LaneId lane, env::Task work, env::Task done) override;
   [[nodiscard]] unsigned read_lanes() const override { return options_.read_lanes; }
+  [[nodiscard]] unsigned long_read_lanes() const override { return options_.long_read_lanes; }
   // Lanes of this kind take no further job before `until`, as threads that get no processor.
   void stall(env::LaneKind kind, TimePoint until) { stalled_[kind] = until; }
   // Stalls the apply lane until the next call with `held` false.

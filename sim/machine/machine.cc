@@ -131,7 +131,6 @@ std::unique_ptr<Machine::Process> Machine::new_process() {
   process->turns = std::make_unique<SimTurns>(queue_, clock_, process->gate, rng.derive("turns"),
                                               options_.turns);
   SimLanes::Options lanes = options_.lanes;
-  scarcity_.govern(lanes);
   lanes.take_disk_time = [this] { return take_disk_time(); };
   lanes.died = [this] { return check_disk_death(); };
   process->lanes =

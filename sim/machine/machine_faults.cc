@@ -21,6 +21,9 @@ void Machine::stall(env::LaneKind lane, Duration span) {
   trace_.emit_fault_until(queue_.now() + span, "stall", options_.number,
                           {{"worker", worker_name(lane)}});
   process_->lanes->stall(lane, queue_.now() + span);
+  if (lane != env::LaneKind::read) return;
+  for (const env::LaneKind other : {env::LaneKind::long_read, env::LaneKind::compute})
+    process_->lanes->stall(other, queue_.now() + span);
 }
 
 void Machine::set_disk_speed(DiskSpeed speed) {

@@ -10,7 +10,6 @@ SimOutlet::SimOutlet(const api::Request& request, std::weak_ptr<Gate> gate, std:
     : gate_(std::move(gate)), slow_pieces_(slow_pieces) {
   for (const auto& [name, value] : request.headers) {
     if (name == "x-stalls") stalled_ = request.demand;
-    if (name == "x-dawdles") slow_pieces_ = SIZE_MAX;
   }
 }
 

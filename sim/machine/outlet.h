@@ -1,6 +1,5 @@
 // SimOutlet: the way of a long answer to its client, which takes all of it at once. Where jobs can
-// pause, one with the header "x-stalls" takes nothing until it leaves, and one with "x-dawdles" a
-// piece now and then.
+// pause, one with the header "x-stalls" takes nothing until it leaves.
 #pragma once
 
 #include <memory>
@@ -14,7 +13,7 @@ namespace lockstep::sim {
 
 class SimOutlet final : public api::Outlet {
  public:
-  // Whatever its headers say, the client dawdles over the first `slow_pieces`.
+  // The client dawdles over the first `slow_pieces`.
   SimOutlet(const api::Request& request, std::weak_ptr<Gate> gate, std::size_t slow_pieces);
 
   void begin(api::Response head) override { begun_ = std::move(head); }

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "sim/machine/fiber.h"
 
 namespace lockstep::sim {
 namespace {
@@ -11,7 +10,6 @@ namespace {
 // More than the clients of a seed ever hold together.
 constexpr std::uint64_t kBudgetBytes = 1u << 30;
 constexpr std::uint64_t kSlowPiecesMax = 30;
-constexpr unsigned kSpareLanes = 2;
 
 }  // namespace
 
@@ -21,26 +19,18 @@ Scarcity::Scarcity(EventQueue& queue, Trace& trace, Rng rng, Options options)
       rng_(rng),
       budget_(options ? std::make_shared<sql::MemoryBudget>(kBudgetBytes, *options) : nullptr) {}
 
-void Scarcity::govern(SimLanes::Options& lanes) const {
-  if (budget_) lanes.read_lanes += 1 + kSpareLanes;
-}
-
 void Scarcity::govern(node::NodeOptions& node) {
-  if (!budget_) return;
-  node.reads_at_once = 1;
-  node.spare_read_lanes = kSpareLanes;
-  node.database.memory = budget_;
-  node.database.wait_a_moment = [] { (void)Fiber::pause(milliseconds(10)); };
+  if (budget_) node.database.memory = budget_;
 }
 
 void Scarcity::govern(api::HandlerOptions& handler) {
   if (!budget_) return;
   handler.counted_from = budget_->grain().step_bytes;
   handler.take_memory = [this](std::uint64_t bytes, api::MemoryFor what) -> std::shared_ptr<void> {
-    if (is_full_ && what == api::MemoryFor::request) return nullptr;
-    budget_->connections_hold(connections_ += bytes);
+    // The oracles expect the results of an executed write.
+    if (!budget_->change(what, 0, bytes, what == api::MemoryFor::answer)) return nullptr;
     return {static_cast<void*>(this),
-            [this, bytes](void*) { budget_->connections_hold(connections_ -= bytes); }};
+            [this, what, bytes](void*) { budget_->change(what, bytes, 0); }};
   };
 }
 
@@ -49,7 +39,7 @@ std::size_t Scarcity::request_arrives() {
   if (rng_.chance(1, 20)) fill(Duration::zero(), milliseconds(rng_.between(1, 600)));
   if (is_full_) trace_.count(Sign::scarce_memory);
   if (rng_.chance(1, 2)) return 0;
-  // By then its read may be parked.
+  // By then its response may have begun.
   if (rng_.chance(1, 2)) fill(milliseconds(rng_.between(40, 200)), milliseconds(40));
   return rng_.between(1, kSlowPiecesMax);
 }
@@ -69,12 +59,13 @@ void Scarcity::allow(bool is_allowed) {
 
 void Scarcity::process_ended() {
   set_full(false);
-  CHECK(!budget_ || budget_->is_unused());
+  CHECK(!budget_ || budget_->used() == 0);
 }
 
 void Scarcity::set_full(bool is_full) {
   if (std::exchange(is_full_, is_full) == is_full) return;
-  is_full ? budget_->overdraw(kBudgetBytes) : budget_->end_read(kBudgetBytes);
+  budget_->change(sql::MemoryFor::read, is_full ? 0 : kBudgetBytes, is_full ? kBudgetBytes : 0,
+                  /*is_forced=*/true);
 }
 
 }  // namespace lockstep::sim

@@ -1,7 +1,6 @@
 // Scarcity: what clients that nobody simulates do to those of one machine. Now and then they hold
 // all of the memory for clients (sql/limits/memory_budget.h), whose grain is so fine here that the
-// reads of a seed are heavy; and they make the way to some clients slow, whose reads are then
-// parked.
+// reads of a seed are heavy; and they make the way to some clients slow.
 #pragma once
 
 #include <memory>
@@ -10,7 +9,6 @@
 #include "api/handler.h"
 #include "base/rng.h"
 #include "sim/machine/event_queue.h"
-#include "sim/machine/lanes.h"
 #include "sim/machine/trace.h"
 #include "sql/limits/memory_budget.h"
 
@@ -23,9 +21,8 @@ class Scarcity {
   // `queue` and `trace` outlive it.
   Scarcity(EventQueue& queue, Trace& trace, Rng rng, Options options);
 
-  // Gives a process lanes to spare, and makes its node and its handler draw on the memory. Those
+  // Makes the node and the handler of a process draw on the memory. Those
   // are destroyed first.
-  void govern(SimLanes::Options& lanes) const;
   void govern(node::NodeOptions& node);
   void govern(api::HandlerOptions& handler);
   // Over how many pieces of its answer the client of a request that arrives now dawdles.
@@ -43,7 +40,6 @@ class Scarcity {
   Trace& trace_;
   Rng rng_;
   const std::shared_ptr<sql::MemoryBudget> budget_;
-  std::uint64_t connections_ = 0;  // bytes
   bool is_allowed_ = true;
   bool is_full_ = false;
 };

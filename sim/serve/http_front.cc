@@ -17,6 +17,7 @@
 #include <string_view>
 #include <utility>
 
+#include "api/request/replies.h"
 #include "host/http/http_message.h"
 #include "host/http/http_parser.h"
 #include "sim/app/control.h"
@@ -234,12 +235,12 @@ void HttpFront::parse(Connection& connection) {
   connection.has_new_input = !wants_more() && !connection.input.empty();
   connection.is_head = parser.state() == State::done && parser.request().method == "HEAD";
   if (parser.state() == State::refused)
-    return connection.respond(host::text_response(parser.refusal_status(), parser.refusal_text()),
+    return connection.respond(api::text_response(parser.refusal_status(), parser.refusal_text()),
                               false);
   // The parser leaves the size of a restore to its caller.
   if (parser.request().body.size() > kBodyBytesMax)
     return connection.respond(
-        host::text_response(413, "the simulator takes request bodies of at most 256 MiB"), false);
+        api::text_response(413, "the simulator takes request bodies of at most 256 MiB"), false);
   if (parser.state() == State::done) return dispatch(connection);
   if (parser.state() == State::body && parser.expects_continue() &&
       !std::exchange(connection.has_continued, true))

@@ -150,7 +150,7 @@ void draw_node(Rng rng, Swarm& swarm) {
   node.wal_bytes_max = pick<std::uint64_t>(rng, {64u << 10, 1u << 20, 256u << 20});
   node.apply_timeout = draw_between(rng, milliseconds(500), seconds(4));
   node.database.cache_pages = pick(rng, {4, 20, 2'000});
-  node.reads_at_once = pick(rng, {0u, 1u});
+  swarm.lanes.long_read_lanes = pick(rng, {1u, 2u});
   node.held_log_bytes_min = pick<std::uint64_t>(rng, {16u << 10, 256u << 20});
   node.database.part_bytes = pick<std::uint64_t>(rng, {1, 300, 64u << 10});
   node.database.whole_bytes = pick<std::uint64_t>(rng, {1, 1'000, 1u << 20});
@@ -198,7 +198,7 @@ void draw_clients(Rng rng, Swarm& swarm) {
   for (unsigned& level : swarm.levels) level *= pick(rng, {1u, 1u, 1u, 4u});
 }
 
-// With what it takes to park a read: jobs that pause, and answers in many pieces.
+// A slow client needs jobs that pause, and a response in many pieces.
 void draw_scarcity(Rng rng, Swarm& swarm) {
   if (!rng.chance(1, 10) || !swarm.any_fault()) return;
   const auto step = pick<std::uint64_t>(rng, {1, 50, 5'000});

@@ -242,6 +242,8 @@ constexpr std::array kRows{
         "retention deletes log objects that a retained base needs"},
     Row{Bug::archive_run_restored, "archive_run_restored",
         "a restore applies the entries of a transaction that was never committed"},
+    Row{Bug::restarted_read_keeps_rows, "restarted_read_keeps_rows",
+        "a read that restarts in the long pool keeps the rows of its first attempt"},
 };
 
 }  // namespace

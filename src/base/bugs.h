@@ -136,6 +136,7 @@ enum class Bug {
   archive_base_ends_early,
   archive_pruned_too_far,
   archive_run_restored,
+  restarted_read_keeps_rows,
 };
 
 // The bug's name as --bug takes it, e.g. "commit_older_term"; and back.

@@ -29,8 +29,4 @@ void fail_allocation(std::size_t bytes) {
   throw std::bad_alloc();
 }
 
-void will_fill(void* block, std::size_t bytes) {
-  if (memory_keeper != nullptr) memory_keeper->prepare(block, bytes);
-}
-
 }  // namespace lockstep

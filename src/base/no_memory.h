@@ -14,8 +14,6 @@ class MemoryKeeper {
   virtual void may_fail(bool may) = 0;
   // See allocation_refused().
   virtual void refused(std::size_t bytes) = 0;
-  // As will_fill().
-  virtual void prepare(void* block, std::size_t bytes) = 0;
 
  protected:
   ~MemoryKeeper() = default;
@@ -32,13 +30,11 @@ class MayFindNoMemory {
   MayFindNoMemory& operator=(const MayFindNoMemory&) = delete;
 };
 
-// Reports a refused allocation of about `bytes`. It returns only if the caller may fail.
+// Reports a refused allocation of about `bytes`, or of an unknown size if that is 0. It returns
+// only if the caller may fail.
 void allocation_refused(std::size_t bytes);
 // Calls allocation_refused(), and throws std::bad_alloc if that returns.
 [[noreturn]] void fail_allocation(std::size_t bytes);
-// Of a long block that a library of C has got from std::malloc(): the keeper may know how to make
-// its first use cheaper.
-void will_fill(void* block, std::size_t bytes);
 
 // False: `work` was cut short, for there was no memory.
 template <class Work>

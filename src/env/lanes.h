@@ -3,8 +3,9 @@
 // between two turns. Simulation: events whose start and finish times are drawn.
 //
 // A job's `work` owns what it touches, by move, plus its lane's resource (log: the Raft log and the
-// vote file; apply: the WAL; execute: the executor; read k: the k-th reading connection; image: the
-// manifest, checkpoints and images; scrub: nothing, it only reads, and gives way to all others).
+// vote file; apply: the WAL; execute: the executor; read k and long_read k: a reading connection;
+// image: the manifest, checkpoints and images; scrub and compute: nothing). The scrub and long_read
+// lanes run at a low priority.
 // `done` is a turn again and alone may touch node state; it must
 // re-check what may have changed meanwhile. When the node is destroyed, or crashes in simulation,
 // `done` never runs.
@@ -18,11 +19,11 @@
 
 namespace lockstep::env {
 
-enum class LaneKind : unsigned char { log, apply, image, read, scrub, execute };
+enum class LaneKind : unsigned char { log, apply, image, read, scrub, execute, long_read, compute };
 
 struct LaneId {
   LaneKind kind = LaneKind::log;
-  unsigned number = 0;  // 0 for all but `read`
+  unsigned number = 0;  // 0 for all but `read`, `long_read` and `compute`
   friend bool operator==(LaneId, LaneId) = default;
 };
 
@@ -31,12 +32,10 @@ class Lanes {
   virtual ~Lanes() = default;
   // Turns only. Runs `work` on the lane, then `done` as a turn. The node bounds what it queues.
   virtual void run(LaneId lane, Task work, Task done) = 0;
-  // How many read lanes exist, at least 1. Constant.
+  // How many read lanes exist, at least 1, and as many compute lanes. Constant.
   [[nodiscard]] virtual unsigned read_lanes() const = 0;
-  // A spare read lane (node/read/read_pool.h) is given work only between these two. False: the
-  // machine has no thread for it at present. Turns.
-  [[nodiscard]] virtual bool hire(LaneId /*lane*/) { return true; }
-  virtual void dismiss(LaneId /*lane*/) {}
+  // How many long_read lanes exist, at least 1. Constant.
+  [[nodiscard]] virtual unsigned long_read_lanes() const { return 1; }
 };
 
 // lanes.run() for work that returns a value: `done` receives it.

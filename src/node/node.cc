@@ -69,7 +69,7 @@ Status open_database(env::Env env, const NodeOptions& options, Storage& storage)
     TRY(storage::check_damaged_database(env.disk, sql::sqlite_build().version_number));
   if (!database) return std::unexpected(about("database", std::move(database).error()));
   storage.database = std::move(*database);
-  for (unsigned i = 0; i + options.spare_read_lanes < env.lanes.read_lanes(); ++i) {
+  for (unsigned i = 0; i < env.lanes.read_lanes() + env.lanes.long_read_lanes(); ++i) {
     TRY_ASSIGN(auto reader, storage.database->new_reader());
     storage.readers.push_back(std::move(reader));
   }
@@ -214,7 +214,7 @@ void Node::classify(std::string command, std::shared_ptr<sql::Demand> demand, Cl
 }
 
 void Node::aside(std::move_only_function<void()> work, std::move_only_function<void()> done) {
-  state_->read_pool.run(std::move(work), std::move(done));
+  state_->compute_pool.run(std::move(work), std::move(done));
 }
 
 void Node::discard(sql::CommandResult result) {

@@ -45,13 +45,6 @@ Snapshotter::Options snapshotter_options(const NodeOptions& options) {
           .keep_bytes_min = options.held_log_bytes_min};
 }
 
-ReadPool::Options read_pool_options(const NodeOptions& options, const env::Env& env,
-                                    sql::Database& database) {
-  return {.at_once = options.reads_at_once > 0 ? options.reads_at_once : env.lanes.read_lanes(),
-          .queue_max = options.pending_reads_max,
-          .open_spare = [&database] { return database.new_reader(); }};
-}
-
 bool belongs_to_no_cluster(const raft::Recovered& recovered) {
   return recovered.fence == raft::Position{} && recovered.terms.empty() &&
          recovered.hard.term <= Term{1} && !recovered.hard.vote &&
@@ -103,8 +96,7 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
                                               "again; serving requests");
                       }}),
       applier(env, applier_options(options), consensus, *database, applier_listener()),
-      read_pool(env, std::move(storage.readers), read_pool_options(options, env, *database),
-                on_failure()),
+      read_pool(env, std::move(storage.readers), options.pending_reads_max, on_failure()),
       snapshotter(env, snapshotter_options(options), log->stretches(), consensus, *database,
                   {.relieve =
                        [this] {

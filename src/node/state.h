@@ -8,6 +8,7 @@
 #include <string>
 
 #include "node/archive/archiver.h"
+#include "node/common/compute_pool.h"
 #include "node/common/opened_storage.h"
 #include "node/consensus/consensus.h"
 #include "node/consensus/handover.h"
@@ -100,6 +101,7 @@ struct Node::State {
   Comparison comparison;
   Applier applier;
   ReadPool read_pool;
+  ComputePool compute_pool{env.lanes};
   Snapshotter snapshotter;
   ImageSender images;
   ImageFetcher fetcher;

@@ -96,7 +96,7 @@ void Node::State::receive_long(wire::Track track, FreightReceiver::Portion porti
     if (!odd) receive(std::move(*decoded));
     unpacked();
   });
-  if (track == wire::Track::requests) return read_pool.run(std::move(work), std::move(done));
+  if (track == wire::Track::requests) return compute_pool.run(std::move(work), std::move(done));
   env.lanes.run({env::LaneKind::log, 0}, std::move(work), std::move(done));
 }
 

@@ -71,32 +71,26 @@ struct DatabaseOptions {
   // Of a read's results so much is held at a time, and so much before any of it is sent.
   std::uint64_t part_bytes = 64u << 10;
   std::uint64_t whole_bytes = 1u << 20;
-  // What heavy reads and writes draw on; null: they have only their own limits.
+  // What large reads draw on; null: they have only their own limits.
   std::shared_ptr<MemoryBudget> memory = {};
   // How long Checkpoint::restart_wal holds the writer for reads to end that are in the way.
   Duration restart_patience = milliseconds(20);
   // Set once a statement asks for the time, or for a random number; null: nobody wants to know.
   // Execute lane.
   bool* asked_chance = nullptr;
-  // A query may compute for minutes, and a thread that wakes up behind it waits for the system's
-  // next tick. So it calls this now and then, on its lane and with no lock held; nothing of an
-  // answer depends on it. Null: nobody takes the offer.
-  void (*offer_processor)() = nullptr;
-  // Likewise for a write, on the execute lane. The simulator pauses the executor there.
+  // A write calls this between steps, on the execute lane. The simulator pauses the executor there.
   void (*yield_in_write)() = nullptr;
-  // Holds a read's lane for some 10 ms, while it waits for `memory`. Null: none waits.
-  void (*wait_a_moment)() = nullptr;
 };
 
 // Whom a query is for.
 struct Asker {
   Demand* demand = nullptr;  // null: the answer is wanted in any case
   // Takes what is long of it; null: all is held, up to a bound. Beyond DatabaseOptions::whole_bytes
-  // it may send, if there is a seat, which is given back in the end.
+  // it may send.
   ResultStream* stream = nullptr;
-  Seats* seats = nullptr;  // null: there is one, and the caller's
   // It is on trial: it is to end after so many steps (sql/sandbox/step_budget.h), those to prepare
-  // it included, and before anything goes to the stream. 0: it is not.
+  // it included, or beyond the limits of sql/limits/read_share.h, and before its stream may send.
+  // 0: it is not.
   std::uint64_t trial_steps = 0;
   StreamRead* stream_read = nullptr;  // Not null: the command is a statement of a stream.
 };
@@ -107,7 +101,7 @@ class Reader {
   // Runs the command's statements (kind query or strong_read) read-only, in one read transaction if
   // command.transaction, and reports one result per statement (rqlite contract 3.4, 3.5). Never
   // fails as a whole for a user's SQL. Once nobody wants the answer it ends, and that is worth
-  // nothing. Errc::busy: it was put off. Errc::refused: there is no seat. Errc::timeout: it was on
+  // nothing. Errc::busy: it was put off. Errc::timeout: it was on
   // trial, and is not short. Errc::out_of_service: it gets no ReadShare. After these it may run
   // again. Errc::corrupt: a page is not what was written there; Errc::io: the disk failed: both are
   // final for the whole Database, and nothing may be answered. Its own read lane only.
@@ -133,12 +127,6 @@ class Reader {
   // it is at and those that follow. To be told every few milliseconds while one is under way; one
   // whose time nobody tells ends by its steps. Turns.
   virtual void tell_time(TimePoint now) = 0;
-  // For how long, by the times that were told, the query under way has had a seat: its answer goes
-  // out, and it cannot be put off. Turns.
-  [[nodiscard]] virtual Duration seated_for() = 0;
-  // The query under way is one of very many from now on: all but a little of what it holds draws on
-  // the budget (sql/limits/read_share.h). Turns.
-  virtual void park() = 0;
   // Like interrupt(), of the query under way and all that are still to come. Turns and every lane.
   virtual void retire() = 0;
 };

@@ -14,7 +14,7 @@ class ResultStream {
   virtual void begin() = 0;
   // The reader's lane. The next results; if the last one `goes_on`, it is rows, of which more
   // follow in the next part (or an error in their place). It keeps them, or, if it may send them,
-  // waits until the client has taken most of what came before. False: nobody wants more.
+  // passes them on, which may block (api::Outlet). False: nobody wants more.
   virtual bool take(const CommandResult& part, bool goes_on, bool may_send) = 0;
   // The reader's lane. Bytes of what it has made of all that it keeps, which may be many times
   // those that it took.

@@ -1,4 +1,5 @@
-// Clients that take nothing of their long answers wait alone.
+// The simulator has no spool, so a stalled client holds a long worker, as it does when that is
+// full.
 #include "tests/sim/support/drama.h"
 
 namespace lockstep::sim {
@@ -6,14 +7,11 @@ namespace THIS_FILE {
 
 class StalledClients : public Drama {
  protected:
-  // Two seats.
-  void begin_with(unsigned spares) {
+  void SetUp() override {
     Swarm swarm = calm_swarm();
     swarm.nodes = 1;
-    swarm.lanes.read_lanes = 4 + spares;
+    swarm.lanes.long_read_lanes = 3;
     swarm.lanes.pauses_per_1k = 1;
-    swarm.node.reads_at_once = 1;
-    swarm.node.spare_read_lanes = spares;
     begin(swarm, 1);
   }
   static api::Request long_read(api::Headers headers = {}) {
@@ -36,28 +34,12 @@ class StalledClients : public Drama {
   }
 };
 
-TEST_F(StalledClients, keep_no_long_answer_waiting_and_give_their_lanes_back) {
-  begin_with(4);
-  for (int round = 0; round < 3; ++round) {
-    stall(5);
-    EXPECT_TRUE(is_answered()) << round;
-    world->run_for(seconds(11));
-  }
-  EXPECT_EQ(violation(), "");
-}
-
-TEST_F(StalledClients, nor_do_those_that_are_only_slow) {
-  begin_with(4);
-  api::Request slow = long_read({{"x-dawdles", ""}});
-  slow.body.replace(slow.body.find("k<30"), 4, "k<900");
-  for (int i = 0; i < 3; ++i) world->clients().send(0, slow, seconds(3), [](const Exchange&) {});
-  world->run_for(milliseconds(50));
+TEST_F(StalledClients, leave_the_other_long_workers_to_large_results) {
+  stall(2);
   EXPECT_TRUE(is_answered());
 }
 
-// What they hold is bounded, also after some have come and gone.
-TEST_F(StalledClients, beyond_the_spare_lanes_keep_only_long_answers_waiting) {
-  begin_with(2);
+TEST_F(StalledClients, on_every_long_worker_delay_neither_writes_nor_short_reads) {
   for (int round = 0; round < 2; ++round) {
     stall(4);
     EXPECT_FALSE(is_answered()) << round;

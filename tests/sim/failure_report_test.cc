@@ -76,8 +76,9 @@ std::string report_with(Bug bug, const std::string& part) {
 }
 
 TEST(FailureReport, traces_an_entry_that_cannot_be_applied_to_its_execution) {
-  const std::string text = report_with(Bug::executor_opens_early, "its leader executed it on");
-  EXPECT_TRUE(text.contains("had not yet applied all entries of earlier terms")) << text;
+  const std::string text =
+      report_with(Bug::executor_opens_early, "had not yet applied all entries of earlier terms");
+  EXPECT_TRUE(text.contains("its leader executed it on")) << text;
 }
 
 TEST(FailureReport, names_the_first_request_after_which_the_tables_differ) {

@@ -127,6 +127,7 @@ class Settings {
     time("sync_max", s.disk_speed.sync_max, s.disk_speed.sync_min);
     number("drift/drift_ppm_max", s.drift_ppm_max, 0, 500'000);
     number("read_workers", s.lanes.read_lanes, 1, 64);
+    number("long_read_workers", s.lanes.long_read_lanes, 1, 64);
     time("worker_delay_max", s.lanes.start_delay_max);
     number("preemption/preemptions_per_1k", s.lanes.pauses_per_1k, 0, 1'000);
     number("preemption/read_preemptions_per_1k", s.lanes.read_pauses_per_1k, 0, 1'000);
@@ -183,7 +184,6 @@ class Settings {
     sql::DatabaseOptions& d = s.node.database;
     number("checkpoint_wal_bytes", s.node.checkpoint_wal_bytes, 4 << 10, kBytesMax);
     number("wal_bytes", s.node.wal_bytes_max, 64 << 10, kBytesMax);
-    number("reads_at_once", s.node.reads_at_once, 0, 64);
     time("write_timeout", s.node.write_timeout, milliseconds(1));
     time("scrub_interval", s.node.scrub_interval);
     number("cache_pages", d.cache_pages, 1, kBytesMax);

@@ -43,7 +43,7 @@ struct Request {
   std::shared_ptr<BodyRest> rest = nullptr;
   // The handler sets it once the client waits for a write. The server must not evict such a client,
   // because that would roll the write back. May be null.
-  std::shared_ptr<bool> awaits_write = nullptr;
+  std::shared_ptr<sql::SharedWord<bool>> awaits_write = nullptr;
 };
 // A request may come without the end of its body: with `method` and `target` it may become one, and
 // does if the body, as far as it has come, begins so.
@@ -64,10 +64,11 @@ class Outlet {
  public:
   virtual ~Outlet() = default;
   // The lane that makes the answer. First what comes before the body (`head` has none), then pieces
-  // of it. put() waits until the client has taken most of those before. False: nobody wants more.
+  // of it. put() may block: it spools what the client has not read yet, and waits if it cannot.
+  // False: nobody wants more.
   virtual void begin(Response head) = 0;
   virtual bool put(std::string piece) = 0;
-  // Whether put() would return without waiting. If so, the event loop may call it too.
+  // Whether put() would return without blocking. If so, the event loop may call it too.
   [[nodiscard]] virtual bool has_room() { return true; }
   // Any lane, any turn: put() returns false, now and from now on.
   virtual void close() = 0;

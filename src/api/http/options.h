@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "env/env.h"
 #include "sql/fingerprint.h"
+#include "sql/limits/memory_budget.h"
 
 namespace lockstep::api {
 
@@ -22,7 +23,7 @@ class MetricsText;
 class WriteQueue;
 struct ChangeService;
 
-enum class MemoryFor { request, answer };
+using sql::MemoryFor;
 
 // A counter of GET /debug/vars. The names are string literals.
 struct DebugVar {

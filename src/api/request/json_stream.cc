@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/request/replies.h"
+#include "base/bugs.h"
 
 namespace lockstep::api {
 namespace {
@@ -19,6 +20,7 @@ JsonStream::JsonStream(const Context& context, const RenderOptions& options,
     : context_(context), options_(options), outlet_(std::move(outlet)) {}
 
 void JsonStream::begin() {
+  if (LOCKSTEP_BUG(restarted_read_keeps_rows)) return;
   writer_.reset();
   if (has_taken_) std::string().swap(out_);
   state_ = {};

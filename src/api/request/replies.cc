@@ -28,6 +28,10 @@ Response text_response(unsigned status, std::string_view text) {
   Response response = empty_response(status);
   response.headers.emplace_back("Content-Type", "text/plain; charset=utf-8");
   response.headers.emplace_back("X-Content-Type-Options", "nosniff");
+  // Only these requests are known to have had no effect. Some clients repeat a request by
+  // themselves when they see this header.
+  if (status == 503 && text.starts_with("server busy"))
+    response.headers.emplace_back("Retry-After", "1");
   response.body = std::string(text) + "\n";
   return response;
 }

@@ -13,9 +13,7 @@ namespace lockstep::host {
 PasswordQueue::PasswordQueue(Loop& loop)
     : completions_(std::make_shared<Completions>(loop)),
       lane_(std::make_unique<Lane>(
-          *completions_,
-          Lane::Traits{
-              .name = "passwords", .offers = false, .gives_way = false, .is_humble = true})) {}
+          *completions_, Lane::Traits{.name = "passwords", .has_low_cpu_priority = true})) {}
 
 PasswordQueue::~PasswordQueue() {
   completions_->stop();

@@ -17,7 +17,7 @@ std::unexpected<Error> SpoolFile::failure(std::string_view action) const {
                                     std::generic_category().message(errno)));
 }
 
-Status SpoolFile::append(std::string_view bytes) {
+Status SpoolFile::append(std::string_view bytes, std::uint64_t also_free) {
   if (descriptor_ < 0) {
     std::string name = directory_ + "/.backup-XXXXXX";
     descriptor_ = ::mkostemp(name.data(), O_CLOEXEC);
@@ -26,7 +26,7 @@ Status SpoolFile::append(std::string_view bytes) {
   }
   if (struct statvfs disk{}; ::fstatvfs(descriptor_, &disk) == 0 && disk.f_blocks > 0) {
     const auto reserve = std::min<std::uint64_t>(256U << 20, disk.f_blocks / 10 * disk.f_frsize);
-    if (disk.f_bavail * disk.f_frsize < reserve + bytes.size())
+    if (disk.f_bavail * disk.f_frsize < reserve + also_free + bytes.size())
       return fail(Errc::no_space,
                   fmt::format("{} has no room for a temporary copy of the database after {} MiB; "
                               "free some disk space",

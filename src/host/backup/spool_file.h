@@ -1,7 +1,9 @@
-// A temporary copy of a database in the data directory. The file has no name, so a crash leaves
-// nothing behind. All calls block, and one thread uses it at a time.
+// A temporary file in the data directory, for a copy of a database or a large response. It has no
+// name, so a crash leaves nothing behind. All calls block. One thread uses it at a time, except
+// that a second one may read what has been appended.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -20,8 +22,8 @@ class SpoolFile {
   SpoolFile& operator=(const SpoolFile&) = delete;
 
   // Fails with Errc::no_space rather than take the last 256 MiB of the disk, or its last tenth if
-  // that is less, because the node needs that space for writes.
-  Status append(std::string_view bytes);
+  // that is less, because the node needs that space for writes. It also leaves `also_free` bytes.
+  Status append(std::string_view bytes, std::uint64_t also_free = 0);
   // Returns up to `bytes` bytes, and nothing at the end.
   [[nodiscard]] Result<std::string> read(std::uint64_t offset, std::size_t bytes) const;
   void clear();
@@ -32,7 +34,7 @@ class SpoolFile {
 
   const std::string directory_;
   int descriptor_ = -1;
-  std::uint64_t size_ = 0;
+  std::atomic<std::uint64_t> size_ = 0;
 };
 
 }  // namespace lockstep::host

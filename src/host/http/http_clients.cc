@@ -9,7 +9,6 @@
 
 #include "host/http/http_session.h"
 #include "host/os/hardware.h"
-#include "host/runtime/loop.h"
 
 namespace lockstep::host {
 
@@ -24,29 +23,52 @@ constexpr Duration kWatchInterval = milliseconds(25);
 constexpr Duration kTimeForBody = seconds(1);
 // So many are looked at for one that may go: that is done for each new connection.
 constexpr std::ptrdiff_t kLookedAtMax = 256;
-constexpr std::uint64_t kShortBytes = 16u << 10;
 
 }  // namespace
 
-HttpClients::HttpClients(Loop& the_loop, HttpOptions the_options, Handle the_handler)
-    : loop(the_loop), options(the_options), handle(std::move(the_handler)) {}
+HttpClients::HttpClients(std::shared_ptr<HttpThreads> the_threads, HttpOptions the_options,
+                         Loop& raft_loop, std::unique_ptr<Loop> the_own_loop)
+    : own_loop(std::move(the_own_loop)),
+      loop(own_loop ? *own_loop : raft_loop),
+      threads(std::move(the_threads)),
+      options(std::move(the_options)),
+      to_raft(own_loop ? std::make_shared<Mailbox>(loop, raft_loop) : nullptr),
+      from_raft(own_loop ? std::make_shared<Mailbox>(raft_loop, loop) : nullptr) {}
 
-HttpClients::List::iterator HttpClients::enter(HttpSession& session) {
-  ++connected_;
-  return list(Doing::idle).insert(list(Doing::idle).end(), &session);
+HttpClients::List::iterator HttpClients::enter(HttpSession& session, Doing doing) {
+  const auto place = list(doing).insert(list(doing).end(), &session);
+  ++count_;
+  hold(0, session.held());
+  lists_changed();
+  return place;
 }
 
 void HttpClients::change(List::iterator place, Doing from, Doing to) {
   list(to).splice(list(to).end(), list(from), place);
-  if (to == Doing::gone) --connected_;
-  if (to == Doing::waiting) watch_waiting();
-  if (stopping) check_drained();
+  lists_changed();
 }
 
 void HttpClients::leave(List::iterator place, Doing doing) {
-  if (doing != Doing::gone) --connected_;
+  hold((*place)->held(), 0);
+  --count_;
   list(doing).erase(place);
-  if (stopping) check_drained();
+  lists_changed();
+}
+
+void HttpClients::lists_changed() {
+  idle_count_.store(list(Doing::idle).size(), std::memory_order_relaxed);
+  if (!list(Doing::waiting).empty())
+    watch_waiting();
+  else if (drained_ && list(Doing::taking).empty())
+    loop.post(std::exchange(drained_, nullptr));
+}
+
+void HttpClients::hold(std::uint64_t before, std::uint64_t now) {
+  const auto unreserved = [](std::uint64_t bytes) {
+    return bytes > kUnreservedBytesMax ? 0 : bytes;
+  };
+  unreserved_bytes_.store(unreserved_bytes_ + unreserved(now) - unreserved(before),
+                          std::memory_order_relaxed);
 }
 
 void HttpClients::read_in_turn(std::shared_ptr<HttpSession> session) {
@@ -110,105 +132,24 @@ bool HttpClients::serve_first(Line& line, void (HttpSession::*go_on)()) {
   return !line.empty();
 }
 
-// Streams are no more than there are lanes. They alone may fill what reads always leave, and
-// clients that take what they get would be cut off for the memory of their own reads.
-std::uint64_t HttpClients::may_hold() const {
-  if (!options.memory) return options.held_bytes_max;
-  return std::min(options.held_bytes_max,
-                  options.memory->left_for_connections(streams_ * kStreamBytes));
-}
-
-// Whether a request that holds so many bytes, of `all`, may go on. Half as many again are SQLite's
-// when it is applied, after the write that is now; and an eighth is left to the answers of others.
-// One that is nearly alone may take all: it would be refused for ever.
-bool HttpClients::admits(std::uint64_t request, std::uint64_t all) const {
-  const std::uint64_t room = may_hold();
-  const std::uint64_t left =
-      options.memory ? options.memory->left_for_requests(streams_ * kStreamBytes) : room;
-  const std::uint64_t applied = room - std::min(room, left);
-  return all + std::max(request / 2, applied) <= room - room / 8 ||
-         (all + applied <= room && all - request <= room / 8);
-}
-
-std::uint64_t HttpClients::least_to_shed() const {
-  const std::size_t could_go = list(Doing::sending).size() + list(Doing::taking).size();
-  return could_go * kShortBytes <= may_hold() / 16 ? kShortBytes : 0;
-}
-
-void HttpClients::make_room() {
-  const std::uint64_t least = least_to_shed();
-  while (held_ > may_hold() && (turn_one_away(least) || cut_one(least))) {
-  }
-}
-
-void HttpClients::make_room_for(const HttpSession& asking) {
-  const std::uint64_t least = least_to_shed();
-  while (asking.held() >= kShortBytes && !admits(asking.held(), held_) && turn_one_away(least)) {
-    dismiss_heaviest();
-  }
-  make_room();
+void HttpClients::make_room(std::size_t newcomers) {
+  if (dispensable() == nullptr) return dismiss_for(newcomers);
+  for (std::ptrdiff_t i = 0; std::cmp_less(i, newcomers) && i < kLookedAtMax; ++i)
+    if (HttpSession* const other = dispensable()) other->close();
 }
 
 // One may ask to wait for a day, for an index that never comes. None for a while after the last
 // look: who was dismissed then takes up to a second to go.
-std::vector<HttpSession*> HttpClients::lingerers() {
-  std::vector<HttpSession*> found;
-  if (loop.now() - dismissed_at_ < options.wait_when_full / 5) return found;
-  dismissed_at_ = loop.now();
-  for (HttpSession* each : list(Doing::waiting)) {
-    if (loop.now() - each->asked_at() < options.wait_when_full) break;
-    if (!each->is_fed() && !each->has_left() && !each->awaits_write()) found.push_back(each);
-  }
-  return found;
-}
-
 void HttpClients::dismiss_for(std::size_t newcomers) {
   loop.begin_turn();
-  const std::vector<HttpSession*> all = lingerers();
+  if (loop.now() - dismissed_at_ < options.wait_when_full / 5) return;
+  dismissed_at_ = loop.now();
+  std::vector<HttpSession*> all;
+  for (HttpSession* each : list(Doing::waiting)) {
+    if (loop.now() - each->asked_at() < options.wait_when_full) break;
+    if (!each->streams() && !each->has_left() && !each->awaits_write()) all.push_back(each);
+  }
   for (HttpSession* each : std::span(all).last(std::min(newcomers, all.size()))) each->dismiss();
-}
-
-// As many as leave half of the room to others.
-void HttpClients::dismiss_heaviest() {
-  std::vector<HttpSession*> all = lingerers();
-  if (all.size() < 2) return;  // One that is alone may take all.
-  std::ranges::sort(all, {}, &HttpSession::held);
-  std::uint64_t bytes = 0;
-  for (HttpSession* each : all)
-    if (bytes += each->held(); bytes > may_hold() / 2) each->dismiss();
-}
-
-bool HttpClients::turn_one_away(std::uint64_t least) {
-  const List& sending = list(Doing::sending);
-  const auto longest = std::ranges::max_element(sending, {}, &HttpSession::held);
-  if (longest == sending.end() || (*longest)->held() < least) return false;
-  (*longest)->turn_away();
-  return true;
-}
-
-bool HttpClients::cut_one(std::uint64_t least) {
-  const auto held = [](const HttpSession* session) {
-    return session->is_fed() ? 0 : session->held();
-  };
-  const List& taking = list(Doing::taking);
-  const auto longest = std::ranges::max_element(taking, {}, held);
-  // Not one that was just turned away, and is yet to be told.
-  if (longest == taking.end() || held(*longest) <= least) return false;
-  (*longest)->close();
-  return true;
-}
-
-std::shared_ptr<void> HttpClients::take_memory(std::uint64_t bytes, api::MemoryFor what) {
-  const auto fits = [&] {
-    return what == api::MemoryFor::request ? admits(bytes, held_ + bytes)
-                                           : held_ + bytes <= may_hold();
-  };
-  while (!fits())
-    if (!turn_one_away(bytes + 1)) return nullptr;
-  hold(0, bytes);
-  return {static_cast<void*>(this), [weak = weak_from_this(), bytes](void*) {
-            if (const auto self = weak.lock()) self->hold(bytes, 0);
-          }};
 }
 
 HttpSession* HttpClients::dispensable() {
@@ -274,22 +215,22 @@ void HttpClients::close_silent() {
     session->close_if_silent(now);
 }
 
-void HttpClients::close_unoccupied() {
+void HttpClients::drain(std::function<void()> drained) {
+  stopping = true;
   for (const auto& session : all({Doing::idle, Doing::sending})) session->close();
+  drained_ = std::move(drained);
+  lists_changed();
 }
 
 void HttpClients::close_all() {
+  stopping = true;
+  drained_ = nullptr;
   for (const auto& session :
        all({Doing::idle, Doing::sending, Doing::waiting, Doing::taking, Doing::leaving}))
     session->close();
   to_read_.clear();
   to_write_.clear();
   to_work_.clear();
-}
-
-void HttpClients::check_drained() {
-  if (!drained || !list(Doing::waiting).empty() || !list(Doing::taking).empty()) return;
-  loop.post(std::exchange(drained, nullptr));
 }
 
 }  // namespace lockstep::host

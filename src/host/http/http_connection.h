@@ -1,5 +1,5 @@
 // HttpConnection: the socket of one client, and what lies on its way in and out. It decides
-// nothing; who does is HttpSession. Strand thread.
+// nothing; who does is HttpSession. The session's thread only.
 #pragma once
 
 #include <array>

@@ -192,11 +192,4 @@ std::string_view CommonLines::of(const std::shared_ptr<const api::Headers>& head
   return lines_;
 }
 
-api::Response text_response(unsigned status, std::string_view text) {
-  return {.status = status,
-          .headers = {{"Content-Type", "text/plain; charset=utf-8"},
-                      {"X-Content-Type-Options", "nosniff"}},
-          .body = std::string(text) + "\n"};
-}
-
 }  // namespace lockstep::host

@@ -65,7 +65,5 @@ class CommonLines {
   std::string lines_;
 };
 std::string_view reason_phrase(unsigned status);
-// A plain-text answer as Go's http.Error writes it.
-api::Response text_response(unsigned status, std::string_view text);
 
 }  // namespace lockstep::host

@@ -5,9 +5,10 @@
 #include <string_view>
 #include <utility>
 
+#include "api/request/replies.h"
 #include "host/config/flag_error.h"
-#include "host/http/http_message.h"
 #include "host/os/client_memory.h"
+#include "host/os/descriptors.h"
 #include "host/os/resources.h"
 
 namespace lockstep::host {
@@ -32,9 +33,12 @@ Result<std::shared_ptr<Credentials>> open_credentials(LogSink& log, const Config
 // The longest body is held twice when its request is in work, as what came and as what it says.
 HttpOptions http_options(const Config& config, std::shared_ptr<sql::MemoryBudget> memory,
                          std::size_t connections_max, api::Audit* audit) {
-  HttpOptions options{.held_bytes_max = config.max_memory,
-                      .memory = std::move(memory),
-                      .connections_max = connections_max,
+  // The budget does not count small requests, so it bounds the number of connections instead.
+  const auto by_memory = std::max<std::size_t>(2 * config.max_memory / kUnreservedBytesMax, 1024);
+  HttpOptions options{.memory = std::move(memory),
+                      .spool = {config.data_folder, share_descriptors().spools},
+                      .connections_max = std::min(connections_max, by_memory),
+                      .io_threads = process_resources().io_threads(),
                       .audit = audit};
   options.body_bytes_max =
       std::min({options.body_bytes_max, config.max_memory / 2, body_bytes_by_limits()});
@@ -54,7 +58,6 @@ bool is_made_with_data_folder(const Config& config) {
 HttpOptions for_probes() {
   return {.body_bytes_max = 0,
           .header_bytes_max = 8u << 10,
-          .held_bytes_max = 1u << 20,
           .connections_max = 32,
           .idle_timeout = seconds(30),
           .send_timeout = seconds(5),
@@ -66,7 +69,7 @@ HttpServer::Handle readiness_alone(HttpServer::Handle handle) {
     const std::string_view target = request.target;
     if (target.substr(0, target.find('?')) != "/readyz")
       return responder.answer(
-          text_response(404, "this port (-http-probe-addr) serves only GET /readyz"));
+          api::text_response(404, "this port (-http-probe-addr) serves only GET /readyz"));
     // Its answer goes out without the body.
     if (request.method == "HEAD") request.method = "GET";
     if (request.method != "GET")

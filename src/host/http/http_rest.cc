@@ -34,6 +34,15 @@ void HttpRest::end() {
   if (wanted_) tell(gone());
 }
 
+void RemoteRest::next(Got got) {
+  there_->send([rest = rest_, back = back_, got = std::move(got)]() mutable {
+    rest->next([back, got = std::move(got)](Result<std::string> part) mutable {
+      back->send(
+          [got = std::move(got), part = std::move(part)]() mutable { got(std::move(part)); });
+    });
+  });
+}
+
 void HttpRest::tell(Result<std::string> what) {
   auto wanted = std::exchange(wanted_, nullptr);
   wanted(std::move(what));

@@ -8,6 +8,7 @@
 #include "api/handler.h"
 #include "host/http/http_parser.h"
 #include "host/http/read_buffer.h"
+#include "host/runtime/mailbox.h"
 
 namespace lockstep::host {
 
@@ -35,6 +36,21 @@ class HttpRest final : public api::BodyRest {
   std::function<void()> read_;
   Got wanted_;  // null: nobody waits
   bool is_complete_ = false;
+};
+
+// Lets the Raft thread read a body from a connection that is on an I/O thread.
+class RemoteRest final : public api::BodyRest {
+ public:
+  RemoteRest(std::shared_ptr<HttpRest> rest, std::shared_ptr<Mailbox> there,
+             std::shared_ptr<Mailbox> back)
+      : rest_(std::move(rest)), there_(std::move(there)), back_(std::move(back)) {}
+
+  void next(Got got) override;
+
+ private:
+  const std::shared_ptr<HttpRest> rest_;
+  const std::shared_ptr<Mailbox> there_;
+  const std::shared_ptr<Mailbox> back_;
 };
 
 }  // namespace lockstep::host

@@ -15,6 +15,7 @@
 #include "api/request/audit.h"
 #include "base/host_port.h"
 #include "host/http/http_session.h"
+#include "host/http/http_threads.h"
 #include "host/log/quiet_log.h"
 #include "host/net/handshakes.h"
 #include "host/runtime/loop.h"
@@ -30,8 +31,8 @@ namespace {
 // How often silent clients are looked for: coarse, so that a request costs no timer.
 constexpr Duration kSweepInterval = milliseconds(500);
 constexpr Duration kAcceptPause = milliseconds(50);
-// While the thread that shakes hands is behind.
-constexpr Duration kHandshakePause = milliseconds(2);
+// While another thread closes connections, or is behind with handshakes.
+constexpr Duration kShortPause = milliseconds(2);
 constexpr int kAcceptsPerTurn = 64;
 // Of the connections that there may be, one in so many is in its handshake, and not more than that.
 constexpr std::size_t kOneInHandshake = 16;
@@ -96,14 +97,19 @@ struct HttpServer::State : std::enable_shared_from_this<State> {
         std::shared_ptr<const Credentials> credentials)
       : log(the_log),
         pending_max(handshakes_max(options)),
-        clients(std::make_shared<HttpClients>(loop, credentials ? leave_room(options) : options,
-                                              std::move(handle))),
+        threads(HttpThreads::start(loop, credentials ? leave_room(options) : options,
+                                   std::move(handle))),
+        clients(threads->raft_thread()),
         sweep_timer(loop.io()) {
     doors.emplace_back(loop, socket, credentials != nullptr);
     if (credentials)
       secure = std::make_unique<Secure>(loop, log, pending_max, std::move(credentials));
   }
 
+  [[nodiscard]] bool is_full() const {
+    return threads->connections >= clients->options.connections_max;
+  }
+  void make_room_on(HttpClients& crowded, Door& door);
   void listen(Door& door);
   void accept(Door& door);
   void shake_hands(int fd, const tcp::endpoint& client);
@@ -114,9 +120,10 @@ struct HttpServer::State : std::enable_shared_from_this<State> {
   void stop_accepting();
 
   LogSink& log;
-  const std::size_t pending_max;               // handshakes
-  std::unique_ptr<Secure> secure;              // null: plain
-  const std::shared_ptr<HttpClients> clients;  // outlives the server while answers are owed
+  const std::size_t pending_max;   // handshakes
+  std::unique_ptr<Secure> secure;  // null: plain
+  const std::shared_ptr<HttpThreads> threads;
+  const std::shared_ptr<HttpClients> clients;  // of the Raft thread
   std::list<Door> doors;                       // only the first one may be secure
   asio::steady_timer sweep_timer;
   TimePoint opens_at{};
@@ -131,16 +138,28 @@ void HttpServer::State::listen(Door& door) {
                            });
 }
 
+void HttpServer::State::make_room_on(HttpClients& crowded, Door& door) {
+  const std::size_t newcomers = waiting_at(door.acceptor.native_handle());
+  if (newcomers == 0) return listen(door);
+  if (crowded.is_on_raft_thread())
+    crowded.make_room(newcomers);
+  else
+    crowded.from_raft->send([&crowded, newcomers] { crowded.make_room(newcomers); });
+  pause(door, crowded.idle_and_all().first > 0 ? kShortPause : kAcceptPause);
+}
+
 void HttpServer::State::accept(Door& door) {
   if (clients->loop.now() < opens_at) return pause(door);
   for (int i = 0; i < kAcceptsPerTurn; ++i) {
-    HttpSession* const other = clients->full() ? clients->dispensable() : nullptr;
-    if (clients->full() && other == nullptr) {
-      clients->dismiss_for(waiting_at(door.acceptor.native_handle()));
-      return pause(door);
+    HttpSession* other = nullptr;
+    if (is_full()) {
+      HttpClients& crowded = threads->most_crowded();
+      if (crowded.is_on_raft_thread() || crowded.idle_and_all().first == 0)
+        other = clients->dispensable();
+      if (other == nullptr) return make_room_on(crowded, door);
     }
     if (door.secure && secure->handshakes.under_way() >= 2 * pending_max)
-      return pause(door, kHandshakePause);
+      return pause(door, kShortPause);
     tcp::endpoint client;
     auto size = static_cast<socklen_t>(client.capacity());
     const int fd = ::accept4(door.acceptor.native_handle(), client.data(), &size,
@@ -180,7 +199,7 @@ void HttpServer::State::shake_hands(int fd, const tcp::endpoint& client) {
 void HttpServer::State::begin_secure(const tcp::endpoint& client, Handshakes::Outcome outcome) {
   if (outcome.only_looked) return;
   if (outcome.fd < 0) return refuse(client, outcome.trouble);
-  HttpSession* const other = clients->full() ? clients->dispensable() : nullptr;
+  HttpSession* const other = is_full() ? clients->dispensable() : nullptr;
   if (other != nullptr) other->close();
   HttpSession::begin(clients, outcome.fd, doors.front().v6, std::move(outcome.channel));
 }
@@ -209,7 +228,7 @@ void HttpServer::State::sweep() {
   sweep_timer.async_wait([self = shared_from_this()](error_code cancelled) {
     if (cancelled) return;
     self->clients->loop.begin_turn();
-    self->clients->close_silent();
+    self->threads->for_each(&HttpClients::close_silent);
     self->sweep();
   });
 }
@@ -245,33 +264,35 @@ void HttpServer::open_at(TimePoint time) {
 }
 
 void HttpServer::set_handler(Handle handle) {
-  state_->clients->handle = std::move(handle);
+  state_->threads->handle = std::move(handle);
 }
 
 void HttpServer::drain(std::function<void()> drained) {
   state_->stop_accepting();
-  state_->clients->drained = std::move(drained);
-  state_->clients->close_unoccupied();
-  state_->clients->check_drained();
+  state_->threads->drain(std::move(drained));
 }
 
 void HttpServer::close_all() {
   state_->stop_accepting();
   state_->sweep_timer.cancel();
-  state_->clients->drained = nullptr;
-  state_->clients->close_all();
+  state_->threads->stop();
 }
 
 std::shared_ptr<void> HttpServer::take_memory(std::uint64_t bytes, api::MemoryFor what) {
-  return state_->clients->take_memory(bytes, what);
+  const auto& budget = state_->clients->options.memory;
+  auto reservation = std::make_unique<sql::MemoryReservation>(budget.get(), what);
+  if (!reservation->grow_to(bytes)) return nullptr;
+  // The deleter keeps the budget alive.
+  return std::shared_ptr<sql::MemoryReservation>(reservation.release(),
+                                                 [budget](const auto* taken) { delete taken; });
 }
 
 std::size_t HttpServer::connections() const {
-  return state_->clients->connected();
+  return state_->threads->connections;
 }
 
 std::uint64_t HttpServer::held_bytes() const {
-  return state_->clients->held();
+  return state_->threads->unreserved_bytes() + state_->clients->options.memory->used();
 }
 
 std::uint64_t HttpServer::failed_handshakes() const {
@@ -279,7 +300,7 @@ std::uint64_t HttpServer::failed_handshakes() const {
 }
 
 std::uint64_t HttpServer::requests() const {
-  return state_->clients->requests;
+  return state_->threads->requests();
 }
 
 }  // namespace lockstep::host

@@ -1,11 +1,11 @@
-// HttpServer: HTTP/1.1 on a port, and on a Unix socket maybe, on the strand thread alone. Each
+// HttpServer: HTTP/1.1 on a port, and on a Unix socket maybe (host/http/http_threads.h). Each
 // request is parsed in place into an api::Request and handed to the handler as a turn; the answer
 // goes out when its Responder is called.
 //
 // Keep-alive and pipelining: one request of a connection is in work at a time, so answers come in
 // order. Malformed requests get 400 and the connection ends; oversized bodies 413, oversized
 // headers 431, framings of which there might be two opinions 400 or 501. What clients may hold, and
-// who goes when there is no room, is said in http_clients.h. A client that goes away costs nothing
+// who goes when there is no room, is said in http_options.h. A client that goes away costs nothing
 // but the work it had asked for.
 //
 // With credentials it speaks TLS alone (HTTPS). Whoever has not finished the handshake takes nobody

@@ -8,10 +8,11 @@
 #include <utility>
 
 #include "api/hrana/failure.h"
+#include "api/request/replies.h"
 #include "api/request/routes.h"
 #include "base/no_memory.h"
 #include "host/http/http_connection.h"
-#include "host/runtime/loop.h"
+#include "host/http/http_threads.h"
 
 namespace lockstep::host {
 
@@ -51,21 +52,44 @@ HttpSession::HttpSession(std::shared_ptr<HttpClients> clients, int fd, bool v6,
                          std::unique_ptr<tls::Channel> channel)
     : clients_(std::move(clients)),
       connection_(std::make_unique<HttpConnection>(clients_->loop, clients_->options, fd, v6,
-                                                   std::move(channel))),
-      place_(clients_->enter(*this)) {}
+                                                   std::move(channel))) {
+  place_ = clients_->enter(*this, doing_);
+  ++clients_->threads->connections;
+}
 
 HttpSession::~HttpSession() {
-  set_fed(false);
-  hold(0);
-  clients_->leave(place_, doing_);
+  if (doing_ != Doing::gone) --clients_->threads->connections;
+  if (place_) clients_->leave(*place_, doing_);
 }
 
 void HttpSession::change(Doing doing) {
-  clients_->change(place_, std::exchange(doing_, doing), doing);
+  clients_->change(*place_, std::exchange(doing_, doing), doing);
 }
 
 void HttpSession::hold(std::uint64_t bytes) {
   clients_->hold(std::exchange(held_, bytes), bytes);
+}
+
+bool HttpSession::reserve(sql::MemoryReservation& reservation, std::uint64_t bytes) {
+  hold(bytes);
+  return bytes <= kUnreservedBytesMax || reservation.grow_to(bytes);
+}
+
+// No socket operation may be pending. The caller must not touch the session afterwards.
+void HttpSession::move_to(std::shared_ptr<HttpClients> target, HttpClients::Work then) {
+  Mailbox& mailbox = *(target->is_on_raft_thread() ? clients_->to_raft : target->from_raft);
+  if (outlet_) outlet_->listen(nullptr, nullptr);
+  clients_->leave(*std::exchange(place_, std::nullopt), doing_);
+  connection_->stream.move_to(target->loop.io());
+  clients_ = std::move(target);
+  mailbox.send([self = shared_from_this(), then] {
+    self->place_ = self->clients_->enter(*self, self->doing_);
+    if (!self->connection_->stream.socket().is_open() ||
+        (self->clients_->stopping && self->doing_ == Doing::idle))
+      return self->close();
+    if (self->outlet_) self->listen_to_outlet();
+    std::invoke(then, self);
+  });
 }
 
 void HttpSession::set_deadline(Duration from_now) {
@@ -78,12 +102,13 @@ void HttpSession::close() {
   if (doing_ == Doing::taking && !reading_) {
     connection_->out.clear();
     hold(0);
+    response_memory_.release();
   }
   if (doing_ == Doing::idle) connection_->stream.take_leave();
   change(Doing::gone);
-  set_fed(false);
+  --clients_->threads->connections;
   demand_->end();
-  if (outlet_) outlet_->close();
+  if (outlet_) outlet_->discard();
   connection_->stream.close();
   end_body();
 }
@@ -112,11 +137,14 @@ bool HttpSession::has_asked() const {
 
 void HttpSession::begin_request() {
   if (doing_ != Doing::idle) change(Doing::idle);
+  if (auto target = clients_->threads->better_thread(*clients_); target && !reading_)
+    return move_to(std::move(target), &HttpSession::begin_request);
   deadline_ = clients_->loop.now() + clients_->options.idle_timeout;
   connection_->parser.reset();
   connection_->weight = {};
   header_bytes_ = 0;
   continued_ = false;
+  connection_->buffer.skip("\r\n");
   if (connection_->buffer.empty()) connection_->buffer.shrink(kKeptBytesMax);
   hold(connection_->buffer.capacity());
   // Not from here: a client that sends many requests at once would make us recurse for each, and to
@@ -140,7 +168,7 @@ void HttpSession::read_now() {
   // It may have been told to go while it stood in line.
   if (doing_ == Doing::gone) return came(0, /*fails=*/true);
   const bool ends = doing_ == Doing::leaving || (doing_ > Doing::sending && !body_rest_);
-  if (turned_away_ || ends) return came(0, /*fails=*/false);
+  if (ends) return came(0, /*fails=*/false);
   const std::size_t usual = std::clamp(bytes_so_far() / 4, kReadBytesMin, kGatheredBytesMax);
   const std::size_t want = body_rest_ ? kReadBytesMax : usual;
   char* room = nullptr;
@@ -165,7 +193,6 @@ void HttpSession::head_came() {
 
 void HttpSession::came(std::size_t size, bool fails) {
   reading_ = false;
-  if (turned_away_) return refuse_for_room();
   if (lingers_ && !fails && doing_ != Doing::gone) {
     if (doing_ == Doing::leaving) discard();
     return;
@@ -186,10 +213,7 @@ void HttpSession::parse() {
   if (begins) change(Doing::sending);
   const std::size_t body_before = parser.request().body.size();
   std::size_t used = 0;
-  if (!if_there_is_memory([&] { used = parser.put(buffer.view()); })) {
-    turn_away();
-    return refuse_for_room();
-  }
+  if (!if_there_is_memory([&] { used = parser.put(buffer.view()); })) return refuse_for_room();
   buffer.consume(used);
   const std::size_t body_bytes = parser.request().body.size();
   header_bytes_ += used - std::min(used, body_bytes - body_before);
@@ -198,28 +222,27 @@ void HttpSession::parse() {
     return refuse(parser.refusal_status(), parser.refusal_text());
   const std::uint64_t weight =
       body_bytes < kReadBytesMin ? 0 : connection_->weight.of(parser.request().body);
-  // What a long one says is held beside its body, until there is an answer.
-  // So is a long target, as parameters and as a command.
+  // A large body is also held as a command, and a long target as parameters and as a command.
   const std::size_t target_bytes = parser.request().target.size();
-  const std::size_t said = state != HttpParser::State::done
-                               ? 0
-                               : (body_bytes >= kLongBytes ? body_bytes : 0) +
-                                     (target_bytes >= kShortTargetBytes ? 2 * target_bytes : 0);
-  hold(buffer.capacity() + header_bytes_ + body_bytes + said + weight);
-  if (const std::uint64_t most = clients_->options.held_bytes_max;
-      said + weight > 0 && held_ > most)
+  const std::size_t copies = (body_bytes >= kLongBytes ? body_bytes : 0) +
+                             (target_bytes >= kShortTargetBytes ? 2 * target_bytes : 0);
+  const std::uint64_t bytes = buffer.capacity() + header_bytes_ + body_bytes + copies + weight;
+  if (const std::uint64_t most = clients_->options.memory->capacity();
+      copies + weight > 0 && bytes > most)
     return refuse(413, "request too large: its statements and values would take more than " +
                            std::to_string(most >> 20) + " MiB of memory (-max-memory)");
+  // SQLite needs about half of the body again to execute it.
+  if (!reserve(request_memory_, bytes + body_bytes / 2)) return refuse_for_room();
   if (state == HttpParser::State::body && body_bytes >= kFirstPartBytes &&
       api::comes_in_parts(parser.request()))
     body_rest_ = std::make_shared<HttpRest>(parser, buffer, [this] { read(); });
-  // A short request that came whole is served, unless most of what it takes is still to come.
-  const bool is_whole = state == HttpParser::State::done || body_rest_;
-  if (!is_whole || said > 0 || weight > body_bytes || header_bytes_ >= kShortTargetBytes)
-    clients_->make_room_for(*this);
-  if (turned_away_) return refuse_for_room();
-  if (is_whole) return dispatch();
-  set_deadline(clients_->options.send_timeout);
+  if (state == HttpParser::State::done || body_rest_) return dispatch();
+  // A trickle of bytes must not keep a reservation for ever.
+  const std::uint64_t received = header_bytes_ + bytes_so_far();
+  if (begins || request_memory_.bytes() == 0 || received >= timed_bytes_ + kLongBytes) {
+    set_deadline(clients_->options.send_timeout);
+    timed_bytes_ = received;
+  }
   if (begins) asked_at_ = clients_->loop.now();
   if (state == HttpParser::State::body && parser.expects_continue() && body_bytes == 0 &&
       !std::exchange(continued_, true)) {
@@ -230,24 +253,12 @@ void HttpSession::parse() {
   read();
 }
 
-void HttpSession::turn_away() {
-  turned_away_ = true;
-  discard_request();
-  change(Doing::taking);
-  deadline_ = kNever;
-  // The buffer is in use by the read that is under way, and goes with it.
-  hold(0);
-  error_code ignored;
-  if (reading_) connection_->stream.socket().cancel(ignored);
-}
-
 void HttpSession::dismiss() {
   keep_alive_ = false;
   demand_->end();
 }
 
 void HttpSession::refuse_for_room() {
-  turned_away_ = false;
   refuse(503, "server busy: the memory budget for requests (-max-memory) is used up; retry later");
 }
 
@@ -255,7 +266,7 @@ void HttpSession::dispatch() {
   HttpParser& parser = connection_->parser;
   clients_->loop.begin_turn();
   change(Doing::waiting);
-  *awaits_write_ = false;
+  awaits_write_->store(false, std::memory_order_relaxed);
   deadline_ = kNever;
   keep_alive_ = parser.keep_alive();
   http_1_0_ = parser.http_1_0();
@@ -267,23 +278,43 @@ void HttpSession::dispatch() {
 void HttpSession::hand_over() {
   if (doing_ != Doing::waiting) return;  // It was closed while it stood in line.
   HttpParser& parser = connection_->parser;
-  ++clients_->requests;
   // Whoever made the last answer may still know its outlet.
-  if (!outlet_ || outlet_.use_count() > 1 || !outlet_->is_unused())
-    outlet_ = std::make_shared<HttpOutlet>(clients_->loop, [weak = weak_from_this()] {
-      const auto self = weak.lock();
-      if (self && self->doing_ == Doing::waiting) self->send_pieces();
-    });
-  api::Responder responder(
-      [self = shared_from_this()](api::Response&& response) { self->answer(std::move(response)); },
-      is_head_ ? nullptr : outlet_);
+  if (!outlet_ || outlet_.use_count() > 1 || !outlet_->is_unused()) {
+    outlet_ = std::make_shared<HttpOutlet>(clients_->threads->spool);
+    listen_to_outlet();
+  }
   parser.request().demand = demand_;
   parser.request().awaits_write = awaits_write_;
   // The audit log shows the address, and so does /status for a stream (/v2 and /v3).
   if (clients_->options.audit != nullptr || parser.request().target.starts_with("/v"))
     parser.request().client = connection_->client_name();
   parser.request().rest = body_rest_;
-  clients_->handle(std::move(parser.request()), std::move(responder));
+  auto outlet = is_head_ ? nullptr : outlet_;
+  if (clients_->is_on_raft_thread())
+    return serve(shared_from_this(), std::move(parser.request()), std::move(outlet));
+  if (body_rest_)
+    parser.request().rest =
+        std::make_shared<RemoteRest>(body_rest_, clients_->from_raft, clients_->to_raft);
+  clients_->to_raft->send([self = shared_from_this(), request = std::move(parser.request()),
+                           outlet = std::move(outlet)]() mutable {
+    serve(std::move(self), std::move(request), std::move(outlet));
+  });
+}
+
+// This and the responder run on the Raft thread. They may read `clients_`, because no other thread
+// moves a session whose request is in work.
+void HttpSession::serve(std::shared_ptr<HttpSession> self, api::Request&& request,
+                        std::shared_ptr<api::Outlet> outlet) {
+  HttpThreads& threads = *self->clients_->threads;
+  auto respond = [self = std::move(self)](api::Response&& response) mutable {
+    HttpClients& clients = *self->clients_;
+    clients.threads->end_request();
+    if (clients.is_on_raft_thread()) return self->answer(std::move(response));
+    clients.from_raft->send([self = std::move(self), response = std::move(response)]() mutable {
+      self->answer(std::move(response));
+    });
+  };
+  threads.begin_request(std::move(request), api::Responder(std::move(respond), std::move(outlet)));
 }
 
 void HttpSession::refuse(unsigned status, std::string_view text) {
@@ -291,14 +322,11 @@ void HttpSession::refuse(unsigned status, std::string_view text) {
   http_1_0_ = false;
   is_head_ = false;
   lingers_ = true;
-  discard_request();
-  api::Response response = text_response(status, text);
-  answer(refuses_hrana_ ? api::hrana::in_protocol_form(std::move(response)) : std::move(response));
-}
-
-void HttpSession::discard_request() {
-  if (api::is_hrana(connection_->parser.request().target)) refuses_hrana_ = true;
+  api::Response response = api::text_response(status, text);
+  if (api::is_hrana(connection_->parser.request().target))
+    response = api::hrana::in_protocol_form(std::move(response));
   connection_->parser.reset();
+  answer(std::move(response));
 }
 
 // Who answers early does not want the rest of it.

@@ -1,7 +1,7 @@
 // HttpSession: one connection of the HTTP server. It reads a request, hands it to the handler as a
 // turn, writes the answer, and begins again: one request is in work at a time, so answers come in
 // order. It lives as long as an operation on its socket is under way, or a Responder of it exists.
-// Strand thread.
+// It belongs to one thread at a time (host/http/http_threads.h).
 #pragma once
 
 #include <cstdint>
@@ -31,15 +31,12 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   void close();
   // Closes it if its client has been silent for too long.
   void close_if_silent(TimePoint now);
-  // Its client is sending a request: it is answered 503 instead, and what was held of it is gone.
-  void turn_away();
   // Its request is in work: that ends as if its client had left, and the answer is the last one.
   void dismiss();
   // The header of a request has come whole.
   [[nodiscard]] bool has_asked() const;
   [[nodiscard]] std::uint64_t held() const { return held_; }
-  // A lane is still making its answer.
-  [[nodiscard]] bool is_fed() const { return is_fed_; }
+  [[nodiscard]] bool streams() const { return streams_; }
   [[nodiscard]] TimePoint deadline() const { return deadline_; }
   // Its turn has come (HttpClients::read_in_turn(), write_in_turn()).
   void read_now();
@@ -57,6 +54,8 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   using Doing = HttpClients::Doing;
   void change(Doing doing);
   void hold(std::uint64_t bytes);
+  bool reserve(sql::MemoryReservation& reservation, std::uint64_t bytes);
+  void move_to(std::shared_ptr<HttpClients> target, HttpClients::Work then);
   void set_deadline(Duration from_now);
   void begin_request();
   void read();
@@ -67,8 +66,9 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   void parse();
   void dispatch();
   void hand_over();
+  static void serve(std::shared_ptr<HttpSession> self, api::Request&& request,
+                    std::shared_ptr<api::Outlet> outlet);
   void refuse(unsigned status, std::string_view text);
-  void discard_request();
   void refuse_for_room();
   void end_body();
   void linger();
@@ -76,9 +76,9 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
 
   // http_session_answer.cc
   void answer(api::Response&& response);
-  void set_fed(bool is_fed);
+  void listen_to_outlet();
   void send_pieces();
-  void end_pieces(api::Response rest);
+  void end_pieces();
   void reset_at_close(bool on);
   void write_in_turn();
   void written();
@@ -86,23 +86,24 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   std::shared_ptr<HttpClients> clients_;
   std::unique_ptr<HttpConnection> connection_;
   const std::shared_ptr<sql::Demand> demand_ = std::make_shared<sql::Demand>();
-  const std::shared_ptr<bool> awaits_write_ = std::make_shared<bool>();  // See api::Request.
+  const std::shared_ptr<sql::SharedWord<bool>> awaits_write_ =
+      std::make_shared<sql::SharedWord<bool>>();  // See api::Request.
+  sql::MemoryReservation request_memory_{clients_->options.memory.get(), sql::MemoryFor::request};
+  sql::MemoryReservation response_memory_{clients_->options.memory.get(), sql::MemoryFor::answer};
   Doing doing_ = Doing::idle;
-  HttpClients::List::iterator place_;
-  std::shared_ptr<HttpOutlet> outlet_;   // for the request in work
-  std::shared_ptr<HttpRest> body_rest_;  // while its body is still coming
-  bool streams_ = false;                 // its answer goes out in pieces
-  bool is_fed_ = false;                  // and a lane is still making them
-  std::optional<api::Response> rest_{};  // of that, once it has come
+  std::optional<HttpClients::List::iterator> place_;  // Empty while it moves between threads.
+  std::shared_ptr<HttpOutlet> outlet_;                // for the request in work
+  std::shared_ptr<HttpRest> body_rest_;               // while its body is still coming
+  bool streams_ = false;                              // its answer goes out in pieces
+  std::optional<api::Response> rest_{};               // of that, once it has come
   TimePoint deadline_ = kNever;
   TimePoint asked_at_{};
-  std::uint64_t held_ = 0;          // in HttpClients::held()
+  std::uint64_t held_ = 0;          // bytes of its request or response
   std::uint64_t header_bytes_ = 0;  // of this request
+  std::uint64_t timed_bytes_ = 0;   // of this request, when its deadline was last set
   std::uint64_t untaken_ = 0;       // bytes that the client had not taken when we last looked
   bool reading_ = false;            // a read is under way
-  bool refuses_hrana_ = false;  // The refused request needs an error in the form of that protocol.
-  bool turned_away_ = false;    // 503 comes next
-  bool continued_ = false;      // "100 Continue" was sent
+  bool continued_ = false;          // "100 Continue" was sent
   bool keep_alive_ = true;
   bool http_1_0_ = false;
   bool is_head_ = false;

@@ -4,53 +4,55 @@
 
 #include "host/http/http_connection.h"
 #include "host/http/http_session.h"
-#include "host/runtime/loop.h"
+#include "host/http/http_threads.h"
 
 namespace lockstep::host {
 
 namespace asio = boost::asio;
 using boost::system::error_code;
 
-void HttpSession::set_fed(bool is_fed) {
-  if (std::exchange(is_fed_, is_fed) != is_fed) clients_->count_stream(is_fed);
+void HttpSession::listen_to_outlet() {
+  outlet_->listen(&clients_->loop, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->send_pieces();
+  });
 }
 
-// Pieces of a long answer have come, and the client has taken those before.
+// Sends the next piece of a large response, unless the previous one is still being written.
 void HttpSession::send_pieces() {
-  HttpOutlet::Load load = outlet_->take();
-  if (load.bytes.empty()) return;  // They went with those before.
+  if (doing_ != Doing::waiting || !outlet_ || !outlet_->has_begun()) return;
+  // Reading the spool file may block, which the Raft thread must not do.
+  if (clients_->is_on_raft_thread() && !reading_ && !body_rest_ && !clients_->stopping)
+    if (auto target = clients_->threads->next_io_thread())
+      return move_to(std::move(target), &HttpSession::send_pieces);
+  if (rest_ && rest_->is_broken) return end_pieces();
+  auto load = outlet_->take();
+  if (!load) return close();
+  if (load->bytes.empty()) return rest_ ? end_pieces() : void();
   const BodyEnd end = http_1_0_ ? BodyEnd::end_of_connection : BodyEnd::last_chunk;
   change(Doing::taking);
   connection_->sent = 0;
-  if (streams_) {
-    connection_->out.set_piece(std::move(load.bytes), end, false);
+  if (std::exchange(streams_, true)) {
+    connection_->out.set_piece(std::move(load->bytes), end, false);
   } else {
     keep_alive_ = keep_alive_ && !http_1_0_ && !clients_->stopping;
     if (http_1_0_) reset_at_close(true);
-    streams_ = true;
-    set_fed(!rest_);
-    hold(held_ + HttpClients::kStreamBytes);
     connection_->out.set_first_piece(
-        *load.head, {.keep_alive = keep_alive_, .body_end = end, .date = clients_->date.now()},
-        std::move(load.bytes));
+        *load->head, {.keep_alive = keep_alive_, .body_end = end, .date = clients_->date.now()},
+        std::move(load->bytes));
   }
   write_in_turn();
 }
 
 // If nothing has gone out by now, it is an answer like others.
-void HttpSession::end_pieces(api::Response rest) {
-  HttpOutlet::Load load = outlet_->take();
-  outlet_.reset();
-  if (!streams_) {
-    if (!rest.is_broken) rest.body.insert(0, load.bytes);
-    return answer(std::move(rest));
-  }
+void HttpSession::end_pieces() {
+  api::Response rest = *std::exchange(rest_, std::nullopt);
+  outlet_->listen(nullptr, nullptr);
+  std::exchange(outlet_, nullptr)->discard();
+  if (!std::exchange(streams_, false)) return answer(std::move(rest));
   if (rest.is_broken) return close();
-  streams_ = false;
   change(Doing::taking);
   connection_->sent = 0;
-  load.bytes += rest.body;
-  connection_->out.set_piece(std::move(load.bytes),
+  connection_->out.set_piece(std::move(rest.body),
                              http_1_0_ ? BodyEnd::end_of_connection : BodyEnd::last_chunk, true);
   write_in_turn();
 }
@@ -65,11 +67,10 @@ void HttpSession::reset_at_close(bool on) {
 void HttpSession::answer(api::Response&& response) {
   if (doing_ == Doing::gone) return;
   end_body();
-  set_fed(false);
+  request_memory_.release();
   if (outlet_ && outlet_->has_begun()) {
-    if (doing_ == Doing::waiting) return end_pieces(std::move(response));
     rest_ = std::move(response);
-    return;
+    return send_pieces();
   }
   if (doing_ != Doing::taking) change(Doing::taking);
   keep_alive_ = keep_alive_ && !clients_->stopping;
@@ -78,8 +79,6 @@ void HttpSession::answer(api::Response&& response) {
                          .date = clients_->date.now(),
                          .common = clients_->common.of(response.common)};
   connection_->out.set(std::move(response), head, is_head_);
-  hold(connection_->buffer.capacity() + connection_->out.head.size() +
-       connection_->out.body.capacity());
   connection_->sent = 0;
   write_now();
 }
@@ -100,8 +99,10 @@ void HttpSession::write_now() {
   if (error && error != asio::error::would_block) return close();
   if (connection_->sent == connection_->out.head.size() + connection_->out.body.size())
     return written();
-  clients_->make_room();
-  if (doing_ != Doing::taking) return;
+  if (!reserve(response_memory_, connection_->buffer.capacity() + connection_->out.head.size() +
+                                     connection_->out.body.capacity() +
+                                     (streams_ ? 2 * HttpOutlet::kMemoryBytes : 0)))
+    return close();
   set_deadline(clients_->options.take_timeout);
   untaken_ = connection_->untaken();
   connection_->stream.async_wait_to_write([self = shared_from_this()](const error_code& failure) {
@@ -115,9 +116,9 @@ void HttpSession::written() {
   if (streams_) {
     change(Doing::waiting);
     asked_at_ = clients_->loop.now();
-    if (rest_) return end_pieces(*std::exchange(rest_, std::nullopt));
     return send_pieces();
   }
+  response_memory_.release();
   if (http_1_0_) reset_at_close(false);
   if (keep_alive_ && !clients_->stopping) return begin_request();
   linger();

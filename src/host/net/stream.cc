@@ -12,6 +12,7 @@ using boost::system::error_code;
 
 void Stream::assign(int fd, bool v6, std::unique_ptr<tls::Channel> channel) {
   error_code ignored;
+  is_v6_ = v6;
   socket_.assign(v6 ? tcp::v6() : tcp::v4(), fd, ignored);
   if (!socket_.is_open()) {
     ::close(fd);
@@ -19,6 +20,13 @@ void Stream::assign(int fd, bool v6, std::unique_ptr<tls::Channel> channel) {
   }
   socket_.non_blocking(true, ignored);
   channel_ = std::move(channel);
+}
+
+void Stream::move_to(asio::io_context& io) {
+  error_code error;
+  const int fd = socket_.release(error);
+  socket_ = TcpSocket(io);
+  if (!error) assign(fd, is_v6_, std::move(channel_));
 }
 
 // Closed while an operation waited for it: its number may be another connection's by now.

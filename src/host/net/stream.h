@@ -30,6 +30,9 @@ class Stream {
   // fails.
   void assign(int fd, bool v6, std::unique_ptr<tls::Channel> channel);
 
+  // Continues on another io_context. No operation may be pending. Closed if that fails.
+  void move_to(boost::asio::io_context& io);
+
   [[nodiscard]] executor_type get_executor() { return socket_.get_executor(); }
   [[nodiscard]] TcpSocket& socket() { return socket_; }
   [[nodiscard]] const TcpSocket& socket() const { return socket_; }
@@ -136,7 +139,8 @@ class Stream {
 
   TcpSocket socket_;
   std::unique_ptr<tls::Channel> channel_;  // null: plain
-  bool waits_to_write_ = false;            // what the channel's last call waits for; else to read
+  bool is_v6_ = false;
+  bool waits_to_write_ = false;  // what the channel's last call waits for; else to read
 };
 
 }  // namespace lockstep::host

@@ -106,8 +106,6 @@ CgroupLimits read_cgroup_limits(const std::string& prefix) {
   }
   for (const std::string& directory : cgroup_directories(prefix, mounts, "cpu"))
     lower_to(limits.millicpus, cpu_quota(directory));
-  for (const std::string& directory : cgroup_directories(prefix, mounts, "pids"))
-    lower_to(limits.tasks, limit_in_file(directory + "pids.max"));
   return limits;
 }
 

@@ -16,7 +16,6 @@ struct CgroupLimits {
   // The lower of memory.max and memory.high. Cgroup v1 reports "no limit" as almost 2^63.
   std::optional<std::uint64_t> memory_bytes;
   std::optional<std::uint64_t> millicpus;  // the CPU quota; 1000 is one CPU
-  std::optional<std::uint64_t> tasks;
 };
 
 // `prefix` is put before every path; tests pass a directory.

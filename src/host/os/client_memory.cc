@@ -29,14 +29,6 @@ std::uint64_t body_bytes_by_limits() {
   return address_limit() / 16;
 }
 
-std::uint64_t spare_threads_by_limits() {
-  constexpr std::uint64_t kAddressesEach = 36u << 20;  // most of it a stack
-  std::uint64_t threads = address_limit() / kAddressesEach;
-  if (rlimit limit{}; ::getrlimit(RLIMIT_NPROC, &limit) == 0)
-    threads = std::min<std::uint64_t>(threads, limit.rlim_cur);
-  return std::min(threads, process_resources().tasks.value_or(threads)) / 4;
-}
-
 std::string doubt_about_limits() {
   // Stacks and heaps that are hardly used, what one entry may hold, and entries on their way.
   constexpr std::uint64_t kNeededBytes = 1536u << 20;

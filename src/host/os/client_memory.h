@@ -13,10 +13,6 @@ std::uint64_t machine_memory();
 // write takes on its way into the database, and for the node itself. Beyond it an allocation fails.
 std::uint64_t body_bytes_by_limits();
 
-// So many threads that can be done without leave most of the addresses and tasks that this process
-// may have to the rest of it.
-std::uint64_t spare_threads_by_limits();
-
 // What to tell the operator if `ulimit` leaves less than a node needs at its worst; else "".
 std::string doubt_about_limits();
 

@@ -12,9 +12,7 @@ namespace {
 
 // Of the node's own files and links hardly a hundred are open at a time.
 constexpr std::uint64_t kKeptMax = 2048;
-constexpr std::uint64_t kParkedMax = 1024;
-// The database's two, and two of its own (sql/vfs/temp_files.h).
-constexpr std::uint64_t kFilesOfParked = 4;
+constexpr std::uint64_t kSpoolsMax = 4096;
 constexpr std::uint64_t kTempFilesMax = 512;
 constexpr std::uint64_t kUnlimited = 1u << 20;
 
@@ -25,12 +23,12 @@ int open_nothing() {
 }  // namespace
 
 DescriptorShares share_descriptors(std::uint64_t descriptors) {
-  const std::uint64_t parked = std::min(descriptors / 40, kParkedMax);
-  const std::uint64_t kept = std::min(descriptors / 2, kKeptMax + kFilesOfParked * parked);
+  const std::uint64_t spools = std::min(descriptors / 10, kSpoolsMax);
+  const std::uint64_t kept = std::min(descriptors / 2, kKeptMax + spools);
   const std::uint64_t links = std::min(descriptors / 2, kKeptMax) / 2;
   return {.clients = static_cast<std::size_t>(std::max<std::uint64_t>(descriptors - kept, 1)),
           .links = static_cast<std::size_t>(std::max<std::uint64_t>(links, 1)),
-          .parked = static_cast<std::size_t>(parked),
+          .spools = static_cast<std::size_t>(spools),
           .temp_files = static_cast<std::size_t>(std::min(descriptors / 40, kTempFilesMax))};
 }
 

@@ -12,7 +12,7 @@ namespace lockstep::host {
 struct DescriptorShares {
   std::size_t clients = 0;     // connections to the HTTP port
   std::size_t links = 0;       // connections to the Raft port
-  std::size_t parked = 0;      // reads that wait for their clients, each with files of its own
+  std::size_t spools = 0;      // files of responses that wait for their clients
   std::size_t temp_files = 0;  // that reads share
 };
 // `descriptors`: as many as the process may have open. At least one client and link.

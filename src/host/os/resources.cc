@@ -36,14 +36,17 @@ unsigned Resources::concurrent_reads() const {
   return std::clamp(cpus(), kConcurrentReadsMin, kConcurrentReadsMax);
 }
 
+unsigned Resources::io_threads() const {
+  return std::clamp(cpus() / 2, 1U, kConcurrentReadsMax);
+}
+
 Resources limit_resources(const MachineResources& machine, const CgroupLimits& cgroup) {
   Resources resources{
       .memory_bytes = machine.memory_bytes,
       .memory_source = "machine",
       .millicpus = std::uint64_t{machine.schedulable_cpus} * 1000,
       .cpu_source = machine.schedulable_cpus < machine.online_cpus ? "affinity" : "machine",
-      .schedulable_cpus = machine.schedulable_cpus,
-      .tasks = cgroup.tasks};
+      .schedulable_cpus = machine.schedulable_cpus};
   if (cgroup.memory_bytes && *cgroup.memory_bytes < resources.memory_bytes) {
     resources.memory_bytes = *cgroup.memory_bytes;
     resources.memory_source = "cgroup";

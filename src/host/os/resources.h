@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,12 +17,13 @@ struct Resources {
   std::uint64_t millicpus = 0;     // 1000 is one CPU
   std::string_view cpu_source;     // "machine", "affinity" or "cgroup"
   unsigned schedulable_cpus = 1;   // in the affinity mask
-  std::optional<std::uint64_t> tasks;
 
   // `millicpus` rounded up to whole CPUs.
   [[nodiscard]] unsigned cpus() const { return static_cast<unsigned>((millicpus + 999) / 1000); }
   // The number of reads that run at the same time: cpus(), but from 2 to 8.
   [[nodiscard]] unsigned concurrent_reads() const;
+  // The number of threads for HTTP and TLS: half of cpus(), but from 1 to 8.
+  [[nodiscard]] unsigned io_threads() const;
 };
 
 struct MachineResources {

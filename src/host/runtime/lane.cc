@@ -1,14 +1,13 @@
 #include "host/runtime/lane.h"
 
 #include <pthread.h>
-#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
-#include "base/check.h"
 #include "host/runtime/out_of_memory.h"
 
 namespace lockstep::host {
@@ -24,11 +23,27 @@ constexpr unsigned kJobsAfterALongOne = 8;
 constexpr std::uint64_t kIdleTurnsMax = 24;
 constexpr Duration kIdleTurnInterval = microseconds(100);
 
-void give_way_for_good() {
-  constexpr int kGivesWay = 10;        // as in job_watch.cc
+// This gives the calling thread a tenth of the usual weight (sched(7)). With much less, a thread
+// that is preempted while it holds a lock would delay the threads that wait for it. Since
+// Linux 6.12, a thread that wakes up preempts another at once only if that has the longer time
+// slice.
+void lower_cpu_priority() {
+  struct {
+    std::uint32_t size, policy;
+    std::uint64_t flags;
+    std::int32_t nice;
+    std::uint32_t priority;
+    std::uint64_t slice_ns, deadline, period;
+  } attributes{};  // See sched_setattr(2).
+  if (::syscall(SYS_sched_getattr, 0, &attributes, sizeof attributes, 0) != 0) return;
+  attributes.nice = std::min(attributes.nice + 10, 19);
+  attributes.slice_ns = 20'000'000;
+  (void)::syscall(SYS_sched_setattr, 0, &attributes, 0);
+}
+
+void lower_disk_priority() {
   constexpr int kThisThread = 1;       // IOPRIO_WHO_PROCESS
   constexpr int kIdleClass = 3 << 13;  // IOPRIO_CLASS_IDLE
-  (void)::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kGivesWay);
   (void)::syscall(SYS_ioprio_set, kThisThread, 0, kIdleClass);
 }
 
@@ -68,12 +83,7 @@ void Completions::drop() {
 
 Lane::Lane(Completions& completions, Traits traits)
     : completions_(completions), traits_(std::move(traits)) {
-  start_thread(!traits_.is_spare);
-}
-
-void Lane::start_thread(bool is_essential) {
-  const auto body = [this] { serve(); };
-  thread_ = is_essential ? start_thread_or_exit(body) : std::thread(body);
+  thread_ = start_thread_or_exit([this] { serve(); });
   (void)::pthread_setname_np(thread_.native_handle(), traits_.name.c_str());
 }
 
@@ -91,19 +101,11 @@ void Lane::add(env::Task work, env::Task done) {
   }
 }
 
-// The strand thread gives way to nobody, so what it starts does not either.
-void Lane::delivered() {
-  --undelivered_;
-  if (!gone_.exchange(false, std::memory_order_relaxed)) return;
-  thread_.detach();
-  start_thread();
-}
-
 void Lane::ask_to_stop() {
   if (std::exchange(offered_, std::nullopt)) completions_.loop.withdraw(*this);
   {
     const std::lock_guard lock(mutex_);
-    stopping_.store(true, std::memory_order_relaxed);
+    stopping_ = true;
   }
   wake_up_.notify_all();
 }
@@ -150,8 +152,6 @@ void Lane::begin_here() {
 }
 
 void Lane::done_here() {
-  // give_way() is the strand's to call, and the strand was with this thread.
-  CHECK(thread_here_ == Thread::fresh);
   {
     const std::lock_guard lock(mutex_);
     lent_ = false;
@@ -162,13 +162,11 @@ void Lane::done_here() {
 }
 
 // One step, seen from the lane's thread and from the strand, which may go on at once.
-bool Lane::done_late() {
-  const bool fresh = thread_here_ == Thread::fresh;
+void Lane::done_late() {
   const std::lock_guard lock(mutex_);
   completions_.add(*this, std::move(running_.done));
   lent_ = false;
   wake_up_.notify_all();
-  return fresh;
 }
 
 void Lane::pass_on() {
@@ -177,59 +175,27 @@ void Lane::pass_on() {
   queue(std::move(job));
 }
 
-Lane::Thread Lane::run(Job& job) {
-  const auto began = JobWatch::Clock::now();
-  if (traits_.gives_way) watch_.begin(began);
+void Lane::run(Job& job) {
+  const auto began = std::chrono::steady_clock::now();
   job.work();
   job.work = nullptr;
-  if (JobWatch::Clock::now() - began > kShortJobMax)
+  if (std::chrono::steady_clock::now() - began > kShortJobMax)
     slow_.store(kJobsAfterALongOne, std::memory_order_relaxed);
-  return traits_.gives_way && !watch_.end() ? Thread::spent : Thread::fresh;
 }
 
+// Jobs that have not begun stay in the queue, because the strand thread must destroy their tasks.
 void Lane::serve() {
-  if (traits_.is_humble) give_way_for_good();
-  std::deque<Job> round;
+  if (traits_.has_low_cpu_priority) lower_cpu_priority();
+  if (traits_.has_low_disk_priority) lower_disk_priority();
   for (;;) {
-    {
-      std::unique_lock lock(mutex_);
-      // Dropped jobs go back to the queue: their tasks are the strand thread's to destroy.
-      if (stopping_.load(std::memory_order_relaxed)) return leave(round);
-      if (round.empty()) {
-        wake_up_.wait(lock, [&] {
-          return (!jobs_.empty() && !lent_) || stopping_.load(std::memory_order_relaxed);
-        });
-        round.swap(jobs_);
-        continue;
-      }
-    }
-    if (run_all(round) == Thread::spent) return;
-  }
-}
-
-Lane::Thread Lane::run_all(std::deque<Job>& round) {
-  while (!round.empty() && !stopping_.load(std::memory_order_relaxed)) {
-    Job job = std::move(round.front());
-    round.pop_front();
-    if (run(job) == Thread::spent) {
-      // The strand starts another thread when it hears of this job. Once the lock is let go, this
-      // one touches nothing of the lane.
-      const std::lock_guard lock(mutex_);
-      leave(round);
-      gone_.store(true, std::memory_order_relaxed);
-      completions_.add(*this, std::move(job.done));
-      return Thread::spent;
-    }
+    std::unique_lock lock(mutex_);
+    wake_up_.wait(lock, [this] { return (!jobs_.empty() && !lent_) || stopping_; });
+    if (stopping_) return;
+    Job job = std::move(jobs_.front());
+    jobs_.pop_front();
+    lock.unlock();
+    run(job);
     completions_.add(*this, std::move(job.done));
-  }
-  return Thread::fresh;
-}
-
-// With the lock.
-void Lane::leave(std::deque<Job>& round) {
-  while (!round.empty()) {
-    jobs_.push_front(std::move(round.back()));
-    round.pop_back();
   }
 }
 

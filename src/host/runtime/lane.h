@@ -14,7 +14,6 @@
 #include <thread>
 
 #include "env/turns.h"
-#include "host/runtime/job_watch.h"
 #include "host/runtime/loop.h"
 
 namespace lockstep::host {
@@ -51,25 +50,17 @@ class Completions : public std::enable_shared_from_this<Completions> {
 class Lane final : public IdleJob {
  public:
   struct Traits {
-    std::string name;  // of the thread
-    bool offers;       // jobs to the strand thread
-    bool gives_way;    // when a job takes long (host/runtime/job_watch.h)
-    // From the start, to everybody, at the processors and, where the disk's scheduler knows of it,
-    // at the disk.
-    bool is_humble = false;
-    // If the thread cannot start, the constructor throws std::system_error and the process goes on.
-    bool is_spare = false;
+    std::string name;     // of the thread
+    bool offers = false;  // jobs to the strand thread
+    bool has_low_cpu_priority = false;
+    bool has_low_disk_priority = false;
   };
   Lane(Completions& completions, Traits traits);
 
   // The rest is the strand thread's.
   void add(env::Task work, env::Task done);
   // The next `done` is about to run.
-  void delivered();
-  // A job has not come back yet.
-  [[nodiscard]] bool is_busy() const { return undelivered_ > 0; }
-  // Precondition: gives_way. For jobs that have taken this long.
-  void give_way(Duration long_job) { watch_.check(JobWatch::Clock::now(), long_job); }
+  void delivered() { --undelivered_; }
   // What is queued and offered is dropped, and destroyed by the caller's thread, in join().
   void ask_to_stop();
   void join();
@@ -82,22 +73,17 @@ class Lane final : public IdleJob {
     env::Task work;
     env::Task done;
   };
-  // What became of the thread that did a job.
-  enum class Thread : bool { spent, fresh };
 
   bool may_offer();
   bool strand_is_busy();
   void queue(Job job);
   void begin_here() override;
-  void work_here() override { thread_here_ = run(running_); }
+  void work_here() override { run(running_); }
   void done_here() override;
-  [[nodiscard]] bool done_late() override;
+  void done_late() override;
   void pass_on() override;
-  void start_thread(bool is_essential = true);
   void serve();
-  Thread run_all(std::deque<Job>& round);
-  Thread run(Job& job);
-  void leave(std::deque<Job>& round);
+  void run(Job& job);
 
   Completions& completions_;
   const Traits traits_;
@@ -110,16 +96,13 @@ class Lane final : public IdleJob {
   std::uint64_t elsewhere_ = 0;
   // The lending thread's, between begin_here() and done_here() or done_late().
   Job running_;
-  Thread thread_here_ = Thread::fresh;
 
-  JobWatch watch_;
   std::atomic<unsigned> slow_ = 0;  // so many more jobs are not offered
   std::mutex mutex_;
   std::condition_variable wake_up_;
   std::deque<Job> jobs_;
   bool lent_ = false;
-  std::atomic<bool> stopping_ = false;
-  std::atomic<bool> gone_ = false;  // the thread, spent by its last job
+  bool stopping_ = false;
   std::thread thread_;
 };
 

@@ -2,11 +2,12 @@
 
 #include <unistd.h>
 
+#include <array>
 #include <cstdio>
+#include <new>
 #include <system_error>
 
 #include "base/no_memory.h"
-#include "host/runtime/large_blocks.h"
 
 namespace lockstep::host {
 namespace {
@@ -19,13 +20,14 @@ class ExitingKeeper final : public MemoryKeeper {
   void refused(std::size_t bytes) override {
     if (scopes_that_may_fail > 0) return;
     // The log cannot be used here, because it allocates.
+    std::array<char, 32> what{"an allocation"};
+    if (bytes > 0) (void)std::snprintf(what.data(), what.size(), "%zu bytes", bytes);
     (void)std::fprintf(stderr,
-                       "fatal: out of memory: the system refused %zu bytes. Add memory, raise "
+                       "fatal: out of memory: the system refused %s. Add memory, raise "
                        "ulimit -v or lower -max-memory, and restart the node\n",
-                       bytes);
+                       what.data());
     ::_exit(1);
   }
-  void prepare(void* block, std::size_t bytes) override { with_huge_pages(block, bytes); }
 };
 
 }  // namespace
@@ -33,6 +35,7 @@ class ExitingKeeper final : public MemoryKeeper {
 void exit_when_out_of_memory() {
   static ExitingKeeper keeper;
   set_memory_keeper(keeper);
+  std::set_new_handler([] { fail_allocation(0); });
 }
 
 std::thread start_thread_or_exit(const std::function<void()>& body) {

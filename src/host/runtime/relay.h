@@ -2,8 +2,7 @@
 // it does a job itself it lends the strand, and the standby takes it over if the job lasts longer
 // than a tick. So a short job costs no hop between threads, and a long one keeps nobody waiting
 // for more than three ticks. While short jobs follow each other the standby's alarm is put off,
-// and it sleeps: to look every tick would cost a lone writer of three nodes a twentieth. A thread
-// that is good for nothing else after its job retires, and another one is started.
+// and it sleeps: to look every tick would cost a lone writer of three nodes a twentieth.
 //
 // What one strand thread wrote is visible to the next: the strand changes hands by an
 // acquire-release exchange.
@@ -11,11 +10,7 @@
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <functional>
-#include <mutex>
-#include <thread>
-#include <vector>
 
 #include "base/time.h"
 #include "host/runtime/alarm.h"
@@ -25,8 +20,8 @@ namespace lockstep::host {
 class Relay {
  public:
   // What a step leaves: this thread is the strand thread still; it is not any more (lend() said
-  // so); nor shall it ever be again; the strand has ended.
-  enum class Next { step, standby, retire, end };
+  // so); the strand has ended.
+  enum class Next { step, standby, end };
 
   explicit Relay(Duration tick = milliseconds(1)) : tick_(tick) {}
   Relay(const Relay&) = delete;
@@ -44,27 +39,19 @@ class Relay {
   // strand thread still. False: another one has been since, and the step must return `standby`
   // without touching what belongs to the strand.
   [[nodiscard]] bool lend(const std::function<void()>& work);
-  // Any thread. If it is in lend(), the standby is not to wait for its tick; false: it is not.
-  static bool loan_will_last();
 
  private:
   enum class State : unsigned char { held, lent };
 
   void serve(const std::function<Next()>& step, bool holds);
   bool stand_by();
-  void start_thread(const std::function<Next()>& step, bool holds);
-  void retire();
 
   const Duration tick_;
   std::atomic<State> state_ = State::held;
   Alarm alarm_;                                                    // of the standby
   std::atomic<std::chrono::steady_clock::time_point> rings_at_{};  // or has rung
   std::atomic<bool> standby_ = false;                              // a thread is in stand_by()
-  std::atomic<bool> missing_ = false;  // a thread has retired; the strand thread starts another
-  std::mutex mutex_;
-  std::condition_variable has_ended_;
-  std::atomic<bool> ended_ = false;   // set with mutex_
-  std::vector<std::thread> started_;  // guarded by mutex_; without those that have retired
+  std::atomic<bool> ended_ = false;
 };
 
 }  // namespace lockstep::host

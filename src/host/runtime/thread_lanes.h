@@ -1,4 +1,4 @@
-// ThreadLanes: env::Lanes with one thread per lane (log, apply, image, scrub, k readers). A job's
+// ThreadLanes: env::Lanes with one thread per lane. A job's
 // `done` comes back to the strand thread as a turn; completions that pile up while the strand
 // thread is busy share one wake-up.
 //
@@ -7,12 +7,11 @@
 // busy they are worth their price, since turns go on meanwhile. Image jobs are long, and never
 // offered.
 //
-// A read that takes long gives way to all other work of the machine (host/runtime/job_watch.h).
-//
 // Queues are not bounded here: the node bounds what it hands over (env/lanes.h).
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -27,18 +26,14 @@ class Loop;
 class ThreadLanes final : public env::Lanes {
  public:
   // Starts the threads. `loop` outlives this object.
-  // The first `short_lanes` of the read lanes are those whose jobs are likely to be short. The
-  // last `spare_lanes` have a thread only while they are hired, and a little longer.
-  ThreadLanes(Loop& loop, unsigned read_lanes, unsigned short_lanes = ~0u,
-              unsigned spare_lanes = 0);
+  ThreadLanes(Loop& loop, unsigned read_lanes, unsigned long_read_lanes = 1);
   ~ThreadLanes() override;  // stop()
   ThreadLanes(const ThreadLanes&) = delete;
   ThreadLanes& operator=(const ThreadLanes&) = delete;
 
   void run(env::LaneId lane, env::Task work, env::Task done) override;
   [[nodiscard]] unsigned read_lanes() const override { return read_lanes_; }
-  [[nodiscard]] bool hire(env::LaneId id) override;
-  void dismiss(env::LaneId id) override;
+  [[nodiscard]] unsigned long_read_lanes() const override { return long_read_lanes_; }
 
   // Strand thread. Waits for the jobs that are running, drops those that are not, joins the
   // threads. No `done` runs afterwards, and run() does nothing. Comes before the node is destroyed:
@@ -52,19 +47,13 @@ class ThreadLanes final : public env::Lanes {
   [[nodiscard]] Counts counts(env::LaneId id);
 
  private:
-  Lane& lane(env::LaneId id);
-  Lane& read_lane(unsigned number);
-  void watch_reads();
-  void end_dismissed();
+  Lane& lane(env::LaneId id) { return *lanes_.at(id.kind).at(id.number); }
 
-  Loop& loop_;
   const unsigned read_lanes_;
-  const unsigned first_spare_;
-  std::vector<unsigned> dismissed_;  // spare lanes that still have a thread
+  const unsigned long_read_lanes_;
   bool stopped_ = false;
   std::shared_ptr<Completions> completions_;
-  env::TimerId watch_;                        // of the reads; 0: none is under way
-  std::vector<std::unique_ptr<Lane>> lanes_;  // log, apply, image, scrub, read 0, ...; null: spare
+  std::map<env::LaneKind, std::vector<std::unique_ptr<Lane>>> lanes_;
 };
 
 }  // namespace lockstep::host

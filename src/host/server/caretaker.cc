@@ -1,5 +1,7 @@
 #include "host/server/caretaker.h"
 
+#include <malloc.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -11,6 +13,7 @@ namespace lockstep::host {
 namespace {
 
 constexpr Duration kLookInterval = seconds(1);
+constexpr Duration kTrimInterval = seconds(3);
 
 }  // namespace
 
@@ -34,6 +37,7 @@ Caretaker::Caretaker(Loop& loop, LogSink& log, node::Node& node, Options options
       removed_(std::move(removed)) {
   look_at_members();
   measure_folder();
+  trim_heap();
   loop_.at(loop_.now() + options_.snapshot_interval, life_.guard([this] { make_durable(); }));
 }
 
@@ -109,6 +113,13 @@ void Caretaker::measure_folder() {
                 *options_.folder_facts = *found;
                 loop_.at(loop_.now() + kLookInterval, life_.guard([this] { measure_folder(); }));
               }));
+}
+
+// The C library keeps the free pages between live blocks, which may be most of a burst's memory.
+void Caretaker::trim_heap() {
+  node_.aside([] { (void)::malloc_trim(0); }, life_.guard([this] {
+    loop_.at(loop_.now() + kTrimInterval, life_.guard([this] { trim_heap(); }));
+  }));
 }
 
 // What was applied since the last durable point is replayed at the next start: on a node without

@@ -41,6 +41,7 @@ class Caretaker {
   void remove(const NodeId& id);
   void make_durable();
   void measure_folder();
+  void trim_heap();
 
   Loop& loop_;
   LogSink& log_;

@@ -4,8 +4,8 @@
 
 #include "api/hrana/failure.h"
 #include "api/request/access.h"
+#include "api/request/replies.h"
 #include "api/request/routes.h"
-#include "host/http/http_message.h"
 #include "host/server/join_resolver.h"
 
 namespace lockstep::host {
@@ -27,9 +27,10 @@ bool asks_for_status(const api::Request& request) {
 
 // Nodes that are to form a cluster together learn each other's Raft addresses this way.
 api::Response answer_to(const api::Request& request, const ClosedNode& node) {
-  if (asks_whether_it_lives(request)) return text_response(200, "[+]node ok");
+  if (asks_whether_it_lives(request)) return api::text_response(200, "[+]node ok");
   if (!asks_for_status(request))
-    return text_response(503, "store not open" + (node.damage.empty() ? "" : ": " + node.damage));
+    return api::text_response(503,
+                              "store not open" + (node.damage.empty() ? "" : ": " + node.damage));
   return {.status = 200,
           .headers = {{"Content-Type", "application/json; charset=utf-8"}},
           .body = status_before_open(node.raft_addr, node.damage)};

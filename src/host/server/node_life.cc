@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "base/rng.h"
 #include "host/discovery/discovery_service.h"
-#include "host/os/client_memory.h"
 #include "host/os/descriptors.h"
 #include "host/os/resources.h"
 #include "host/runtime/loop.h"
@@ -23,8 +22,8 @@ namespace lockstep::host {
 namespace {
 
 constexpr Duration kFullDiskPause = seconds(2);
-// Extra readers that take the place of those that are busy with long reads.
-constexpr unsigned kReserveLanes = 6;
+// Long reads may wait for the disk or a client, so their pool has more workers than there are CPUs.
+constexpr unsigned kExtraLongReaders = 4;
 constexpr Duration kTimeToMeetStrangers = seconds(3);
 // Those who have moved all at once may be started one after another.
 constexpr Duration kLookForOthers = std::chrono::hours(24);
@@ -33,21 +32,12 @@ unsigned reads_at_once() {
   return process_resources().concurrent_reads();
 }
 
-// For answers whose clients are slow. They leave a part of the memory to everybody else.
-unsigned spare_lanes(const Config& config) {
-  constexpr std::uint64_t kBytesEach = 4u << 20;
-  static const std::uint64_t by_limits =
-      std::min<std::uint64_t>(share_descriptors().parked, spare_threads_by_limits());
-  return static_cast<unsigned>(std::min(by_limits, config.max_memory / kBytesEach));
-}
-
 }  // namespace
 
 // What is new in each life. Either `node` or `repair` or `resolver` is there.
 struct NodeLife::Life {
-  Life(Loop& loop, unsigned spares)
-      : turns(loop),
-        lanes(loop, reads_at_once() + kReserveLanes + spares, reads_at_once(), spares) {}
+  explicit Life(Loop& loop)
+      : turns(loop), lanes(loop, reads_at_once(), reads_at_once() + kExtraLongReaders) {}
   // First the lanes, whose running jobs use what the node owns; then tasks that hold node state;
   // the node last.
   ~Life() {
@@ -91,7 +81,7 @@ void NodeLife::stop() {
 void NodeLife::begin() {
   CHECK(life_ == nullptr);
   if (++lives_ == 1) began_ = loop_.now();
-  life_ = std::make_unique<Life>(loop_, spare_lanes(options_.config));
+  life_ = std::make_unique<Life>(loop_);
   if (damage_) return repair(*damage_);
   open();
 }
@@ -127,8 +117,6 @@ node::NodeOptions NodeLife::options_of_this_life() const {
   if (options_.access != nullptr) options.judge_join = api::judge_of_joins(*options_.access);
   options.was_member = was_member_;
   options.leader_changes = leader_changes_;
-  options.reads_at_once = reads_at_once();
-  options.spare_read_lanes = spare_lanes(options_.config);
   options.expect.patience = time_to_form();
   return options;
 }

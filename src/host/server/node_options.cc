@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "base/rng.h"
 #include "base/version.h"
-#include "host/runtime/job_watch.h"
 #include "host/server/host_status.h"
 
 namespace lockstep::host {
@@ -75,8 +74,6 @@ node::NodeOptions node_options(const Config& config, const Advertised& advertise
   options.log.seed = rng.derive("log").next();
   options.database.seed = rng.derive("database").next();
   options.database.foreign_keys = config.foreign_keys;
-  options.database.offer_processor = &JobWatch::let_others_pass;
-  options.database.wait_a_moment = &JobWatch::wait_a_moment;
   options.durable_point_entries = config.raft_snap;
   options.log_keep_entries = log_keep_entries(config);
   options.checkpoint_wal_bytes = config.raft_snap_wal_size;

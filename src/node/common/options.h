@@ -86,17 +86,11 @@ struct NodeOptions {
   // Bounds. What does not fit is refused with Errc::busy.
   std::uint64_t pending_bytes_max = 64u << 20;  // proposals not yet applied, but for the last
   std::uint64_t pending_reads_max = 65'536;
-  // Read lanes that work at once; the rest takes the place of those that are busy with a long read.
-  // 0: all of them at once.
-  unsigned reads_at_once = 0;
-  // So many of the read lanes, fewer than all, only ever take the place of one that is parked
-  // (node/read/read_pool.h).
-  unsigned spare_read_lanes = 0;
   std::uint64_t batch_bytes_max = 4u << 20;  // one batch of writes, one apply job
   std::uint64_t batch_entries_max = 1024;
   // A follower that nobody reads from applies what comes within so long of its last job together.
   Duration apply_gather = milliseconds(5);
-  std::uint64_t cache_bytes_max = 16u << 20;  // entries kept in memory for lagging followers
+  std::uint64_t cache_bytes_max = 4u << 20;  // entries kept in memory for lagging followers
   // A snapshot (durable point) after so many applied entries, or, with a checkpoint, when the
   // write-ahead file is this long (0: never for that reason). Behind it the log keeps this many
   // entries for slow followers; who needs older ones is sent an image.

@@ -9,14 +9,11 @@ namespace {
 
 // What an entry costs in memory beside its payload, roughly.
 constexpr std::uint64_t kEntryOverhead = 96;
-// Long entries count several times: to read one from the log again is little beside sending it, and
-// a stream of them, as the pieces of a file are, leaves holes in the heap.
-constexpr std::uint64_t kLongBytes = 128u << 10;
-constexpr std::uint64_t kLongWeight = 4;
+// Entries that are not applied yet may take this multiple of the bound.
+constexpr std::uint64_t kUnappliedFactor = 4;
 
 std::uint64_t cost(const raft::Entry& entry) {
-  const std::uint64_t bytes = entry.payload.size();
-  return bytes * (bytes < kLongBytes ? 1 : kLongWeight) + kEntryOverhead;
+  return entry.payload.size() + kEntryOverhead;
 }
 
 }  // namespace
@@ -63,7 +60,7 @@ void EntryCache::trim(LogIndex applied) {
 }
 
 void EntryCache::shed(LogIndex durable) {
-  while (bytes_ > kLongWeight * bytes_max_ && !entries_.empty() &&
+  while (bytes_ > kUnappliedFactor * bytes_max_ && !entries_.empty() &&
          entries_.front().index <= durable)
     pop_front();
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <span>
 #include <utility>
 
 #include "base/check.h"
@@ -9,312 +10,243 @@
 namespace lockstep::node {
 namespace {
 
-constexpr std::size_t kReadsPerJobMax = 32;
-// Enough for a few hundred rows: a tenth of a millisecond or so.
-constexpr std::uint64_t kTrialSteps = 3'000;
-// Lengthy reads that got no lane for so long may take the last one.
-constexpr Duration kLengthyPatience = milliseconds(50);
-// A longer db_timeout is as good, and might not fit.
+constexpr std::size_t kBatchReadsMax = 32;
+// For fewer reads, a shared transaction costs more than it saves.
+constexpr std::size_t kSharedTransactionReadsMin = 3;
+// This is enough for about 500 rows, and takes less than 0.1 ms. Short reads wait for all the
+// attempts of a burst of long ones.
+constexpr std::uint64_t kShortSteps = 4'000;
+// Steps do not bound the time of a read that waits for the disk or calls a slow function.
+constexpr Duration kShortTimeLimit = milliseconds(10);
+constexpr Duration kLastWorkerTimeLimit = milliseconds(100);
+// A longer db_timeout might overflow the clock.
 constexpr Duration kTimeoutMax = std::chrono::hours(24 * 365);
-// For fewer reads a transaction that they share costs more than it saves.
-constexpr std::size_t kRowMin = 3;
-
-// Those that long reads leave are as many as may work at once; but one is theirs in any case.
-std::size_t lanes_for_long(std::size_t lanes, unsigned at_once) {
-  return lanes > at_once ? lanes - at_once : 1;
-}
-
-// Of those. A slow client has its seat for as long as it takes anything.
-std::size_t seats_among(std::size_t lanes_for_long) {
-  return std::max<std::size_t>(lanes_for_long * 2 / 3, 1);
-}
 
 }  // namespace
 
-ReadPool::ReadPool(env::Env env, std::vector<std::unique_ptr<sql::Reader>> readers, Options options,
-                   std::function<void(Error)> failed)
+ReadPool::ReadPool(env::Env env, std::vector<std::unique_ptr<sql::Reader>> readers,
+                   std::uint64_t queue_max, std::function<void(Error)> failed)
     : env_(env),
-      options_(options),
-      idle_(readers.size()),
-      long_max_(lanes_for_long(readers.size(), options.at_once)),
-      seats_(std::make_shared<sql::Seats>(seats_among(long_max_))),
+      queue_max_(queue_max),
       failed_(std::move(failed)),
-      watcher_(env, kLongJob, [this] { watch(); }) {
-  CHECK(!readers.empty());
-  CHECK(options_.at_once > 0);
-  for (auto& reader : readers)
-    lanes_.push_back({.number = static_cast<unsigned>(lanes_.size()),
-                      .reader = std::move(reader),
-                      .batch = nullptr});
-  for (unsigned end = env.lanes.read_lanes(); end > lanes_.size(); --end)
-    spares_.push_back(end - 1);
-  CHECK(spares_.empty() || options_.open_spare);
+      short_workers_(env.lanes.read_lanes()),
+      watcher_(env, kShortTimeLimit, [this] { watch(); }) {
+  CHECK(readers.size() == short_workers_ + env.lanes.long_read_lanes());
+  for (unsigned i = 0; i < short_workers_; ++i)
+    workers_.push_back({{env::LaneKind::read, i}, std::move(readers[i])});
+  for (unsigned i = 0; i < env.lanes.long_read_lanes(); ++i)
+    workers_.push_back({{env::LaneKind::long_read, i}, std::move(readers[short_workers_ + i])});
 }
 
 void ReadPool::query(std::string command, ReadTerms&& terms, LogIndex raft_index, AnswerFn&& done) {
-  const bool first = terms.first;
-  if (!first && is_full()) return done(fail(Errc::busy, "too many reads are waiting"));
-  auto job = std::make_unique<Job>(
-      Query{std::move(command), std::move(terms), raft_index, std::move(done)});
-  job->number = ++asked_;
-  job->arrived = env_.clock.now();
-  first ? queue_.push_front(std::move(job)) : queue_.push_back(std::move(job));
-  pump();
+  if (!terms.first && is_full()) return done(fail(Errc::busy, "too many reads are waiting"));
+  submit(std::unique_ptr<Read>(
+      new Read{std::move(command), std::move(terms), raft_index, std::move(done)}));
 }
 
 void ReadPool::classify(std::string command, std::shared_ptr<sql::Demand> demand,
                         ClassifiedFn done) {
   if (is_full()) return done(std::move(command), false);
-  auto job = std::make_unique<Job>(Query{.command = std::move(command),
-                                         .terms = {.demand = std::move(demand)},
-                                         .raft_index = {},
-                                         .done = nullptr,
-                                         .classified = std::move(done)});
-  job->number = ++asked_;
-  job->arrived = env_.clock.now();
-  queue_.push_back(std::move(job));
-  pump();
-}
-
-void ReadPool::run(std::move_only_function<void()> work, std::move_only_function<void()> done) {
-  asides_.push_back(std::make_unique<Job>(Aside{std::move(work), std::move(done)}));
-  pump();
+  submit(std::unique_ptr<Read>(new Read{.command = std::move(command),
+                                        .terms = {.demand = std::move(demand)},
+                                        .classified = std::move(done)}));
 }
 
 bool ReadPool::is_full() const {
-  return queue_.size() + lengthy_.size() + put_off_.size() >= options_.queue_max;
+  return short_queue_.size() + long_queue_.size() >= queue_max_;
 }
 
-bool ReadPool::is_long(const Lane& lane) const {
-  return lane.batch &&
-         (lane.source == Source::put_off || env_.clock.now() - lane.batch->since >= kLongJob);
+void ReadPool::submit(std::unique_ptr<Read> read) {
+  read->id = ++last_id_;
+  read->arrived = env_.clock.now();
+  const auto place = read->terms.first ? short_queue_.begin() : short_queue_.end();
+  short_queue_.insert(place, std::move(read));
+  start_short_reads();
 }
 
-std::size_t ReadPool::long_ones() const {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(lanes_, [this](const Lane& lane) { return is_long(lane); }));
-}
-
-std::size_t ReadPool::working(Source source) const {
-  return static_cast<std::size_t>(std::ranges::count_if(lanes_, [&](const Lane& lane) {
-    return lane.batch && lane.source == source && !is_long(lane);
-  }));
-}
-
-void ReadPool::pump() {
-  if (!asides_.empty()) pump_asides();
-  if (!lengthy_.empty()) pump_lengthy();
-  if (!queue_.empty()) pump_queue();
-  if (!put_off_.empty()) pump_long();
-}
-
-// With all seats taken and as many of these as there may be, a lane is left for others.
-void ReadPool::pump_asides() {
-  const std::size_t kept = seats_among(long_max_) + 1;
-  const std::size_t asides_max = lanes_.size() > kept ? lanes_.size() - kept : 1;
-  auto asides = static_cast<std::size_t>(std::ranges::count_if(
-      lanes_, [](const Lane& lane) { return lane.batch && lane.source == Source::asides; }));
-  for (; idle_ > 0 && !asides_.empty() && asides < asides_max; ++asides)
-    start(Source::asides, asides_, asides_.begin(), 1);
-}
-
-void ReadPool::pump_lengthy() {
-  while (idle_ > 0 && !lengthy_.empty() && working(Source::lengthy) < options_.at_once) {
-    const bool leaves_a_lane = idle_ > 1 || working(Source::queue) > 0;
-    // Where long reads leave a single lane, it serves both queues.
-    const bool has_no_other = lanes_.size() <= long_max_ + 1 && queue_.empty();
-    const bool is_overdue = env_.clock.now() - lengthy_moved_ >= kLengthyPatience;
-    if (!leaves_a_lane && !has_no_other && !is_overdue) return;
-    lengthy_moved_ = env_.clock.now();
-    // By turns from both ends: who comes behind a burst of long reads does not wait for all of them
-    // to be found out, and none of those waits for ever.
-    const bool newest = std::exchange(newest_next_, !newest_next_);
-    start(Source::lengthy, lengthy_, newest ? std::prev(lengthy_.end()) : lengthy_.begin(), 1);
+void ReadPool::start_short_reads() {
+  for (Worker& worker : std::span(workers_).first(short_workers_)) {
+    if (worker.batch || short_queue_.empty()) continue;
+    // A fair share keeps one worker from taking all reads while another is idle.
+    const std::size_t share = (short_queue_.size() + short_workers_ - 1) / short_workers_;
+    start(worker, short_queue_, short_queue_.begin(), std::min(share, kBatchReadsMax),
+          kShortTimeLimit);
   }
 }
 
-void ReadPool::pump_queue() {
-  const std::size_t at_once = std::min<std::size_t>(options_.at_once, lanes_.size());
-  for (std::size_t busy = working(Source::queue); busy < at_once && idle_ > 0 && !queue_.empty();
-       ++busy) {
-    if (in_burst_) {
-      // One by one, and from both ends: who comes behind them does not wait for all their trials.
-      const bool newest = std::exchange(newest_trial_next_, !newest_trial_next_);
-      start(Source::queue, queue_, newest ? std::prev(queue_.end()) : queue_.begin(), 1);
+void ReadPool::start_long_reads() {
+  const auto pool = std::span(workers_).subspan(short_workers_);
+  const auto is_unlimited = [](const Worker& worker) {
+    return worker.batch && worker.batch->time_limit == Duration::max();
+  };
+  for (Worker& worker : pool) {
+    if (worker.batch || long_queue_.empty()) continue;
+    if (pool.size() == 1 || std::ranges::count_if(pool, is_unlimited) + 1 < std::ssize(pool)) {
+      start(worker, long_queue_, long_queue_.begin(), 1, Duration::max());
+    } else if (const auto next = std::ranges::find(long_queue_, false, &Read::needs_unlimited_time);
+               next != long_queue_.end()) {
+      start(worker, long_queue_, next, 1, kLastWorkerTimeLimit);
+    }
+  }
+}
+
+void ReadPool::start(Worker& worker, Queue& queue, const Queue::iterator& first, std::size_t count,
+                     Duration time_limit) {
+  const auto end = first + static_cast<std::ptrdiff_t>(count);
+  worker.batch = std::make_shared<Batch>(
+      Batch{{std::move_iterator(first), std::move_iterator(end)}, env_.clock.now(), time_limit});
+  queue.erase(first, end);
+  watcher_.start();
+  env_.lanes.run(
+      worker.lane,
+      [reader = worker.reader.get(), batch = worker.batch, is_long = worker.is_long()] {
+        work(*reader, *batch, is_long);
+      },
+      life_.guard([this, &worker] { finish(worker); }));
+}
+
+// Runs on the worker, which also decodes the command because that may be large.
+void ReadPool::work(sql::Reader& reader, Batch& batch, bool is_long) {
+  const bool shares_transaction = batch.reads.size() >= kSharedTransactionReadsMin;
+  if (shares_transaction) reader.begin_row();
+  for (const auto& read : batch.reads) {
+    read->result = run(reader, *read, is_long);
+    if (read->result) {
+      read->timed_out = {};
       continue;
     }
-    // A fair share for each lane, so that one does not take all while another idles.
-    const std::size_t share = (queue_.size() + at_once - 1) / at_once;
-    start(Source::queue, queue_, queue_.begin(), std::min(share, kReadsPerJobMax));
+    // A read that waits to restart must not hold the beginning of its result.
+    if (read->terms.stream) read->terms.stream->begin();
+    if (read->deadline != kNever || read->classified) continue;
+    const auto command = wire::decode_command(read->command);
+    if (!command || command->db_timeout == Duration::zero()) continue;
+    read->deadline = batch.started + std::min(command->db_timeout, kTimeoutMax);
+    read->timed_out.statements.assign(command->statements.size(),
+                                      sql::error_result(sql::kQueryTimeout, true));
   }
+  if (shares_transaction) batch.end = reader.end_row();
 }
 
-// After the others, but on lanes that those have no use for.
-void ReadPool::pump_long() {
-  while (idle_ > 0 && long_ones() < long_max_) {
-    // Lengthy ones have taken the others, and will keep them until they are found out.
-    if (idle_ == 1 && working(Source::queue) == 0 && working(Source::lengthy) > 0) return;
-    const auto next = next_put_off();
-    if (next == put_off_.end()) return;
-    start(Source::put_off, put_off_, next, 1);
-  }
-}
-
-// The first that can go on; with its seat, if it wants one.
-ReadPool::Jobs::iterator ReadPool::next_put_off() {
-  for (auto job = put_off_.begin(); job != put_off_.end(); ++job) {
-    if ((*job)->seat != Job::Seat::wanted) return job;
-    if (!seats_->take()) continue;
-    (*job)->seat = Job::Seat::held;
-    return job;
-  }
-  return put_off_.end();
-}
-
-void ReadPool::start(Source source, Jobs& from, Jobs::iterator first, std::size_t count) {
-  const auto end = first + static_cast<std::ptrdiff_t>(count);
-  CHECK(idle_ > 0);
-  --idle_;
-  // What is known to take its time keeps off the lanes of short reads, and out of their caches.
-  const auto is_idle = [](const Lane& each) { return !each.batch; };
-  Lane* const lane = source == Source::queue
-                         ? &*std::ranges::find_if(lanes_, is_idle)
-                         : &*std::find_if(lanes_.rbegin(), lanes_.rend(), is_idle);
-  lane->batch =
-      std::make_shared<Batch>(std::vector(std::move_iterator(first), std::move_iterator(end)));
-  from.erase(first, end);
-  lane->batch->since = env_.clock.now();
-  lane->source = source;
-  lane->batch->on_trial = source == Source::queue && lane->batch->since < trials_until_;
-  watcher_.start();
-  const unsigned number = lane->number;
-  env_.lanes.run(
-      {env::LaneKind::read, number},
-      [reader = lane->reader.get(), batch = lane->batch, seats = seats_] {
-        work(*reader, *batch, *seats);
-      },
-      life_.guard([this, number] { finish(number); }));
-}
-
-// Read lane. Of the jobs it touches only what it has begun.
-void ReadPool::work(sql::Reader& reader, Batch& batch, sql::Seats& seats) {
-  const bool is_row = batch.jobs.size() >= kRowMin;
-  if (is_row) reader.begin_row();
-  while (const auto i = batch.row.begin_next()) {
-    Job& job = *batch.jobs[*i];
-    if (auto* query = std::get_if<Query>(&job.task)) {
-      query->result.emplace(
-          ask(reader, *query,
-              {.demand = query->terms.demand.get(),
-               .stream = query->terms.stream.get(),
-               .seats = job.seat == Job::Seat::held ? nullptr : &seats,
-               .trial_steps = batch.on_trial && !query->terms.first ? kTrialSteps : 0,
-               .stream_read = query->terms.stream_read.get()}));
-      if (*query->result) {
-        query->too_late = {};  // It may be long.
-        continue;
-      }
-      // Thousands may come to wait, and none of them with the beginning of its answer.
-      if (query->terms.stream) query->terms.stream->begin();
-      if (query->deadline == kNever && !query->classified) set_deadline(*query, batch.since);
-    } else {
-      std::exchange(std::get<Aside>(job.task).work, nullptr)();
-    }
-  }
-  if (is_row) batch.end = reader.end_row();
-}
-
-// Read lane.
-Result<sql::CommandResult> ReadPool::ask(sql::Reader& reader, Query& query,
-                                         const sql::Asker& asker) {
-  if (!query.classified) return reader.query(query.command, asker);
-  TRY_ASSIGN(query.read_only, reader.is_read_only(query.command, asker));
+Result<sql::CommandResult> ReadPool::run(sql::Reader& reader, Read& read, bool is_long) {
+  const sql::Asker asker{.demand = read.terms.demand.get(),
+                         .stream = read.terms.stream.get(),
+                         .trial_steps = is_long || read.terms.first ? 0 : kShortSteps,
+                         .stream_read = read.terms.stream_read.get()};
+  if (!read.classified) return reader.query(read.command, asker);
+  TRY_ASSIGN(read.is_read_only, reader.is_read_only(read.command, asker));
   return {};
 }
 
-// Read lane: the command may be long.
-void ReadPool::set_deadline(Query& query, TimePoint began) {
-  const auto command = wire::decode_command(query.command);
-  if (!command || command->db_timeout == Duration::zero()) return;
-  query.deadline = began + std::min(command->db_timeout, kTimeoutMax);
-  query.too_late.statements.assign(command->statements.size(),
-                                   sql::error_result(sql::kQueryTimeout, true));
-}
-
-// What the lane has done. Behind a parked one there is a spare one more.
-std::shared_ptr<ReadPool::Batch> ReadPool::release(unsigned number) {
-  if (const auto lane = std::ranges::find(lanes_, number, &Lane::number); lane != lanes_.end()) {
-    ++idle_;
-    return std::move(lane->batch);
-  }
-  const auto parked = std::ranges::find(parked_, number, &Lane::number);
-  CHECK(parked != parked_.end());
-  auto batch = std::move(parked->batch);
-  // The first lanes are those for short reads, which a world may know: the pool gets them back.
-  const auto last_idle =
-      std::find_if(lanes_.rbegin(), lanes_.rend(), [](const Lane& lane) { return !lane.batch; });
-  if (last_idle != lanes_.rend() && last_idle->number > number) std::swap(*last_idle, *parked);
-  std::ranges::sort(lanes_, {}, &Lane::number);
-  close(std::move(*parked));
-  parked_.erase(parked);
-  seats_->add(-1);
-  return batch;
-}
-
-void ReadPool::finish(unsigned number) {
-  const auto batch = release(number);
-  const std::size_t lengthy_before = lengthy_.size();
-  // Null: it is in a queue again.
-  for (std::unique_ptr<Job>& job : batch->jobs) {
-    const auto* query = job ? std::get_if<Query>(&job->task) : nullptr;
-    if (query == nullptr) continue;
-    if (std::exchange(job->seat, Job::Seat::none) == Job::Seat::held) seats_->give_back();
-    const Result<sql::CommandResult>& result = *query->result;
-    if (result || result.error().code == Errc::out_of_service) continue;
-    const bool is_fatal = result.error().code == Errc::corrupt || result.error().code == Errc::io;
-    if (job->is_cancelled && !is_fatal) continue;
-    job->ran = std::max(job->ran, env_.clock.now() - batch->since);
-    if (!queue_again(job, result.error().code, batch->on_trial)) return failed_(result.error());
-  }
-  if (batch->on_trial) in_burst_ = 2 * (lengthy_.size() - lengthy_before) > batch->jobs.size();
-  in_burst_ = in_burst_ && env_.clock.now() < trials_until_;
+void ReadPool::finish(Worker& worker) {
+  const auto batch = std::move(worker.batch);
   if (!batch->end) return failed_(batch->end.error());
-  pump();
-  for (std::unique_ptr<Job>& job : batch->jobs)
-    if (job) answer(*std::exchange(job, nullptr));
+  for (auto& read : batch->reads) {
+    if (read->result || read->result.error().code == Errc::out_of_service) continue;
+    const Errc code = read->result.error().code;
+    if (code != Errc::timeout && code != Errc::busy) return failed_(read->result.error());
+    if (!read->is_cancelled) restart(std::move(read), worker.is_long());
+  }
+  start_short_reads();
+  if (!long_queue_.empty()) start_long_reads();
+  for (auto& read : batch->reads)
+    if (read) answer(*std::exchange(read, nullptr));
 }
 
-void ReadPool::answer(Job& job) {
-  auto* const query = std::get_if<Query>(&job.task);
-  if (query == nullptr) return std::get<Aside>(job.task).done();
-  Result<sql::CommandResult>& result = *query->result;
-  if (job.is_cancelled) result = fail(Errc::invalid, "the read was cancelled by an operator");
-  if (query->classified) {
-    Result<bool> verdict =
-        result ? Result<bool>(query->read_only) : std::unexpected(result.error());
-    return query->classified(std::move(query->command), std::move(verdict));
-  }
-  if (!result) return query->done(std::unexpected(result.error()));
-  query->done(Result<Answer>(std::in_place, std::move(*result), query->raft_index));
+void ReadPool::restart(std::unique_ptr<Read> read, bool was_long) {
+  if (read->terms.first) return short_queue_.push_front(std::move(read));
+  read->needs_unlimited_time = was_long;
+  const auto place = std::ranges::upper_bound(long_queue_, read->id, {}, &Read::id);
+  long_queue_.insert(place, std::move(read));
 }
 
-// False: that is a failure, and no reason to run it again (sql::Reader::query()).
-bool ReadPool::queue_again(std::unique_ptr<Job>& job, Errc why, bool on_trial) {
-  // It has not used its steps up: the time went to the reads before it in its job, or to other
-  // threads. Among those that were put off, a short read would wait for all long ones.
-  if (why == Errc::busy && on_trial && !std::exchange(job->tried_again, true)) {
-    queue_.push_back(std::move(job));
+void ReadPool::answer(Read& read) {
+  Result<sql::CommandResult>& result = read.result;
+  if (read.is_cancelled) result = fail(Errc::invalid, "the read was cancelled by an operator");
+  if (read.classified)
+    return read.classified(std::move(read.command), result ? Result<bool>(read.is_read_only)
+                                                           : std::unexpected(result.error()));
+  if (!result) return read.done(std::unexpected(result.error()));
+  read.done(Result<Answer>(std::in_place, std::move(*result), read.raft_index));
+}
+
+void ReadPool::watch() {
+  drop_unwanted();
+  const TimePoint now = env_.clock.now();
+  if (std::ranges::count(workers_, nullptr, &Worker::batch) == std::ssize(workers_))
+    watcher_.stop();
+  for (const Worker& worker : workers_) {
+    if (!worker.batch) continue;
+    worker.reader->tell_time(now);
+    if (now - worker.batch->started >= worker.batch->time_limit) worker.reader->put_off();
+    // The first interrupt has no effect if the query had not begun.
+    if (worker.batch->reads.front()->is_cancelled) interrupt(worker);
+  }
+}
+
+void ReadPool::drop_unwanted() {
+  std::vector<std::unique_ptr<Read>> unwanted;
+  for (auto& read : long_queue_) {
+    if (read->terms.demand && read->terms.demand->has_ended()) {
+      constexpr char kUnwanted[] =
+          "query cancelled: the client disconnected, or the request was evicted under load";
+      read->result = sql::whole_error(kUnwanted);
+      if (read->classified) read->result = fail(Errc::out_of_service, kUnwanted);
+    } else if (read->is_cancelled || read->deadline <= env_.clock.now()) {
+      read->result = std::move(read->timed_out);
+    } else {
+      continue;
+    }
+    unwanted.push_back(std::move(read));
+  }
+  std::erase(long_queue_, nullptr);
+  for (const auto& read : unwanted) answer(*read);
+}
+
+// A long read may be waiting for its client, and then only its stream can wake it.
+void ReadPool::interrupt(const Worker& worker) {
+  worker.reader->interrupt();
+  if (const auto& stream = worker.batch->reads.front()->terms.stream; stream && worker.is_long())
+    stream->end();
+}
+
+void ReadPool::interrupt(Duration age) {
+  for (const Worker& worker : workers_)
+    if (worker.batch && env_.clock.now() - worker.batch->started >= age) interrupt(worker);
+}
+
+void ReadPool::retire() {
+  for (const Worker& worker : workers_) worker.reader->retire();
+  interrupt(Duration::zero());
+}
+
+std::vector<RequestStatus> ReadPool::slow_reads() const {
+  constexpr std::size_t kListedMax = 1000;
+  std::vector<RequestStatus> all;
+  const auto add = [&](const Read& read, bool is_running) {
+    if (all.size() >= kListedMax) return;
+    const std::string_view sql = wire::first_sql_of(read.command);
+    all.push_back({.id = read.id,
+                   .is_running = is_running,
+                   .age = env_.clock.now() - read.arrived,
+                   .sql = std::string(sql.substr(0, RequestStatus::kSqlBytesMax))});
+  };
+  for (const Worker& worker : workers_)
+    if (worker.is_long() && worker.batch) add(*worker.batch->reads.front(), true);
+  for (const auto& read : long_queue_) add(*read, false);
+  return all;
+}
+
+bool ReadPool::cancel(std::uint64_t id) {
+  for (const Worker& worker : workers_) {
+    if (!worker.is_long() || !worker.batch || worker.batch->reads.front()->id != id) continue;
+    worker.batch->reads.front()->is_cancelled = true;
+    interrupt(worker);
     return true;
   }
-  if (why == Errc::timeout) {
-    if (lengthy_.empty()) lengthy_moved_ = env_.clock.now();
-    const auto place = std::ranges::upper_bound(lengthy_, job->number, {}, &Job::number);
-    lengthy_.insert(place, std::move(job));
-    return true;
-  }
-  if (why != Errc::refused && why != Errc::busy) return false;
-  if (why == Errc::refused) job->seat = Job::Seat::wanted;
-  put_off_.push_back(std::move(job));
+  const auto found = std::ranges::find(long_queue_, id, &Read::id);
+  if (found == long_queue_.end()) return false;
+  (*found)->is_cancelled = true;
+  drop_unwanted();
   return true;
 }
 

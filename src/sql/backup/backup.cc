@@ -24,7 +24,6 @@ BackupEnd write_file(Connection& connection, bool has_rollback_journal, const Pu
   if (!count) return {.code = sqlite3_extended_errcode(connection.handle()), .error = {}};
   if (!connection.in_transaction()) return {.code = SQLITE_IOERR, .error = {}};  // see is_fatal()
   if (count->empty()) return {.code = SQLITE_NOMEM, .error = {}};
-  const ReadsAhead reads_ahead(connection.handle());
   sqlite3_stmt* statement = nullptr;
   int code = sqlite3_prepare_v2(connection.handle(), "SELECT data FROM sqlite_dbpage", -1,
                                 &statement, nullptr);

@@ -44,7 +44,6 @@ BatchExecutor::BatchExecutor(DatabaseFiles& files, Shared& shared, AppliedPages&
       shared_(shared),
       options_(options),
       overlay_(files, applied, term, options.overlay_pages),
-      share_(options.memory.get()),
       uploads_(files),
       changes_(change_buffer_for(options.capture.get())) {
   const PageState state = applied.state();
@@ -68,7 +67,6 @@ Result<ExecutedBatch> BatchExecutor::execute(std::span<const WriteRequest> reque
   must_end_ = false;
   batch_ = {.at = at, .room = room};
   auto executed = latched(requests.empty() ? execute_empty() : execute_prefix(requests));
-  share_.end();
   overlay_.limit_pages_written(0);
   if (!executed) return executed;
   for (std::string& warning : batch_.warnings) executed->warnings.push_back(std::move(warning));
@@ -86,8 +84,8 @@ void BatchExecutor::begin_sealing() {
 
 Status BatchExecutor::open_session() {
   if (session_ != nullptr) return {};
-  TRY_ASSIGN(session_, WriteSession::open({files_, options_, overlay_, interruption_, share_,
-                                           uploads_, key_index_, changes_},
+  TRY_ASSIGN(session_, WriteSession::open({files_, options_, overlay_, interruption_, uploads_,
+                                           key_index_, changes_},
                                           counters_));
   return {};
 }
@@ -188,7 +186,6 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
     }
     TRY(session_->prepare_for(*command, shares, batch_.room));
     if (!session_->in_transaction()) shared_from = at;
-    share_.in_earlier_results(out.result_bytes);
     TRY_ASSIGN(auto result,
                session_->run(requests[at], *command, shares, is_first_try && at > 0, batch_));
     if (!result) {

@@ -62,7 +62,6 @@ class BatchExecutor final : public Executor {
   SharedWord<std::size_t> position_ = 0;
   SharedWord<bool> must_end_ = false;
   Overlay overlay_;
-  WriteShare share_;
   Uploads uploads_;
   std::optional<KeyIndex> key_index_;
   ChangeBuffer changes_;

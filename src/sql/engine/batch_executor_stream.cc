@@ -18,7 +18,6 @@ Result<StreamProgress> BatchExecutor::execute_stream(const StreamWork& work, Dem
   Result<StreamProgress> progress = run_stream(work, at, room);
   const bool is_interrupted = interruption_.asked();
   interruption_.end();
-  share_.end();
   if (!progress && (progress.error().code == Errc::corrupt || progress.error().code == Errc::io)) {
     shared_.fail(progress.error());
   } else if (is_interrupted) {

@@ -23,8 +23,8 @@ constexpr std::size_t kReadBytesMax = 256u << 20;
 constexpr std::size_t kWholeErrorsBytes = 1u << 20;
 constexpr std::size_t kCutErrorBytes = 4u << 10;
 
-// Bytes of a long answer.
-constexpr std::uint64_t kCacheKeptFor = 1u << 20;
+// A read on trial ends when its results reach this size.
+constexpr std::uint64_t kTrialBytesMax = 256u << 10;
 
 // Of its texts and blobs, which SQLite need not hold: zeros, and one value in many columns.
 std::uint64_t length_of_row(sqlite3_stmt* statement) {
@@ -125,13 +125,11 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
     const Status begun = connection_->run(HostSql::begin_read);
     if (!begun) return unless_fatal(begun.error());
   }
-  parking_.is_parked = false;
-  Found found{.asker = asker, .share = {memory_.get(), asker.trial_steps > 0, &parking_}};
+  Found found{.asker = asker, .share = {memory_.get(), asker.trial_steps > 0}};
   if (asker.stream != nullptr) asker.stream->begin();
   connection_->meter().draw_on(&found.share);
   const Status done = read_statements(*command, found);
   connection_->meter().draw_on(nullptr);
-  if (found.seated && asker.seats != nullptr) asker.seats->give_back();
   if (!shares) TRY(end_transaction());
   TRY(done);
   return std::move(found.result);
@@ -201,26 +199,20 @@ Status ConnectionReader::count(std::uint64_t bytes, Rows* rows, Found& found) {
 }
 
 Status ConnectionReader::give(Rows* rows, Found& found) {
-  if (found.asker.trial_steps > 0) return not_short();
-  connection_->budget().pause();
-  // Many may come to wait for their clients, each with a cache of pages that were read once.
-  if ((found.given + found.bytes) / kCacheKeptFor != found.given / kCacheKeptFor)
-    sqlite3_db_release_memory(connection_->handle());
-  const std::uint64_t held = found.bytes + found.of_columns + connection_->meter().held();
-  is_heavy_ = !found.share.may_keep(held);
   found.given += std::exchange(found.bytes, 0);
-  if (!found.seated && std::max(found.given, found.asker.stream->kept_bytes()) >= whole_bytes_) {
-    Seats* const seats = found.asker.seats;
-    if (seats != nullptr && !seats->take()) return fail(Errc::refused, "too many long answers");
-    found.seated = true;
+  const std::uint64_t size = std::max(found.given, found.asker.stream->kept_bytes());
+  if (found.asker.trial_steps > 0 && size >= std::min(whole_bytes_, kTrialBytesMax))
+    return not_short();
+  if (!found.sends && size >= whole_bytes_) {
+    found.sends = true;
     if (!interruption_.keep()) return fail(Errc::busy, "the read was put off");
   }
   // Who has no time left does not begin to wait for the client.
   if (interruption_.asked()) return {};
   auto& statements = found.result.statements;
   if (rows != nullptr) statements.push_back({.outcome = std::move(*rows), .time = {}});
-  interruption_.wait(found.seated);
-  found.ended = !found.asker.stream->take(found.result, rows != nullptr, found.seated);
+  interruption_.wait(found.sends);
+  found.ended = !found.asker.stream->take(found.result, rows != nullptr, found.sends);
   interruption_.wait(false);
   if (rows != nullptr) {
     *rows = std::get<Rows>(std::move(statements.back().outcome));
@@ -239,7 +231,7 @@ Result<StatementResult> ConnectionReader::failed_read(int code, const Found& fou
   if (ended && interruption_.is_put_off()) return fail(Errc::busy, "the read was put off");
   if (code == SQLITE_NOMEM && found.share.was_short()) {
     if (found.asker.trial_steps > 0) return not_short();
-    if (!found.seated) return fail(Errc::out_of_service, kNoShare);
+    if (!found.sends) return fail(Errc::out_of_service, kNoShare);
     return read_error(kNoShare);
   }
   const bool is_late = connection_->budget().spent() || interruption_.is_late();

@@ -25,10 +25,6 @@ class ConnectionReader final : public Reader {
   bool put_off() override { return interruption_.put_off(); }
   void retire() override { interruption_.ask_for_good(); }
   void tell_time(TimePoint now) override { interruption_.tell_time(now); }
-  // Zero for one that holds much, and no share of the budget for it: there are to be no more of
-  // those than there are seats.
-  Duration seated_for() override { return is_heavy_ ? Duration::zero() : interruption_.kept_for(); }
-  void park() override { parking_.is_parked = true; }
 
   // For tests that hold a snapshot open across the writer's work.
   [[nodiscard]] Connection& connection() { return *connection_; }
@@ -41,15 +37,9 @@ class ConnectionReader final : public Reader {
         part_bytes_(options.part_bytes),
         whole_bytes_(options.whole_bytes) {
     watch_connection();
-    if (options.wait_a_moment == nullptr) return;
-    parking_.wait = [this, wait = options.wait_a_moment] {
-      wait();
-      return !interruption_.must_end();
-    };
   }
   void watch_connection() {
     connection_->budget().watch(&interruption_);
-    connection_->budget().offer_processor(options_.offer_processor);
     connection_->meter().watch(&interruption_);
   }
   // What the query under way has found, and not given to its stream yet.
@@ -60,7 +50,7 @@ class ConnectionReader final : public Reader {
     std::uint64_t bytes = 0;       // in it
     std::uint64_t given = 0;       // before
     std::uint64_t of_columns = 0;  // of the last statement
-    bool seated = false;
+    bool sends = false;
     bool ended = false;  // the stream wants no more
   };
   Result<CommandResult> run(std::string_view command, const Asker& asker);
@@ -96,8 +86,6 @@ class ConnectionReader final : public Reader {
   const std::shared_ptr<MemoryBudget> memory_;
   const std::uint64_t part_bytes_;
   const std::uint64_t whole_bytes_;
-  SharedWord<bool> is_heavy_ = false;  // the query, when it last gave a part
-  ReadShare::Parking parking_;
   bool in_row_ = false;
   std::string schema_version_;  // after the last trial that failed
 };

@@ -127,8 +127,7 @@ Result<CommandResult> ConnectionReader::read_for_stream(const wire::Command& com
   connection_->enter(command.stamp, command.seed);
   limit(Duration::zero(), asker);
   const MeterScope meter(connection_->meter());
-  parking_.is_parked = false;
-  Found found{.asker = asker, .share = {memory_.get(), asker.trial_steps > 0, &parking_}};
+  Found found{.asker = asker, .share = {memory_.get(), asker.trial_steps > 0}};
   connection_->meter().draw_on(&found.share);
   auto outcome = read_single(command.statements.front(), cache, found);
   connection_->meter().draw_on(nullptr);

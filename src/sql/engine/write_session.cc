@@ -44,8 +44,7 @@ Status WriteSession::connect(CounterState counters) {
   const CaptureOptions* const capture = context_.options.capture.get();
   if (capture != nullptr) TRY(capture_.emplace(*connection_, *capture, context_.changes).install());
   change_log_.emplace(*connection_, capture);
-  runner_.emplace(*connection_, context_.options.limits, context_.share,
-                  capture_ ? &*capture_ : nullptr);
+  runner_.emplace(*connection_, context_.options.limits, capture_ ? &*capture_ : nullptr);
   keys_.emplace(*connection_, context_.key_index, context_.options.keys);
   return {};
 }

@@ -31,7 +31,6 @@ class WriteSession {
     const DatabaseOptions& options;
     Overlay& overlay;
     Interruption& interruption;
-    WriteShare& share;
     Uploads& uploads;
     std::optional<KeyIndex>& key_index;
     ChangeBuffer& changes;

@@ -53,15 +53,11 @@ std::optional<std::string> refused_whole(const wire::Command& command) {
   return disallowed ? std::optional<std::string>("disallowed pragma") : std::nullopt;
 }
 
-RequestRunner::RequestRunner(Connection& connection, const RequestLimits& limits, WriteShare& share,
+RequestRunner::RequestRunner(Connection& connection, const RequestLimits& limits,
                              StatementObserver* observer)
-    : connection_(connection), limits_(limits), share_(share), observer_(observer) {
-  connection_.meter().report_to(&share_);
-}
+    : connection_(connection), limits_(limits), observer_(observer) {}
 
-RequestRunner::~RequestRunner() {
-  connection_.meter().report_to(nullptr);
-}
+RequestRunner::~RequestRunner() {}
 
 // A cached statement would fail when it is stepped where a new one fails when it is prepared, and
 // the two responses differ.
@@ -180,7 +176,6 @@ Result<CommandResult> RequestRunner::run_texts(const wire::Command& command) {
     } else {
       TRY_ASSIGN(one, run_text(command, text, &cache_));
       result_bytes_ += bytes_of_texts(one);
-      share_.in_results(result_bytes_);
     }
     if (!failed(one)) continue;
     if (command.transaction) needs_alone_ = is_shared_;
@@ -229,7 +224,7 @@ int RequestRunner::step(Statement& statement, std::optional<Rows>& rows, std::st
   for (; code == SQLITE_ROW && (rows || !statement.is_read_only()); code = statement.step()) {
     if (!rows) continue;
     const auto row_bytes = append_row(statement.get(), *rows);
-    share_.in_results(bytes += row_bytes.value_or(0));
+    bytes += row_bytes.value_or(0);
     if (row_bytes && bytes <= limits_.result_bytes_max) continue;
     error = row_bytes ? kResultTooLarge : sqlite3_errstr(SQLITE_NOMEM);
     break;

@@ -13,7 +13,6 @@
 
 #include "sql/exec/connection.h"
 #include "sql/exec/statement.h"
-#include "sql/limits/write_share.h"
 #include "sql/result.h"
 #include "sql/stream.h"
 #include "wire/command.h"
@@ -35,7 +34,7 @@ class StatementObserver {
 class RequestRunner {
  public:
   // `connection`, `share` and `observer`, which may be null, outlive it.
-  RequestRunner(Connection& connection, const RequestLimits& limits, WriteShare& share,
+  RequestRunner(Connection& connection, const RequestLimits& limits,
                 StatementObserver* observer = nullptr);
   ~RequestRunner();
   RequestRunner(const RequestRunner&) = delete;
@@ -86,7 +85,6 @@ class RequestRunner {
 
   Connection& connection_;
   const RequestLimits limits_;
-  WriteShare& share_;
   StatementObserver* const observer_;
   StatementCache cache_;
   std::optional<SchemaFacts> schema_facts_;  // nullopt: not known.

@@ -13,8 +13,6 @@
 namespace lockstep::sql {
 namespace {
 
-constexpr std::size_t kLongBlockBytes = 1u << 20;
-
 // SQLite has one allocator for the process, and one kind of page cache.
 struct Watch {
   sqlite3_pcache_methods2 caches{};  // SQLite's own
@@ -44,7 +42,6 @@ void* memory_of(Header* header) {
 Header* ask_machine(Header* old, std::uint32_t bytes) {
   const std::size_t size = sizeof(Header) + bytes;
   void* const got = old == nullptr ? std::malloc(size) : std::realloc(old, size);
-  if (got != nullptr && old == nullptr && size >= kLongBlockBytes) will_fill(got, size);
   if (got != nullptr) return static_cast<Header*>(got);
   const Meter* const meter = Meter::in_force();
   if (meter != nullptr && meter->is_of_read()) return nullptr;
@@ -124,6 +121,7 @@ sqlite3_pcache_page* fetch_page(sqlite3_pcache* cache, unsigned key, int create)
   Meter* const meter = Meter::in_force();
   if (meter == nullptr || !meter->leaves_out(cache))
     return watch().caches.xFetch(cache, key, create);
+  if (create != 0 && !meter->may_fetch_page()) return nullptr;
   const ArmedScope disarmed(*meter, false);
   return watch().caches.xFetch(cache, key, create);
 }

@@ -1,44 +1,39 @@
 #include "sql/limits/memory_budget.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace lockstep::sql {
 
-std::uint64_t MemoryBudget::left_beside(std::uint64_t taken, std::uint64_t pieces) const {
-  return std::max(bytes_ / 4 + pieces, bytes_ - std::min(bytes_, taken));
+std::uint64_t MemoryBudget::used() {
+  const Held held(lock_);
+  return used_[0] + used_[1] + used_[2];
 }
 
-std::uint64_t MemoryBudget::left_for_connections(std::uint64_t pieces) const {
-  return left_beside(reads_, pieces);
+bool MemoryBudget::change(MemoryFor use, std::uint64_t before, std::uint64_t after,
+                          bool is_forced) {
+  const Held held(lock_);
+  std::uint64_t& own = used_[std::to_underlying(use)];
+  const std::uint64_t total = used_[0] + used_[1] + used_[2] - before + after;
+  const bool fits = use == MemoryFor::answer
+                        ? total <= bytes_ || own - before + after <= bytes_ / 8
+                        : total <= bytes_ - bytes_ / 8 || (use == MemoryFor::read && own == before);
+  if (after > before && !fits && !is_forced) return false;
+  own += after - before;
+  return true;
 }
 
-std::uint64_t MemoryBudget::left_for_requests(std::uint64_t pieces) const {
-  return left_beside(reads_ + writes_, pieces);
+bool MemoryReservation::grow_to(std::uint64_t bytes) {
+  if (budget_ == nullptr) return true;
+  bytes = std::min(bytes, budget_->capacity() / 4 * 3);
+  if (bytes <= bytes_) return true;
+  if (!budget_->change(use_, bytes_, bytes)) return false;
+  bytes_ = bytes;
+  return true;
 }
 
-std::uint64_t MemoryBudget::kept_from_reads() const {
-  return std::max<std::uint64_t>(connections_, bytes_ / 4) + writes_;
-}
-
-bool MemoryBudget::begin_overdraft() {
-  return !has_overdrawer_.exchange(true);
-}
-
-bool MemoryBudget::is_overdrawn() const {
-  return kept_from_reads() + reads_ > bytes_;
-}
-
-bool MemoryBudget::is_unused() const {
-  return connections_ == 0 && reads_ == 0 && writes_ == 0 && !has_overdrawer_;
-}
-
-bool MemoryBudget::grow_read(std::uint64_t before, std::uint64_t after) {
-  const std::uint64_t kept = kept_from_reads();
-  for (std::uint64_t all = reads_;;) {
-    const std::uint64_t others = all - before;
-    if (others > 0 && kept + others + after > bytes_) return false;
-    if (reads_.compare_exchange_weak(all, others + after)) return true;
-  }
+void MemoryReservation::release() {
+  if (bytes_ > 0) budget_->change(use_, std::exchange(bytes_, 0), 0);
 }
 
 }  // namespace lockstep::sql

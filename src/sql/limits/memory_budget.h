@@ -1,62 +1,64 @@
-// MemoryBudget: what the clients of one process may make it hold, all together (-max-memory). Three
-// draw on it: connections, for requests and answers; heavy reads (sql/limits/read_share.h); and the
-// writes that are being executed (sql/limits/write_share.h).
+// MemoryBudget is the byte semaphore behind -max-memory. Requests, large reads and buffered
+// responses reserve from it, and nothing waits for it: a refused reservation fails its request.
+// Any thread.
 #pragma once
 
+#include <array>
 #include <cstdint>
 
 #include "sql/util/vfs_locks.h"
 
 namespace lockstep::sql {
 
+// Requests and reads may fill seven eighths of the budget. The rest is kept for responses, so that
+// admitted work can finish. A read also runs if no other read holds memory, because its own request
+// could otherwise keep it out for ever.
+enum class MemoryFor : std::uint8_t { request, read, answer };
+
 class MemoryBudget {
  public:
-  // What is too little to be counted, in bytes. The simulator has less.
+  // The sizes below which reads are not counted, in bytes. The simulator lowers them.
   struct Grain {
-    std::uint64_t step_bytes = 1u << 20;    // of anybody
-    std::uint64_t light_bytes = 16u << 20;  // of a read that has a lane; enough to sort, too
+    std::uint64_t step_bytes = 1u << 20;    // For a read in the short pool.
+    std::uint64_t light_bytes = 16u << 20;  // For a read in the long pool; enough for a sort.
   };
 
   explicit MemoryBudget(std::uint64_t bytes) : bytes_(bytes) {}
   MemoryBudget(std::uint64_t bytes, Grain grain) : bytes_(bytes), grain_(grain) {}
 
   [[nodiscard]] const Grain& grain() const { return grain_; }
-
-  // Connections hold so many bytes from now on. Turns.
-  void connections_hold(std::uint64_t bytes) {
-    connections_.store(bytes, std::memory_order_relaxed);
-  }
-  // So many they may hold: what reads leave, and whatever those have, a quarter beside the `pieces`
-  // of long answers, in bytes. Any lane.
-  [[nodiscard]] std::uint64_t left_for_connections(std::uint64_t pieces = 0) const;
-  // Likewise where another request is to be let in: beside the writes, too. No answer is cut for
-  // those, which are soon over.
-  [[nodiscard]] std::uint64_t left_for_requests(std::uint64_t pieces = 0) const;
-  // The writes that are being executed hold so many bytes from now on. Executor's lane.
-  void writes_hold(std::uint64_t bytes) { writes_ = bytes; }
-  // A read that has `before` bytes wants `after` instead. False: they do not fit. The only heavy
-  // one gets them, too: it might never run otherwise, if only for its own request. Any lane.
-  bool grow_read(std::uint64_t before, std::uint64_t after);
-  void end_read(std::uint64_t bytes) { reads_ -= bytes; }
-  // Reads that all have some and wait for more would wait for ever. So one at a time may overdraw:
-  // it gets what it wants, whether that fits or not. False: another one does. Any lane.
-  bool begin_overdraft();
-  void overdraw(std::uint64_t bytes) { reads_ += bytes; }
-  void end_overdraft() { has_overdrawer_ = false; }
-  [[nodiscard]] bool is_overdrawn() const;
-  // Nobody holds anything.
-  [[nodiscard]] bool is_unused() const;
+  [[nodiscard]] std::uint64_t capacity() const { return bytes_; }
+  [[nodiscard]] std::uint64_t used();
+  // Replaces `before` reserved bytes by `after`. Returns false, and changes nothing, if an increase
+  // does not fit and `is_forced` is false.
+  bool change(MemoryFor use, std::uint64_t before, std::uint64_t after, bool is_forced = false);
 
  private:
-  [[nodiscard]] std::uint64_t kept_from_reads() const;
-  [[nodiscard]] std::uint64_t left_beside(std::uint64_t taken, std::uint64_t pieces) const;
-
   const std::uint64_t bytes_;
   const Grain grain_{};
-  SharedWord<std::uint64_t> connections_ = 0;
-  SharedWord<std::uint64_t> reads_ = 0;
-  SharedWord<std::uint64_t> writes_ = 0;
-  SharedWord<bool> has_overdrawer_ = false;
+  Lock lock_;
+  std::array<std::uint64_t, 3> used_{};  // By MemoryFor.
+};
+
+// A part of the budget, which the destructor returns. One thread uses it at a time.
+class MemoryReservation {
+ public:
+  // `budget` outlives it. If that is null, everything fits.
+  MemoryReservation(MemoryBudget* budget, MemoryFor use) : budget_(budget), use_(use) {}
+  ~MemoryReservation() { release(); }
+  MemoryReservation(const MemoryReservation&) = delete;
+  MemoryReservation& operator=(const MemoryReservation&) = delete;
+
+  // Returns false if it cannot grow to `bytes`. It takes at most three quarters of the budget, so
+  // that the largest request can run and still leaves room for smaller ones.
+  [[nodiscard]] bool grow_to(std::uint64_t bytes);
+  void release();
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+
+ private:
+  MemoryBudget* const budget_;
+  const MemoryFor use_;
+  std::uint64_t bytes_ = 0;
 };
 
 }  // namespace lockstep::sql

@@ -5,7 +5,6 @@
 #include "base/check.h"
 #include "sql/limits/per_thread.h"
 #include "sql/limits/read_share.h"
-#include "sql/limits/write_share.h"
 #include "sql/util/lane_locks.h"
 
 namespace lockstep::sql {
@@ -50,6 +49,10 @@ bool Meter::has_stack() {
   return false;
 }
 
+bool Meter::may_fetch_page() {
+  return !armed_ || share_ == nullptr || share_->covers_page();
+}
+
 bool Meter::take(std::uint64_t bytes) {
   CHECK(armed_);
   if (refuses(bytes, held_)) return false;
@@ -69,7 +72,6 @@ bool Meter::refuses(std::uint64_t bytes, std::uint64_t beside) {
   --allocations_left_;
   if (beside > bytes_max_ || bytes > bytes_max_ - beside) return true;
   if (share_ != nullptr && !share_->covers(beside + bytes)) return true;
-  if (write_share_ != nullptr) write_share_->in_sqlite(beside + bytes);
   if (interruption_ == nullptr) return false;
   if (++allocations_to_look_ < kAllocationsPerLook && bytes < kBytesWorthALook) return false;
   allocations_to_look_ = 0;

@@ -14,7 +14,6 @@ namespace lockstep::sql {
 
 class Interruption;
 class ReadShare;
-class WriteShare;
 
 class Meter {
  public:
@@ -41,8 +40,8 @@ class Meter {
   // Asked, while armed, whether so much may be held; null: nobody is.
   void draw_on(ReadShare* share) { share_ = share; }
   [[nodiscard]] bool is_of_read() const { return share_ != nullptr; }
-  // Told, while armed, how much is held; null: nobody is.
-  void report_to(WriteShare* share) { write_share_ = share; }
+  // Whether the request may visit another page of the database.
+  bool may_fetch_page();
   // The pages of this cache are not counted. See main_cache_of().
   void leave_out(const sqlite3_pcache* cache) { left_out_ = cache; }
   [[nodiscard]] bool leaves_out(const sqlite3_pcache* cache) const { return cache == left_out_; }
@@ -82,7 +81,6 @@ class Meter {
   std::uintptr_t stack_base_ = 0;
   Interruption* interruption_ = nullptr;
   ReadShare* share_ = nullptr;
-  WriteShare* write_share_ = nullptr;
   const sqlite3_pcache* left_out_ = nullptr;
 };
 

@@ -1,59 +1,45 @@
-// ReadShare: what one read has of the memory for clients (sql/limits/memory_budget.h), in
-// SQLite and in the row that each is at. A row may be hundreds of megabytes long and take three
-// steps, so neither lanes nor steps bound that. A light read needs no share; a heavy one has it
-// before it allocates, and until it ends.
+// ReadShare is what one read reserves of the memory budget, for SQLite and for its current row. A
+// row may be hundreds of megabytes long and take three steps, so steps do not bound memory. A read
+// on trial reserves nothing, and ends if it needs much memory or many pages. Its reader's lane
+// only.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 
 #include "sql/limits/memory_budget.h"
 
 namespace lockstep::sql {
 
-// Its reader's lane only.
 class ReadShare {
  public:
-  // A read that is parked (node/read/read_pool.h) is one of too many to be light. But its
-  // answer has begun, so for so little it overdraws, or waits for the one that does, rather than
-  // fails.
-  struct Parking {
-    SharedWord<bool> is_parked = false;
-    // Lets a moment pass. False: it is not to wait.
-    std::function<bool()> wait = [] { return false; };
-  };
-
-  // One that is on trial gets none, and is light only up to a megabyte. `budget` and `parking`
-  // outlive it; null: there is no bound, it is never parked.
-  ReadShare(MemoryBudget* budget, bool on_trial, const Parking* parking = nullptr)
-      : budget_(budget),
-        grain_(budget == nullptr ? MemoryBudget::Grain{} : budget->grain()),
+  // `budget` outlives it. If that is null, only a read on trial has a bound.
+  ReadShare(MemoryBudget* budget, bool on_trial)
+      : grain_(budget == nullptr ? MemoryBudget::Grain{} : budget->grain()),
         on_trial_(on_trial),
-        parking_(parking) {}
-  ~ReadShare();
-  ReadShare(const ReadShare&) = delete;
-  ReadShare& operator=(const ReadShare&) = delete;
+        reserved_(budget, MemoryFor::read) {}
 
-  // Whether the read may hold so many bytes in SQLite, and as many in a row.
-  bool covers(std::uint64_t bytes) { return bytes <= grain_.step_bytes || covers_much(bytes); }
-  // Whether it may keep so many while it waits for its client, beside any number of others: beyond
-  // a megabyte they count from now on, however light it is.
-  bool may_keep(std::uint64_t bytes);
-  // covers() has said no.
+  // Whether the read may hold `bytes` in SQLite, and as many in a row.
+  bool covers(std::uint64_t bytes) {
+    if (bytes <= grain_.step_bytes) return true;
+    return note(!on_trial_ && (bytes <= grain_.light_bytes || reserved_.grow_to(2 * bytes)));
+  }
+  // Whether it may visit another page. count(*) visits a whole table in a single step.
+  bool covers_page() { return !on_trial_ || note(++pages_ <= kTrialPagesMax); }
+  // Whether anything was refused.
   [[nodiscard]] bool was_short() const { return was_short_; }
 
  private:
-  [[nodiscard]] bool is_parked() const { return parking_ != nullptr && parking_->is_parked; }
-  bool covers_much(std::uint64_t bytes);
-  bool take(std::uint64_t bytes);
-  bool overdraw(std::uint64_t bytes);
+  static constexpr unsigned kTrialPagesMax = 250;
 
-  MemoryBudget* const budget_;
+  bool note(bool is_granted) {
+    was_short_ = was_short_ || !is_granted;
+    return is_granted;
+  }
+
   const MemoryBudget::Grain grain_;
   const bool on_trial_;
-  const Parking* const parking_;
-  std::uint64_t taken_ = 0;
-  bool overdraws_ = false;
+  MemoryReservation reserved_;
+  unsigned pages_ = 0;
   bool was_short_ = false;
 };
 

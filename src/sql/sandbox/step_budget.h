@@ -36,7 +36,7 @@ class StepBudget {
   void arm(bool armed) { armed_ = armed; }
   // Asks whether the query is to end, too.
   void watch(Interruption* interruption) { interruption_ = interruption; }
-  // See DatabaseOptions::offer_processor: it is called between steps, and by pause().
+  // See DatabaseOptions::yield_in_write: it is called between steps, and by pause().
   void offer_processor(void (*offer)()) { offer_ = offer; }
   void pause() const {
     if (offer_ != nullptr) offer_();

@@ -34,22 +34,6 @@ bool StateGuard::wal_is_protected() {
   return protected_frames_ > 0;
 }
 
-bool Seats::take() {
-  const Held held(lock_);
-  if (free_ <= 0) return false;
-  --free_;
-  return true;
-}
-
-void Seats::give_back() {
-  add(1);
-}
-
-void Seats::add(std::ptrdiff_t count) {
-  const Held held(lock_);
-  free_ += count;
-}
-
 void Interruption::begin(Duration timeout, Demand* demand) {
   const Held held(lock_);
   running_ = true;
@@ -63,7 +47,6 @@ void Interruption::begin(Duration timeout, Demand* demand) {
 void Interruption::end() {
   const Held held(lock_);
   running_ = false;
-  kept_since_.reset();
   if (asked_ || late_ || put_off_) asked_ = late_ = put_off_ = false;
   demand_ = nullptr;
 }
@@ -90,11 +73,6 @@ void Interruption::wait(bool waits) {
   waits_ = waits;
 }
 
-Duration Interruption::kept_for() {
-  const Held held(lock_);
-  return kept_since_ ? told_ - *kept_since_ : Duration::zero();
-}
-
 void Interruption::ask_for_good() {
   const Held held(lock_);
   for_good_ = true;
@@ -103,29 +81,12 @@ void Interruption::ask_for_good() {
 void Interruption::tell_time(TimePoint now) {
   const Held held(lock_);
   const Duration passed = now - std::exchange(told_, now);
-  if (running_ && kept_ && !kept_since_) kept_since_ = now;
   if (!running_ || timeout_ == Duration::zero()) return;
   if (!deadline_)
     deadline_ = now + timeout_;
   else if (waits_)
     *deadline_ += passed;
   late_ = late_ || now >= *deadline_;
-}
-
-std::optional<std::size_t> JobRow::begin_next() {
-  const Held held(lock_);
-  if (begun_ == end_) return std::nullopt;
-  return begun_++;
-}
-
-std::size_t JobRow::begun() {
-  const Held held(lock_);
-  return begun_;
-}
-
-JobRow::Rest JobRow::cut() {
-  const Held held(lock_);
-  return {.first = begun_, .end = std::exchange(end_, begun_)};
 }
 
 }  // namespace lockstep::sql

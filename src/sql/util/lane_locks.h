@@ -1,6 +1,6 @@
 // What the lanes of one database share besides SQLite's own locks: whose turn it is with the
-// writer, which file may be changed how, whether a query is to end, and which come after it. With
-// vfs_locks.h the only mutexes below host/.
+// writer, which file may be changed how, and whether a query is to end. With vfs_locks.h
+// the only mutexes below host/.
 #pragma once
 
 #include <cstdint>
@@ -59,22 +59,6 @@ class Demand {
   SharedWord<bool> ended_ = false;
 };
 
-// How many queries may wait for their clients at a time: each has a lane to itself meanwhile. Any
-// lane.
-class Seats {
- public:
-  explicit Seats(std::size_t count) : free_(static_cast<std::ptrdiff_t>(count)) {}
-  // False: there is none.
-  bool take();
-  void give_back();
-  // There are so many more, or fewer, from now on; who has one keeps it.
-  void add(std::ptrdiff_t count);
-
- private:
-  Lock lock_;
-  std::ptrdiff_t free_;
-};
-
 // Ends a query from another lane, and the one after it only if that is what is asked for; or once
 // its time is up, or nobody wants its answer. A lane has no clock: the turns tell the time, and
 // that of a query begins when it is told the first time, so it never ends too early.
@@ -104,8 +88,6 @@ class Interruption {
   void ask_for_good();
   // Any turn.
   void tell_time(TimePoint now);
-  // Any turn. How long ago, by those times, the query under way called keep(); zero: it has not.
-  [[nodiscard]] Duration kept_for();
 
  private:
   Lock lock_;  // for every change; the reader's lane looks without it
@@ -119,30 +101,7 @@ class Interruption {
   Demand* demand_ = nullptr;
   Duration timeout_{};
   std::optional<TimePoint> deadline_;
-  std::optional<TimePoint> kept_since_;
   TimePoint told_{};  // last
-};
-
-// How far a lane has come with a row of jobs, the end of which somebody else may take back.
-class JobRow {
- public:
-  explicit JobRow(std::size_t jobs) : end_(jobs) {}
-  // The lane: the number of the job that it begins now; nothing at the end of the row.
-  std::optional<std::size_t> begin_next();
-  // Any lane, any turn: how many jobs have been begun.
-  [[nodiscard]] std::size_t begun();
-  // Any lane, any turn. The row ends behind the jobs that have been begun; those from `first` up to
-  // `end` are off it.
-  struct Rest {
-    std::size_t first;
-    std::size_t end;
-  };
-  Rest cut();
-
- private:
-  Lock lock_;
-  std::size_t begun_ = 0;
-  std::size_t end_;
 };
 
 }  // namespace lockstep::sql

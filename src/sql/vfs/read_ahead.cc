@@ -26,7 +26,7 @@ Result<std::size_t> ReadAhead::read(env::File& file, std::uint64_t offset, std::
 }
 
 void ReadAhead::forget() {
-  bytes_.clear();
+  std::string().swap(bytes_);
   in_row_ = 0;
 }
 

@@ -133,7 +133,9 @@ struct OpenFile {
   bool is_main = false;
   FileAccess access = FileAccess::read;
   LockHolder locks;
-  std::optional<ReadAhead> ahead{};  // see ReadsAhead
+  // A reader uses it for the main file. The pages that a read transaction takes from that file do
+  // not change there, so it stays valid until the next operation on a WAL-index lock.
+  ReadAhead ahead{};
 };
 struct SqliteFile {
   sqlite3_file base;
@@ -141,19 +143,5 @@ struct SqliteFile {
 };
 // The io_methods of OpenFile (version 2: with shared memory).
 const sqlite3_io_methods* file_methods();
-
-// While this lives the connection reads its main file in long steps. Precondition: it is in one
-// read transaction all the while: the pages which that takes from the main file do not change
-// there.
-class ReadsAhead {
- public:
-  explicit ReadsAhead(sqlite3* db);
-  ~ReadsAhead() { main_->ahead.reset(); }
-  ReadsAhead(const ReadsAhead&) = delete;
-  ReadsAhead& operator=(const ReadsAhead&) = delete;
-
- private:
-  OpenFile* main_;
-};
 
 }  // namespace lockstep::sql

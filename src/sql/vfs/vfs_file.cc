@@ -2,7 +2,6 @@
 // LockTable. SQLite's own xSync is never asked for (synchronous=OFF): durable points sync.
 #include <cstring>
 
-#include "base/check.h"
 #include "sql/vfs/vfs.h"
 
 namespace lockstep::sql {
@@ -42,7 +41,8 @@ int read(sqlite3_file* base, void* into, int bytes, sqlite3_int64 offset) {
   OpenFile& file = self(base);
   const std::span<char> buffer(static_cast<char*>(into), static_cast<std::size_t>(bytes));
   const auto at = static_cast<std::uint64_t>(offset);
-  auto got = file.ahead ? file.ahead->read(*file.file, at, buffer) : file.file->read(at, buffer);
+  const bool reads_ahead = file.is_main && file.access == FileAccess::read;
+  auto got = reads_ahead ? file.ahead.read(*file.file, at, buffer) : file.file->read(at, buffer);
   if (!got) {
     const bool corrupt = got.error().code == Errc::corrupt;
     return failed(file, std::move(got).error(), corrupt ? SQLITE_IOERR_DATA : SQLITE_IOERR_READ);
@@ -128,6 +128,7 @@ int shm_map(sqlite3_file* base, int number, int bytes, int extend, void volatile
 int shm_lock(sqlite3_file* base, int first, int count, int flags) {
   OpenFile& file = self(base);
   LockTable& locks = file.files.locks();
+  file.ahead.forget();
   if ((flags & SQLITE_SHM_UNLOCK) != 0) {
     locks.unlock_slots(file.locks, first, count);
     return SQLITE_OK;
@@ -169,14 +170,6 @@ const sqlite3_io_methods* file_methods() {
                                                .xFetch = nullptr,
                                                .xUnfetch = nullptr};
   return &kMethods;
-}
-
-ReadsAhead::ReadsAhead(sqlite3* db) {
-  sqlite3_file* file = nullptr;
-  CHECK(sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, &file) == SQLITE_OK);
-  CHECK(file->pMethods == file_methods() && sqlite3_txn_state(db, "main") == SQLITE_TXN_READ);
-  main_ = &self(file);
-  main_->ahead.emplace();
 }
 
 }  // namespace lockstep::sql

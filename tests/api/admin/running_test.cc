@@ -18,7 +18,7 @@ class Running : public HandlerTest {
   }
   unsigned cancel(const std::string& id) { return send("DELETE", "/statements/" + id)->status; }
   bool awaits_write(std::string target) {
-    const auto flag = std::make_shared<bool>();
+    const auto flag = std::make_shared<sql::SharedWord<bool>>();
     handler_->handle({.method = "POST",
                       .target = std::move(target),
                       .headers = {},

@@ -34,27 +34,21 @@ TEST_F(HttpCrowd, that_asks_at_once_leaves_room_for_other_turns) {
   EXPECT_LE(most_in_a_row, 30u);
 }
 
-TEST_F(HttpCrowd, that_waits_with_long_headers_is_bounded_and_gives_way) {
+TEST_F(HttpCrowd, that_waits_with_long_headers_is_bounded) {
   options_.header_bytes_max = 100'000;
-  options_.held_bytes_max = 1'000'000;
-  options_.wait_when_full = milliseconds(1);
+  limit_memory(1'000'000);
   hold_ = true;
   serve();
   std::list<TcpClient> clients;
   const auto is_let_in = [&] {
-    // Only requests that have waited this long may be dismissed.
-    run_for(loop_, options_.wait_when_full);
     const std::size_t before = held_.size();
     TcpClient& client = clients.emplace_back(port_);
     client.send(loop_, "GET / HTTP/1.1\r\nHost: a\r\nX: " + std::string(30'000, 'x') + "\r\n\r\n");
     EXPECT_TRUE(until([&] { return held_.size() > before || !client.received().empty(); }));
     return held_.size() > before;
   };
-  while (is_let_in()) ASSERT_LE(server_->held_bytes(), options_.held_bytes_max);
-  const auto dismissed =
-      std::ranges::count_if(requests_, [](const auto& each) { return each.demand->has_ended(); });
-  EXPECT_GT(dismissed, 0);
-  EXPECT_LT(dismissed, std::ssize(requests_));
+  while (is_let_in()) ASSERT_LE(server_->held_bytes(), 1'000'000u);
+  EXPECT_GT(held_.size(), 5u);
 }
 
 TEST_F(HttpCrowd, that_waits_in_every_place_gives_way_to_as_many_as_come) {

@@ -9,65 +9,22 @@
 namespace lockstep::host {
 namespace THIS_FILE {
 
-TEST_F(HttpServerTest, the_longest_unfinished_request_goes_when_there_is_no_room) {
-  options_.held_bytes_max = 100'000;
-  serve();
-  const auto begin = [](int length) {
-    return "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: " + std::to_string(length) + "\r\n\r\n";
-  };
-  TcpClient longest(port_);
-  longest.send(loop_, begin(90'000) + std::string(60'000, 'x'));
-  run_for(loop_, milliseconds(5));
-  TcpClient other(port_);
-  other.send(loop_, begin(40'000) + std::string(35'000, 'x'));
-  ASSERT_TRUE(until([&] { return longest.received().starts_with("HTTP/1.1 503 "); }));
-  other.send(loop_, std::string(5'000, 'x'));
-  ASSERT_TRUE(until([&] { return other.received().starts_with("HTTP/1.1 200 "); }));
-  EXPECT_TRUE(until([&] { return longest.closed(); }));
-}
-
-TEST_F(HttpServerTest, a_short_request_is_served_while_others_in_work_fill_the_memory) {
-  options_.held_bytes_max = 1'000'000;
-  hold_ = true;
-  serve();
-  const auto all = server_->take_memory(1'000'000, api::MemoryFor::answer);
-  ASSERT_NE(all, nullptr);
-  TcpClient client(port_);
-  client.send(loop_, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\n");
-  ASSERT_TRUE(until([&] { return server_->held_bytes() > 1'000'000 || client.closed(); }));
-  client.send(loop_, "abc");
-  EXPECT_TRUE(until([&] { return held_.size() == 1; })) << client.received();
-}
-
-TEST_F(HttpServerTest, a_request_in_work_never_holds_more_than_there_is) {
-  options_.held_bytes_max = 1'000'000;
-  hold_ = true;
-  serve();
-  const std::string request =
-      "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 260000\r\n\r\n" + std::string(260'000, 'x');
-  TcpClient first(port_);
-  first.send(loop_, request);
-  ASSERT_TRUE(until([&] { return held_.size() == 1; }));
-  TcpClient second(port_);
-  second.send(loop_, request);
-  EXPECT_TRUE(until([&] { return second.received().starts_with("HTTP/1.1 503 "); }));
-  EXPECT_LE(server_->held_bytes(), options_.held_bytes_max);
-}
-
 class LongRequests : public HttpServerTest {
  protected:
   LongRequests() {
-    options_.held_bytes_max = 1'000'000;
-    options_.memory = std::make_shared<sql::MemoryBudget>(options_.held_bytes_max);
+    limit_memory(1'000'000);
+    options_.send_timeout = milliseconds(200);
     hold_ = true;
     serve();
   }
-  // It then stays in work, and holds twice as much.
+  static std::string head(std::size_t bytes) {
+    return "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: " + std::to_string(bytes) + "\r\n\r\n";
+  }
+  // It then stays in work, and reserves two and a half times as much.
   bool is_let_in(std::size_t bytes) {
     const std::size_t before = held_.size();
     TcpClient& client = clients_.emplace_back(port_);
-    client.send(loop_, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: " + std::to_string(bytes) +
-                           "\r\n\r\n" + std::string(bytes, 'x'));
+    client.send(loop_, head(bytes) + std::string(bytes, 'x'));
     EXPECT_TRUE(until(
         [&] { return held_.size() > before || client.received().starts_with("HTTP/1.1 503 "); }));
     return held_.size() > before;
@@ -76,28 +33,41 @@ class LongRequests : public HttpServerTest {
   std::list<TcpClient> clients_;
 };
 
-TEST_F(LongRequests, leave_room_to_be_applied_and_to_answers) {
+TEST_F(LongRequests, that_do_not_fit_are_told_to_retry_and_fit_after_a_response) {
   EXPECT_TRUE(is_let_in(200'000));
   EXPECT_FALSE(is_let_in(200'000));
+  EXPECT_TRUE(clients_.back().received().contains("\r\nRetry-After: 1\r\n"));
   EXPECT_EQ(server_->take_memory(400'000, api::MemoryFor::request), nullptr);
   EXPECT_NE(server_->take_memory(400'000, api::MemoryFor::answer), nullptr);
-  EXPECT_TRUE(is_let_in(100'000));
+  held_.front().answer({.status = 200, .headers = {}, .body = ""});
+  EXPECT_TRUE(is_let_in(200'000));
 }
 
-TEST_F(LongRequests, may_take_all_when_they_are_alone) {
+TEST_F(LongRequests, of_the_largest_size_fit_when_they_are_alone) {
   EXPECT_TRUE(is_let_in(450'000));
 }
 
-TEST_F(LongRequests, wait_for_the_write_that_is_being_applied) {
-  options_.memory->writes_hold(700'000);
-  EXPECT_FALSE(is_let_in(200'000));
-  EXPECT_TRUE(is_let_in(1'000));
-  options_.memory->writes_hold(0);
-  EXPECT_TRUE(is_let_in(200'000));
+TEST_F(LongRequests, keep_no_short_request_out) {
+  const auto most = server_->take_memory(750'000, api::MemoryFor::answer);
+  const auto rest = server_->take_memory(250'000, api::MemoryFor::answer);
+  ASSERT_TRUE(most && rest);
+  EXPECT_FALSE(is_let_in(50'000));
+  EXPECT_TRUE(is_let_in(5'000));
+}
+
+TEST_F(LongRequests, that_only_trickle_lose_their_reservation) {
+  TcpClient client(port_);
+  client.send(loop_, head(300'000) + std::string(200'000, 'x'));
+  EXPECT_TRUE(until([&] {
+    client.send(loop_, "x");
+    run_for(loop_, milliseconds(5));
+    return client.closed();
+  }));
+  EXPECT_TRUE(is_let_in(300'000));
 }
 
 TEST_F(HttpServerTest, unfinished_headers_count_too) {
-  options_.held_bytes_max = 100'000;
+  limit_memory(200'000);
   options_.header_bytes_max = 50'000;
   serve();
   std::vector<std::unique_ptr<TcpClient>> clients;
@@ -108,12 +78,12 @@ TEST_F(HttpServerTest, unfinished_headers_count_too) {
   EXPECT_TRUE(until([&] {
     return std::ranges::count_if(clients, [](const auto& client) {
              return client->received().starts_with("HTTP/1.1 503 ");
-           }) >= 8;
+           }) >= 6;
   }));
 }
 
 TEST_F(HttpServerTest, answers_that_nobody_takes_are_cut_when_there_is_no_room) {
-  options_.held_bytes_max = 20u << 20;
+  limit_memory(20u << 20);
   hold_ = true;
   serve();
   std::vector<std::unique_ptr<TcpClient>> clients;
@@ -125,7 +95,7 @@ TEST_F(HttpServerTest, answers_that_nobody_takes_are_cut_when_there_is_no_room) 
   for (api::Responder& responder : held_)
     responder.answer({.status = 200, .headers = {}, .body = std::string(9u << 20, 'x')});
   EXPECT_TRUE(until([&] { return server_->connections() == 2; }));
-  EXPECT_LE(server_->held_bytes(), options_.held_bytes_max);
+  EXPECT_LE(server_->held_bytes(), 20u << 20);
 }
 
 TEST_F(HttpServerTest, what_was_held_is_given_back) {

@@ -78,7 +78,9 @@ TEST_F(HttpOutletTest, an_old_client_that_is_left_in_the_middle_knows_it) {
   held_.clear();
 }
 
-TEST_F(HttpOutletTest, what_is_made_faster_than_it_is_taken_waits_until_the_client_goes) {
+TEST_F(HttpOutletTest, beyond_the_limit_of_the_spool_a_worker_waits_until_the_client_goes) {
+  const TemporaryFolder folder;
+  options_.spool = {.directory = folder.path(), .files_max = 1, .file_bytes_max = 4u << 20};
   hold_ = true;
   serve();
   auto client = std::make_unique<TcpClient>(port_, 4096);
@@ -105,52 +107,53 @@ TEST_F(HttpOutletTest, what_is_made_faster_than_it_is_taken_waits_until_the_clie
   outlet->close();  // whatever was expected above
 }
 
-// Reads have all that they may: three quarters of 16 MiB.
-class StreamsBesideReads : public HttpServerTest {
+// Each parameter is one of the ways in which the spool may be limited.
+class Spooling : public HttpServerTest, public testing::WithParamInterface<int> {
  protected:
-  StreamsBesideReads() {
-    options_.held_bytes_max = 16u << 20;
-    options_.memory = std::make_shared<sql::MemoryBudget>(options_.held_bytes_max);
-    EXPECT_TRUE(options_.memory->grow_read(0, 12u << 20));
-    hold_ = true;
-    serve();
+  // Returns the body that the client must get. It has no period that hides a misplaced piece.
+  static std::string produce(api::Outlet& outlet) {
+    std::string all;
+    outlet.begin({.status = 200, .headers = {}, .body = ""});
+    for (int i = 0; i < 120; ++i) {
+      const std::string piece = std::to_string(i) + std::string(100'000 + i, 'x');
+      all += piece;
+      EXPECT_TRUE(outlet.put(piece));
+    }
+    return all + "end";
   }
-  // One more client, whose answer begins with so much.
-  void begin_stream(std::size_t bytes) {
-    clients_.push_back(std::make_unique<TcpClient>(port_, 4096));
-    clients_.back()->send(loop_, "GET / HTTP/1.1\r\nHost: a\r\n\r\n");
-    ASSERT_TRUE(until([&] { return held_.size() == clients_.size(); }));
-    const auto outlet = held_.back().outlet();
-    outlet->begin({.status = 200, .headers = {}, .body = ""});
-    ASSERT_TRUE(outlet->put(std::string(bytes, 'x')));
-  }
-
-  std::vector<std::unique_ptr<TcpClient>> clients_;
+  TemporaryFolder folder_;
 };
 
-TEST_F(StreamsBesideReads, are_not_cut_while_they_are_made) {
-  for (int i = 0; i < 5; ++i) begin_stream(1u << 20);
-  for (const auto& client : clients_)
-    EXPECT_TRUE(until([&] { return client->received().size() > 1u << 20; }));
-  EXPECT_EQ(server_->connections(), 5u);
+TEST_P(Spooling, a_client_that_reads_late_gets_every_byte_in_order) {
+  options_.io_threads = 1;
+  options_.spool = {.directory = GetParam() == 1 ? "/no/such/folder" : folder_.path(),
+                    .files_max = GetParam() == 2 ? 0u : 1u,
+                    .total_bytes_max = GetParam() == 3 ? 1u << 20 : 1u << 30};
+  hold_ = true;
+  serve();
+  TcpClient client(port_, 64 << 10);
+  client.send(loop_, "GET / HTTP/1.0\r\n\r\n");
+  ASSERT_TRUE(until([&] { return held_.size() == 1; }));
+  std::string expected;
+  std::atomic<bool> is_produced = false;
+  std::jthread worker([&, outlet = held_[0].outlet()] {
+    expected = produce(*outlet);
+    is_produced = true;
+  });
+  if (GetParam() == 0)
+    EXPECT_TRUE(until([&] { return is_produced.load(); })) << "the worker waits for the client";
+  else
+    run_for(loop_, milliseconds(100));
+  EXPECT_EQ(is_produced, GetParam() == 0);
+  EXPECT_TRUE(until([&] { return is_produced || client.closed(); }));
+  held_[0].answer({.status = 200, .headers = {}, .body = "end"});
+  ASSERT_TRUE(until([&] { return client.closed(); }));
+  worker.join();
+  EXPECT_TRUE(client.received().ends_with("\r\n\r\n" + expected));
+  EXPECT_TRUE(until([&] { return server_->held_bytes() == 0; }));
 }
 
-TEST_F(StreamsBesideReads, nor_for_requests_in_work_that_fill_the_rest) {
-  const auto rest = server_->take_memory(4u << 20, api::MemoryFor::answer);
-  ASSERT_NE(rest, nullptr);
-  begin_stream(8u << 20);  // more than the kernel takes
-  run_for(loop_, milliseconds(20));
-  EXPECT_EQ(server_->connections(), 1u);
-}
-
-TEST_F(StreamsBesideReads, are_cut_once_they_are_made_and_not_taken) {
-  for (int i = 0; i < 8; ++i) {
-    begin_stream(8u << 20);  // more than the kernel takes
-    run_for(loop_, milliseconds(20));
-    held_.back().answer({.status = 200, .headers = {}, .body = "rest"});
-  }
-  EXPECT_TRUE(until([&] { return server_->connections() <= 5; }));
-}
+INSTANTIATE_TEST_SUITE_P(UnlimitedUnwritableNoFileAndSmall, Spooling, testing::Range(0, 4));
 
 }  // namespace THIS_FILE
 }  // namespace lockstep::host

@@ -33,17 +33,15 @@ class Cgroup : public testing::Test {
 };
 
 TEST_F(Cgroup, without_proc_there_are_no_limits) {
-  EXPECT_FALSE(limits().memory_bytes || limits().millicpus || limits().tasks);
+  EXPECT_FALSE(limits().memory_bytes || limits().millicpus);
 }
 
 TEST_F(Cgroup, v2_in_a_namespace_has_its_limits_at_the_mount_point) {
   use_v2("/");
   put("memory.max", "268435456");
   put("cpu.max", "50000 100000");
-  put("pids.max", "64");
   EXPECT_EQ(limits().memory_bytes, 268435456u);
   EXPECT_EQ(limits().millicpus, 500u);
-  EXPECT_EQ(limits().tasks, 64u);
 }
 
 TEST_F(Cgroup, v2_max_and_garbage_are_no_limits) {
@@ -83,10 +81,8 @@ TEST_F(Cgroup, v1_on_a_host_follows_the_path_of_each_controller) {
   put("cpu,cpuacct/system.slice/cpu.cfs_period_us", "100000");
   put("cpu,cpuacct/system.slice/db.service/cpu.cfs_quota_us", "-1");
   put("cpu,cpuacct/system.slice/db.service/cpu.cfs_period_us", "100000");
-  put("pids/system.slice/db.service/pids.max", "4915");
   EXPECT_EQ(limits().memory_bytes, 5000u);
   EXPECT_EQ(limits().millicpus, 250u);
-  EXPECT_EQ(limits().tasks, 4915u);
 }
 
 TEST_F(Cgroup, v1_in_a_container_mounts_its_own_cgroup_and_inherits_the_memory_limit) {

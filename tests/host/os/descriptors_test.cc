@@ -39,7 +39,7 @@ TEST(Descriptors, clients_and_links_leave_some_for_files) {
   for (const std::uint64_t all : {64u, 256u, 1024u, 20'000u, 1'000'000u}) {
     const DescriptorShares shares = share_descriptors(all);
     EXPECT_GE(all - shares.clients - shares.links, std::min<std::uint64_t>(all / 4, 1024)) << all;
-    EXPECT_GE(all - shares.clients - shares.links - 4 * shares.parked - shares.temp_files,
+    EXPECT_GE(all - shares.clients - shares.links - shares.spools - shares.temp_files,
               std::min<std::uint64_t>(all / 8, 512))
         << all;
     EXPECT_GE(shares.clients, all / 2) << all;

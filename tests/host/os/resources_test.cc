@@ -12,7 +12,7 @@ constexpr MachineResources kMachine{
     .memory_bytes = 8192 * kMiB, .online_cpus = 64, .schedulable_cpus = 64};
 
 Resources limited_to(std::uint64_t memory_mib, std::uint64_t millicpus) {
-  return limit_resources(kMachine, {memory_mib * kMiB, millicpus, {}});
+  return limit_resources(kMachine, {memory_mib * kMiB, millicpus});
 }
 
 TEST(Resources, a_limit_above_the_machine_has_no_effect) {
@@ -28,8 +28,9 @@ TEST(Resources, a_cpu_quota_is_rounded_up_to_readers) {
 }
 
 TEST(Resources, affinity_counts_when_it_is_below_the_quota) {
-  const Resources pinned = limit_resources({kMiB, 64, 4}, {{}, 6000, {}});
+  const Resources pinned = limit_resources({kMiB, 64, 4}, {{}, 6000});
   EXPECT_EQ(pinned.concurrent_reads(), 4u);
+  EXPECT_EQ(pinned.io_threads(), 2u);
   EXPECT_EQ(pinned.cpu_source, "affinity");
 }
 

@@ -56,6 +56,9 @@ class HttpServerTest : public testing::Test {
       responder.answer({.status = 200, .headers = {}, .body = std::to_string(request.body.size())});
     });
   }
+  void limit_memory(std::uint64_t bytes) {
+    options_.memory = std::make_shared<sql::MemoryBudget>(bytes);
+  }
   bool until(const std::function<bool()>& holds) { return run_until(loop_, holds); }
   // Sends, waits for the connection to close, returns everything received.
   std::string ask(std::string_view bytes) {

@@ -79,18 +79,13 @@ TEST(ReadStream, parts_make_the_same_results) {
   }
 }
 
-TEST(ReadStream, without_a_seat_nothing_long_is_sent) {
+TEST(ReadStream, a_read_on_trial_ends_before_anything_may_be_sent) {
   Rig rig({.part_bytes = 100, .whole_bytes = 10'000});
-  Seats none(0);
   Joiner joiner;
-  const auto refused = rig.reader->query(long_query(), {.stream = &joiner, .seats = &none});
-  ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().code, Errc::refused);
+  const auto tried = rig.reader->query(long_query(), {.stream = &joiner, .trial_steps = 1'000'000});
+  ASSERT_FALSE(tried);
+  EXPECT_EQ(tried.error().code, Errc::timeout);
   EXPECT_FALSE(joiner.may_send_);
-  Seats one(1);
-  ASSERT_TRUE(rig.reader->query(long_query(), {.stream = &joiner, .seats = &one}));
-  EXPECT_EQ(joiner.begun_, 2);
-  EXPECT_TRUE(one.take()) << "it was not given back";
 }
 
 TEST(ReadStream, a_stream_that_wants_no_more_ends_the_query) {

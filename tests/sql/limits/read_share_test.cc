@@ -4,8 +4,6 @@
 
 #include <gtest/gtest.h>
 
-#include <list>
-
 #include "sql/limits/memory_budget.h"
 #include "tests/sql/support/support.h"
 
@@ -51,62 +49,54 @@ TEST_F(HeavyReads, are_refused_while_others_hold_all_and_light_ones_are_not) {
 
 // What connections hold may be its own request, and then it would be refused for ever.
 TEST_F(HeavyReads, the_only_one_runs_whatever_connections_hold) {
-  memory_->connections_hold(30u << 20);
+  MemoryReservation request(memory_.get(), MemoryFor::request);
+  ASSERT_TRUE(request.grow_to(24u << 20));
   EXPECT_EQ(refusal_of(kHeavy), std::nullopt);
 }
 
-TEST(ReadShare, what_light_reads_keep_while_they_wait_is_bounded) {
-  MemoryBudget budget(32u << 20);
-  ReadShare one(&budget, false), other(&budget, false), third(&budget, false);
-  EXPECT_TRUE(one.may_keep(10u << 20));
-  EXPECT_TRUE(other.may_keep(10u << 20));
-  EXPECT_FALSE(third.may_keep(10u << 20));
-  EXPECT_FALSE(third.was_short());
+TEST(MemoryBudget, requests_leave_an_eighth_to_responses) {
+  MemoryBudget budget(800);
+  MemoryReservation first(&budget, MemoryFor::request);
+  MemoryReservation second(&budget, MemoryFor::request);
+  MemoryReservation response(&budget, MemoryFor::answer);
+  EXPECT_TRUE(first.grow_to(400));
+  EXPECT_FALSE(second.grow_to(301));
+  EXPECT_TRUE(second.grow_to(300));
+  EXPECT_FALSE(response.grow_to(101));
+  EXPECT_TRUE(response.grow_to(100));
+  EXPECT_EQ(budget.used(), 800u);
+  first.release();
+  EXPECT_TRUE(second.grow_to(600));
 }
 
-TEST(ReadShare, one_that_is_parked_waits_for_the_budget_and_gives_it_back) {
-  MemoryBudget budget(32u << 20);
-  ReadShare::Parking parking;
-  ReadShare one(&budget, false, &parking), other(&budget, false, &parking);
-  EXPECT_TRUE(one.covers(10u << 20));
-  EXPECT_EQ(budget.left_for_connections(), 32u << 20);
-  parking.is_parked = true;
-  ReadShare overdrawing(&budget, false, &parking), impatient(&budget, false, &parking);
-  ASSERT_TRUE(other.covers(10u << 20));
-  ASSERT_TRUE(overdrawing.covers(10u << 20));
-  EXPECT_FALSE(impatient.covers(10u << 20));
-  int moments = 0;
-  parking.wait = [&] { return ++moments < 3 || overdrawing.may_keep(100); };
-  EXPECT_TRUE(one.covers(10u << 20));
-  EXPECT_EQ(moments, 3);
-  EXPECT_FALSE(other.covers(20u << 20));
-  EXPECT_FALSE(impatient.covers(10u << 20));
-  EXPECT_EQ(moments, 3) << "a heavy one does not wait, nor one that has waited in vain";
+TEST(MemoryBudget, one_reservation_takes_at_most_three_quarters_and_returns_them) {
+  MemoryBudget budget(800);
+  {
+    MemoryReservation largest(&budget, MemoryFor::request);
+    EXPECT_TRUE(largest.grow_to(5'000));
+    EXPECT_EQ(budget.used(), 600u);
+  }
+  EXPECT_EQ(budget.used(), 0u);
 }
 
-TEST(ReadShare, of_parked_ones_that_all_have_some_and_want_more_one_gets_on) {
-  MemoryBudget budget(32u << 20);
-  ReadShare::Parking parking;
-  parking.is_parked = true;
-  std::list<ReadShare> reads;
-  for (int i = 0; i < 4; ++i)
-    ASSERT_TRUE(reads.emplace_back(&budget, false, &parking).covers(2u << 20));
-  ASSERT_FALSE(budget.is_overdrawn());
-  for (; !reads.empty(); reads.pop_front())
-    for (const std::uint64_t bytes : {4u << 20, 8u << 20, 16u << 20})
-      EXPECT_TRUE(reads.front().covers(bytes));
-  EXPECT_EQ(budget.left_for_connections(), 32u << 20);
+TEST(MemoryBudget, responses_keep_their_eighth_when_the_only_read_overdraws) {
+  MemoryBudget budget(800);
+  MemoryReservation request(&budget, MemoryFor::request);
+  MemoryReservation read(&budget, MemoryFor::read);
+  ASSERT_TRUE(request.grow_to(600));
+  ASSERT_TRUE(read.grow_to(600));
+  EXPECT_FALSE(MemoryReservation(&budget, MemoryFor::read).grow_to(1));
+  EXPECT_FALSE(MemoryReservation(&budget, MemoryFor::request).grow_to(1));
+  EXPECT_TRUE(MemoryReservation(&budget, MemoryFor::answer).grow_to(100));
 }
 
-TEST(MemoryBudget, leaves_connections_what_reads_do_not_have_and_always_a_quarter) {
-  MemoryBudget budget(100);
-  ASSERT_TRUE(budget.grow_read(0, 40));
-  EXPECT_EQ(budget.left_for_connections(), 60u);
-  EXPECT_FALSE(budget.grow_read(0, 36));
-  ASSERT_TRUE(budget.grow_read(40, 500));
-  EXPECT_EQ(budget.left_for_connections(), 25u);
-  budget.end_read(500);
-  EXPECT_EQ(budget.left_for_connections(), 100u);
+TEST_F(HeavyReads, a_count_of_many_pages_fails_a_trial_although_it_takes_few_steps) {
+  rig_.run({"CREATE TABLE t(v)",
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 600) "
+            "INSERT INTO t SELECT zeroblob(3000) FROM n"});
+  EXPECT_EQ(refusal_of("SELECT count(*) FROM t", {.trial_steps = 3'000}), Errc::timeout);
+  EXPECT_EQ(refusal_of("SELECT 1 FROM t WHERE rowid = 7", {.trial_steps = 3'000}), std::nullopt);
+  EXPECT_EQ(rig_.query({"SELECT count(*) AS n FROM t"}), "n [] 600");
 }
 
 TEST_F(HeavyReads, fail_a_trial) {

@@ -92,6 +92,16 @@ TEST(RoomAfterRestart, begins_with_the_pages_that_are_there) {
   EXPECT_EQ(rig.database->status().pages, pages);
 }
 
+TEST(Executor, leaves_requests_for_later_once_errors_or_columns_take_much) {
+  for (const char* sql : {"INSERT INTO t SELECT json_extract('{}', hex(zeroblob(300000)))",
+                          "DELETE FROM t WHERE 0 RETURNING v, v, v, v, v, v"}) {
+    Rig rig({.limits = {.result_bytes_max = 1u << 20}});
+    rig.run({"CREATE TABLE t(v " + std::string(100'000, 't') + ")"});
+    const std::vector<std::string> commands(10, command({sql}));
+    EXPECT_EQ(rig.writer->write_batch(commands).value().size(), 2u) << sql;
+  }
+}
+
 INSTANTIATE_TEST_SUITE_P(Stories, Room, testing::ValuesIn(stories()),
                          [](const auto& story) { return std::string(story.param.name); });
 
