@@ -76,6 +76,8 @@ void Upgrades::upgrade_next(TimePoint until) {
     return;
   }
   restart_on(static_cast<std::size_t>(outdated - binaries_.begin()), kNextRelease);
+  // An impatient operator does not wait for the last node to come back.
+  if (std::ranges::count(binaries_, kThisRelease) == 0 && rng_.chance(1, 3)) raise_at_leader();
   const Swarm& swarm = world_.swarm();
   world_.queue().after(swarm.restart_max + draw_delay(4 * swarm.node.raft.election_timeout),
                        [this, until] { upgrade_next(until); });
