@@ -163,6 +163,16 @@ compare_requests() {
   compare "64 point readers at level none (reads/s)" rate
   compare "Server CPU time for such a read (µs)" cpu "≤ 0.2"
   compare "The Raft thread's share of that time (%)" share "≤ 15 %"
+  # A node with two CPUs uses no I/O thread for small requests unless it is told to.
+  stop lockstep1 TERM
+  serve lockstep1 -http-threads 1
+  await_ready lockstep1
+  # shellcheck disable=SC2034  # in_turns reads it by name.
+  local only_lockstep=(lockstep)
+  in_turns only_lockstep sample_point_reads
+  compare "The same readers with \`-http-threads 1\` (reads/s)" rate
+  compare "Server CPU time for such a read (µs)" cpu
+  compare "The Raft thread's share of that time (%)" share "≤ 15 %"
   start_systems 3
   in_turns systems sample_rate 64
   compare "64 writers, three nodes (writes/s)" rate "≥ 6"

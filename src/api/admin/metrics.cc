@@ -156,6 +156,8 @@ void write_process(MetricsText& out, const ProcessFacts& facts) {
   out.gauge("lockstep_http_held_bytes_max",
             "Limit on the memory for HTTP requests and responses (-max-memory).",
             facts.http_held_bytes_max);
+  out.gauge("lockstep_http_spooled_bytes", "Disk space of responses that wait for slow clients.",
+            facts.http_spooled_bytes);
   out.counter("lockstep_http_handshakes_failed_total", "Failed TLS handshakes on the HTTP port.",
               facts.failed_handshakes);
   out.family("lockstep_certificate_expires_seconds", "gauge",

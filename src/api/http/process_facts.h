@@ -31,7 +31,8 @@ struct ProcessFacts {
   std::uint64_t http_connections = 0;     // now
   std::uint64_t http_held_bytes = 0;      // of requests and answers, now
   std::uint64_t http_held_bytes_max = 0;  // as many may be
-  std::uint64_t failed_handshakes = 0;    // of clients, over TLS
+  std::uint64_t http_spooled_bytes = 0;
+  std::uint64_t failed_handshakes = 0;  // of clients, over TLS
   // When they expire, by what they are for.
   std::vector<std::pair<std::string, WallTime>> certificates;
   std::uint64_t peer_links = 0;       // from other nodes, now

@@ -126,6 +126,12 @@ void answer_long_read(Context& context, ExchangePtr exchange, node::Answer answe
       context, true,
       [aside, stream] { return aside->use_up([&] { return stream->finish(aside->envelope); }); },
       [&context, stream, exchange = std::move(exchange)](Result<std::string> body) mutable {
+        // The client sees only a closed connection, so the log is the one place for the cause.
+        if (!body && stream->has_sent() && !exchange->client_left() &&
+            context.options.log != nullptr)
+          context.options.log->write(
+              LogLevel::warning, "http",
+              "a large response was cut off: " + body.error().text.substr(0, kErrorTextBytesMax));
         exchange->responder.answer(response_of(context, *exchange, std::move(body)));
       });
 }

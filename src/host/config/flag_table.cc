@@ -291,6 +291,12 @@ std::vector<Flag> storage_flags() {
              set_max_memory,
              "a quarter of the machine's or cgroup's memory; below 1 GiB, half of it, at most 256 "
              "MiB"),
+      with_default(
+          number("http-threads",
+                 "Number of threads that serve HTTP connections under load. At most 64 are "
+                 "started. 0 chooses the default.",
+                 &Config::http_threads),
+          "three quarters of the CPUs, at most 8; none with one or two CPUs"),
   };
 }
 

@@ -74,7 +74,8 @@ struct Config {
   std::uint64_t write_queue_batch_size = 128;
   Duration write_queue_timeout = milliseconds(50);  // 0: a batch waits until it is full
   bool write_queue_tx = false;
-  std::uint64_t max_memory = 0;  // for clients; 0 on the command line: memory_for_clients()
+  std::uint64_t http_threads = 0;  // 0: Resources::io_threads()
+  std::uint64_t max_memory = 0;    // for clients; 0 on the command line: memory_for_clients()
   bool raft_shutdown_stepdown = true;
   bool raft_remove_shutdown = false;
   bool raft_cluster_remove_shutdown = false;

@@ -32,6 +32,7 @@ struct HttpOptions {
   // At the limit an idle connection is closed. If there is none, new ones wait in the kernel.
   std::size_t connections_max = 8192;
   unsigned io_threads = 0;
+  bool offloads_under_load = true;  // Otherwise the I/O threads only stream large responses.
   // It records refused handshakes, and makes api::Request::client name the client. It may be null,
   // and outlives the server.
   api::Audit* audit = nullptr;

@@ -35,11 +35,15 @@ HttpOptions http_options(const Config& config, std::shared_ptr<sql::MemoryBudget
                          std::size_t connections_max, api::Audit* audit) {
   // The budget does not count small requests, so it bounds the number of connections instead.
   const auto by_memory = std::max<std::size_t>(2 * config.max_memory / kUnreservedBytesMax, 1024);
-  HttpOptions options{.memory = std::move(memory),
-                      .spool = {config.data_folder, share_descriptors().spools},
-                      .connections_max = std::min(connections_max, by_memory),
-                      .io_threads = process_resources().io_threads(),
-                      .audit = audit};
+  const std::uint64_t threads =
+      config.http_threads > 0 ? config.http_threads : process_resources().io_threads();
+  HttpOptions options{
+      .memory = std::move(memory),
+      .spool = {config.data_folder, share_descriptors().spools},
+      .connections_max = std::min(connections_max, by_memory),
+      .io_threads = static_cast<unsigned>(std::clamp<std::uint64_t>(threads, 1, 64)),
+      .offloads_under_load = threads > 0,
+      .audit = audit};
   options.body_bytes_max =
       std::min({options.body_bytes_max, config.max_memory / 2, body_bytes_by_limits()});
   return options;
@@ -126,6 +130,7 @@ void HttpPorts::describe(api::ProcessFacts& facts) const {
   facts.http_connections = api_->connections();
   facts.http_held_bytes = api_->held_bytes();
   facts.http_held_bytes_max = memory_;
+  facts.http_spooled_bytes = api_->spooled_bytes();
   facts.failed_handshakes = api_->failed_handshakes();
   if (credentials_)
     if (const auto expires = credentials_->state().expires)

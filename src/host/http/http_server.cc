@@ -295,6 +295,10 @@ std::uint64_t HttpServer::held_bytes() const {
   return state_->threads->unreserved_bytes() + state_->clients->options.memory->used();
 }
 
+std::uint64_t HttpServer::spooled_bytes() const {
+  return state_->threads->spool->bytes;
+}
+
 std::uint64_t HttpServer::failed_handshakes() const {
   return state_->secure ? state_->secure->handshakes.failed() : 0;
 }

@@ -54,6 +54,7 @@ class HttpServer {
   [[nodiscard]] std::size_t connections() const;
   [[nodiscard]] std::uint64_t requests() const;    // handed to the handler so far
   [[nodiscard]] std::uint64_t held_bytes() const;  // of requests and answers
+  [[nodiscard]] std::uint64_t spooled_bytes() const;
   [[nodiscard]] std::uint64_t failed_handshakes() const;
 
  private:

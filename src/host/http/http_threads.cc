@@ -44,7 +44,8 @@ std::shared_ptr<HttpClients> HttpThreads::next_io_thread() {
 }
 
 std::shared_ptr<HttpClients> HttpThreads::better_thread(const HttpClients& current) {
-  const bool is_busy = is_busy_.load(std::memory_order_relaxed);
+  const bool is_busy =
+      current.options.offloads_under_load && is_busy_.load(std::memory_order_relaxed);
   if (current.is_on_raft_thread()) return is_busy ? next_io_thread() : nullptr;
   return is_busy ? nullptr : raft_thread();
 }

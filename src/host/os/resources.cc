@@ -37,7 +37,7 @@ unsigned Resources::concurrent_reads() const {
 }
 
 unsigned Resources::io_threads() const {
-  return std::clamp(cpus() / 2, 1U, kConcurrentReadsMax);
+  return cpus() <= 2 ? 0 : std::min(cpus() * 3 / 4, kConcurrentReadsMax);
 }
 
 Resources limit_resources(const MachineResources& machine, const CgroupLimits& cgroup) {

@@ -145,12 +145,13 @@ TEST_P(Spooling, a_client_that_reads_late_gets_every_byte_in_order) {
   else
     run_for(loop_, milliseconds(100));
   EXPECT_EQ(is_produced, GetParam() == 0);
+  EXPECT_EQ(server_->spooled_bytes() > 0, GetParam() == 0 || GetParam() == 3);
   EXPECT_TRUE(until([&] { return is_produced || client.closed(); }));
   held_[0].answer({.status = 200, .headers = {}, .body = "end"});
   ASSERT_TRUE(until([&] { return client.closed(); }));
   worker.join();
   EXPECT_TRUE(client.received().ends_with("\r\n\r\n" + expected));
-  EXPECT_TRUE(until([&] { return server_->held_bytes() == 0; }));
+  EXPECT_TRUE(until([&] { return server_->held_bytes() + server_->spooled_bytes() == 0; }));
 }
 
 INSTANTIATE_TEST_SUITE_P(UnlimitedUnwritableNoFileAndSmall, Spooling, testing::Range(0, 4));

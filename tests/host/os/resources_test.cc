@@ -30,7 +30,8 @@ TEST(Resources, a_cpu_quota_is_rounded_up_to_readers) {
 TEST(Resources, affinity_counts_when_it_is_below_the_quota) {
   const Resources pinned = limit_resources({kMiB, 64, 4}, {{}, 6000});
   EXPECT_EQ(pinned.concurrent_reads(), 4u);
-  EXPECT_EQ(pinned.io_threads(), 2u);
+  EXPECT_EQ(pinned.io_threads(), 3u);
+  EXPECT_EQ(limited_to(1024, 2000).io_threads(), 0u);
   EXPECT_EQ(pinned.cpu_source, "affinity");
 }
 
