@@ -8,7 +8,7 @@ source ci/lib/debian_program.sh
 source ci/bench/measure_peers_sql.sh
 
 systems=() sql_systems=()
-declare -A server_of=() samples=()
+declare -A server_of=() samples=() pid_of
 
 etcd_leads() {
   curl -s -m 2 -d '{}' "127.0.0.1:${http[$1]}/v3/maintenance/status" | grep -Eq '"member_id":"([0-9]+)".*"leader":"\1"'

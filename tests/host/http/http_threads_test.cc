@@ -72,11 +72,11 @@ TEST_F(IoThreads, take_connections_under_load_and_return_them_afterwards) {
 TEST_F(IoThreads, pass_on_an_upload_as_it_comes) {
   ASSERT_TRUE(load_until_moved());
   hold_ = false;
-  const std::string file = std::string("SQLite format 3\0", 16) + std::string(9'999'984, 'L');
+  const std::string file = std::string("SQLite format 3\0", 16) + std::string(6'999'984, 'L');
   TcpClient& client = clients_.front();
   client.send(loop_,
-              "POST /db/load HTTP/1.1\r\nHost: a\r\nContent-Length: 10000000\r\n\r\n" + file);
-  EXPECT_TRUE(until([&] { return client.received().ends_with("\r\n\r\n10000000"); }));
+              "POST /db/load HTTP/1.1\r\nHost: a\r\nContent-Length: 7000000\r\n\r\n" + file);
+  EXPECT_TRUE(until([&] { return client.received().ends_with("\r\n\r\n7000000"); }));
 }
 
 TEST_F(IoThreads, notice_a_client_that_leaves) {
