@@ -18,18 +18,19 @@ bool MemoryBudget::change(MemoryFor use, std::uint64_t before, std::uint64_t aft
   const bool fits = use == MemoryFor::answer
                         ? total <= bytes_ || own - before + after <= bytes_ / 8
                         : total <= bytes_ - bytes_ / 8 || (use == MemoryFor::read && own == before);
-  if (after > before && !fits && !is_forced) return false;
-  own += after - before;
-  return true;
+  const bool is_granted = after <= before || fits || is_forced;
+  // Giving up in the same step lets the last of several growing reservations succeed.
+  own += (is_granted ? after : 0) - before;
+  return is_granted;
 }
 
 bool MemoryReservation::grow_to(std::uint64_t bytes) {
   if (budget_ == nullptr) return true;
   bytes = std::min(bytes, budget_->capacity() / 4 * 3);
   if (bytes <= bytes_) return true;
-  if (!budget_->change(use_, bytes_, bytes)) return false;
-  bytes_ = bytes;
-  return true;
+  const bool is_granted = budget_->change(use_, bytes_, bytes);
+  bytes_ = is_granted ? bytes : 0;
+  return is_granted;
 }
 
 void MemoryReservation::release() {

@@ -29,8 +29,8 @@ class MemoryBudget {
   [[nodiscard]] const Grain& grain() const { return grain_; }
   [[nodiscard]] std::uint64_t capacity() const { return bytes_; }
   [[nodiscard]] std::uint64_t used();
-  // Replaces `before` reserved bytes by `after`. Returns false, and changes nothing, if an increase
-  // does not fit and `is_forced` is false.
+  // Replaces `before` reserved bytes by `after`. Returns false, and releases `before`, if an
+  // increase does not fit and `is_forced` is false.
   bool change(MemoryFor use, std::uint64_t before, std::uint64_t after, bool is_forced = false);
 
  private:
@@ -49,8 +49,8 @@ class MemoryReservation {
   MemoryReservation(const MemoryReservation&) = delete;
   MemoryReservation& operator=(const MemoryReservation&) = delete;
 
-  // Returns false if it cannot grow to `bytes`. It takes at most three quarters of the budget, so
-  // that the largest request can run and still leaves room for smaller ones.
+  // Returns false, and is empty, if it cannot grow to `bytes`. It takes at most three quarters of
+  // the budget, so that the largest request can run and still leaves room for smaller ones.
   [[nodiscard]] bool grow_to(std::uint64_t bytes);
   void release();
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }

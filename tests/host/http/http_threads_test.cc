@@ -74,8 +74,7 @@ TEST_F(IoThreads, pass_on_an_upload_as_it_comes) {
   hold_ = false;
   const std::string file = std::string("SQLite format 3\0", 16) + std::string(6'999'984, 'L');
   TcpClient& client = clients_.front();
-  client.send(loop_,
-              "POST /db/load HTTP/1.1\r\nHost: a\r\nContent-Length: 7000000\r\n\r\n" + file);
+  client.send(loop_, "POST /db/load HTTP/1.1\r\nHost: a\r\nContent-Length: 7000000\r\n\r\n" + file);
   EXPECT_TRUE(until([&] { return client.received().ends_with("\r\n\r\n7000000"); }));
 }
 

@@ -69,6 +69,15 @@ TEST(MemoryBudget, requests_leave_an_eighth_to_responses) {
   EXPECT_TRUE(second.grow_to(600));
 }
 
+TEST(MemoryBudget, of_two_reservations_that_outgrow_it_the_second_succeeds) {
+  MemoryBudget budget(800);
+  MemoryReservation first(&budget, MemoryFor::request);
+  MemoryReservation second(&budget, MemoryFor::request);
+  ASSERT_TRUE(first.grow_to(300) && second.grow_to(300));
+  EXPECT_FALSE(first.grow_to(600));
+  EXPECT_TRUE(second.grow_to(600));
+}
+
 TEST(MemoryBudget, one_reservation_takes_at_most_three_quarters_and_returns_them) {
   MemoryBudget budget(800);
   {
