@@ -47,7 +47,8 @@ Status JsonStream::send(std::string& written) {
   if (!may_send_) return {};
   if (!outlet_) {
     is_too_long_ = true;
-    return fail(Errc::refused, "the response is too large");
+    // The writer would take Errc::refused for the error of one statement, and let the query go on.
+    return fail(Errc::unknown, "the response is too large");
   }
   if (!std::exchange(has_sent_, true)) outlet_->begin(results_head(context_));
   std::string piece = std::exchange(written, {});
