@@ -88,9 +88,9 @@ struct Asker {
   // Takes what is long of it; null: all is held, up to a bound. Beyond DatabaseOptions::whole_bytes
   // it may send.
   ResultStream* stream = nullptr;
-  // It is on trial: it is to end after so many steps (sql/sandbox/step_budget.h), those to prepare
-  // it included, or beyond the limits of sql/limits/read_share.h, and before its stream may send.
-  // 0: it is not.
+  // The step budget of an attempt in the short pool, including preparation, or 0 for no attempt.
+  // An attempt also ends at the limits of sql/limits/read_share.h, and before its stream would
+  // send anything.
   std::uint64_t trial_steps = 0;
   StreamRead* stream_read = nullptr;  // Not null: the command is a statement of a stream.
 };
@@ -101,8 +101,8 @@ class Reader {
   // Runs the command's statements (kind query or strong_read) read-only, in one read transaction if
   // command.transaction, and reports one result per statement (rqlite contract 3.4, 3.5). Never
   // fails as a whole for a user's SQL. Once nobody wants the answer it ends, and that is worth
-  // nothing. Errc::busy: it was put off. Errc::timeout: it was on
-  // trial, and is not short. Errc::out_of_service: it gets no ReadShare. After these it may run
+  // nothing. Errc::busy: put_off() has preempted it. Errc::timeout: it has exceeded the budget of
+  // the short pool. Errc::out_of_service: it gets no ReadShare. After these it may run
   // again. Errc::corrupt: a page is not what was written there; Errc::io: the disk failed: both are
   // final for the whole Database, and nothing may be answered. Its own read lane only.
   virtual Result<CommandResult> query(std::string_view command, const Asker& asker) = 0;

@@ -12,9 +12,9 @@ class ResultStream {
   // The reader's lane, or a turn while no lane has the query. It begins, maybe anew: whatever was
   // taken before, and not sent, is nothing.
   virtual void begin() = 0;
-  // The reader's lane. The next results; if the last one `goes_on`, it is rows, of which more
-  // follow in the next part (or an error in their place). It keeps them, or, if it may send them,
-  // passes them on, which may block (api::Outlet). False: nobody wants more.
+  // The reader's worker passes the next results. If `goes_on`, the last one has rows that continue
+  // in the next part, or end there with an error. The stream buffers them or, if `may_send`, sends
+  // them, which may block (api::Outlet). It returns false if the query should end.
   virtual bool take(const CommandResult& part, bool goes_on, bool may_send) = 0;
   // The reader's lane. Bytes of what it has made of all that it keeps, which may be many times
   // those that it took.

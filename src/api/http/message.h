@@ -63,9 +63,9 @@ struct Response {
 class Outlet {
  public:
   virtual ~Outlet() = default;
-  // The lane that makes the answer. First what comes before the body (`head` has none), then pieces
-  // of it. put() may block: it spools what the client has not read yet, and waits if it cannot.
-  // False: nobody wants more.
+  // The worker that produces the response calls begin() with the headers, and then put() with each
+  // piece of the body. put() spools what the client has not read yet, and blocks if it cannot. It
+  // returns false once the outlet is closed.
   virtual void begin(Response head) = 0;
   virtual bool put(std::string piece) = 0;
   // Whether put() would return without blocking. If so, the event loop may call it too.

@@ -45,8 +45,8 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
               std::unique_ptr<Loop> own_loop);
   [[nodiscard]] bool is_on_raft_thread() const { return own_loop == nullptr; }
 
-  // A connection is there; it does something else now, and stands last among those that do; it is
-  // gone. From those that wait for an answer it is noticed within 50 ms if they go away.
+  // These add a connection, move it to the end of the list of its new state, and remove it. The
+  // disconnect of a client that waits for a response is noticed within 50 ms.
   [[nodiscard]] List::iterator enter(HttpSession& session, Doing doing);
   void change(List::iterator place, Doing from, Doing to);
   void leave(List::iterator place, Doing doing);

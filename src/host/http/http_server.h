@@ -4,9 +4,9 @@
 //
 // Keep-alive and pipelining: one request of a connection is in work at a time, so answers come in
 // order. Malformed requests get 400 and the connection ends; oversized bodies 413, oversized
-// headers 431, framings of which there might be two opinions 400 or 501. What clients may hold, and
-// who goes when there is no room, is said in http_options.h. A client that goes away costs nothing
-// but the work it had asked for.
+// headers 431, framings of which there might be two opinions 400 or 501. The limits are in
+// http_options.h, and the order of eviction in http_clients.h. A client that goes away costs
+// nothing but the work it had asked for.
 //
 // With credentials it speaks TLS alone (HTTPS). Whoever has not finished the handshake takes nobody
 // else's place (handshakes.h); handshakes that fail are in the log, though not all if there are

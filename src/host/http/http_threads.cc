@@ -16,7 +16,7 @@ namespace lockstep::host {
 namespace {
 
 // The server is busy if, in this window or the last, 100 requests each arrived while 4 others were
-// in work.
+// in progress.
 constexpr Duration kLoadWindow = milliseconds(100);
 constexpr std::size_t kOverlappingRequests = 4;
 constexpr unsigned kBusyOverlaps = 100;

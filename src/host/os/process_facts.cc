@@ -50,8 +50,6 @@ void hide_inline_configuration(std::vector<std::string>& words) {
   }
 }
 
-}  // namespace
-
 // /proc/self/statm: sizes in pages, the second one is what is resident.
 std::uint64_t resident_bytes() {
   const std::string sizes = contents("/proc/self/statm");
@@ -61,6 +59,8 @@ std::uint64_t resident_bytes() {
     std::from_chars(sizes.data() + space + 1, sizes.data() + sizes.size(), pages);
   return pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
 }
+
+}  // namespace
 
 api::ProcessFacts process_facts() {
   api::ProcessFacts facts;

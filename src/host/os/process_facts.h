@@ -9,7 +9,5 @@ namespace lockstep::host {
 
 // What the kernel says of this process; the rest is left out.
 api::ProcessFacts process_facts();
-// One of them; 0 if the system does not tell. Any thread.
-std::uint64_t resident_bytes();
 
 }  // namespace lockstep::host

@@ -183,7 +183,7 @@ void Lane::run(Job& job) {
     slow_.store(kJobsAfterALongOne, std::memory_order_relaxed);
 }
 
-// Jobs that have not begun stay in the queue, because the strand thread must destroy their tasks.
+// Jobs that have not begun stay in the queue, because the event loop must destroy their tasks.
 void Lane::serve() {
   if (traits_.has_low_cpu_priority) lower_cpu_priority();
   if (traits_.has_low_disk_priority) lower_disk_priority();

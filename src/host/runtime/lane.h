@@ -51,7 +51,7 @@ class Lane final : public IdleJob {
  public:
   struct Traits {
     std::string name;     // of the thread
-    bool offers = false;  // jobs to the strand thread
+    bool offers = false;  // Whether the idle event loop may run its jobs inline.
     bool has_low_cpu_priority = false;
     bool has_low_disk_priority = false;
   };

@@ -19,8 +19,8 @@ namespace lockstep::host {
 
 class Relay {
  public:
-  // What a step leaves: this thread is the strand thread still; it is not any more (lend() said
-  // so); the strand has ended.
+  // What this thread does after a step: it runs the next one, it stands by because another thread
+  // has taken over the event loop, or it ends because the loop has stopped.
   enum class Next { step, standby, end };
 
   explicit Relay(Duration tick = milliseconds(1)) : tick_(tick) {}

@@ -1,6 +1,6 @@
-// ThreadLanes: env::Lanes with one thread per lane. A job's
-// `done` comes back to the strand thread as a turn; completions that pile up while the strand
-// thread is busy share one wake-up.
+// ThreadLanes implements env::Lanes with one thread per worker. A job's `done` comes back to the
+// event loop as a task. Completions that pile up while the event loop is busy are delivered
+// together, with one wake-up.
 //
 // A lane that has nothing else to do and whose jobs were short lately offers its job to the loop
 // (IdleJob in host/runtime/loop.h): when the strand is idle, that saves the two hops. When it is

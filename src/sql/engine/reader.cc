@@ -23,7 +23,7 @@ constexpr std::size_t kReadBytesMax = 256u << 20;
 constexpr std::size_t kWholeErrorsBytes = 1u << 20;
 constexpr std::size_t kCutErrorBytes = 4u << 10;
 
-// A read on trial ends when its results reach this size.
+// A read in the short pool ends when its results reach this size.
 constexpr std::uint64_t kTrialBytesMax = 256u << 10;
 
 // Of its texts and blobs, which SQLite need not hold: zeros, and one value in many columns.

@@ -1,7 +1,7 @@
 // ReadShare is what one read reserves of the memory budget, for SQLite and for its current row. A
 // row may be hundreds of megabytes long and take three steps, so steps do not bound memory. A read
-// on trial reserves nothing, and ends if it needs much memory or many pages. Its reader's lane
-// only.
+// in the short pool (`on_trial`) reserves nothing, and ends beyond 1 MiB or 250 page visits. Only
+// the reader's worker uses it.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@ namespace lockstep::sql {
 
 class ReadShare {
  public:
-  // `budget` outlives it. If that is null, only a read on trial has a bound.
+  // `budget` outlives it. If that is null, only a read in the short pool has a bound.
   ReadShare(MemoryBudget* budget, bool on_trial)
       : grain_(budget == nullptr ? MemoryBudget::Grain{} : budget->grain()),
         on_trial_(on_trial),
