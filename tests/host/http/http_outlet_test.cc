@@ -144,8 +144,10 @@ TEST_P(Spooling, a_client_that_reads_late_gets_every_byte_in_order) {
     EXPECT_TRUE(until([&] { return is_produced.load(); })) << "the worker waits for the client";
   else
     run_for(loop_, milliseconds(100));
+  // Until the socket's buffer is full, spool files come and go.
+  const bool uses_file = GetParam() == 0 || GetParam() == 3;
+  EXPECT_TRUE(until([&] { return (server_->spooled_bytes() > 0) == uses_file; }));
   EXPECT_EQ(is_produced, GetParam() == 0);
-  EXPECT_EQ(server_->spooled_bytes() > 0, GetParam() == 0 || GetParam() == 3);
   EXPECT_TRUE(until([&] { return is_produced || client.closed(); }));
   held_[0].answer({.status = 200, .headers = {}, .body = "end"});
   ASSERT_TRUE(until([&] { return client.closed(); }));
