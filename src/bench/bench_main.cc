@@ -111,5 +111,10 @@ int main(int argc, char** argv) {
   } else {
     print_lines(*measured);
   }
+  if (!measured->interruption.empty()) {
+    std::fprintf(stderr, "lockstep-bench: %s; the run ended early, after %.2f s\n",
+                 printable(measured->interruption).c_str(), in_us(measured->elapsed) / 1e6);
+    return 1;
+  }
   return measured->errors == 0 ? 0 : 1;
 }

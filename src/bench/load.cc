@@ -53,7 +53,7 @@ class Runner {
       : options_(options), slots_(std::move(slots)), epoll_(::epoll_create1(EPOLL_CLOEXEC)) {}
   ~Runner() { ::close(epoll_); }
 
-  Result<Measured> run() {
+  Measured run() {
     (void)::prctl(PR_SET_TIMERSLACK, 1);  // To wake up late counts as the server's latency.
     for (std::size_t i = 0; i < slots_.size(); ++i) {
       epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLET, .data = {.u64 = i}};
@@ -64,6 +64,16 @@ class Runner {
     const auto begin = Clock::now();
     wall_at_begin_ = std::chrono::system_clock::now();
     begin_ = next_due_ = begin;
+    if (const Status driven = drive(); !driven) measured_.interruption = driven.error().text;
+    measured_.elapsed = Clock::now() - begin;
+    measured_.errors += slots_.size() - idle_.size();
+    if (options_.server_pid)
+      measured_.server_cpu = std::max(cpu_of(options_.server_pid) - cpu_before, Nanos{0});
+    return std::move(measured_);
+  }
+
+ private:
+  Status drive() {
     while (!is_over(Clock::now())) {
       TRY(start_requests());
       TRY(wait());
@@ -71,13 +81,9 @@ class Runner {
     // What is still open is waited for, but not forever: an answer after the end is a latency too.
     const auto patience = Clock::now() + std::chrono::seconds(10);
     while (idle_.size() < slots_.size() && Clock::now() < patience) TRY(wait());
-    measured_.elapsed = Clock::now() - begin;
-    measured_.errors += slots_.size() - idle_.size();
-    if (options_.server_pid) measured_.server_cpu = cpu_of(options_.server_pid) - cpu_before;
-    return std::move(measured_);
+    return {};
   }
 
- private:
   Status start_requests() {
     const auto now = Clock::now();
     while (!idle_.empty() && !is_over(now)) {

@@ -24,6 +24,7 @@ struct Measured {
   std::vector<Sample> log;  // as they were answered; empty if not asked for
   std::uint64_t errors = 0;
   std::string first_error;
+  std::string interruption;  // Why a connection failed and ended the run; otherwise empty.
   Nanos elapsed{};
   Nanos server_cpu{};  // 0 if not asked for
 };
