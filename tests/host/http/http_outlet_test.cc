@@ -140,13 +140,14 @@ TEST_P(Spooling, a_client_that_reads_late_gets_every_byte_in_order) {
     expected = produce(*outlet);
     is_produced = true;
   });
+  // Until the socket's buffer is full, spool files come and go, so one sample would not do.
+  const bool uses_file = GetParam() == 0 || GetParam() == 3;
+  if (!uses_file) run_for(loop_, milliseconds(100));
+  EXPECT_TRUE(until([&] { return (server_->spooled_bytes() > 0) == uses_file; }));
   if (GetParam() == 0)
     EXPECT_TRUE(until([&] { return is_produced.load(); })) << "the worker waits for the client";
   else
     run_for(loop_, milliseconds(100));
-  // Until the socket's buffer is full, spool files come and go.
-  const bool uses_file = GetParam() == 0 || GetParam() == 3;
-  EXPECT_TRUE(until([&] { return (server_->spooled_bytes() > 0) == uses_file; }));
   EXPECT_EQ(is_produced, GetParam() == 0);
   EXPECT_TRUE(until([&] { return is_produced || client.closed(); }));
   held_[0].answer({.status = 200, .headers = {}, .body = "end"});
