@@ -57,7 +57,8 @@ Status AppliedPages::read_from_files(std::uint32_t number, Page& page) {
   if (number < frame_of_.size() && frame_of_[number] != 0)
     return read_frame(frame_of_[number], page);
   // Release 0.1.0 could leave unused pages at the end unwritten.
-  TRY_ASSIGN(const std::size_t got, main_->read((std::uint64_t{number} - 1) * kPageBytes, page));
+  TRY_ASSIGN(const std::size_t got,
+             main_ahead_.read(*main_, (std::uint64_t{number} - 1) * kPageBytes, page));
   std::fill(page.begin() + static_cast<std::ptrdiff_t>(got), page.end(), '\0');
   return {};
 }
@@ -74,7 +75,7 @@ Result<std::uint64_t> AppliedPages::compute_hash() {
   Page page;
   for (std::uint32_t number = 1; number <= state_.pages; ++number) {
     if (number == kLockPage) continue;
-    TRY(read_from_files(number, page));
+    TRY(read_uncached(number, page));
     hash += page_hash(number, page);
   }
   return hash;
@@ -100,6 +101,7 @@ void AppliedPages::forget_frames() {
   const Held held(lock_);
   frame_of_.clear();
   frames_ = 0;
+  main_ahead_.forget();
 }
 
 }  // namespace lockstep::sql

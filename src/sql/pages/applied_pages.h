@@ -11,6 +11,7 @@
 #include "base/ids.h"
 #include "sql/checksum/wal_format.h"
 #include "sql/pages/wal_writer.h"
+#include "sql/vfs/read_ahead.h"
 
 namespace lockstep::sql {
 
@@ -72,6 +73,8 @@ class AppliedPages {
   std::vector<std::uint32_t> frame_of_;  // By page; 0: the page is in the main file.
   std::uint32_t frames_ = 0;
   std::vector<Slot> cache_;  // Direct-mapped.
+  // A checkpoint writes only pages that have a frame, so this is valid until forget_frames().
+  ReadAhead main_ahead_;
 };
 
 }  // namespace lockstep::sql

@@ -46,7 +46,7 @@ std::optional<std::uint64_t> ScratchFile::next_written(std::uint64_t block) cons
 }
 
 Status ScratchFile::read_from_disk(std::uint64_t first, std::span<char> into) {
-  const auto got = file_->read(first * kPageBytes, into);
+  const auto got = ahead_.read(*file_, first * kPageBytes, into);
   if (!got) return fail(Errc::io, got.error().text);
   for (std::size_t at = 0; at < into.size(); at += kPageBytes) {
     const std::uint64_t block = first + at / kPageBytes;
@@ -117,6 +117,7 @@ void ScratchFile::set_sum(std::uint64_t block, std::uint32_t sum) {
 }
 
 Status ScratchFile::spill() {
+  ahead_.forget();
   if (file_ == nullptr) {
     TRY_ASSIGN(file_, open_nameless(files_));
   }
