@@ -73,7 +73,8 @@ class AppliedPages {
   std::vector<std::uint32_t> frame_of_;  // By page; 0: the page is in the main file.
   std::uint32_t frames_ = 0;
   std::vector<Slot> cache_;  // Direct-mapped.
-  // A checkpoint writes only pages that have a frame, so this is valid until forget_frames().
+  // Buffers reads of main_, under lock_. A checkpoint can make buffered pages stale, but only those
+  // that have a frame, and they are read from the WAL until forget_frames() empties the buffer.
   ReadAhead main_ahead_;
 };
 

@@ -54,7 +54,7 @@ class ScratchFile final : public env::File {
   std::uint64_t blocks_ = 0;
   std::map<std::uint64_t, Page> memory_;  // Takes precedence over the disk.
   std::unique_ptr<env::File> file_;
-  ReadAhead ahead_;                  // Of file_; valid until the next spill.
+  ReadAhead ahead_;                  // Buffers reads of file_. Each spill empties it.
   std::vector<std::uint32_t> sums_;  // Of spilled blocks, by block.
   std::uint64_t disk_bytes_ = 0;
   std::uint64_t counted_bytes_ = 0;  // The part of them that TempSpace knows of.
