@@ -137,6 +137,16 @@ enum class Bug {
   archive_pruned_too_far,
   archive_run_restored,
   restarted_read_keeps_rows,
+  total_changes_shared,
+  random_seed_reused,
+  wal_never_restarts,
+  load_waits_as_write,
+  blob_write_is_delete,
+  renamed_rows_hidden,
+  feed_position_unchecked,
+  webhook_batch_not_split,
+  webhook_skips_load,
+  feed_ends_silently,
 };
 
 // The bug's name as --bug takes it, e.g. "commit_older_term"; and back.
