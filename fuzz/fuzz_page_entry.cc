@@ -68,7 +68,7 @@ class Follower {
     const sql::DatabaseStatus before = database_->status();
     const auto applied = apply(raft::EntryKind::pages, std::move(payload));
     CHECK(applied.has_value() == fits);
-    CHECK(fits || applied.error().code == Errc::stale);
+    CHECK(fits || applied.error().code == Errc::diverged);
     const sql::DatabaseStatus after = database_->status();
     CHECK(after.applied == before.applied + (fits ? 1 : 0));
     CHECK((fits && !run_) || after.hash == before.hash);

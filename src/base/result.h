@@ -9,26 +9,40 @@
 namespace lockstep {
 
 enum class Errc {
-  io,              // the disk or the network failed; the state of what was attempted is unknown
-  no_space,        // the disk is full
-  not_found,       // a named thing does not exist
-  exists,          // a named thing exists already
-  corrupt,         // bytes do not match their checksum or format
-  invalid,         // the caller's input is wrong
-  busy,            // a bounded queue is full, or a lock is held
-  not_leader,      // certainly not executed: this node does not lead
-  no_leader,       // certainly not executed: no leader is known
-  refused,         // certainly not executed, for the reason in `text`
-  unknown,         // may or may not take effect
-  timeout,         // gave up waiting; for a write this is also "may or may not"
-  stale,           // the read could not be proven fresh enough
-  out_of_service,  // certainly not executed: this node serves nothing, for the reason in `text`
+  io,               // the disk or the network failed; the state of what was attempted is unknown
+  no_space,         // the disk is full
+  not_found,        // a named thing does not exist
+  exists,           // a named thing exists already
+  corrupt,          // bytes do not match their checksum or format
+  invalid,          // the caller's input is wrong
+  busy,             // a bounded queue is full, or a lock is held
+  not_leader,       // certainly not executed: this node does not lead
+  no_leader,        // certainly not executed: no leader is known
+  refused,          // certainly not executed, for the reason in `text`
+  unknown,          // may or may not take effect
+  timeout,          // gave up waiting; for a write this is also "may or may not"
+  stale,            // the read could not be proven fresh enough
+  out_of_service,   // certainly not executed: this node serves nothing, for the reason in `text`
+  cancelled,        // a write was interrupted, and certainly undone
+  preempted,        // a read gave way to other work, and may run again from its start
+  not_short,        // a read exceeds the budget of the short pool, and must run in the long pool
+  over_quota,       // a write needs more pages than the disk quota allows, and was undone
+  diverged,         // a log entry does not fit this node's database
+  needs_migration,  // the data is still in the format of release 0.1.0
 };
 
 struct Error {
   Errc code = Errc::io;
   std::string text;  // one line, for a person
+  // The write ran, found no memory or disk space, and was undone. Unlike a refusal before it ran,
+  // this may recur at every retry.
+  bool failed_in_execution = false;
 };
+
+// Whether the error means that the disk failed or its content is damaged.
+inline bool is_storage_failure(const Error& error) {
+  return error.code == Errc::corrupt || error.code == Errc::io;
+}
 
 template <class T>
 using Result = std::expected<T, Error>;

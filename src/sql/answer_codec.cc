@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/codec.h"
+#include "sql/load_errors.h"
 
 namespace lockstep::sql {
 namespace {
@@ -146,8 +147,7 @@ std::string encode_errors(const CommandResult& answer) {
 Result<CommandResult> decode_answer(std::string_view bytes) {
   Decoder in(bytes);
   const std::uint8_t version = in.u8();
-  CommandResult answer;
-  answer.error = in.string();
+  CommandResult answer = load_error(in.string());
   const std::size_t count = in.u32();
   if (!in.ok() || version != kVersion || count > in.remaining())
     return fail(Errc::corrupt, "answer: bad head");

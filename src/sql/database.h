@@ -101,10 +101,10 @@ class Reader {
   // Runs the command's statements (kind query or strong_read) read-only, in one read transaction if
   // command.transaction, and reports one result per statement (rqlite contract 3.4, 3.5). Never
   // fails as a whole for a user's SQL. Once nobody wants the answer it ends, and that is worth
-  // nothing. Errc::busy: put_off() has preempted it. Errc::timeout: it has exceeded the budget of
-  // the short pool. Errc::out_of_service: it gets no ReadShare. After these it may run
-  // again. Errc::corrupt: a page is not what was written there; Errc::io: the disk failed: both are
-  // final for the whole Database, and nothing may be answered. Its own read lane only.
+  // nothing. Errc::preempted: put_off() has ended it. Errc::not_short: it has exceeded the budget
+  // of the short pool. Errc::out_of_service: it gets no ReadShare. After these it may run again.
+  // Errc::corrupt: a page is not what was written there; Errc::io: the disk failed: both are final
+  // for the whole Database, and nothing may be answered. Its own read lane only.
   virtual Result<CommandResult> query(std::string_view command, const Asker& asker) = 0;
   Result<CommandResult> query(std::string_view command) { return query(command, {}); }
   // Queries between these two may share a read transaction, and so see no more than was committed
@@ -114,14 +114,15 @@ class Reader {
   virtual Status end_row() = 0;
   // True if every non-empty statement prepares and only reads (contract 3.2), and none sets
   // PRAGMA foreign_keys. To prepare may take as long as any query, and it ends as one does:
-  // Errc::busy, timeout, and out_of_service, which is also for one that was interrupted or that
-  // nobody wants. Its own read lane only.
+  // Errc::preempted, not_short, and out_of_service, which is also for one that was interrupted or
+  // that nobody wants. Its own read lane only.
   virtual Result<bool> is_read_only(std::string_view command, const Asker& asker) = 0;
   // Ends the query that is under way, if any, which then answers kReadInterrupted for the statement
   // it was at. Turns and every lane.
   virtual void interrupt() = 0;
-  // Ends the query that is under way, if any, with Errc::busy, unless it is done before it notices:
-  // it is to run at another time, from the beginning. False: none is, or it cannot be. Turns.
+  // Ends the query that is under way, if any, with Errc::preempted, unless it is done before it
+  // notices: it is to run at another time, from the beginning. False: none is, or it cannot be.
+  // Turns.
   virtual bool put_off() = 0;
   // It is now. A query under way whose db_timeout is over answers kQueryTimeout for the statement
   // it is at and those that follow. To be told every few milliseconds while one is under way; one
@@ -203,7 +204,7 @@ class Database {
 
   // Applies entries following status().applied, at least the first, and returns how many. A failure
   // concerns the first, and nothing has changed. Errc::no_space: it may be tried again once there
-  // is space. Errc::stale: the entry does not fit this database, or holds SQL statements of an
+  // is space. Errc::diverged: the entry does not fit this database, or holds SQL statements of an
   // earlier release. Any other failure is final (Errc::io, corrupt). Apply lane only.
   virtual Result<std::size_t> apply(std::span<const raft::Entry> entries) = 0;
   // An executor for the leader of `term`; the Database outlives it. Precondition: every page entry
@@ -216,7 +217,8 @@ class Database {
   // Slow; for tests and the simulator's oracles. Apply lane only.
   virtual Result<std::uint64_t> counted_hash() = 0;
   // Reads pages [first, first + count). Pages beyond the end, and the lock-byte page, are zeros.
-  // Errc::stale: DatabaseStatus::needs_all_pages. Other failures are final. Apply lane only.
+  // Errc::needs_migration: DatabaseStatus::needs_all_pages. Other failures are final. Apply lane
+  // only.
   virtual Result<PageRange> read_pages(std::uint32_t first, std::uint32_t count) = 0;
 
   // Makes status().settled durable without a checkpoint: one WAL sync and one manifest write.

@@ -56,14 +56,15 @@ class Executor {
   // SQLite has left stale (sql/exec/computed_indexes.h). `at` is the index that the next entry is
   // expected to get, and `room` is the disk quota. A user's SQL error is a result. A failure that
   // is not final concerns the first request only: it was undone, stored no idempotency key, and
-  // there is nothing to seal. Errc::timeout: it was cancelled. Errc::no_space, Errc::busy: it found
-  // no disk space or no memory. Errc::not_leader: the executor is out of date.
+  // there is nothing to seal. Errc::cancelled: its Demand ended. Errc::no_space, Errc::busy: it
+  // found no disk space or no memory. Errc::not_leader: the executor is out of date.
   virtual Result<ExecutedBatch> execute(std::span<const WriteRequest> requests, LogIndex at,
                                         const wire::Room& room) = 0;
   // Does a job of a stream (sql/stream.h). From its first job until one ends otherwise than with
   // Writer::held, the stream holds the executor, and no batch or other stream may be executed.
   // After a failure, the stream has been abandoned. The errors are those of execute(), and
-  // Errc::refused for the disk quota and Errc::not_found for a stream whose connection is gone.
+  // Errc::over_quota, Errc::refused if capture failed, and Errc::not_found for a stream whose
+  // connection is gone.
   virtual Result<StreamProgress> execute_stream(const StreamWork& work, Demand* demand, LogIndex at,
                                                 const wire::Room& room) = 0;
   // Undoes what the stream that holds the executor has done, and drops its TEMP objects.

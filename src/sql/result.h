@@ -84,6 +84,15 @@ inline bool failed(const StatementResult& result) {
   return std::holds_alternative<SqlError>(result.outcome);
 }
 
+// Why a load or a chunk of its upload was refused (sql/load_errors.h).
+enum class LoadErrc : std::uint8_t {
+  none,
+  chunk_missing,  // The chunk came before its predecessor, or its upload is gone.
+  upload_lost,
+  too_many_uploads,
+  text_refused,
+};
+
 struct CommandResult {
   std::vector<StatementResult> statements;
   std::string error;  // request-level error (top-level "error"); statements are then empty
@@ -92,6 +101,7 @@ struct CommandResult {
   LogIndex first_done = {};
   // Its key is that of another request. Nothing was done; `error` says so.
   bool key_taken = false;
+  LoadErrc code = LoadErrc::none;  // Classifies `error`.
 };
 
 // Of the request, not of one of its statements.

@@ -3,7 +3,7 @@
 #include "base/hash.h"
 #include "base/rng.h"
 #include "handler_fixture.h"
-#include "sql/restore/load_errors.h"
+#include "sql/load_errors.h"
 #include "wire/staged_file.h"
 
 namespace lockstep::api {
@@ -123,7 +123,7 @@ TEST_F(Load, gzipped_text_is_executed) {
 TEST_F(Load, text_that_the_leader_refuses_is_a_bad_request) {
   start(Standing::leader);
   node::Answer refused;
-  refused.result.error = std::string(sql::kTextRefused) + "no such table: u";
+  refused.result = sql::load_error(std::string(sql::kTextRefused) + "no such table: u");
   script_.answers.emplace_back(refused);
   const Response failed = post("/db/load?replace", "INSERT INTO u VALUES(1);");
   EXPECT_EQ(failed.status, 400u);
@@ -155,7 +155,7 @@ TEST_F(Load, what_gets_lost_of_a_long_file_is_sent_again) {
 TEST_F(Load, a_long_file_that_is_refused_is_dropped) {
   start(Standing::leader);
   node::Answer refused;
-  refused.result.error = sql::kTooManyUploads;
+  refused.result = sql::load_error(sql::kTooManyUploads);
   script_.answers = {refused, node::Answer{}};
   const Response response = post("/db/load", long_file());
   EXPECT_EQ(response.status, 503u);
@@ -169,7 +169,7 @@ TEST_F(Load, a_long_file_costs_a_page_where_another_is_coming) {
   staged_piece_bytes_ = 1u << 20;
   start(Standing::leader);
   node::Answer refused;
-  refused.result.error = sql::kTooManyUploads;
+  refused.result = sql::load_error(sql::kTooManyUploads);
   script_.answers = {refused, node::Answer{}};
   std::string file = long_file();
   file.resize(3u << 20);

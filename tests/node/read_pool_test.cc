@@ -50,10 +50,10 @@ class EchoReader final : public sql::Reader {
  public:
   explicit EchoReader(std::function<void(Duration)> pass) : pass_(std::move(pass)) {}
   Result<sql::CommandResult> query(std::string_view command, const sql::Asker& asker) override {
-    if (asker.trial_steps > 0 && command.contains("big")) return fail(Errc::timeout, "");
+    if (asker.trial_steps > 0 && command.contains("big")) return fail(Errc::not_short, "");
     is_put_off_ = is_interrupted_ = false;
     if (command.contains("slow")) pass_(milliseconds(200));
-    if (is_put_off_) return fail(Errc::busy, "");
+    if (is_put_off_) return fail(Errc::preempted, "");
     return sql::whole_error(is_interrupted_ ? "interrupted" : std::string(command));
   }
   Result<bool> is_read_only(std::string_view command, const sql::Asker& asker) override {

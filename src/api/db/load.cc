@@ -11,7 +11,7 @@
 #include "api/request/aside.h"
 #include "api/request/forwarding.h"
 #include "api/request/replies.h"
-#include "sql/restore/load_errors.h"
+#include "sql/load_errors.h"
 #include "sql/restore/refused_file.h"
 
 namespace lockstep::api {
@@ -69,8 +69,9 @@ Result<wire::LoadOptions> options_of_load(const Exchange& exchange) {
 std::optional<Response> refusal_of_load(const sql::CommandResult& result, wire::LoadForm form) {
   const std::string_view error = std::string_view(result.error).substr(0, kErrorTextBytesMax);
   if (error.empty() || result.key_taken) return std::nullopt;
-  if (error == sql::kUploadLost || error == sql::kTooManyUploads) return text_response(503, error);
-  if (error.starts_with(sql::kTextRefused))
+  if (result.code == sql::LoadErrc::upload_lost || result.code == sql::LoadErrc::too_many_uploads)
+    return text_response(503, error);
+  if (result.code == sql::LoadErrc::text_refused)
     return text_response(400, error.substr(sql::kTextRefused.size()));
   if (form == wire::LoadForm::script) return std::nullopt;
   return text_response(500, error);

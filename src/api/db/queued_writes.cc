@@ -17,6 +17,7 @@
 #include "api/text/go_format.h"
 #include "base/codec.h"
 #include "base/duration.h"
+#include "node/write/write.h"
 #include "sql/answer_codec.h"
 #include "sql/long_result.h"
 #include "wire/joined_command.h"
@@ -128,9 +129,10 @@ Result<node::Answer> answer_of(const Result<wire::ForwardReply>& reply) {
   std::string text = reply->body;
   while (text.ends_with('\n')) text.pop_back();
   if (reply->status == kBatchStopped) return fail(Errc::invalid, std::move(text));
-  return fail(Errc::unknown, text.empty() ? "the leader responded with HTTP status " +
-                                                std::to_string(reply->status)
-                                          : std::move(text));
+  if (text.empty()) text = "the leader responded with HTTP status " + std::to_string(reply->status);
+  const bool has_run = text.ends_with(node::kFailedInExecution);
+  return std::unexpected(
+      Error{.code = Errc::unknown, .text = std::move(text), .failed_in_execution = has_run});
 }
 
 // What its clients needed. Nothing: it is no batch, which is stamped in place and may come twice.

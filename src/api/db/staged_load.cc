@@ -10,8 +10,7 @@
 #include "api/request/write_queue.h"
 #include "base/check.h"
 #include "base/hash.h"
-#include "node/write/write.h"
-#include "sql/restore/load_errors.h"
+#include "sql/load_errors.h"
 #include "wire/compression.h"
 #include "wire/staged_file.h"
 
@@ -169,7 +168,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
     --under_way_;
     const auto piece = std::ranges::find(pieces_, offset, &Piece::offset);
     CHECK(piece != pieces_.end());
-    const bool is_missing = answer && answer->result.error == sql::kPieceMissing;
+    const bool is_missing = answer && answer->result.code == sql::LoadErrc::chunk_missing;
     if (answer && !is_missing && !answer->result.error.empty()) return end(std::move(answer));
     if (is_missing && piece->was_first)
       return give_up({Errc::refused, std::string(sql::kUploadLost)});
@@ -226,7 +225,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
 
   void finish_failed(Error error) {
     const TimePoint now = context_.clock.now();
-    const bool has_run = error.code == Errc::invalid || node::failed_in_execution(error);
+    const bool has_run = error.code == Errc::invalid || error.failed_in_execution;
     if (!has_run && (error.code == Errc::unknown || error.code == Errc::timeout))
       may_be_loaded_ = true;
     if (!retries_end_) retries_end_ = now + kPatience;

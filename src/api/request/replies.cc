@@ -57,6 +57,7 @@ Verdict verdict_on_write(const Error& error) {
     case Errc::refused:
       return verdict(Verdict::Form::later, error.text);
     case Errc::busy:
+    case Errc::over_quota:
     case Errc::out_of_service:
       return verdict(Verdict::Form::refusal, error.text);
     case Errc::no_space:

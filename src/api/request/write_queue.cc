@@ -9,7 +9,6 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
-#include "node/write/write.h"
 #include "sql/long_result.h"
 #include "sql/util/sql_text.h"
 #include "wire/joined_command.h"
@@ -245,7 +244,7 @@ void WriteQueue::answered(Result<node::Answer> answer) {
 void WriteQueue::retry(const Error& error) {
   const bool is_final =
       error.code == Errc::invalid ||
-      (node::failed_in_execution(error) && ++execution_failures_ >= kExecutionFailuresMax);
+      (error.failed_in_execution && ++execution_failures_ >= kExecutionFailuresMax);
   if (is_final && !given_up_) given_up_ = error.text;
   sent_ = false;
   status_.waits_for = error.text;

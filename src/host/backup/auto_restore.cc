@@ -16,7 +16,6 @@
 #include "host/backup/spool_file.h"
 #include "host/os/entropy.h"
 #include "host/runtime/loop.h"
-#include "sql/restore/load_errors.h"
 #include "storage/meta/at_rest.h"
 #include "wire/staged_file.h"
 
@@ -206,10 +205,7 @@ void AutoRestore::write_step(const std::shared_ptr<Load>& load) {
 
 void AutoRestore::load_failed(const Load& load, const Error& error) {
   ++counts_.loads_failed;
-  const bool is_lost = error.text == sql::kUploadLost || error.text == sql::kPieceMissing ||
-                       error.text == sql::kTooManyUploads;
-  if (!is_lost && (error.code == Errc::invalid || error.code == Errc::no_space))
-    return stop_start(error.text);
+  if (error.code == Errc::invalid || error.code == Errc::no_space) return stop_start(error.text);
   log_.write(LogLevel::warning, "restore",
              "loading the backup was interrupted, and begins again if the database is still "
              "empty: " +

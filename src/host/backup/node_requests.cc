@@ -9,7 +9,10 @@ namespace lockstep::host {
 
 Status outcome_of(const Result<node::Answer>& answer) {
   if (!answer) return std::unexpected(answer.error());
-  if (!answer->result.error.empty()) return fail(Errc::invalid, answer->result.error);
+  const sql::LoadErrc code = answer->result.code;
+  const bool may_retry = code != sql::LoadErrc::none && code != sql::LoadErrc::text_refused;
+  if (!answer->result.error.empty())
+    return fail(may_retry ? Errc::busy : Errc::invalid, answer->result.error);
   for (const sql::StatementResult& statement : answer->result.statements) {
     if (const auto* error = std::get_if<sql::SqlError>(&statement.outcome))
       return fail(Errc::invalid, error->text);

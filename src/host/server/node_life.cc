@@ -213,7 +213,7 @@ void NodeLife::resolve_and_join() {
 }
 
 void NodeLife::cannot_open(const Error& error) {
-  if (error.code == Errc::corrupt || error.code == Errc::stale) return repair(error);
+  if (error.code == Errc::corrupt || error.code == Errc::needs_migration) return repair(error);
   // Whoever starts a node is told at once. One that was running waits for room, as it would have
   // without the image or the repair.
   const bool waits = error.code == Errc::no_space && (lives_ > 1 || life_->resolver != nullptr);
@@ -248,7 +248,7 @@ void NodeLife::repair(const Error& damage) {
   // The disk has not let it look.
   if (!planned && (planned.error().code == Errc::no_space || planned.error().code == Errc::io))
     return cannot_open(planned.error());
-  const bool migrates = damage.code == Errc::stale;
+  const bool migrates = damage.code == Errc::needs_migration;
   if (!planned && migrates) return events_.failed(planned.error());
   if (!planned) return events_.failed({damage.code, damage.text + advice(disk_, damage)});
   if (!migrates) log_.write(LogLevel::warning, "repair", "damaged storage: " + damage.text);

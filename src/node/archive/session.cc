@@ -93,7 +93,8 @@ void ArchiveSession::read_pages(std::uint32_t first, std::uint32_t count,
       context_.env.lanes, {env::LaneKind::apply, 0},
       [&database = context_.database, first, count] { return database.read_pages(first, count); },
       life_->guard([this, done = std::move(done)](Result<sql::PageRange> range) {
-        if (!range && range.error().code != Errc::stale) return context_.failed(range.error());
+        if (!range && range.error().code != Errc::needs_migration)
+          return context_.failed(range.error());
         if (!is_over()) done(std::move(range));
       }));
 }

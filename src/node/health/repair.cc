@@ -95,7 +95,7 @@ Result<std::unique_ptr<Repair>> Repair::plan(env::Env env, const NodeOptions& op
   const auto& kept = vote.cluster;
   if (kept.recovering) repair->cluster_ = kept.recovered_from;
   if (!kept.id.is_nil()) repair->cluster_ = kept.id;
-  if (original.code == Errc::stale) {
+  if (original.code == Errc::needs_migration) {
     TRY(repair->plan_migration(options));
     return repair;
   }

@@ -36,10 +36,10 @@ class Repair {
   // Everything mended: open the node again. Or a final failure of the disk.
   using DoneFn = std::function<void(Status)>;
 
-  // After Node::open() failed with Errc::corrupt or Errc::stale, or a running node ended with
-  // End::Kind::repair (`damaged_database`: true for the latter). Looks at the disk, synchronously,
-  // before any turn. Fails with `original` if there is nobody to ask or nothing that peers could
-  // mend.
+  // After Node::open() failed with Errc::corrupt or Errc::needs_migration, or a running node ended
+  // with End::Kind::repair (`damaged_database`: true for the latter). Looks at the disk,
+  // synchronously, before any turn. Fails with `original` if there is nobody to ask or nothing that
+  // peers could mend.
   static Result<std::unique_ptr<Repair>> plan(env::Env env, const NodeOptions& options,
                                               bool damaged_database, Error original);
   ~Repair();

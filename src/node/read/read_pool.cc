@@ -143,7 +143,7 @@ void ReadPool::finish(Worker& worker) {
   for (auto& read : batch->reads) {
     if (read->result || read->result.error().code == Errc::out_of_service) continue;
     const Errc code = read->result.error().code;
-    if (code != Errc::timeout && code != Errc::busy) return failed_(read->result.error());
+    if (code != Errc::not_short && code != Errc::preempted) return failed_(read->result.error());
     if (!read->is_cancelled) restart(std::move(read), worker.is_long());
   }
   start_short_reads();

@@ -130,7 +130,7 @@ void ImageFetcher::on_head(const wire::ImageReply& reply) {
   if (!membership) return give_up(std::move(membership).error());
   if (label->state.index < attempt_->least)
     return give_up(
-        {Errc::stale, "the offered snapshot is older than the index that this node needs"});
+        {Errc::refused, "the offered snapshot is older than the index that this node needs"});
   env_.log.write(LogLevel::info, "snapshot",
                  "receiving the snapshot at index " + to_string(label->state.index) +
                      " from node " + attempt_->from.value);

@@ -108,7 +108,8 @@ Status Migration::confirm(env::Disk& disk) {
       });
   if (confirmed) return {};
   const Error& error = confirmed.error();
-  if (error.code != Errc::stale) return fail(error.code, std::string(kCannotMigrate) + error.text);
+  if (error.code != Errc::needs_migration)
+    return fail(error.code, std::string(kCannotMigrate) + error.text);
   unconfirmed_why_ = error.text;
   return {};
 }
@@ -174,7 +175,7 @@ Result<storage::DurableState> migrate_alone(env::Disk& disk, const NodeOptions& 
                                             const storage::Replayed& log) {
   TRY_ASSIGN(Migration migration, Migration::inspect(disk, options, durable, log));
   if (migration.last_statement() > LogIndex{} && !migration.is_only_voter())
-    return fail(Errc::stale,
+    return fail(Errc::needs_migration,
                 "the data directory is being migrated from release 0.1.0 or earlier; if this "
                 "lasts, the log says what to do");
   TRY(migration.confirm(disk));

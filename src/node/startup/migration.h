@@ -71,8 +71,8 @@ class Migration {
 };
 
 // Does what a node can do alone, before anything is opened. Precondition: `durable` has no page
-// sum. Returns the manifest's new state. Errc::stale: the node needs its peers (Repair::plan).
-// Errc::refused: it has none and cannot migrate.
+// sum. Returns the manifest's new state. Errc::needs_migration: the node needs its peers
+// (Repair::plan). Errc::refused: it has none and cannot migrate.
 Result<storage::DurableState> migrate_alone(env::Disk& disk, const NodeOptions& options,
                                             const storage::DurableState& durable,
                                             const storage::Replayed& log);

@@ -116,7 +116,7 @@ void Applier::apply(std::vector<raft::Entry> entries) {
 
 void Applier::finish(Outcome outcome, const std::vector<Term>& terms) {
   busy_ = false;
-  is_stuck_ = !outcome && outcome.error().code == Errc::stale;
+  is_stuck_ = !outcome && outcome.error().code == Errc::diverged;
   if (!outcome && !is_stuck_ && outcome.error().code != Errc::no_space)
     return listener_.failed(std::move(outcome).error());
   if (halted_) {

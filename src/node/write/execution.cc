@@ -153,7 +153,7 @@ void Execution::run(std::vector<Write> writes, const wire::Room& room) {
 }
 
 void Execution::on_executed(Step step) {
-  if (!step.executed && ends_node(step.executed.error())) {
+  if (!step.executed && is_storage_failure(step.executed.error())) {
     shut_down();
     return listener_.failed(std::move(step.executed).error());
   }
@@ -161,7 +161,7 @@ void Execution::on_executed(Step step) {
   if (!step.executed) {
     // An interrupted write that nobody has stopped runs again.
     Error& error = step.executed.error();
-    if (!batch_->writes.empty() && error.code != Errc::timeout && !batch_->writes.front().stop)
+    if (!batch_->writes.empty() && error.code != Errc::cancelled && !batch_->writes.front().stop)
       batch_->writes.front().stop = as_execution_failure(std::move(error));
     give_back(0, std::nullopt);
     batch_.reset();
@@ -176,7 +176,7 @@ void Execution::on_executed(Step step) {
 }
 
 void Execution::on_sealed(Result<sql::SealedEntry> sealed, LogIndex expected) {
-  if (!sealed && ends_node(sealed.error())) {
+  if (!sealed && is_storage_failure(sealed.error())) {
     shut_down();
     return listener_.failed(std::move(sealed).error());
   }

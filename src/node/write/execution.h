@@ -112,9 +112,6 @@ class Execution {
 
   template <class Work, class Done>
   void start_job(Work work, Done done);
-  static bool ends_node(const Error& error) {
-    return error.code == Errc::corrupt || error.code == Errc::io;
-  }
   [[nodiscard]] bool has_room() const;
   [[nodiscard]] bool may_open() const;
   void open();

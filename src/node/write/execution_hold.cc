@@ -68,7 +68,7 @@ void Execution::continue_hold() {
 }
 
 void Execution::on_held_step(HeldStep step, ProgressFn done) {
-  if (!step.progress && ends_node(step.progress.error())) {
+  if (!step.progress && is_storage_failure(step.progress.error())) {
     shut_down();
     return listener_.failed(std::move(step.progress).error());
   }

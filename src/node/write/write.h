@@ -43,15 +43,13 @@ inline Error write_cancelled() {
 }
 
 // Errc::busy and Errc::no_space can mean that the leader takes no writes at present, or that this
-// write ran and found no memory or disk space. The second kind may recur at every retry. Its mark
-// is in the text, so that it survives forwarding.
+// write ran and found no memory or disk space. The response to a forwarded write carries only the
+// text, so the second kind has this suffix, from which the forwarding node restores the flag.
 inline constexpr std::string_view kFailedInExecution = " (rolled back)";
 inline Error as_execution_failure(Error error) {
-  if (error.code == Errc::busy || error.code == Errc::no_space) error.text += kFailedInExecution;
+  error.failed_in_execution = error.code == Errc::busy || error.code == Errc::no_space;
+  if (error.failed_in_execution) error.text += kFailedInExecution;
   return error;
-}
-inline bool failed_in_execution(const Error& error) {
-  return error.text.ends_with(kFailedInExecution);
 }
 
 }  // namespace lockstep::node

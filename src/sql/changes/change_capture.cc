@@ -248,7 +248,7 @@ void ChangeCapture::capture_row(const RowChange& change) {
   const Result<const Table*> table = table_named(change.table);
   if (!table) {
     // The client's own timeout may interrupt the lookup. Any other failure undoes the batch.
-    if (table.error().code != Errc::timeout) failure_ = std::unexpected(table.error());
+    if (table.error().code != Errc::cancelled) failure_ = std::unexpected(table.error());
     return add_failed_row(change, kRowUnreadable);
   }
   if (!(*table)->is_captured) return;

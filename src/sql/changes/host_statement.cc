@@ -27,7 +27,7 @@ Status HostStatement::run(std::initializer_list<wire::Value> values, const RowFn
     error_code_ = static_cast<int>(static_cast<unsigned>(code) & 0xffU);
     status = std::unexpected(connection_.failure());
     if (error_code_ == SQLITE_INTERRUPT)
-      status = fail(Errc::timeout, "the write was interrupted");
+      status = fail(Errc::cancelled, "the write was interrupted");
     else if (status.error().code == Errc::io && !connection_.is_fatal(code))
       status = fail(Errc::refused, "cannot capture the changes of this write, so it was undone: " +
                                        status.error().text);

@@ -22,10 +22,6 @@ ChangeBuffer change_buffer_for(const CaptureOptions* options) {
   return {options->part_bytes, commit_bytes_max(*options)};
 }
 
-bool is_final_failure(const Error& error) {
-  return error.code == Errc::corrupt || error.code == Errc::io;
-}
-
 // The result of a request that was undone because it exceeds the disk quota.
 CommandResult over_quota(std::string_view request, const std::string& text) {
   const auto command = wire::decode_command(request);
@@ -54,7 +50,7 @@ BatchExecutor::BatchExecutor(DatabaseFiles& files, Shared& shared, AppliedPages&
 
 template <class Value>
 Result<Value> BatchExecutor::latched(Result<Value> result) {
-  if (!result && is_final_failure(result.error())) shared_.fail(result.error());
+  if (!result && is_storage_failure(result.error())) shared_.fail(result.error());
   return result;
 }
 
@@ -97,7 +93,7 @@ Result<ExecutedBatch> BatchExecutor::execute_empty() {
   const Status started = store_changes();
   if (started) return executed;
   undo_batch();
-  if (is_final_failure(started.error())) return std::unexpected(started.error());
+  if (is_storage_failure(started.error())) return std::unexpected(started.error());
   return refresh_indexes();
 }
 
@@ -117,7 +113,7 @@ Result<ExecutedBatch> BatchExecutor::refresh_indexes() {
   if (done) return executed;
   undo_batch();
   const Error& error = done.error();
-  if (is_final_failure(error) || interruption_.asked()) return std::unexpected(error);
+  if (is_storage_failure(error) || interruption_.asked()) return std::unexpected(error);
   executed.warnings = {
       "could not check the indexes on expressions, which another version of "
       "SQLite has written: " +
@@ -134,12 +130,14 @@ Result<ExecutedBatch> BatchExecutor::execute_prefix(std::span<const WriteRequest
     Status done = run_requests(requests, is_first_try, executed);
     if (done) return executed;
     undo_batch();
-    if (is_final_failure(done.error())) return std::unexpected(std::move(done).error());
+    if (is_storage_failure(done.error())) return std::unexpected(std::move(done).error());
     if (position_ > 0) {
       requests = requests.first(is_first_try ? position_.load() : 1);
       continue;
     }
-    if (done.error().code != Errc::refused) return std::unexpected(std::move(done).error());
+    const Errc code = done.error().code;
+    if (code != Errc::over_quota && code != Errc::refused)
+      return std::unexpected(std::move(done).error());
     executed.results = {over_quota(requests.front().command, done.error().text)};
     return executed;
   }

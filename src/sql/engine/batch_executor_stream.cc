@@ -18,10 +18,10 @@ Result<StreamProgress> BatchExecutor::execute_stream(const StreamWork& work, Dem
   Result<StreamProgress> progress = run_stream(work, at, room);
   const bool is_interrupted = interruption_.asked();
   interruption_.end();
-  if (!progress && (progress.error().code == Errc::corrupt || progress.error().code == Errc::io)) {
+  if (!progress && is_storage_failure(progress.error())) {
     shared_.fail(progress.error());
   } else if (is_interrupted) {
-    progress = fail(Errc::timeout, "the statement was interrupted");
+    progress = fail(Errc::cancelled, "the statement was interrupted");
   }
   if (!progress) {
     holder_ = work.stream;

@@ -156,7 +156,8 @@ Result<PageRange> SqliteDatabase::read_pages(std::uint32_t first, std::uint32_t 
   if (auto failure = shared_.failure()) return std::unexpected(std::move(*failure));
   const PageState state = pages_->state();
   if (!state.hash)
-    return fail(Errc::stale, "the database of release 0.1.0 is converted only by its next write");
+    return fail(Errc::needs_migration,
+                "the database of release 0.1.0 is converted only by its next write");
   PageRange range{.index = shared_.settled.index,
                   .pages = state.pages,
                   .page_sum = *state.hash,
@@ -206,7 +207,7 @@ Result<std::size_t> SqliteDatabase::apply(std::span<const raft::Entry> entries) 
   auto count = applier_->apply(entries);
   if (count)
     stand_at({.index = entries[*count - 1].index, .term = entries[*count - 1].term});
-  else if (count.error().code != Errc::no_space && count.error().code != Errc::stale)
+  else if (count.error().code != Errc::no_space && count.error().code != Errc::diverged)
     shared_.fail(count.error());
   return count;
 }

@@ -49,7 +49,7 @@ StatementResult read_error(std::string text, int code = 0) {
 }
 
 std::unexpected<Error> not_short() {
-  return fail(Errc::timeout, "not short");
+  return fail(Errc::not_short, "not short");
 }
 
 // What cannot tell whether it is in a transaction, nor begin or end one.
@@ -86,7 +86,7 @@ Result<std::unique_ptr<ConnectionReader>> ConnectionReader::open(DatabaseFiles& 
 
 Result<CommandResult> ConnectionReader::query(std::string_view bytes, const Asker& asker) {
   auto result = run(bytes, asker);
-  const bool fails_trial = !result && result.error().code == Errc::timeout;
+  const bool fails_trial = !result && result.error().code == Errc::not_short;
   if (fails_trial && finds_new_schema()) result = run(bytes, asker);
   return result;
 }
@@ -205,7 +205,7 @@ Status ConnectionReader::give(Rows* rows, Found& found) {
     return not_short();
   if (!found.sends && size >= whole_bytes_) {
     found.sends = true;
-    if (!interruption_.keep()) return fail(Errc::busy, "the read was put off");
+    if (!interruption_.keep()) return fail(Errc::preempted, "the read was put off");
   }
   // Who has no time left does not begin to wait for the client.
   if (interruption_.asked()) return {};
@@ -223,12 +223,12 @@ Status ConnectionReader::give(Rows* rows, Found& found) {
 }
 
 // What the machine failed to do is no answer; what the statement got wrong is one.
-Result<StatementResult> ConnectionReader::failed_read(int code, const Found& found) {
+Result<StatementResult> ConnectionReader::failed_read(int code, Found& found) {
   if (connection_->is_fatal(code)) return std::unexpected(connection_->failure());
   // Either may be why there was no memory to go on with.
   const bool ended = code == SQLITE_INTERRUPT || code == SQLITE_NOMEM;
   if (ended && interruption_.asked()) return read_error(kReadInterrupted, SQLITE_INTERRUPT);
-  if (ended && interruption_.is_put_off()) return fail(Errc::busy, "the read was put off");
+  if (ended && interruption_.is_put_off()) return fail(Errc::preempted, "the read was put off");
   if (code == SQLITE_NOMEM && found.share.was_short()) {
     if (found.asker.trial_steps > 0) return not_short();
     if (!found.sends) return fail(Errc::out_of_service, kNoShare);
@@ -237,7 +237,9 @@ Result<StatementResult> ConnectionReader::failed_read(int code, const Found& fou
   const bool is_late = connection_->budget().spent() || interruption_.is_late();
   if (code == SQLITE_INTERRUPT || (code == SQLITE_NOMEM && is_late))
     return read_error(kQueryTimeout);
-  if ((code & 0xff) == SQLITE_READONLY) return read_error(std::string(kChangeInRead));
+  found.tried_to_write =
+      (code & 0xff) == SQLITE_READONLY || connection_->authorizer().refused_change();
+  if (found.tried_to_write) return read_error(std::string(kChangeInRead));
   if (code == SQLITE_NOMEM && !connection_->meter().ran_out_of_stack())
     return read_error(sqlite3_errstr(code), code);
   return read_error(error_text(*connection_, code), code);
@@ -334,7 +336,7 @@ Result<StatementResult> ConnectionReader::back_up(const wire::Statement& form, F
 
 Result<bool> ConnectionReader::is_read_only(std::string_view bytes, const Asker& asker) {
   auto result = classify(bytes, asker);
-  const bool fails_trial = !result && result.error().code == Errc::timeout;
+  const bool fails_trial = !result && result.error().code == Errc::not_short;
   if (fails_trial && finds_new_schema()) result = classify(bytes, asker);
   return result;
 }
@@ -359,7 +361,7 @@ Result<bool> ConnectionReader::classify(std::string_view bytes, const Asker& ask
   connection_->meter().draw_on(nullptr);
   if (only_reads) return true;
   // What was not looked at to its end must not go the way of a write.
-  if (interruption_.is_put_off()) return fail(Errc::busy, "the read was put off");
+  if (interruption_.is_put_off()) return fail(Errc::preempted, "the read was put off");
   if (asker.trial_steps > 0 && (connection_->budget().spent() || share.was_short()))
     return not_short();
   if (share.was_short()) return fail(Errc::out_of_service, kNoShare);

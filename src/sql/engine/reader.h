@@ -51,6 +51,7 @@ class ConnectionReader final : public Reader {
     std::uint64_t given = 0;       // before
     std::uint64_t of_columns = 0;  // of the last statement
     bool sends = false;
+    bool tried_to_write = false;
     bool ended = false;  // the stream wants no more
   };
   Result<CommandResult> run(std::string_view command, const Asker& asker);
@@ -66,7 +67,7 @@ class ConnectionReader final : public Reader {
   Result<StatementResult> back_up(const wire::Statement& form, Found& found);
   Status count(std::uint64_t bytes, Rows* rows, Found& found);
   Status give(Rows* rows, Found& found);
-  Result<StatementResult> failed_read(int code, const Found& found);
+  Result<StatementResult> failed_read(int code, Found& found);
   Result<bool> classify(std::string_view command, const Asker& asker);
   bool must_end(const Asker& asker);
   bool text_is_read_only(std::string_view sql);

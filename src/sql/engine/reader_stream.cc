@@ -135,8 +135,8 @@ Result<CommandResult> ConnectionReader::read_for_stream(const wire::Command& com
   auto* const error = std::get_if<SqlError>(&outcome->result.outcome);
   if (error != nullptr && asker.trial_steps > 0 &&
       (connection_->budget().spent() || found.share.was_short()))
-    return fail(Errc::timeout, "not short");
-  read.needs_writer = error != nullptr && error->text == kChangeInRead;
+    return fail(Errc::not_short, "not short");
+  read.needs_writer = error != nullptr && found.tried_to_write;
   outcome->counters.last_insert_id = read.state.counters.last_insert_id;
   if (read.snapshot != nullptr) read.digest = digest_of(outcome->result);
   read.outcome = std::move(*outcome);

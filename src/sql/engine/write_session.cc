@@ -6,7 +6,6 @@
 #include "base/bugs.h"
 #include "sql/exec/computed_indexes.h"
 #include "sql/exec/own_tables.h"
-#include "sql/restore/load_errors.h"
 #include "sql/restore/loader.h"
 
 namespace lockstep::sql {
@@ -123,9 +122,8 @@ Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& reque
   auto result = carry_out(command, shares, batch);
   const bool is_interrupted = interruption.asked() || interruption.is_put_off();
   interruption.end();
-  const bool is_final =
-      !result && (result.error().code == Errc::corrupt || result.error().code == Errc::io);
-  if (is_interrupted && !is_final) return fail(Errc::timeout, "the write was interrupted");
+  const bool is_final = !result && is_storage_failure(result.error());
+  if (is_interrupted && !is_final) return fail(Errc::cancelled, "the write was interrupted");
   if (!result) return result;
   const bool rolled_back = runner_->take_rolled_back();
   batch.rolled_back = batch.rolled_back || rolled_back || !*result;
@@ -143,7 +141,7 @@ Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& reque
   const bool resets = connection_->authorizer().changed_connection() || replaces_database(command);
   if (resets) TRY(reset_connection());
   // The client sends a lost upload again, with the same key.
-  if (has_key && (*result)->error != kUploadLost) {
+  if (has_key && (*result)->code != LoadErrc::upload_lost) {
     batch.changed_keys = true;
     TRY(ignore_references_to_keys());
     TRY(begin());

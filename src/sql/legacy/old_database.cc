@@ -132,8 +132,9 @@ Result<storage::DurableState> replay_and_compare(env::Disk& disk, const Database
     StatementReplay replay(*scratch.database, state.term);
     TRY(replay.run(next_entries));
     if (replay.unproven() != LogIndex{})
-      return fail(Errc::stale, "the WAL cannot show whether entry " + to_string(replay.unproven()) +
-                                   " was applied, because it changes nothing when replayed");
+      return fail(Errc::needs_migration,
+                  "the WAL cannot show whether entry " + to_string(replay.unproven()) +
+                      " was applied, because it changes nothing when replayed");
     TRY_ASSIGN(replayed_rows, scratch.database->content_hash());
     state.index = replay.last().index;
     state.term = replay.last().term;
@@ -146,7 +147,7 @@ Result<storage::DurableState> replay_and_compare(env::Disk& disk, const Database
   TRY_ASSIGN(const std::uint64_t stored_rows, old.database->content_hash());
   if (stored_rows != replayed_rows)
     return fail(
-        Errc::stale,
+        Errc::needs_migration,
         "the WAL does not show that all of them were applied, which is usual after a crash");
   return state;
 }
@@ -161,13 +162,13 @@ bool holds_statements(const raft::Entry& entry) {
 Result<storage::DurableState> confirm_old_wal(env::Disk& disk, const DatabaseOptions& options,
                                               const storage::DurableState& durable,
                                               const NextEntriesFn& next_entries) {
-  if (durable.installing) return fail(Errc::stale, "a snapshot was being installed");
+  if (durable.installing) return fail(Errc::needs_migration, "a snapshot was being installed");
   auto state = replay_and_compare(disk, options, durable, next_entries);
   if (state) return state;
   const Error& error = state.error();
-  if (error.code == Errc::stale || error.code == Errc::io || error.code == Errc::no_space)
+  if (error.code == Errc::needs_migration || error.code == Errc::io || error.code == Errc::no_space)
     return state;
-  return fail(Errc::stale, "replaying them fails: " + error.text);
+  return fail(Errc::needs_migration, "replaying them fails: " + error.text);
 }
 
 Result<std::uint64_t> compute_page_sum(env::Disk& disk, const DatabaseOptions& options,

@@ -21,8 +21,8 @@ bool holds_statements(const raft::Entry& entry);
 using NextEntriesFn = std::function<Result<std::vector<raft::Entry>>()>;
 
 // Replays the entries that follow `durable`. If that gives the rows of the whole WAL, returns the
-// state that names this WAL, at the last entry that holds statements. Errc::stale: it does not,
-// for the reason in the text. Errc::no_space: the scratch copy does not fit on the disk.
+// state that names this WAL, at the last entry that holds statements. Errc::needs_migration: it
+// does not, for the reason in the text. Errc::no_space: the scratch copy does not fit on the disk.
 Result<storage::DurableState> confirm_old_wal(env::Disk& disk, const DatabaseOptions& options,
                                               const storage::DurableState& durable,
                                               const NextEntriesFn& next_entries);

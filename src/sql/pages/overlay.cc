@@ -68,7 +68,7 @@ Status Overlay::write(std::uint64_t offset, std::string_view bytes) {
   const std::uint64_t weight =
       (pages_written() - layer.zeroed) * kPageWeight + layer.zeroed * kZeroPageWeight;
   if (pages_written_max_ != 0 && weight > pages_written_max_ * kPageWeight)
-    return fail(Errc::refused, "database or disk is full");
+    return fail(Errc::over_quota, "database or disk is full");
   return {};
 }
 

@@ -15,7 +15,7 @@
 
 namespace lockstep::sql {
 
-// Failures are those of AppliedPages::read_in() and ScratchFile, and Errc::refused from write().
+// Failures are those of AppliedPages::read_in() and ScratchFile, and Errc::over_quota from write().
 class Overlay final : public env::File {
  public:
   // A layer keeps at most `memory_pages` pages in memory. `files` and `applied` outlive it.

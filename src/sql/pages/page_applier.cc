@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t kSharedCommitPages = 1024;
 
 std::unexpected<Error> does_not_fit(LogIndex index, const std::string& why) {
-  return fail(Errc::stale, "entry " + to_string(index) + " cannot be applied: " + why);
+  return fail(Errc::diverged, "entry " + to_string(index) + " cannot be applied: " + why);
 }
 
 // Returns nullopt for an entry that changes no page.
@@ -74,7 +74,7 @@ Result<std::size_t> PageApplier::apply_transactions(std::span<const raft::Entry>
     if (const std::optional<wire::PageEntry>& pages = *decoded) {
       if (!pages->header.begins || !pages->header.commits) break;
       auto patched = patch(entry.index, *pages, digest_in(state), changed);
-      if (!patched && patched.error().code == Errc::stale && count > 0) break;
+      if (!patched && patched.error().code == Errc::diverged && count > 0) break;
       TRY(std::move(patched));
       end_transaction(pages->header, state);
     }

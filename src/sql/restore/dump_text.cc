@@ -133,7 +133,7 @@ Result<DumpFacts> check_dump(env::File& file, const std::function<bool()>& keep_
     if (is_first) facts.starts_with_disallowed_pragma = is_disallowed_pragma(statement->text);
     facts.edits_schema = facts.edits_schema || statement->edits_schema();
   }
-  return fail(Errc::timeout, "the load was interrupted");
+  return fail(Errc::cancelled, "the load was interrupted");
 }
 
 bool DumpReader::is_skipped(const ScriptStatement& statement) {

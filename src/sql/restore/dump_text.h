@@ -19,8 +19,8 @@ struct DumpFacts {
 };
 
 // Errc::invalid, naming the cause: StatementReader refuses the file, it has no statement, one is
-// nested too deeply, or it ends with ROLLBACK or inside a transaction. Errc::timeout: `keep_going`,
-// which is called for each statement, returned false.
+// nested too deeply, or it ends with ROLLBACK or inside a transaction. Errc::cancelled:
+// `keep_going`, which is called for each statement, returned false.
 Result<DumpFacts> check_dump(env::File& file, const std::function<bool()>& keep_going);
 
 // Returns the statements of a checked file, with these changes:

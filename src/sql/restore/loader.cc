@@ -10,9 +10,9 @@
 #include "sql/exec/computed_indexes.h"
 #include "sql/exec/own_tables.h"
 #include "sql/idempotency/carried_answers.h"
+#include "sql/load_errors.h"
 #include "sql/restore/copy_rows.h"
 #include "sql/restore/foreign_schema.h"
-#include "sql/restore/load_errors.h"
 #include "sql/restore/script_loader.h"
 #include "sql/util/big_endian.h"
 #include "sql/util/file_header.h"
@@ -127,7 +127,7 @@ Result<CommandResult> load_database(const LoadContext& context, RequestRunner& r
   std::unique_ptr<env::File> content;
   if (const auto step = wire::staged_step(command)) {
     content = uploads.take(std::get<wire::StagedFile>(*step));
-    if (content == nullptr) return whole_error(std::string(kUploadLost));
+    if (content == nullptr) return load_error(kUploadLost);
   } else if (const auto bytes = wire::content_of_load(command)) {
     TRY_ASSIGN(content, scratch_file_with(context, *bytes));
   } else {
@@ -135,7 +135,7 @@ Result<CommandResult> load_database(const LoadContext& context, RequestRunner& r
   }
   auto result = load_content(context, runner, std::move(content), at);
   if (result || result.error().code != Errc::invalid) return result;
-  return whole_error(std::string(kTextRefused) + result.error().text);
+  return load_error(std::string(kTextRefused) + result.error().text);
 }
 
 }  // namespace lockstep::sql

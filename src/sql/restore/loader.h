@@ -20,7 +20,7 @@
 namespace lockstep::sql {
 
 // Preconditions: the command has a wire::load_form(), and the connection is the executor's, in no
-// transaction. A load that is refused has an error of sql/restore/load_errors.h. `at` is the index
+// transaction. A load that is refused has an error of sql/load_errors.h. `at` is the index
 // of the transaction's first entry.
 Result<CommandResult> load_database(const LoadContext& context, RequestRunner& runner,
                                     Uploads& uploads, LogIndex at);

@@ -45,7 +45,7 @@ class ScratchDatabase {
     Status done = run_all(script);
     TRY(context_.check_resources());
     if (!done && done.error().text.starts_with(sqlite3_errstr(SQLITE_FULL)))
-      return fail(Errc::refused, std::move(done).error().text);
+      return fail(Errc::over_quota, std::move(done).error().text);
     return done;
   }
 

@@ -13,7 +13,7 @@
 
 namespace lockstep::sql {
 
-// Errc::invalid: a statement failed, and the text names it and its line. Errc::refused: the
+// Errc::invalid: a statement failed, and the text names it and its line. Errc::over_quota: the
 // database exceeds the disk quota.
 // Returns the database file that the script builds.
 Result<std::unique_ptr<env::File>> file_from_script(const LoadContext& context, DumpReader& script);

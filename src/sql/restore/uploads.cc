@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/hash.h"
-#include "sql/restore/load_errors.h"
+#include "sql/load_errors.h"
 
 namespace lockstep::sql {
 namespace {
@@ -15,12 +15,12 @@ constexpr std::size_t kUploadMemoryPages = 256;
 Result<CommandResult> Uploads::add(const wire::StagedPiece& piece, const wire::Room& room) {
   auto found = uploads_.find(piece.load);
   if (found == uploads_.end() && piece.offset == 0) {
-    if (uploads_.size() == kUploadsMax) return whole_error(std::string(kTooManyUploads));
+    if (uploads_.size() == kUploadsMax) return load_error(kTooManyUploads);
     Upload upload{.file = std::make_unique<ScratchFile>(files_, kUploadMemoryPages)};
     found = uploads_.emplace(piece.load, std::move(upload)).first;
   }
   if (found == uploads_.end() || piece.offset > found->second.bytes)
-    return whole_error(std::string(kPieceMissing));
+    return load_error(kPieceMissing);
   Upload& upload = found->second;
   upload.age = 0;
   if (piece.offset < upload.bytes) return CommandResult{};

@@ -23,7 +23,7 @@ class Uploads {
   // `files` outlives it.
   explicit Uploads(DatabaseFiles& files) : files_(files) {}
 
-  // Returns a result without statements, or with an error (sql/restore/load_errors.h). A chunk that
+  // Returns a result without statements, or with an error (sql/load_errors.h). A chunk that
   // comes twice is ignored. Errc::io is final.
   Result<CommandResult> add(const wire::StagedPiece& piece, const wire::Room& room);
   void drop(std::string_view name);

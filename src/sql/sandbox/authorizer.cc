@@ -50,6 +50,7 @@ void Authorizer::begin_statement(std::string first_word) {
   setting_.clear();
   schema_table_.clear();
   refusal_.clear();
+  refused_change_ = false;
   depth_ = 0;
   definitions_.clear();
 }
@@ -96,7 +97,10 @@ bool Authorizer::add_depth(const Action& action) {
 }
 
 int Authorizer::allow_for_request() {
-  if (trust_ == Trust::reader) return refuse(std::string(kChangeInRead));
+  if (trust_ == Trust::reader) {
+    refused_change_ = refused_change_ || refusal_.empty();
+    return refuse(std::string(kChangeInRead));
+  }
   changed_connection_ = true;
   return SQLITE_OK;
 }

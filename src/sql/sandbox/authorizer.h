@@ -57,6 +57,8 @@ class Authorizer {
   [[nodiscard]] const std::string& schema_table() const { return schema_table_; }
   // Why the statement was refused, for a person; "" if it was not.
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
+  // Whether that refusal is of a reader's attempt to change something.
+  [[nodiscard]] bool refused_change() const { return refused_change_; }
   // The statement that is stepped or ended, whoever asks for that; nullptr: none.
   void set_running(sqlite3_stmt* statement) { running_ = statement; }
   [[nodiscard]] sqlite3_stmt* running() const { return running_; }
@@ -101,6 +103,7 @@ class Authorizer {
   std::string setting_;
   std::string schema_table_;
   std::string refusal_;
+  bool refused_change_ = false;
   std::uint64_t depth_ = 0;                         // of the definitions that the statement uses
   std::set<std::string, std::less<>> definitions_;  // their names
 };

@@ -19,7 +19,7 @@ template <class Operation>
 int with_virtual_file(sqlite3_file* base, Operation operation) {
   VirtualFile& self = *reinterpret_cast<SqliteVirtualFile*>(base)->open;
   if (!self.failure && (self.interruption.asked() || self.interruption.is_put_off()))
-    self.failure = Error{Errc::timeout, "the write was interrupted"};
+    self.failure = Error{Errc::cancelled, "the write was interrupted"};
   if (self.failure) return SQLITE_IOERR;
   Status done = operation(self.file);
   if (done) return SQLITE_OK;

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "sim/clients/loader.h"
-#include "sql/restore/load_errors.h"
+#include "sql/load_errors.h"
 #include "tests/sim/support/member_drama.h"
 #include "wire/staged_file.h"
 

@@ -97,7 +97,7 @@ TEST_F(Executing, cancelling_undoes_the_whole_request_and_stores_no_key) {
   in_request(0, [&] { demand.end(); });
   const auto cancelled = pipeline->propose_requests({&request, 1});
   ASSERT_FALSE(cancelled);
-  EXPECT_EQ(cancelled.error().code, Errc::timeout);
+  EXPECT_EQ(cancelled.error().code, Errc::cancelled);
   commit(std::move(earlier));
   EXPECT_EQ(show(write(command({"SELECT 1"}))), "(1,1)");
   EXPECT_EQ(rows(), "c [] 1");
@@ -118,7 +118,7 @@ TEST_F(Executing, cancelling_a_later_request_spares_those_before_it) {
   EXPECT_EQ(show(results[1]), "(2,1)");
   const auto rest = pipeline->propose_requests(std::span(requests).subspan(2));
   ASSERT_FALSE(rest);
-  EXPECT_EQ(rest.error().code, Errc::timeout);
+  EXPECT_EQ(rest.error().code, Errc::cancelled);
   EXPECT_EQ(show(write(commands[3])), "(3,1)");
   EXPECT_EQ(rows(), "c [] 3");
 }
@@ -146,7 +146,7 @@ TEST_F(Executing, retiring_cancels_the_running_request_and_all_later_ones) {
   for (int i = 0; i < 2; ++i) {
     const auto batch = pipeline->propose({insert("a"), command({kLongInsert})});
     ASSERT_FALSE(batch);
-    EXPECT_EQ(batch.error().code, Errc::timeout);
+    EXPECT_EQ(batch.error().code, Errc::cancelled);
   }
   EXPECT_EQ(rig.run({"INSERT INTO t VALUES('a')"}), "(1,1)");
 }

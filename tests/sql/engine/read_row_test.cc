@@ -83,7 +83,7 @@ TEST(Trial, answers_as_without_or_not_at_all) {
       if (tried) {
         EXPECT_EQ(show(*tried), right);
       } else {
-        EXPECT_EQ(tried.error().code, Errc::timeout);
+        EXPECT_EQ(tried.error().code, Errc::not_short);
       }
     }
     EXPECT_GT(passed, 0u) << kind;

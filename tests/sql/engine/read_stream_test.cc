@@ -84,7 +84,7 @@ TEST(ReadStream, a_read_on_trial_ends_before_anything_may_be_sent) {
   Joiner joiner;
   const auto tried = rig.reader->query(long_query(), {.stream = &joiner, .trial_steps = 1'000'000});
   ASSERT_FALSE(tried);
-  EXPECT_EQ(tried.error().code, Errc::timeout);
+  EXPECT_EQ(tried.error().code, Errc::not_short);
   EXPECT_FALSE(joiner.may_send_);
 }
 

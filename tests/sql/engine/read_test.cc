@@ -243,7 +243,7 @@ TEST(Classification, that_is_ended_does_not_take_reads_for_writes) {
     slow += ",a" + std::to_string(i) + " AS (SELECT " + before + "+" + before + " x)";
   }
   const std::string asked = command({slow + " SELECT x FROM a9"});
-  EXPECT_EQ(rig.reader->is_read_only(asked, {.trial_steps = 3'000}).error().code, Errc::timeout);
+  EXPECT_EQ(rig.reader->is_read_only(asked, {.trial_steps = 3'000}).error().code, Errc::not_short);
   Demand gone;
   gone.end();
   EXPECT_EQ(rig.reader->is_read_only(asked, {.demand = &gone}).error().code, Errc::out_of_service);

@@ -103,14 +103,14 @@ TEST_F(HeavyReads, a_count_of_many_pages_fails_a_trial_although_it_takes_few_ste
   rig_.run({"CREATE TABLE t(v)",
             "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 600) "
             "INSERT INTO t SELECT zeroblob(3000) FROM n"});
-  EXPECT_EQ(refusal_of("SELECT count(*) FROM t", {.trial_steps = 3'000}), Errc::timeout);
+  EXPECT_EQ(refusal_of("SELECT count(*) FROM t", {.trial_steps = 3'000}), Errc::not_short);
   EXPECT_EQ(refusal_of("SELECT 1 FROM t WHERE rowid = 7", {.trial_steps = 3'000}), std::nullopt);
   EXPECT_EQ(rig_.query({"SELECT count(*) AS n FROM t"}), "n [] 600");
 }
 
 TEST_F(HeavyReads, fail_a_trial) {
-  EXPECT_EQ(refusal_of(kHeavy, {.trial_steps = 3'000}), Errc::timeout);
-  EXPECT_EQ(refusal_of(repeated(20), {.trial_steps = 1'000'000'000}), Errc::timeout);
+  EXPECT_EQ(refusal_of(kHeavy, {.trial_steps = 3'000}), Errc::not_short);
+  EXPECT_EQ(refusal_of(repeated(20), {.trial_steps = 1'000'000'000}), Errc::not_short);
 }
 
 TEST_F(HeavyReads, have_no_row_of_gigabytes) {

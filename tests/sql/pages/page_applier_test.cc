@@ -46,7 +46,7 @@ class Applying : public testing::Test {
     const std::uint64_t operations = rig.disk.operations();
     const auto applied = rig.database->apply({&bad, 1});
     ASSERT_FALSE(applied);
-    EXPECT_EQ(applied.error().code, Errc::stale) << applied.error().text;
+    EXPECT_EQ(applied.error().code, Errc::diverged) << applied.error().text;
     EXPECT_EQ(rig.disk.operations(), operations);
     EXPECT_EQ(rig.database->status().applied, before.applied);
     EXPECT_EQ(rig.database->status().hash, before.hash);

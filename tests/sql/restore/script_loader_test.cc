@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "sql/restore/load_errors.h"
+#include "sql/load_errors.h"
 #include "tests/sql/support/support.h"
 #include "wire/staged_file.h"
 

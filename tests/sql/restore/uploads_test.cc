@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "sql/restore/load_errors.h"
+#include "sql/load_errors.h"
 #include "tests/sql/support/staged_entries.h"
 #include "tests/sql/support/support.h"
 
