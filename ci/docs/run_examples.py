@@ -11,14 +11,16 @@ import os
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.dont_write_bytecode = True
+sys.path.append(str(Path(__file__).resolve().parents[1] / "lib"))
+from harness import ROOT, free_port  # noqa: E402
+
 BLOCK = re.compile(r"^(<!-- not run -->\n)?```(\w*)\n(.*?)^```$", re.M | re.S)
 TIMEOUT = 240  # seconds, for all examples together
 
@@ -47,18 +49,6 @@ def read_examples(page: Path, ports: dict[str, str]) -> list[Example]:
     return examples
 
 
-def free_ports() -> dict[str, str]:
-    """Chooses ports below the range of outgoing connections, so that none is taken meanwhile."""
-    found: list[str] = []
-    for port in range(20000 + os.getpid() % 4000, 30000):
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("127.0.0.1", port))
-            found.append(str(port))
-        if len(found) == 8:
-            break
-    return {str(4001 + offset): port for offset, port in enumerate(found)}
-
-
 def matches(expected: str, output: str) -> bool:
     parts = ("".join(part.split()) for part in expected.split("..."))
     return re.fullmatch(".*".join(map(re.escape, parts)), "".join(output.split())) is not None
@@ -85,7 +75,7 @@ def main() -> int:
     parser.add_argument("--bin", type=Path, default=ROOT / "build/release/bin")
     parser.add_argument("page", nargs="+", type=Path)
     options = parser.parse_args()
-    ports = free_ports()
+    ports = {str(port): str(free_port()) for port in range(4001, 4009)}
     examples = [example for page in options.page for example in read_examples(page, ports)]
     with tempfile.TemporaryDirectory(prefix="lockstep-docs.", ignore_cleanup_errors=True) as name:
         scratch = Path(name)

@@ -55,20 +55,26 @@ wait_for() {
   done
 }
 
-# A port of the loopback interface that nobody listens on and this script has not handed out yet.
-# Below the range that the kernel gives to outgoing connections, so that none is taken in between.
-# In the variable `port` (not by $(...), which would forget what was handed out).
-declare -A ports_given=()
+# pick_port [COUNT]: sets `port` to the first of COUNT consecutive unused loopback ports that no other
+# test has been given. All tests of a user take their ports from one counter, so a port stays
+# reserved while its node restarts. free_port in harness.py uses the same range and the same file.
+# The range is below that of outgoing connections.
 pick_port() {
-  local tries
-  for ((tries = 0; tries < 200; tries++)); do
-    port=$((12000 + RANDOM % 18000))
-    [[ -z ${ports_given[$port]:-} ]] || continue
-    (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null && continue
-    ports_given[$port]=1
-    return 0
-  done
-  die "found no free loopback port"
+  local count=${1:-1} counter=/tmp/lockstep-next-port.$UID tries offset
+  {
+    flock 9
+    read -r port <&9 || true
+    [[ $port =~ ^[0-9]+$ ]] || port=$((16000 + RANDOM % 8000))
+    for ((tries = 0; tries < 200; tries++, port += count)); do
+      ((port >= 16000 && port + count <= 24000)) || port=16000
+      for ((offset = 0; offset < count; offset++)); do
+        (exec 3<>"/dev/tcp/127.0.0.1/$((port + offset))") 2>/dev/null && continue 2
+      done
+      echo $((port + count)) >"$counter"
+      return 0
+    done
+  } 9<>"$counter"
+  die "found no free loopback port from 16000 to 23999"
 }
 
 # Processes by name: pid_of[NAME]. stop_all ends, by pid, whatever is left of them; scripts call

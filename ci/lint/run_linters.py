@@ -20,7 +20,7 @@ DATA_FOLDERS = ["fuzz/corpus", "tests/data"]
 # These scripts are joined into one page and share their globals, so they cannot be checked alone.
 JOINED_SCRIPTS = "sim/run/explain/page/*.js"
 # Scripts in other folders import modules from this one.
-SHARED_MODULES = "ci/console"
+SHARED_MODULES = "ci/lib"
 LANGUAGES = {".c": "C++", ".cc": "C++", ".h": "C++", ".go": "Go", ".js": "JavaScript",
              ".py": "Python", ".sh": "shell"}
 EXEMPT_LIST = "ci/lint/exempt.txt"

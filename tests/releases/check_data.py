@@ -14,7 +14,8 @@ import tempfile
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from nodes import RELEASES, ROOT, Failure, NeedsMigrationStep, running  # noqa: E402
+from support import RELEASES, NeedsMigrationStep, request, rows, running, voters  # noqa: E402
+from harness import ROOT, Failure  # noqa: E402
 
 
 class WrongData(Failure):
@@ -35,7 +36,7 @@ def difference(expected, found):
 
 def compare_rows(nodes, queries):
     wrong = [f"{node.name}: {query['sql'][:70]}: {text}" for node in nodes for query in queries
-             if (text := difference(query["rows"], node.rows(query["sql"])))]
+             if (text := difference(query["rows"], rows(node, query["sql"])))]
     if wrong:
         raise WrongData("\n    ".join([f"{len(wrong)} results differ", *wrong[:8]]))
 
@@ -46,27 +47,27 @@ def repeat(node, write):
 
     def is_definite():
         nonlocal response
-        status, response = node.request("POST", "/db/execute", write["body"], write["headers"])
+        status, response = request(node, "POST", "/db/execute", write["body"], write["headers"])
         return status != 503 and not any(
             text in str(response) for text in ("leadership lost", "may or may not take effect"))
 
-    node.wait_until(f"gives no definite outcome for {write['body']}", is_definite)
+    node.wait_until(is_definite, f"a definite outcome of {write['body']}")
     return response
 
 
 def verify(nodes, expected):
     compare_rows(nodes, expected["queries"])
-    if text := difference(expected["voters"], nodes[0].voters()):
+    if text := difference(expected["voters"], voters(nodes[0])):
         raise Failure(f"membership: {text}")
     # A write with an idempotency key returns its first result and changes nothing. A write that
     # violated a constraint still does.
     for write in expected["repeated_writes"]:
         if text := difference(write["answer"], repeat(nodes[0], write)):
             raise Failure(f"repeating {write['body']}: {text}")
-    response = nodes[-1].request("POST", "/db/execute", ["INSERT INTO later VALUES('one more')"])
+    response = request(nodes[-1], "POST", "/db/execute", ["INSERT INTO later VALUES('one more')"])
     for node in nodes:
-        node.wait_until(f"lacks the new row, whose write returned {response}",
-                        lambda: node.rows("SELECT * FROM later") == [["one more"]])
+        node.wait_until(lambda: rows(node, "SELECT * FROM later") == [["one more"]],
+                        f"the new row, whose write returned {response}")
     compare_rows(nodes, expected["queries"])
 
 
@@ -78,7 +79,7 @@ def run_migration_step(previous, scratch, flags):
     """Starts the previous release, waits until it has applied its log, and stops it cleanly."""
     with running(previous, scratch, flags) as nodes:
         for node in nodes:
-            if code := node.terminate():
+            if code := node.stop():
                 raise Failure(f"the previous release exited with {code} after SIGTERM")
 
 

@@ -17,7 +17,8 @@ from collections import defaultdict
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from nodes import RELEASES, ROOT, TIMEOUT, Failure, running  # noqa: E402
+from support import RELEASES, request, running  # noqa: E402
+from harness import ROOT, TIMEOUT, Failure  # noqa: E402
 
 HTTP, RAFT = "127.0.0.1:24990", "127.0.0.1:24991"
 PROGRAMS = ["lockstepd", "lockstep", "lockstep-sim", "lockstep-check", "lockstep-bench",
@@ -93,8 +94,8 @@ def observe_http(node, scratch, lists):
     database = scratch / "load.sqlite"
     sqlite3.connect(database).execute("CREATE TABLE loaded(v)").connection.close()
     for method, target, body in REQUESTS:
-        status, response = node.request(method, target,
-                                        database.read_bytes() if body is DATABASE else body)
+        status, response = request(node, method, target,
+                                   database.read_bytes() if body is DATABASE else body)
         lists["routes"].add(f"{method} {target} {status}")
         if target == "/metrics":
             lists["metrics"] = set(re.findall(r"^# TYPE (\S+ \S+)", response, re.M))
@@ -133,7 +134,7 @@ def observe(binaries):
         with running(binaries, Path(scratch), {"node": flags}) as (node,):
             observe_http(node, Path(scratch), lists)
             observe_commands(binaries, Path(scratch), lists)
-            lists["exit-codes"].add(f"{node.terminate()} lockstepd, on SIGTERM")
+            lists["exit-codes"].add(f"{node.stop()} lockstepd, on SIGTERM")
     return lists
 
 

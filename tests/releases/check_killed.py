@@ -15,29 +15,25 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 from check_data import run_migration_step  # noqa: E402
-from nodes import ROOT, Failure, NeedsMigrationStep, running  # noqa: E402
+from support import NeedsMigrationStep, request, rows, running  # noqa: E402
+from harness import ROOT, Failure, free_address  # noqa: E402
 
-FIRST_PORT = 24870
 WRITERS = 8
 
 
 def cluster_flags(size):
-    flags = {}
-    for number in range(size):
-        port = FIRST_PORT + 2 * number
-        flags[f"n{number}"] = ["-node-id", f"n{number}", "-http-addr", f"127.0.0.1:{port}",
-                               "-raft-addr", f"127.0.0.1:{port + 1}"]
-        if number > 0:
-            flags[f"n{number}"] += ["-join", f"127.0.0.1:{FIRST_PORT + 1}"]
-    return flags
+    rafts = [free_address() for _ in range(size)]
+    return {f"n{number}": ["-http-addr", free_address(), "-raft-addr", raft,
+                           *(["-join", rafts[0]] if number > 0 else [])]
+            for number, raft in enumerate(rafts)}
 
 
 def write_until_killed(node, ids, acknowledged):
     while True:
         row = next(ids)
         body = [["INSERT INTO t VALUES(?, hex(randomblob(40)))", row], "UPDATE total SET n = n + 1"]
-        status, response = node.request("POST", "/db/execute?transaction", body)
-        if status is None:
+        status, response = request(node, "POST", "/db/execute?transaction", body)
+        if status == 0:
             return
         if status == 200 and "error" not in str(response):
             acknowledged.add(row)
@@ -47,8 +43,8 @@ def kill_under_load(previous, scratch, flags, seconds):
     """Returns the ids of the acknowledged rows."""
     acknowledged = set()
     with running(previous, scratch, flags) as nodes:
-        nodes[0].request("POST", "/db/execute", ["CREATE TABLE t(id INTEGER PRIMARY KEY, v UNIQUE)",
-                                                 "CREATE TABLE total AS SELECT 0 AS n"])
+        nodes[0].execute("CREATE TABLE t(id INTEGER PRIMARY KEY, v UNIQUE)",
+                         "CREATE TABLE total AS SELECT 0 AS n")
         ids = itertools.count(1)
         writers = [threading.Thread(target=write_until_killed,
                                     args=(nodes[number % len(nodes)], ids, acknowledged))
@@ -65,13 +61,13 @@ def kill_under_load(previous, scratch, flags, seconds):
 
 def verify(binaries, scratch, flags, acknowledged):
     with running(binaries, scratch, flags) as nodes:
-        rows = nodes[0].rows("SELECT * FROM t", "linearizable")
-        if lost := acknowledged - {row[0] for row in rows}:
+        first = rows(nodes[0], "SELECT * FROM t", "linearizable")
+        if lost := acknowledged - {row[0] for row in first}:
             raise Failure(f"{len(lost)} acknowledged rows are lost")
         for node in nodes:
-            if node.rows("SELECT * FROM t", "none") != rows:
+            if rows(node, "SELECT * FROM t", "none") != first:
                 raise Failure(f"{node.name} has other rows than {nodes[0].name}")
-            if node.rows("SELECT n FROM total", "none") != [[len(rows)]]:
+            if rows(node, "SELECT n FROM total", "none") != [[len(first)]]:
                 raise Failure(f"{node.name} has a part of a transaction")
 
 

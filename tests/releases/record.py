@@ -16,7 +16,8 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 from check_interface import observe  # noqa: E402
-from nodes import RELEASES, ROOT, Failure, catch_up, running  # noqa: E402
+from support import RELEASES, catch_up, request, rows, running, voters  # noqa: E402
+from harness import ROOT, Failure  # noqa: E402
 
 SCHEMA = [
     "CREATE TABLE people(id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT, score REAL, photo BLOB)",
@@ -74,7 +75,7 @@ def flags_of(count):
 
 def write(node, body, headers=None, succeeds=True):
     """Sends a write and returns it with its response, in the form of expected.json."""
-    status, response = node.request("POST", "/db/execute", body, headers)
+    status, response = request(node, "POST", "/db/execute", body, headers)
     if status != 200 or ('"error"' not in json.dumps(response)) != succeeds:
         raise Failure(f"{body} returned {status} {response}")
     return {"headers": headers or {}, "body": body, "answer": response}
@@ -90,7 +91,7 @@ def run_workload(nodes):
                               {"Idempotency-Key": f"key-{step}"}))
         # Node 1 takes its snapshot after step 10, node 2 after step 20, and node 3 takes none.
         for number, node in enumerate(nodes[:2], start=1):
-            if step == 10 * number and node.request("POST", "/snapshot")[0] != 200:
+            if step == 10 * number and request(node, "POST", "/snapshot")[0] != 200:
                 raise Failure(f"{node.name} took no snapshot")
     orphan = write(nodes[0], ["INSERT INTO pets VALUES(99999, 'stray')"], succeeds=False)
     return [*repeated[::7], orphan]
@@ -102,13 +103,13 @@ def record_fixture(binaries, commit, target, count, graceful):
         with running(binaries, Path(scratch), flags) as nodes:
             repeated = run_workload(nodes)
             catch_up(nodes)
-            queries = [{"sql": sql, "rows": nodes[0].rows(sql)} for sql in QUERIES]
+            queries = [{"sql": sql, "rows": rows(nodes[0], sql)} for sql in QUERIES]
             for query in queries:
                 if not query["rows"] or not isinstance(query["rows"], list):
                     raise Failure(f"{query['sql']} returned {query['rows']}")
-            expected = {"written_by": commit, "flags": flags, "voters": nodes[0].voters(),
+            expected = {"written_by": commit, "flags": flags, "voters": voters(nodes[0]),
                         "repeated_writes": repeated, "queries": queries}
-            if graceful and any(node.terminate() != 0 for node in nodes):
+            if graceful and any(node.stop() != 0 for node in nodes):
                 raise Failure("a node did not exit with code 0 on SIGTERM")
         target.mkdir()
         (target / "expected.json").write_text(json.dumps(expected) + "\n")

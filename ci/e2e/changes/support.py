@@ -1,28 +1,23 @@
 """Three real nodes, a reader of their change feed and a webhook, for the tests in this folder."""
-import base64
-import http.client
 import json
 import sys
 import tempfile
 import threading
 import unittest
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
-ROOT = Path(__file__).resolve().parents[3]
-BIN = Path(sys.argv.pop(1)) if len(sys.argv) > 1 else ROOT / "build/release/bin"
-sys.path.append(str(ROOT / "ci/console"))
-from nodes import PASSWORD, Nodes, wait_until  # noqa: E402
+sys.path.append(str(Path(__file__).resolve().parents[2] / "lib"))
+import harness  # noqa: E402
+from harness import ADMIN, BIN, PASSWORD, Json, wait_until  # noqa: E402
 
-Json = dict[str, Any]
+READER = {"username": "reader", "password": PASSWORD, "perms": ["query"]}
 NUMBERS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)"
 __all__ = ["BIN", "NUMBERS", "Cluster", "Webhook", "wait_until"]
 
 
-class Cluster(Nodes):
+class Cluster(harness.Cluster):
     """`config` is the value of -cdc-config, or the content of its file."""
 
     def __init__(self, cleanup: unittest.TestCase, config: str | Json) -> None:
@@ -30,35 +25,21 @@ class Cluster(Nodes):
         if isinstance(config, dict):
             (folder / "cdc.json").write_text(json.dumps(config), encoding="utf-8-sig")
             config = str(folder / "cdc.json")
-        super().__init__(BIN / "lockstepd", folder, f"-cdc-config={config}")
+        super().__init__(folder, f"-cdc-config={config}", users=[ADMIN, READER])
         cleanup.addCleanup(self.kill)
-        self.start(1, 2, 3)
+        self.start()
 
     def write(self, *statements: object, parameters: str = "") -> int:
         """Returns the log index. The statements may fail."""
         status, body = self.request(
-            min(self.processes), f"/db/execute?raft_index&{parameters}", statements
+            min(self.running()), f"/db/execute?raft_index&{parameters}", statements
         )
         assert status == 200 and "raft_index" in body, body
         return int(json.loads(body)["raft_index"])
 
-    @contextmanager
-    def open(
-        self, node: int, path: str, body: bytes | None = None, headers: dict[str, str] | None = None
-    ) -> Iterator[http.client.HTTPResponse]:
-        login = base64.b64encode(f"admin:{PASSWORD}".encode()).decode()
-        with closing(http.client.HTTPConnection(self.http[node], timeout=60)) as connection:
-            connection.request(
-                "GET" if body is None else "POST",
-                path,
-                body,
-                {"Authorization": f"Basic {login}", **(headers or {})},
-            )
-            yield connection.getresponse()
-
     def feed(self, since: int, parameters: str = "", node: int = 0) -> tuple[int, str]:
         """Reads all that was committed before the call."""
-        node = node or max(self.processes)
+        node = node or max(self.running())
         wait_until(
             lambda: "values" in self.request(node, "/db/query?level=linearizable", ["SELECT 1"])[1],
             "the node to be current",
@@ -75,9 +56,6 @@ class Cluster(Nodes):
 
     def status(self, node: int = 0) -> Any:
         return json.loads(self.request(node or self.leader(), "/status?key=cdc")[1])
-
-    def logs(self) -> str:
-        return "".join(path.read_text() for path in self.folder.glob("*.log"))
 
 
 class Webhook:
