@@ -72,7 +72,8 @@ Response preflight_response(const HandlerOptions& options) {
   Response response = empty_response(200);
   if (options.http_allow_origin.empty()) return response;
   response.headers.emplace_back("Access-Control-Allow-Methods", "DELETE");
-  response.headers.emplace_back("Access-Control-Allow-Headers", "Idempotency-Key, X-Request-Id");
+  response.headers.emplace_back("Access-Control-Allow-Headers",
+                                "Authorization, Idempotency-Key, Last-Event-ID, X-Request-Id");
   return response;
 }
 

@@ -31,7 +31,8 @@ TEST_F(HandlerTest, a_preflight_allows_every_method_and_header_that_the_api_uses
     for (const auto& [name, value] : headers)
       if (name.starts_with("Access-Control-Allow-")) allowed += value + "; ";
   EXPECT_EQ(allowed,
-            "OPTIONS, GET, POST; Content-Type; *; DELETE; Idempotency-Key, X-Request-Id; ");
+            "OPTIONS, GET, POST; Content-Type; *; DELETE; "
+            "Authorization, Idempotency-Key, Last-Event-ID, X-Request-Id; ");
   EXPECT_TRUE(header_of(get("/status"), "Access-Control-Expose-Headers").contains("X-Request-Id"));
 }
 
