@@ -75,6 +75,30 @@ TEST_F(LostBlocks, a_lone_node_does_not_forget_its_last_batch_in_silence) {
   EXPECT_NE(opened.error().text.find("seek=2 "), std::string::npos) << opened.error().text;
 }
 
+// The log has lost its membership entry, so only the snapshot knows whether there are other voters.
+// Found by seed 920004113.
+TEST_F(LostBlocks, a_snapshot_says_whether_a_node_is_alone_when_the_log_cannot) {
+  for (const bool is_alone : {false, true}) {
+    Bench bench;
+    raft::Membership members = membership_of(1);
+    if (!is_alone) members.put({NodeId{"n2"}, "host:2", true});
+    const std::string encoded = raft::encode(members);
+    bench.write(appending({{Term{1}, LogIndex{1}, raft::EntryKind::config, Blob(encoded)}}));
+    bench.batch(1, 1);
+    bench.batch(1, 1);
+    bench.close();
+    bench.restore();
+    bench.disk().flip_bit(segment_name(1), kBlockBytes + 10, 0);
+    bench.disk().spoil(segment_name(1), 3 * kBlockBytes);
+    const auto opened =
+        bench.open(Covered{.index = LogIndex{2}, .term = Term{1}, .membership = encoded});
+    EXPECT_EQ(opened.has_value(), !is_alone) << (opened ? "" : opened.error().text);
+    if (!opened) {
+      EXPECT_TRUE(opened.error().text.contains("seek=3 ")) << opened.error().text;
+    }
+  }
+}
+
 TEST_F(LostBlocks, a_slot_of_vote_and_manifest_is_enough) {
   for (const std::uint64_t slot : {0, 4096}) {
     SimDisk disk{Rng(1)};

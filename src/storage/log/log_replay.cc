@@ -57,8 +57,12 @@ Status Replayer::finish() {
 Status Replayer::check_tail() const {
   if (!out_.tail || !std::ranges::binary_search(unreadable_, out_.tail->offset)) return {};
   const auto& recovered = out_.recovered;
-  const auto& members = recovered.memberships.empty() ? recovered.base_membership
-                                                      : recovered.memberships.back().second;
+  raft::Membership members = recovered.memberships.empty() ? recovered.base_membership
+                                                           : recovered.memberships.back().second;
+  // If the log has lost its last membership entry, the snapshot that replaces it has the members.
+  if (out_.membership_lost && recovered.memberships.empty()) {
+    TRY_ASSIGN(members, raft::decode_membership(durable_.membership));
+  }
   if (members.voter_count() > 1) return {};
   return corrupt(
       "the disk cannot read this block, which may hold the newest writes. To discard them and "
