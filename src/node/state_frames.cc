@@ -160,6 +160,7 @@ void Node::State::heed(wire::Frame& frame, bool same) {
     // Who asks is told why.
     if (!std::holds_alternative<wire::JoinAsk>(frame.body)) return;
   }
+  if (doorkeeper.is_for_successor()) return;
   std::visit(FrameVisitor{*this, frame.from, frame.reply_to, frame.cluster}, frame.body);
 }
 

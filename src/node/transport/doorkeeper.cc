@@ -41,6 +41,7 @@ std::string sender_of(const wire::Frame& frame) {
 
 std::optional<wire::Frame> Doorkeeper::admit(Result<wire::Frame> decoded, const Self& self) {
   claim_.reset();
+  is_for_successor_ = false;
   if (!decoded) {
     ++counts_.malformed;
     if (decoded.error().code == Errc::invalid) {
@@ -79,7 +80,8 @@ std::optional<wire::Frame> Doorkeeper::admit(Result<wire::Frame> decoded, const 
     say("since", sender_of(frame) + " sent a message for a newer member with node ID " +
                      self.id.value +
                      ", which joined after this node was removed; the message was dropped");
-    return std::nullopt;
+    is_for_successor_ = true;
+    return std::move(*decoded);
   }
   ++counts_.foreign;
   // Who holds nothing is called before it knows what it is called for.

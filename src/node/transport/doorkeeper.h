@@ -49,6 +49,9 @@ class Doorkeeper {
   // The frame, if it is for this node. Questions and answers of those who look for a cluster pass
   // whatever cluster they name: who gets them knows what to make of it.
   std::optional<wire::Frame> admit(Result<wire::Frame> decoded, const Self& self);
+  // Whether the frame that was just admitted is meant for a later member with this node's ID. Only
+  // its sender's address may be used: this node may have no other way to reach the cluster.
+  [[nodiscard]] bool is_for_successor() const { return is_for_successor_; }
   // Counts and names a frame that was admitted, of a node that is heeded at address `kept` alone.
   void turn_away_copy(const wire::Frame& frame, const std::string& kept);
   // Counts and names a frame that was admitted, of one that is no member any more, while another
@@ -74,6 +77,7 @@ class Doorkeeper {
   env::Env env_;
   Counts counts_;
   std::optional<Claim> claim_;
+  bool is_for_successor_ = false;
   std::map<std::string, TimePoint> said_;  // what was said when; bounded
 };
 

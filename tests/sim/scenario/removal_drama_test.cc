@@ -340,5 +340,35 @@ TEST_F(RemovalDrama, a_place_that_has_waited_does_not_follow_a_newer_one_that_is
   EXPECT_EQ(violation(), "");
 }
 
+// While n3 is down, it is removed and added again, and both of its peers move. Their messages are
+// meant for the new member, but they are n3's only source of the new addresses.
+// Found by seed 920001034.
+TEST_F(RemovalDrama, member_that_was_added_again_learns_where_its_peers_have_moved) {
+  begin(3);
+  hand_over_to(0);
+  world->crash(2, {}, std::nullopt);
+  world->change_member(2, Membership::none);
+  ASSERT_TRUE(until([&] { return core(0).membership().find(id(2)) == nullptr; }));
+  world->change_member(2, Membership::learner);
+  ASSERT_TRUE(until([&] { return core(0).membership().find(id(2)) != nullptr; }));
+  for (const std::size_t peer : {std::size_t{1}, std::size_t{0}}) {
+    world->move_machine(peer, milliseconds(50));
+    const auto is_recorded = [&] {
+      const auto leader = world->leader();
+      return leader && core(*leader).membership_index() <= core(*leader).commit() &&
+             core(*leader).membership().find(id(peer))->address ==
+                 world->machine(peer).raft_address();
+    };
+    ASSERT_TRUE(until(is_recorded, seconds(30))) << world->progress_text();
+  }
+  world->on_start = [](std::size_t, node::NodeOptions& options) {
+    options.join = {"n1:4002", "n2:4002"};
+  };
+  world->start_machine(2);
+  EXPECT_TRUE(until([&] { return is_voter(2) && status(2).ready; }, seconds(30)))
+      << world->progress_text();
+  EXPECT_EQ(violation(), "");
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim
