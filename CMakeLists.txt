@@ -75,8 +75,8 @@ include(deps/notices.cmake)
 include(ci/packaging/install.cmake)
 
 # Most of a file's time goes into headers and their templates, so a batch takes a third of what its files take one by
-# one. The price: private names must differ within a folder. The preset `clang` compiles each file alone, and its
-# simulator must give the same traces (ci/sim/compare_hashes).
+# one. The price: private names must differ within a folder. The preset `clang` compiles each file alone, which
+# finds missing includes (ci/lint/check_includes.py).
 set(CMAKE_UNITY_BUILD ${LOCKSTEP_UNITY})
 # Makes one unity batch of each source folder of `target`, so that a new file cannot move a file of another folder
 # into a batch where its private names clash.
@@ -102,27 +102,28 @@ set_source_files_properties(src/host/os/hardware.cc src/api/routes.cc
 
 # One library per folder and floor. Each exists twice: as it runs in production, and for simulation with the
 # switchable bugs and rare-path points compiled in (suffix _sim). See docs/internals/architecture.md.
+# With the address sanitizer only the second one is compiled, and the server links with it too.
 function(lockstep_room name)
-  cmake_parse_arguments(ROOM "" "" "BELOW;LINK" ${ARGN})
+  cmake_parse_arguments(ROOM "" "" "BELOW;LINK;PRIVATE_LINK;PRIVATE_DEFINE;GENERATED" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${name}/*.cc)
-  foreach(flavour "" "_sim")
+  foreach(flavour "_sim" "")
     set(target lockstep_${name}${flavour})
-    if(sources)
-      add_library(${target} STATIC EXCLUDE_FROM_ALL ${sources})
-      lockstep_batch_by_folder(${target})
-      set(scope PUBLIC)
-    else()
-      add_library(${target} INTERFACE)
-      set(scope INTERFACE)
+    if(flavour STREQUAL "" AND LOCKSTEP_TESTS AND LOCKSTEP_SANITIZE MATCHES "address")
+      add_library(${target} ALIAS ${target}_sim)
+      continue()
     endif()
-    target_include_directories(${target} ${scope} ${CMAKE_SOURCE_DIR}/src)
+    add_library(${target} STATIC EXCLUDE_FROM_ALL ${sources})
+    lockstep_batch_by_folder(${target})
+    target_sources(${target} PRIVATE ${ROOM_GENERATED})
+    target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR}/src)
+    target_compile_definitions(${target} PRIVATE ${ROOM_PRIVATE_DEFINE})
     if(flavour STREQUAL "_sim")
-      target_compile_definitions(${target} ${scope} LOCKSTEP_SIMULATION)
+      target_compile_definitions(${target} PUBLIC LOCKSTEP_SIMULATION)
     endif()
     foreach(below ${ROOM_BELOW})
-      target_link_libraries(${target} ${scope} lockstep_${below}${flavour})
+      target_link_libraries(${target} PUBLIC lockstep_${below}${flavour})
     endforeach()
-    target_link_libraries(${target} ${scope} ${ROOM_LINK})
+    target_link_libraries(${target} PUBLIC ${ROOM_LINK} PRIVATE ${ROOM_PRIVATE_LINK})
   endforeach()
 endfunction()
 
@@ -134,20 +135,14 @@ add_custom_target(lockstep_version_values BYPRODUCTS ${version_values} VERBATIM
 add_library(lockstep_version STATIC ${version_values})
 add_dependencies(lockstep_version lockstep_version_values)
 
-lockstep_room(base LINK lockstep_xxhash ${FMT} lockstep_version)
-foreach(library lockstep_base lockstep_base_sim)
-  target_link_libraries(${library} PRIVATE Boost::program_options)
-endforeach()
+lockstep_room(base LINK lockstep_xxhash ${FMT} lockstep_version PRIVATE_LINK Boost::program_options)
 lockstep_room(env BELOW base)
 lockstep_room(raft BELOW base)
 lockstep_room(wire BELOW raft base LINK ${ZSTD})
 lockstep_room(storage BELOW raft env base)
-lockstep_room(sql BELOW storage wire raft env base)
-foreach(library lockstep_sql lockstep_sql_sim)
-  target_link_libraries(${library} PRIVATE lockstep_sqlite3)
-  # sqlite3.h declares the pre-update hook only with this macro.
-  target_compile_definitions(${library} PRIVATE SQLITE_ENABLE_PREUPDATE_HOOK)
-endforeach()
+# sqlite3.h declares the pre-update hook only with this macro.
+lockstep_room(sql BELOW storage wire raft env base PRIVATE_LINK lockstep_sqlite3
+              PRIVATE_DEFINE SQLITE_ENABLE_PREUPDATE_HOOK)
 lockstep_room(node BELOW sql storage wire raft env base)
 # The files of the web console have a library of their own, so editing one recompiles one small file.
 set(console_folder ${CMAKE_SOURCE_DIR}/src/api/console/web)
@@ -156,13 +151,12 @@ add_custom_command(OUTPUT console_files.cc DEPENDS ${console_files} ci/lib/embed
   COMMAND ${CMAKE_COMMAND} -DSOURCE=${console_folder} -DOUTPUT=${CMAKE_BINARY_DIR}/console_files.cc
           -P ${CMAKE_SOURCE_DIR}/ci/lib/embed_console.cmake)
 add_library(lockstep_console_files STATIC ${CMAKE_BINARY_DIR}/console_files.cc)
-lockstep_room(api BELOW node sql wire base LINK lockstep_console_files Boost::json ${ZLIB})
-lockstep_room(migration BELOW sql storage wire raft env base LINK Boost::json ${ZLIB})
 # What GET /licenses says.
 file(READ LICENSE own_licence)
 configure_file(src/api/admin/licenses_text.cc.in licenses_text.cc @ONLY)
-target_sources(lockstep_api PRIVATE ${CMAKE_BINARY_DIR}/licenses_text.cc)
-target_sources(lockstep_api_sim PRIVATE ${CMAKE_BINARY_DIR}/licenses_text.cc)
+lockstep_room(api BELOW node sql wire base LINK lockstep_console_files Boost::json ${ZLIB}
+              GENERATED ${CMAKE_BINARY_DIR}/licenses_text.cc)
+lockstep_room(migration BELOW sql storage wire raft env base LINK Boost::json ${ZLIB})
 
 # TLS, for programs of the real world only.
 file(GLOB tls_sources CONFIGURE_DEPENDS src/tls/*.cc)

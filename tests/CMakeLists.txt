@@ -22,13 +22,13 @@ function(lockstep_tests room)
   list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
   set_source_files_properties(${sources} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   # Their time goes into the libraries, not into their own code.
-  target_compile_options(test_${room} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Og>)
+  target_compile_options(test_${room} PRIVATE $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
   target_include_directories(test_${room} PRIVATE ${CMAKE_SOURCE_DIR})
   target_compile_definitions(test_${room} PRIVATE LOCKSTEP_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/data")
   # Properties draw the same cases each time here, so that one commit has one verdict; run by itself, a
   # test program draws others.
   gtest_discover_tests(test_${room} TEST_PREFIX ${room}. DISCOVERY_MODE PRE_TEST
-                       PROPERTIES TIMEOUT 600 ENVIRONMENT RC_PARAMS=seed=1)
+                       PROPERTIES LABELS unit TIMEOUT 600 ENVIRONMENT RC_PARAMS=seed=1)
 endfunction()
 
 lockstep_tests(base lockstep_base_sim)
