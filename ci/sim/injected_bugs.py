@@ -18,7 +18,8 @@ def simulate(*arguments: object) -> subprocess.CompletedProcess[str]:
 def saved_seeds(bugs: list[str]) -> dict[str, int]:
     """Returns the seed that exposes each of these bugs, or each bug that has one."""
     lines = (ROOT / "ci/sim/bug_seeds.txt").read_text().splitlines()
-    seeds = {line.split()[0]: int(line.split()[1]) for line in lines if line and line[0] != "#"}
+    finders = [line.split() for line in lines if line and line[0] != "#"]
+    seeds = {bug: int(finder) for bug, finder in finders if finder.isdigit()}
     for bug in bugs:
         if bug not in seeds:
             sys.exit(f"ci/sim/bug_seeds.txt has no seed for {bug}; run ci/teeth --record {bug}")
