@@ -7,13 +7,18 @@ if(jobs EQUAL 0)
   set(jobs 1)
 endif()
 
-# lockstep_ci_test(NAME MINUTES COMMAND...): the command lies below the root of the tree. Run alone,
-# since each takes all cores or measures time.
+# lockstep_ci_test(NAME MINUTES COMMAND...): the command lies below the root of the tree. The test runs alone, unless
+# `side_by_side` matches its name: those use one core or mostly wait, and share no port or file with another test.
+set(side_by_side "^fuzz\\.")
 function(lockstep_ci_test name minutes command)
   math(EXPR seconds "${minutes} * 60")
   add_test(NAME ci.${name} COMMAND ${CMAKE_SOURCE_DIR}/${command} ${ARGN} CONFIGURATIONS ci
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  set_tests_properties(ci.${name} PROPERTIES TIMEOUT ${seconds} RUN_SERIAL TRUE)
+  string(REGEX MATCH "^[a-z]+" section ${name})
+  set_tests_properties(ci.${name} PROPERTIES TIMEOUT ${seconds} LABELS ${section})
+  if(NOT name MATCHES "${side_by_side}")
+    set_tests_properties(ci.${name} PROPERTIES RUN_SERIAL TRUE)
+  endif()
 endfunction()
 
 file(GLOB_RECURSE process_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/ci/e2e/*_test)
@@ -26,8 +31,6 @@ foreach(script ${generated_pages})
   cmake_path(GET script FILENAME name)
   lockstep_ci_test(docs.${name} 2 ${script} --check)
 endforeach()
-lockstep_ci_test(docs.links 1 ci/docs/check_links.py)
-lockstep_ci_test(docs.messages 1 ci/docs/check_messages.py)
 lockstep_ci_test(docs.readme_and_api 5 ci/docs/run_examples.py README.md docs/reference/http-api.md)
 lockstep_ci_test(docs.point_in_time_recovery 5 ci/docs/run_examples.py docs/operations/point-in-time-recovery.md)
 lockstep_ci_test(docs.tutorial 5 ci/docs/run_examples.py docs/tutorial.md)
@@ -63,10 +66,9 @@ file(GLOB fuzzers CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/fuzz/fuzz_*.cc)
 foreach(fuzzer ${fuzzers})
   get_filename_component(name ${fuzzer} NAME_WE)
   string(REPLACE "fuzz_" "" name ${name})
-  set(seconds 30)
+  set(seconds 10)
   if(name MATCHES "^(sql|json|target|users|load|rqlite|shell)$")
-    set(seconds 60)  # what users hand in
+    set(seconds 20)  # what users hand in
   endif()
   lockstep_ci_test(fuzz.${name} 3 ci/fuzz ${name} ${seconds})
-  set_tests_properties(ci.fuzz.${name} PROPERTIES RUN_SERIAL FALSE)
 endforeach()

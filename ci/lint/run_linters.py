@@ -58,15 +58,27 @@ def is_test(file: Path) -> bool:
 def batches(files: list[Path]) -> list[list[Path]]:
     """Groups C++ files by folder, because parsing library headers is most of clang-tidy's time.
 
-    The unity build already joins the files of a library, so their names do not collide. Tests,
-    fuzz targets and files with a main function are not written to be joined.
+    The unity build already joins the files of a library and the tests, so their names do not
+    collide. Fuzz targets, test support code and files with a main function stay alone.
     """
     groups: dict[Path, list[Path]] = defaultdict(list)
     for file in files:
+        is_test_support = file.parts[0] == "tests" and not file.stem.endswith("_test")
         alone = file.suffix != ".h" and (
-            file.parts[0] in ("deps", "fuzz", "tests") or file.stem.endswith("main"))
+            file.parts[0] in ("deps", "fuzz") or is_test_support or file.stem.endswith("main"))
         groups[file if alone else file.parent].append(file)
     return [sorted(group, key=lambda file: file.suffix == ".h") for group in groups.values()]
+
+
+def write_prelude(first: Path, others: list[Path]) -> Path:
+    """Writes a header that includes `others`, giving each test its own `namespace THIS_FILE`."""
+    prelude = ROOT / DATABASE / "lint" / f"{re.sub(r'[^a-z0-9]', '_', str(first))}.h"
+    prelude.parent.mkdir(exist_ok=True)
+    name = "#undef THIS_FILE\n#define THIS_FILE file_{}\n"
+    includes = (f'{name.format(number)}#include "{file.resolve()}"\n'
+                for number, file in enumerate(others, 1))
+    prelude.write_text("".join(includes) + name.format(0))
+    return prelude
 
 
 def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
@@ -77,7 +89,7 @@ def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
             checked = "|".join(re.escape("/".join(file.parts[-2:])) for file in [first, *others])
             yield ["clang-tidy-19", "--quiet", "--config-file=.clang-tidy", "-p", DATABASE,
                    f"--extra-arg=-I{ROOT}", f"--header-filter=(^|/)({checked})$",
-                   *(f"--extra-arg=-include{file.resolve()}" for file in others), str(first)]
+                   f"--extra-arg=-include{write_prelude(first, others)}", str(first)]
     elif language == "shell":
         yield ["shellcheck", "--external-sources", *names]
     elif language == "JavaScript":
@@ -109,11 +121,15 @@ def passes(command: list[str]) -> bool:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("file", nargs="*", type=Path, help="check only these, exempt or not")
-    chosen = [Path(os.path.relpath(file, ROOT)) for file in parser.parse_args().file]
+    parser.add_argument("--only", choices=["c++", "scripts"],
+                        help="run only clang-tidy, which takes minutes, or only the other linters")
+    arguments = parser.parse_args()
+    chosen = [Path(os.path.relpath(file, ROOT)) for file in arguments.file]
     os.chdir(ROOT)
     by_language: dict[str, list[Path]] = defaultdict(list)
     for file in chosen or new_files():
-        if language := language_of(file):
+        language = language_of(file)
+        if language and arguments.only in (None, "c++" if language == "C++" else "scripts"):
             by_language[language].append(file)
     jobs = [command for item in by_language.items() for command in commands(*item)]
     with ThreadPoolExecutor(os.cpu_count()) as pool:
