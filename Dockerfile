@@ -1,12 +1,15 @@
 # Container images of Lockstep. A build always compiles the source in the build context:
 #   docker build --target server --build-arg LOCKSTEP_COMMIT=$(git rev-parse --short HEAD) -t localhost/lockstep/lockstep .
+# With --build-arg LOCKSTEP_SQLITE=FILE, it uses that sqlite-source-VERSION.tar.xz of the context and fetches no SQLite.
 # It works with BuildKit and with the legacy builder, which runs every stage that precedes its target.
 # ci/images reuses the stages server, sim and chaos, to package binaries built on the host.
 ARG BASE=debian:bookworm-slim
 
 FROM ${BASE} AS toolchain
 LABEL lockstep.stage=build
-ENV CCACHE_DIR=/ccache
+ARG LOCKSTEP_SQLITE=
+ARG LOCKSTEP_SQLITE_DEFENCES=
+ENV CCACHE_DIR=/ccache LOCKSTEP_SQLITE=${LOCKSTEP_SQLITE} LOCKSTEP_SQLITE_DEFENCES=${LOCKSTEP_SQLITE_DEFENCES}
 WORKDIR /src
 COPY ci/setup ci/sources ci/
 RUN ci/setup build

@@ -3,8 +3,19 @@ set(default auto)
 if(LOCKSTEP_STATIC OR LOCKSTEP_TESTS OR LOCKSTEP_SANITIZE)
   set(default debian)
 endif()
+# As with CC, the environment gives the defaults of a new build folder.
+if(NOT "$ENV{LOCKSTEP_SQLITE}" STREQUAL "")
+  set(default "$ENV{LOCKSTEP_SQLITE}")
+endif()
 set(LOCKSTEP_SQLITE ${default} CACHE STRING "system (the installed library), debian (the source that ci/sources \
-fetches), auto (system if it is suitable, otherwise debian), or a folder with sqlite3.c and sqlite3.h")
+fetches), auto (system if it is suitable, otherwise debian), or a folder or an archive with sqlite3.c and sqlite3.h")
+set(default ON)
+if(NOT "$ENV{LOCKSTEP_SQLITE_DEFENCES}" STREQUAL "")
+  set(default "$ENV{LOCKSTEP_SQLITE_DEFENCES}")
+endif()
+option(LOCKSTEP_SQLITE_DEFENCES "Use the internals of a compiled-in SQLite to bound hostile SQL" ${default})
+# ci/package keeps the source in this folder with the release. It is empty for the installed library.
+set(LOCKSTEP_SQLITE_FOLDER "" CACHE INTERNAL "")
 set(oldest_sqlite 3.46.1)
 
 # Sets `problem` to the reason why the installed library cannot be used, or to nothing.
@@ -26,6 +37,34 @@ function(lockstep_check_system_sqlite)
     endif()
   endif()
   set(problem "${problem}" PARENT_SCOPE)
+endfunction()
+
+# Unpacks an archive into the build folder, once for each content, and sets `folder` to the place of its sqlite3.c.
+function(lockstep_unpack_sqlite archive)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${archive})
+  file(SHA256 ${archive} hash)
+  string(SUBSTRING ${hash} 0 16 hash)
+  set(unpacked ${CMAKE_CURRENT_BINARY_DIR}/sqlite-${hash})
+  if(NOT EXISTS ${unpacked})
+    file(REMOVE_RECURSE ${unpacked}.part)
+    file(MAKE_DIRECTORY ${unpacked}.part)
+    execute_process(COMMAND ${CMAKE_COMMAND} -E tar xf ${archive} --touch WORKING_DIRECTORY ${unpacked}.part
+                    RESULT_VARIABLE failed ERROR_VARIABLE errors)
+    # The exit code is 0 for a truncated archive.
+    if(failed OR errors MATCHES "error")
+      message(FATAL_ERROR "LOCKSTEP_SQLITE is the file ${archive}, which could not be unpacked. Give an archive such as "
+                          "sqlite-source-VERSION.tar.xz, or a folder with sqlite3.c and sqlite3.h.\n${errors}")
+    endif()
+    file(RENAME ${unpacked}.part ${unpacked})
+  endif()
+  file(GLOB source ${unpacked}/sqlite3.c ${unpacked}/*/sqlite3.c)
+  list(LENGTH source count)
+  if(NOT count EQUAL 1)
+    message(FATAL_ERROR "LOCKSTEP_SQLITE is the archive ${archive}, which does not hold exactly one sqlite3.c. Give the "
+                        "sqlite-source-VERSION.tar.xz of a release.")
+  endif()
+  cmake_path(GET source PARENT_PATH folder)
+  set(folder ${folder} PARENT_SCOPE)
 endfunction()
 
 set(choice ${LOCKSTEP_SQLITE})
@@ -56,7 +95,8 @@ endif()
 if(choice STREQUAL "debian")
   execute_process(COMMAND ${CMAKE_SOURCE_DIR}/ci/sources --where OUTPUT_VARIABLE folder RESULT_VARIABLE missing)
   if(missing)
-    execute_process(COMMAND ${CMAKE_SOURCE_DIR}/ci/sources RESULT_VARIABLE failed)
+    execute_process(COMMAND ${CMAKE_COMMAND} -E env --unset=LOCKSTEP_SQLITE ${CMAKE_SOURCE_DIR}/ci/sources
+                    RESULT_VARIABLE failed)
     if(failed)
       message(FATAL_ERROR "The source of SQLite could not be fetched (see above). Install SQLite ${oldest_sqlite} or "
                           "later, or pass -DLOCKSTEP_SQLITE=FOLDER, where FOLDER holds sqlite3.c and sqlite3.h.")
@@ -64,9 +104,12 @@ if(choice STREQUAL "debian")
   endif()
 else()
   cmake_path(ABSOLUTE_PATH LOCKSTEP_SQLITE BASE_DIRECTORY ${CMAKE_SOURCE_DIR} OUTPUT_VARIABLE folder)
+  if(EXISTS ${folder} AND NOT IS_DIRECTORY ${folder})
+    lockstep_unpack_sqlite(${folder})
+  endif()
   if(NOT EXISTS ${folder}/sqlite3.c OR NOT EXISTS ${folder}/sqlite3.h)
-    message(FATAL_ERROR "LOCKSTEP_SQLITE must be auto, debian, system, or a folder with sqlite3.c and sqlite3.h. "
-                        "It is ${LOCKSTEP_SQLITE}.")
+    message(FATAL_ERROR "LOCKSTEP_SQLITE must be auto, debian, system, or a folder or an archive with sqlite3.c and "
+                        "sqlite3.h. It is ${LOCKSTEP_SQLITE}.")
   endif()
 endif()
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
@@ -77,6 +120,7 @@ if(NOT sqlite_version VERSION_GREATER_EQUAL oldest_sqlite)
   message(FATAL_ERROR "${folder} has SQLite ${sqlite_version}, and Lockstep needs ${oldest_sqlite} or later.")
 endif()
 message(STATUS "SQLite: using the source in ${folder} (${sqlite_version})")
+set(LOCKSTEP_SQLITE_FOLDER ${folder} CACHE INTERNAL "")
 set(package local)
 if(EXISTS ${folder}/debian_version)
   file(STRINGS ${folder}/debian_version package)
@@ -137,25 +181,30 @@ else()
                   "will not accept ORDER BY or LIMIT.")
 endif()
 
-# A later SQLite may rename what the shim uses. The build must not fail for that.
+# A later SQLite may rename what the shim uses. This check finds that early, and says what the user can do.
 file(SHA256 ${folder}/sqlite3.c source_hash)
 file(SHA256 ${CMAKE_CURRENT_SOURCE_DIR}/shim_internal.c shim_hash)
-if(NOT LOCKSTEP_SHIM_CHECKED STREQUAL "${source_hash}${shim_hash}")
+if(LOCKSTEP_SQLITE_DEFENCES AND NOT LOCKSTEP_SHIM_COMPILES STREQUAL "${source_hash}${shim_hash}")
   list(TRANSFORM options PREPEND -D OUTPUT_VARIABLE definitions)
   execute_process(COMMAND ${CMAKE_C_COMPILER} -fsyntax-only -Werror=implicit-function-declaration -Werror=int-conversion
                           -Werror=incompatible-pointer-types ${definitions} -isystem ${folder}
                           ${CMAKE_CURRENT_SOURCE_DIR}/shim_internal.c
                   RESULT_VARIABLE failed ERROR_FILE ${CMAKE_CURRENT_BINARY_DIR}/shim_check.log)
-  set(LOCKSTEP_SHIM_FAILED "${failed}" CACHE INTERNAL "")
-  set(LOCKSTEP_SHIM_CHECKED "${source_hash}${shim_hash}" CACHE INTERNAL "")
+  if(failed)
+    message(FATAL_ERROR "deps/shim_internal.c, which holds defences against hostile SQL, does not compile with SQLite "
+                        "${sqlite_version} (see ${CMAKE_CURRENT_BINARY_DIR}/shim_check.log). Pass the source that was "
+                        "kept with a release as -DLOCKSTEP_SQLITE=sqlite-source-VERSION.tar.xz. If all clients are "
+                        "trusted, you can build without these defences with -DLOCKSTEP_SQLITE_DEFENCES=OFF. Both can "
+                        "also be set as environment variables of ci/build and ci/package.")
+  endif()
+  set(LOCKSTEP_SHIM_COMPILES "${source_hash}${shim_hash}" CACHE INTERNAL "")
 endif()
-if(LOCKSTEP_SHIM_FAILED)
-  message(WARNING "deps/shim_internal.c does not compile with SQLite ${sqlite_version} (see "
-                  "${CMAKE_CURRENT_BINARY_DIR}/shim_check.log). Using only SQLite's public API instead, with fewer "
-                  "defences against hostile SQL: see deps/include/sqlite3_shim.h.")
-  add_library(lockstep_sqlite3 STATIC ${folder}/sqlite3.c shim_public.c)
-else()
+if(LOCKSTEP_SQLITE_DEFENCES)
   add_library(lockstep_sqlite3 STATIC shim_internal.c)
+else()
+  message(STATUS "SQLite: using only its public API, with fewer defences against hostile SQL "
+                 "(LOCKSTEP_SQLITE_DEFENCES is off)")
+  add_library(lockstep_sqlite3 STATIC ${folder}/sqlite3.c shim_public.c)
 endif()
 target_include_directories(lockstep_sqlite3 SYSTEM PUBLIC ${folder} INTERFACE ${CMAKE_CURRENT_SOURCE_DIR}/include)
 # Without contraction, a product and a sum are rounded alike on every processor.

@@ -10,10 +10,14 @@ die() {
 }
 
 # build_preset PRESET [-DOPTION...] TARGET...: configures and builds. The target `programs` stands
-# for every program, `all` for the tests as well.
+# for every program, `all` for the tests as well. The variables LOCKSTEP_SQLITE and
+# LOCKSTEP_SQLITE_DEFENCES set the CMake options of the same names, which the build folder keeps.
 build_preset() {
-  local preset=$1 options=() targets=() target
+  local preset=$1 options=() targets=() target name
   shift
+  for name in LOCKSTEP_SQLITE LOCKSTEP_SQLITE_DEFENCES; do
+    [[ -z ${!name:-} ]] || options+=("-D$name=${!name}")
+  done
   while [[ ${1:-} == -D* ]]; do
     options+=("$1")
     shift
@@ -36,6 +40,9 @@ build_preset() {
 programs_of() {
   ninja -C "$1" -t targets all | sed -n 's|^\(bin/lockstep[a-z-]*\): CXX_EXECUTABLE_LINKER.*|\1|p'
 }
+
+# cached_option FOLDER NAME: the value of a CMake variable in a build folder, or nothing.
+cached_option() { sed -n "s/^$2:[A-Z]*=//p" "$1/CMakeCache.txt" 2>/dev/null || true; }
 
 log_file() {
   mkdir -p build/logs
