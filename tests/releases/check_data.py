@@ -2,20 +2,31 @@
 """Checks that the data directories written by earlier releases open whole.
 
 A fixture is whole if every node returns the rows that the release returned, both before and after
-one more write. A `*-killed-edges` fixture may instead ask for the migration step, without changing
-its files; with --previous the step is then carried out.
+one more write, and if its idempotency keys, change feed, delivery mark and archive still hold.
+A `*-killed-edges` fixture may instead ask for the migration step, without changing its files; with
+--previous the step is then carried out.
 The exit code is 1 if a fixture has an unexpected outcome.
 """
 import argparse
 import json
+import sqlite3
 import sys
 import tarfile
 import tempfile
+import threading
+from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from support import RELEASES, NeedsMigrationStep, request, rows, running, voters  # noqa: E402
-from harness import ROOT, Failure  # noqa: E402
+from support import (  # noqa: E402
+    RELEASES, NeedsMigrationStep, feed_at, request, restore, rows, running, sha256, voters)
+from harness import BIN, Failure  # noqa: E402
+
+NEW_ROW = "one more"
+# Several fixtures are checked at once, unless they need the same address.
+ADDRESS_LOCKS = defaultdict(threading.Lock)
 
 
 class WrongData(Failure):
@@ -41,13 +52,60 @@ def compare_rows(nodes, queries):
         raise WrongData("\n    ".join([f"{len(wrong)} results differ", *wrong[:8]]))
 
 
+def compare_feeds(nodes, feeds, later_events):
+    """An event may have more keys than the release gave it."""
+    for node in nodes:
+        for feed in feeds:
+            expected = feed.get("status") or feed["events"] + later_events
+            found = feed_at(node, feed["position"])
+            if isinstance(expected, list) and isinstance(found, list):
+                for old, new in zip(expected, found):
+                    for key in new.keys() - old.keys():
+                        del new[key]
+            if text := difference(expected, found):
+                raise WrongData(f"{node.name}: the feed at {feed['position']}: {text}")
+
+
+def compare_restores(binaries, scratch, restores):
+    """A restore without a checksum must be refused."""
+    for expected in restores:
+        file, output = restore(binaries, scratch, expected["arguments"])
+        if (sha256(file.read_bytes()) if file else None) != expected["sha256"]:
+            raise WrongData(f"restore {' '.join(expected['arguments'])} should give "
+                            f"{expected['about']}, but printed: {output}")
+
+
+def compare_delivery(nodes, expected):
+    """With the endpoint "stdout", the new row must be the first and only change delivered."""
+    if "cdc.highwater_mark" not in expected.get("status", {}):
+        return
+
+    def delivered():
+        lines = [line for node in nodes for line in node.output().split("\n")[:-1]]
+        return [event.get("after") for line in lines if '"payload"' in line
+                for commit in json.loads(line)["payload"] for event in commit["events"]]
+
+    nodes[0].wait_until(lambda: {"note": NEW_ROW} in delivered(), "the delivery of the new row")
+    if any(row != {"note": NEW_ROW} for row in delivered()):
+        raise WrongData("changes from before the delivery mark were delivered again")
+
+
+def archive_has_new_row(binaries, scratch, cluster_id):
+    file, _ = restore(binaries, scratch, ["--latest", "--history", cluster_id])
+    if not file:
+        return False
+    with closing(sqlite3.connect(file)) as database:
+        return database.execute("SELECT * FROM later").fetchall() == [(NEW_ROW,)]
+
+
 def repeat(node, write):
     """Sends a write that is safe to repeat until the cluster gives a definite outcome."""
     response = None
 
     def is_definite():
         nonlocal response
-        status, response = request(node, "POST", "/db/execute", write["body"], write["headers"])
+        status, response = request(node, "POST", write.get("target", "/db/execute"),
+                                   write["body"], write["headers"])
         return status != 503 and not any(
             text in str(response) for text in ("leadership lost", "may or may not take effect"))
 
@@ -57,6 +115,10 @@ def repeat(node, write):
 
 def verify(nodes, expected):
     compare_rows(nodes, expected["queries"])
+    compare_feeds(nodes, expected.get("feeds", []), [])
+    for key, value in expected.get("status", {}).items():
+        nodes[0].wait_until(lambda: request(nodes[0], "GET", f"/status?key={key}")[1] == value,
+                            f"{key} to be {value}")
     if text := difference(expected["voters"], voters(nodes[0])):
         raise Failure(f"membership: {text}")
     # A write with an idempotency key returns its first result and changes nothing. A write that
@@ -64,11 +126,19 @@ def verify(nodes, expected):
     for write in expected["repeated_writes"]:
         if text := difference(write["answer"], repeat(nodes[0], write)):
             raise Failure(f"repeating {write['body']}: {text}")
-    response = request(nodes[-1], "POST", "/db/execute", ["INSERT INTO later VALUES('one more')"])
+    response = request(nodes[-1], "POST", "/db/execute", [["INSERT INTO later VALUES(?)", NEW_ROW]])
     for node in nodes:
-        node.wait_until(lambda: rows(node, "SELECT * FROM later") == [["one more"]],
+        node.wait_until(lambda: rows(node, "SELECT * FROM later") == [[NEW_ROW]],
                         f"the new row, whose write returned {response}")
     compare_rows(nodes, expected["queries"])
+    compare_feeds(nodes, expected.get("feeds", []), [{"op": "INSERT", "after": {"note": NEW_ROW}}])
+    compare_delivery(nodes, expected)
+    if "restores" in expected:
+        binaries, scratch = nodes[0].binaries, nodes[0].data.parent
+        cluster_id = expected["status"]["store.cluster_id"]
+        nodes[0].wait_until(lambda: archive_has_new_row(binaries, scratch, cluster_id),
+                            "the new row in the archive")
+        compare_restores(binaries, scratch, expected["restores"])
 
 
 def contents(folder):
@@ -91,6 +161,7 @@ def check(binaries, fixture, previous):
         with tarfile.open(fixture / "data.tar.xz") as archive:
             archive.extraction_filter = getattr(tarfile, "data_filter", None)
             archive.extractall(scratch)
+        compare_restores(binaries, scratch, expected.get("restores", []))
         before = contents(scratch)
         try:
             with running(binaries, scratch, expected["flags"]) as nodes:
@@ -110,17 +181,27 @@ def check(binaries, fixture, previous):
         return "whole after the migration step"
 
 
-def outcome(binaries, fixture, previous):
+def locks_of(fixture):
+    flags = json.loads((fixture / "expected.json").read_text())["flags"].values()
+    addresses = [each[each.index(name) + 1] for each in flags
+                 for name in ("-http-addr", "-raft-addr")]
+    return [ADDRESS_LOCKS[address] for address in sorted(addresses)]
+
+
+def outcome(binaries, fixture, previous, locks):
     """Returns whether the outcome is an allowed one, and its description."""
-    try:
-        return True, check(binaries, fixture, previous)
-    except Failure as failure:
-        return False, f"FAILED: {failure}"
+    with ExitStack() as stack:
+        for lock in locks:
+            stack.enter_context(lock)
+        try:
+            return True, check(binaries, fixture, previous)
+        except Failure as failure:
+            return False, f"FAILED: {failure}"
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--bin", type=Path, default=ROOT / "build/release/bin")
+    parser.add_argument("--bin", type=Path, default=BIN)
     parser.add_argument("--releases", type=Path, default=RELEASES)
     parser.add_argument("--previous", type=Path, metavar="DIR",
                         help="the folder with the lockstepd of RELEASE")
@@ -132,11 +213,14 @@ def main():
     if not chosen:
         parser.error(f"no fixture in {options.releases} starts with '{options.prefix}'")
     failures = 0
-    for name in chosen:
-        as_expected, text = outcome(options.bin.resolve(), fixtures[name],
-                                    options.previous and options.previous.resolve())
-        failures += not as_expected
-        print(f"{name}: {text}", flush=True)
+    with ThreadPoolExecutor(3) as pool:
+        outcomes = [pool.submit(outcome, options.bin.resolve(), fixtures[name],
+                                options.previous and options.previous.resolve(),
+                                locks_of(fixtures[name])) for name in chosen]
+        for name, future in zip(chosen, outcomes):
+            as_expected, text = future.result()
+            failures += not as_expected
+            print(f"{name}: {text}", flush=True)
     print(f"{len(chosen) - failures} of {len(chosen)} fixtures have the expected outcome")
     return 1 if failures else 0
 

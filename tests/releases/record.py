@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Records the fixtures of a new release: its data directories and its public interface.
+"""Records the fixtures of a new release: its data directories, archive, backup and interface.
 
 The fixtures go to RELEASES/COMMIT, where COMMIT is what `lockstepd -version` reports. An existing
 release is never overwritten.
@@ -12,115 +12,203 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+from check_data import WrongData, check  # noqa: E402
 from check_interface import observe  # noqa: E402
-from support import RELEASES, catch_up, request, rows, running, voters  # noqa: E402
-from harness import ROOT, Failure  # noqa: E402
+from support import (  # noqa: E402
+    RELEASES, catch_up, feed_at, restore, rows, running, sha256, voters)
+from workload import QUERIES, large_write, run_workload  # noqa: E402
+from harness import BIN, Failure  # noqa: E402
+from hrana import Stream  # noqa: E402
 
-SCHEMA = [
-    "CREATE TABLE people(id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT, score REAL, photo BLOB)",
-    "CREATE INDEX by_score ON people(round(score, 2))",
-    "CREATE TABLE pets(owner REFERENCES people ON DELETE CASCADE, name)",
-    "CREATE TABLE journal(person, at, token)",
-    "CREATE TRIGGER noted AFTER INSERT ON people BEGIN"
-    " INSERT INTO journal VALUES(new.id, datetime('now'), random()); END",
-    "CREATE TABLE pairs(k TEXT PRIMARY KEY, v) WITHOUT ROWID",
-    "CREATE VIRTUAL TABLE pages USING fts5(body)",
-    "CREATE VIRTUAL TABLE places USING rtree(id, x0, x1)",
-    "CREATE TABLE numbers(total, logarithm, as_text)",
-    "CREATE TABLE tokens(t)",
-    "CREATE TABLE later(note TEXT)",
-    "PRAGMA user_version = 7",
+# Retention is by the clock, so a fixture's archive and change log expire after this time.
+TEN_YEARS = "87600h"
+FEED = {"endpoint": "feed", "retention_time": TEN_YEARS}
+# Most rows of the large transaction do not fit, so this feed has a gap and loses old commits.
+SHORT_FEED = FEED | {"retention_bytes": 2**20}
+FILTERED_FEED = FEED | {"table_filter": "^(people|accounts|later)$"}
+DELIVERED_FEED = FILTERED_FEED | {"endpoint": "stdout"}
+ARCHIVE = {"type": "file", "sub": {"dir": "$SCRATCH/archive", "name": "shop"}, "interval": "50ms",
+           "retention": TEN_YEARS}
+BACKUP = {"version": 1, "type": "file", "interval": "200ms",
+          "sub": {"dir": "$SCRATCH/backup", "name": "shop.sqlite.gz"}}
+
+
+@dataclass
+class Fixture:
+    name: str
+    voters: int
+    changes: dict
+    replicas: int = 0
+
+
+# The words of a name say how the nodes end, and whether they have an archive and a backup.
+FIXTURES = [
+    Fixture("one-stopped", 1, DELIVERED_FEED),
+    Fixture("one-killed", 1, SHORT_FEED),
+    Fixture("one-killed-midway", 1, FILTERED_FEED),
+    Fixture("three-stopped", 3, FILTERED_FEED),
+    Fixture("three-killed", 3, SHORT_FEED, replicas=1),
+    Fixture("three-killed-archive", 3, FILTERED_FEED),
 ]
-QUERIES = [
-    "SELECT type, name, tbl_name, sql FROM sqlite_master"
-    " WHERE name NOT LIKE 'sqlite_lockstep%' ORDER BY name",
-    *(f"SELECT rowid, * FROM {table} ORDER BY rowid"
-      for table in ["people", "pets", "journal", "places", "numbers", "tokens", "sqlite_sequence"]),
-    "SELECT * FROM pairs ORDER BY k",
-    "SELECT rowid, body FROM pages('step') ORDER BY rowid",
-    "SELECT * FROM sqlite_stat1 ORDER BY tbl, idx",
-    "PRAGMA user_version",
-    "PRAGMA integrity_check",
-]
-STEPS = 30
-# Name: number of nodes, and whether they stop by SIGTERM rather than SIGKILL.
-FIXTURES = {"one-stopped": (1, True), "one-killed": (1, False), "three-killed": (3, False)}
 
 
-def statements_of(step):
-    """The writes of one step. The effect of those on `numbers` depends on the SQLite version."""
-    return [
-        ["INSERT INTO people VALUES(NULL, ?, ?, randomblob(16))", f"Zoë {step}", step / 7],
-        ["INSERT INTO pets VALUES(last_insert_rowid(), ?)", f"pet {step}"],
-        ["INSERT INTO pairs VALUES(?, 1) ON CONFLICT DO UPDATE SET v = v + 1", f"k{step % 7}"],
-        ["INSERT INTO pages VALUES(?)", f"step {step} of the workload"],
-        ["INSERT INTO places VALUES(NULL, ?, ?)", step, step + 1.5],
-        "INSERT INTO numbers SELECT sum(score), log10(max(score) + 3), avg(score) || ''"
-        " FROM people",
-        ["DELETE FROM people WHERE id = ?", step - 3] if step % 5 == 0 else "ANALYZE people",
-    ]
-
-
-def flags_of(count):
+def flags_of(fixture, first_port):
     """Nodes take snapshots only on request, so that a killed node has a log tail to apply."""
-    return {f"node{n}": ["-node-id", str(n), "-http-addr", f"127.0.0.1:{24898 + 2 * n}",
-                         "-raft-addr", f"127.0.0.1:{24899 + 2 * n}", "-fk", "-raft-snap-int", "1h",
-                         "-raft-snap", "1000000", "-raft-snap-wal-size", "0",
-                         *(["-join", "127.0.0.1:24901"] if n > 1 else [])]
-            for n in range(1, count + 1)}
+    flags = {}
+    for number in range(1, fixture.voters + fixture.replicas + 1):
+        port = first_port + 2 * (number - 1)
+        flags[f"node{number}"] = [
+            "-node-id", str(number), "-http-addr", f"127.0.0.1:{port}",
+            "-raft-addr", f"127.0.0.1:{port + 1}", "-fk", "-raft-snap-int", "1h",
+            "-raft-snap", "1000000", "-raft-snap-wal-size", "0", "-cdc-config", "changes.json",
+            # The workload expects node 1 to stay the leader, also on a busy machine.
+            *(["-raft-heartbeat-timeout", "1s"] if fixture.voters > 1 else []),
+            *(["-archive", "archive.json", "-auto-backup", "backup.json"]
+              if "archive" in fixture.name else []),
+            *(["-raft-non-voter"] if number > fixture.voters else []),
+            *(["-join", f"127.0.0.1:{first_port + 1}"] if number > 1 else [])]
+    return flags
 
 
-def write(node, body, headers=None, succeeds=True):
-    """Sends a write and returns it with its response, in the form of expected.json."""
-    status, response = request(node, "POST", "/db/execute", body, headers)
-    if status != 200 or ('"error"' not in json.dumps(response)) != succeeds:
-        raise Failure(f"{body} returned {status} {response}")
-    return {"headers": headers or {}, "body": body, "answer": response}
+def record_queries(node):
+    queries = [{"sql": sql, "rows": rows(node, sql)} for sql in QUERIES]
+    for query in queries:
+        if not query["rows"] or not isinstance(query["rows"], list):
+            raise Failure(f"{query['sql']} returned {query['rows']}")
+    return queries
 
 
-def run_workload(nodes):
-    """Returns the writes that a later build must answer in the same way when they are repeated."""
-    write(nodes[0], SCHEMA)
-    repeated = []
-    for step in range(1, STEPS + 1):
-        write(nodes[0], statements_of(step))
-        repeated.append(write(nodes[0], [f"INSERT INTO tokens VALUES('once {step}')"],
-                              {"Idempotency-Key": f"key-{step}"}))
-        # Node 1 takes its snapshot after step 10, node 2 after step 20, and node 3 takes none.
-        for number, node in enumerate(nodes[:2], start=1):
-            if step == 10 * number and request(node, "POST", "/snapshot")[0] != 200:
-                raise Failure(f"{node.name} took no snapshot")
-    orphan = write(nodes[0], ["INSERT INTO pets VALUES(99999, 'stray')"], succeeds=False)
-    return [*repeated[::7], orphan]
+def record_feeds(node, points):
+    cluster_id = node.status("store.cluster_id")
+    feeds = []
+    for index in 0, points["the state before the last transfer"]:
+        position = f"cluster_id={cluster_id}&since={index}"
+        found = feed_at(node, position)
+        if found != 410 and not (isinstance(found, list) and found):
+            raise Failure(f"the feed at {position} returned {found}")
+        feeds.append({"position": position, "status" if found == 410 else "events": found})
+    return feeds
 
 
-def record_fixture(binaries, commit, target, count, graceful):
-    flags = flags_of(count)
-    with tempfile.TemporaryDirectory(prefix="lockstep-record.") as scratch:
-        with running(binaries, Path(scratch), flags) as nodes:
-            repeated = run_workload(nodes)
+def record_delivery_mark(node):
+    """Waits until the last row change has been delivered, and returns the mark."""
+    last = max(event["index"] for event in feed_at(node, "since=0") if event["op"] != "SCHEMA")
+    node.wait_until(lambda: node.status("cdc.highwater_mark") >= last, "the delivery")
+    return node.status("cdc.highwater_mark")
+
+
+def record_restores(node, points):
+    node.wait_until(lambda: node.status("archive.archived_index") >= points["the last state"],
+                    "the archive")
+    restores = [{"about": "a refusal, for a time before the first base",
+                 "arguments": ["--to-time", "2020-01-01T00:00:00Z"], "sha256": None}]
+    for about, index in points.items():
+        arguments = ["--to-index", str(index)]
+        file, output = restore(node.binaries, node.data.parent, arguments)
+        if not file:
+            raise Failure(f"cannot restore {about}: {output}")
+        restores.append({"about": about, "arguments": arguments,
+                         "sha256": sha256(file.read_bytes())})
+    return restores
+
+
+def wait_for_backup(node):
+    """The second skipped upload in a row was started after the last write."""
+    goal = node.var("uploader.num_uploads_skipped") + 2
+    node.wait_until(lambda: node.var("uploader.num_uploads_skipped") >= goal, "the backup")
+
+
+def kill_in_large_write(node, megabytes):
+    """Kills the node once the first entries of a large transaction are in its log."""
+    before = node.status("store.raft.commit_index")
+    with node.send("/db/execute", [large_write(megabytes)]):
+        # wait_until() would sleep through the whole transaction.
+        for _ in range(1_000_000):
+            if node.status("store.raft.commit_index") > before:
+                return node.kill()
+    raise node.failure("committed no entry of a large transaction")
+
+
+def write_fixture(target, scratch, names, expected):
+    target.mkdir(exist_ok=True)
+    (target / "expected.json").write_text(json.dumps(expected) + "\n")
+    with tarfile.open(target / "data.tar.xz", "w:xz", preset=1) as archive:
+        for name in names:
+            archive.add(scratch / name, arcname=name)
+
+
+def write_backup_fixture(target, scratch, source):
+    """A new node starts from the backup of the fixture `source`, and refuses its feed position."""
+    flags = source["flags"]["node1"]
+    flags = [*flags[:flags.index("-archive")], "-auto-restore", "backup.json"]
+    metadata = scratch / "backup/METADATA.json"
+    metadata.write_text(metadata.read_text().replace(str(scratch), ""))
+    write_fixture(target, scratch, ["changes.json", "backup.json", "backup"], {
+        **{key: source[key] for key in ("written_by", "repeated_writes", "queries")},
+        "flags": {"node1": flags}, "voters": {"1": True},
+        "feeds": [{"position": source["feeds"][-1]["position"], "status": 410}]})
+
+
+def record_fixture(binaries, commit, release, fixture, first_port, megabytes=0):
+    flags = flags_of(fixture, first_port)
+    files = {"changes.json": fixture.changes}
+    if "archive" in fixture.name:
+        files |= {"archive.json": ARCHIVE, "backup.json": BACKUP}
+    with tempfile.TemporaryDirectory(prefix="lockstep-record.") as name:
+        scratch = Path(name)
+        for file, content in files.items():
+            (scratch / file).write_text(json.dumps(content) + "\n")
+        with running(binaries, scratch, flags) as nodes:
+            node = nodes[0]
+            if "archive" in fixture.name:
+                node.wait_until(lambda: node.status("archive").get("last_base"), "the first base")
+            repeated, points = run_workload(nodes)
             catch_up(nodes)
-            queries = [{"sql": sql, "rows": rows(nodes[0], sql)} for sql in QUERIES]
-            for query in queries:
-                if not query["rows"] or not isinstance(query["rows"], list):
-                    raise Failure(f"{query['sql']} returned {query['rows']}")
-            expected = {"written_by": commit, "flags": flags, "voters": voters(nodes[0]),
-                        "repeated_writes": repeated, "queries": queries}
-            if graceful and any(node.stop() != 0 for node in nodes):
+            expected = {"written_by": commit, "flags": flags, "voters": voters(node),
+                        "status": {"store.cluster_id": node.status("store.cluster_id")},
+                        "repeated_writes": repeated, "queries": record_queries(node),
+                        "feeds": record_feeds(node, points)}
+            if fixture.changes["endpoint"] == "stdout":
+                expected["status"]["cdc.highwater_mark"] = record_delivery_mark(node)
+            if "archive" in fixture.name:
+                expected["restores"] = record_restores(node, points)
+                wait_for_backup(node)
+            if "midway" in fixture.name:
+                kill_in_large_write(node, megabytes)
+            elif "killed" in fixture.name:
+                Stream(node).run("BEGIN", "DELETE FROM accounts")  # This must leave nothing.
+            elif any(each.stop() != 0 for each in reversed(nodes)):
                 raise Failure("a node did not exit with code 0 on SIGTERM")
-        target.mkdir()
-        (target / "expected.json").write_text(json.dumps(expected) + "\n")
-        with tarfile.open(target / "data.tar.xz", "w:xz", preset=1) as archive:
-            for name in flags:
-                archive.add(Path(scratch) / name, arcname=name)
+        names = [*files, *flags]
+        if "archive" in fixture.name:
+            names.append("archive")
+            write_backup_fixture(release / "automatic-backup", scratch, expected)
+        write_fixture(release / fixture.name, scratch, names, expected)
 
 
-def record(binaries, commit, target):
-    for name, (count, graceful) in FIXTURES.items():
-        record_fixture(binaries, commit, target / name, count, graceful)
+def record_midway(binaries, commit, release, fixture, first_port):
+    """Tries a larger transaction if the node wrote all of it before it was killed."""
+    for megabytes in 32, 64, 128, 256:
+        record_fixture(binaries, commit, release, fixture, first_port, megabytes)
+        try:
+            return check(binaries, release / fixture.name, None)
+        except WrongData as error:
+            last_error = error
+    raise Failure(f"every interrupted transaction left rows behind: {last_error}")
+
+
+def record(binaries, commit, target, first_port):
+    with ThreadPoolExecutor(2) as pool:
+        jobs = [pool.submit(record_midway if "midway" in fixture.name else record_fixture,
+                            binaries, commit, target, fixture, first_port + 8 * number)
+                for number, fixture in enumerate(FIXTURES)]
+    for job in jobs:
+        job.result()
     (target / "surface").mkdir()
     for name, lines in observe(binaries).items():
         (target / "surface" / f"{name}.txt").write_text("\n".join([*sorted(lines), ""]))
@@ -128,8 +216,10 @@ def record(binaries, commit, target):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--bin", type=Path, default=ROOT / "build/release/bin")
+    parser.add_argument("--bin", type=Path, default=BIN)
     parser.add_argument("--releases", type=Path, default=RELEASES)
+    parser.add_argument("--first-port", type=int, default=24900,
+                        help="the first of 48 loopback ports that the fixtures will always need")
     options = parser.parse_args()
     binaries = options.bin.resolve()
     version = subprocess.check_output([binaries / "lockstepd", "-version"], text=True)
@@ -139,7 +229,7 @@ def main():
         sys.exit(f"{target} already exists. The fixtures of a release are recorded only once.")
     target.mkdir(parents=True)
     try:
-        record(binaries, commit, target)
+        record(binaries, commit, target, options.first_port)
     except BaseException:
         shutil.rmtree(target)
         raise

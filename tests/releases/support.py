@@ -1,12 +1,15 @@
-"""Runs the nodes of a release's fixture, which keep the addresses that they were recorded with."""
+"""What the release checks and the recorder share: running nodes, and reading what they store."""
 import contextlib
+import hashlib
 import json
+import subprocess
 import sys
+import tempfile
 import time
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "ci/lib"))
-from harness import Failure, Node, is_free  # noqa: E402
+from harness import TIMEOUT, Failure, Node, is_free, node_environment  # noqa: E402
 
 RELEASES = Path(__file__).resolve().parent
 MIGRATION_WAIT = 15  # seconds for which a node that asks for the step may still get a snapshot
@@ -34,8 +37,51 @@ def voters(node):
     return {member["id"]: member["voter"] for member in members}
 
 
+def sha256(data):
+    return hashlib.sha256(data).hexdigest()
+
+
+def feed_at(node, position):
+    """Returns the feed's events after a position, or the status if the position is refused.
+
+    Each event gets the index and the time of its commit. Long texts are replaced by their hashes.
+    """
+    def hash_long_texts(members):
+        return {name: sha256(value.encode()) if isinstance(value, str) and len(value) >= 1000
+                else value for name, value in members.items()}
+
+    status, text = node.request(f"/db/changes?follow=false&{position}")
+    if status != 200:
+        return status
+    events = []
+    for line in text.splitlines():
+        commit = json.loads(line, object_hook=hash_long_texts)
+        if "events" not in commit:
+            raise Failure(f"the feed of node {node.name} at {position} ended with {line}")
+        events += [{"index": commit["index"], "commit_timestamp": commit.get("commit_timestamp"),
+                    **event} for event in commit["events"]]
+    return events
+
+
+def run_program(binaries, scratch, program, *arguments):
+    """Runs it in `scratch`, which configuration files refer to as $SCRATCH."""
+    return subprocess.run([binaries / program, *arguments], cwd=scratch, text=True,
+                          env=node_environment(scratch) | {"SCRATCH": str(scratch)},
+                          stdin=subprocess.DEVNULL, capture_output=True, timeout=4 * TIMEOUT)
+
+
+def restore(binaries, scratch, arguments):
+    """Returns the file that is restored from archive.json, or None, and the command's output."""
+    file = Path(tempfile.mkdtemp(dir=scratch)) / "restored.sqlite"
+    done = run_program(binaries, scratch, "lockstep", "restore", "--archive", "archive.json",
+                       *arguments, file)
+    if done.returncode not in (0, 1):
+        raise Failure(f"restore {' '.join(arguments)} exited with {done.returncode}: {done.stderr}")
+    return file if done.returncode == 0 else None, (done.stdout + done.stderr).strip()
+
+
 @contextlib.contextmanager
-def running(binaries, scratch, flags_by_name):
+def running(binaries, scratch, flags_by_name, login=""):
     """Starts the nodes and yields them once each has applied the whole log. Ends with SIGKILL."""
     nodes = [Node(scratch / name, *flags, binaries=binaries)
              for name, flags in flags_by_name.items()]
@@ -44,6 +90,7 @@ def running(binaries, scratch, flags_by_name):
             raise Failure(f"the test needs the address {address}, which is in use")
     try:
         for node in nodes:
+            node.login = login
             node.start(env={"SCRATCH": str(scratch)})
         catch_up(nodes)
         yield nodes

@@ -1,0 +1,74 @@
+"""Lists the routes, JSON keys and metrics of a node with default settings."""
+import re
+import sqlite3
+
+from support import request
+
+DATABASE = "a SQLite file"
+# Method, target and body. The status and the JSON keys of each response are recorded.
+REQUESTS = [
+    ("POST", "/db/execute?timings&raft_index",
+     ["CREATE TABLE t(id INTEGER PRIMARY KEY, v TEXT)", "INSERT INTO t(v) VALUES('a')"]),
+    ("POST", "/db/execute?transaction",
+     ["INSERT INTO t(v) VALUES('b') RETURNING id", "INSERT INTO nowhere VALUES(1)"]),
+    ("POST", "/db/execute?queue&wait", ["INSERT INTO t(v) VALUES('c')"]),
+    ("GET", "/db/query?q=SELECT+*+FROM+t&timings", None),
+    ("POST", "/db/query?associative&level=strong&raft_index", ["SELECT * FROM t"]),
+    ("POST", "/db/query?level=linearizable&qualify_columns&associative", ["SELECT * FROM t"]),
+    ("POST", "/db/request?level=none&min_index=1",
+     ["SELECT * FROM t", "INSERT INTO t(v) VALUES('d')"]),
+    ("GET", "/db/sql?q=SELECT+random()", None), ("POST", "/db/sql", ["SELECT 1"]),
+    ("GET", "/db/backup", None), ("GET", "/db/backup?fmt=sql", None), ("GET", "/db/queue", None),
+    ("GET", "/db/hash", None), ("GET", "/nodes", None), ("GET", "/nodes?ver=2&nonvoters", None),
+    ("GET", "/leader", None), ("POST", "/leader", None), ("GET", "/settings", None),
+    ("POST", "/settings", {"foreign_keys": True}), ("DELETE", "/remove", {"id": "stranger"}),
+    ("POST", "/snapshot", None), ("POST", "/reap", None), ("GET", "/readyz", None),
+    ("GET", "/readyz?noleader", None), ("GET", "/readyz?sync", None), ("GET", "/status", None),
+    ("GET", "/debug/vars", None), ("GET", "/metrics", None), ("GET", "/licenses", None),
+    ("GET", "/", None), ("OPTIONS", "/db/query", None), ("GET", "/db/execute", None),
+    ("POST", "/db/execute", []), ("GET", "/nowhere", None), ("GET", "/replication", None),
+    ("GET", "/statements", None), ("GET", "/statements?noleader", None),
+    ("DELETE", "/statements/1", None), ("GET", "/console/", None), ("GET", "/db/changes", None),
+    ("GET", "/v2", None), ("GET", "/v3", None), ("POST", "/v2/pipeline", {"requests": []}),
+    ("POST", "/settings", {"cluster_version": 1}),
+    ("POST", "/db/load?replace", b"CREATE TABLE dumped(v);"), ("POST", "/db/load", DATABASE),
+    ("POST", "/boot", DATABASE),
+]
+OWN_LISTS = {"/status": "status-keys", "/debug/vars": "debug-vars-keys"}
+
+
+def keys_of(value, path=""):
+    """Returns each leaf of a JSON value as "a.b[].c type"."""
+    if path == "network.interfaces":  # The names of interfaces depend on the machine.
+        return set().union(*(keys_of(inner, path + ".*") for inner in value.values()))
+    if isinstance(value, dict):
+        return {key for name, inner in value.items()
+                for key in keys_of(inner, f"{path}.{name}".lstrip("."))}
+    if isinstance(value, list):
+        return {f"{path} array"}.union(
+            *(keys_of(inner, path + "[]") for inner in value if isinstance(inner, (dict, list))))
+    kinds = {bool: "boolean", str: "string", int: "number", float: "number", type(None): "null"}
+    return {f"{path} {kinds[type(value)]}"}
+
+
+def labelled(label, lines):
+    return {f"{label} {line}" for line in lines}
+
+
+def metrics_of(text):
+    return set(re.findall(r"^# TYPE (\S+ \S+)", text, re.M))
+
+
+def observe_http(node, scratch, lists):
+    database = scratch / "load.sqlite"
+    sqlite3.connect(database).execute("CREATE TABLE loaded(v)").connection.close()
+    for method, target, body in REQUESTS:
+        status, response = request(node, method, target,
+                                   database.read_bytes() if body is DATABASE else body)
+        lists["routes"].add(f"{method} {target} {status}")
+        if target == "/metrics":
+            lists["metrics"] |= metrics_of(response)
+        elif isinstance(response, dict) and target in OWN_LISTS:
+            lists[OWN_LISTS[target]] |= keys_of(response)
+        elif isinstance(response, dict):
+            lists["answer-keys"] |= labelled(f"{method} {target}", keys_of(response))
