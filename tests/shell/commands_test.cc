@@ -157,7 +157,8 @@ TEST(Commands, a_small_import_is_one_transaction) {
   const std::string file = world.folder.write(
       "a.csv", "\xEF\xBB\xBFid,\"a \"\"name\"\"\"\r\n1,NULL\n\n2,\"NULL\"\n3,x'41'\n");
   EXPECT_EQ(world.run(".import " + file + " t"), "3 rows inserted\n") << world.errors;
-  ASSERT_EQ(world.server.asked().size(), 1U);
+  ASSERT_EQ(world.server.asked().size(), 2U);
+  EXPECT_TRUE(world.server.asked().at(1).body.contains("pragma_table_info('t')"));
   EXPECT_EQ(world.server.asked().at(0).line(), "POST /db/execute?transaction HTTP/1.1");
   EXPECT_EQ(world.server.asked().at(0).body,
             R"x(["CREATE TABLE IF NOT EXISTS \"t\"(\"id\" TEXT,\"a \"\"name\"\"\" TEXT)",)x"

@@ -14,6 +14,7 @@
 #include "shell/output/progress.h"
 #include "shell/session/session.h"
 #include "shell/session/transaction.h"
+#include "shell/util/csv_numbers.h"
 #include "shell/util/csv_table.h"
 #include "shell/util/text.h"
 
@@ -67,8 +68,12 @@ class DeferredSignals {
 
 class Import {
  public:
-  Import(Session& session, const ImportOptions& options, const std::vector<std::string>& columns)
-      : session_(session), options_(options), table_(quoted_name(options.table)) {
+  Import(Session& session, const ImportOptions& options, const CsvTable& file)
+      : session_(session),
+        options_(options),
+        table_(quoted_name(options.table)),
+        numbers_(file.columns(), file.separator()) {
+    const std::vector<std::string>& columns = file.columns();
     for (const std::string& each : columns) {
       names_ += (names_.empty() ? "" : ",") + quoted_name(each);
       // Texts keep their zeros in front, and equal numbers all the same.
@@ -85,8 +90,10 @@ class Import {
       TRY(send());
     }
     std::string values;
-    for (const CsvField& field : record.fields) {
+    for (std::size_t column = 0; column < record.fields.size(); ++column) {
+      const CsvField& field = record.fields[column];
       const bool is_null = !field.quoted && field.text == session_.settings.look.null;
+      if (!is_null) numbers_.add(column, field.text, record.line);
       values += (values.empty() ? "" : ",") + (is_null ? "NULL" : whole_literal(field.text));
     }
     bytes_ += values.size() + names_.size();
@@ -119,6 +126,21 @@ class Import {
   }
 
   [[nodiscard]] std::uint64_t rows() const { return sent_; }
+
+  // Call this after finish(). It may ask the cluster for the types of the table's columns.
+  std::vector<std::string> number_warnings() {
+    if (!numbers_.has_text()) return numbers_.warnings({});
+    const auto columns = session_.rows_of("SELECT name, type FROM pragma_table_info(" +
+                                          literal(options_.table) + ')');
+    std::vector<std::string> numeric;
+    for (const Json& row : columns.value_or(std::vector<Json>()))
+      if (row.items.size() == 2 && is_numeric_type(row.items[1].text))
+        numeric.push_back(row.items[0].text);
+    std::vector<std::string> warnings = numbers_.warnings(numeric);
+    if (!columns)
+      warnings.push_back("could not check for text in numeric columns: " + columns.error().text);
+    return warnings;
+  }
 
  private:
   [[nodiscard]] std::string create(const std::string& table) const {
@@ -225,6 +247,7 @@ class Import {
   Session& session_;
   const ImportOptions& options_;
   std::string table_;
+  NumberCheck numbers_;
   std::string names_;
   std::string definitions_;
   std::string rowid_;    // A name of the rowid that no column hides.
@@ -258,12 +281,12 @@ Status import_csv(Session& session, const ImportOptions& options) {
   };
   CsvTable table(file, session.settings.look.null.empty());
   if (const Status read = table.read_header(options.csv); !read) return refuse(read.error(), "");
-  Import import(session, options, table.columns());
+  Import import(session, options, table);
   if (const Status done = import_rows(file, table, import); !done)
     return refuse(done.error(), import.abandon());
   session.output.write(counted(import.rows(), "row") + " inserted\n");
-  for (const std::string& each : table.warnings())
-    session.note("Warning: " + options.path + ": " + each);
+  for (const auto& warnings : {table.warnings(), import.number_warnings()})
+    for (const std::string& each : warnings) session.note("Warning: " + options.path + ": " + each);
   return {};
 }
 

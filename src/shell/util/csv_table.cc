@@ -92,6 +92,7 @@ Status CsvTable::read_header(const CsvOptions& options) {
     return fail(Errc::invalid, "it is binary, or UTF-16 without a BOM; save it as UTF-8");
   TRY_ASSIGN(const CsvDialect dialect, detect_dialect(sample, at_end_, options));
   reader_ = CsvReader(dialect);
+  separator_ = dialect.separator;
   reader_.add(sample);
   while (true) {
     TRY_ASSIGN(const auto record, next_record());

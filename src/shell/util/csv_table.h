@@ -22,6 +22,7 @@ class CsvTable {
   // Detects the dialect and reads the column names. Call it once, before next_row().
   Status read_header(const CsvOptions& options);
   [[nodiscard]] const std::vector<std::string>& columns() const { return columns_; }
+  [[nodiscard]] char separator() const { return separator_; }
   // Returns a record with one field for each column, or nothing at the end of the file.
   Result<std::optional<CsvRecord>> next_row();
   // What the user should check after the import, one sentence each.
@@ -36,6 +37,7 @@ class CsvTable {
   InputFile& file_;
   bool empty_is_null_;
   CsvReader reader_;
+  char separator_ = ',';
   bool at_end_ = false;
   std::vector<std::string> columns_;
   std::uint64_t header_line_ = 0;
