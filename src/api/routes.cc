@@ -20,7 +20,8 @@ namespace {
 
 void serve_root(Context&, ExchangePtr exchange) {
   Response response = empty_response(302);
-  response.headers.emplace_back("Location", "/console/");
+  // A relative reference keeps the path prefix of a reverse proxy.
+  response.headers.emplace_back("Location", "console/");
   exchange->responder.answer(std::move(response));
 }
 

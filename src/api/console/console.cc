@@ -96,7 +96,8 @@ void serve_console(Context& context, ExchangePtr exchange) {
   const std::string rest = target ? target->path.substr(kConsolePath.size()) : "";
   if (rest.empty()) {
     Response response = empty_response(301);
-    response.headers.emplace_back("Location", "/console/");
+    // A relative reference keeps the path prefix of a reverse proxy.
+    response.headers.emplace_back("Location", "console/");
     return exchange->responder.answer(std::move(response));
   }
   if (!rest.starts_with('/')) return exchange->responder.answer(empty_response(404));
