@@ -127,11 +127,30 @@ Status check_name(const std::optional<std::string>& name) {
   return {};
 }
 
+// This file, unlike the other configuration files, expands no variables. The password would be the
+// variable's name, which is easy to guess.
+bool looks_like_variable(std::string_view password) {
+  const bool has_braces = password.starts_with("${") && password.ends_with('}');
+  if (!password.starts_with('$')) return false;
+  const std::string_view name =
+      has_braces ? password.substr(2, password.find_first_of(":}") - 2) : password.substr(1);
+  return !name.empty() &&
+         name.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") ==
+             std::string_view::npos &&
+         (has_braces || name.contains('_') || name.contains("PASS") || name.contains("SECRET"));
+}
+
 Status check_password(const std::optional<std::string>& password) {
   if (!password || password->empty()) return bad(R"("password" is missing or empty)");
   if (password->size() > kPasswordBytesMax)
     return bad("the password is longer than " + std::to_string(kPasswordBytesMax) + " bytes");
   if (password->find('\0') != std::string::npos) return bad("the password has a zero byte");
+  if (std::ranges::any_of(*password, is_control))
+    return bad(R"(the password has a control character; write a backslash as \\)");
+  if (looks_like_variable(*password))
+    return bad(
+        "the password looks like an environment variable, but this file does not expand them; "
+        "write the password or its hash");
   return looks_hashed(*password) ? check_hash(*password) : Status();
 }
 
@@ -147,6 +166,7 @@ bool same_secret(std::string_view secret, std::string_view given) {
 
 Result<Users> Users::parse(std::string_view json) {
   TRY_ASSIGN(json, checked_json(json));
+  TRY(check_unique_keys(json));
   const auto parsed = boost::json::parse({json.data(), json.size()});
   const auto* list = parsed.if_array();
   if (list == nullptr)

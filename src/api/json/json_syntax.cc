@@ -1,6 +1,8 @@
 #include "api/json/json_syntax.h"
 
 #include <boost/json/parser.hpp>
+#include <set>
+#include <vector>
 
 #include "api/text/user_text.h"
 
@@ -58,6 +60,28 @@ Result<std::string_view> checked_json(std::string_view text) {
   if (error == boost::json::error::extra_data && std::string_view("[{").contains(text[used]))
     return invalid(position_in(text, used) + ": a second value follows the end of the first");
   return invalid(explain_json_error(text, used));
+}
+
+Status check_unique_keys(std::string_view json) {
+  std::vector<std::set<std::string_view>> open_objects;
+  std::string_view last_string;
+  for (std::size_t at = 0; at < json.size(); ++at) {
+    if (json[at] == '"') {
+      const std::size_t start = at++;
+      while (json[at] != '"') at += json[at] == '\\' ? 2 : 1;
+      last_string = json.substr(start, at - start);
+    } else if (json[at] == '{') {
+      open_objects.emplace_back();
+    } else if (json[at] == '}') {
+      open_objects.pop_back();
+    } else if (json[at] == ':' && !open_objects.back().insert(last_string).second) {
+      const auto start = static_cast<std::size_t>(last_string.data() - json.data());
+      return fail(Errc::invalid, position_in(json, start) +
+                                     ": the object already has this key; remove one of them, or "
+                                     "begin a new object");
+    }
+  }
+  return {};
 }
 
 }  // namespace lockstep::api

@@ -17,4 +17,8 @@ std::string explain_json_error(std::string_view text, std::size_t offset);
 // byte order mark. boost::json::parse() accepts the result. Errc::invalid otherwise.
 Result<std::string_view> checked_json(std::string_view text);
 
+// Errc::invalid if an object in `json`, a result of checked_json(), has a key twice. The parser
+// would keep only the last value.
+Status check_unique_keys(std::string_view json);
+
 }  // namespace lockstep::api
