@@ -20,6 +20,7 @@
 #include "api/request/request_note.h"
 #include "api/request/routes.h"
 #include "api/request/write_queue.h"
+#include "api/text/user_text.h"
 #include "base/check.h"
 #include "wire/joined_command.h"
 
@@ -167,6 +168,21 @@ void judge_forwarded(Context& context, const Route& route, ExchangePtr exchange)
               }));
 }
 
+// libSQL's server keeps a database for each namespace. Ignoring the header would let two tenants
+// share this cluster's only database without noticing.
+Status check_namespace(const Request& request, const HandlerOptions& options) {
+  constexpr std::size_t kShownMax = 64;
+  for (const auto& [name, value] : request.headers) {
+    if (name != "x-namespace"sv || value == "default"sv || value == options.namespace_name)
+      continue;
+    return fail(Errc::invalid, "unknown namespace \"" +
+                                   escape_controls(value.substr(0, kShownMax)) +
+                                   "\": a cluster has one database. Remove the x-namespace header, "
+                                   "or give the nodes this name with -namespace");
+  }
+  return {};
+}
+
 void serve_at(Context& context, std::shared_ptr<const Destination>&& destination, Request&& request,
               Responder&& given, bool forwarded) {
   const auto& [route, params] = *destination;
@@ -179,6 +195,8 @@ void serve_at(Context& context, std::shared_ptr<const Destination>&& destination
   if (request.method == "OPTIONS"sv) return responder.answer(preflight_response(context.options));
   if (!params) return responder.answer(text_response(400, params.error().text));
   if (route == nullptr) return responder.answer(empty_response(404));
+  if (const Status known = forwarded ? Status() : check_namespace(request, context.options); !known)
+    return responder.answer(text_response(400, known.error().text));
   ExchangePtr exchange(new Exchange{.context = context,
                                     .request = std::move(request),
                                     .destination = std::move(destination),

@@ -1,5 +1,6 @@
 #include "base/duration.h"
 
+#include <algorithm>
 #include <cstdint>
 
 namespace lockstep {
@@ -21,6 +22,15 @@ constexpr Unit kUnits[] = {
     {"m", 60'000'000'000},
     {"h", 3'600'000'000'000},
 };
+// Settings accept these too. A name of more than one letter may have a plural s.
+constexpr Unit kSettingUnits[] = {
+    {"msec", 1'000'000},         {"millisecond", 1'000'000},  {"sec", 1'000'000'000},
+    {"second", 1'000'000'000},   {"min", 60'000'000'000},     {"minute", 60'000'000'000},
+    {"hr", 3'600'000'000'000},   {"hour", 3'600'000'000'000}, {"d", 86'400'000'000'000},
+    {"day", 86'400'000'000'000}, {"w", 604'800'000'000'000},  {"week", 604'800'000'000'000},
+};
+
+using UnitLookup = const Unit* (*)(std::string_view name);
 
 bool is_decimal_digit(char c) {
   return c >= '0' && c <= '9';
@@ -31,6 +41,18 @@ const Unit* find_unit(std::string_view name) {
     if (unit.name == name) return &unit;
   }
   return nullptr;
+}
+
+const Unit* find_setting_unit(std::string_view written) {
+  if (written.starts_with(' ')) written.remove_prefix(1);
+  if (written.ends_with(' ')) written.remove_suffix(1);
+  if (written == "M") return nullptr;
+  std::string name(written);
+  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  if (const Unit* unit = find_unit(name)) return unit;
+  if (name.size() > 2 && name.ends_with('s')) name.pop_back();
+  const auto* unit = std::ranges::find(kSettingUnits, std::string_view(name), &Unit::name);
+  return unit == std::end(kSettingUnits) ? nullptr : unit;
 }
 
 // Takes leading digits off `text`; empty if their value passes 2^63.
@@ -65,7 +87,7 @@ Fraction take_fraction(std::string_view& text) {
 }
 
 // One "number unit" pair in nanoseconds.
-std::optional<std::uint64_t> take_part(std::string_view& text) {
+std::optional<std::uint64_t> take_part(std::string_view& text, UnitLookup lookup) {
   const std::size_t before = text.size();
   const auto whole = take_integer(text);
   if (!whole) return std::nullopt;
@@ -82,7 +104,7 @@ std::optional<std::uint64_t> take_part(std::string_view& text) {
   while (name_size < text.size() && text[name_size] != '.' && !is_decimal_digit(text[name_size])) {
     ++name_size;
   }
-  const Unit* unit = find_unit(text.substr(0, name_size));
+  const Unit* unit = lookup(text.substr(0, name_size));
   if (unit == nullptr) return std::nullopt;
   text.remove_prefix(name_size);
   if (*whole > kDurationMax / unit->nanoseconds) return std::nullopt;
@@ -92,6 +114,25 @@ std::optional<std::uint64_t> take_part(std::string_view& text) {
   const std::uint64_t value = *whole * unit->nanoseconds + part;
   if (value > kDurationMax) return std::nullopt;
   return value;
+}
+
+std::optional<Duration> parse_with_units(std::string_view text, UnitLookup lookup) {
+  bool negative = false;
+  if (!text.empty() && (text.front() == '-' || text.front() == '+')) {
+    negative = text.front() == '-';
+    text.remove_prefix(1);
+  }
+  if (text == "0") return Duration::zero();
+  if (text.empty()) return std::nullopt;
+  std::uint64_t sum = 0;
+  while (!text.empty()) {
+    const auto part = take_part(text, lookup);
+    if (!part || *part > kDurationMax - sum) return std::nullopt;
+    sum += *part;
+  }
+  if (negative) return Duration(static_cast<std::int64_t>(~sum + 1));
+  if (sum >= kDurationMax) return std::nullopt;
+  return Duration(static_cast<std::int64_t>(sum));
 }
 
 // value / 10^digits without trailing zeros: "1.5", "2".
@@ -135,29 +176,14 @@ std::string to_string(Duration duration) {
 }
 
 std::optional<Duration> parse_signed_duration(std::string_view text) {
-  bool negative = false;
-  if (!text.empty() && (text.front() == '-' || text.front() == '+')) {
-    negative = text.front() == '-';
-    text.remove_prefix(1);
-  }
-  if (text == "0") return Duration::zero();
-  if (text.empty()) return std::nullopt;
-  std::uint64_t sum = 0;
-  while (!text.empty()) {
-    const auto part = take_part(text);
-    if (!part || *part > kDurationMax - sum) return std::nullopt;
-    sum += *part;
-  }
-  if (negative) return Duration(static_cast<std::int64_t>(~sum + 1));
-  if (sum >= kDurationMax) return std::nullopt;
-  return Duration(static_cast<std::int64_t>(sum));
+  return parse_with_units(text, find_unit);
 }
 
 Result<Duration> parse_duration(std::string_view text) {
-  const auto duration = parse_signed_duration(text);
+  const auto duration = parse_with_units(text, find_setting_unit);
   if (duration && !text.starts_with('-')) return *duration;
   return fail(Errc::invalid, "\"" + std::string(text) +
-                                 "\" is not a valid duration (examples: 300ms, 1.5s, 1h30m)");
+                                 "\" is not a valid duration (examples: 300ms, 1.5s, 1h30m, 7d)");
 }
 
 }  // namespace lockstep

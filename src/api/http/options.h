@@ -36,6 +36,8 @@ struct HandlerOptions {
   std::string version;            // X-Rqlite-Version
   std::string http_adv_addr;      // "host:port", for X-Rqlite-Served-By
   std::string http_allow_origin;  // "" = none
+  // The x-namespace header may name this or "default".
+  std::string namespace_name = "default";
   // Extra members of GET /status that only the host knows ("os", "runtime", ...): complete JSON
   // objects by name.
   std::function<std::vector<std::pair<std::string, std::string>>()> host_status;

@@ -5,7 +5,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/duration.h"
 #include "host/config/json_settings.h"
 #include "host/os/small_file.h"
 
@@ -15,22 +14,9 @@ namespace {
 constexpr std::size_t kArchiveConfigBytesMax = 1U << 20U;
 constexpr std::size_t kArchiveObjectBytesMax = 128U << 20U;
 
-Status read_period(const JsonSettings& json, std::string_view key, Duration least, Duration most,
-                   Duration& value) {
-  std::string text;
-  TRY(json.read(key, text));
-  if (text.empty()) return {};
-  const auto parsed = parse_duration(text);
-  if (!parsed || *parsed < least || *parsed > most)
-    return json.invalid(key, "must be a duration from " + to_string(least) + " to " +
-                                 to_string(most) + ", with a unit of ms, s, m or h");
-  value = *parsed;
-  return {};
-}
-
 Result<ArchiveConfig> parse_archive_config(std::string_view text, StoreAccess access,
                                            std::size_t connections) {
-  constexpr Duration kLongest = std::chrono::hours(100'000);
+  constexpr DurationRule kLongPeriod{.least = seconds(1), .most = std::chrono::hours(100'000)};
   TRY_ASSIGN(const JsonSettings json, JsonSettings::parse(text));
   TRY(json.allow_only({"version", "type", "sub", "interval", "base_interval", "retention"}));
   std::uint64_t version = 1;
@@ -38,9 +24,9 @@ Result<ArchiveConfig> parse_archive_config(std::string_view text, StoreAccess ac
   if (version != 1) return json.invalid("version", "must be 1");
   ArchiveConfig config;
   node::ArchivePolicy& policy = config.policy;
-  TRY(read_period(json, "interval", milliseconds(10), seconds(60), policy.interval));
-  TRY(read_period(json, "base_interval", seconds(1), kLongest, policy.base_interval));
-  TRY(read_period(json, "retention", seconds(1), kLongest, policy.retention));
+  TRY(json.read("interval", {.least = milliseconds(10), .most = seconds(60)}, policy.interval));
+  TRY(json.read("base_interval", kLongPeriod, policy.base_interval));
+  TRY(json.read("retention", kLongPeriod, policy.retention));
   while (config.stores.size() < connections) {
     TRY_ASSIGN(StoreLocation location, open_object_store(json, access));
     config.stores.emplace_back(std::move(location));

@@ -6,26 +6,15 @@
 #include <cstdint>
 #include <string_view>
 
-#include "base/duration.h"
 #include "host/config/json_settings.h"
 #include "host/os/small_file.h"
 
 namespace lockstep::host {
 namespace {
 
-// Accepts a duration such as "5m", or a number of nanoseconds.
-Status read_period(const JsonSettings& json, std::string_view key, Duration& value) {
-  std::string text;
-  std::uint64_t count = 0;
-  if (json.read(key, text)) {
-    if (!text.empty()) value = parse_duration(text).value_or(Duration{});
-  } else {
-    value = json.read(key, count) ? Duration(count) : Duration{};
-  }
-  if (value >= milliseconds(1) && value <= std::chrono::hours(8760)) return {};
-  return json.invalid(key,
-                      R"(must be a duration from "1ms" to "8760h", with a unit of ms, s, m or h)");
-}
+constexpr DurationRule kBackupPeriod{.least = milliseconds(1),
+                                     .most = std::chrono::days(365),
+                                     .number = DurationRule::Number::round_nanoseconds};
 
 // One file may serve both flags, so each accepts the keys of the other.
 Result<JsonSettings> parse_backup_json(const std::string& text) {
@@ -41,7 +30,9 @@ Result<JsonSettings> parse_backup_json(const std::string& text) {
 Result<BackupConfig> parse_backup_config(const std::string& text) {
   TRY_ASSIGN(const JsonSettings json, parse_backup_json(text));
   BackupConfig config;
-  TRY(read_period(json, "interval", config.interval));
+  TRY(json.read("interval", kBackupPeriod, config.interval));
+  if (config.interval == Duration::zero())
+    return json.invalid("interval", R"(is required: a duration such as "5m" or "1d")");
   TRY(json.read("no_compress", config.no_compress));
   TRY(json.read("timestamp", config.timestamp));
   TRY(json.read("vacuum", config.vacuum));
@@ -52,7 +43,7 @@ Result<BackupConfig> parse_backup_config(const std::string& text) {
 Result<RestoreConfig> parse_restore_config(const std::string& text) {
   TRY_ASSIGN(const JsonSettings json, parse_backup_json(text));
   RestoreConfig config;
-  TRY(read_period(json, "timeout", config.timeout));
+  TRY(json.read("timeout", kBackupPeriod, config.timeout));
   TRY(json.read("continue_on_failure", config.continue_on_failure));
   TRY_ASSIGN(config.source, open_object_store(json, StoreAccess::read));
   return config;

@@ -1,13 +1,14 @@
 #include "host/cdc/cdc_config.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstdint>
-#include <optional>
 #include <regex>
+#include <set>
 #include <string_view>
 #include <utility>
 
-#include "base/duration.h"
 #include "host/config/json_settings.h"
 #include "host/os/small_file.h"
 #include "sql/util/sql_text.h"
@@ -40,22 +41,14 @@ std::string sink_of(std::string_view endpoint) {
 }
 
 // rqlite takes nanoseconds, and its manual shows strings. Zero selects the default.
-Status read_cdc_duration(const JsonSettings& json, std::string_view key, Duration& value) {
-  std::uint64_t nanoseconds = 0;
-  std::string text;
-  std::optional<Duration> read;
-  if (json.read(key, nanoseconds))
-    read = Duration(static_cast<Duration::rep>(nanoseconds));
-  else if (json.read(key, text))
-    read = parse_signed_duration(text);
-  if (read == Duration::zero()) return {};
-  if (!read || *read < milliseconds(1) || *read > kCdcDurationMax)
-    return json.invalid(
-        key,
-        "must be a duration from 1 ms to 10 years: a string with a unit of ms, s, m "
-        "or h, or a number of nanoseconds");
-  value = *read;
-  return {};
+Status read_cdc_duration(const JsonSettings& json, std::string_view key, Duration& value,
+                         DurationRule::Number number = DurationRule::Number::nanoseconds) {
+  return json.read(key,
+                   {.least = milliseconds(1),
+                    .most = kCdcDurationMax,
+                    .number = number,
+                    .zero_is_default = true},
+                   value);
 }
 
 // As in rqlite, a count below 1 selects the default.
@@ -79,12 +72,34 @@ Status read_retry_policy(const JsonSettings& json, bool& is_exponential) {
   return json.invalid(kKey, R"(must be 0 or "linear", or 1 or "exponential")");
 }
 
+// Whether the pattern has a comma that is not escaped, in a class or in a repetition such as {1,3}.
+bool has_plain_comma(std::string_view pattern) {
+  char closing = '\0';
+  for (std::size_t at = 0; at < pattern.size(); ++at) {
+    const char each = pattern[at];
+    if (each == '\\') {
+      ++at;
+    } else if (closing != '\0') {
+      if (each == closing) closing = '\0';
+    } else if (each == '[' || each == '{') {
+      closing = each == '[' ? ']' : '}';
+    } else if (each == ',') {
+      return true;
+    }
+  }
+  return false;
+}
+
 // rqlite uses RE2. Its syntax is ECMAScript's, except for what is translated or refused here.
 Status read_table_filter(const JsonSettings& json, sql::CaptureOptions& capture) {
   constexpr std::string_view kKey = "table_filter";
   std::string pattern;
   TRY(json.read(kKey, pattern));
   if (pattern.empty()) return {};
+  if (has_plain_comma(pattern))
+    return json.invalid(kKey,
+                        "is a regular expression, not a list; write ^(orders|users)$ for several "
+                        "tables, or [,] for a comma in a name");
   // The polynomial matcher does not recurse for each character of a name.
   auto flags = std::regex::ECMAScript | std::regex::nosubs | std::regex_constants::__polynomial;
   if (pattern.starts_with("(?i)")) {
@@ -114,11 +129,11 @@ Status read_table_filter(const JsonSettings& json, sql::CaptureOptions& capture)
 Status read_capture(const JsonSettings& json, sql::CaptureOptions& capture) {
   TRY(json.read("row_ids_only", capture.row_ids_only));
   TRY(read_table_filter(json, capture));
-  TRY(json.read("retention_bytes", capture.retention_bytes));
+  TRY(json.read_size("retention_bytes", capture.retention_bytes));
   if (capture.retention_bytes < kRetentionBytesMin || capture.retention_bytes > kRetentionBytesMax)
     return json.invalid("retention_bytes", "must be from 1048576 (1 MiB) to 2^50");
   Duration age = milliseconds(capture.retention_ms);
-  TRY(read_cdc_duration(json, "retention_time", age));
+  TRY(read_cdc_duration(json, "retention_time", age, DurationRule::Number::round_nanoseconds));
   capture.retention_ms = age / milliseconds(1);
   return {};
 }
@@ -187,6 +202,24 @@ Result<CdcConfig> read_cdc_config(const std::string& flag) {
   config.service->sink = sink_of(config.endpoint);
   config.service->capture->has_webhook = config.service->sink != "feed";
   return config;
+}
+
+void log_excluded_tables(sql::CaptureOptions& capture, LogSink& log) {
+  if (!capture.table_filter) return;
+  capture.table_filter = [matches = std::move(capture.table_filter), &log, has_matched = false,
+                          logged = std::set<std::string>()](std::string_view table) mutable {
+    constexpr std::size_t kLoggedMax = 20;
+    constexpr std::size_t kNameBytesMax = 200;
+    if (matches(table)) return has_matched = true;
+    const std::string_view name = table.substr(0, kNameBytesMax);
+    if (!name.starts_with("sqlite_") && logged.size() < kLoggedMax && logged.emplace(name).second)
+      log.write(has_matched ? LogLevel::info : LogLevel::warning, "cdc",
+                fmt::format("table_filter does not match the table \"{}\", so its changes are not "
+                            "captured. The filter is a regular expression, and ignores case only "
+                            "if it begins with (?i)",
+                            name));
+    return false;
+  };
 }
 
 }  // namespace lockstep::host

@@ -13,6 +13,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
+#include <optional>
 #include <random>
 #include <string>
 #include <string_view>
@@ -26,6 +27,7 @@
 
 #include "api/text/user_text.h"
 #include "host/config/container.h"
+#include "host/config/data_directory_check.h"
 #include "host/config/flags.h"
 #include "host/os/loopback_check.h"
 #include "host/runtime/hangups.h"
@@ -98,9 +100,13 @@ void print_version() {
   std::printf("fingerprint %s\n", build.fingerprint.c_str());
 }
 
-std::string from_environment(const char* name) {
+std::optional<std::string> find_variable(const char* name) {
   const char* value = std::getenv(name);
-  return value != nullptr ? value : "";
+  return value != nullptr ? std::optional<std::string>(value) : std::nullopt;
+}
+
+std::string from_environment(const char* name) {
+  return find_variable(name).value_or("");
 }
 
 // As process 1 of a container, the node would ignore SIGTERM and SIGINT in a plain sleep.
@@ -135,7 +141,13 @@ int run(std::vector<std::string_view> arguments, const lockstep::host::Container
       break;
   }
   if (is_stopped_during(container.start_delay)) return 0;
-  if (!container.data_warning.empty() && line->config.data_folder == container.fallback.data_folder)
+  const bool is_fallback = line->config.data_folder == container.fallback.data_folder;
+  if (const auto meant = check_data_directory(line->config.data_folder,
+                                              is_fallback ? container.data_doubt : line->data_doubt,
+                                              container.usual_data_places);
+      !meant)
+    return fatal(launch.name_variable(meant.error().text).c_str());
+  if (is_fallback && !container.data_warning.empty())
     launch.warnings.push_back(container.data_warning);
   for (auto warning : {loopback_warning("http", line->config.http_addr),
                        loopback_warning("raft", line->config.raft_addr)})
@@ -148,7 +160,7 @@ int run(std::vector<std::string_view> arguments, const lockstep::host::Container
 int run_in_container(std::vector<std::string_view> arguments) {
   using namespace lockstep::host;
   const ContainerHost host{short_host_name(), full_host_name(), default_data_directory("")};
-  const auto container = read_container(from_environment, host, arguments);
+  const auto container = read_container(find_variable, host, arguments);
   if (!container) return fatal(container.error().text.c_str());
   // rqlite's image has `run` as its command, ours as its entry point: who says it again means the
   // same.

@@ -68,8 +68,8 @@ bool has_flag(std::span<const std::string_view> arguments, std::string_view flag
 
 // As in rqlite's image, each key of SQLITE_EXTENSIONS stands for an archive in /opt/extensions.
 Status read_extension_variables(const Lookup& lookup, bool has_path_flag, Container& container) {
-  std::string keys = lookup("SQLITE_EXTENSIONS");
-  const std::string custom = lookup("CUSTOM_SQLITE_EXTENSIONS_PATH");
+  std::string keys = lookup("SQLITE_EXTENSIONS").value_or("");
+  const std::string custom = lookup("CUSTOM_SQLITE_EXTENSIONS_PATH").value_or("");
   if (keys.empty() && custom.empty()) return {};
   const std::string names = keys.empty()     ? "CUSTOM_SQLITE_EXTENSIONS_PATH"
                             : custom.empty() ? "SQLITE_EXTENSIONS"
@@ -85,6 +85,23 @@ Status read_extension_variables(const Lookup& lookup, bool has_path_flag, Contai
   container.flags.push_back("-extensions-path=" + paths);
   container.launch.variables.push_back({names, "flag -extensions-path:"});
   return {};
+}
+
+void read_data_directory(const Lookup& lookup, const ContainerHost& host, Container& container) {
+  const std::optional<std::string> given = lookup("DATA_DIR");
+  container.fallback = {.data_folder = given.value_or(""), .host = host.full_name};
+  container.usual_data_places = {container.fallback.data_folder, host.data.path};
+  // systemd sets this variable, and lockstep.service keeps its data below that directory.
+  if (const auto state = lookup("STATE_DIRECTORY"))
+    container.usual_data_places.push_back(*state + "/data");
+  if (given == "") container.data_doubt = "it is only the default, because DATA_DIR is empty";
+  if (container.fallback.data_folder.empty()) {
+    container.fallback.data_folder = host.data.path;
+    container.data_warning = host.data.warning;
+  } else {
+    container.launch.variables.push_back(
+        {"DATA_DIR", "data directory " + container.fallback.data_folder + " "});
+  }
 }
 
 }  // namespace
@@ -104,22 +121,22 @@ Result<Container> read_container(const Lookup& lookup, const ContainerHost& host
   Container container;
   for (const auto& [name, flag, otherwise] : variables) {
     if (has_flag(arguments, flag)) continue;
-    const std::string value = lookup(name);
+    const std::optional<std::string> given = lookup(name);
+    // An empty line in the service's settings replaces its localhost, and would select the default.
+    if (given == "" && otherwise.starts_with("0.0.0.0:"))
+      return fail(Errc::invalid, std::string(name) +
+                                     " is empty; give it an address, such as localhost:PORT or, "
+                                     "for all interfaces, " +
+                                     otherwise);
+    const std::string value = given.value_or("");
     if (!value.empty()) container.launch.variables.push_back({name, "flag " + flag + ":"});
     if (!value.empty() || !otherwise.empty())
       container.flags.push_back(flag + "=" + (value.empty() ? otherwise : value));
   }
-  if (!has_flag(arguments, "-fk")) read_enable_fk(lookup("ENABLE_FK"), container);
+  if (!has_flag(arguments, "-fk")) read_enable_fk(lookup("ENABLE_FK").value_or(""), container);
   TRY(read_extension_variables(lookup, has_flag(arguments, "-extensions-path"), container));
-  container.fallback = {.data_folder = lookup("DATA_DIR"), .host = host.full_name};
-  if (container.fallback.data_folder.empty()) {
-    container.fallback.data_folder = host.data.path;
-    container.data_warning = host.data.warning;
-  } else {
-    container.launch.variables.push_back(
-        {"DATA_DIR", "data directory " + container.fallback.data_folder + " "});
-  }
-  TRY_ASSIGN(container.start_delay, parse_delay(lookup("START_DELAY")));
+  read_data_directory(lookup, host, container);
+  TRY_ASSIGN(container.start_delay, parse_delay(lookup("START_DELAY").value_or("")));
   return container;
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -18,8 +19,8 @@
 
 namespace lockstep::host {
 
-// The value of an environment variable; "" if it is not set, or empty.
-using Lookup = std::function<std::string(const char* name)>;
+// Returns the value of an environment variable, or nothing if it is not set.
+using Lookup = std::function<std::optional<std::string>(const char* name)>;
 
 struct ContainerHost {
   std::string short_name;  // as `hostname` prints it
@@ -33,10 +34,14 @@ struct Container {
   Duration start_delay{};
   Launch launch;
   std::string data_warning;  // to log if the node uses fallback.data_folder
+  // For check_data_directory(): where the data is if a setting is mistyped, and why
+  // fallback.data_folder may not be what was meant.
+  std::vector<std::string> usual_data_places;
+  std::string data_doubt;
 };
 
 // A variable is ignored if `arguments`, the command line, has its flag. Errc::invalid names a
-// variable that is not supported, or an invalid delay.
+// variable that is not supported, an empty listen address, or an invalid delay.
 Result<Container> read_container(const Lookup& lookup, const ContainerHost& host,
                                  std::span<const std::string_view> arguments);
 

@@ -130,6 +130,9 @@ Status read_dns(const JsonSettings& json, DiscoveryMode mode, DnsConfig& dns) {
 Status read_pem(const JsonSettings& json, const std::string& name, PemSource& pem) {
   TRY(json.read(name + "_file", pem.file));
   TRY(json.read(name + "_pem", pem.text));
+  // PEM has no backslashes, and an environment variable often has its line breaks written so.
+  for (std::size_t at = 0; (at = pem.text.find("\\n", at)) != std::string::npos;)
+    pem.text.replace(at, 2, "\n");
   if (pem.text.empty() || pem.text.contains("-----BEGIN")) return {};
   auto decoded = from_base64(pem.text);
   if (!decoded) return json.invalid(name + "_pem", "must be PEM text, encoded in base64");
@@ -194,11 +197,12 @@ Status read_etcd(const JsonSettings& json, KvConfig& kv) {
       return json.invalid("endpoints", "must hold addresses like host:2379 or https://host:2379");
     kv.endpoints.push_back(*endpoint);
   }
-  std::uint64_t nanoseconds = 0;
-  if (!json.read("dial-timeout", nanoseconds))
-    return json.invalid("dial-timeout", "must be a number of nanoseconds, such as 5000000000");
+  Duration timeout{};
+  TRY(json.read("dial-timeout",
+                {.least = {}, .most = Duration::max(), .number = DurationRule::Number::nanoseconds},
+                timeout));
   // The request itself needs time, too, so a shorter timeout is not used.
-  kv.timeout = std::clamp<Duration>(Duration(nanoseconds), kv.timeout, std::chrono::minutes(1));
+  kv.timeout = std::clamp<Duration>(timeout, kv.timeout, std::chrono::minutes(1));
   return read_login(json, kv);
 }
 

@@ -7,6 +7,7 @@
 #include <charconv>
 
 #include "base/duration.h"
+#include "host/config/byte_size.h"
 
 namespace lockstep::host::flag_kinds {
 
@@ -35,6 +36,17 @@ Flag number(Text name, Text meaning, std::uint64_t Config::* member) {
             const auto n = parse_number(value);
             if (!n) return not_a_number(value);
             config.*member = *n;
+            return {};
+          },
+          [member](const Config& config) { return std::to_string(config.*member); }};
+}
+
+Flag size(Text name, Text meaning, std::uint64_t Config::* member) {
+  return {name, "size", std::string(meaning),
+          [member](Config& config, Text value) -> Trouble {
+            const auto bytes = parse_byte_size(value);
+            if (!bytes) return fmt::format("\"{}\" is not a valid size {}", value, kSizeExamples);
+            config.*member = *bytes;
             return {};
           },
           [member](const Config& config) { return std::to_string(config.*member); }};

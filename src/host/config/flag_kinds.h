@@ -26,6 +26,7 @@ struct Flag {
 
 Flag text(Text name, Text argument, Text meaning, std::string Config::* member);
 Flag number(Text name, Text meaning, std::uint64_t Config::* member);
+Flag size(Text name, Text meaning, std::uint64_t Config::* member);
 Flag duration(Text name, Text meaning, Duration Config::* member);
 Flag boolean(Text name, Text meaning, bool Config::* member);
 // That flag of that member, which refuses 0.

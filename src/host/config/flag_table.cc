@@ -16,10 +16,8 @@ using namespace flag_kinds;
 constexpr std::uint64_t kMemoryMin = 16u << 20;
 
 Trouble set_max_memory(Config& config, Text value) {
-  const auto bytes = parse_number(value);
-  if (!bytes) return not_a_number(value);
-  if (*bytes < kMemoryMin) return "must be at least 16777216 (16 MiB)";
-  config.max_memory = *bytes;
+  if (auto trouble = size({}, {}, &Config::max_memory).set(config, value)) return trouble;
+  if (config.max_memory < kMemoryMin) return "must be at least 16777216 (16 MiB)";
   return {};
 }
 
@@ -109,6 +107,10 @@ std::vector<Flag> address_flags() {
              set_probe_address, ""),
       text("http-allow-origin", "origin", "Value of the CORS header Access-Control-Allow-Origin.",
            &Config::http_allow_origin),
+      text("namespace", "name",
+           "Name that libSQL's x-namespace header may have, besides default. A cluster has one "
+           "database, so a request for any other name is refused.",
+           &Config::namespace_name),
   };
 }
 
@@ -273,20 +275,20 @@ std::vector<Flag> storage_flags() {
              "Number of new Raft log entries that triggers a snapshot. Log compaction keeps 1.25 "
              "times this many entries for slow followers.",
              &Config::raft_snap),
-      number("raft-snap-wal-size",
-             "Size of SQLite's WAL, in bytes, that triggers a snapshot. 0 disables this trigger.",
-             &Config::raft_snap_wal_size),
+      size("raft-snap-wal-size",
+           "Size of SQLite's WAL that triggers a snapshot. 0 disables this trigger.",
+           &Config::raft_snap_wal_size),
       duration("raft-snap-int", "Interval of periodic snapshots, taken if there are new entries.",
                &Config::raft_snap_interval),
       duration("scrub-int",
                "Period in which all stored data is read once to detect and repair corruption. 0 "
                "disables scrubbing.",
                &Config::scrub_interval),
-      number("db-wal-max-size",
-             "Size of SQLite's WAL, in bytes, above which reads and transfers that block a "
-             "checkpoint are cancelled. At twice this size, writes are refused.",
-             &Config::db_wal_max_size),
-      custom("max-memory", "bytes",
+      size("db-wal-max-size",
+           "Size of SQLite's WAL above which reads and transfers that block a "
+           "checkpoint are cancelled. At twice this size, writes are refused.",
+           &Config::db_wal_max_size),
+      custom("max-memory", "size",
              "Memory budget for the requests, reads and responses of all clients together.",
              set_max_memory,
              "a quarter of the machine's or cgroup's memory; below 1 GiB, half of it, at most 256 "

@@ -21,6 +21,7 @@ struct Config {
   std::string http_addr = "localhost:4001";
   std::string http_adv_addr;  // "": http_addr
   std::string http_allow_origin;
+  std::string namespace_name = "default";
   std::string http_cert;     // "": plain HTTP
   std::string http_key;      // of that
   std::string http_ca_cert;  // "": whom the machine trusts
@@ -94,6 +95,8 @@ enum class Want { run, help, version };
 struct CommandLine {
   Want want = Want::run;
   Config config;  // validated if want is `run`
+  // Why the data directory argument may be a stray part of the flag before it; usually empty.
+  std::string data_doubt = {};
 };
 
 // What holds where the command line is silent; "": nothing does.

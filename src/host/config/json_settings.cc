@@ -7,48 +7,20 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
 #include <cctype>
-#include <cstdlib>
 #include <utility>
 
 #include "api/json/json_syntax.h"
-#include "api/text/user_text.h"
+#include "base/duration.h"
+#include "host/config/byte_size.h"
+#include "host/config/json_variables.h"
 
 namespace lockstep::host {
 namespace {
 
-bool is_variable_character(char character) {
-  return std::isalnum(static_cast<unsigned char>(character)) != 0 || character == '_';
-}
-
-// A name with lower-case letters may be part of a password, so the error gives only its position.
-std::unexpected<Error> unset_variable(const std::string& name, const std::string& position) {
-  const bool is_usual =
-      std::ranges::none_of(name, [](unsigned char each) { return std::islower(each) != 0; });
-  return fail(Errc::invalid,
-              fmt::format("{}: the environment variable {} is not set; set it, even if to nothing",
-                          position, is_usual ? name : "after \"$\""));
-}
-
-Result<std::string> expand_variables(const std::string_view whole) {
-  std::string_view text = whole;
-  std::string expanded;
-  while (!text.empty()) {
-    const std::size_t start = text.starts_with("${") ? 2 : 1;
-    std::size_t end = start;
-    while (text.front() == '$' && end < text.size() && is_variable_character(text[end])) ++end;
-    if (end == start || (start == 2 && !text.substr(end).starts_with('}'))) {
-      expanded += text.front();
-      text.remove_prefix(1);
-      continue;
-    }
-    const std::string name(text.substr(start, end - start));
-    const char* value = std::getenv(name.c_str());
-    if (value == nullptr)
-      return unset_variable(name, api::position_in(whole, whole.size() - text.size()));
-    expanded += value;
-    text.remove_prefix(start == 2 ? end + 1 : end);
-  }
-  return expanded;
+// Long limits are easier to read in days.
+std::string limit_text(Duration limit) {
+  constexpr std::chrono::days kDay(1);
+  return limit >= kDay ? std::to_string(limit / kDay) + "d" : to_string(limit);
 }
 
 bool is_same_key(std::string_view one, std::string_view other) {
@@ -63,7 +35,7 @@ JsonSettings::JsonSettings(std::shared_ptr<const boost::json::value> object, std
     : object_(std::move(object)), prefix_(std::move(prefix)) {}
 
 Result<JsonSettings> JsonSettings::parse(std::string_view text) {
-  TRY_ASSIGN(const std::string expanded, expand_variables(text));
+  TRY_ASSIGN(const std::string expanded, expand_json_variables(text));
   TRY_ASSIGN(const std::string_view json, api::checked_json(expanded));
   auto value = std::make_shared<const boost::json::value>(boost::json::parse(json));
   if (!value->is_object()) return fail(Errc::invalid, "the configuration must be a JSON object");
@@ -94,6 +66,10 @@ Status JsonSettings::read(std::string_view key, std::string& value) const {
   const auto* found = find(key);
   if (found == nullptr) return {};
   if (!found->is_string()) return invalid(key, "must be a string in double quotes");
+  const auto is_control = [](unsigned char each) { return each < ' '; };
+  if (!key.ends_with("_pem") && std::ranges::any_of(found->get_string(), is_control))
+    return invalid(key, R"(has a control character; write a backslash as \\, and check that no )"
+                        "variable ends with a line break");
   if (!found->get_string().empty()) value = found->get_string();
   return {};
 }
@@ -131,6 +107,39 @@ Status JsonSettings::read(std::string_view key, std::vector<std::string>& value)
     return invalid(key, "must be an array of strings");
   value.clear();
   for (const auto& element : found->get_array()) value.emplace_back(element.get_string());
+  return {};
+}
+
+Status JsonSettings::read(std::string_view key, const DurationRule& rule, Duration& value) const {
+  const auto* found = find(key);
+  if (found == nullptr || *found == "") return {};
+  std::optional<Duration> duration;
+  if (found->is_string()) {
+    if (const auto parsed = parse_duration(found->get_string())) duration = *parsed;
+  } else if (found->is_int64() && rule.number != DurationRule::Number::refused) {
+    duration = Duration(found->get_int64());
+    if (rule.number == DurationRule::Number::round_nanoseconds &&
+        *duration < std::chrono::minutes(1) && *duration % milliseconds(10) != Duration::zero())
+      return invalid(key,
+                     fmt::format("is a number, which counts nanoseconds and so means {}; write "
+                                 R"(a string with a unit, such as "90s" or "30d")",
+                                 to_string(*duration)));
+  }
+  if (rule.zero_is_default && duration == Duration::zero()) return {};
+  if (!duration || *duration < rule.least || *duration > rule.most)
+    return invalid(key, fmt::format(R"(must be a duration from "{}" to "{}", as a string with a )"
+                                    "unit of ms, s, m, h or d",
+                                    limit_text(rule.least), limit_text(rule.most)));
+  value = *duration;
+  return {};
+}
+
+Status JsonSettings::read_size(std::string_view key, std::uint64_t& value) const {
+  const auto* found = find(key);
+  if (found == nullptr || *found == "" || read(key, value)) return {};
+  const auto bytes = found->is_string() ? parse_byte_size(found->get_string()) : std::nullopt;
+  if (!bytes) return invalid(key, fmt::format("must be a size {}", kSizeExamples));
+  value = *bytes;
   return {};
 }
 

@@ -1,6 +1,6 @@
-// JsonSettings reads typed values from a JSON configuration in rqlite's style: $NAME and ${NAME}
-// stand for environment variables, and keys match in any case. Errors name the key but never quote
-// a value, which may be a secret.
+// JsonSettings reads typed values from a JSON configuration in rqlite's style: it may use
+// environment variables (json_variables.h), and keys match in any case. Errors name the key but
+// never quote a value, which may be a secret.
 #pragma once
 
 #include <cstdint>
@@ -12,12 +12,26 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/time.h"
 
 namespace boost::json {
 class value;
 }
 
 namespace lockstep::host {
+
+// What a key accepts as a duration.
+struct DurationRule {
+  // What a JSON number means. In rqlite's files it is nanoseconds, which few people expect. For a
+  // period that is usually long, `round_nanoseconds` catches a count of seconds or milliseconds:
+  // below one minute, the number must be a multiple of 10 ms.
+  enum class Number : std::uint8_t { refused, nanoseconds, round_nanoseconds };
+
+  Duration least;
+  Duration most;
+  Number number = Number::refused;
+  bool zero_is_default = false;
+};
 
 class JsonSettings {
  public:
@@ -32,6 +46,9 @@ class JsonSettings {
   Status read(std::string_view key, std::uint64_t& value) const;
   Status read(std::string_view key, std::int64_t& value) const;
   Status read(std::string_view key, std::vector<std::string>& value) const;
+  Status read(std::string_view key, const DurationRule& rule, Duration& value) const;
+  // Reads a number of bytes, or a string such as "512MiB".
+  Status read_size(std::string_view key, std::uint64_t& value) const;
   // Returns an empty object if the key is absent.
   [[nodiscard]] Result<JsonSettings> object(std::string_view key) const;
 

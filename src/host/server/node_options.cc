@@ -46,6 +46,7 @@ api::HandlerOptions handler_options(const Config& config, const Advertised& adve
   options.version = kVersion;
   options.http_adv_addr = advertised.http_addr;
   options.http_allow_origin = config.http_allow_origin;
+  options.namespace_name = config.namespace_name;
   options.store_status = store_status(config);
   options.folder = config.data_folder;
   options.slow_query = config.slow_query;

@@ -133,6 +133,7 @@ Status Server::State::set_up() {
   TRY(backups.configure([this](const Error& error) { fatal(error); }));
   TRY_ASSIGN(archive, ArchiveService::open(loop, config.archive));
   TRY_ASSIGN(cdc, CdcService::open(loop, config.cdc_config));
+  if (cdc) log_excluded_tables(*cdc->shared()->capture, log);
   if (!config.auth.empty()) {
     TRY_ASSIGN(users,
                naming_flag("-auth", Authenticator::open(loop, log, config.auth, config.join_as)));

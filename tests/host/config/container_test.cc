@@ -14,7 +14,7 @@ Result<Container> container_of(const Variables& variables,
   return read_container(
       [&variables](const char* name) {
         const auto it = variables.find(name);
-        return it == variables.end() ? std::string() : it->second;
+        return it == variables.end() ? std::nullopt : std::optional(it->second);
       },
       {"n1", "n1.lockstep.svc", {"/lockstep/file/data", "two volumes"}}, arguments);
 }
@@ -75,7 +75,7 @@ TEST(Container, a_delay_may_be_written_as_for_sleep) {
       {"1e1", seconds(10)},       {"1.5m", seconds(90)},      {"0.5d", seconds(43200)}};
   for (const auto& [text, delay] : delays)
     EXPECT_EQ(container_of({{"START_DELAY", text}}).value().start_delay, delay) << text;
-  for (const char* text : {"-1", "inf", "nan", "1e30", "1w", "1,5"})
+  for (const char* text : {"-1", "inf", "nan", "1e30", "1y", "1,5"})
     EXPECT_FALSE(container_of({{"START_DELAY", text}})) << text;
 }
 
@@ -102,6 +102,15 @@ TEST(Container, any_enable_fk_but_false_turns_foreign_keys_on) {
 TEST(Container, data_dir_silences_the_warning_about_the_default_directory) {
   EXPECT_EQ(container_of({})->data_warning, "two volumes");
   EXPECT_EQ(container_of({{"DATA_DIR", "d"}})->data_warning, "");
+}
+
+TEST(Container, an_empty_variable_does_not_silently_select_a_harmful_default) {
+  EXPECT_FALSE(container_of({{"HTTP_ADDR", ""}}));
+  EXPECT_FALSE(container_of({{"RAFT_ADDR", ""}}));
+  EXPECT_TRUE(line_of({{"HTTP_ADDR", ""}, {"NODE_ID", ""}, {"HTTP_ADV_ADDR", ""}},
+                      {"-http-addr=localhost:1"}));
+  EXPECT_TRUE(container_of({{"DATA_DIR", ""}})->data_doubt.contains("DATA_DIR is empty"));
+  EXPECT_EQ(container_of({})->data_doubt, "");
 }
 
 TEST(Container, an_error_names_the_variable_only_if_it_set_the_flag) {

@@ -42,6 +42,14 @@ TEST(DiscoveryConfig, variables_are_expanded_in_both_forms) {
   EXPECT_EQ(login.password, "a$-${");
 }
 
+TEST(DiscoveryConfig, pem_in_a_variable_may_have_real_or_escaped_line_breaks) {
+  for (const char* pem : {"-----BEGIN X-----\nAA\n", R"(-----BEGIN X-----\nAA\n)"}) {
+    ::setenv("DISCOVERY_TEST_PEM", pem, 1);
+    const auto result = parsed("etcd-kv", R"({"tls_config": {"ca_pem": "$DISCOVERY_TEST_PEM"}})");
+    EXPECT_EQ(result.value().kv.ca.text, "-----BEGIN X-----\nAA\n");
+  }
+}
+
 TEST(DiscoveryConfig, file_may_have_a_byte_order_mark_and_crlf) {
   const std::string path = testing::TempDir() + "discovery_config_test.json";
   std::ofstream(path) << "\xef\xbb\xbf{\r\n  \"Name\": \"db.example\",\r\n  \"port\": 7\r\n}\r\n";
@@ -73,7 +81,7 @@ TEST(DiscoveryConfig, errors_name_the_key_and_no_secret) {
       {"dns", R"({"name": "$DISCOVERY_UNSET"})",
        "column 11: the environment variable DISCOVERY_UNSET"},
       {"etcd-kv", R"({"password": "$hunter2"})", "is not set"},
-      {"etcd-kv", R"({"dial-timeout": "5s"})", "nanoseconds"},
+      {"etcd-kv", R"({"dial-timeout": "soon"})", "must be a duration"},
       {"dns-srv", R"({"service": "_raft"})", "without the leading underscore"},
       {"etcd-kv", R"({"password": "hunter2",})", "line 1"},
       {"etcd-kv", R"({"password": "hunter2"})", "requires \"username\""},

@@ -28,6 +28,22 @@ TEST(FlagMistakes, a_boolean_with_a_separate_value_is_explained) {
   EXPECT_TRUE(line->config.notes[0].ends_with("write -fk=true"));
 }
 
+TEST(FlagMistakes, a_flag_does_not_become_the_value_of_another) {
+  EXPECT_EQ(error_of({"-http-allow-origin", "-auth=users.json", "d"}),
+            "flag -http-allow-origin needs a value, but the flag -auth follows it");
+  EXPECT_TRUE(error_of({"-node-id", "--join", "a:1"}).contains("the flag -join follows it"));
+  EXPECT_EQ(error_of({"-node-id=-fk", "d"}), "none");
+}
+
+TEST(FlagMistakes, an_empty_value_does_not_unprotect_a_port_that_others_reach) {
+  for (const char* flag : {"-auth", "-http-cert", "-node-cert", "-cluster-secret-file"}) {
+    EXPECT_TRUE(error_of({"-http-addr=a:1", "-raft-addr=a:2", flag, "", "d"}).contains("is empty"))
+        << flag;
+    EXPECT_EQ(error_of({flag, "", "d"}), "none") << flag;
+  }
+  EXPECT_EQ(error_of({"-http-addr=a:1", "-auth=", "-auth=users.json", "-join=", "d"}), "none");
+}
+
 TEST(FlagMistakes, no_error_shows_a_password) {
   const std::vector<Words> lines{{"-join", "http://ops:tulip@a:1", "d"},
                                  {"-join", "http://ops:tulip,7@a:1", "d"},

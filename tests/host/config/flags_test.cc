@@ -113,8 +113,9 @@ TEST(Flags, mistakes_are_named_in_one_line) {
   EXPECT_EQ(trouble_of({"-node-id"}), "flag -node-id needs a value");
   EXPECT_EQ(trouble_of({"-join-attempts", "x", "d"}),
             "flag -join-attempts: \"x\" is not a valid number; write digits only, without a unit");
-  EXPECT_EQ(trouble_of({"-join-interval", "3", "d"}),
-            "flag -join-interval: \"3\" is not a valid duration (examples: 300ms, 1.5s, 1h30m)");
+  EXPECT_EQ(
+      trouble_of({"-join-interval", "3", "d"}),
+      "flag -join-interval: \"3\" is not a valid duration (examples: 300ms, 1.5s, 1h30m, 7d)");
   EXPECT_EQ(trouble_of({"-raft-log-level", "loud", "d"}),
             "flag -raft-log-level: \"loud\" is not one of DEBUG, INFO, WARN, ERROR");
 }
@@ -135,8 +136,6 @@ TEST(Flags, what_can_be_switched_off_says_so) {
   EXPECT_EQ(trouble_of({"-db-wal-max-size", "4194304", "d"}),
             "flag -db-wal-max-size: must be above -raft-snap-wal-size");
   EXPECT_EQ(config_of({"-max-memory", "100000000", "d"}).max_memory, 100'000'000u);
-  EXPECT_EQ(trouble_of({"-max-memory", "1G", "d"}),
-            "flag -max-memory: \"1G\" is not a valid number; write digits only, without a unit");
   EXPECT_EQ(trouble_of({"-max-memory", "1000", "d"}),
             "flag -max-memory: must be at least 16777216 (16 MiB)");
   EXPECT_EQ(trouble_of({"-raft-snap-wal-size", "0", "-db-wal-max-size", "0", "d"}),
@@ -169,7 +168,7 @@ TEST(Flags, reaping_is_asked_for_with_a_time_or_not_at_all) {
             "flag -raft-reap-read-only-node-timeout: must be greater than 0");
   EXPECT_EQ(trouble_of({"-raft-reap-node-timeout", "-1s", "d"}),
             "flag -raft-reap-node-timeout: \"-1s\" is not a valid duration (examples: 300ms, 1.5s, "
-            "1h30m)");
+            "1h30m, 7d)");
 }
 
 TEST(Flags, names_of_old_and_settings_without_effect_are_noted) {
@@ -324,9 +323,37 @@ TEST(Durations, are_read_as_in_go) {
   EXPECT_EQ(*parse_duration("2us3ns"), nanoseconds(2003));
   EXPECT_EQ(*parse_duration("7µs"), microseconds(7));
   EXPECT_EQ(*parse_duration(".5s"), milliseconds(500));
-  for (const char* bad : {"", "3", "-1s", "s", ".s", "1x", "1s2", "1 s", "99999999999h",
-                          "9223372036854775808ns", "1e3s"})
+  for (const char* bad : {"", "3", "-1s", "s", ".s", "1x", "1s2", "1M", "1 month", "1ds", "1 ",
+                          "99999999999h", "9223372036854775808ns", "1e3s"})
     EXPECT_FALSE(parse_duration(bad)) << bad;
+}
+
+TEST(Durations, of_settings_may_have_days_names_and_spaces) {
+  for (const char* week :
+       {"7d", "7D", "7 days", "1w", "1 Week", "6d24h", "6d 23hrs 60 min", "168H"})
+    EXPECT_EQ(parse_duration(week), std::chrono::days(7)) << week;
+  EXPECT_EQ(parse_duration("0.5d"), std::chrono::hours(12));
+  EXPECT_EQ(parse_duration("30 secs"), seconds(30));
+  EXPECT_FALSE(parse_duration("200000d"));
+}
+
+TEST(Flags, sizes_may_have_units) {
+  for (const auto& [text, bytes] : std::vector<std::pair<std::string_view, std::uint64_t>>{
+           {"512MiB", 512U << 20U},
+           {"512m", 512U << 20U},
+           {"1Gi", 1U << 30U},
+           {"1.5 GB", 1'500'000'000},
+           {".5G", 1U << 29U},
+           {"20000kb", 20'000'000},
+           {"20000000B", 20'000'000},
+           {"18446744073709551615", UINT64_MAX}})
+    EXPECT_EQ(config_of({"-max-memory", text, "d"}).max_memory, bytes) << text;
+  for (const char* bad :
+       {"", "G", "1X", "-1G", "1,5G", "1.2.3G", "20000.000", "1Gbit", "16777216T"})
+    EXPECT_TRUE(trouble_of({"-max-memory", bad, "d"}).contains("is not a valid size")) << bad;
+  const Config config = config_of({"-raft-snap-wal-size=8MiB", "-db-wal-max-size=1GB", "d"});
+  EXPECT_EQ(config.raft_snap_wal_size, 8U << 20U);
+  EXPECT_EQ(config.db_wal_max_size, 1'000'000'000U);
 }
 
 TEST(Durations, are_printed_as_in_go) {
