@@ -129,16 +129,16 @@ class Import {
 
   // Call this after finish(). It may ask the cluster for the types of the table's columns.
   std::vector<std::string> number_warnings() {
-    if (!numbers_.has_text()) return numbers_.warnings({});
+    if (!numbers_.needs_types()) return numbers_.warnings({});
     const auto columns = session_.rows_of("SELECT name, type FROM pragma_table_info(" +
                                           literal(options_.table) + ')');
-    std::vector<std::string> numeric;
+    std::vector<DeclaredColumn> declared;
     for (const Json& row : columns.value_or(std::vector<Json>()))
-      if (row.items.size() == 2 && is_numeric_type(row.items[1].text))
-        numeric.push_back(row.items[0].text);
-    std::vector<std::string> warnings = numbers_.warnings(numeric);
+      if (row.items.size() == 2) declared.push_back({row.items[0].text, row.items[1].text});
+    std::vector<std::string> warnings = numbers_.warnings(declared);
     if (!columns)
-      warnings.push_back("could not check for text in numeric columns: " + columns.error().text);
+      warnings.push_back("could not check the values against the column types: " +
+                         columns.error().text);
     return warnings;
   }
 

@@ -38,7 +38,20 @@ std::string shortened(std::string_view value) {
   return std::string(value.substr(0, end)) + "...";
 }
 
-}  // namespace
+// SQL reads text that begins with YYYY-MM-DD, Unix times and Julian days. A number with five digits
+// is rather a spreadsheet's count of days.
+bool is_sql_date(std::string_view text) {
+  if (is_sql_number(without_sign(text))) return text.substr(0, text.find('.')).size() != 5;
+  constexpr std::string_view kForm = "0000-00-00";
+  return std::ranges::equal(text.substr(0, kForm.size()), kForm, [](char each, char form) {
+    return form == '0' ? each >= '0' && each <= '9' : each == form;
+  });
+}
+
+bool is_date_type(std::string_view declared) {
+  return same_word(declared, "DATE") || same_word(declared, "DATETIME") ||
+         same_word(declared, "TIMESTAMP");
+}
 
 bool is_numeric_type(std::string_view declared) {
   std::string type(declared);
@@ -47,6 +60,8 @@ bool is_numeric_type(std::string_view declared) {
                                          "NUM", "DEC",  "BOOL", "MONEY"};
   return std::ranges::any_of(kParts, [&](std::string_view part) { return type.contains(part); });
 }
+
+}  // namespace
 
 NumberCheck::NumberCheck(const std::vector<std::string>& columns, char separator)
     : point_may_group_(separator == ';') {
@@ -58,6 +73,7 @@ void NumberCheck::add(std::size_t column, std::string_view value, std::uint64_t 
   const auto count = [&](Finding& finding) {
     if (finding.count++ == 0) finding = {.count = 1, .line = line, .value = shortened(value)};
   };
+  if (!is_sql_date(trimmed(value))) count(seen.no_date);
   const std::string_view number = without_sign(trimmed(value));
   if (!is_sql_number(number)) {
     count(seen.text);
@@ -68,17 +84,23 @@ void NumberCheck::add(std::size_t column, std::string_view value, std::uint64_t 
   }
 }
 
-bool NumberCheck::has_text() const {
-  return std::ranges::any_of(columns_, [](const Column& each) { return each.text.count > 0; });
+bool NumberCheck::needs_types() const {
+  return std::ranges::any_of(
+      columns_, [](const Column& each) { return each.text.count > 0 || each.no_date.count > 0; });
 }
 
-std::vector<std::string> NumberCheck::warnings(
-    const std::vector<std::string>& numeric_columns) const {
+std::vector<std::string> NumberCheck::warnings(const std::vector<DeclaredColumn>& table) const {
   std::vector<std::string> found;
   for (const Column& column : columns_) {
-    const bool is_numeric = std::ranges::any_of(
-        numeric_columns, [&](const std::string& each) { return same_word(each, column.name); });
-    if (is_numeric && column.text.count > 0)
+    const auto declared = std::ranges::find_if(
+        table, [&](const DeclaredColumn& each) { return same_word(each.name, column.name); });
+    const std::string type = declared == table.end() ? "" : declared->type;
+    if (is_date_type(type) && column.no_date.count > 0)
+      found.push_back("the date column " + quoted_name(column.name) + " got " +
+                      counted(column.no_date.count, "value") + " that SQL would misread, first " +
+                      literal(column.no_date.value) + " on line " +
+                      std::to_string(column.no_date.line) + "; write dates as YYYY-MM-DD");
+    if (is_numeric_type(type) && column.text.count > 0)
       found.push_back("the numeric column " + quoted_name(column.name) + " got " +
                       counted(column.text.count, "text value") + ", first " +
                       literal(column.text.value) + " on line " + std::to_string(column.text.line) +

@@ -1,5 +1,6 @@
-// NumberCheck finds the values of a CSV import that would give wrong sums and comparisons: text in
-// a numeric column, which SQLite stores without complaint, and 1.200 where it may mean 1200.
+// NumberCheck finds the values of a CSV import that would give wrong sums and comparisons, and that
+// SQLite stores without complaint: text in a numeric column, 1.200 where it may mean 1200, and a
+// date in a form that SQL does not read.
 #pragma once
 
 #include <cstddef>
@@ -10,9 +11,10 @@
 
 namespace lockstep::shell {
 
-// Whether a column of this declared type is meant for numbers. DATE is not, although SQLite gives
-// it numeric affinity.
-bool is_numeric_type(std::string_view declared);
+struct DeclaredColumn {
+  std::string name;
+  std::string type;
+};
 
 class NumberCheck {
  public:
@@ -21,12 +23,10 @@ class NumberCheck {
 
   // Call this for every value that is not imported as NULL.
   void add(std::size_t column, std::string_view value, std::uint64_t line);
-  // Whether any value is not a number. If none is, the types of the columns do not matter.
-  [[nodiscard]] bool has_text() const;
-  // `numeric_columns` names the numeric columns of the table. Returns one sentence for each
-  // finding.
-  [[nodiscard]] std::vector<std::string> warnings(
-      const std::vector<std::string>& numeric_columns) const;
+  // Whether the types of the table's columns could make a difference to warnings().
+  [[nodiscard]] bool needs_types() const;
+  // Returns one sentence for each finding.
+  [[nodiscard]] std::vector<std::string> warnings(const std::vector<DeclaredColumn>& table) const;
 
  private:
   struct Finding {
@@ -37,6 +37,7 @@ class NumberCheck {
   struct Column {
     std::string name;
     Finding text = {};
+    Finding no_date = {};
     Finding grouped = {};
     bool has_decimal_point = false;  // A value such as 1.5 shows that the point groups nothing.
   };
