@@ -87,7 +87,8 @@ TEST(DiscoveryConfig, errors_name_the_key_and_no_secret) {
       {"etcd-kv", R"({"password": "hunter2"})", "requires \"username\""},
       {"etcd-kv", R"({"endpoints": "a:1"})", "must be an array of strings"},
       {"etcd-kv", R"({"endpoints": ["http://u:hunter2@a:1"]})", "\"endpoints\" must hold"},
-      {"consul-kv", R"({"token": "hunter2\r\nX: y"})", "\"token\" must hold one token"},
+      {"consul-kv", R"({"token": "hunter2 X: y"})", "\"token\" must hold one token"},
+      {"consul-kv", R"({"token": "hunter2\r\nX: y"})", "\"token\" has a control character"},
       {"consul-kv", R"({"tls_config": {"key_pem": "hunter2"}})", "\"tls_config.key_pem\" must be"},
       {"consul-kv", R"({"tls_config": {"cert_file": "a"}})", "both a certificate and its key"},
   };
