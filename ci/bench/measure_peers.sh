@@ -76,7 +76,7 @@ take_median() {
 }
 rounded() { calc "$1" "$(calc "($1) < 100" 0)"; }
 
-# compare TITLE KEY [TARGET]: prints a table row of Lockstep's figure, and each other system's with a ratio.
+# compare TITLE KEY: prints a table row of Lockstep's figure, and each other system's with a ratio.
 compare() {
   local system ours value
   take_median lockstep "$2"
@@ -85,7 +85,6 @@ compare() {
   for system in "${systems[@]:1}"; do
     take_median "$system" "$2"
     printf ' %s | %s |' "${value:+$(rounded "$value")}" "${value:+$(calc "$ours / $value" 2)}"
-    [[ $system != rqlite ]] || printf ' %s |' "${3:-}"
   done
   printf '\n'
 }
@@ -151,18 +150,18 @@ sample_failover() {
 
 compare_requests() {
   local system
-  printf '| Work | Lockstep | rqlite | Ratio | Target | etcd | Ratio |%s\n' "${previous:+ Previous | Ratio |}"
-  printf '|---|--:|--:|--:|--:|--:|--:|%s\n' "${previous:+--:|--:|}"
+  printf '| Work | Lockstep | rqlite | Ratio | etcd | Ratio |%s\n' "${previous:+ Previous | Ratio |}"
+  printf '|---|--:|--:|--:|--:|--:|%s\n' "${previous:+--:|--:|}"
   start_systems 1
   in_turns systems sample_rate 64
-  compare "64 writers, one node (writes/s)" rate "≥ 4.5"
+  compare "64 writers, one node (writes/s)" rate
   in_turns systems sample_one_writer
-  compare "One writer, one node (p50, µs)" p50 "≤ 0.33"
-  compare "One writer, one node (p99, µs)" p99 "≤ 0.6"
+  compare "One writer, one node (p50, µs)" p50
+  compare "One writer, one node (p99, µs)" p99
   in_turns systems sample_point_reads
   compare "64 point readers at level none (reads/s)" rate
-  compare "Server CPU time for such a read (µs)" cpu "≤ 0.2"
-  compare "The Raft thread's share of that time (%)" share "≤ 15 %"
+  compare "Server CPU time for such a read (µs)" cpu
+  compare "The Raft thread's share of that time (%)" share
   # A node with two CPUs uses no I/O thread for small requests unless it is told to.
   stop lockstep1 TERM
   serve lockstep1 -http-threads 1
@@ -172,15 +171,15 @@ compare_requests() {
   in_turns only_lockstep sample_point_reads
   compare "The same readers with \`-http-threads 1\` (reads/s)" rate
   compare "Server CPU time for such a read (µs)" cpu
-  compare "The Raft thread's share of that time (%)" share "≤ 15 %"
+  compare "The Raft thread's share of that time (%)" share
   start_systems 3
   in_turns systems sample_rate 64
-  compare "64 writers, three nodes (writes/s)" rate "≥ 6"
+  compare "64 writers, three nodes (writes/s)" rate
   in_turns systems sample_one_writer
-  compare "One writer, three nodes (p50, µs)" p50 "≤ 0.3"
+  compare "One writer, three nodes (p50, µs)" p50
   compare "One writer, three nodes (p99, µs)" p99
   for system in "${systems[@]}"; do sample "$system" memory "$(mib "$(resident "${system}1")")"; done
-  compare "Resident memory of the leader after that load (MiB)" memory "≤ 0.6"
+  compare "Resident memory of the leader after that load (MiB)" memory
   in_turns sql_systems sample_random_keys
   compare "64 writers of random unique keys, three nodes (writes/s)" rate
   in_turns sql_systems sample_rate 64 --work mixed --rows $((2000 * megabytes))

@@ -40,61 +40,60 @@ sample_sql() {
   sample "$1" sql "$took_ms"
 }
 
-# compare_speed TITLE TARGET ROUNDS PREPARATION ENDPOINT SQL...: prints a table row.
+# compare_speed TITLE ROUNDS PREPARATION ENDPOINT SQL...: prints a table row.
 compare_speed() {
-  local rounds=$(($3 < rounds ? $3 : rounds)) system ours value
-  in_turns sql_systems sample_sql "${@:4}"
+  local rounds=$(($2 < rounds ? $2 : rounds)) system ours value
+  in_turns sql_systems sample_sql "${@:3}"
   take_median lockstep sql
   ours=$value
   printf '| %s | %s |' "$1" "$(rounded "$ours")"
   for system in "${sql_systems[@]:1}"; do
     take_median "$system" sql
     printf ' %s | %s |' "$(rounded "$value")" "$(calc "$value / $ours" 2)"
-    [[ $system != rqlite ]] || printf ' %s |' "${2:+≥ $2}"
   done
   printf '\n'
 }
 
-# compare_bulk_writes WHERE TARGET
+# compare_bulk_writes WHERE
 compare_bulk_writes() {
   local rows=$((3000 * megabytes))
-  compare_speed "Bulk insert of the orders, $1" "$2" 3 'DROP TABLE IF EXISTS o' execute \
+  compare_speed "Bulk insert of the orders, $1" 3 'DROP TABLE IF EXISTS o' execute \
     'CREATE TABLE o(id INTEGER PRIMARY KEY, c INT, s TEXT, p REAL, j TEXT)' \
     "$(numbers "$rows") INSERT INTO o SELECT i, i * 7919 % 50000, 'order ' || (i * 31 % 100003) || ' of item ' || \
 (i % 977), i % 1000 / 7.0, json_object('k', i % 13) FROM n"
-  compare_speed "\`CREATE INDEX\`, $1" "$2" 3 'DROP INDEX IF EXISTS oc' execute 'CREATE INDEX oc ON o(c)'
-  compare_speed "FTS5 indexing of a sixth of the orders, $1" "$2" 3 'DROP TABLE IF EXISTS f' execute \
+  compare_speed "\`CREATE INDEX\`, $1" 3 'DROP INDEX IF EXISTS oc' execute 'CREATE INDEX oc ON o(c)'
+  compare_speed "FTS5 indexing of a sixth of the orders, $1" 3 'DROP TABLE IF EXISTS f' execute \
     'CREATE VIRTUAL TABLE f USING fts5(s)' "INSERT INTO f SELECT s FROM o LIMIT $((rows / 6))"
 }
 
 compare_sql() {
   local system i inserts=()
-  printf '| SQL | Lockstep (ms) | rqlite (ms) | Speed-up | Target |%s\n' "${previous:+ Previous (ms) | Speed-up |}"
-  printf '|---|--:|--:|--:|--:|%s\n' "${previous:+--:|--:|}"
+  printf '| SQL | Lockstep (ms) | rqlite (ms) | Speed-up |%s\n' "${previous:+ Previous (ms) | Speed-up |}"
+  printf '|---|--:|--:|--:|%s\n' "${previous:+--:|--:|}"
   start_systems 3
-  compare_bulk_writes "three nodes" 1.3
+  compare_bulk_writes "three nodes"
   start_systems 1
-  compare_bulk_writes "one node" 0.9
+  compare_bulk_writes "one node"
   for system in "${sql_systems[@]}"; do
     timed "$system" execute 'CREATE TABLE c(id INTEGER PRIMARY KEY, n TEXT)' 'CREATE TABLE b(a INT, t TEXT)' \
       "$(numbers 50000) INSERT INTO c SELECT i - 1, 'name' || i FROM n"
   done
   for ((i = 0; i < 1000; i++)); do inserts+=("[\"INSERT INTO b VALUES(?, ?)\", $i, \"text $i\"]"); done
-  compare_speed "Batch of 1,000 inserts" '' 5 '' execute "${inserts[@]}"
-  compare_speed "\`GROUP BY\` over all orders" 1 3 '' query 'SELECT c % 100, sum(p), count(*) FROM o GROUP BY 1'
-  compare_speed "\`LIKE\` scan" 1 5 '' query "SELECT count(*) FROM o WHERE s LIKE '%item 97%'"
-  compare_speed "JSON scan" 1 3 '' query "SELECT sum(j->>'k') FROM o"
-  compare_speed "Join of 2 % of the orders by index" 1 5 '' query \
+  compare_speed "Batch of 1,000 inserts" 5 '' execute "${inserts[@]}"
+  compare_speed "\`GROUP BY\` over all orders" 3 '' query 'SELECT c % 100, sum(p), count(*) FROM o GROUP BY 1'
+  compare_speed "\`LIKE\` scan" 5 '' query "SELECT count(*) FROM o WHERE s LIKE '%item 97%'"
+  compare_speed "JSON scan" 3 '' query "SELECT sum(j->>'k') FROM o"
+  compare_speed "Join of 2 % of the orders by index" 5 '' query \
     'SELECT n, sum(p) FROM c JOIN o ON o.c = c.id WHERE c.id < 1000 GROUP BY n'
-  compare_speed "Result of 200,000 rows" '' 3 '' query 'SELECT * FROM o LIMIT 200000'
-  compare_speed "Page of 100 rows" '' 5 '' query 'SELECT * FROM o WHERE id > 5000 LIMIT 100'
-  compare_speed "FTS5 search" '' 5 '' query "SELECT rowid FROM f WHERE f MATCH 'item 97' ORDER BY rank LIMIT 10"
-  compare_speed "\`UPDATE\` of every order" '' 1 '' execute 'UPDATE o SET p = p + 1'
-  compare_speed "Add and fill a column" '' 1 '' execute 'ALTER TABLE o ADD COLUMN u TEXT' \
+  compare_speed "Result of 200,000 rows" 3 '' query 'SELECT * FROM o LIMIT 200000'
+  compare_speed "Page of 100 rows" 5 '' query 'SELECT * FROM o WHERE id > 5000 LIMIT 100'
+  compare_speed "FTS5 search" 5 '' query "SELECT rowid FROM f WHERE f MATCH 'item 97' ORDER BY rank LIMIT 10"
+  compare_speed "\`UPDATE\` of every order" 1 '' execute 'UPDATE o SET p = p + 1'
+  compare_speed "Add and fill a column" 1 '' execute 'ALTER TABLE o ADD COLUMN u TEXT' \
     "UPDATE o SET u = upper(replace(s, ' ', '_'))"
-  compare_speed "Table rebuild, as in a migration" '' 1 '' execute \
+  compare_speed "Table rebuild, as in a migration" 1 '' execute \
     'CREATE TABLE o2(id INTEGER PRIMARY KEY, c INT NOT NULL, s TEXT, p REAL, j TEXT, u TEXT)' \
     'INSERT INTO o2 SELECT * FROM o' 'DROP TABLE o' 'ALTER TABLE o2 RENAME TO o' 'CREATE INDEX oc ON o(c, s)'
-  compare_speed "\`DELETE\` of half the orders" '' 1 '' execute 'DELETE FROM o WHERE id % 2 = 0'
-  compare_speed "\`VACUUM\`" '' 1 '' execute VACUUM
+  compare_speed "\`DELETE\` of half the orders" 1 '' execute 'DELETE FROM o WHERE id % 2 = 0'
+  compare_speed "\`VACUUM\`" 1 '' execute VACUUM
 }
