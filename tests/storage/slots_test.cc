@@ -307,5 +307,29 @@ TEST(Manifest, is_not_a_vote_file) {
   EXPECT_EQ(Manifest::open(disk).error().code, Errc::corrupt);
 }
 
+// A start on a full disk, or one that is killed before its sync, leaves a newer slot in the page
+// cache only. The next start must not overwrite the other slot before that one is durable.
+// Found by seed 920008976.
+TEST(Manifest, survives_interrupted_starts_followed_by_a_power_loss) {
+  for (std::uint64_t seed = 0; seed < 400; ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    Rng rng(seed);
+    SimDisk disk(rng.derive("disk"));
+    ASSERT_TRUE((*Manifest::open(disk))->store(durable_state(1)));
+    for (int start = 0; start < 3; ++start) {
+      const bool is_full = rng.chance(1, 2);
+      disk.set_full(is_full, sim::kCopyOnWrite);
+      if (!is_full) disk.crash_after(rng.below(4));
+      static_cast<void>(Manifest::open(disk));
+      disk.kill_process();
+    }
+    disk.lose_power(Loss::torn_512);
+    disk.set_full(false);
+    const auto manifest = Manifest::open(disk);
+    ASSERT_TRUE(manifest) << manifest.error().text;
+    EXPECT_EQ((*manifest)->current(), durable_state(1));
+  }
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::storage

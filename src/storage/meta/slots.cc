@@ -119,6 +119,7 @@ Status Slots::read() {
     older_ = 1 - i;
   }
   if (!found) return fail(Errc::corrupt, name_ + ": both copies are damaged");
+  may_be_unsynced_ = true;
   return {};
 }
 
@@ -147,6 +148,10 @@ Result<bool> Slots::mend() {
 Status Slots::write_both() {
   if (failed_) return fail(Errc::io, name_ + ": an earlier write failed");
   failed_ = true;  // until both slots are durable
+  // The newer slot that read() found may be only in the page cache, left by a process that ended
+  // before its sync. Until it is durable, the older slot is the only good copy on the disk.
+  if (may_be_unsynced_ && !LOCKSTEP_BUG(state_not_synced)) TRY(file_->sync());
+  may_be_unsynced_ = false;
   for (int copy = LOCKSTEP_BUG(state_kept_once) ? 1 : 0; copy < 2; ++copy) {
     ++sequence_;
     const auto written = file_->write(older_ * kSlotBytes, encode());

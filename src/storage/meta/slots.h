@@ -80,8 +80,9 @@ class Slots {
   std::uint32_t version_;
   std::unique_ptr<env::File> file_;
   std::string payload_;
-  std::uint64_t sequence_ = 0;  // of the newest slot
-  unsigned older_ = 0;          // the slot that the next store writes first
+  std::uint64_t sequence_ = 0;    // of the newest slot
+  unsigned older_ = 0;            // the slot that the next store writes first
+  bool may_be_unsynced_ = false;  // The file was read, and has not been synced since.
   bool failed_ = false;
 };
 
