@@ -9,7 +9,10 @@ endif()
 
 # lockstep_ci_test(NAME MINUTES COMMAND...): the command lies below the root of the tree. The test runs alone, unless
 # `side_by_side` matches its name: those use one core or mostly wait, and share no port or file with another test.
-set(side_by_side "^fuzz\\.")
+set(side_by_side "^(fuzz|docs|releases)\\." "^deploy\\.(ci_examples|helm|manifests|monitoring|sqlite_source)$"
+    "^cluster\\.(archive|backup_.*|check|client|command|config_files|extensions|feed|import|invalid_settings|webhook)$"
+    "^cluster\\.(chaos_plan|join_failure|libsql|metrics|notify|shell_files|sim_output|sim_plan|sim_report|transfer)$")
+list(JOIN side_by_side "|" side_by_side)
 function(lockstep_ci_test name minutes command)
   math(EXPR seconds "${minutes} * 60")
   add_test(NAME ci.${name} COMMAND ${CMAKE_SOURCE_DIR}/${command} ${ARGN} CONFIGURATIONS ci
@@ -24,7 +27,7 @@ endfunction()
 file(GLOB_RECURSE process_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/ci/e2e/*_test)
 foreach(script ${process_tests})
   string(REGEX REPLACE "^.*/(.*)_test$" "\\1" name ${script})
-  lockstep_ci_test(cluster.${name} 5 ${script})
+  lockstep_ci_test(cluster.${name} 10 ${script})
 endforeach()
 file(GLOB generated_pages CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/ci/docs/*_page)
 foreach(script ${generated_pages})
