@@ -311,7 +311,7 @@ TEST(Manifest, is_not_a_vote_file) {
 // cache only. The next start must not overwrite the other slot before that one is durable.
 // Found by seed 920008976.
 TEST(Manifest, survives_interrupted_starts_followed_by_a_power_loss) {
-  for (std::uint64_t seed = 0; seed < 400; ++seed) {
+  for (std::uint64_t seed = 0; seed < 2000; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Rng rng(seed);
     SimDisk disk(rng.derive("disk"));
