@@ -31,13 +31,20 @@ void append_headers(std::string& out, const api::Headers& headers) {
   }
 }
 
-constexpr std::string_view kLastChunk = "\r\n0\r\n\r\n";
+constexpr std::string_view kLastChunk = "0\r\n\r\n";
 
 // Precondition: not 0, which would be the end.
 void append_chunk_size(std::string& out, std::size_t size) {
   std::array<char, 16> digits{};
   const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), size, 16).ptr;
   out.append(digits.data(), end).append("\r\n");
+}
+
+// The closing line break goes out with the chunk. Some clients, such as Python's urllib3, hand over
+// nothing until they have read it.
+void frame_chunk(ResponseBytes& bytes) {
+  append_chunk_size(bytes.head, bytes.body.size());
+  bytes.body += "\r\n";
 }
 
 }  // namespace
@@ -147,21 +154,16 @@ void ResponseBytes::set_first_piece(const api::Response& response, const HeadOpt
                                     std::string piece) {
   head.clear();
   append_response_head(head, response, options);
-  if (options.body_end == BodyEnd::last_chunk) append_chunk_size(head, piece.size());
   body = std::move(piece);
+  if (options.body_end == BodyEnd::last_chunk) frame_chunk(*this);
 }
 
-// The line break behind a chunk goes out with what follows it.
 void ResponseBytes::set_piece(std::string piece, BodyEnd end, bool last) {
   head.clear();
   body = std::move(piece);
   if (end != BodyEnd::last_chunk) return;
-  if (!body.empty()) {
-    append_chunk_size(head += "\r\n", body.size());
-    if (last) body += kLastChunk;
-  } else if (last) {
-    head += kLastChunk;
-  }
+  if (!body.empty()) frame_chunk(*this);
+  if (last) (body.empty() ? head : body) += kLastChunk;
 }
 
 std::string http_date(std::int64_t unix_seconds) {
