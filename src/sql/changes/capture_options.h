@@ -23,6 +23,8 @@ struct CaptureOptions {
   // The webhook has accepted every commit up to this log index. The event loop sets it, and the
   // executor stores it with its next batch.
   SharedWord<std::uint64_t> delivered = 0;
+  // The executor counts here the commits whose events did not all fit into the log.
+  mutable SharedWord<std::uint64_t> incomplete_commits = 0;
 };
 
 }  // namespace lockstep::sql

@@ -38,6 +38,11 @@ void ChangeBuffer::add_other(std::string_view record) {
   bytes_ += record.size();
 }
 
+void ChangeBuffer::add_table_gap(std::string_view table, std::string_view reason) {
+  add_other(table_record(table, {}) + gap_record(reason));
+  table_.clear();
+}
+
 ChangeBuffer::Mark ChangeBuffer::here() const {
   return {.parts = parts_.size(),
           .last_part_bytes = parts_.empty() ? 0 : parts_.back().size(),

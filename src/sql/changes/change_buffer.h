@@ -22,6 +22,8 @@ class ChangeBuffer {
   void add_row(std::string_view table, std::string_view row);
   // Adds an event that is no row change. It is kept beyond `bytes_max` too.
   void add_other(std::string_view record);
+  // Adds a GAP event that concerns one table. Likewise, it is always kept.
+  void add_table_gap(std::string_view table, std::string_view reason);
 
   // The open transaction ends.
   void commit();
@@ -32,6 +34,11 @@ class ChangeBuffer {
   // Whether SQLite reports the savepoints of the open transaction (sql/changes/savepoint_table.h).
   [[nodiscard]] bool is_tracking() const { return is_tracking_; }
   void begin_tracking() { is_tracking_ = true; }
+  // The savepoints that were reported so far are older than all events of the open transaction.
+  void backdate_savepoints() { savepoints_.clear(); }
+  [[nodiscard]] bool has_uncommitted() const {
+    return bytes_ != committed_.bytes || rows_skipped_ != committed_.rows_skipped;
+  }
 
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
   [[nodiscard]] std::uint64_t rows_skipped() const { return rows_skipped_; }

@@ -1,9 +1,9 @@
 #include "sql/changes/change_capture.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
+#include "base/bugs.h"
 #include "sql/changes/savepoint_table.h"
 #include "sql/exec/own_tables.h"
 #include "sql/util/row_values.h"
@@ -17,11 +17,10 @@ namespace {
 constexpr std::size_t kEventBytesMax = std::size_t{32} << 20U;
 constexpr char kRowTooLarge[] = "the values of this row exceed 32 MiB and were not captured";
 constexpr char kRowUnreadable[] = "SQLite could not provide the values of this row";
-
-// The tables in which SQLite's modules keep their indexes. The rows of a full-text table are in
-// NAME_content, which is captured.
-constexpr std::array<std::string_view, 10> kIndexSuffixes = {
-    "config", "data", "docsize", "idx", "node", "parent", "rowid", "segdir", "segments", "stat"};
+constexpr char kBlobWritten[] =
+    "an extension changed a value of this row in place (sqlite3_blob_write), so the values were "
+    "not "
+    "captured; read the row again";
 
 bool has_real_affinity(std::string_view declared) {
   const std::string type = to_lower(declared);
@@ -48,7 +47,8 @@ ChangeCapture::ChangeCapture(Connection& connection, const CaptureOptions& optio
     : connection_(connection),
       options_(options),
       buffer_(buffer),
-      join_(connection, kJoinTransaction) {}
+      join_(connection, kJoinTransaction),
+      shadow_tables_(connection) {}
 
 ChangeCapture::~ChangeCapture() {
   sqlite3_preupdate_hook(connection_.handle(), nullptr, nullptr);
@@ -63,6 +63,11 @@ Status ChangeCapture::install() {
   return {};
 }
 
+void ChangeCapture::forget_schema() {
+  tables_.clear();
+  shadow_tables_.forget_schema();
+}
+
 int ChangeCapture::on_commit(void* self) {
   static_cast<ChangeCapture*>(self)->has_committed_ = true;
   return 0;
@@ -72,11 +77,13 @@ int ChangeCapture::on_commit(void* self) {
 Status ChangeCapture::join_transaction() {
   const CountersKept counters(connection_.handle());
   const Status joined = join_.run();
+  buffer_.backdate_savepoints();
   return !joined && join_.error_code() == SQLITE_READONLY ? Status() : joined;
 }
 
 Status ChangeCapture::before_statement(const Statement& statement) {
   schema_statement_.reset();
+  last_blob_write_.reset();
   if (!statement.is_read_only() && !statement.is_explain()) {
     if (connection_.in_transaction() && !buffer_.is_tracking()) TRY(join_transaction());
     if (is_schema_word(statement.word())) {
@@ -103,6 +110,9 @@ Status ChangeCapture::after_statement() {
     buffer_.roll_back();
     forget_schema();
   }
+  // A SELECT can write through an extension's function.
+  if (!is_autocommit && !buffer_.is_tracking() && buffer_.has_uncommitted())
+    TRY(join_transaction());
   if (schema_statement_) TRY(capture_schema_change(*schema_statement_));
   if (is_autocommit) buffer_.commit();
   return {};
@@ -170,30 +180,40 @@ Status ChangeCapture::capture_creation(std::int64_t last_rowid) {
   return has_rows ? capture_all_rows(table) : Status();
 }
 
+bool ChangeCapture::passes_filter(std::string_view table) const {
+  return !options_.table_filter || options_.table_filter(table);
+}
+
 void ChangeCapture::add_schema_event(std::string_view table, std::string_view sql,
                                      std::string_view new_table) {
-  const bool is_captured = table.empty() || !options_.table_filter ||
-                           options_.table_filter(table) ||
-                           (!new_table.empty() && options_.table_filter(new_table));
-  if (!is_captured) return;
+  const bool was_captured = table.empty() || passes_filter(table);
+  if (!was_captured && (new_table.empty() || !passes_filter(new_table))) return;
   buffer_.add_other(sql.size() + table.size() + new_table.size() <= kEventBytesMax
                         ? schema_record(table, sql, new_table)
                         : gap_record("a schema change of more than 32 MiB was not captured"));
+  if (!was_captured && !LOCKSTEP_BUG(renamed_rows_hidden))
+    buffer_.add_table_gap(new_table, renamed_rows_reason(table, new_table));
 }
 
-// Only CREATE TABLE AS makes a table that is not empty. It numbers the rows from 1.
+// Only CREATE TABLE AS makes a table that is not empty. It numbers the rows from 1. Columns can
+// hide all names of the rowid, so the order is that of a plain scan, which a PRAGMA may reverse.
 Status ChangeCapture::capture_all_rows(const std::string& name) {
   const std::string any_row = "SELECT 1 FROM main." + name_in_quotes(name);
   TRY_ASSIGN(const std::int64_t has_rows, integer_of(any_row.c_str()));
   if (has_rows == 0) return {};
   TRY_ASSIGN(const Table* const table, table_named(name));
   if (!table->is_captured) return {};
+  TRY_ASSIGN(const std::int64_t is_reversed, integer_of("PRAGMA reverse_unordered_selects"));
   RowChange change{.table = name};
-  return HostStatement(connection_,
-                       "SELECT * FROM main." + name_in_quotes(name) + " ORDER BY _rowid_")
+  if (is_reversed != 0) {
+    const std::string count = "SELECT count(*) + 1 FROM main." + name_in_quotes(name);
+    TRY_ASSIGN(change.new_row_id, integer_of(count.c_str()));
+  }
+  return HostStatement(connection_, "SELECT * FROM main." + name_in_quotes(name))
       .run({}, [&](sqlite3_stmt* row) {
+        change.new_row_id += is_reversed != 0 ? -1 : 1;
         row_.clear();
-        begin_row_record(row_, change.op, 0, ++change.new_row_id);
+        begin_row_record(row_, change.op, 0, change.new_row_id);
         add_row(change, *table, std::ranges::all_of(table->columns, [&](const auto& column) {
                   return append_value(sqlite3_column_value(row, column.index), column);
                 }));
@@ -201,24 +221,12 @@ Status ChangeCapture::capture_all_rows(const std::string& name) {
       });
 }
 
-Result<bool> ChangeCapture::is_index_of_virtual_table(std::string_view name) {
-  const std::size_t end = name.rfind('_');
-  if (end == std::string_view::npos ||
-      std::ranges::find(kIndexSuffixes, name.substr(end + 1)) == kIndexSuffixes.end())
-    return false;
-  bool is_found = false;
-  TRY(HostStatement(connection_,
-                    "SELECT 1 FROM main.sqlite_schema WHERE type='table' AND rootpage=0 AND name=?")
-          .run({name.substr(0, end)}, [&is_found](sqlite3_stmt*) { return is_found = true; }));
-  return is_found;
-}
-
 // SQLite's session extension runs the same PRAGMA inside the pre-update hook.
 Result<const ChangeCapture::Table*> ChangeCapture::table_named(std::string_view name) {
   if (const auto known = tables_.find(name); known != tables_.end()) return &known->second;
-  TRY_ASSIGN(const bool is_index, is_index_of_virtual_table(name));
+  TRY_ASSIGN(const bool is_index, shadow_tables_.is_index(name));
   Table table;
-  table.is_captured = !is_index && (!options_.table_filter || options_.table_filter(name));
+  table.is_captured = !is_index && passes_filter(name);
   std::vector<std::string> names;
   if (table.is_captured && !options_.row_ids_only) {
     constexpr int kVirtualGenerated = 2;
@@ -235,16 +243,25 @@ Result<const ChangeCapture::Table*> ChangeCapture::table_named(std::string_view 
   return &tables_.emplace(name, std::move(table)).first->second;
 }
 
-void ChangeCapture::on_row(void* self, sqlite3* /*db*/, int op, const char* database,
-                           const char* table, sqlite3_int64 old_row_id, sqlite3_int64 new_row_id) {
+// SQLite announces sqlite3_blob_write() as a DELETE, although the row stays.
+void ChangeCapture::on_row(void* self, sqlite3* db, int op, const char* database, const char* table,
+                           sqlite3_int64 old_row_id, sqlite3_int64 new_row_id) {
   const std::string_view name = table;
   if (std::string_view(database) != "main" || name.starts_with("sqlite_")) return;
   RowChange change{.table = name, .old_row_id = old_row_id, .new_row_id = new_row_id};
   if (op != SQLITE_INSERT) change.op = op == SQLITE_UPDATE ? ChangeOp::update : ChangeOp::remove;
-  static_cast<ChangeCapture*>(self)->capture_row(change);
+  const bool is_blob_write =
+      sqlite3_preupdate_blobwrite(db) >= 0 && !LOCKSTEP_BUG(blob_write_is_delete);
+  if (is_blob_write) {
+    change.op = ChangeOp::update;
+    change.new_row_id = old_row_id;
+  }
+  static_cast<ChangeCapture*>(self)->capture_row(change, is_blob_write);
 }
 
-void ChangeCapture::capture_row(const RowChange& change) {
+void ChangeCapture::capture_row(const RowChange& change, bool is_blob_write) {
+  // An extension's function may run several transactions within one SELECT.
+  if (std::exchange(has_committed_, false)) buffer_.commit();
   const Result<const Table*> table = table_named(change.table);
   if (!table) {
     // The client's own timeout may interrupt the lookup. Any other failure undoes the batch.
@@ -252,11 +269,23 @@ void ChangeCapture::capture_row(const RowChange& change) {
     return add_failed_row(change, kRowUnreadable);
   }
   if (!(*table)->is_captured) return;
+  if (is_blob_write) return add_blob_write(change);
   row_.clear();
   begin_row_record(row_, change.op, change.old_row_id, change.new_row_id);
   add_row(change, **table,
           (change.op == ChangeOp::insert || append_values(**table, &sqlite3_preupdate_old)) &&
               (change.op == ChangeOp::remove || append_values(**table, &sqlite3_preupdate_new)));
+}
+
+// SQLite does not provide the new value. Consecutive writes to one row give one event.
+void ChangeCapture::add_blob_write(const RowChange& change) {
+  BlobWrite write{.table = std::string(change.table),
+                  .row_id = change.old_row_id,
+                  .buffer_bytes = buffer_.bytes()};
+  if (write == last_blob_write_) return;
+  add_failed_row(change, options_.row_ids_only ? "" : kBlobWritten);
+  write.buffer_bytes = buffer_.bytes();
+  last_blob_write_ = std::move(write);
 }
 
 // The copies that SQLite makes for the hook do not count against the request's memory limit.

@@ -17,6 +17,7 @@
 #include "sql/changes/change_buffer.h"
 #include "sql/changes/change_format.h"
 #include "sql/changes/host_statement.h"
+#include "sql/changes/shadow_tables.h"
 #include "sql/exec/request_runner.h"
 
 namespace lockstep::sql {
@@ -33,7 +34,7 @@ class ChangeCapture final : public StatementObserver {
   Status install();
   Status before_statement(const Statement& statement) override;
   Status after_statement() override;
-  void forget_schema() override { tables_.clear(); }
+  void forget_schema() override;
 
  private:
   struct CapturedColumn {
@@ -59,19 +60,26 @@ class ChangeCapture final : public StatementObserver {
     std::int64_t old_row_id = 0;
     std::int64_t new_row_id = 0;
   };
+  struct BlobWrite {
+    std::string table;
+    std::int64_t row_id = 0;
+    std::uint64_t buffer_bytes = 0;  // With its event.
+    friend bool operator==(const BlobWrite&, const BlobWrite&) = default;
+  };
   // Stores the value of a column in its last argument, and returns SQLite's code.
   using ValueFn = int (*)(sqlite3*, int, sqlite3_value**);
 
   static void on_row(void* self, sqlite3* db, int op, const char* database, const char* table,
                      sqlite3_int64 old_row_id, sqlite3_int64 new_row_id);
   static int on_commit(void* self);
-  void capture_row(const RowChange& change);
+  void capture_row(const RowChange& change, bool is_blob_write);
+  void add_blob_write(const RowChange& change);
   bool append_values(const Table& table, ValueFn value_of);
   bool append_value(sqlite3_value* value, const CapturedColumn& column);
   void add_row(const RowChange& change, const Table& table, bool has_values);
   void add_failed_row(const RowChange& change, std::string_view error);
   Result<const Table*> table_named(std::string_view name);
-  Result<bool> is_index_of_virtual_table(std::string_view name);
+  [[nodiscard]] bool passes_filter(std::string_view table) const;
   Status join_transaction();
   Result<std::int64_t> integer_of(const char* sql);
   Result<std::int64_t> schema_rowid_of(std::string_view table);
@@ -86,10 +94,12 @@ class ChangeCapture final : public StatementObserver {
   const CaptureOptions& options_;
   ChangeBuffer& buffer_;
   HostStatement join_;
+  ShadowTables shadow_tables_;
   std::map<std::string, Table, std::less<>> tables_;  // Until the schema may have changed.
   std::string row_;                                   // The record being built.
   // Of the running statement.
   std::optional<SchemaStatement> schema_statement_;
+  std::optional<BlobWrite> last_blob_write_;
   bool has_committed_ = false;
   Status failure_;
 };

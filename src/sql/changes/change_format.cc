@@ -1,5 +1,7 @@
 #include "sql/changes/change_format.h"
 
+#include <fmt/format.h>
+
 #include <bit>
 #include <variant>
 #include <vector>
@@ -43,6 +45,7 @@ class PartDecoder {
       }
       const ChangeEvent event =
           tag == kRenameTag ? read_rename() : read_event(static_cast<ChangeOp>(tag));
+      follows_table_ = false;
       if (ok()) each(event);
     }
     if (ok()) return {};
@@ -95,7 +98,7 @@ class PartDecoder {
   }
 
   void read_table() {
-    has_table_ = true;
+    has_table_ = follows_table_ = true;
     table_ = text();
     const std::uint64_t count = varint();
     is_valid_ = is_valid_ && count <= kColumnsMax;
@@ -111,7 +114,8 @@ class PartDecoder {
   ChangeEvent read_event(ChangeOp op) {
     if (op == ChangeOp::schema) return {.op = op, .table = text(), .sql = text()};
     if (op == ChangeOp::load) return {.op = op};
-    if (op == ChangeOp::gap) return {.op = op, .error = text()};
+    if (op == ChangeOp::gap)
+      return {.op = op, .table = follows_table_ ? table_ : std::string_view(), .error = text()};
     is_valid_ = has_table_ && op >= ChangeOp::insert && op <= ChangeOp::remove;
     ChangeEvent event{.op = op, .table = table_, .columns = columns_, .error = error_};
     if (op != ChangeOp::insert) event.old_row_id = integer();
@@ -124,6 +128,7 @@ class PartDecoder {
   Decoder in_;
   bool is_valid_ = true;
   bool has_table_ = false;
+  bool follows_table_ = false;  // The previous record was a table record.
   std::string_view table_;
   std::string_view error_;
   std::vector<std::string_view> columns_;
@@ -187,6 +192,13 @@ std::string gap_record(std::string_view reason) {
   std::string out(1, static_cast<char>(ChangeOp::gap));
   put_text(out, reason);
   return out;
+}
+
+std::string renamed_rows_reason(std::string_view table, std::string_view new_table) {
+  return fmt::format(
+      "table {0} was renamed to {1}, and no events report the rows of {1}; read "
+      "that table again",
+      table, new_table);
 }
 
 Status decode_changes(std::string_view part, const std::function<void(const ChangeEvent&)>& each) {

@@ -12,9 +12,11 @@
 // | 7   | table  | text name, varint count, text for each column, text error     |
 // | 8   | SCHEMA | text table, text new name of the table, text SQL              |
 //
-// A table record applies to the row records after it. With an error it has no columns. A varint is
-// LEB128, an integer or rowid a zigzag varint, and a text a varint length and bytes. A value is a
-// tag and its data: 0 NULL, 1 integer, 2 real (8 bytes, little-endian), 3 text, 4 blob (as text).
+// A table record applies to the row records after it. With an error it has no columns. A GAP record
+// directly after a table record concerns only that table; release 0.2.0 reads it as a GAP for all.
+// A varint is LEB128, an integer or rowid a zigzag varint, and a text a varint length and bytes. A
+// value is a tag and its data: 0 NULL, 1 integer, 2 real (8 bytes, little-endian), 3 text, 4 blob
+// (as text).
 #pragma once
 
 #include <cstdint>
@@ -54,16 +56,20 @@ std::string schema_record(std::string_view table, std::string_view sql,
                           std::string_view new_table = {});
 std::string load_record();
 std::string gap_record(std::string_view reason);
+// The reason of the GAP event for rows that a rename has brought into `new_table`.
+std::string renamed_rows_reason(std::string_view table, std::string_view new_table);
 
 // Calls `each` for the events of a part, in order. Errc::corrupt: the part is malformed.
 Status decode_changes(std::string_view part, const std::function<void(const ChangeEvent&)>& each);
 
 // Row 0 of the change log. Its `entry` column is `floor`, and its `events` column holds a format
-// byte (1), `delivered` and `dropped`, each in 8 bytes, little-endian.
+// byte (1), `delivered` and `dropped`, each in 8 bytes, little-endian. Its `stamp` column is
+// `floor_stamp`, which release 0.2.0 ignores and resets to NULL.
 struct ChangeLogState {
-  std::uint64_t floor = 0;      // Every change after this log index is retained.
-  std::uint64_t delivered = 0;  // The webhook's high-water mark.
-  std::uint64_t dropped = 0;    // Commits that were removed before the webhook accepted them.
+  std::uint64_t floor = 0;       // Every change after this log index is retained.
+  std::uint64_t delivered = 0;   // The webhook's high-water mark.
+  std::uint64_t dropped = 0;     // Commits that were removed before the webhook accepted them.
+  std::int64_t floor_stamp = 0;  // The stamp of the removed commit at `floor`; 0 if unknown.
   friend bool operator==(const ChangeLogState&, const ChangeLogState&) = default;
 };
 std::string encode_log_state(const ChangeLogState& state);

@@ -61,10 +61,12 @@ bool ChangeLog::has_work(const ChangeBuffer& buffer) {
 
 Result<std::optional<ChangeLogState>> ChangeLog::read_state() {
   std::optional<ChangeLogState> state;
-  TRY(HostStatement(connection_, "SELECT entry,events FROM main.sqlite_lockstep_changes WHERE id=0")
+  TRY(HostStatement(connection_,
+                    "SELECT entry,events,stamp FROM main.sqlite_lockstep_changes WHERE id=0")
           .run({}, [&state](sqlite3_stmt* row) {
             if (auto read = decode_log_state(sqlite3_column_int64(row, 0), blob_at(row, 1)))
               state = *read;
+            if (state) state->floor_stamp = sqlite3_column_int64(row, 2);
             return false;
           }));
   return state;
@@ -109,8 +111,10 @@ Status ChangeLog::store_state() {
   if (stored_ == state_) return {};
   stored_ = state_;
   const std::string bytes = encode_log_state(*state_);
-  return insert_.run({std::int64_t{0}, as_column(state_->floor), wire::Null{}, wire::Null{},
-                      wire::Null{}, wire::BlobBytes{bytes}});
+  const wire::Value stamp =
+      state_->floor_stamp == 0 ? wire::Null{} : wire::Value(state_->floor_stamp);
+  return insert_.run({std::int64_t{0}, as_column(state_->floor), stamp, wire::Null{}, wire::Null{},
+                      wire::BlobBytes{bytes}});
 }
 
 Status ChangeLog::end_log(std::vector<std::string>& warnings) {
@@ -171,7 +175,10 @@ Status ChangeLog::remove_old(WallTime now, std::int64_t bytes_max, std::int64_t 
     if (part.position >= stop_at || (part.position >= keep_from && !has_expired(part, expiry)))
       return false;
     last = sqlite3_column_int64(row, 3);
-    state_->floor = std::max(state_->floor, part.entry);
+    if (part.entry > state_->floor) {
+      state_->floor = part.entry;
+      state_->floor_stamp = part.stamp;
+    }
     if (options_->has_webhook && part.entry > state_->delivered) ++state_->dropped;
     return true;
   }));
@@ -204,7 +211,8 @@ Result<std::optional<std::int64_t>> ChangeLog::write(ChangeBuffer& buffer, const
   if (!state_) TRY(load(commit));
   state_->delivered =
       std::max(state_->delivered, std::min(options_->delivered.load(), commit.at.value - 1));
-  if (buffer.rows_skipped() > 0)
+  bool is_incomplete = buffer.rows_skipped() > 0;
+  if (is_incomplete)
     warnings.push_back(fmt::format(
         "{} row changes of one commit exceed the change log's limit of {} bytes and were not "
         "captured; the feed has a GAP event there. Use smaller transactions",
@@ -217,6 +225,7 @@ Result<std::optional<std::int64_t>> ChangeLog::write(ChangeBuffer& buffer, const
           "the changes of one commit ({} bytes) were not captured, because the change log has room "
           "for {} bytes; the feed has a GAP event there. Free disk space",
           stored_size(parts), bytes_max));
+      is_incomplete = true;
       parts = {
           gap_record("the changes of this commit were not captured for lack of disk space; "
                      "read the tables again")};
@@ -225,6 +234,7 @@ Result<std::optional<std::int64_t>> ChangeLog::write(ChangeBuffer& buffer, const
     TRY(append(parts, commit));
   }
   TRY(store_state());
+  if (is_incomplete) options_->incomplete_commits = options_->incomplete_commits.load() + 1;
   if (parts.empty()) return std::nullopt;
   return as_column(commit.at.value << kPartBits);
 }

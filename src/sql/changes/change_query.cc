@@ -22,6 +22,10 @@ constexpr char kReadParts[] =
     "FROM (SELECT id, position FROM sqlite_lockstep_changes WHERE id>(SELECT after FROM start) "
     "ORDER BY id LIMIT 500) WHERE position<?3+(SELECT position FROM sqlite_lockstep_changes WHERE "
     "id>(SELECT after FROM start) ORDER BY id LIMIT 1)) ORDER BY id";
+// Row 0 stands in for a commit that was removed.
+constexpr char kReadStamp[] =
+    "SELECT stamp FROM sqlite_lockstep_changes WHERE id<=?1 AND entry<=?2 ORDER BY id DESC LIMIT 1";
+constexpr std::size_t kStampStatement = 2;
 static_assert(kPartMask == 65'535);
 constexpr std::size_t kPartColumns = 5;
 
@@ -57,6 +61,11 @@ std::string change_query(const ChangeCursor& cursor, std::uint64_t bytes) {
   writer.parameter("", is_inside ? cursor.part_id : last_id);
   writer.parameter("", static_cast<std::int64_t>(is_inside ? cursor.entry : cursor.since));
   writer.parameter("", static_cast<std::int64_t>(bytes));
+  if (cursor.stamp == 0 && bytes > 0) {
+    writer.statement(kReadStamp);
+    writer.parameter("", last_id);
+    writer.parameter("", static_cast<std::int64_t>(cursor.since));
+  }
   return writer.take();
 }
 
@@ -69,6 +78,11 @@ Result<ChangePage> change_page(CommandResult result, const ChangeCursor& cursor,
   TRY_ASSIGN(page.state, decode_log_state(integer_in(state[0]), take_blob(state[1])));
   page.is_retained = cursor.since >= page.state->floor;
   if (!page.is_retained) return page;
+  if (result.statements.size() > kStampStatement) {
+    TRY_ASSIGN(const std::span<Cell> stamp, cells_of(result, kStampStatement));
+    if (!stamp.empty()) page.next.stamp = integer_in(stamp[0]);
+  }
+  page.since_stamp = page.next.stamp;
   TRY_ASSIGN(std::span<Cell> cells, cells_of(result, 1));
   std::int64_t last_id = static_cast<std::int64_t>(cursor.since << kPartBits) + kPartMask;
   for (; cells.size() >= kPartColumns; cells = cells.subspan(kPartColumns)) {
@@ -82,7 +96,8 @@ Result<ChangePage> change_page(CommandResult result, const ChangeCursor& cursor,
                           .number = number,
                           .has_more = has_more,
                           .events = take_blob(cells[4])});
-    page.next = has_more ? ChangeCursor{page.next.since, index, last_id} : ChangeCursor{index};
+    page.next = has_more ? ChangeCursor{page.next.since, index, last_id, page.next.stamp}
+                         : ChangeCursor{.since = index, .stamp = page.parts.back().stamp};
   }
   page.is_last = page.next.entry == 0 && last_id >= integer_in(state[2]);
   if (page.is_last) page.next.since = std::max(page.next.since, applied);

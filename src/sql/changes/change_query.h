@@ -19,6 +19,9 @@ struct ChangeCursor {
   // Inside a commit: its log index, and the id of the last part that was read. Otherwise 0.
   std::uint64_t entry = 0;
   std::int64_t part_id = 0;
+  // The stamp of the newest commit up to `since`, or 0 if it is not known. A cluster that was
+  // restored from a copy of its disks uses indexes again, but with other stamps.
+  std::int64_t stamp = 0;
 };
 
 struct ChangePart {
@@ -33,6 +36,7 @@ struct ChangePage {
   std::optional<ChangeLogState> state;  // Absent: changes are not being captured.
   // The rest is empty unless the log holds everything after the cursor.
   bool is_retained = false;
+  std::int64_t since_stamp = 0;  // The cursor's `stamp`, which is looked up if it was 0.
   std::vector<ChangePart> parts;
   ChangeCursor next;
   bool is_last = false;  // The log has nothing after `next`.

@@ -67,6 +67,18 @@ TEST(ChangeFormat, rename_record_has_both_names) {
   EXPECT_EQ(decoded, (std::vector<std::string_view>{"t", "u", "ALTER"}));
 }
 
+TEST(ChangeFormat, a_gap_names_a_table_only_directly_after_its_record) {
+  ChangeBuffer buffer(100, 100);
+  buffer.add_table_gap("t", "a");
+  buffer.add_other(gap_record("b"));
+  const std::string part = buffer.take().at(0);
+  EXPECT_EQ(part, "\7\1t\0\0\6\1a\6\1b"s);
+  std::vector<std::string_view> tables;
+  ASSERT_TRUE(
+      decode_changes(part, [&tables](const ChangeEvent& event) { tables.push_back(event.table); }));
+  EXPECT_EQ(tables, (std::vector<std::string_view>{"t", ""}));
+}
+
 TEST(ChangeFormat, malformed_parts_are_refused) {
   for (const std::string& part : {kGolden.substr(0, 20), deletion(1), "\11"s, "\7\1t\377\377\177"s})
     EXPECT_FALSE(decode_changes(part, [](const ChangeEvent&) { ADD_FAILURE(); }));
