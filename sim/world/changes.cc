@@ -16,18 +16,32 @@ bool may_lose_changes(const Swarm& swarm) {
          swarm.draws(Fault::full_disk);
 }
 
+WebhookSetup draw_webhook_setup(Rng rng) {
+  WebhookSetup setup;
+  setup.schema_events = rng.chance(1, 2);
+  if (rng.chance(1, 3)) setup.body_bytes_max = rng.between(600, 6'000);
+  if (rng.chance(1, 4)) setup.max_attempts = rng.between(1, 3);
+  return setup;
+}
+
 }  // namespace
 
 SimChanges::SimChanges(World& world)
     : world_(world),
       rng_(world.rng().derive("webhook")),
-      oracle_(world.violations(), may_lose_changes(world.swarm())) {}
+      setup_(draw_webhook_setup(world.rng().derive("webhook setup"))),
+      oracle_(world.violations(), may_lose_changes(world.swarm()), setup_) {}
 
-Status SimChanges::receive(const std::string& body) {
+api::WebhookReply SimChanges::receive(const std::string& body) {
   const unsigned failures = is_healed_ ? 0 : world_.swarm().changes.failures_per_100;
-  if (rng_.chance(failures, 100)) return fail(Errc::io, "the response has HTTP status 503");
+  const auto failure = [&](const char* error, unsigned status) {
+    TurnWatch::unwatched([&] { oracle_.failed(body); });
+    return api::WebhookReply{.error = error, .http_status = status};
+  };
+  if (rng_.chance(failures, 100)) return failure("the response has HTTP status 503", 503);
+  if (body.size() > setup_.body_bytes_max) return failure("the response has HTTP status 413", 413);
   TurnWatch::unwatched([&] { oracle_.received(world_.now(), body); });
-  if (rng_.chance(failures, 200)) return fail(Errc::timeout, "the response was lost");
+  if (rng_.chance(failures, 200)) return failure("the response was lost", 0);
   return {};
 }
 
@@ -40,8 +54,9 @@ std::shared_ptr<api::ChangeService> SimChanges::new_service(const env::Clock& cl
   service->capture->retention_bytes = drawn.retention_bytes;
   service->capture->part_bytes = drawn.part_bytes;
   service->webhook = {.service_id = "sim",
-                      .schema_events = true,
+                      .schema_events = setup_.schema_events,
                       .high_watermark_interval = milliseconds(300),
+                      .max_attempts = setup_.max_attempts,
                       .min_backoff = milliseconds(200)};
   service->transmit = [this, &clock, &turns](const std::shared_ptr<const std::string>& body,
                                              api::ChangeService::SentFn sent) {
@@ -49,7 +64,7 @@ std::shared_ptr<api::ChangeService> SimChanges::new_service(const env::Clock& cl
     turns.at(
         clock.now() + delay, [this, &clock, &turns, body, delay, sent = std::move(sent)]() mutable {
           turns.at(clock.now() + delay,
-                   [status = receive(*body), sent = std::move(sent)]() mutable { sent(status); });
+                   [reply = receive(*body), sent = std::move(sent)]() mutable { sent(reply); });
         });
   };
   return service;

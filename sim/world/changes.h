@@ -1,5 +1,5 @@
 // SimChanges gives the nodes of a World their -cdc-config, and plays their webhook, which is slow,
-// refuses requests and loses responses until it is healed.
+// refuses requests and loses responses until it is healed. Its limit on a body, if any, stays.
 #pragma once
 
 #include <cstdint>
@@ -25,10 +25,11 @@ class SimChanges {
   [[nodiscard]] ChangeOracle& oracle() { return oracle_; }
 
  private:
-  Status receive(const std::string& body);
+  api::WebhookReply receive(const std::string& body);
 
   World& world_;
   Rng rng_;
+  const WebhookSetup setup_;
   ChangeOracle oracle_;
   bool is_healed_ = false;
 };

@@ -1,5 +1,6 @@
 """Three real nodes, a reader of their change feed and a webhook, for the tests in this folder."""
 import json
+import ssl
 import sys
 import tempfile
 import threading
@@ -14,7 +15,7 @@ from harness import ADMIN, BIN, PASSWORD, Json, wait_until  # noqa: E402
 
 READER = {"username": "reader", "password": PASSWORD, "perms": ["query"]}
 NUMBERS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)"
-__all__ = ["BIN", "NUMBERS", "Cluster", "Webhook", "wait_until"]
+__all__ = ["BIN", "NUMBERS", "Cluster", "Webhook", "harness", "wait_until"]
 
 
 class Cluster(harness.Cluster):
@@ -59,10 +60,16 @@ class Cluster(harness.Cluster):
 
 
 class Webhook:
-    """Responds with `status`, and keeps the batches that it accepts."""
+    """Responds with `status`, and keeps the batches that it accepts.
 
-    def __init__(self, cleanup: unittest.TestCase) -> None:
+    A body above `bytes_max` gets 413, and a path in `redirects` gets its status and location.
+    """
+
+    def __init__(self, cleanup: unittest.TestCase, tls: ssl.SSLContext | None = None) -> None:
         self.status = 200
+        self.bytes_max = 2**40
+        self.redirects: dict[str, tuple[int, str]] = {}
+        self.saw_certificate = False
         self.attempts = 0
         self.batches: list[Json] = []
         self.last_request = ("", "")
@@ -70,19 +77,28 @@ class Webhook:
 
         class Handler(BaseHTTPRequestHandler):
             def do_POST(self) -> None:
-                batch = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-                status = webhook.status
+                body = self.rfile.read(int(self.headers["Content-Length"]))
+                batch = json.loads(body)
+                status, location = webhook.redirects.get(self.path, (webhook.status, ""))
+                if len(body) > webhook.bytes_max:
+                    status = 413
+                webhook.saw_certificate = bool(tls and self.connection.getpeercert())
                 webhook.last_request = (self.path, self.headers.get("Authorization", ""))
                 webhook.attempts += 1
                 if status < 300:
                     webhook.batches.append(batch)
                 self.send_response(status)
+                if location:
+                    self.send_header("Location", location)
+                self.send_header("Content-Length", "0")
                 self.end_headers()
 
             def log_message(self, *arguments: object, **named: object) -> None:
                 pass
 
         server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        if tls:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
         threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
         cleanup.addCleanup(server.server_close)
         cleanup.addCleanup(server.shutdown)

@@ -6,6 +6,7 @@
 #include <array>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "sim/world/changes.h"
 
@@ -42,11 +43,14 @@ constexpr auto kChangeStatements = std::to_array<std::string_view>({
     "ALTER TABLE cs ADD COLUMN added DEFAULT {0}",
     "UPDATE cs SET r = {0} WHERE u < {1}",
     "DROP TABLE cs",
+    "ALTER TABLE cs RENAME TO cr",
+    "DROP TABLE cr",
 });
 
-api::Request feed_request_after(std::uint64_t since) {
+api::Request feed_request_after(std::uint64_t since, std::int64_t timestamp) {
   return {.method = "GET",
-          .target = fmt::format("/db/changes?follow=false&blob_array&since={}", since),
+          .target = fmt::format("/db/changes?follow=false&blob_array&since={}&since_timestamp={}",
+                                since, timestamp),
           .headers = {},
           .body = ""};
 }
@@ -55,6 +59,18 @@ void take_feed(World& world, std::uint64_t since, const api::Response& response)
   ChangeOracle& oracle = world.changes()->oracle();
   if (response.status == 200) oracle.read(world.now(), since, response.body);
   if (response.status == 410) oracle.refused(world.now(), since, response.body);
+}
+
+void judge_renamed_table(World& world) {
+  api::Request request = feed_request_after(0, 0);
+  request.target += "&tables=cr";
+  const std::uint64_t position = world.changes()->oracle().position();
+  const std::size_t machine = world.leader().value_or(0);
+  if (!world.machine(machine).running() || world.machine(machine).node().applied().value < position)
+    return;
+  const auto response = world.ask(machine, std::move(request), kDrainBound);
+  if (response && response->status == 200)
+    world.changes()->oracle().read_table(world.now(), "cr", response->body);
 }
 
 }  // namespace
@@ -94,17 +110,24 @@ void ChangeClient::write() {
       kChangeTimeout, [this](const Exchange&) { later(&ChangeClient::write); });
 }
 
-// Some reads go back, which shows whether the nodes agree.
+// Some reads go back, which shows whether the nodes agree. Some have the position of a consumer
+// that read the same index before the cluster's disks were restored.
 void ChangeClient::read() {
-  std::uint64_t since = world_.changes()->oracle().position();
+  ChangeOracle& oracle = world_.changes()->oracle();
+  std::uint64_t since = oracle.position();
   if (rng_.chance(1, 4)) since -= std::min(since, rng_.below(30));
+  const std::int64_t timestamp = oracle.timestamp_at(since);
+  const bool is_foreign = timestamp != 0 && rng_.chance(1, 8);
   const std::size_t machine = rng_.below(world_.size());
-  world_.clients().send(machine, feed_request_after(since), kChangeTimeout,
-                        [this, since](const Exchange& exchange) {
-                          if (exchange.fate == Fate::answered)
-                            take_feed(world_, since, exchange.response);
-                          later(&ChangeClient::read);
-                        });
+  world_.clients().send(
+      machine, feed_request_after(since, is_foreign ? timestamp - 1 : timestamp), kChangeTimeout,
+      [this, &oracle, since, is_foreign](const Exchange& exchange) {
+        if (exchange.fate == Fate::answered && is_foreign)
+          oracle.read_other_history(world_.now(), since, exchange.response.status);
+        else if (exchange.fate == Fate::answered)
+          take_feed(world_, since, exchange.response);
+        later(&ChangeClient::read);
+      });
 }
 
 void drain_changes(World& world) {
@@ -120,10 +143,12 @@ void drain_changes(World& world) {
           fmt::format("the change feed stays at index {} of {}", oracle.position(), committed));
     const std::uint64_t since = oracle.position();
     const auto response =
-        world.ask(world.leader().value_or(0), feed_request_after(since), kDrainBound);
+        world.ask(world.leader().value_or(0), feed_request_after(since, oracle.timestamp_at(since)),
+                  kDrainBound);
     if (response) take_feed(world, since, *response);
     if (oracle.position() < committed) world.run_for(milliseconds(100));
   }
+  judge_renamed_table(world);
   world.run_until([&oracle] { return oracle.is_delivered(); }, kDrainBound);
   oracle.judge_delivery(world.now());
 }

@@ -6,12 +6,14 @@
 #include <boost/json.hpp>
 #include <cstdlib>
 #include <deque>
+#include <ranges>
 #include <utility>
 #include <variant>
 
 #include "api/json/json_response.h"
 #include "sim/judges/differential.h"
 #include "sim/judges/plain_sqlite.h"
+#include "sim/machine/util/excluded.h"
 #include "wire/page_entry.h"
 
 namespace lockstep::sim {
@@ -37,6 +39,29 @@ std::int64_t number_member(const json::object& object, const char* key) {
 std::string outline_of(const json::object& event) {
   return fmt::format("{} {} {} {}; ", text_member(event, "op"), text_member(event, "table"),
                      number_member(event, "old_row_id"), number_member(event, "new_row_id"));
+}
+
+// Without schema_events, the webhook gets a GAP wherever rows came or went without row events.
+std::string webhook_outline_of(const json::object& event, bool schema_events) {
+  const std::string op = text_member(event, "op");
+  if (schema_events || (op != "SCHEMA" && op != "LOAD")) return outline_of(event);
+  const bool hides_rows = op == "LOAD" || event.contains("new_table") ||
+                          text_member(event, "sql").starts_with("DROP TABLE");
+  return hides_rows ? fmt::format("GAP {} 0 0; ", text_member(event, "table")) : "";
+}
+
+std::vector<json::object> lines_of(std::string_view body) {
+  std::vector<json::object> lines;
+  for (std::size_t end = body.find('\n'); end != std::string_view::npos; end = body.find('\n')) {
+    lines.push_back(json::parse({body.data(), end}).as_object());
+    body.remove_prefix(end + 1);
+  }
+  return lines;
+}
+
+// Returns the number after `prefix`, or 0 if `text` does not start with that.
+std::uint64_t number_after(const std::string& text, std::string_view prefix) {
+  return text.starts_with(prefix) ? std::strtoull(&text[prefix.size()], nullptr, 10) : 0;
 }
 
 // Builds one statement with parameters.
@@ -124,8 +149,8 @@ bool commits_transaction(const raft::Entry& entry) {
 
 }  // namespace
 
-ChangeOracle::ChangeOracle(Violations& violations, bool may_lose)
-    : violations_(violations), may_lose_(may_lose) {}
+ChangeOracle::ChangeOracle(Violations& violations, bool may_lose, const WebhookSetup& webhook)
+    : violations_(violations), may_lose_(may_lose), webhook_(webhook) {}
 
 ChangeOracle::~ChangeOracle() = default;
 
@@ -137,6 +162,9 @@ void ChangeOracle::note_gap(TimePoint now, std::string_view text) {
 }
 
 void ChangeOracle::refused(TimePoint now, std::uint64_t since, std::string_view body) {
+  if (!body.contains("since="))
+    return violations_.report(now, kFeedBroken,
+                              fmt::format("a valid position was refused: {}", body));
   if (since != position_) return;
   note_gap(now, body);
   const std::string oldest(body.substr(body.find("since=") + 6));
@@ -157,10 +185,12 @@ void ChangeOracle::add_commit(TimePoint now, std::uint64_t index, Commit commit)
 }
 
 void ChangeOracle::read(TimePoint now, std::uint64_t since, std::string_view body) {
+  const std::vector<json::object> lines = lines_of(body);
+  if (lines.empty() ||
+      !(lines.back().contains("error") || lines.back().at("events").as_array().empty()))
+    return violations_.report(now, kFeedBroken, "a response ended without a position or an error");
   Commit commit;
-  for (std::size_t end = body.find('\n'); end != std::string_view::npos; end = body.find('\n')) {
-    const json::object line = json::parse({body.data(), end}).as_object();
-    body.remove_prefix(end + 1);
+  for (const json::object& line : lines) {
     if (line.contains("error")) return;
     const auto index = static_cast<std::uint64_t>(number_member(line, "index"));
     for (const json::value& event : line.at("events").as_array()) {
@@ -169,15 +199,76 @@ void ChangeOracle::read(TimePoint now, std::uint64_t since, std::string_view bod
       has_read_load_ = has_read_load_ || op == "LOAD";
       commit.events.push_back(json::serialize(event));
       commit.outline += outline_of(event.as_object());
+      commit.webhook_outline += webhook_outline_of(event.as_object(), webhook_.schema_events);
     }
     if (line.contains("more")) continue;
     if (index < since + (commit.events.empty() ? 0 : 1))
       return violations_.report(now, kFeedBroken,
                                 fmt::format("index {} came after index {}", index, since));
     if (!commit.events.empty()) add_commit(now, index, std::exchange(commit, {}));
+    timestamps_[index] = number_member(line, "commit_timestamp");
     since = index;
     position_ = std::max(position_, index);
   }
+}
+
+std::int64_t ChangeOracle::timestamp_at(std::uint64_t index) const {
+  const auto found = timestamps_.find(index);
+  return found == timestamps_.end() ? 0 : found->second;
+}
+
+void ChangeOracle::read_other_history(TimePoint now, std::uint64_t since, unsigned status) {
+  violations_.judged(kFeedBroken);
+  if (status == 200)
+    violations_.report(
+        now, kFeedBroken,
+        fmt::format("the feed resumed at index {} from the position of another history", since));
+}
+
+// A consumer of one table has not seen the rows that a rename brings, and must be told so.
+void ChangeOracle::read_table(TimePoint now, const std::string& table, std::string_view body) {
+  std::set<std::uint64_t> told;
+  for (const json::object& line : lines_of(body)) {
+    if (line.contains("error")) return;
+    for (const json::value& event : line.at("events").as_array())
+      if (text_member(event.as_object(), "op") == "GAP")
+        told.insert(static_cast<std::uint64_t>(number_member(line, "index")));
+  }
+  const std::string rename = fmt::format(R"("new_table":"{}")", table);
+  for (const auto& [index, commit] : commits_) {
+    violations_.judged(kFeedBroken);
+    if (!told.contains(index) &&
+        std::ranges::any_of(commit.events,
+                            [&rename](const std::string& event) { return event.contains(rename); }))
+      return violations_.report(
+          now, kFeedBroken,
+          fmt::format(
+              "index {} renames a table to {}, but a consumer of only that table got no GAP", index,
+              table));
+  }
+}
+
+// A commit may be given up if it is too large by itself, or if the attempts are limited.
+void ChangeOracle::failed(std::string_view body) {
+  const json::value batch = json::parse({body.data(), body.size()});
+  const json::array& groups = batch.at("payload").as_array();
+  if (webhook_.max_attempts == 0 && (groups.size() > 1 || body.size() <= webhook_.body_bytes_max))
+    return;
+  for (const json::value& group : groups)
+    may_give_up_.insert(static_cast<std::uint64_t>(number_member(group.as_object(), "index")));
+}
+
+// The batch that was given up may have held the GAP event for changes that the log has lost.
+void ChangeOracle::note_undelivered(TimePoint now, std::uint64_t first, std::uint64_t last) {
+  if (!may_give_up_.contains(first) || !may_give_up_.contains(last))
+    violations_.report(now, kWebhookMissed,
+                       fmt::format("indexes {} to {} were given up without a cause", first, last));
+  if (may_lose_) reported_gap_ = std::max(reported_gap_, first);
+  for (std::uint64_t index = first; index <= last; ++index) given_up_.insert(index);
+}
+
+bool ChangeOracle::is_excused(std::uint64_t index) const {
+  return index <= reported_gap_ || given_up_.contains(index);
 }
 
 void ChangeOracle::received(TimePoint now, std::string_view body) {
@@ -186,15 +277,22 @@ void ChangeOracle::received(TimePoint now, std::string_view body) {
     const json::object& group = value.as_object();
     const auto index = static_cast<std::uint64_t>(number_member(group, "index"));
     std::string outline;
-    for (const json::value& event : group.at("events").as_array())
+    std::string error;
+    for (const json::value& event : group.at("events").as_array()) {
       outline += outline_of(event.as_object());
+      error = text_member(event.as_object(), "error");
+    }
     violations_.judged(kWebhookMissed);
-    if (may_lose_ && outline.starts_with("GAP")) {
+    if (const std::uint64_t first = number_after(error, "the changes from index ")) {
+      note_undelivered(now, first, index);
+      continue;
+    }
+    if (may_lose_ && error.ends_with("no longer retained")) {
       reported_gap_ = std::max(reported_gap_, index);
       continue;
     }
     const std::uint64_t newest = received_.empty() ? 0 : received_.rbegin()->first;
-    if (index < newest && !received_.contains(index) && index > reported_gap_)
+    if (index < newest && !received_.contains(index) && !is_excused(index))
       violations_.report(now, kWebhookMissed,
                          fmt::format("index {} first arrived after index {}", index, newest));
     received_[index][static_cast<std::uint64_t>(number_member(group, "part"))] = outline;
@@ -203,22 +301,22 @@ void ChangeOracle::received(TimePoint now, std::string_view body) {
 }
 
 bool ChangeOracle::is_delivered() const {
-  if (commits_.empty()) return true;
-  const std::uint64_t last = commits_.rbegin()->first;
-  return last <= reported_gap_ || completed_.contains(last);
+  for (const auto& [index, commit] : commits_ | std::views::reverse)
+    if (!commit.webhook_outline.empty()) return is_excused(index) || completed_.contains(index);
+  return true;
 }
 
 void ChangeOracle::judge_delivery(TimePoint now) {
   for (const auto& [index, commit] : commits_) {
     violations_.judged(kWebhookMissed);
-    if (index <= reported_gap_) continue;
+    if (is_excused(index)) continue;
     std::string outline;
     for (const auto& [part, text] : received_[index]) outline += text;
-    if (outline != commit.outline)
+    if (outline != commit.webhook_outline)
       return violations_.report(
           now, kWebhookMissed,
-          fmt::format("index {}: the feed has {:.200} but the webhook accepted {:.200}", index,
-                      commit.outline, outline.empty() ? "nothing" : outline));
+          fmt::format("index {}: the webhook must get {:.200} but accepted {:.200}", index,
+                      commit.webhook_outline, outline.empty() ? "nothing" : outline));
   }
   for (const std::uint64_t index : completed_)
     if (!has_gap_ && index <= position_ && !commits_.contains(index))
@@ -248,6 +346,8 @@ void ChangeOracle::compare(TimePoint now, std::uint64_t index, PlainSqlite& refe
   for (const auto& [name, rows] : copied) right.try_emplace(name);
   for (const auto& [name, rows] : right) {
     if (name == "sqlite_schema" || virtual_tables_.contains(name)) continue;
+    // The reference may have filled this table by another plan than the leader did.
+    if (name == "er" && excluded("query plans of writes")) continue;
     violations_.judged(kFeedDiffers);
     const std::string got = rows_text(copied[name]);
     const std::string expected = rows_text(rows);

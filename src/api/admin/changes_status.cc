@@ -54,6 +54,17 @@ void write_changes(MetricsText& out, const Context& context) {
             service->open_feeds);
   out.gauge("lockstep_cdc_delivered_index",
             "The webhook has accepted every commit up to this log index.", state.delivered);
+  const std::int64_t lag_ms =
+      service->waiting_since ? context.clock.wall().unix_ms - service->waiting_since->unix_ms : 0;
+  out.gauge("lockstep_cdc_webhook_lag_seconds",
+            "The age of the oldest commit that this leader has not delivered to the webhook; 0 if "
+            "there is none, and on a follower.",
+            Duration(milliseconds(std::max<std::int64_t>(lag_ms, 0))));
+  out.counter("lockstep_cdc_losses_total",
+              "How often this node, as the leader, dropped changes: a commit did not fit into the "
+              "change log, the full log lost undelivered commits, or a batch was given up.",
+              service->capture->incomplete_commits.load() + service->overflows +
+                  service->batches_abandoned);
   out.counter("lockstep_cdc_dropped_commits_total",
               "Commits that left the full change log before the webhook accepted them, in the "
               "whole cluster.",
@@ -63,7 +74,8 @@ void write_changes(MetricsText& out, const Context& context) {
   out.counter("lockstep_cdc_failed_attempts_total", "Requests to the webhook that failed.",
               service->attempts_failed);
   out.counter("lockstep_cdc_abandoned_batches_total",
-              "Batches that were dropped after transmit_max_retries attempts.",
+              "Batches that were replaced by a GAP event, after transmit_max_retries attempts or "
+              "because one commit got HTTP status 413.",
               service->batches_abandoned);
 }
 

@@ -11,6 +11,8 @@
 #include "api/json/json_value.h"
 #include "api/request/aside.h"
 #include "api/text/go_format.h"
+#include "base/bugs.h"
+#include "sql/util/schema_text.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::api {
@@ -94,17 +96,68 @@ void append_event(std::string& out, const sql::ChangeEvent& event, const EventSt
   out += '}';
 }
 
-// The names in `style` are in lower case.
-bool is_wanted(const sql::ChangeEvent& event, const EventStyle& style) {
-  if (event.op == sql::ChangeOp::schema || event.op == sql::ChangeOp::load) {
-    if (!style.schema_events) return false;
+// Renders the events that a consumer has asked for. Where that hides how rows came or went, it adds
+// a GAP event.
+class EventWriter {
+ public:
+  explicit EventWriter(EventStyle style) : style_(std::move(style)) {
+    for (std::string& table : style_.tables) table = sql::to_lower(table);
   }
-  const auto is_listed = [&style](std::string_view table) {
-    return std::ranges::find(style.tables, sql::to_lower(table)) != style.tables.end();
-  };
-  return event.table.empty() || style.tables.empty() || is_listed(event.table) ||
-         (!event.new_table.empty() && is_listed(event.new_table));
-}
+
+  void add(const sql::ChangeEvent& event) {
+    const std::string announced = std::exchange(gap_table_, {});
+    const bool is_rename = !event.new_table.empty();
+    const bool is_visible = event.table.empty() || is_selected(event.table);
+    if (!is_visible && !(is_rename && is_selected(event.new_table))) return;
+    // The leader stores such a GAP if the old name fails its table_filter.
+    if (event.op == sql::ChangeOp::gap && !announced.empty() && event.table == announced) return;
+    const bool is_optional = event.op == sql::ChangeOp::schema || event.op == sql::ChangeOp::load;
+    if (is_optional && !style_.schema_events) return add_substitute(event);
+    write(event);
+    if (!is_visible) add_rename_gap(event, {.table = event.new_table});
+  }
+
+  std::string take() { return std::move(out_); }
+
+ private:
+  [[nodiscard]] bool is_selected(std::string_view table) const {
+    return style_.tables.empty() ||
+           std::ranges::find(style_.tables, sql::to_lower(table)) != style_.tables.end();
+  }
+
+  void write(const sql::ChangeEvent& event) {
+    if (!out_.empty()) out_ += ',';
+    append_event(out_, event, style_);
+  }
+
+  void write_gap(sql::ChangeEvent names, std::string_view reason) {
+    names.op = sql::ChangeOp::gap;
+    names.error = reason;
+    write(names);
+  }
+
+  void add_rename_gap(const sql::ChangeEvent& rename, const sql::ChangeEvent& names) {
+    if (LOCKSTEP_BUG(renamed_rows_hidden)) return;
+    write_gap(names, sql::renamed_rows_reason(rename.table, rename.new_table));
+    gap_table_ = rename.new_table;
+  }
+
+  void add_substitute(const sql::ChangeEvent& event) {
+    if (event.op == sql::ChangeOp::load) {
+      if (!LOCKSTEP_BUG(webhook_skips_load))
+        write_gap({}, "a load or restore replaced the whole database; read the tables again");
+    } else if (!event.new_table.empty()) {
+      add_rename_gap(event, {.table = event.table, .new_table = event.new_table});
+    } else if (sql::begins_with_word(event.sql, "drop") && sql::has_word(event.sql, "table")) {
+      write_gap({.table = event.table},
+                "the table was dropped, and no events report the removal of its rows");
+    }
+  }
+
+  EventStyle style_;  // Its table names are in lower case.
+  std::string out_;
+  std::string gap_table_;  // The previous event was a rename to this name, and got a GAP.
+};
 
 Result<sql::ChangePage> rendered(sql::ChangePage page, const EventStyle& style) {
   for (sql::ChangePart& part : page.parts) {
@@ -116,15 +169,9 @@ Result<sql::ChangePage> rendered(sql::ChangePage page, const EventStyle& style) 
 }  // namespace
 
 Result<std::string> events_json(std::string_view part, const EventStyle& style) {
-  EventStyle lowered = style;
-  for (std::string& table : lowered.tables) table = sql::to_lower(table);
-  std::string out;
-  TRY(sql::decode_changes(part, [&](const sql::ChangeEvent& event) {
-    if (!is_wanted(event, lowered)) return;
-    if (!out.empty()) out += ',';
-    append_event(out, event, style);
-  }));
-  return out;
+  EventWriter writer(style);
+  TRY(sql::decode_changes(part, [&writer](const sql::ChangeEvent& event) { writer.add(event); }));
+  return writer.take();
 }
 
 void append_group(std::string& out, const sql::ChangePart& part) {

@@ -14,6 +14,7 @@ namespace lockstep::api {
 
 struct EventStyle {
   std::vector<std::string> tables = {};  // Empty: all. LOAD and GAP concern every table.
+  // If not set, a GAP event stands in for LOAD, and for a SCHEMA event that removes or moves rows.
   bool schema_events = true;
   bool blob_array = false;
   // If set, a REAL always has a fraction or an exponent, and infinity is 9e999. Otherwise numbers

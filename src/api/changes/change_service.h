@@ -8,7 +8,6 @@
 #include <optional>
 #include <string>
 
-#include "base/result.h"
 #include "base/time.h"
 #include "sql/changes/capture_options.h"
 #include "sql/changes/change_format.h"
@@ -27,8 +26,14 @@ struct WebhookOptions {
   Duration max_backoff = seconds(30);
 };
 
+// The outcome of one attempt to deliver a batch.
+struct WebhookReply {
+  std::string error = {};    // Empty if the batch was accepted.
+  unsigned http_status = 0;  // 0 if there was no response.
+};
+
 struct ChangeService {
-  using SentFn = std::move_only_function<void(Status)>;
+  using SentFn = std::move_only_function<void(WebhookReply)>;
 
   std::shared_ptr<sql::CaptureOptions> capture = std::make_shared<sql::CaptureOptions>();
   WebhookOptions webhook = {};
@@ -40,6 +45,9 @@ struct ChangeService {
   std::uint64_t accepted_index = 0;  // The webhook has accepted all commits up to here from us.
   std::uint64_t backlog = 0;         // Batches and commits that were read and wait to be sent.
   std::string last_error = {};       // Empty after a success.
+  // When the oldest commit was made that this leader has not delivered. Absent if there is none.
+  std::optional<WallTime> waiting_since = {};
+  std::uint64_t overflows = 0;  // How often this leader saw that undelivered commits were removed.
   std::uint64_t batches_sent = 0;
   std::uint64_t attempts_failed = 0;
   std::uint64_t retries = 0;

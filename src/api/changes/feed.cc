@@ -13,6 +13,7 @@
 #include "api/json/json_object.h"
 #include "api/request/replies.h"
 #include "api/text/go_format.h"
+#include "base/bugs.h"
 
 namespace lockstep::api {
 namespace {
@@ -29,6 +30,9 @@ constexpr char kClusterIdHeader[] = "X-Lockstep-Cluster-Id";
 struct FeedRequest {
   std::optional<std::uint64_t> since;
   std::string cluster_id;  // The cluster that `since` comes from. Empty: the client did not say.
+  // The commit_timestamp of the line that `since` comes from. 0: the client has none. Absent: the
+  // client does not use them, and expects event IDs without one.
+  std::optional<std::int64_t> timestamp;
   bool is_sse = false;
   bool follows = true;
 };
@@ -44,18 +48,36 @@ bool is_cluster_id(std::string_view text) {
          text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
-// A browser that reconnects repeats its URL, so Last-Event-ID overrides `since`. In the form
-// CLUSTER_ID:INDEX, it also overrides `cluster_id`.
+bool accepts_event_stream(const Request& request) {
+  return header_of(request, "accept").contains("text/event-stream");
+}
+
+std::string error_line(unsigned status, std::string_view text, bool is_sse) {
+  const std::string json = JsonObject().text("error", text).number("status", status).print();
+  return is_sse ? "event: error\ndata: " + json + "\n\n" : json + "\n";
+}
+
+// A browser that reconnects repeats its URL, so Last-Event-ID overrides `since` and its timestamp.
+// In the form CLUSTER_ID:INDEX[:TIMESTAMP], it also overrides `cluster_id`.
 Result<FeedRequest> feed_request(const Exchange& exchange) {
   TRY_ASSIGN(const Target target, parse_target(exchange.request.target));
   TRY_ASSIGN(const QueryValues query, parse_query(target.raw_query));
   FeedRequest feed;
   std::string_view since = header_of(exchange.request, "last-event-id");
+  std::string_view timestamp;
+  if (const std::string* const given = query.find("since_timestamp")) {
+    feed.timestamp = 0;
+    if (since.empty()) timestamp = *given;
+  }
   if (const std::size_t colon = since.find(':'); colon != std::string_view::npos) {
     feed.cluster_id = since.substr(0, colon);
     since.remove_prefix(colon + 1);
   } else if (const std::string* const cluster_id = query.find("cluster_id")) {
     feed.cluster_id = *cluster_id;
+  }
+  if (const std::size_t colon = since.find(':'); colon != std::string_view::npos) {
+    timestamp = since.substr(colon + 1);
+    since = since.substr(0, colon);
   }
   if (!feed.cluster_id.empty() && !is_cluster_id(feed.cluster_id))
     return fail(Errc::invalid, "the cluster ID must be 32 hexadecimal digits in lower case");
@@ -67,11 +89,16 @@ Result<FeedRequest> feed_request(const Exchange& exchange) {
       return fail(Errc::invalid, "since and Last-Event-ID must be a log index, such as 0 or 1234");
     feed.since = static_cast<std::uint64_t>(*index);
   }
+  if (!timestamp.empty()) {
+    feed.timestamp = parse_integer(timestamp);
+    if (!feed.timestamp || (*feed.timestamp != 0 && !feed.since))
+      return fail(Errc::invalid,
+                  "since_timestamp must be the commit_timestamp of the line whose index is since");
+  }
   const std::string& format = exchange.params.format;
   if (!format.empty() && format != "sse" && format != "jsonl")
     return fail(Errc::invalid, "fmt must be jsonl or sse");
-  feed.is_sse = format.empty() ? header_of(exchange.request, "accept").contains("text/event-stream")
-                               : format == "sse";
+  feed.is_sse = format.empty() ? accepts_event_stream(exchange.request) : format == "sse";
   const std::string* const follow = query.find("follow");
   if (follow != nullptr && !follow->empty() && *follow != "true" && *follow != "false")
     return fail(Errc::invalid, "follow must be true or false");
@@ -90,8 +117,13 @@ class Feed : public std::enable_shared_from_this<Feed> {
         cursor_{.since = request.since.value_or(context.node.applied().value)} {
     if (service_) ++service_->open_feeds;
   }
+  // The node drops an unfinished feed when it closes. The context may be gone by then.
   ~Feed() {
     if (service_) --service_->open_feeds;
+    if (!is_answered_ && !LOCKSTEP_BUG(feed_ends_silently))
+      fail_with(503,
+                "this node is closing its database, to install a snapshot, to repair it or to "
+                "exit; resume the feed on any node");
   }
   Feed(const Feed&) = delete;
   Feed& operator=(const Feed&) = delete;
@@ -158,6 +190,14 @@ class Feed : public std::enable_shared_from_this<Feed> {
                        "again, then resume from there");
   }
 
+  // The log does not know the stamp of a commit that release 0.2.0 removed. With a floor of 0 it
+  // has removed none, so it has no commit up to the position.
+  [[nodiscard]] bool is_of_other_history(const sql::ChangePage& page) const {
+    const std::int64_t given = request_.timestamp.value_or(0);
+    if (given == 0 || LOCKSTEP_BUG(feed_position_unchecked)) return false;
+    return page.since_stamp != 0 ? page.since_stamp != given : page.state && page.state->floor == 0;
+  }
+
   void take(const sql::ChangePage& page) {
     if (!page.state) return wait_for_log();
     if (!page.is_retained && !request_.since && !has_begun_) {
@@ -169,6 +209,13 @@ class Feed : public std::enable_shared_from_this<Feed> {
                                         "oldest position is since={}. Read the tables again, then "
                                         "resume from there",
                                         cursor_.since, page.state->floor));
+    if (!std::exchange(is_position_checked_, true) && is_of_other_history(page))
+      return fail_with(410, fmt::format("the position at index {} follows a commit of timestamp "
+                                        "{}, which this cluster does not have there. "
+                                        "The cluster was probably restored from a copy of its "
+                                        "disks. Read the tables again, then resume from there",
+                                        cursor_.since, request_.timestamp.value_or(0)));
+    cursor_.stamp = page.since_stamp;
     if (!has_begun_ && request_.follows) add_position();
     for (const sql::ChangePart& part : page.parts) add_part(part);
     cursor_ = page.next;
@@ -182,6 +229,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void wait_for_log() {
     if (service_ && !has_begun_ && context_.clock.now() - exchange_->started < kStartPatience)
       return await_changes(context_, applied_, kClientCheck, reading_again());
+    if (service_ && !context_.node.core().leader())
+      return fail_with(503, "this node has no change log yet, and knows no leader; try again");
     fail_with(409, "change data capture is off; start every voter with -cdc-config=feed");
   }
 
@@ -198,11 +247,13 @@ class Feed : public std::enable_shared_from_this<Feed> {
     held_.reset();
   }
 
-  void add_position() { add_line({.index = cursor_.since, .events = ""}); }
+  void add_position() { add_line({.index = cursor_.since, .stamp = cursor_.stamp, .events = ""}); }
 
   void add_line(const sql::ChangePart& part) {
-    if (request_.is_sse && !part.has_more)
-      out_ += fmt::format("id: {}:{}\n", cluster_id_of(context_), part.index);
+    if (request_.is_sse && !part.has_more) {
+      out_ += fmt::format("id: {}:{}", cluster_id_of(context_), part.index);
+      out_ += request_.timestamp ? fmt::format(":{}\n", part.stamp) : "\n";
+    }
     if (request_.is_sse) out_ += "data: ";
     append_group(out_, part);
     out_ += request_.is_sse ? "\n\n" : "\n";
@@ -233,17 +284,20 @@ class Feed : public std::enable_shared_from_this<Feed> {
     return outlet.put(std::exchange(out_, {}));
   }
 
-  void finish() {
-    Response response = head();
-    response.body = std::move(out_);
+  void finish() { answer(has_begun_ ? Response{} : head()); }
+
+  void answer(Response response) {
+    is_answered_ = true;
+    response.body += out_;
     exchange_->responder.answer(std::move(response));
   }
 
+  // This does not use the context.
   void fail_with(unsigned status, std::string_view text) {
-    if (!has_begun_) return exchange_->responder.answer(text_response(status, text));
-    const std::string json = JsonObject().text("error", text).number("status", status).print();
-    out_ += request_.is_sse ? "event: error\ndata: " + json + "\n\n" : json + "\n";
-    finish();
+    if (!has_begun_)
+      return answer(in_event_source_form(exchange_->request, text_response(status, text)));
+    out_ += error_line(status, text, request_.is_sse);
+    answer({});
   }
 
   Context& context_;
@@ -255,7 +309,9 @@ class Feed : public std::enable_shared_from_this<Feed> {
   std::optional<sql::ChangePart> held_;
   std::string out_;
   TimePoint sent_at_;
+  bool is_position_checked_ = false;
   bool has_begun_ = false;
+  bool is_answered_ = false;
 };
 
 }  // namespace
@@ -266,6 +322,19 @@ void serve_changes(Context& context, ExchangePtr exchange) {
   const auto request = feed_request(*exchange);
   if (!request) return exchange->responder.answer(text_response(400, request.error().text));
   std::make_shared<Feed>(context, std::move(exchange), *request)->read();
+}
+
+// The event repeats the ID, because the HTML standard lets an event without one reset it.
+Response in_event_source_form(const Request& request, Response response) {
+  const std::string_view target = request.target;
+  if (response.status != 503 || target.substr(0, target.find('?')) != "/db/changes" ||
+      !accepts_event_stream(request))
+    return response;
+  if (response.body.ends_with('\n')) response.body.pop_back();
+  const std::string_view id = header_of(request, "last-event-id");
+  return {.headers = {{"Content-Type", "text/event-stream"}, {"Cache-Control", "no-store"}},
+          .body = (id.empty() ? "" : fmt::format("id: {}\n", id)) +
+                  error_line(503, response.body, true)};
 }
 
 }  // namespace lockstep::api

@@ -11,6 +11,7 @@
 
 #include "host/config/flag_error.h"
 #include "host/runtime/loop.h"
+#include "sql/changes/capture_check.h"
 
 namespace lockstep::host {
 
@@ -21,9 +22,10 @@ Result<std::unique_ptr<CdcService>> CdcService::open(Loop& loop, const std::stri
   TRY_ASSIGN(CdcConfig config, naming_flag("-cdc-config", read_cdc_config(flag)));
   std::unique_ptr<CdcService> cdc(new CdcService(loop, std::move(config)));
   api::ChangeService& service = *cdc->shared();
+  TRY(naming_flag("-cdc-config", sql::check_capture(*service.capture)));
   if (!service.capture->has_webhook) return cdc;
   if (service.sink != "stdout") {
-    TRY_ASSIGN(cdc->curl_, naming_flag("-cdc-config", CurlClient::open(cdc->config_.tls)));
+    TRY_ASSIGN(cdc->webhook_, naming_flag("-cdc-config", WebhookClient::open(cdc->config_)));
   }
   service.transmit = [self = cdc.get()](auto body, auto sent) {
     self->submit({.body = std::move(body), .sent = std::move(sent)});
@@ -38,7 +40,7 @@ CdcService::~CdcService() {
     is_closing_ = true;
   }
   changed_.notify_one();
-  if (curl_) curl_->cancel();
+  if (webhook_) webhook_->cancel();
   if (thread_.joinable()) thread_.join();
 }
 
@@ -63,24 +65,15 @@ void CdcService::work() {
     Job job = std::move(*job_);
     job_.reset();
     lock.unlock();
-    Status status = curl_ ? post(*job.body) : print(*job.body);
     loop_.post_from_any_thread(
-        [sent = std::move(job.sent), status = std::move(status)]() mutable { sent(status); });
+        [sent = std::move(job.sent), reply = deliver(*job.body)]() mutable { sent(reply); });
   }
 }
 
-Status CdcService::post(const std::string& body) {
-  CurlRequest request;
-  request.method = "POST";
-  request.url = config_.endpoint;
-  request.headers = {{"Content-Type", "application/json"}};
-  request.body = body;
-  request.timeout = request.stall_timeout = config_.transmit_timeout;
-  request.max_body_bytes = 1024;
-  request.truncate_body = true;
-  TRY_ASSIGN(const CurlResponse response, curl_->send(request));
-  if (response.ok()) return {};
-  return fail(Errc::io, "the response has HTTP status " + std::to_string(response.status));
+api::WebhookReply CdcService::deliver(const std::string& body) {
+  if (webhook_) return webhook_->post(body);
+  const Status printed = print(body);
+  return {.error = printed ? "" : printed.error().text};
 }
 
 // Short writes to a descriptor that has room keep a reader that stalls from blocking the shutdown.

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "host/cdc/cdc_config.h"
+#include "host/cdc/webhook_client.h"
 
 namespace lockstep::host {
 
@@ -37,13 +38,13 @@ class CdcService {
   CdcService(Loop& loop, CdcConfig config);
   void submit(Job job);
   void work();
-  Status post(const std::string& body);
+  api::WebhookReply deliver(const std::string& body);
   Status print(const std::string& body);
   bool is_closing();
 
   Loop& loop_;
   const CdcConfig config_;
-  std::unique_ptr<CurlClient> curl_;  // Null unless the endpoint is a URL.
+  std::unique_ptr<WebhookClient> webhook_;  // Null unless the endpoint is a URL.
   std::mutex mutex_;
   std::condition_variable changed_;
   // A node sends one batch at a time. A reopened node replaces the job of its predecessor.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "api/changes/feed.h"
 #include "api/hrana/failure.h"
 #include "api/request/access.h"
 #include "api/request/replies.h"
@@ -55,6 +56,7 @@ HttpClients::Handle serve_closed(const api::HandlerOptions& options,
           verdict == Verdict::allowed ? answer_to(request, node) : api::refusal(verdict, false);
       if (api::is_hrana(request.target))
         response = api::hrana::in_protocol_form(std::move(response));
+      response = api::in_event_source_form(request, std::move(response));
       response.common = std::move(common);
       responder.answer(std::move(response));
     };

@@ -90,6 +90,7 @@ export function changesView() {
   let received = 0;
   // The index of the last commit that arrived whole, and the last part that arrived of the next.
   let since = '';
+  let sinceTimestamp = 0;
   let lastPart = -1;
   let isPaused = false;
   let isVisible = false;
@@ -122,6 +123,7 @@ export function changesView() {
     }
     if (line.more || String(line.index) === since) return;
     since = String(line.index);
+    sinceTimestamp = line.commit_timestamp || 0;
     lastPart = -1;
   }
 
@@ -131,6 +133,7 @@ export function changesView() {
     if (status === NO_LONGER_RETAINED) {
       fill(gap, notice('warn', `Changes after index ${since} are no longer retained, so some are missing here.`));
       since = '';
+      sinceTimestamp = 0;
       lastPart = -1;
     } else if (status === CAPTURE_IS_OFF) {
       update(trouble, notice('plain', h('strong', {}, 'Change capture is off.'),
@@ -145,7 +148,8 @@ export function changesView() {
     const parameters = {tables: tables.value.trim().replace(/\s*,\s*/g, ','), blob_array: true};
     while (!signal.aborted) {
       try {
-        const response = await request(urlOf('db/changes', {...parameters, since}), {signal});
+        const position = {since, since_timestamp: String(sinceTimestamp)};
+        const response = await request(urlOf('db/changes', {...parameters, ...position}), {signal});
         isConnected = true;
         fill(trouble);
         draw();
