@@ -131,6 +131,24 @@ groups:
           summary: "{{ $labels.instance }} started a new archive history in the last hour"
           description: "The time between the two histories cannot be restored. The node's log says why."
 
+      - alert: LockstepWebhookStalled
+        # Only the leader has a lag, so taking the maximum carries the alert across an election.
+        expr: max by (job, namespace) (lockstep_cdc_webhook_lag_seconds) > 120
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The webhook of cluster {{ $labels.job }} is {{ $value | humanizeDuration }} behind"
+          description: "Changes are dropped once the change log is full. Read cdc.last_error in the leader's GET /status."
+
+      - alert: LockstepChangesDropped
+        expr: increase(lockstep_cdc_losses_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} dropped captured changes in the last hour"
+          description: "Consumers get a GAP event in their place, and must read the tables again. The node's log says why."
+
       - alert: LockstepCertificateExpiring
         expr: lockstep_certificate_expires_seconds - time() < 14 * 86400
         labels:
