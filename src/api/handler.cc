@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "api/admin/cluster.h"
+#include "api/changes/feed.h"
 #include "api/db/backup.h"
 #include "api/db/load.h"
 #include "api/db/queued_writes.h"
@@ -107,7 +108,8 @@ void judge(Context& context, const Route& route, ExchangePtr exchange) {
         if (verdict != Access::Verdict::busy)
           note_client(context.options.audit, route, exchange->request, let_in);
         if (let_in) return enter(context, route, std::move(exchange));
-        exchange->responder.answer(refusal(verdict, route.json));
+        exchange->responder.answer(
+            in_event_source_form(exchange->request, refusal(verdict, route.json)));
       }));
 }
 
