@@ -142,7 +142,7 @@ SITUATIONS: list[tuple[str, Cluster, list[str]]] = [
     ("a dead webhook across an election",
      {"a": LEADER | {"lockstep_cdc_webhook_lag_seconds": "0+60x17 0x12"},
       "b": FOLLOWER | {"lockstep_cdc_webhook_lag_seconds": "0x17 1080+60x12"}}, ["WebhookStalled"]),
-    ("a short webhook outage", with_b({"lockstep_cdc_webhook_lag_seconds": "0x16 60+60x3 0x9"}), []),
+    ("a webhook outage", with_b({"lockstep_cdc_webhook_lag_seconds": "0x16 60+60x3 0x9"}), []),
     ("dropped changes", with_b({"lockstep_cdc_losses_total": "0x9 1x20"}), ["ChangesDropped b"]),
     ("a restart after an old loss", with_b({"lockstep_cdc_losses_total": "3x9 0x20"}), []),
     ("13 days left", with_b({'lockstep_certificate_expires_seconds{for="http"}': f"{13 * DAY}x30"}),
