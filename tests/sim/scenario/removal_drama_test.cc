@@ -361,6 +361,8 @@ TEST_F(RemovalDrama, member_that_was_added_again_learns_where_its_peers_have_mov
     };
     ASSERT_TRUE(until(is_recorded, seconds(30))) << world->progress_text();
   }
+  // For a while after its start, a node sends join requests, which would also carry its address.
+  world->run_for(seconds(60));
   world->on_start = [](std::size_t, node::NodeOptions& options) {
     options.join = {"n1:4002", "n2:4002"};
   };
