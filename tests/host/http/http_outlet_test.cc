@@ -23,12 +23,12 @@ TEST_F(HttpOutletTest, a_long_answer_goes_out_while_it_is_made) {
   const auto outlet = held_[0].outlet();
   outlet->begin({.status = 200, .headers = {{"A", "b"}}, .body = ""});
   EXPECT_TRUE(outlet->put("first"));
-  ASSERT_TRUE(until([&] { return client.received().ends_with("\r\n\r\n5\r\nfirst"); }));
+  ASSERT_TRUE(until([&] { return client.received().ends_with("\r\n\r\n5\r\nfirst\r\n"); }));
   EXPECT_EQ(count(client.received(), "\r\nA: b\r\n"), 1u);
   EXPECT_EQ(count(client.received(), "\r\nTransfer-Encoding: chunked\r\n"), 1u);
   EXPECT_EQ(count(client.received(), "Content-Length"), 0u);
   EXPECT_TRUE(outlet->put("second"));
-  ASSERT_TRUE(until([&] { return client.received().ends_with("first\r\n6\r\nsecond"); }));
+  ASSERT_TRUE(until([&] { return client.received().ends_with("first\r\n6\r\nsecond\r\n"); }));
   held_[0].answer({.status = 200, .headers = {}, .body = "rest"});
   ASSERT_TRUE(until([&] { return client.received().ends_with("\r\n4\r\nrest\r\n0\r\n\r\n"); }));
   client.send(loop_, "GET /again HTTP/1.1\r\nHost: a\r\n\r\n");
@@ -46,13 +46,14 @@ TEST_F(HttpOutletTest, who_gets_a_part_of_an_answer_knows_it) {
       ASSERT_TRUE(until([&] { return !held_.empty(); }));
       held_[0].outlet()->begin({.status = 200, .headers = {}, .body = ""});
       EXPECT_TRUE(held_[0].outlet()->put("first"));
-      ASSERT_TRUE(until([&] { return client.received().ends_with("first"); }));
+      const std::string first = version == "1.0" ? "first" : "first\r\n";
+      ASSERT_TRUE(until([&] { return client.received().ends_with(first); }));
       held_[0].answer({.status = 200, .headers = {}, .body = "rest", .is_broken = is_broken});
       held_.clear();
       const std::string end = version == "1.0" ? "firstrest" : "rest\r\n0\r\n\r\n";
       if (is_broken) {
         EXPECT_TRUE(until([&] { return client.closed(); }));
-        EXPECT_TRUE(client.received().ends_with("first"));
+        EXPECT_TRUE(client.received().ends_with(first));
         EXPECT_EQ(client.was_reset(), version == "1.0");
       } else {
         EXPECT_TRUE(until([&] { return client.received().ends_with(end); })) << version;
