@@ -8,6 +8,7 @@
 
 #include "api/db/queued_writes.h"
 #include "api/request/write_queue.h"
+#include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "sql/load_errors.h"
@@ -24,7 +25,8 @@ constexpr std::size_t kFirstPieceBytes = 4u << 10;
 constexpr Duration kLookInterval = seconds(1);
 constexpr Duration kPause = milliseconds(100);
 constexpr std::size_t kTakenBeforeWider = 32;
-// A client that sends nothing for so long has gone, and a cluster that takes nothing has no leader.
+// An upload ends if its client sends nothing for this long, or if its chunks are refused for this
+// long. A chunk that the leader has queued waits without a limit, like any other write.
 constexpr Duration kPatience = seconds(60);
 // The leader drops an upload that it does not hear of (sql::Uploads::kAgeMax), however slow its
 // client is.
@@ -40,9 +42,9 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
         rest_(std::move(upload.rest)),
         gathered_(std::move(upload.begins)),
         done_(std::move(done)),
-        heard_(context.clock.now()),
-        moved_(heard_),
-        sent_(heard_) {}
+        asked_(context.clock.now()),
+        moved_(asked_),
+        sent_(asked_) {}
 
   void begin() {
     look();
@@ -89,10 +91,10 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   void read() {
     if (!rest_ || reading_ || gathered_.size() >= context_.options.staged_piece_bytes) return;
     reading_ = true;
+    asked_ = context_.clock.now();
     rest_->next(guard([](StagedLoad& self, Result<std::string> got) {
       self.reading_ = false;
       if (!got) return self.give_up(std::move(got).error());
-      self.heard_ = self.context_.clock.now();
       if (got->empty()) self.rest_ = nullptr;
       self.gathered_ += *got;
       self.go_on();
@@ -174,6 +176,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
       return give_up({Errc::refused, std::string(sql::kUploadLost)});
     if (answer && !is_missing) {
       moved_ = context_.clock.now();
+      refused_since_.reset();
       widen();
       piece->state = Piece::State::taken;
       while (!pieces_.empty() && pieces_.front().state == Piece::State::taken) pieces_.pop_front();
@@ -196,6 +199,9 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   }
 
   void pause() {
+    const TimePoint now = context_.clock.now();
+    if (!refused_since_) refused_since_ = now;
+    if (now >= *refused_since_ + kPatience) return give_up_refused();
     later(kPause, [](StagedLoad& self) {
       self.pausing_ = false;
       // Where there is room for few, later ones would take it from the first again and again.
@@ -248,14 +254,19 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   void judge() {
     const TimePoint now = context_.clock.now();
     if (finishing_) return;
-    if (reading_ && pieces_.empty() && now >= heard_ + kPatience)
+    if (reading_ && pieces_.empty() && now >= asked_ + kPatience)
       return give_up({Errc::timeout, "the client sent no data for 60 s; nothing was loaded"});
-    if (!pieces_.empty() && now >= std::max(moved_, heard_) + kPatience)
-      return give_up({Errc::busy, why_.text.empty()
-                                      ? "the leader accepted no chunk of the file for 60 s; "
-                                        "nothing was loaded. Check that it has a leader"
-                                      : why_.text});
+    if (!pieces_.empty() && now >= std::max(moved_, asked_) + kPatience) {
+      if (LOCKSTEP_BUG(load_waits_as_write)) return give_up_refused();
+      if (client_ != nullptr && client_->has_ended()) return give_up(node::client_disconnected());
+    }
     if (now >= sent_ + kLongestSilence) pack(true);
+  }
+
+  void give_up_refused() {
+    give_up({Errc::busy, why_.text.empty() ? "the leader accepted no chunk of the file for 60 s; "
+                                             "nothing was loaded. Check that it has a leader"
+                                           : why_.text});
   }
 
   void give_up(Error error) { end(std::unexpected(std::move(error))); }
@@ -292,11 +303,12 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   bool pausing_ = false;  // something went wrong: nothing is sent until all are answered
   bool finishing_ = false;
   bool may_be_loaded_ = false;
-  std::optional<TimePoint> retries_end_;  // Of the last step.
-  Error why_{Errc::busy, ""};             // what went wrong last
-  TimePoint heard_;                       // of the client
-  TimePoint moved_;                       // a piece was taken
-  TimePoint sent_;                        // a piece was sent
+  std::optional<TimePoint> retries_end_;    // Of the last step.
+  Error why_{Errc::busy, ""};               // what went wrong last
+  std::optional<TimePoint> refused_since_;  // No chunk has been accepted since this refusal.
+  TimePoint asked_;                         // The client was last asked for data.
+  TimePoint moved_;                         // a piece was taken
+  TimePoint sent_;                          // a piece was sent
 };
 
 }  // namespace

@@ -3,6 +3,7 @@
 // that wait: a short write waits for one long one, not for all. Turns.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <deque>
@@ -28,6 +29,11 @@ class Backlog {
   // One that was held and may go; it is under way then.
   std::optional<Write> next();
   [[nodiscard]] bool has_next() const;
+  template <class Predicate>
+  [[nodiscard]] bool holds_any(Predicate matches) const {
+    return std::ranges::any_of(
+        kinds_, [&](const Kind& kind) { return std::ranges::any_of(kind.held, matches); });
+  }
   // All that are held.
   std::vector<Write> give_up();
   // One of this length is no longer under way.

@@ -49,7 +49,8 @@ Execution::Execution(env::Env env, Duration time_limit, Consensus& consensus,
       listener_(std::move(listener)),
       watcher_(env, kWatchInterval, [this] { watch(); }),
       upload_ager_(env, sql::Executor::kUploadAgeInterval, [this] {
-        owes_aging_ = true;
+        // An upload that waits behind other writes is not abandoned, however many they are.
+        owes_aging_ = !listener_.upload_waits(sql::Executor::kUploadAgeInterval);
         poke();
       }) {}
 

@@ -33,6 +33,8 @@ class Execution {
     std::function<void(Write)> released;  // This hold has ended with a rollback.
     std::function<void()> ready;          // is_ready() may have become true.
     std::function<void(Error)> failed;    // Final.
+    // Whether a step of an upload has been queued for at least this long.
+    std::function<bool(Duration)> upload_waits;
   };
   // The id of its proposals in raft::Core.
   static constexpr raft::RequestId kProposalId = 1;

@@ -72,7 +72,8 @@ Execution::Listener Proposer::execution_listener() {
                 if (execution_.owes_entry()) sweeper_.start();
                 flush();
               },
-          .failed = listener_.failed};
+          .failed = listener_.failed,
+          .upload_waits = std::bind_front(&Proposer::upload_waits, this)};
 }
 
 void Proposer::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client) {

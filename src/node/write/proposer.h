@@ -7,6 +7,7 @@
 // take effect.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <optional>
@@ -104,6 +105,12 @@ class Proposer {
 
   Execution::Listener execution_listener();
   void enqueue(Write write);
+  [[nodiscard]] bool upload_waits(Duration at_least) const {
+    const auto matches = [since = env_.clock.now() - at_least](const Write& write) {
+      return write.arrived <= since && wire::is_of_kind(write.command, wire::CommandKind::stage);
+    };
+    return std::ranges::any_of(queue_, matches) || backlog_.holds_any(matches);
+  }
   void advance_stamp();
   void ended(std::uint64_t bytes);
   [[nodiscard]] bool can_start() const;
