@@ -6,8 +6,6 @@
 namespace lockstep::node {
 namespace {
 
-// A read that takes longer than this may be ended when the write-ahead file has grown too long.
-constexpr Duration kLongRead = seconds(1);
 // Apart from the ids of proposals, reads and membership changes.
 constexpr raft::RequestId kHandoverId = Proposer::kIdLimit * 3;
 
@@ -27,9 +25,10 @@ Proposer::Options proposer_options(const NodeOptions& options) {
           .restore = options.restore};
 }
 
+// The size of the WAL is checked between batches, so one batch must not take it far.
 Applier::Options applier_options(const NodeOptions& options) {
   return {.batch_entries_max = options.batch_entries_max,
-          .batch_bytes_max = options.batch_bytes_max,
+          .batch_bytes_max = std::min(options.batch_bytes_max, options.wal_bytes_max / 8),
           .mark = options.hash_mark,
           .gather = options.apply_gather};
 }
@@ -109,7 +108,9 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
                          admit_writes();
                          applier.poke();
                        },
-                   .failed = on_failure()}),
+                   .failed = on_failure(),
+                   .oldest_reader = [this] { return oldest_wal_reader(); },
+                   .drain_changed = [this](bool is_active) { drain_changed(is_active); }}),
       images(env, run_number(rng), options.held_log_bytes_min, consensus, snapshotter, *database,
              on_failure()),
       fetcher(
@@ -227,7 +228,7 @@ Applier::Listener Node::State::applier_listener() {
           .space = [this](bool space) { space_changed(database_full, space); },
           .failed = on_failure(),
           .stuck = [this](std::string why) { stop_applying(std::move(why)); },
-          .may_begin_run = [this] { return snapshotter.may_begin_run(); }};
+          .may_apply = [this](bool begins_run) { return snapshotter.may_apply(begins_run); }};
 }
 
 void Node::State::stop_applying(std::string why) {
@@ -295,6 +296,17 @@ void Node::State::admit_writes() {
   if (log_full || database_full) reason = {Errc::no_space, "the disk is full"};
   proposer.close(std::move(reason));
   proposer.pause(snapshotter.wal_is_full());
+}
+
+std::optional<Duration> Node::State::oldest_wal_reader() const {
+  const auto transfer = images.is_pinned() ? std::optional(kLongRead) : std::nullopt;
+  return std::max({read_pool.oldest_long_read(), streams.oldest_snapshot(), transfer});
+}
+
+void Node::State::drain_changed(bool is_active) {
+  read_pool.hold_long_reads(is_active);
+  streams.hold_snapshots(is_active);
+  if (!is_active) applier.poke();
 }
 
 // Disks of a quorum have gone back, or were lost, and their new history is another one. Which of

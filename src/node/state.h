@@ -55,6 +55,8 @@ struct Node::State {
   void status_changed();
   void space_changed(bool& full, bool space);
   void admit_writes();
+  [[nodiscard]] std::optional<Duration> oldest_wal_reader() const;
+  void drain_changed(bool is_active);
   void contradict();
   void condemn(std::string why);
   void stop_applying(std::string why);

@@ -161,6 +161,21 @@ TEST_F(ReadPools, a_waiting_read_ends_when_its_client_leaves_or_its_time_is_up) 
   EXPECT_EQ(answered_.back(), sql::kQueryTimeout);
 }
 
+TEST_F(ReadPools, held_long_reads_wait_without_using_up_their_db_timeout) {
+  try_all({"big 1", "big 2", "big 3"});
+  pool_.hold_long_reads(true);
+  wire::CommandWriter writer(wire::CommandKind::query, false, false, milliseconds(25));
+  writer.statement("big");
+  try_all({writer.take(), "short"});
+  pass(milliseconds(100));
+  EXPECT_EQ(pool_.oldest_long_read(), milliseconds(100));
+  pool_.hold_long_reads(false);
+  pass(milliseconds(20));
+  EXPECT_EQ(answered_, Texts{"short"});
+  pass(milliseconds(10));
+  EXPECT_EQ(answered_.back(), sql::kQueryTimeout);
+}
+
 TEST_F(ReadPools, an_operator_sees_and_cancels_running_and_waiting_reads) {
   try_all({"big slow 1", "big 2", "big 3", "big 4"});
   const std::vector<RequestStatus> listed = pool_.slow_reads();

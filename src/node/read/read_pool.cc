@@ -81,13 +81,37 @@ void ReadPool::start_long_reads() {
   };
   for (Worker& worker : pool) {
     if (worker.batch || long_queue_.empty()) continue;
-    if (pool.size() == 1 || std::ranges::count_if(pool, is_unlimited) + 1 < std::ssize(pool)) {
-      start(worker, long_queue_, long_queue_.begin(), 1, Duration::max());
-    } else if (const auto next = std::ranges::find(long_queue_, false, &Read::needs_unlimited_time);
-               next != long_queue_.end()) {
-      start(worker, long_queue_, next, 1, kLastWorkerTimeLimit);
-    }
+    const bool is_last =
+        pool.size() > 1 && std::ranges::count_if(pool, is_unlimited) + 1 >= std::ssize(pool);
+    const auto next = std::ranges::find_if(long_queue_, [&](const auto& read) {
+      return !is_held(*read) && (!is_last || !read->needs_unlimited_time);
+    });
+    if (next == long_queue_.end()) return;
+    start(worker, long_queue_, next, 1, is_last ? kLastWorkerTimeLimit : Duration::max());
   }
+}
+
+bool ReadPool::is_held(const Read& read) const {
+  const auto& statement = read.terms.stream_read;
+  return held_since_ && (!statement || statement->snapshot == nullptr);
+}
+
+void ReadPool::hold_long_reads(bool is_held) {
+  const TimePoint now = env_.clock.now();
+  const auto since = std::exchange(held_since_, is_held ? std::optional(now) : std::nullopt);
+  CHECK(since.has_value() != is_held);
+  if (!since) return;
+  for (const auto& read : long_queue_)
+    if (read->deadline != kNever) read->deadline += now - std::max(*since, read->arrived);
+  start_long_reads();
+}
+
+std::optional<Duration> ReadPool::oldest_long_read() const {
+  std::optional<Duration> oldest;
+  for (const Worker& worker : workers_)
+    if (worker.batch && worker.is_long())
+      oldest = std::max(oldest, std::optional(env_.clock.now() - worker.batch->started));
+  return oldest;
 }
 
 void ReadPool::start(Worker& worker, Queue& queue, const Queue::iterator& first, std::size_t count,
@@ -191,7 +215,7 @@ void ReadPool::drop_unwanted() {
           "query cancelled: the client disconnected, or the request was evicted under load";
       read->result = sql::whole_error(kUnwanted);
       if (read->classified) read->result = fail(Errc::out_of_service, kUnwanted);
-    } else if (read->is_cancelled || read->deadline <= env_.clock.now()) {
+    } else if (read->is_cancelled || (read->deadline <= env_.clock.now() && !is_held(*read))) {
       read->result = std::move(read->timed_out);
     } else {
       continue;

@@ -39,6 +39,11 @@ class ReadPool {
   void classify(std::string command, std::shared_ptr<sql::Demand> demand, ClassifiedFn done);
   // Ends the queries that have been running for `age` or longer.
   void interrupt(Duration age);
+  // While held, the long pool starts only statements of open read transactions, so that the WAL can
+  // restart (node/snapshot/wal_drain.h). The wait does not count towards a db_timeout.
+  void hold_long_reads(bool is_held);
+  // The time for which it has been running.
+  [[nodiscard]] std::optional<Duration> oldest_long_read() const;
   // See Node::slow_reads() and Node::cancel_read().
   [[nodiscard]] std::vector<RequestStatus> slow_reads() const;
   bool cancel(std::uint64_t id);
@@ -77,6 +82,7 @@ class ReadPool {
   };
 
   [[nodiscard]] bool is_full() const;
+  [[nodiscard]] bool is_held(const Read& read) const;
   void submit(std::unique_ptr<Read> read);
   void start_short_reads();
   void start_long_reads();
@@ -98,6 +104,7 @@ class ReadPool {
   std::vector<Worker> workers_;  // The short pool comes first.
   Queue short_queue_;
   Queue long_queue_;
+  std::optional<TimePoint> held_since_;
   std::uint64_t last_id_ = 0;
   Ticker watcher_;  // Runs while a worker is busy.
   Lifeline life_;

@@ -30,6 +30,8 @@ class ImageSender {
   void on_ask(const NodeId& from, const wire::ImageAsk& ask);
   // Lets go of the image, whoever needs it.
   void release();
+  // While a snapshot is pinned, no checkpoint can restart the WAL.
+  [[nodiscard]] bool is_pinned() const { return state_ != State::none; }
   // No job begins any more; `done` as soon as none is under way, maybe at once.
   void halt(std::move_only_function<void()> done);
 

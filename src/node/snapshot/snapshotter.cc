@@ -16,6 +16,9 @@ constexpr Duration kSnapshotLogInterval = seconds(60);
 // A checkpoint beside a busy writer never sees the end of the WAL. When this much has gathered, the
 // writer is held for a moment.
 constexpr std::uint64_t kRestartFactor = 4;
+// A read of this age will probably outlast DatabaseOptions::restart_patience, so holding the writer
+// for it would be in vain.
+constexpr Duration kOutlastingRead = milliseconds(10);
 // What the log may keep is not cut more finely than to this part.
 constexpr std::uint64_t kLogGrains = 16;
 // A follower writes a byte of an image once; one of the log to a segment that it has filled with
@@ -35,7 +38,11 @@ Snapshotter::Snapshotter(env::Env env, Options options, const std::vector<storag
       log_lengths_(log, options.keep_bytes_min / kLogGrains),
       checkpoint_at_(options.checkpoint_wal_bytes),
       retry_(env, kRetryPause, [this] { try_now(); }),
-      overdue_(env, "snapshot") {
+      overdue_(env, "snapshot"),
+      drain_(env, options.wal_bytes_max,
+             {.oldest_reader = listener_.oldest_reader,
+              .changed = listener_.drain_changed,
+              .tick = std::bind_front(&Snapshotter::drain_tick, this)}) {
   const auto status = database.status();
   durable_ = durable_point_ = counted_ = status.durable;
   applied_ = status.applied;
@@ -51,15 +58,43 @@ void Snapshotter::poke() {
   wal_run_bytes_ = status.wal_run_bytes;
   if (!wal_is_full()) was_left_full_ = false;
   log_lengths_.note(applied_, consensus_.log_bytes_written());
-  if (busy_ || halted_ || retry_.running()) return;
+  update_drain(!halted_ && applied_ == settled_);
+  if (busy_ || halted_) return;
+  if (drain_.is_ready()) return start(Job::restart_drained_wal);
+  if (retry_.running()) return;
   if (const auto job = due()) start(*job);
 }
 
 // The checkpoint of a very large run takes so long that clients would time out behind it.
+bool Snapshotter::has_large_run() const {
+  return wal_run_bytes_ > options_.wal_bytes_max / kRestartFactor;
+}
+
+void Snapshotter::update_drain(bool may_begin) {
+  const std::uint64_t excused = has_large_run() ? std::min(wal_run_bytes_, wal_bytes_) : 0;
+  drain_.update(wal_bytes_ - excused, may_begin);
+}
+
+// A drain pauses the writes that would make the next checkpoint due.
+void Snapshotter::drain_tick() {
+  if (wal_bytes_ >= options_.wal_bytes_max && !halted_ && !retry_.running() && !busy_) press();
+  poke();
+}
+
+bool Snapshotter::may_apply(bool begins_run) {
+  if (begins_run) return may_begin_run();
+  if (!drain_.concerns(database_.status().wal_bytes)) return true;
+  poke();
+  return !drain_.pauses_writes() || applied_ != settled_;
+}
+
+// The WAL cannot restart inside a run, so runs that follow each other would make it grow without
+// bound.
 bool Snapshotter::may_begin_run() {
   poke();
+  if (drain_.is_active()) return false;
   if (halted_ || retry_.running()) return true;
-  if (wal_run_bytes_ > options_.wal_bytes_max / kRestartFactor && !wal_is_full()) return true;
+  if (has_large_run() && !wal_is_full()) return true;
   // A checkpoint that began inside the last run has not seen its frames.
   const bool is_untried = wal_is_very_long() && restart_tried_at_ != applied_;
   if (is_untried && !busy_) start(Job::restart_wal);
@@ -68,7 +103,7 @@ bool Snapshotter::may_begin_run() {
 
 bool Snapshotter::wal_is_very_long() const {
   return wal_bytes_ >=
-         std::min(kRestartFactor * options_.checkpoint_wal_bytes, options_.wal_bytes_max);
+         std::min(kRestartFactor * options_.checkpoint_wal_bytes, options_.wal_bytes_max / 2);
 }
 
 std::optional<Snapshotter::Job> Snapshotter::due() const {
@@ -82,17 +117,16 @@ void Snapshotter::start(Job job) {
   busy_ = true;
   job_ = job;
   if (job == Job::restart_wal) restart_tried_at_ = applied_;
+  if (job == Job::restart_drained_wal) drain_.checkpoint_started();
   running_ = std::exchange(asked_, {});
+  const bool restarts = job == Job::restart_drained_wal ||
+                        (job == Job::restart_wal && listener_.oldest_reader() < kOutlastingRead);
+  const auto mode = restarts ? sql::Checkpoint::restart_wal : sql::Checkpoint::beside_writer;
   env::run_on(
       env_.lanes, {env::LaneKind::image, 0},
-      [this, job] {
-        Status status;
-        if (job == Job::durable_point) {
-          status = database_.durable_point();
-        } else {
-          status = database_.checkpoint(job == Job::restart_wal ? sql::Checkpoint::restart_wal
-                                                                : sql::Checkpoint::beside_writer);
-        }
+      [this, job, mode] {
+        Status status =
+            job == Job::durable_point ? database_.durable_point() : database_.checkpoint(mode);
         return Outcome{std::move(status), database_.status(), env_.disk.space()};
       },
       life_.guard([this, job, was_full = wal_is_full()](Outcome outcome) {
@@ -102,7 +136,7 @@ void Snapshotter::start(Job job) {
 
 void Snapshotter::finish(Job job, bool was_full, Outcome outcome) {
   busy_ = false;
-  was_left_full_ = was_full;
+  was_left_full_ = was_full && !drain_.is_active();
   if (!outcome.status && outcome.status.error().code != Errc::no_space)
     return listener_.failed(std::move(outcome.status).error());
   if (!outcome.status) {
@@ -132,6 +166,10 @@ void Snapshotter::finish(Job job, bool was_full, Outcome outcome) {
     if (news || consensus_.core().first_index() > first) log_snapshot(news, is_awaited);
     answer(news);
     listener_.job_done();
+  }
+  if (job == Job::restart_drained_wal) {
+    update_drain(false);
+    drain_.checkpoint_finished(!outcome.status);
   }
   if (halted_ && on_halted_) return std::exchange(on_halted_, nullptr)();
   poke();

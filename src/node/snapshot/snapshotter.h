@@ -16,6 +16,7 @@
 #include "node/common/ticker.h"
 #include "node/consensus/consensus.h"
 #include "node/snapshot/log_lengths.h"
+#include "node/snapshot/wal_drain.h"
 #include "sql/database.h"
 
 namespace lockstep::node {
@@ -37,6 +38,9 @@ class Snapshotter {
     std::function<void()> relieve;      // end whatever keeps the WAL from starting again
     std::function<void()> job_done;     // durable(), wal_bytes() may be others
     std::function<void(Error)> failed;  // final
+    // See WalDrain::Listener.
+    std::function<std::optional<Duration>()> oldest_reader;
+    std::function<void(bool)> drain_changed;
   };
   // `log`: as it was opened.
   Snapshotter(env::Env env, Options options, const std::vector<storage::LogStretch>& log,
@@ -50,9 +54,8 @@ class Snapshotter {
   // A durable point and a checkpoint now; then the log keeps `keep` entries behind it, however
   // long.
   void snapshot(std::optional<std::uint64_t> keep, Done done);
-  // The WAL cannot restart inside a run, so runs that follow each other would make it grow without
-  // bound. Does what is due, and returns false if a run should wait for the job under way.
-  bool may_begin_run();
+  // Returns false if the applier should wait until a job or a drain has ended. It may start either.
+  bool may_apply(bool begins_run);
   // While set, the log keeps everything above `at`: an image that stands there is on its way.
   void hold_log(std::optional<LogIndex> at);
   // The log keeps the entries above `at` for the archive, within its usual bound in bytes.
@@ -73,12 +76,16 @@ class Snapshotter {
   [[nodiscard]] bool wal_stays_full() const { return wal_is_full() && was_left_full_; }
 
  private:
-  enum class Job : std::uint8_t { durable_point, checkpoint, restart_wal };
+  enum class Job : std::uint8_t { durable_point, checkpoint, restart_wal, restart_drained_wal };
   struct Outcome {
     Status status;
     sql::DatabaseStatus database;
     std::optional<env::Disk::Space> space;
   };
+  bool may_begin_run();
+  void update_drain(bool may_begin);
+  void drain_tick();
+  [[nodiscard]] bool has_large_run() const;
   [[nodiscard]] std::optional<Job> due() const;
   [[nodiscard]] bool wal_is_very_long() const;
   void start(Job job);
@@ -119,6 +126,7 @@ class Snapshotter {
   std::uint64_t unlogged_ = 0;          // Snapshots created since then.
   Ticker retry_;                        // while the next try has to wait
   Overdue overdue_;
+  WalDrain drain_;
   std::move_only_function<void()> on_halted_;
   Lifeline life_;
 };

@@ -1,5 +1,6 @@
 // The statements of a stream that run on the read pool: outside a transaction, or on the snapshot
 // of a transaction that has not written.
+#include <algorithm>
 #include <utility>
 
 #include "base/bugs.h"
@@ -10,6 +11,7 @@ namespace lockstep::node {
 namespace {
 
 constexpr Duration kStreamReadWait = seconds(10);  // For the read index to be applied.
+constexpr Duration kHeldTimeMax = seconds(3);      // Longer than a drain of the WAL.
 constexpr std::size_t kSpareSnapshotsMax = 16;
 constexpr int kSqliteGenericError = 1;
 
@@ -18,6 +20,44 @@ constexpr int kSqliteGenericError = 1;
 // A stream is not destroyed while it has a request, so the callbacks may refer to it.
 void Streams::read(Stream& s) {
   if (LOCKSTEP_BUG(stream_dirty_read) && read_through_holder(s)) return;
+  if (!holds_snapshots_ || s.mode != Stream::Mode::reading || s.snapshot) return start_read(s);
+  s.read = std::make_shared<sql::Demand>();
+  held_.push_back(s.id);
+}
+
+void Streams::hold_snapshots(bool is_held) {
+  holds_snapshots_ = is_held;
+  if (!is_held && !held_.empty()) sweeper_.poke();
+}
+
+// More transactions may have gathered than can have a snapshot at once. They leave a quarter of the
+// snapshots to those that arrive now, which do not wait for one.
+void Streams::resume_held() {
+  const std::size_t snapshots_max = options_.snapshots_max - options_.snapshots_max / 4;
+  for (const StreamId id : std::exchange(held_, {})) {
+    Stream& s = stream(id);
+    if (s.read->has_ended()) {
+      fail_read(s, {Errc::busy, "the transaction has ended"});
+    } else if ((holds_snapshots_ || snapshots_ >= snapshots_max) &&
+               env_.clock.now() - s.statement->started < kHeldTimeMax) {
+      held_.push_back(id);
+    } else {
+      s.read = nullptr;
+      start_read(s);
+    }
+  }
+}
+
+std::optional<Duration> Streams::oldest_snapshot() const {
+  std::optional<Duration> oldest;
+  if (snapshots_ == 0) return oldest;
+  for (const auto& [id, s] : streams_)
+    if (s->snapshot && s->snapshot->is_in_use())
+      oldest = std::max(oldest, std::optional(env_.clock.now() - s->snapshot->since));
+  return oldest;
+}
+
+void Streams::start_read(Stream& s) {
   if (s.mode == Stream::Mode::reading && !s.snapshot) {
     if (snapshots_ >= options_.snapshots_max)
       return reply(s, std::unexpected(
@@ -43,8 +83,10 @@ void Streams::read_at(Stream& s, LogIndex index) {
         if (!is_applied || s.read->has_ended())
           return fail_read(s, {Errc::timeout, "the leader has not applied its log in time"});
         // A read that has failed may already have opened the snapshot, so the first floor stays.
-        if (s.snapshot && s.snapshot->floor == LogIndex{})
+        if (s.snapshot && !s.snapshot->is_in_use()) {
           s.snapshot->floor = parts_.applier.applied();
+          s.snapshot->since = env_.clock.now();
+        }
         query(s);
       }));
 }

@@ -44,6 +44,9 @@ struct Streams::Stream {
     TimePoint since;
     LogIndex floor;  // The snapshot includes at least this entry.
     bool is_open = false;
+
+    // Before its first read is submitted, it does not use the WAL.
+    [[nodiscard]] bool is_in_use() const { return floor != LogIndex{}; }
   };
   // The reads of a transaction that has not written.
   struct Reads {

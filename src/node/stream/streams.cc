@@ -268,7 +268,7 @@ void Streams::leadership_lost() {
 
 void Streams::end_snapshots(Duration age) {
   for (const auto& [id, s] : streams_)
-    if (s->snapshot && env_.clock.now() - s->snapshot->since >= age)
+    if (s->snapshot && s->snapshot->is_in_use() && env_.clock.now() - s->snapshot->since >= age)
       abort(*s, {Kind::aborted,
                  "the read transaction was ended because it blocked a WAL checkpoint for too long "
                  "(-db-wal-max-size); run it again"});
@@ -276,6 +276,7 @@ void Streams::end_snapshots(Duration age) {
 
 void Streams::sweep() {
   if (streams_.empty()) return sweeper_.stop();
+  resume_held();
   const TimePoint now = env_.clock.now();
   std::size_t connections = 0;
   for (auto next = streams_.begin(); next != streams_.end();) {

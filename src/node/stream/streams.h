@@ -85,6 +85,11 @@ class Streams {
   void leadership_lost();
   // Rolls back the read transactions that are at least this old, because they keep the WAL full.
   void end_snapshots(Duration age);
+  // While held, a transaction waits before its first read, so that the WAL can restart
+  // (node/snapshot/wal_drain.h).
+  void hold_snapshots(bool is_held);
+  // The age of the oldest snapshot that a transaction reads from.
+  [[nodiscard]] std::optional<Duration> oldest_snapshot() const;
 
  private:
   struct Stream;
@@ -107,6 +112,8 @@ class Streams {
 
   // stream_reads.cc
   void read(Stream& stream);
+  void start_read(Stream& stream);
+  void resume_held();
   void read_at(Stream& stream, LogIndex index);
   void query(Stream& stream);
   void on_read(Stream& stream, const Result<Answer>& answer, sql::StreamRead& read);
@@ -133,6 +140,8 @@ class Streams {
   std::map<StreamId, std::unique_ptr<Stream>> streams_;
   std::vector<std::unique_ptr<sql::ReadSnapshot>> spare_snapshots_;
   std::size_t snapshots_ = 0;  // That streams have.
+  bool holds_snapshots_ = false;
+  std::vector<StreamId> held_;  // They wait to take a snapshot, in order of arrival.
   StreamId last_id_ = 0;
   StreamsStatus::Ended ended_;
   Ticker sweeper_;  // While there are streams.

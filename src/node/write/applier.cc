@@ -96,7 +96,7 @@ void Applier::load(LogIndex first, LogIndex end) {
 
 void Applier::apply(std::vector<raft::Entry> entries) {
   CHECK(entries.front().index == applied_.next());
-  if (begins_run(entries.front()) && !halted_ && !listener_.may_begin_run()) {
+  if (!halted_ && !listener_.may_apply(begins_run(entries.front()))) {
     busy_ = false;
     return;
   }

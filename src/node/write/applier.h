@@ -35,8 +35,9 @@ class Applier {
     std::function<void(Error)> failed;  // final
     // The entry after applied() does not fit the database, for this reason.
     std::function<void(std::string)> stuck;
-    // Asked before the first entry of a run (wire/page_entry.h). After false, poke() asks again.
-    std::function<bool()> may_begin_run;
+    // Asked before each batch, which may begin a run (wire/page_entry.h). After false, poke() asks
+    // again.
+    std::function<bool(bool begins_run)> may_apply;
   };
 
   Applier(env::Env env, Options options, Consensus& consensus, sql::Database& database,

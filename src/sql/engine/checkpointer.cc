@@ -113,16 +113,24 @@ Status Checkpointer::run_checkpoint(Checkpoint mode) {
   for (int i = 0; i < passes && (i == 0 || frames_left() > kFramesHeldMax); ++i) {
     GateHold gate(shared_.gate);
     TRY_ASSIGN(const bool complete, pass(Hold::until_copying, gate));
-    // A reader that needs old pages stands in the way of a restart, too.
-    if (!complete) return {};
+    // A partial pass does not sync, and the writer should not wait for all that it has copied.
+    if (!complete && mode == Checkpoint::restart_wal) TRY(sync_for_good(*main_));
   }
   return mode == Checkpoint::restart_wal ? restart_wal() : Status();
 }
 
+// While the writer is held, new reads need no old pages, so a pass completes once the earlier reads
+// have ended.
 Status Checkpointer::restart_wal() {
+  constexpr Duration kPause = milliseconds(1);
   GateHold gate(shared_.gate);
-  TRY_ASSIGN(const bool complete, pass(Hold::throughout, gate));
-  if (complete) wait_for_readers();
+  for (Duration waited{};; waited += kPause) {
+    TRY_ASSIGN(const bool complete, pass(Hold::throughout, gate));
+    if (complete) break;
+    if (waited >= restart_patience_) return {};
+    pause_lane(kPause);
+  }
+  wait_for_readers();
   return {};
 }
 
