@@ -351,6 +351,10 @@ TEST_F(RemovalDrama, member_that_was_added_again_learns_where_its_peers_have_mov
   ASSERT_TRUE(until([&] { return core(0).membership().find(id(2)) == nullptr; }));
   world->change_member(2, Membership::learner);
   ASSERT_TRUE(until([&] { return core(0).membership().find(id(2)) != nullptr; }));
+  // No list names n3, because a join request would also tell it the sender's address.
+  world->on_start = [](std::size_t, node::NodeOptions& options) {
+    options.join = {"n1:4002", "n2:4002"};
+  };
   for (const std::size_t peer : {std::size_t{1}, std::size_t{0}}) {
     world->move_machine(peer, milliseconds(50));
     const auto is_recorded = [&] {
@@ -361,11 +365,6 @@ TEST_F(RemovalDrama, member_that_was_added_again_learns_where_its_peers_have_mov
     };
     ASSERT_TRUE(until(is_recorded, seconds(30))) << world->progress_text();
   }
-  // For a while after its start, a node sends join requests, which would also carry its address.
-  world->run_for(seconds(60));
-  world->on_start = [](std::size_t, node::NodeOptions& options) {
-    options.join = {"n1:4002", "n2:4002"};
-  };
   world->start_machine(2);
   EXPECT_TRUE(until([&] { return is_voter(2) && status(2).ready; }, seconds(30)))
       << world->progress_text();
