@@ -30,6 +30,7 @@
 #include "host/config/data_directory_check.h"
 #include "host/config/flags.h"
 #include "host/os/loopback_check.h"
+#include "host/runtime/crash_report.h"
 #include "host/runtime/hangups.h"
 #include "host/runtime/out_of_memory.h"
 #include "host/server/server.h"
@@ -154,6 +155,7 @@ int run(std::vector<std::string_view> arguments, const lockstep::host::Container
     if (warning) launch.warnings.push_back(std::move(*warning));
   launch.notify_socket = from_environment("NOTIFY_SOCKET");
   exit_when_out_of_memory();
+  report_crashes();
   return Server(std::move(line->config), std::move(launch)).run();
 }
 

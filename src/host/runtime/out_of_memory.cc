@@ -8,6 +8,7 @@
 #include <system_error>
 
 #include "base/no_memory.h"
+#include "host/runtime/crash_report.h"
 
 namespace lockstep::host {
 namespace {
@@ -40,7 +41,10 @@ void exit_when_out_of_memory() {
 
 std::thread start_thread_or_exit(const std::function<void()>& body) {
   try {
-    return std::thread(body);
+    return std::thread([body] {
+      const SignalStack stack;
+      body();
+    });
   } catch (const std::system_error& error) {
     (void)std::fprintf(stderr,
                        "fatal: cannot start a thread: %s. Raise the limit on tasks or memory "

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sql/limits/running_sql.h"
 #include "sql/util/nesting.h"
 #include "sql/util/sql_text.h"
 
@@ -123,6 +124,7 @@ bool Statement::is_explain() const {
 
 int Statement::step() {
   const RunningScope running(*authorizer_, prepared_.statement);
+  const RunningSql text(sqlite3_sql(prepared_.statement));
   return sqlite3_step(prepared_.statement);
 }
 
@@ -181,6 +183,7 @@ int Preparer::next(Statement& out) {
       static_cast<std::size_t>(sqlite3_limit(connection_.handle(), SQLITE_LIMIT_SQL_LENGTH, -1)))
     return SQLITE_TOOBIG;
   const std::size_t bytes = rest_.size() + (text_.empty() ? 0 : 1);
+  const RunningSql text(rest_.data(), rest_.size());
   connection_.begin_prepare();
   const int code = sqlite3_prepare_v3(connection_.handle(), rest_.data(), static_cast<int>(bytes),
                                       SQLITE_PREPARE_PERSISTENT, &out.prepared_.statement, &tail);
