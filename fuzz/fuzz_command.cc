@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "wire/command.h"
+#include "wire/command_header.h"
 
 namespace wire = lockstep::wire;
 
@@ -26,6 +27,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::string again = writer.take();
   wire::stamp_command(again, {command->stamp, command->seed, command->foreign_keys, command->room});
   if (bytes.front() == 1) return 0;  // read, and never written any more
+  if ((static_cast<std::uint8_t>(bytes[wire::kFlagsAt]) & wire::kLongSeedFlag) == 0) {
+    again[wire::kFlagsAt] ^= wire::kLongSeedFlag;
+    again.resize(again.size() - wire::kSeedTrailerSize);
+  }
   CHECK(again == bytes);
   return 0;
 }

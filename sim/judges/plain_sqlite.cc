@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/rng.h"
+#include "base/siphash.h"
 #include "sql/exec/float_text.h"
 
 namespace lockstep::sim {
@@ -42,8 +42,21 @@ class Clock {
   sqlite3_vfs vfs_;
 };
 
+// What a request's functions depend on.
+struct RunningRequest {
+  SipKey seed;
+  std::uint64_t draws = 0;
+  sqlite3_int64 changes_before = 0;  // SQLite's own total for the connection.
+};
+
+RunningRequest& request_of(sqlite3_context* call) {
+  return *static_cast<RunningRequest*>(sqlite3_user_data(call));
+}
+
 std::uint64_t draw(sqlite3_context* call) {
-  return static_cast<Rng*>(sqlite3_user_data(call))->next();
+  Encoder number;
+  number.u64(request_of(call).draws++);
+  return siphash(request_of(call).seed, number.view());
 }
 
 void drawn_number(sqlite3_context* call, int, sqlite3_value**) {
@@ -57,8 +70,10 @@ void drawn_blob(sqlite3_context* call, int, sqlite3_value** arguments) {
   sqlite3_result_blob(call, words.view().data(), length, SQLITE_TRANSIENT);
 }
 
-void zero(sqlite3_context* call, int, sqlite3_value**) {
-  sqlite3_result_int(call, 0);
+// What SQLite would count if each request had a connection of its own.
+void changes_of_request(sqlite3_context* call, int, sqlite3_value**) {
+  sqlite3_result_int64(call, sqlite3_total_changes64(sqlite3_context_db_handle(call)) -
+                                 request_of(call).changes_before);
 }
 
 std::string lower(const char* text) {
@@ -112,7 +127,7 @@ sql::StatementResult error(std::string text) {
 
 struct PlainSqlite::State {
   sqlite3* db = nullptr;
-  Rng rng{0};
+  RunningRequest request;
   bool began = false;             // the request is one transaction, and is in it
   bool plans_may_change = false;  // by the last statement
   std::string forbidden;          // why the last statement was not prepared
@@ -198,6 +213,7 @@ sql::StatementResult PlainSqlite::State::read(const wire::Statement& select, int
   const sqlite3_int64 changes = lockstep_sqlite3_changes(db);
   sqlite3_set_last_insert_rowid(db, 0);
   lockstep_sqlite3_set_changes(db, 0);
+  request.changes_before = sqlite3_total_changes64(db);
   // Counted here: statements that full text tables keep bring the steps of their past along.
   constexpr int kAtOnce = 100;
   const auto is_over = [](void* left) { return (*static_cast<int*>(left) -= kAtOnce) < 0 ? 1 : 0; };
@@ -243,12 +259,12 @@ PlainSqlite::PlainSqlite(std::string file) : state_(std::make_unique<State>()) {
   sql::set_float_digits(db);
   sqlite3_set_authorizer(db, &State::watch, state_.get());
   const auto define = [&](const char* name, int arguments, auto function) {
-    sqlite3_create_function(db, name, arguments, SQLITE_UTF8 | SQLITE_INNOCUOUS, &state_->rng,
+    sqlite3_create_function(db, name, arguments, SQLITE_UTF8 | SQLITE_INNOCUOUS, &state_->request,
                             function, nullptr, nullptr);
   };
   define("random", 0, &drawn_number);
   define("randomblob", 1, &drawn_blob);
-  define("total_changes", 0, &zero);
+  define("total_changes", 0, &changes_of_request);
 }
 
 PlainSqlite::~PlainSqlite() {
@@ -258,7 +274,7 @@ PlainSqlite::~PlainSqlite() {
 sql::CommandResult PlainSqlite::run(const wire::Command& command) {
   State& s = *state_;
   Clock::of_process().now = command.stamp;
-  s.rng = Rng(command.seed);
+  s.request = {.seed = command.seed, .changes_before = sqlite3_total_changes64(s.db)};
   sqlite3_db_config(s.db, SQLITE_DBCONFIG_ENABLE_FKEY, command.foreign_keys.value_or(false) ? 1 : 0,
                     nullptr);
   // Were the schema read later, that would be a transaction, and end what a PRAGMA has deferred.

@@ -24,8 +24,9 @@ inline constexpr char kWriteInReadOnly[] = "attempt to write in a read-only tran
 // What a stream carries from one statement to the next.
 struct StreamState {
   std::optional<bool> foreign_keys = {};            // nullopt: the cluster's setting applies.
-  std::map<std::string, std::string> pragmas = {};  // The statement that last set each, by name.
+  std::map<std::string, std::string> pragmas = {};  // The last value of each, by name.
   Counters counters = {};                           // last_insert_rowid() and changes().
+  std::int64_t total_changes = 0;
   // The stream has TEMP objects or attached databases, so the executor keeps a connection for it.
   bool has_connection = false;
 };

@@ -24,6 +24,10 @@ enum class Tag : std::uint8_t { null = 0, integer = 1, real = 2, text = 3, blob 
 
 void append_string(std::string& out, std::string_view text) {
   const auto size = static_cast<std::uint32_t>(text.size());
+  // A long text would fill the buffer exactly, and the few bytes after it would double it.
+  constexpr std::size_t kSpareBytes = 16;
+  if (const std::size_t needed = out.size() + text.size() + kSpareBytes; needed > out.capacity())
+    out.reserve(needed);
   out.append(reinterpret_cast<const char*>(&size), sizeof size);
   out.append(text);
 }
@@ -93,13 +97,18 @@ bool decode_statement(Decoder& in, Statement& statement) {
   return true;
 }
 
+bool has_long_seed(std::string_view command) {
+  return (static_cast<std::uint8_t>(command[kFlagsAt]) & kLongSeedFlag) != 0;
+}
+
 bool decode_header(Decoder& in, Command& command) {
   const auto version = in.u8();
   const auto kind = in.u8();
   const auto flags = in.u8();
   const auto reserved = in.u8();
   command.stamp = {in.i64()};
-  command.seed = in.u64();
+  command.seed.low = in.u64();
+  command.has_old_seed = (flags & kLongSeedFlag) == 0 && command.seed.low != 0;
   command.db_timeout = Duration(in.i64());
   if (version > 1) command.room = {.pages_max = in.u32(), .writes_max = in.u32()};
   if (!in.ok() || version == 0 || version > kVersionWithKey || reserved != 0) return false;
@@ -157,6 +166,8 @@ void CommandWriter::parameter(std::string_view name, const Value& value) {
 std::string CommandWriter::take() {
   end_statement();
   overwrite(out_, kStatementsAt, statements_);
+  // The event loop stamps the command, and must not copy a large one for that.
+  out_.reserve(out_.size() + kSeedTrailerSize);
   return std::move(out_);
 }
 
@@ -166,13 +177,16 @@ void CommandWriter::end_statement() {
 
 void stamp_command(std::string& command, const Stamp& stamp) {
   CHECK(command.size() >= kHeaderSize);
+  if (!has_long_seed(command)) command.append(kSeedTrailerSize, '\0');
   auto flags = static_cast<std::uint8_t>(command[kFlagsAt]);
   flags &= kTransactionFlag | kNoParseFlag;
+  flags |= kLongSeedFlag;
   if (stamp.foreign_keys) flags |= kSettledFlag;
   if (stamp.foreign_keys.value_or(false)) flags |= kForeignKeysFlag;
   overwrite(command, kFlagsAt, flags);
   overwrite(command, kStampAt, stamp.now.unix_ms);
-  overwrite(command, kSeedAt, stamp.seed);
+  overwrite(command, kSeedAt, stamp.seed.low);
+  overwrite(command, command.size() - kSeedTrailerSize, stamp.seed.high);
   overwrite(command, kPagesAt, stamp.room.pages_max);
   overwrite(command, kWritesAt, stamp.room.writes_max);
 }
@@ -208,6 +222,7 @@ Result<Command> decode_command(std::string_view bytes) {
       return fail(Errc::corrupt, "command: bad statement");
     }
   }
+  if (has_long_seed(bytes)) command.seed.high = in.u64();
   if (!in.complete()) return fail(Errc::corrupt, "command: trailing bytes");
   return command;
 }
@@ -229,6 +244,7 @@ bool has_key(std::string_view command) {
 std::uint64_t digest_of(std::string_view command) {
   const bool is_known = has_key(command);
   std::string_view asked = command.substr(kHeaderSize);
+  if (has_long_seed(command)) asked.remove_suffix(kSeedTrailerSize);
   if (is_known) {
     Decoder in(asked);
     asked.remove_prefix(sizeof(std::uint32_t) + in.string().size());

@@ -7,10 +7,10 @@
 //   1      1     kind (CommandKind)
 //   2      1     flags: bit 0 transaction, bit 1 rows for RETURNING are not wanted (noparse),
 //                bit 2 the cluster's settings are given, bit 3 foreign keys are enforced (0 if
-//                they are not given)
+//                they are not given), bit 4 the command ends with the seed's high half
 //   3      1     reserved, 0
 //   4      8     stamp: wall clock of the proposer, unix milliseconds, signed
-//   12     8     seed of random() and randomblob() for this entry
+//   12     8     low half of the seed of random() and randomblob()
 //   20     8     db_timeout in nanoseconds, 0 = none; becomes a number of operations
 //   28     4     pages that the database may have, 0 = any number
 //   32     4     pages that the entry may change, 0 = any number
@@ -18,6 +18,8 @@
 //   40     ..    version 3: string key, 1 to 255 bytes
 //   ..     ..    statements, each: string sql, u32 number of parameters, then each of those:
 //                string name ("" = positional), u8 tag, value
+//   ..     8     with bit 4: high half of the seed. The node that runs a command adds it, so it is
+//                never sent or stored, and release 0.2.0 need not know it.
 // Values by tag: 0 null: nothing; 1 integer: i64; 2 real: f64; 3 text: string; 4 blob: string.
 // Strings are u32 length + bytes. Version 1 has no numbers of pages. There is no checksum: the
 // log's and the link's cover it.
@@ -32,6 +34,7 @@
 
 #include "base/codec.h"
 #include "base/result.h"
+#include "base/siphash.h"
 #include "base/time.h"
 
 namespace lockstep::wire {
@@ -74,6 +77,13 @@ struct Room {
   friend bool operator==(const Room&, const Room&) = default;
 };
 
+// The 128-bit key of a request's random numbers. A single number is enough for a test.
+struct Seed : SipKey {
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  constexpr Seed(std::uint64_t low_half = 0, std::uint64_t high_half = 0)
+      : SipKey{.low = low_half, .high = high_half} {}
+};
+
 // A decoded command; its views point into the bytes it was decoded from.
 struct Command {
   CommandKind kind = CommandKind::execute;
@@ -82,7 +92,9 @@ struct Command {
   // Whether foreign keys are enforced; nullopt: as this node was told, for entries of 0.1.0.
   std::optional<bool> foreign_keys = {};
   WallTime stamp;
-  std::uint64_t seed = 0;
+  Seed seed = {};
+  // Release 0.1.0 has stamped it, with a seed that has only its low half.
+  bool has_old_seed = false;
   Duration db_timeout{};
   Room room = {};
   // By which its client will know it again: it is executed once, and its first answer is given
@@ -117,12 +129,12 @@ class CommandWriter {
 // What the proposer, or whoever reads, adds to a command.
 struct Stamp {
   WallTime now;
-  std::uint64_t seed = 0;
+  Seed seed = {};
   std::optional<bool> foreign_keys = {};
   Room room = {};
 };
-// Overwrites stamp, seed, settings and room in place. Precondition: `command` came from
-// CommandWriter.
+// Sets stamp, seed, settings and room. The first call appends 8 bytes, for which CommandWriter has
+// reserved space. Precondition: `command` came from CommandWriter.
 void stamp_command(std::string& command, const Stamp& stamp);
 // Overwrites the kind in place (a `query` that must go through the log becomes a `strong_read`).
 void set_command_kind(std::string& command, CommandKind kind);

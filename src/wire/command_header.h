@@ -10,8 +10,9 @@ inline constexpr std::uint8_t kTransactionFlag = 1;
 inline constexpr std::uint8_t kNoParseFlag = 2;
 inline constexpr std::uint8_t kSettledFlag = 4;
 inline constexpr std::uint8_t kForeignKeysFlag = 8;
+inline constexpr std::uint8_t kLongSeedFlag = 16;
 inline constexpr std::uint8_t kFlagsMask =
-    kTransactionFlag | kNoParseFlag | kSettledFlag | kForeignKeysFlag;
+    kTransactionFlag | kNoParseFlag | kSettledFlag | kForeignKeysFlag | kLongSeedFlag;
 
 inline constexpr std::size_t kVersionAt = 0;
 inline constexpr std::size_t kKindAt = 1;
@@ -23,5 +24,6 @@ inline constexpr std::size_t kPagesAt = 28;
 inline constexpr std::size_t kWritesAt = 32;
 inline constexpr std::size_t kStatementsAt = 36;
 inline constexpr std::size_t kHeaderSize = 40;
+inline constexpr std::size_t kSeedTrailerSize = 8;
 
 }  // namespace lockstep::wire

@@ -48,7 +48,7 @@ std::string join_commands(std::span<const std::string_view> commands, std::strin
   writer.key(key);
   std::string joined = writer.take();
   std::uint32_t statements = 0;
-  std::size_t bytes = joined.size();
+  std::size_t bytes = joined.size() + kSeedTrailerSize;
   for (const std::string_view command : commands) bytes += command.size();
   joined.reserve(bytes);
   for (const std::string_view command : commands) {

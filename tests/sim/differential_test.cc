@@ -26,7 +26,8 @@ class Both {
                .db_timeout = milliseconds(target.contains("db_timeout") ? 1 : 0)});
     ASSERT_TRUE(command.has_value()) << body;
     last_ = last_.next();
-    wire::stamp_command(*command, {{1'700'000'000'123}, last_.value, foreign_keys_});
+    wire::stamp_command(*command,
+                        {{1'700'000'000'123}, {last_.value, ~last_.value}, foreign_keys_});
     ExecutedWrite write = leader_.execute(*command);
     if (lie) write.result = *lie;
     leader_.report(write, differential_);
@@ -66,6 +67,14 @@ TEST(Differential, orders_do_what_they_do_in_plain_sqlite) {
 TEST(Differential, the_whole_grammar_does_what_it_does_in_plain_sqlite) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed)
     EXPECT_EQ(verdict_on_grammar(Act::any, seed), "") << "seed " << seed;
+}
+
+TEST(Differential, total_changes_counts_the_rows_of_one_request) {
+  Both both(false);
+  both.ask("execute", R"j(["CREATE TABLE t(x)", "INSERT INTO t VALUES(1),(2)"])j");
+  both.ask("request",
+           R"j(["UPDATE t SET x=total_changes()", "SELECT total_changes(), x FROM t"])j");
+  EXPECT_EQ(both.verdict(), "");
 }
 
 TEST(Differential, a_statement_behind_a_pragma_keeps_its_error) {

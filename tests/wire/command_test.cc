@@ -91,7 +91,7 @@ RC_GTEST_PROP(Commands, decode_inverts_encode, ()) {
   std::vector<OwnedStatement> statements;
   std::string bytes = any_command(statements);
   const auto stamp = *rc::gen::arbitrary<std::int64_t>();
-  const auto seed = *rc::gen::arbitrary<std::uint64_t>();
+  const Seed seed{*rc::gen::arbitrary<std::uint64_t>(), *rc::gen::arbitrary<std::uint64_t>()};
   const auto foreign_keys = *rc::gen::maybe(rc::gen::arbitrary<bool>());
   const std::optional<bool> settled = foreign_keys ? std::optional(*foreign_keys) : std::nullopt;
   const Room room{.pages_max = *rc::gen::arbitrary<std::uint32_t>(),
@@ -100,7 +100,8 @@ RC_GTEST_PROP(Commands, decode_inverts_encode, ()) {
   const auto command = decode_command(bytes);
   RC_ASSERT(command.has_value());
   RC_ASSERT(command->stamp.unix_ms == stamp);
-  RC_ASSERT(command->seed == seed);
+  RC_ASSERT(command->seed.low == seed.low && command->seed.high == seed.high);
+  RC_ASSERT(!command->has_old_seed);
   RC_ASSERT(command->foreign_keys == settled);
   RC_ASSERT(command->room == room);
   RC_ASSERT(command->statements.size() == statements.size());
@@ -126,7 +127,8 @@ RC_GTEST_PROP(Commands, accepted_bytes_are_canonical, ()) {
   const auto at = *rc::gen::inRange<std::size_t>(0, bytes.size());
   bytes[at] = *rc::gen::arbitrary<char>();
   const auto command = decode_command(bytes);
-  if (command && bytes.front() != '\x01') RC_ASSERT(rewrite(*command) == bytes);
+  const bool is_stamped = command && bytes.front() != '\x01' && (bytes[2] & 16) != 0;
+  if (is_stamped) RC_ASSERT(rewrite(*command) == bytes);
 }
 
 // What a client sends again is the same request, whoever stamps it and how long it may take.
@@ -138,7 +140,8 @@ TEST(Commands, digest_is_of_what_is_asked_for) {
     writer.statement(sql);
     writer.parameter("", std::int64_t{1});
     std::string bytes = writer.take();
-    stamp_command(bytes, {.now = {static_cast<std::int64_t>(key.size())}, .seed = key.size()});
+    stamp_command(
+        bytes, {.now = {static_cast<std::int64_t>(key.size())}, .seed = {key.size(), key.size()}});
     return digest_of(bytes);
   };
   const std::uint64_t first = digest("INSERT", false, "a");
@@ -166,7 +169,8 @@ TEST(Commands, a_key_has_a_length) {
 RC_GTEST_PROP(Commands, random_bytes_never_break_the_decoder, ()) {
   const std::string bytes = any_bytes();
   const auto command = decode_command(bytes);
-  if (command && bytes.front() != '\x01') RC_ASSERT(rewrite(*command) == bytes);
+  const bool is_stamped = command && bytes.front() != '\x01' && (bytes[2] & 16) != 0;
+  if (is_stamped) RC_ASSERT(rewrite(*command) == bytes);
 }
 
 TEST(Commands, golden_bytes) {
@@ -176,8 +180,13 @@ TEST(Commands, golden_bytes) {
   writer.parameter("n", std::string_view("t"));
   EXPECT_EQ(writer.statements(), 1u);
   std::string bytes = writer.take();
-  stamp_command(bytes, {{-1}, 3, {}, {.pages_max = 7, .writes_max = 9}});
-  std::string expected("\x02\x03\x01\x00", 4);
+  // Other nodes get it unstamped, in the form that release 0.2.0 knows.
+  EXPECT_EQ(bytes.substr(0, 4), std::string("\x02\x03\x01\x00", 4));
+  const std::uint64_t digest = digest_of(bytes);
+  stamp_command(bytes, {{5}, {1, 2}, {}, {}});
+  stamp_command(bytes, {{-1}, {3, 4}, {}, {.pages_max = 7, .writes_max = 9}});
+  EXPECT_EQ(digest_of(bytes), digest);
+  std::string expected("\x02\x03\x11\x00", 4);
   expected += std::string(8, '\xff');
   expected += std::string("\x03\0\0\0\0\0\0\0", 8);
   expected += std::string("\x05\0\0\0\0\0\0\0", 8);
@@ -186,6 +195,7 @@ TEST(Commands, golden_bytes) {
   expected += std::string("\x01\0\0\0S\x02\0\0\0", 9);
   expected += std::string("\0\0\0\0\x01\x02\0\0\0\0\0\0\0", 13);
   expected += std::string("\x01\0\0\0n\x03\x01\0\0\0t", 11);
+  expected += std::string("\x04\0\0\0\0\0\0\0", 8);
   EXPECT_EQ(bytes, expected);
 }
 
@@ -197,7 +207,8 @@ TEST(Commands, version_1_is_read) {
   const auto command = decode_command(bytes);
   ASSERT_TRUE(command);
   EXPECT_EQ(command->room, Room());
-  EXPECT_EQ(command->seed, 3u);
+  EXPECT_EQ(command->seed.low, 3u);
+  EXPECT_TRUE(command->has_old_seed);
   ASSERT_EQ(command->statements.size(), 1u);
   EXPECT_EQ(command->statements[0].sql, "S");
 }

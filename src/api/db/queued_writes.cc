@@ -20,6 +20,7 @@
 #include "node/write/write.h"
 #include "sql/answer_codec.h"
 #include "sql/long_result.h"
+#include "wire/command_header.h"
 #include "wire/joined_command.h"
 #include "wire/staged_file.h"
 
@@ -199,7 +200,11 @@ void serve_batch(Context& context, ExchangePtr exchange) {
   const auto command = std::make_shared<std::string>(std::move(exchange->request.body));
   // Short ones, too: the last piece of a file is not to overtake the others.
   work_then(
-      context, true, [command] { return permission_for(*command); },
+      context, true,
+      [command] {
+        command->reserve(command->size() + wire::kSeedTrailerSize);  // See stamp_command().
+        return permission_for(*command);
+      },
       [&context, command, asked = std::move(exchange)](std::optional<Permission> needed) mutable {
         if (!needed)
           return asked->responder.answer(text_response(400, "malformed batch of queued writes"));

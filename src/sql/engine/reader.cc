@@ -85,6 +85,8 @@ Result<std::unique_ptr<ConnectionReader>> ConnectionReader::open(DatabaseFiles& 
 }
 
 Result<CommandResult> ConnectionReader::query(std::string_view bytes, const Asker& asker) {
+  if (Status renewed = renew_connection(); !renewed)
+    return unless_fatal(std::move(renewed).error());
   auto result = run(bytes, asker);
   const bool fails_trial = !result && result.error().code == Errc::not_short;
   if (fails_trial && finds_new_schema()) result = run(bytes, asker);
@@ -118,7 +120,7 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
     TRY(end_transaction());
     TRY(connection_->use_foreign_keys(foreign_keys));
   }
-  connection_->enter(command->stamp, command->seed);
+  connection_->enter(*command);
   limit(command->db_timeout, asker);
   const MeterScope meter(connection_->meter());
   if ((shares || command->transaction) && !connection_->in_transaction()) {
@@ -225,20 +227,20 @@ Status ConnectionReader::give(Rows* rows, Found& found) {
 // What the machine failed to do is no answer; what the statement got wrong is one.
 Result<StatementResult> ConnectionReader::failed_read(int code, Found& found) {
   if (connection_->is_fatal(code)) return std::unexpected(connection_->failure());
-  // Either may be why there was no memory to go on with.
-  const bool ended = code == SQLITE_INTERRUPT || code == SQLITE_NOMEM;
+  if (found.share.has_failed_trial()) return not_short();
+  const bool ended = code == SQLITE_INTERRUPT || connection_->was_interrupted();
   if (ended && interruption_.asked()) return read_error(kReadInterrupted, SQLITE_INTERRUPT);
   if (ended && interruption_.is_put_off()) return fail(Errc::preempted, "the read was put off");
   if (code == SQLITE_NOMEM && found.share.was_short()) {
-    if (found.asker.trial_steps > 0) return not_short();
     if (!found.sends) return fail(Errc::out_of_service, kNoShare);
     return read_error(kNoShare);
   }
-  const bool is_late = connection_->budget().spent() || interruption_.is_late();
-  if (code == SQLITE_INTERRUPT || (code == SQLITE_NOMEM && is_late))
-    return read_error(kQueryTimeout);
-  found.tried_to_write =
-      (code & 0xff) == SQLITE_READONLY || connection_->authorizer().refused_change();
+  if (ended) return read_error(kQueryTimeout);
+  // An extension's function may pass on only the text of SQLite's refusal.
+  const std::string_view message = sqlite3_errmsg(connection_->handle());
+  found.tried_to_write = (code & 0xff) == SQLITE_READONLY ||
+                         message == sqlite3_errstr(SQLITE_READONLY) ||
+                         connection_->authorizer().refused_change();
   if (found.tried_to_write) return read_error(std::string(kChangeInRead));
   if (code == SQLITE_NOMEM && !connection_->meter().ran_out_of_stack())
     return read_error(sqlite3_errstr(code), code);
@@ -276,12 +278,14 @@ bool ConnectionReader::covers_columns(const Rows& rows, Found& found) {
 
 Result<StatementResult> ConnectionReader::read_rows(Statement& statement, Found& found) {
   if (connection_->budget().spent() || interruption_.is_late()) return read_error(kQueryTimeout);
+  if (connection_->was_interrupted()) return failed_read(SQLITE_INTERRUPT, found);
   std::optional<Rows> rows;
   std::size_t row_overhead = 0;
   connection_->budget().arm(true);
   const ArmedScope metered(connection_->meter(), true);
   int code = SQLITE_ROW;
   while (!found.ended && found.bytes <= kReadBytesMax && (code = statement.step()) == SQLITE_ROW) {
+    if (connection_->was_interrupted()) break;
     if (!rows) {
       rows = statement.no_rows();
       row_overhead = rows->columns.bytes_of_names();
@@ -306,6 +310,8 @@ Result<StatementResult> ConnectionReader::read_rows(Statement& statement, Found&
   }
   connection_->budget().arm(false);
   if (found.ended) return StatementResult{};
+  // An extension that ignores an interrupt would return wrong rows.
+  if (connection_->was_interrupted()) return failed_read(code, found);
   if (code == SQLITE_ROW) return read_error("result too large", SQLITE_TOOBIG);
   if (code != SQLITE_DONE) return failed_read(code, found);
   if (!rows) {
@@ -335,6 +341,7 @@ Result<StatementResult> ConnectionReader::back_up(const wire::Statement& form, F
 }
 
 Result<bool> ConnectionReader::is_read_only(std::string_view bytes, const Asker& asker) {
+  if (!renew_connection()) return false;
   auto result = classify(bytes, asker);
   const bool fails_trial = !result && result.error().code == Errc::not_short;
   if (fails_trial && finds_new_schema()) result = classify(bytes, asker);

@@ -73,6 +73,7 @@ class ConnectionReader final : public Reader {
   bool text_is_read_only(std::string_view sql);
   // reader_stream.cc
   Result<CommandResult> run_for_stream(const wire::Command& command, const Asker& asker);
+  Status renew_connection();
   Result<CommandResult> unless_fatal(Error error);
   Status enter_stream(const wire::Command& command, StreamRead& read);
   Result<CommandResult> read_for_stream(const wire::Command& command, const Asker& asker,

@@ -7,6 +7,7 @@
 
 #include "sql/engine/reader.h"
 #include "sql/exec/own_tables.h"
+#include "sql/extensions.h"
 #include "sql/stream/stream_statement.h"
 #include "sql/stream/transaction_control.h"
 #include "sql/util/sql_text.h"
@@ -28,8 +29,8 @@ struct ReadSnapshot::Parts {
 
   std::unique_ptr<Connection> connection;  // Null until the first read.
   StatementCache cache;
-  // This statement stays active while the snapshot is open. A read that is preempted may fail for
-  // lack of memory, after which SQLite rolls back but keeps the view of an active statement.
+  // This statement stays active while the snapshot is open. A read may fail for lack of
+  // memory, after which SQLite rolls back but keeps the view of an active statement.
   sqlite3_stmt* anchor = nullptr;
 
   [[nodiscard]] bool is_open() const { return sqlite3_stmt_busy(anchor) != 0; }
@@ -50,8 +51,18 @@ Result<CommandResult> ConnectionReader::run_for_stream(const wire::Command& comm
                                                        const Asker& asker) {
   TRY(end_transaction());
   ReadSnapshot* const snapshot = asker.stream_read->snapshot;
-  if (snapshot == nullptr) return read_for_stream(command, asker, cache_);
+  if (snapshot == nullptr) {
+    auto result = read_for_stream(command, asker, cache_);
+    TRY(end_transaction());  // An extension's function may have begun one.
+    return result;
+  }
   ReadSnapshot::Parts& parts = snapshot->parts();
+  if (parts.connection != nullptr && !parts.is_open() &&
+      parts.connection->has_outdated_extensions()) {
+    sqlite3_finalize(std::exchange(parts.anchor, nullptr));
+    parts.cache.clear();
+    parts.connection.reset();
+  }
   if (parts.connection == nullptr) {
     DatabaseOptions options = options_;
     options.cache_pages = std::min(options.cache_pages, kSnapshotCachePages);
@@ -80,6 +91,16 @@ Result<CommandResult> ConnectionReader::run_for_stream(const wire::Command& comm
   const Borrowed borrowed(connection_, parts.connection);
   watch_connection();
   return read_for_stream(command, asker, parts.cache);
+}
+
+// Replaces the reader's own connection if its extensions are outdated.
+Status ConnectionReader::renew_connection() {
+  if (!connection_->has_outdated_extensions()) return {};
+  TRY_ASSIGN(auto fresh, Connection::open(connection_->files(), options_, Role::reader));
+  cache_.clear();
+  connection_ = std::move(fresh);
+  watch_connection();
+  return {};
 }
 
 // A failure of a reader is final only if the files say so.
@@ -124,7 +145,7 @@ Result<CommandResult> ConnectionReader::read_for_stream(const wire::Command& com
   const CountersKept counters(connection_->handle());
   set_counters(connection_->handle(), {.last_insert_id = read.state.counters.last_insert_id,
                                        .rows_affected = read.state.counters.rows_affected});
-  connection_->enter(command.stamp, command.seed);
+  connection_->enter(command, read.state.total_changes);
   limit(Duration::zero(), asker);
   const MeterScope meter(connection_->meter());
   Found found{.asker = asker, .share = {memory_.get(), asker.trial_steps > 0}};
@@ -157,7 +178,12 @@ Result<StatementOutcome> ConnectionReader::read_single(const wire::Statement& te
   }
   if (auto early = single.bind_or_describe(read.only_describes)) return std::move(*early);
   TRY_ASSIGN(outcome.result, read_rows(single.statement(), found));
-  if (!failed(outcome.result)) single.note_setting(read.state);
+  const auto* const error = std::get_if<SqlError>(&outcome.result.outcome);
+  if (error == nullptr) single.note_setting(read.state);
+  // A function may have missed a table that the executor has yet to create.
+  if (error != nullptr && error->code == SQLITE_ERROR &&
+      lacks_extension_tables(connection_->handle()))
+    found.tried_to_write = true;
   return outcome;
 }
 

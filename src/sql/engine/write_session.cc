@@ -6,6 +6,7 @@
 #include "base/bugs.h"
 #include "sql/exec/computed_indexes.h"
 #include "sql/exec/own_tables.h"
+#include "sql/extensions.h"
 #include "sql/restore/loader.h"
 
 namespace lockstep::sql {
@@ -35,6 +36,7 @@ Status WriteSession::connect(CounterState counters) {
   capture_.reset();
   connection_.reset();
   pages_max_.reset();
+  has_set_up_extensions_ = false;
   TRY_ASSIGN(connection_, Connection::open_executor(context_.files, context_.options, file_));
   connection_->budget().watch(&context_.interruption);
   connection_->budget().offer_processor(context_.options.yield_in_write);
@@ -46,6 +48,20 @@ Status WriteSession::connect(CounterState counters) {
   runner_.emplace(*connection_, context_.options.limits, capture_ ? &*capture_ : nullptr);
   keys_.emplace(*connection_, context_.key_index, context_.options.keys);
   return {};
+}
+
+// A load is left out, because it may bring the tables that an entry point would create.
+Status WriteSession::set_up_extensions(const wire::Command& command) {
+  if (has_set_up_extensions_ || !runs_statements(command) || !extensions_use_database()) return {};
+  TRY(commit());
+  const CountersKept counters(connection_->handle());
+  connection_->enter(command);
+  const Status done = let_extensions_write(connection_->handle(), &connection_->authorizer());
+  if (connection_->is_fatal(SQLITE_OK)) return std::unexpected(connection_->failure());
+  TRY(done);
+  has_set_up_extensions_ = true;
+  runner_->forget_schema();
+  return capture_ ? capture_->after_statement() : Status();
 }
 
 // TEMP objects and the settings of PRAGMAs end with their request.
@@ -72,6 +88,7 @@ Result<bool> WriteSession::can_share(const wire::Command& command) {
 
 Status WriteSession::prepare_for(const wire::Command& command, bool shares,
                                  const wire::Room& room) {
+  TRY(set_up_extensions(command));
   const bool foreign_keys = command.foreign_keys.value_or(context_.options.foreign_keys);
   if (!shares || foreign_keys != connection_->foreign_keys()) TRY(commit());
   TRY(connection_->use_foreign_keys(foreign_keys));

@@ -98,6 +98,7 @@ class WriteSession {
   explicit WriteSession(const Context& context)
       : context_(context), file_{.file = context.overlay, .interruption = context.interruption} {}
   Status connect(CounterState counters);
+  Status set_up_extensions(const wire::Command& command);
   Status begin();
   Result<std::optional<CommandResult>> find_key(const wire::Command& command, std::uint64_t digest);
   Result<std::optional<CommandResult>> carry_out(const wire::Command& command, bool shares,
@@ -114,6 +115,7 @@ class WriteSession {
   std::optional<RequestRunner> runner_;
   std::optional<KeyedAnswers> keys_;
   std::optional<std::uint32_t> pages_max_;  // As last set on the connection.
+  bool has_set_up_extensions_ = false;      // On this connection.
   CounterState counters_at_begin_;          // Of the shared transaction.
 };
 

@@ -19,6 +19,7 @@ constexpr char kTouchDatabase[] = "SELECT 1 FROM main.sqlite_schema LIMIT 1";
 Status WriteSession::enter_stream(const wire::Command& command, const StreamWork& work,
                                   const wire::Room& room) {
   wire::Command settings;
+  settings.stamp = command.stamp;
   settings.foreign_keys = work.state.foreign_keys ? work.state.foreign_keys : command.foreign_keys;
   TRY(prepare_for(settings, false, room));
   set_counters(connection_->handle(), {.last_insert_id = work.state.counters.last_insert_id,

@@ -100,6 +100,8 @@ void initialise_sqlite() {
 }
 
 void seed_sqlite_generator(std::uint64_t seed) {
+  // Extensions make UUIDs with this generator, so they need the system's seed and not 31 bits.
+  if (!registered_extensions().names.empty()) return;
   // Zero would mean "seed from the system".
   const auto word = static_cast<unsigned>(seed ^ (seed >> 32)) | 1u;
   sqlite3_test_control(SQLITE_TESTCTRL_PRNG_SEED, static_cast<int>(word),
@@ -135,6 +137,9 @@ bool Connection::is_fatal(int extended_code) const {
   // of row ids, too.
   if (extended_code == SQLITE_NOMEM || extended_code == SQLITE_IOERR_NOMEM)
     return refused_allocations() != refused_before_;
+  // The executor's files note their failures and have no locks. So these codes come from a client's
+  // statement, for example from an extension that cannot open a file.
+  if (role_ == Role::executor) return false;
   switch (extended_code & 0xff) {
     case SQLITE_IOERR:
     case SQLITE_CANTOPEN:
@@ -158,14 +163,14 @@ Connection::Connection(DatabaseFiles& files, const DatabaseOptions& options, Rol
                                            .shared_files_max = options.shared_temp_files}
                                 : TempRoom{},
            file),
-      chance_{.rng = Rng(options.seed), .asked = options.asked_chance},
+      functions_(options.asked_chance),
       refused_before_(refused_allocations()) {
   vfs_.watch_time(options.asked_chance);
 }
 
 Connection::~Connection() {
   for (sqlite3_stmt* statement : host_statements_) sqlite3_finalize(statement);
-  CHECK(sqlite3_close(db_) == SQLITE_OK);  // nobody holds a statement any more
+  CHECK(close_connection(db_) == SQLITE_OK);  // nobody holds a statement any more
 }
 
 Result<std::unique_ptr<Connection>> Connection::open(DatabaseFiles& files,
@@ -208,20 +213,28 @@ Status Connection::open_handle() {
   sqlite3_extended_result_codes(db_, 1);
   authorizer_ = std::make_unique<Authorizer>(db_);
   budget_.mind(authorizer_.get());
+  meter_.attach(db_);
   return {};
 }
 
-bool Connection::equip(sqlite3* db, Chance& chance, StepBudget& budget) {
+bool Connection::equip(sqlite3* db, FunctionState& functions, StepBudget& budget) {
   for (const Limit& limit : kLimits) sqlite3_limit(db, limit.id, limit.value);
   for (const Switch& entry : kSwitches)
     CHECK(sqlite3_db_config(db, entry.id, entry.on, nullptr) == SQLITE_OK);
   set_float_digits(db);
-  return install_functions(db, chance) == SQLITE_OK && bound_connection(db, budget) == SQLITE_OK;
+  return install_functions(db, functions) == SQLITE_OK && bound_connection(db, budget) == SQLITE_OK;
 }
 
 Status Connection::configure(const DatabaseOptions& options) {
-  if (!equip(db_, chance_, budget_)) return std::unexpected(failure());
-  TRY(add_extensions(db_));
+  if (!equip(db_, functions_, budget_)) return std::unexpected(failure());
+  if (role_ == Role::reader && extensions_use_database()) {
+    TRY_ASSIGN(schema_version_, value_of("PRAGMA schema_version"));
+  }
+  if (Status added = add_extensions(db_, authorizer_.get()); !added)
+    return is_fatal(SQLITE_OK) ? std::unexpected(failure()) : added;
+  // SQLite recognises the shadow tables of a module only if it reads the schema after it has the
+  // module.
+  if (!registered_extensions().names.empty()) TRY(exec("PRAGMA writable_schema=RESET"));
   set_float_digits(db_, options.float_digits);
   // A reader that met the WAL-index half written looks again holding the writer's lock, for a
   // moment in which the writer may want it.
@@ -243,15 +256,15 @@ Status Connection::configure(const DatabaseOptions& options) {
   return {};
 }
 
-void Connection::enter(WallTime now, std::uint64_t seed) {
-  chance_.rng = Rng(seed);
-  vfs_.set_time(now);
+void Connection::enter(const wire::Command& command, std::int64_t earlier_changes) {
+  functions_.begin(db_, command, earlier_changes);
+  vfs_.set_time(command.stamp);
   refused_before_ = refused_allocations();
 }
 
 Status Connection::run(HostSql which) {
   TRY_ASSIGN(const std::optional<std::string> error, try_run(which));
-  return error ? Status(fail(Errc::io, "SQLite: " + *error)) : Status();
+  return error ? Status(fail(code_of_sql_error(), "SQLite: " + *error)) : Status();
 }
 
 Result<std::optional<std::string>> Connection::try_run(HostSql which) {
@@ -308,9 +321,15 @@ Status Connection::use_foreign_keys(bool on) {
 Status Connection::restore_pragmas() {
   TRY(exec(pragmas_to_restore(foreign_keys_).c_str()));
   replace_like_again(db_);
-  TRY(restore_extension_like(db_));
+  TRY(restore_extension_like(db_, authorizer_.get()));
   authorizer_->connection_restored();
   return {};
+}
+
+// The executor changes the schema version when it writes to a table of an extension.
+bool Connection::has_outdated_extensions() {
+  if (!extensions_use_database()) return false;
+  return authorizer_->changed_connection() || value_of("PRAGMA schema_version") != schema_version_;
 }
 
 Status Connection::check_rolled_back() {
@@ -330,7 +349,9 @@ Error Connection::failure() {
   if (role_ == Role::executor && (code == SQLITE_NOMEM || refused_allocations() != refused_before_))
     return Error{Errc::busy, "server busy: not enough memory for this write; try again later"};
   const bool corrupt = code == SQLITE_CORRUPT || code == SQLITE_NOTADB;
-  const Errc kind = code == SQLITE_FULL ? Errc::no_space : corrupt ? Errc::corrupt : Errc::io;
+  const Errc kind = code == SQLITE_FULL ? Errc::no_space
+                    : corrupt           ? Errc::corrupt
+                                        : code_of_sql_error();
   return Error{kind, std::string("SQLite: ") + sqlite3_errmsg(db_)};
 }
 

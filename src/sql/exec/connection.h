@@ -63,7 +63,7 @@ class Connection {
   Connection& operator=(const Connection&) = delete;
   // Gives a handle of any database the limits, switches, functions and modules that ours have.
   // False: SQLite says why. The rest outlives the handle.
-  static bool equip(sqlite3* db, Chance& chance, StepBudget& budget);
+  static bool equip(sqlite3* db, FunctionState& functions, StepBudget& budget);
 
   [[nodiscard]] sqlite3* handle() { return db_; }
   [[nodiscard]] Authorizer& authorizer() { return *authorizer_; }
@@ -76,8 +76,10 @@ class Connection {
   // Whether they are enforced, as the cluster has it.
   [[nodiscard]] bool foreign_keys() const { return foreign_keys_; }
 
-  // The time and the random numbers that statements see from here on.
-  void enter(WallTime now, std::uint64_t seed);
+  // From here on statements see the command's time and random numbers, and total_changes() counts
+  // on from `earlier_changes`.
+  void enter(const wire::Command& command, std::int64_t earlier_changes = 0);
+  [[nodiscard]] std::int64_t total_changes() const { return functions_.total_changes(db_); }
   // From here on, until the next call, the statements of a request have budgets together. They are
   // limited by time (tell_time() of Executor and Reader), and by steps only so far as to end where
   // nobody tells it: so many take longer than `timeout` on any machine. A watched interruption ends
@@ -88,11 +90,16 @@ class Connection {
   void limit_read(Duration timeout);
   static constexpr std::uint64_t kReadShare = 14;
   static constexpr std::uint64_t kReadMemoryShare = 2;
+  // Whether a statement was interrupted since then. An extension may report that as another error,
+  // or as none.
+  [[nodiscard]] bool was_interrupted() const {
+    return budget_.has_interrupted() || meter_.has_interrupted();
+  }
   // Around sqlite3_prepare(), which runs no steps: its allocations are charged instead.
   void begin_prepare();
   void end_prepare();
 
-  // Statements of ours. Any failure is final.
+  // Statements of ours. They fail as failure() describes.
   Status run(HostSql which);
   // The same of one that does what a request has put off: full text tables write what they hold
   // back when there is a savepoint or a commit. A failure that is the request's is its text. That
@@ -105,6 +112,8 @@ class Connection {
   Status use_foreign_keys(bool on);
   // Undoes the PRAGMAs that last for a request. Not inside a transaction.
   Status restore_pragmas();
+  // Whether a reader must be replaced, because an extension may now set itself up differently.
+  [[nodiscard]] bool has_outdated_extensions();
   // Fails if SQLite could not finish a rollback. Precondition: an executor in no transaction.
   Status check_rolled_back();
   // True if an operation's failure is the machine's and not the statement's: nothing may be
@@ -113,7 +122,9 @@ class Connection {
   // table, ends that read alone. On the writer "out of memory" is if the machine refused memory
   // since enter() (sql/limits/memory.h).
   [[nodiscard]] bool is_fatal(int extended_code) const;
-  // The failure behind a fatal result code. Only Errc::corrupt and Errc::io are final.
+  // The failure behind a fatal result code, or of a statement of ours. Only Errc::corrupt and
+  // Errc::io are final. A client can make our statements fail on an executor, so that reports
+  // Errc::io only if a file has failed, and otherwise Errc::invalid.
   [[nodiscard]] Error failure();
 
  private:
@@ -122,6 +133,9 @@ class Connection {
   Status open_handle();
   Status configure(const DatabaseOptions& options);
   [[nodiscard]] bool writes() const { return role_ == Role::executor || role_ == Role::importer; }
+  [[nodiscard]] Errc code_of_sql_error() const {
+    return role_ == Role::executor ? Errc::invalid : Errc::io;
+  }
   void begin_budget(std::uint64_t steps_max, Duration timeout, std::uint64_t memory_bytes);
 
   DatabaseFiles& files_;
@@ -130,11 +144,12 @@ class Connection {
   const std::uint64_t step_limit_;
   const RequestLimits limits_;
   Vfs vfs_;
-  Chance chance_;
+  FunctionState functions_;
   sqlite3* db_ = nullptr;
   std::unique_ptr<Authorizer> authorizer_;
   StepBudget budget_;
   Meter meter_;
+  std::string schema_version_;        // What a reader's extensions saw, if they use the database.
   std::uint64_t refused_before_ = 0;  // refused_allocations() at enter()
   sqlite3_stmt* host_statements_[static_cast<unsigned>(HostSql::count_)] = {};
 };

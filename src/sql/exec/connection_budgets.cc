@@ -2,6 +2,7 @@
 #include "sql/exec/connection.h"
 
 #include <sqlite3.h>
+#include <sqlite3_shim.h>
 
 #include <algorithm>
 
@@ -33,11 +34,15 @@ void Connection::begin_budget(std::uint64_t steps_max, Duration timeout,
 void Connection::begin_prepare() {
   meter_.allow(budget_.left() / StepBudget::kStepsPerAllocation);
   meter_.arm(true);
+  // The meter cannot interrupt such a SQLite, so the progress handler has to.
+  if (lockstep_sqlite3_has_internals == 0) budget_.arm(true);
 }
 
 void Connection::end_prepare() {
   meter_.arm(false);
-  budget_.spend(budget_.left() - meter_.allocations_left() * StepBudget::kStepsPerAllocation);
+  if (lockstep_sqlite3_has_internals == 0) budget_.arm(false);
+  const std::uint64_t left = meter_.allocations_left() * StepBudget::kStepsPerAllocation;
+  budget_.spend(budget_.left() - std::min(left, budget_.left()));
   meter_.allow(UINT64_MAX);
 }
 

@@ -1,6 +1,7 @@
 #include "sql/exec/request_runner.h"
 
 #include <sqlite3.h>
+#include <sqlite3_shim.h>
 
 #include <algorithm>
 #include <utility>
@@ -141,8 +142,13 @@ Result<CommandResult> RequestRunner::end_transaction(const wire::Command& comman
   return result;
 }
 
-void RequestRunner::begin_request(const wire::Command& command) {
-  connection_.enter(command.stamp, command.seed);
+// An extension may pass an interrupt on as a generic error.
+bool RequestRunner::is_timeout(int code) const {
+  return code == SQLITE_INTERRUPT || (code == SQLITE_ERROR && connection_.was_interrupted());
+}
+
+void RequestRunner::begin_request(const wire::Command& command, std::int64_t earlier_changes) {
+  connection_.enter(command, earlier_changes);
   connection_.limit_write(command.db_timeout);
   needs_alone_ = is_for_stream_ = false;
   result_bytes_ = 0;
@@ -197,8 +203,8 @@ Result<StatementResult> RequestRunner::run_text(const wire::Command& command,
     if (connection_.is_fatal(code)) return std::unexpected(connection_.failure());
     if (code != SQLITE_OK) {
       if (is_shared_ && !connection_.in_transaction()) needs_alone_ = true;
-      const bool is_late = code == SQLITE_NOMEM && connection_.budget().is_late();
-      return error_result(is_late ? timeout_error(false) : error_text(connection_, code), false);
+      return error_result(is_timeout(code) ? timeout_error(false) : error_text(connection_, code),
+                          false);
     }
     if (statement.get() == nullptr) continue;
     std::size_t used = 0;
@@ -231,7 +237,7 @@ int RequestRunner::step(Statement& statement, std::optional<Rows>& rows, std::st
   }
   connection_.budget().arm(false);
   connection_.authorizer().set_vacuuming(false);
-  if (code == SQLITE_INTERRUPT || (code == SQLITE_NOMEM && connection_.budget().is_late()))
+  if (is_timeout(code))
     error = timeout_error(statement.is_read_only());
   else if (code != SQLITE_ROW && code != SQLITE_DONE)
     error = error_text(connection_, code);
@@ -244,7 +250,10 @@ int RequestRunner::step(Statement& statement, std::optional<Rows>& rows, std::st
 Status RequestRunner::undo(Statement& statement, bool has_savepoint) {
   if (!has_savepoint) {
     sqlite3_interrupt(connection_.handle());
-    CHECK(statement.step() == SQLITE_INTERRUPT);
+    // If a row got no memory, SQLite reports that instead, and undoes the statement too.
+    const int code = statement.step();
+    CHECK(code == SQLITE_INTERRUPT || code == SQLITE_NOMEM);
+    lockstep_sqlite3_set_interrupted(connection_.handle(), 0);
   }
   statement.release();
   return has_savepoint ? connection_.run(HostSql::rollback_statement) : Status();
@@ -269,7 +278,8 @@ Result<StatementResult> RequestRunner::run_statement(const wire::Command& comman
   if (wants_rows) rows.emplace();
   std::string error;
   const int code = step(statement, rows, error);
-  if (code == SQLITE_ROW && !error.empty() && !is_read) TRY(undo(statement, has_savepoint));
+  if (code == SQLITE_ROW && !error.empty() && !is_read && !statement.is_explain())
+    TRY(undo(statement, has_savepoint));
   statement.release();
   if (connection_.is_fatal(code)) return std::unexpected(connection_.failure());
   if (has_savepoint && connection_.in_transaction()) {

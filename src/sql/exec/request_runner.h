@@ -73,7 +73,8 @@ class RequestRunner {
   };
 
   Result<SchemaFacts> schema_facts();
-  void begin_request(const wire::Command& command);
+  void begin_request(const wire::Command& command, std::int64_t earlier_changes = 0);
+  [[nodiscard]] bool is_timeout(int code) const;
   Result<CommandResult> run_texts(const wire::Command& command);
   Result<CommandResult> run_script(const wire::Command& command, const NextSqlFn& next);
   Result<StatementResult> run_text(const wire::Command& command, const wire::Statement& text,

@@ -121,7 +121,7 @@ sqlite3_pcache_page* fetch_page(sqlite3_pcache* cache, unsigned key, int create)
   Meter* const meter = Meter::in_force();
   if (meter == nullptr || !meter->leaves_out(cache))
     return watch().caches.xFetch(cache, key, create);
-  if (create != 0 && !meter->may_fetch_page()) return nullptr;
+  if (create != 0) meter->count_page();
   const ArmedScope disarmed(*meter, false);
   return watch().caches.xFetch(cache, key, create);
 }

@@ -1,5 +1,7 @@
 #include "sql/limits/meter.h"
 
+#include <sqlite3_shim.h>
+
 #include <utility>
 
 #include "base/check.h"
@@ -31,6 +33,7 @@ void Meter::start(std::uint64_t bytes_max) {
   mark_ = next_mark();
   bytes_max_ = bytes_max;
   held_ = 0;
+  has_interrupted_ = false;
   ran_out_of_stack_ = false;
 }
 
@@ -49,8 +52,10 @@ bool Meter::has_stack() {
   return false;
 }
 
-bool Meter::may_fetch_page() {
-  return !armed_ || share_ == nullptr || share_->covers_page();
+void Meter::count_page() {
+  if (!armed_) return;
+  if (share_ != nullptr) share_->count_page();
+  poll(false);
 }
 
 bool Meter::take(std::uint64_t bytes) {
@@ -68,14 +73,27 @@ bool Meter::resize(std::uint64_t before, std::uint64_t after) {
 }
 
 bool Meter::refuses(std::uint64_t bytes, std::uint64_t beside) {
-  if (allocations_left_ == 0) return true;
-  --allocations_left_;
   if (beside > bytes_max_ || bytes > bytes_max_ - beside) return true;
-  if (share_ != nullptr && !share_->covers(beside + bytes)) return true;
-  if (interruption_ == nullptr) return false;
-  if (++allocations_to_look_ < kAllocationsPerLook && bytes < kBytesWorthALook) return false;
-  allocations_to_look_ = 0;
-  return interruption_->must_end();
+  if (share_ != nullptr && !share_->grants(beside + bytes)) return true;
+  if (allocations_left_ > 0) --allocations_left_;
+  poll(bytes >= kBytesWorthALook);
+  return false;
+}
+
+void Meter::poll(bool is_urgent) {
+  if (allocations_left_ == 0 || (share_ != nullptr && share_->has_failed_trial())) {
+    has_interrupted_ = true;
+  } else if (interruption_ != nullptr &&
+             (++allocations_to_look_ >= kAllocationsPerLook || is_urgent)) {
+    allocations_to_look_ = 0;
+    has_interrupted_ = has_interrupted_ || interruption_->must_end();
+  }
+  // SQLite forgets an interrupt when a statement starts, so it is repeated.
+  if (has_interrupted_) update_interrupt();
+}
+
+void Meter::update_interrupt() {
+  lockstep_sqlite3_set_interrupted(db_, armed_ ? 1 : 0);
 }
 
 MeterScope::MeterScope(Meter& meter) : before_(Meter::exchange_in_force(&meter)) {

@@ -3,11 +3,14 @@
 // request. The count is approximate: it misses lookaside memory and whatever the connection held
 // before.
 //
-// An allocation beyond a limit fails without reaching malloc (sql/limits/memory.h).
+// An allocation beyond a limit on memory or stack fails without reaching malloc
+// (sql/limits/memory.h). No other allocation fails, because extensions often crash if one does. A
+// request that has to end for another reason gets its memory, and its statement is interrupted.
 #pragma once
 
 #include <cstdint>
 
+struct sqlite3;
 struct sqlite3_pcache;
 
 namespace lockstep::sql {
@@ -27,21 +30,29 @@ class Meter {
   Meter(const Meter&) = delete;
   Meter& operator=(const Meter&) = delete;
 
+  // The connection to interrupt. Call this before arm().
+  void attach(sqlite3* db) { db_ = db; }
   // Holds nothing any more. From here on at most `bytes_max` may be held at a time.
   void start(std::uint64_t bytes_max);
-  void arm(bool armed) { armed_ = armed; }
+  // An interrupt is in force only while the meter is armed, so the node's own statements still run.
+  void arm(bool armed) {
+    armed_ = armed;
+    if (has_interrupted_) update_interrupt();
+  }
   [[nodiscard]] bool is_armed() const { return armed_; }
-  // Refuses every allocation after this many more.
+  // Interrupts the request after this many more allocations.
   void allow(std::uint64_t allocations) { allocations_left_ = allocations; }
   [[nodiscard]] std::uint64_t allocations_left() const { return allocations_left_; }
-  // Polled while armed. An interrupted request gets no more memory, which also ends the long
-  // operations that SQLite does not interrupt itself, such as preparing a statement.
+  // Polled while armed. This also ends operations that take no steps, such as preparing a
+  // statement.
   void watch(Interruption* interruption) { interruption_ = interruption; }
   // Asked, while armed, whether so much may be held; null: nobody is.
   void draw_on(ReadShare* share) { share_ = share; }
   [[nodiscard]] bool is_of_read() const { return share_ != nullptr; }
-  // Whether the request may visit another page of the database.
-  bool may_fetch_page();
+  // Whether it has interrupted the request since start().
+  [[nodiscard]] bool has_interrupted() const { return has_interrupted_; }
+  // The request visits another page of the database.
+  void count_page();
   // The pages of this cache are not counted. See main_cache_of().
   void leave_out(const sqlite3_pcache* cache) { left_out_ = cache; }
   [[nodiscard]] bool leaves_out(const sqlite3_pcache* cache) const { return cache == left_out_; }
@@ -70,13 +81,17 @@ class Meter {
  private:
   friend class MeterScope;
   bool refuses(std::uint64_t bytes, std::uint64_t beside);
+  void poll(bool is_urgent);
+  void update_interrupt();
 
+  sqlite3* db_ = nullptr;
   std::uint32_t mark_ = 0;
   std::uint64_t bytes_max_ = 0;
   std::uint64_t held_ = 0;
   std::uint64_t allocations_left_ = UINT64_MAX;
   unsigned allocations_to_look_ = 0;
   bool armed_ = false;
+  bool has_interrupted_ = false;
   bool ran_out_of_stack_ = false;
   std::uintptr_t stack_base_ = 0;
   Interruption* interruption_ = nullptr;

@@ -1,7 +1,7 @@
 // ReadShare is what one read reserves of the memory budget, for SQLite and for its current row. A
 // row may be hundreds of megabytes long and take three steps, so steps do not bound memory. A read
-// in the short pool (`on_trial`) reserves nothing, and ends beyond 1 MiB or 250 page visits. Only
-// the reader's worker uses it.
+// in the short pool (`on_trial`) fails its trial beyond 1 MiB or 250 page visits, but gets memory
+// like any other until it has stopped. Only the reader's worker uses it.
 #pragma once
 
 #include <cstdint>
@@ -18,14 +18,20 @@ class ReadShare {
         on_trial_(on_trial),
         reserved_(budget, MemoryFor::read) {}
 
-  // Whether the read may hold `bytes` in SQLite, and as many in a row.
-  bool covers(std::uint64_t bytes) {
+  // Whether the budget lets the read hold `bytes` in SQLite, and as many in a row.
+  bool grants(std::uint64_t bytes) {
     if (bytes <= grain_.step_bytes) return true;
-    return note(!on_trial_ && (bytes <= grain_.light_bytes || reserved_.grow_to(2 * bytes)));
+    note(!on_trial_);
+    return note(bytes <= grain_.light_bytes || reserved_.grow_to(2 * bytes));
   }
-  // Whether it may visit another page. count(*) visits a whole table in a single step.
-  bool covers_page() { return !on_trial_ || note(++pages_ <= kTrialPagesMax); }
-  // Whether anything was refused.
+  // The same for the reader's own copies, which a failed trial does without.
+  bool covers(std::uint64_t bytes) {
+    return note(!on_trial_ || bytes <= grain_.step_bytes) && grants(bytes);
+  }
+  // count(*) visits a whole table in a single step.
+  void count_page() { note(!on_trial_ || ++pages_ <= kTrialPagesMax); }
+  [[nodiscard]] bool has_failed_trial() const { return on_trial_ && was_short_; }
+  // Whether memory was refused, or the trial has failed.
   [[nodiscard]] bool was_short() const { return was_short_; }
 
  private:

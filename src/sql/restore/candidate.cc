@@ -59,7 +59,7 @@ std::string empty_native_file() {
 }
 
 Candidate::Candidate(const LoadContext& context)
-    : context_(context), chance_{.rng = Rng(context.command.seed)}, db_(nullptr, sqlite3_close) {}
+    : context_(context), db_(nullptr, close_connection) {}
 
 Result<std::unique_ptr<Candidate>> Candidate::open(const LoadContext& context,
                                                    std::unique_ptr<env::File> file, FileSize size) {
@@ -91,6 +91,8 @@ void Candidate::configure(FileSize size) {
   budget_.watch(&context_.interruption);
   budget_.offer_processor(context_.options.yield_in_write);
   sqlite3_progress_handler(handle(), StepBudget::kUntimed, &StepBudget::on_step, &budget_);
+  functions_.begin(handle(), context_.command);
+  meter_.attach(handle());
   meter_.watch(&context_.interruption);
   meter_.leave_out(main_cache_of(handle()));
   meter_.start(limits.memory_bytes_max);
@@ -100,11 +102,11 @@ void Candidate::configure(FileSize size) {
   });
   if (!schema_problem_.empty()) return;
   // This may load the schema.
-  if (!Connection::equip(handle(), chance_, budget_)) {
+  if (!Connection::equip(handle(), functions_, budget_)) {
     schema_problem_ = sqlite3_errmsg(handle());
     return;
   }
-  if (const Status added = add_extensions(handle()); !added) {
+  if (const Status added = add_extensions(handle(), authorizer_.get()); !added) {
     schema_problem_ = added.error().text;
     return;
   }

@@ -72,7 +72,7 @@ class Candidate {
   void configure(FileSize size);
 
   const LoadContext& context_;
-  Chance chance_;
+  FunctionState functions_;
   StepBudget budget_;
   Meter meter_;
   Handle db_;

@@ -101,14 +101,14 @@ Status check_and_clean(DatabaseFiles& files, const DatabaseOptions& options) {
 
 // Copies the rows into the temporary file "copy" of the reader's VFS.
 Status copy_to_temp_file(Connection& reader) {
-  Chance chance{.rng = Rng(0)};
+  FunctionState functions;
   StepBudget never_armed;
   sqlite3* opened = nullptr;
   const int code = sqlite3_open_v2("copy", &opened, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
                                    reader.vfs().name());
-  const std::unique_ptr<sqlite3, int (*)(sqlite3*)> copy(opened, sqlite3_close);
-  const bool is_open = code == SQLITE_OK && Connection::equip(opened, chance, never_armed);
-  if (is_open) TRY(add_extensions(opened));
+  const std::unique_ptr<sqlite3, int (*)(sqlite3*)> copy(opened, close_connection);
+  const bool is_open = code == SQLITE_OK && Connection::equip(opened, functions, never_armed);
+  if (is_open) TRY(add_extensions(opened, nullptr));
   const TrustScope trust(reader.authorizer(), Trust::host);
   const std::string problem = is_open ? copy_rows(reader.handle(), opened) : sqlite3_errmsg(opened);
   if (problem.empty()) return {};

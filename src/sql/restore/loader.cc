@@ -123,7 +123,7 @@ Result<CommandResult> load_database(const LoadContext& context, RequestRunner& r
   const wire::Command& command = context.command;
   CHECK(connection.role() == Role::executor && !connection.in_transaction());
   const TrustScope trust(connection.authorizer(), Trust::host);
-  connection.enter(command.stamp, command.seed);
+  connection.enter(command);
   std::unique_ptr<env::File> content;
   if (const auto step = wire::staged_step(command)) {
     content = uploads.take(std::get<wire::StagedFile>(*step));

@@ -150,9 +150,7 @@ int Authorizer::decide(const Action& action) {
     case SQLITE_DROP_TEMP_VIEW:
       return allow_for_request();
     case SQLITE_FUNCTION:
-      // The function is also switched off in every connection (sql/exec/connection.cc).
-      return action.second == "load_extension" ? refuse("no such function: load_extension")
-                                               : SQLITE_OK;
+      return decide_function(action.second);
     case SQLITE_RECURSIVE:
       return SQLITE_OK;
     case SQLITE_SELECT:
@@ -165,6 +163,14 @@ int Authorizer::decide(const Action& action) {
     default:
       return decide_table(action);
   }
+}
+
+int Authorizer::decide_function(std::string_view name) {
+  // The function is also switched off in every connection (sql/exec/connection.cc).
+  if (name == "load_extension") return refuse("no such function: load_extension");
+  // sqlean tells its users to call these. They go through the statements of all connections, also
+  // of closed ones and those of other threads, so they return NULL instead.
+  return name == "define_free" || name == "define_cache" ? SQLITE_IGNORE : SQLITE_OK;
 }
 
 // SQLite passes no file name if it is an expression or a parameter.
@@ -192,6 +198,11 @@ int Authorizer::decide_table(const Action& action) {
   // These hold the results of requests with an idempotency key, and captured changes.
   if (table.starts_with("sqlite_lockstep_"))
     return refuse("table " + std::string(action.first) + " may not be modified");
+  // Every connection must read such a table again, just like the statistics.
+  if (is_extension_table(table)) {
+    changed_connection_ = true;
+    return allow_statistics();
+  }
   return table.starts_with("sqlite_stat") ? allow_statistics() : SQLITE_OK;
 }
 
@@ -200,7 +211,10 @@ int Authorizer::decide_pragma(const Action& action) {
   const PragmaRule rule = rule_of_pragma(name, action.has_second);
   if (rule == PragmaRule::refuse) return refuse("disallowed pragma: " + name);
   if (first_word_ == "pragma" && pragma_.empty()) {
-    if (rule == PragmaRule::for_request || rule == PragmaRule::for_write_request) setting_ = name;
+    if (rule == PragmaRule::for_request || rule == PragmaRule::for_write_request) {
+      setting_ = name;
+      setting_value_ = action.second;
+    }
     pragma_ = std::move(name);
   }
   switch (rule) {

@@ -53,6 +53,7 @@ class Authorizer {
   [[nodiscard]] const std::string& pragma() const { return pragma_; }
   // The same, but only if the PRAGMA changes a setting of the connection.
   [[nodiscard]] const std::string& setting() const { return setting_; }
+  [[nodiscard]] const std::string& setting_value() const { return setting_value_; }
   // The table or view that the statement alters or drops, or whose index or trigger it drops.
   [[nodiscard]] const std::string& schema_table() const { return schema_table_; }
   // Why the statement was refused, for a person; "" if it was not.
@@ -83,6 +84,7 @@ class Authorizer {
   int decide_transaction(const Action& action);
   int decide_modules_transaction(const Action& action);
   int decide_attach(const Action& action);
+  int decide_function(std::string_view name);
   int decide_table(const Action& action);
   // Adds the view or table that the action uses to the statement's depth. False: it is too deep.
   bool add_depth(const Action& action);
@@ -101,6 +103,7 @@ class Authorizer {
   std::string first_word_;
   std::string pragma_;
   std::string setting_;
+  std::string setting_value_;
   std::string schema_table_;
   std::string refusal_;
   bool refused_change_ = false;

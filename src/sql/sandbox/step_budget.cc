@@ -12,7 +12,9 @@ int StepBudget::on_step(void* self) {
   if (!budget.armed_) return 0;
   budget.pause();
   budget.spend(static_cast<std::uint64_t>(budget.granularity()));
-  return budget.is_over() ? 1 : 0;
+  if (!budget.is_over()) return 0;
+  budget.has_interrupted_ = true;
+  return 1;
 }
 
 // SQLite also calls the progress handler after a statement has committed.
@@ -24,9 +26,9 @@ bool StepBudget::is_over() const {
 
 bool StepBudget::charge(std::uint64_t steps) {
   if (!armed_) return true;
-  if (interrupted()) return false;
   spend(steps);
-  return left_ > 0;
+  has_interrupted_ = has_interrupted_ || is_late();
+  return !has_interrupted_;
 }
 
 bool StepBudget::interrupted() const {

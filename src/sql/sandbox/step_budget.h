@@ -22,11 +22,14 @@ class StepBudget {
   static constexpr int kUntimed = 1000;
   void start(std::uint64_t steps, int granularity) {
     left_ = steps;
+    has_interrupted_ = false;
     granularity_ = granularity;
   }
   [[nodiscard]] bool spent() const { return left_ == 0; }
   // The steps are spent, or the time is up.
   [[nodiscard]] bool is_late() const { return spent() || interrupted(); }
+  // Whether it has ended a statement since start(), perhaps one that an extension was running.
+  [[nodiscard]] bool has_interrupted() const { return has_interrupted_; }
   [[nodiscard]] std::uint64_t left() const { return left_; }
   void spend(std::uint64_t steps) { left_ -= steps < left_ ? steps : left_; }
   // Counts work of a function beyond the step that called it, while armed. False: the statement is
@@ -55,6 +58,7 @@ class StepBudget {
   std::uint64_t left_ = 1;
   int granularity_ = kTimed;
   bool armed_ = false;
+  bool has_interrupted_ = false;
   Interruption* interruption_ = nullptr;
   void (*offer_)() = nullptr;
   const Authorizer* authorizer_ = nullptr;

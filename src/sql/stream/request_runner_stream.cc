@@ -14,7 +14,7 @@ Result<StatementOutcome> RequestRunner::run_for_stream(const wire::Command& comm
                                                        StreamMode mode, StreamState& state) {
   const MeterScope meter(connection_.meter());
   const TrustScope trust(connection_.authorizer(), Trust::alone);
-  begin_request(command);
+  begin_request(command, state.total_changes);
   is_shared_ = false;
   is_for_stream_ = true;
   SingleStatement single(connection_, &cache_, command.statements.front());
@@ -36,6 +36,7 @@ Result<StatementOutcome> RequestRunner::run_for_stream(const wire::Command& comm
   TRY_ASSIGN(outcome.result, run_statement(command, std::move(statement)));
   if (!failed(outcome.result)) single.note_setting(state);
   if (std::holds_alternative<Counters>(outcome.result.outcome)) outcome.result.outcome = {};
+  state.total_changes = connection_.total_changes();
   const CounterState counters = counters_of(connection_.handle());
   state.counters = {.last_insert_id = counters.last_insert_id,
                     .rows_affected = counters.rows_affected};

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "sql/util/schema_text.h"
 
 namespace lockstep::sql {
 namespace {
@@ -104,7 +105,7 @@ void SingleStatement::note_setting(StreamState& state) {
   const std::string& name = connection_.authorizer().setting();
   if (name.empty()) return;
   if (name != "foreign_keys") {
-    state.pragmas.insert_or_assign(name, std::string(text_.sql));
+    state.pragmas.insert_or_assign(name, connection_.authorizer().setting_value());
   } else if (!connection_.in_transaction()) {  // SQLite ignores it inside a transaction.
     int is_on = 0;
     CHECK(sqlite3_db_config(connection_.handle(), SQLITE_DBCONFIG_ENABLE_FKEY, -1, &is_on) ==
@@ -113,8 +114,11 @@ void SingleStatement::note_setting(StreamState& state) {
   }
 }
 
+// These settings belong to the whole connection. The client's own text might name a database that
+// is not attached any more.
 Status apply_pragmas(Connection& connection, const StreamState& state) {
-  for (const auto& [name, sql] : state.pragmas) {
+  for (const auto& [name, value] : state.pragmas) {
+    const std::string sql = "PRAGMA " + name + "=" + name_in_quotes(value);
     connection.authorizer().begin_statement("pragma");
     if (sqlite3_exec(connection.handle(), sql.c_str(), nullptr, nullptr, nullptr) != SQLITE_OK)
       return std::unexpected(connection.failure());

@@ -58,6 +58,28 @@ TEST_F(Stream, pragmas_last_for_their_stream_on_readers_and_on_the_writer) {
   EXPECT_EQ(values(), "a,b");
 }
 
+TEST_F(Stream, a_pragma_outlasts_the_attached_database_that_it_named) {
+  begin_streams();
+  const auto id = open();
+  ASSERT_EQ(
+      run_all(id, {"ATTACH ':memory:' AS aux", "PRAGMA aux.recursive_triggers=ON", "DETACH aux"}),
+      "ok | ok | ok");
+  EXPECT_EQ(run_all(id, {"INSERT INTO t VALUES(3,'c')", "PRAGMA recursive_triggers"}), "ok | 1");
+}
+
+TEST_F(Stream, total_changes_counts_for_each_stream_on_readers_and_on_the_writer) {
+  begin_streams();
+  const auto id = open();
+  const auto other = open();
+  const std::string total = "SELECT total_changes()";
+  EXPECT_EQ(run_all(id, {total, "UPDATE t SET v='x'", total}), "0 | ok | 2");
+  EXPECT_EQ(run_all(other, {"DELETE FROM t WHERE k=1", total}, "key"), "ok | 1");
+  ASSERT_EQ(run_all(id, {"BEGIN", total}), "ok | 2");
+  ASSERT_EQ(outcome(send(leader_, "INSERT INTO t VALUES(7,'g')")), "ok");
+  // As in SQLite, a rollback does not lower it.
+  EXPECT_EQ(run_all(id, {"UPDATE t SET v='y'", total, "ROLLBACK", total}), "ok | 4 | ok | 4");
+}
+
 TEST_F(Stream, finished_transactions_do_not_count_towards_the_limit_of_pending_writes) {
   Swarm swarm = with_small_entries();
   swarm.node.pending_bytes_max = 4'000;

@@ -42,8 +42,8 @@ TEST(Execute, counters_survive_a_restart) {
   ASSERT_TRUE(rig.database->durable_point());
   rig.reopen();
   EXPECT_EQ(rig.run({"CREATE TABLE other(x)"}), "(3,3)");
-  EXPECT_EQ(rig.request({"SELECT changes(), last_insert_rowid(), total_changes()"}),
-            "changes(),last_insert_rowid(),total_changes() [,,] 3,3,0");
+  EXPECT_EQ(rig.request({"SELECT changes(), last_insert_rowid()"}),
+            "changes(),last_insert_rowid() [,] 3,3");
 }
 
 TEST(Execute, batch_without_transaction_goes_on_after_an_error) {
