@@ -24,13 +24,13 @@ constexpr std::array kChanges = {
     "INSERT ! INTO orders(buyer, n) VALUES(#, #)^",
     "INSERT ! INTO orders(buyer, n) VALUES(#, 1), (#, # - 3)^",
     "INSERT INTO orders(buyer, n) VALUES(last_insert_rowid(), 1)^",
-    "INSERT INTO note(a, b) VALUES(last_insert_rowid(), changes())^",
+    "INSERT INTO note(a, b) VALUES(last_insert_rowid(), changes() + 100 * total_changes())^",
     "INSERT ! INTO note(buyer, a) VALUES(#, unixepoch('subsec'))^",
     "UPDATE ! orders SET n = n - 2 WHERE buyer <= #^",
     "UPDATE ! buyer SET id = # WHERE id = #^",
     "DELETE FROM buyer WHERE id = #^",
     "DELETE FROM orders WHERE buyer >= #^",
-    "SELECT last_insert_rowid(), changes(), count(*) FROM orders",
+    "SELECT last_insert_rowid(), changes(), total_changes(), count(*) FROM orders",
 };
 // `|`: the next statement is of the same text, or of its own.
 constexpr std::array kSeams = {"; ", "\",\"", "\",\""};
