@@ -108,6 +108,7 @@ Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWri
       unknown = Unknown::counters;
       continue;
     }
+    judge_seed(command, entry.index);
     if (!is_executed(command, write.result)) continue;
     // The replica has no state between two requests of a batch that plain SQLite could go on from.
     unknown =
@@ -115,6 +116,14 @@ Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWri
   }
   if (unknown == Unknown::nothing) return {};
   return unknown == Unknown::all ? take_all() : take_counters();
+}
+
+void Differential::judge_seed(const wire::Command& command, LogIndex index) {
+  violations_.judged("random seed reused");
+  if (seeds_.emplace(command.seed.low, command.seed.high).second || violations_.any()) return;
+  violations_.report(
+      now_, "random seed reused",
+      fmt::format("index {}: {} has the seed of an earlier write", index.value, text_of(command)));
 }
 
 bool Differential::is_executed(const wire::Command& command, const sql::CommandResult& result) {

@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -52,6 +53,7 @@ class Differential {
   // What plain SQLite has to copy from the replica, after a request that it cannot reproduce.
   enum class Unknown : std::uint8_t { nothing, counters, all };
   Unknown follow(const wire::Command& command, const sql::CommandResult& result, LogIndex index);
+  void judge_seed(const wire::Command& command, LogIndex index);
   bool is_executed(const wire::Command& command, const sql::CommandResult& result);
   Result<std::string> file();
   // How the tables differ, or "".
@@ -72,6 +74,7 @@ class Differential {
   std::unique_ptr<sql::Database> database_;
   std::optional<PlainSqlite> plain_;
   KeyOracle keys_;
+  std::set<std::pair<std::uint64_t, std::uint64_t>> seeds_;
 };
 
 }  // namespace lockstep::sim

@@ -115,6 +115,7 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     // sim/judges/differential.h
     "write result differs from plain SQLite",
     "rows differ from plain SQLite",
+    "random seed reused",
     // sim/judges/changes/change_oracle.h
     "change feed differs from the database",
     "change feed out of order or incomplete",

@@ -169,6 +169,8 @@ constexpr auto kInvariants = std::to_array<Invariant>({
      "A write returns what plain SQLite returns for the same committed requests."},
     {"rows differ from plain SQLite", Topic::database,
      "The tables equal those of plain SQLite after the same committed requests."},
+    {"random seed reused", Topic::requests,
+     "No two committed writes draw their random numbers from the same seed."},
     {"idempotency key kept for the wrong time", Topic::requests,
      "Idempotency keys expire neither earlier nor later than configured."},
     {"part of a transaction is visible", Topic::database,

@@ -21,9 +21,17 @@ constexpr int kHeartbeatsPerTimeout = 6;
 constexpr std::uint64_t kFirstTermJumpMax = 1u << 16;
 
 std::uint64_t draw_secure_bits() {
-  std::array<unsigned char, sizeof(std::uint64_t)> bytes{};
-  CHECK(RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) == 1);
-  return std::bit_cast<std::uint64_t>(bytes);
+  // Every request needs two words, and a call of OpenSSL costs about as much for many as for one.
+  using Words = std::array<std::uint64_t, 128>;
+  thread_local Words words{};
+  thread_local std::size_t left = 0;
+  if (left == 0) {
+    std::array<unsigned char, sizeof(Words)> bytes{};
+    CHECK(RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) == 1);
+    words = std::bit_cast<Words>(bytes);
+    left = words.size();
+  }
+  return words.at(--left);
 }
 
 }  // namespace
@@ -68,6 +76,7 @@ node::NodeOptions node_options(const Config& config, const Advertised& advertise
   options.expect = {.members = config.bootstrap_expect,
                     .patience = config.bootstrap_expect_timeout};
   options.seed = rng.derive("node").next();
+  options.secure_random = &draw_secure_bits;
   options.raft.heartbeat_interval = config.raft_heartbeat_timeout / kHeartbeatsPerTimeout;
   options.raft.election_timeout =
       std::max(config.raft_election_timeout, config.raft_heartbeat_timeout);

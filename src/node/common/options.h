@@ -69,6 +69,9 @@ struct NodeOptions {
   // docs/operations/backup.md.
   std::optional<raft::Membership> recover_members = {};
   std::uint64_t seed = 0;  // differs per start
+  // Returns 64 bits from a cryptographic source, for random() and randomblob(). Without it, as in
+  // the simulator, they follow from `seed`.
+  std::function<std::uint64_t()> secure_random = {};
 
   raft::Options raft;  // `self` is filled in by the node
   storage::LogOptions log;

@@ -11,10 +11,10 @@ constexpr std::size_t kAskedMax = 65'536;
 
 }  // namespace
 
-ReadGate::ReadGate(env::Env env, Rng rng, std::uint32_t run, Consensus& consensus,
+ReadGate::ReadGate(env::Env env, RequestSeeds seeds, std::uint32_t run, Consensus& consensus,
                    Proposer& proposer, Applier& applier, ReadPool& pool)
     : env_(env),
-      rng_(rng),
+      seeds_(std::move(seeds)),
       consensus_(consensus),
       proposer_(proposer),
       applier_(applier),
@@ -27,7 +27,7 @@ void ReadGate::read(ReadLevel level, std::string command, Duration wait, ReadTer
   if (level == ReadLevel::strong)
     return strong(std::move(command), std::move(terms), std::move(done));
   // 'now' and random() in a read: the same injection as for writes.
-  wire::stamp_command(command, {env_.clock.wall(), rng_.next(), consensus_.foreign_keys(), {}});
+  wire::stamp_command(command, {env_.clock.wall(), seeds_.next(), consensus_.foreign_keys(), {}});
   if (level == ReadLevel::none)
     return pool_.query(std::move(command), std::move(terms), {}, std::move(done));
   if (level == ReadLevel::linearizable)
@@ -89,7 +89,7 @@ void ReadGate::on_ask(const NodeId& from, const wire::ReadAsk& ask) {
 void ReadGate::strong(std::string command, ReadTerms terms, AnswerFn done) {
   if (LOCKSTEP_BUG(strong_read_unordered))
     return pool_.query(std::move(command), std::move(terms), {}, std::move(done));
-  wire::stamp_command(command, {env_.clock.wall(), rng_.next(), consensus_.foreign_keys(), {}});
+  wire::stamp_command(command, {env_.clock.wall(), seeds_.next(), consensus_.foreign_keys(), {}});
   proposer_.order_read(life_.guard([this, command = std::move(command), terms = std::move(terms),
                                     done = std::move(done)](Result<Answer> answer) mutable {
     if (!answer) return done(std::move(answer));

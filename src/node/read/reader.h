@@ -10,6 +10,7 @@
 #include <string>
 
 #include "env/env.h"
+#include "node/common/request_seeds.h"
 #include "node/common/types.h"
 #include "node/consensus/consensus.h"
 #include "node/read/read_pool.h"
@@ -21,8 +22,8 @@ namespace lockstep::node {
 
 class ReadGate {
  public:
-  ReadGate(env::Env env, Rng rng, std::uint32_t run, Consensus& consensus, Proposer& proposer,
-           Applier& applier, ReadPool& pool);
+  ReadGate(env::Env env, RequestSeeds seeds, std::uint32_t run, Consensus& consensus,
+           Proposer& proposer, Applier& applier, ReadPool& pool);
 
   // See Node::read().
   void read(ReadLevel level, std::string command, Duration wait, ReadTerms terms, AnswerFn done);
@@ -44,7 +45,7 @@ class ReadGate {
   void strong(std::string command, ReadTerms terms, AnswerFn done);
 
   env::Env env_;
-  Rng rng_;
+  RequestSeeds seeds_;
   Consensus& consensus_;
   Proposer& proposer_;
   Applier& applier_;

@@ -94,7 +94,7 @@ void Streams::read_at(Stream& s, LogIndex index) {
 void Streams::query(Stream& s) {
   std::string& command = s.statement->command;
   wire::stamp_command(command,
-                      {env_.clock.wall(), rng_.next(), parts_.consensus.foreign_keys(), {}});
+                      {env_.clock.wall(), seeds_.next(), parts_.consensus.foreign_keys(), {}});
   const auto read = std::make_shared<sql::StreamRead>(
       s.state, s.snapshot ? s.snapshot->connection.get() : nullptr, s.statement->only_describes);
   parts_.pool.query(

@@ -31,10 +31,10 @@ bool has_passed(TimePoint since, Duration limit, TimePoint now) {
 
 }  // namespace
 
-Streams::Streams(env::Env env, StreamOptions options, Rng rng, Parts parts)
+Streams::Streams(env::Env env, StreamOptions options, RequestSeeds seeds, Parts parts)
     : env_(env),
       options_(std::move(options)),
-      rng_(rng),
+      seeds_(std::move(seeds)),
       parts_(std::move(parts)),
       sweeper_(env, kStreamSweepInterval, [this] { sweep(); }) {}
 

@@ -21,9 +21,9 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
 #include "env/env.h"
 #include "node/common/lifeline.h"
+#include "node/common/request_seeds.h"
 #include "node/common/stream_options.h"
 #include "node/common/ticker.h"
 #include "node/common/types.h"
@@ -56,7 +56,7 @@ class Streams {
     std::function<void(const std::string& reason)> on_closed = {};
   };
 
-  Streams(env::Env env, StreamOptions options, Rng rng, Parts parts);
+  Streams(env::Env env, StreamOptions options, RequestSeeds seeds, Parts parts);
   ~Streams();
   Streams(const Streams&) = delete;
   Streams& operator=(const Streams&) = delete;
@@ -135,7 +135,7 @@ class Streams {
 
   env::Env env_;
   const StreamOptions options_;
-  Rng rng_;
+  RequestSeeds seeds_;
   const Parts parts_;
   std::map<StreamId, std::unique_ptr<Stream>> streams_;
   std::vector<std::unique_ptr<sql::ReadSnapshot>> spare_snapshots_;

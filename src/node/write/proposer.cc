@@ -47,11 +47,11 @@ bool changed_no_row(const sql::CommandResult& result) {
 
 }  // namespace
 
-Proposer::Proposer(env::Env env, Options options, Rng rng, Consensus& consensus,
+Proposer::Proposer(env::Env env, Options options, RequestSeeds seeds, Consensus& consensus,
                    sql::Database& database, Listener listener)
     : env_(env),
       options_(std::move(options)),
-      rng_(rng),
+      seeds_(std::move(seeds)),
       consensus_(consensus),
       database_(database),
       listener_(std::move(listener)),
@@ -113,7 +113,7 @@ void Proposer::advance_stamp() {
 
 void Proposer::stamp(std::string& command) {
   advance_stamp();
-  wire::stamp_command(command, {last_stamp_, rng_.next(), consensus_.foreign_keys(), held_room_});
+  wire::stamp_command(command, {last_stamp_, seeds_.next(), consensus_.foreign_keys(), held_room_});
 }
 
 void Proposer::order_read(AnswerFn done) {
@@ -231,7 +231,7 @@ void Proposer::start_batch() {
     if (!batch.empty() && (bytes > options_.batch_bytes_max || queue_.front().hold)) break;
     Write& write = batch.emplace_back(std::move(queue_.front()));
     queue_.pop_front();
-    wire::stamp_command(write.command, {last_stamp_, rng_.next(), foreign_keys, room});
+    wire::stamp_command(write.command, {last_stamp_, seeds_.next(), foreign_keys, room});
   }
   execution_.run(std::move(batch), room);
 }

@@ -14,9 +14,9 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
 #include "env/env.h"
 #include "node/common/lifeline.h"
+#include "node/common/request_seeds.h"
 #include "node/common/ticker.h"
 #include "node/common/types.h"
 #include "node/consensus/consensus.h"
@@ -46,8 +46,8 @@ class Proposer {
     std::function<void(Error)> failed;  // final
   };
 
-  Proposer(env::Env env, Options options, Rng rng, Consensus& consensus, sql::Database& database,
-           Listener listener);
+  Proposer(env::Env env, Options options, RequestSeeds seeds, Consensus& consensus,
+           sql::Database& database, Listener listener);
 
   // `command` is a writer's command; it is stamped here. See Node::write.
   void write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client = nullptr);
@@ -130,7 +130,7 @@ class Proposer {
 
   env::Env env_;
   const Options options_;
-  Rng rng_;
+  RequestSeeds seeds_;
   Consensus& consensus_;
   const sql::Database& database_;
   const Listener listener_;
