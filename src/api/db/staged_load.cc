@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "sql/load_errors.h"
+#include "wire/command_header.h"
 #include "wire/compression.h"
 #include "wire/staged_file.h"
 
@@ -159,7 +160,10 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
       next->was_first = next == pieces_.begin();
       ++under_way_;
       sent_ = context_.clock.now();
-      carry_out(context_, next->command,
+      std::string copy;
+      copy.reserve(next->command.size() + wire::kSeedTrailerSize);  // See stamp_command().
+      copy += next->command;
+      carry_out(context_, std::move(copy),
                 guard([offset = next->offset](StagedLoad& self, Result<node::Answer> answer) {
                   self.answered(offset, std::move(answer));
                 }));
