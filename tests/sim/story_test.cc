@@ -186,7 +186,7 @@ TEST(Story, a_chronicle_leaves_its_run_as_it_is) {
 }
 
 TEST(Story, is_written_from_an_ordinary_seed_that_fails) {
-  const auto options = parse_sim_options({"--seeds=1..40", "--jobs=1", "--write-story=unused"});
+  const auto options = parse_sim_options({"--seeds=10..50", "--jobs=1", "--write-story=unused"});
   switch_bug_on(Bug::vote_not_persisted);
   const auto found = find_story(options.value());
   switch_bug_on(Bug::none);
