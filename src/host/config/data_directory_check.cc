@@ -48,6 +48,11 @@ std::string_view doubt_about_name(std::string_view path) {
   if (path.starts_with("\u2013") || path.starts_with("\u2014") || path.contains(" -") ||
       path.substr(0, path.find('/')).contains('='))
     return "its name looks like a flag or a setting";
+  const std::size_t port = path.find_last_not_of("0123456789");
+  if (path.contains("://") || (!path.contains('/') && port < path.size() - 1 && path[port] == ':'))
+    return "its name looks like an address; separate the addresses of a list with commas";
+  for (const std::string_view command : {"help", "version", "status", "start", "stop"})
+    if (path == command) return "its name looks like a command; lockstepd -h lists the commands";
   return {};
 }
 
