@@ -46,7 +46,8 @@ std::string webhook_outline_of(const json::object& event, bool schema_events) {
   const std::string op = text_member(event, "op");
   if (schema_events || (op != "SCHEMA" && op != "LOAD")) return outline_of(event);
   const bool hides_rows = op == "LOAD" || event.contains("new_table") ||
-                          text_member(event, "sql").starts_with("DROP TABLE");
+                          text_member(event, "sql").starts_with("DROP TABLE") ||
+                          text_member(event, "sql").starts_with("VACUUM");
   return hides_rows ? fmt::format("GAP {} 0 0; ", text_member(event, "table")) : "";
 }
 

@@ -151,6 +151,10 @@ class EventWriter {
     } else if (sql::begins_with_word(event.sql, "drop") && sql::has_word(event.sql, "table")) {
       write_gap({.table = event.table},
                 "the table was dropped, and no events report the removal of its rows");
+    } else if (sql::begins_with_word(event.sql, "vacuum")) {
+      write_gap({},
+                "VACUUM may have changed the rowids of tables without an INTEGER PRIMARY KEY; read "
+                "such tables again");
     }
   }
 

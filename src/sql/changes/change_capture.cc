@@ -6,6 +6,7 @@
 #include "base/bugs.h"
 #include "sql/changes/savepoint_table.h"
 #include "sql/exec/own_tables.h"
+#include "sql/extensions.h"
 #include "sql/util/row_values.h"
 #include "sql/util/schema_text.h"
 #include "sql/util/sql_text.h"
@@ -19,8 +20,10 @@ constexpr char kRowTooLarge[] = "the values of this row exceed 32 MiB and were n
 constexpr char kRowUnreadable[] = "SQLite could not provide the values of this row";
 constexpr char kBlobWritten[] =
     "an extension changed a value of this row in place (sqlite3_blob_write), so the values were "
-    "not "
-    "captured; read the row again";
+    "not captured; read the row again";
+constexpr char kSchemaVersion[] = "PRAGMA main.schema_version";
+constexpr char kSchemaChangedByFunction[] =
+    "a function of an extension changed the schema; read the schema and the tables again";
 
 bool has_real_affinity(std::string_view declared) {
   const std::string type = to_lower(declared);
@@ -48,6 +51,7 @@ ChangeCapture::ChangeCapture(Connection& connection, const CaptureOptions& optio
       options_(options),
       buffer_(buffer),
       join_(connection, kJoinTransaction),
+      schema_version_(connection, kSchemaVersion),
       shadow_tables_(connection) {}
 
 ChangeCapture::~ChangeCapture() {
@@ -84,18 +88,24 @@ Status ChangeCapture::join_transaction() {
 Status ChangeCapture::before_statement(const Statement& statement) {
   schema_statement_.reset();
   last_blob_write_.reset();
+  version_before_functions_.reset();
+  if (is_row_word(statement.word()) && !registered_extensions().names.empty()) {
+    TRY_ASSIGN(version_before_functions_, schema_version());
+  }
   if (!statement.is_read_only() && !statement.is_explain()) {
     if (connection_.in_transaction() && !buffer_.is_tracking()) TRY(join_transaction());
     if (is_schema_word(statement.word())) {
       SchemaStatement schema{.word = std::string(statement.word()),
                              .sql = sqlite3_sql(statement.get()),
                              .table = connection_.authorizer().schema_table()};
-      TRY_ASSIGN(schema.version, integer_of("PRAGMA main.schema_version"));
+      TRY_ASSIGN(schema.version, schema_version());
       TRY_ASSIGN(schema.last_rowid, integer_of("SELECT max(rowid) FROM main.sqlite_schema"));
       if (schema.word == "alter" && has_word(schema.sql, "rename")) {
         TRY_ASSIGN(schema.table_rowid, schema_rowid_of(schema.table));
       }
       schema_statement_ = std::move(schema);
+      // A new virtual table fills its shadow tables before this statement ends.
+      forget_schema();
     }
   }
   has_committed_ = false;
@@ -110,6 +120,7 @@ Status ChangeCapture::after_statement() {
     buffer_.roll_back();
     forget_schema();
   }
+  TRY(capture_schema_change_by_function());
   // A SELECT can write through an extension's function.
   if (!is_autocommit && !buffer_.is_tracking() && buffer_.has_uncommitted())
     TRY(join_transaction());
@@ -125,6 +136,25 @@ Result<std::int64_t> ChangeCapture::integer_of(const char* sql) {
     return false;
   }));
   return value;
+}
+
+Result<std::int64_t> ChangeCapture::schema_version() {
+  std::int64_t version = 0;
+  TRY(schema_version_.run({}, [&version](sqlite3_stmt* row) {
+    version = sqlite3_column_int64(row, 0);
+    return false;
+  }));
+  return version;
+}
+
+// SQL that a function runs, as sqlean's eval() does, does not pass through before_statement().
+Status ChangeCapture::capture_schema_change_by_function() {
+  if (!version_before_functions_) return {};
+  TRY_ASSIGN(const std::int64_t version, schema_version());
+  if (static_cast<std::int32_t>(version - *version_before_functions_) <= 0) return {};
+  forget_schema();
+  buffer_.add_other(gap_record(kSchemaChangedByFunction));
+  return {};
 }
 
 Result<std::int64_t> ChangeCapture::schema_rowid_of(std::string_view table) {
@@ -153,7 +183,7 @@ Result<std::string> ChangeCapture::new_name_after(const SchemaStatement& stateme
 
 // A failed statement that rolls its transaction back can only lower the version.
 Status ChangeCapture::capture_schema_change(const SchemaStatement& statement) {
-  TRY_ASSIGN(const std::int64_t version, integer_of("PRAGMA main.schema_version"));
+  TRY_ASSIGN(const std::int64_t version, schema_version());
   const auto increase = static_cast<std::int32_t>(version - statement.version);
   if (increase <= 0) return {};
   if (statement.word == "create") return capture_creation(statement.last_rowid);

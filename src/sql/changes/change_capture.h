@@ -82,6 +82,8 @@ class ChangeCapture final : public StatementObserver {
   [[nodiscard]] bool passes_filter(std::string_view table) const;
   Status join_transaction();
   Result<std::int64_t> integer_of(const char* sql);
+  Result<std::int64_t> schema_version();
+  Status capture_schema_change_by_function();
   Result<std::int64_t> schema_rowid_of(std::string_view table);
   Result<std::string> new_name_after(const SchemaStatement& statement);
   Status capture_schema_change(const SchemaStatement& statement);
@@ -94,11 +96,13 @@ class ChangeCapture final : public StatementObserver {
   const CaptureOptions& options_;
   ChangeBuffer& buffer_;
   HostStatement join_;
+  HostStatement schema_version_;
   ShadowTables shadow_tables_;
   std::map<std::string, Table, std::less<>> tables_;  // Until the schema may have changed.
   std::string row_;                                   // The record being built.
   // Of the running statement.
   std::optional<SchemaStatement> schema_statement_;
+  std::optional<std::int64_t> version_before_functions_;  // Set only with extensions.
   std::optional<BlobWrite> last_blob_write_;
   bool has_committed_ = false;
   Status failure_;

@@ -26,8 +26,12 @@ Result<std::vector<ShadowTables::Owner>> ShadowTables::read_owners() {
 // costly. It is therefore used only if the build cannot reach the module.
 Result<bool> ShadowTables::is_shadow(const Owner& owner, std::string_view table,
                                      const std::string& suffix) {
-  // sqlite-vec does not declare these tables, in which a row holds 1,024 vectors.
-  if (owner.module == "vec0" && suffix.starts_with("vector_chunks")) return true;
+  // sqlite-vec does not declare NAME_vector_chunks00 and so on, where a row holds 1,024 vectors.
+  constexpr std::string_view kVectorChunks = "vector_chunks";
+  if (owner.module == "vec0" && suffix.starts_with(kVectorChunks) &&
+      suffix.size() == kVectorChunks.size() + 2 &&
+      suffix.find_first_not_of("0123456789", kVectorChunks.size()) == std::string::npos)
+    return true;
   if (lockstep_sqlite3_has_internals != 0) {
     const sqlite3_module* const* const module =
         lockstep_sqlite3_module(connection_.handle(), owner.module.c_str());

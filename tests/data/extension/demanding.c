@@ -1,6 +1,7 @@
 // A SQLite extension for ci/e2e/extensions_test, with habits that real extensions have:
 //   scratch(BYTES)        allocates, and crashes if that fails
 //   declare(NAME, EXPR)   stores a function without arguments in the table `declared`
+//   run(SQL)              runs the statements on the calling connection
 //   crash(HOW)            0 is a null pointer, 1 a stack overflow, and 2 abort()
 // The entry point creates that table, fails if it cannot, and registers the stored functions. Each
 // of them has a statement that is never finalized.
@@ -54,11 +55,18 @@ static void declare(sqlite3_context* context, int count, sqlite3_value** values)
   if (code != SQLITE_OK) sqlite3_result_error_code(context, code);
 }
 
+static void run(sqlite3_context* context, int count, sqlite3_value** values) {
+  (void)count;
+  const int code = sqlite3_exec(sqlite3_context_db_handle(context), (const char*)sqlite3_value_text(values[0]), 0, 0, 0);
+  if (code != SQLITE_OK) sqlite3_result_error_code(context, code);
+}
+
 int ENTRY_POINT(sqlite3* db, char** error, const sqlite3_api_routines* api) {
   SQLITE_EXTENSION_INIT2(api);
   sqlite3_create_function(db, "scratch", 1, SQLITE_UTF8, 0, scratch, 0, 0);
   sqlite3_create_function(db, "crash", 1, SQLITE_UTF8, 0, crash, 0, 0);
   sqlite3_create_function(db, "declare", 2, SQLITE_UTF8, 0, declare, 0, 0);
+  sqlite3_create_function(db, "run", 1, SQLITE_UTF8, 0, run, 0, 0);
   char** table = 0;
   int rows = 0;
   int code = sqlite3_exec(db, "CREATE TABLE IF NOT EXISTS declared(name PRIMARY KEY, body)", 0, 0, error);
