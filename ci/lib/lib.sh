@@ -62,11 +62,11 @@ wait_for() {
   done
 }
 
-# pick_ports COUNT: sets `port` to the first of COUNT consecutive unused loopback ports that no other
+# reserve_ports COUNT: sets `port` to the first of COUNT consecutive unused loopback ports that no other
 # test has been given. All tests of a user take their ports from one counter, so a port stays
 # reserved while its node restarts. free_port in harness.py uses the same range and the same file.
 # The range is below that of outgoing connections.
-pick_ports() {
+reserve_ports() {
   local count=$1 counter=/tmp/lockstep-next-port.$UID tries offset
   {
     flock 9
@@ -83,7 +83,7 @@ pick_ports() {
   } 9<>"$counter"
   die "found no free loopback port from 16000 to 23999"
 }
-pick_port() { pick_ports 1; }
+pick_port() { reserve_ports 1; }
 
 # Processes by name: pid_of[NAME]. stop_all ends, by pid, whatever is left of them; scripts call
 # it from their EXIT trap.
