@@ -96,8 +96,8 @@ def record_feeds(node, points):
 
 
 def record_delivery_mark(node):
-    """Waits until the last row change has been delivered, and returns the mark."""
-    last = max(event["index"] for event in feed_at(node, "since=0") if event["op"] != "SCHEMA")
+    """Waits until the mark has passed the last change, and returns it."""
+    last = max(event["index"] for event in feed_at(node, "since=0"))
     node.wait_until(lambda: node.status("cdc.highwater_mark") >= last, "the delivery")
     return node.status("cdc.highwater_mark")
 
