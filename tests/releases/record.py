@@ -96,9 +96,15 @@ def record_feeds(node, points):
 
 
 def record_delivery_mark(node):
-    """Waits until the mark has passed the last change, and returns it."""
+    """Waits until the mark that the database stores has passed the last change, and returns it.
+
+    The status shows the mark in the leader's memory, which is stored only once a second.
+    """
     last = max(event["index"] for event in feed_at(node, "since=0"))
-    node.wait_until(lambda: node.status("cdc.highwater_mark") >= last, "the delivery")
+    stored = "SELECT hex(substr(events, 2, 8)) FROM sqlite_lockstep_changes WHERE id = 0"
+    node.wait_until(
+        lambda: int.from_bytes(bytes.fromhex(node.rows(stored)[0][0]), "little") >= last,
+        "the stored delivery mark")
     return node.status("cdc.highwater_mark")
 
 
