@@ -67,7 +67,13 @@ def batches(files: list[Path]) -> list[list[Path]]:
         alone = file.suffix != ".h" and (
             file.parts[0] in ("deps", "fuzz") or is_test_support or file.stem.endswith("main"))
         groups[file if alone else file.parent].append(file)
-    return [sorted(group, key=lambda file: file.suffix == ".h") for group in groups.values()]
+    return [main_file_first(group) for group in groups.values()]
+
+
+def main_file_first(group: list[Path]) -> list[Path]:
+    """`#pragma once` does not protect the main file, so no other file may include it."""
+    text = "".join(file.read_text() for file in group)
+    return sorted(group, key=lambda file: (file.suffix == ".h", f'/{file.name}"' in text))
 
 
 def write_prelude(first: Path, others: list[Path]) -> Path:

@@ -11,6 +11,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "node/write/write.h"
 #include "sql/load_errors.h"
 #include "wire/command_header.h"
 #include "wire/compression.h"
