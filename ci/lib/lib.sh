@@ -22,7 +22,8 @@ build_preset() {
     options+=("$1")
     shift
   done
-  cmake --preset "$preset" "${options[@]}" -Wno-dev >"$(log_file "configure-$preset")" 2>&1 || {
+  # By the physical path, because the compiler cache cannot make paths relative through a symbolic link.
+  (cd -P . && cmake --preset "$preset" "${options[@]}" -Wno-dev) >"$(log_file "configure-$preset")" 2>&1 || {
     cat "$(log_file "configure-$preset")" >&2
     die "cmake --preset $preset failed"
   }
