@@ -22,7 +22,12 @@ function(lockstep_tests room)
   list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
   set_source_files_properties(${sources} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   # Their time goes into the libraries, not into their own code.
-  target_compile_options(test_${room} PRIVATE $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
+  # The tests of raft contain a simulator of their own, which takes minutes at -O0 under the sanitizers.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    target_compile_options(test_${room} PRIVATE -Og)
+  elseif(NOT room STREQUAL "raft")
+    target_compile_options(test_${room} PRIVATE -O0)
+  endif()
   target_include_directories(test_${room} PRIVATE ${CMAKE_SOURCE_DIR})
   target_compile_definitions(test_${room} PRIVATE LOCKSTEP_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/data")
   # Properties draw the same cases each time here, so that one commit has one verdict; run by itself, a
