@@ -70,7 +70,9 @@ foreach(fuzzer ${fuzzers})
   get_filename_component(name ${fuzzer} NAME_WE)
   string(REPLACE "fuzz_" "" name ${name})
   set(seconds 10)
-  if(name MATCHES "^(sql|json|target|users|load|rqlite|shell)$")
+  if(name STREQUAL "sql")
+    set(seconds 60)  # It runs only about two inputs a second.
+  elseif(name MATCHES "^(json|target|users|load|rqlite|shell)$")
     set(seconds 20)  # what users hand in
   endif()
   lockstep_ci_test(fuzz.${name} 3 ci/fuzz ${name} ${seconds})

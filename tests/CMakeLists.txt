@@ -22,10 +22,10 @@ function(lockstep_tests room)
   list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
   set_source_files_properties(${sources} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   # Their time goes into the libraries, not into their own code.
-  # The tests of raft contain a simulator of their own, which takes minutes at -O0 under the sanitizers.
+  # The tests of raft contain a simulator, and those of host run Asio against deadlines. Both are too slow at -O0.
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(test_${room} PRIVATE -Og)
-  elseif(NOT room STREQUAL "raft")
+  elseif(NOT room MATCHES "^(raft|host)$")
     target_compile_options(test_${room} PRIVATE -O0)
   endif()
   target_include_directories(test_${room} PRIVATE ${CMAKE_SOURCE_DIR})
