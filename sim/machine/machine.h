@@ -146,6 +146,9 @@ class Machine {
     if (alive()) process_->turns->post(std::move(task));
   }
 
+  // The gate of the present process, or null if there is none.
+  [[nodiscard]] std::shared_ptr<Gate> gate() const { return process_ ? process_->gate : nullptr; }
+
   void set_disk_speed(DiskSpeed speed);
   [[nodiscard]] const DiskSpeed& disk_speed() const { return disk_speed_; }
   // Other disk latencies from now on, and another schedule for the next process.

@@ -147,6 +147,23 @@ enum class Bug {
   webhook_batch_not_split,
   webhook_skips_load,
   feed_ends_silently,
+  foreign_backup_replaced,
+  failed_restore_uploads,
+  unreadable_backup_absent,
+  backup_checked_once,
+  backup_interval_restarts,
+  ready_before_restore,
+  restore_drops_settings,
+  maintenance_starved,
+  archive_backlog_compacted,
+  archive_follower_forgets,
+  archive_stop_drops_tail,
+  archive_gap_expires_history,
+  archive_upload_loops,
+  archive_lists_on_loop,
+  restore_time_guessed,
+  restore_gives_up_early,
+  rewind_keeps_keys,
 };
 
 // The bug's name as --bug takes it, e.g. "commit_older_term"; and back.

@@ -18,7 +18,8 @@ Result<ArchiveConfig> parse_archive_config(std::string_view text, StoreAccess ac
                                            std::size_t connections) {
   constexpr DurationRule kLongPeriod{.least = seconds(1), .most = std::chrono::hours(100'000)};
   TRY_ASSIGN(const JsonSettings json, JsonSettings::parse(text));
-  TRY(json.allow_only({"version", "type", "sub", "interval", "base_interval", "retention"}));
+  TRY(json.allow_only(
+      {"version", "type", "sub", "interval", "base_interval", "retention", "encryption"}));
   std::uint64_t version = 1;
   TRY(json.read("version", version));
   if (version != 1) return json.invalid("version", "must be 1");
@@ -46,22 +47,15 @@ Status ArchiveStore::put(const std::string& name, const std::string& bytes) {
 }
 
 Result<std::string> ArchiveStore::get(const std::string& name) {
-  std::string bytes;
-  TRY(store_->get(prefix_ + name, [&](std::string_view piece) -> Status {
-    if (bytes.size() + piece.size() > kArchiveObjectBytesMax)
-      return fail(Errc::corrupt, "the archive object " + name + " is corrupt: it exceeds 128 MiB");
-    bytes += piece;
-    return {};
-  }));
-  return bytes;
+  return store_->get_bytes(prefix_ + name, kArchiveObjectBytesMax);
 }
 
 Result<std::vector<std::string>> ArchiveStore::list(const std::string& prefix) {
-  TRY_ASSIGN(std::vector<ObjectInfo> objects, store_->list(prefix_ + prefix));
   std::vector<std::string> names;
-  names.reserve(objects.size());
-  for (ObjectInfo& object : objects)
-    names.push_back(std::move(object.key.erase(0, prefix_.size())));
+  TRY(store_->list(prefix_ + prefix, "", [&](std::string_view key) {
+    names.emplace_back(key.substr(prefix_.size()));
+    return true;
+  }));
   return names;
 }
 

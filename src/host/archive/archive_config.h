@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "host/backup/object_store.h"
+#include "host/store/store_config.h"
 #include "node/archive/target.h"
 
 namespace lockstep::host {
@@ -27,7 +27,7 @@ class ArchiveStore {
   [[nodiscard]] std::string describe() const { return store_->describe(prefix_); }
 
  private:
-  std::unique_ptr<ObjectStore> store_;
+  std::unique_ptr<RealStore> store_;
   std::string prefix_;
 };
 

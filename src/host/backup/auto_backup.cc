@@ -11,9 +11,9 @@
 #include "api/text/gzip.h"
 #include "base/duration.h"
 #include "host/backup/node_requests.h"
-#include "host/backup/remote_requests.h"
-#include "host/backup/spool_file.h"
 #include "host/runtime/loop.h"
+#include "host/store/remote_requests.h"
+#include "host/store/spool_file.h"
 #include "sql/result_stream.h"
 #include "wire/command.h"
 
@@ -73,7 +73,7 @@ Result<std::uint64_t> upload_spool(const SpoolFile& spool, const BackupConfig& c
     sent += piece.size();
     return piece;
   };
-  TRY(config.target.store->put_stream(key, source, id));
+  TRY(config.target.store->put_stream(key, source, {.label = {.id = id, .cluster = {}}}));
   return sent;
 }
 
@@ -138,10 +138,10 @@ void AutoBackup::compare(const Result<bool>& has_schema) {
 
 void AutoBackup::compare_with_store() {
   on_worker([this] {
-    return [this, id = config_.target.store->backup_id(config_.target.key)] {
+    return [this, info = config_.target.store->stat(config_.target.key)] {
       // The credentials may allow only uploads, so this failure does not end the attempt.
-      if (!id) ++counts_.id_reads_failed;
-      if (id != attempt_->id) return copy();
+      if (!info && info.error().code != Errc::not_found) ++counts_.id_reads_failed;
+      if (!info || info->label.id != attempt_->id) return copy();
       stored_ = attempt_;
       succeed(counts_.skipped_by_id);
     };

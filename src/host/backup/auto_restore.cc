@@ -13,9 +13,9 @@
 #include "base/duration.h"
 #include "base/hash.h"
 #include "host/backup/node_requests.h"
-#include "host/backup/spool_file.h"
 #include "host/os/entropy.h"
 #include "host/runtime/loop.h"
+#include "host/store/spool_file.h"
 #include "storage/meta/at_rest.h"
 #include "wire/staged_file.h"
 

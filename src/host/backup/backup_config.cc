@@ -20,7 +20,7 @@ constexpr DurationRule kBackupPeriod{.least = milliseconds(1),
 Result<JsonSettings> parse_backup_json(const std::string& text) {
   TRY_ASSIGN(JsonSettings json, JsonSettings::parse(text));
   TRY(json.allow_only({"version", "type", "sub", "interval", "no_compress", "timestamp", "vacuum",
-                       "timeout", "continue_on_failure"}));
+                       "timeout", "continue_on_failure", "encryption"}));
   std::uint64_t version = 1;
   TRY(json.read("version", version));
   if (version > 1) return json.invalid("version", "must be 1");

@@ -5,7 +5,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "host/backup/object_store.h"
+#include "host/store/store_config.h"
 
 namespace lockstep::host {
 

@@ -272,7 +272,7 @@ Status CurlClient::perform(Transfer& transfer) {
 
   TRY(transfer.accepted);
   if (result == CURLE_OK) return {};
-  if (cancelled_) return fail(Errc::refused, "the request was cancelled");
+  if (cancelled_) return fail(Errc::cancelled, "the request was cancelled");
   const char* reason = !result                     ? curl_.multi_strerror(progress)
                        : transfer.error[0] != '\0' ? transfer.error.data()
                                                    : curl_.easy_strerror(*result);

@@ -71,7 +71,7 @@ class CurlClient {
   CurlClient& operator=(const CurlClient&) = delete;
 
   // Returns any complete response, whatever its status. Fails with Errc::timeout, with Errc::io,
-  // with Errc::invalid for a bad URL or header, and with Errc::refused after cancel(). Errors
+  // with Errc::invalid for a bad URL or header, and with Errc::cancelled after cancel(). Errors
   // contain neither headers nor the URL's password, path or query.
   Result<CurlResponse> send(const CurlRequest& request);
   // Waits between two attempts. Returns false, at once, if the client is cancelled.

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "host/backup/spool_file.h"
 #include "host/runtime/loop.h"
+#include "host/store/spool_file.h"
 
 namespace lockstep::host {
 namespace {

@@ -84,7 +84,7 @@ TEST(CurlClient, cancel_ends_a_request_that_has_no_timeout) {
     std::this_thread::sleep_for(milliseconds(20));
     client->cancel();
   });
-  EXPECT_EQ(client->send(request).error().code, Errc::refused);
+  EXPECT_EQ(client->send(request).error().code, Errc::cancelled);
   EXPECT_FALSE(client->sleep(seconds(1000)));
 }
 

@@ -6,9 +6,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-#include "host/backup/object_store.h"
+#include "env/object_store.h"
 #include "host/curl/curl_client.h"
 
 namespace lockstep::host {
@@ -28,22 +29,34 @@ Result<CurlResponse> send_with_retries(CurlClient& client, const MakeRequest& ma
 // content; the download fails if the object is replaced meanwhile.
 Result<CurlResponse> download_with_retries(
     CurlClient& client, const std::function<Result<CurlRequest>(const CurlHeaders&)>& make,
-    std::string_view version_header, const ObjectSink& sink);
+    std::string_view version_header, const env::ObjectSink& sink);
 
 // Cuts a source into parts.
 class PartReader {
  public:
-  explicit PartReader(const ObjectSource& source) : source_(source) {}
+  explicit PartReader(const env::ObjectSource& source) : source_(source) {}
   // Returns the next `bytes` bytes, or fewer at the end. They stay valid until the next call.
   Result<std::string_view> next(std::size_t bytes);
   // Whether the part that next() returned is the last one.
   [[nodiscard]] bool is_last() const { return has_ended_; }
 
  private:
-  const ObjectSource& source_;
+  const env::ObjectSource& source_;
   std::string part_;
   std::string_view pending_;
   bool has_ended_ = false;
+};
+
+// Checks the keys of a remote listing. Some servers ignore the key after which it is to start.
+class ListingOrder {
+ public:
+  explicit ListingOrder(std::string after) : after_(std::move(after)) {}
+  // Returns whether `key` belongs to the listing. Fails if the keys do not ascend.
+  Result<bool> admits(const std::string& key);
+
+ private:
+  const std::string after_;
+  std::string last_;
 };
 
 struct Endpoint {

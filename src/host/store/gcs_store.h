@@ -1,7 +1,7 @@
 // An object store in a bucket of Google Cloud Storage, through its JSON API.
 #pragma once
 
-#include "host/backup/object_store.h"
+#include "host/store/store_config.h"
 
 namespace lockstep::host {
 

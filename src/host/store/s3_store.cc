@@ -1,4 +1,4 @@
-#include "host/backup/s3_store.h"
+#include "host/store/s3_store.h"
 
 #include <fmt/format.h>
 
@@ -9,15 +9,16 @@
 #include <tuple>
 #include <utility>
 
-#include "host/backup/aws_credentials.h"
-#include "host/backup/aws_signature.h"
-#include "host/backup/remote_requests.h"
 #include "host/config/json_settings.h"
+#include "host/store/aws_credentials.h"
+#include "host/store/aws_signature.h"
+#include "host/store/remote_requests.h"
 
 namespace lockstep::host {
 namespace {
 
 constexpr const char* kS3IdHeader = "x-amz-meta-x-rqlite-auto-backup-id";
+constexpr const char* kS3ClusterHeader = "x-amz-meta-lockstep-cluster";
 // S3 allows 10,000 parts. Their size doubles after this many, which reaches 496 GiB.
 constexpr unsigned kPartsOfOneSize = 2'000;
 constexpr unsigned kS3PartsMax = 10'000;
@@ -32,18 +33,21 @@ struct S3Config {
 // A server may be silent for minutes while it joins the parts of a large object.
 constexpr Duration kCompletionStallTimeout = std::chrono::minutes(15);
 
-class S3Store final : public ObjectStore {
+class S3Store final : public RealStore {
  public:
   S3Store(S3Config config, std::unique_ptr<CurlClient> client)
       : config_(std::move(config)), client_(std::move(client)), keys_(config_.keys) {}
 
-  Status put_stream(const std::string& key, const ObjectSource& source,
-                    const std::string& id) override {
+  Status put_stream(const std::string& key, const env::ObjectSource& source,
+                    const env::PutOptions& options) override {
     PartReader parts(source);
     TRY_ASSIGN(const std::string_view first, parts.next(kUploadPartBytes));
     AwsRequest request = request_for(parts.is_last() ? "PUT" : "POST", key);
+    const auto& [id, cluster] = options.label;
     if (!id.empty()) request.headers.emplace_back(kS3IdHeader, id);
+    if (!cluster.empty()) request.headers.emplace_back(kS3ClusterHeader, cluster);
     if (parts.is_last()) {
+      if (options.only_if_absent) request.headers.emplace_back("if-none-match", "*");
       request.body = first;
       TRY(call(request, key));
       return {};
@@ -52,12 +56,12 @@ class S3Store final : public ObjectStore {
     TRY_ASSIGN(const CurlResponse created, call(request, key));
     const std::string upload = xml_text(created.body, "UploadId");
     if (upload.empty()) return malformed(key);
-    Status uploaded = put_parts(key, upload, first, parts);
+    Status uploaded = put_parts(key, upload, first, parts, options.only_if_absent);
     if (!uploaded) abort_upload(key, upload);
     return uploaded;
   }
 
-  Status get(const std::string& key, const ObjectSink& sink) override {
+  Status get(const std::string& key, const env::ObjectSink& sink) override {
     AwsRequest request = request_for("GET", key);
     const auto make = [&](const CurlHeaders& range) {
       request.headers = range;
@@ -67,30 +71,33 @@ class S3Store final : public ObjectStore {
     return check(response, "GET", key);
   }
 
-  Result<std::string> backup_id(const std::string& key) override {
-    const auto response = call(request_for("HEAD", key), key);
-    if (response) return std::string(response->header(kS3IdHeader));
-    if (response.error().code == Errc::not_found) return std::string();
-    return std::unexpected(response.error());
+  Result<env::ObjectInfo> stat(const std::string& key) override {
+    TRY_ASSIGN(const CurlResponse head, call(request_for("HEAD", key), key));
+    const std::string length(head.header("content-length"));
+    return env::ObjectInfo{.bytes = std::strtoull(length.c_str(), nullptr, 10),
+                           .label = {.id = std::string(head.header(kS3IdHeader)),
+                                     .cluster = std::string(head.header(kS3ClusterHeader))}};
   }
 
-  Result<std::vector<ObjectInfo>> list(const std::string& prefix) override {
+  Status list(const std::string& prefix, const std::string& after,
+              const env::KeyVisitor& visit) override {
     AwsRequest request = request_for("GET", "");
     request.query = {{"list-type", "2"}, {"prefix", prefix}};
-    std::vector<ObjectInfo> objects;
+    if (!after.empty()) request.query["start-after"] = after;
+    ListingOrder order(after);
     while (true) {
       TRY_ASSIGN(const CurlResponse page, call(request, prefix));
       if (!page.body.contains("</ListBucketResult>")) return malformed(prefix);
-      for (const std::string_view entry : xml_elements(page.body, "Contents"))
-        objects.push_back(
-            {xml_text(entry, "Key"), std::strtoull(xml_text(entry, "Size").c_str(), nullptr, 10)});
-      if (xml_text(page.body, "IsTruncated") != "true") break;
+      for (const std::string_view entry : xml_elements(page.body, "Contents")) {
+        const std::string key = xml_text(entry, "Key");
+        TRY_ASSIGN(const bool is_wanted, order.admits(key));
+        if (is_wanted && !visit(key)) return {};
+      }
+      if (xml_text(page.body, "IsTruncated") != "true") return {};
       const std::string token = xml_text(page.body, "NextContinuationToken");
       if (token.empty() || std::exchange(request.query["continuation-token"], token) == token)
         return malformed(prefix);
     }
-    std::ranges::sort(objects, {}, &ObjectInfo::key);
-    return objects;
   }
 
   Status remove(const std::string& key) override {
@@ -142,10 +149,12 @@ class S3Store final : public ObjectStore {
       advice = fmt::format("; set \"sub.region\" to {}", region);
     else if (response.status == 401 || response.status == 403)
       advice = "; check the credentials and their permissions";
-    const bool is_absent = response.status == 404 && (code.empty() || code == "NoSuchKey");
-    return fail(is_absent ? Errc::not_found : Errc::io,
-                fmt::format("{} {} returned status {}{}{}{}", method, describe(key),
-                            response.status, code.empty() ? "" : " ", code, advice));
+    Errc kind = Errc::io;
+    if (response.status == 404 && (code.empty() || code == "NoSuchKey")) kind = Errc::not_found;
+    if (response.status == 403 && (code.empty() || code == "AccessDenied")) kind = Errc::refused;
+    if (response.status == 412) kind = Errc::exists;
+    return fail(kind, fmt::format("{} {} returned status {}{}{}{}", method, describe(key),
+                                  response.status, code.empty() ? "" : " ", code, advice));
   }
 
   [[nodiscard]] std::unexpected<Error> malformed(const std::string& key) const {
@@ -167,7 +176,7 @@ class S3Store final : public ObjectStore {
   }
 
   Status put_parts(const std::string& key, const std::string& upload, std::string_view part,
-                   PartReader& parts) {
+                   PartReader& parts, bool only_if_absent) {
     std::string list = "<CompleteMultipartUpload>";
     for (unsigned number = 1; !part.empty(); ++number) {
       if (number > kS3PartsMax)
@@ -184,6 +193,7 @@ class S3Store final : public ObjectStore {
     AwsRequest request = request_for("POST", key);
     request.query["uploadId"] = upload;
     request.headers = {{"content-type", "application/xml"}};
+    if (only_if_absent) request.headers.emplace_back("if-none-match", "*");
     request.body = list;
     TRY_ASSIGN(const CurlResponse completed, call(request, key, kCompletionStallTimeout));
     if (!completed.body.contains("CompleteMultipartUploadResult")) return malformed(key);

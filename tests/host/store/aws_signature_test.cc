@@ -1,10 +1,10 @@
 // The expected signatures are those of the four examples in the Amazon S3 API Reference, "Signature
 // Calculations for the Authorization Header: Transferring Payload in a Single Chunk".
-#include "host/backup/aws_signature.h"
+#include "host/store/aws_signature.h"
 
 #include <gtest/gtest.h>
 
-#include "host/backup/remote_requests.h"
+#include "host/store/remote_requests.h"
 
 namespace lockstep::host {
 namespace THIS_FILE {

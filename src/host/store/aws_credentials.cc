@@ -1,4 +1,4 @@
-#include "host/backup/aws_credentials.h"
+#include "host/store/aws_credentials.h"
 
 #include <fmt/format.h>
 
@@ -8,8 +8,8 @@
 #include <string_view>
 #include <utility>
 
-#include "host/backup/remote_requests.h"
 #include "host/os/small_file.h"
+#include "host/store/remote_requests.h"
 
 namespace lockstep::host {
 namespace {
@@ -118,7 +118,7 @@ Result<AwsKeys> keys_of_instance(CurlClient& client) {
 
 Result<AwsKeys> naming_source(std::string_view source, Result<AwsKeys> keys) {
   if (keys && is_complete(*keys)) return keys;
-  if (!keys && keys.error().code == Errc::refused) return keys;
+  if (!keys && keys.error().code == Errc::cancelled) return keys;
   return fail(Errc::io, fmt::format("cannot get AWS credentials from {} ({}); attach a role, or "
                                     "set \"sub.access_key_id\" and \"sub.secret_access_key\"",
                                     source, keys ? "the response has no keys" : keys.error().text));

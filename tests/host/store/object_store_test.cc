@@ -1,5 +1,5 @@
 // Listing, removal and part boundaries. ci/e2e/backup tests uploads and downloads with real nodes.
-#include "host/backup/object_store.h"
+#include "host/store/store_config.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -12,25 +12,26 @@
 #include <utility>
 
 #include "api/json/json_object.h"
-#include "host/backup/remote_requests.h"
 #include "host/config/json_settings.h"
+#include "host/store/remote_requests.h"
 #include "tests/host/support/world.h"
 #include "tests/small_server.h"
 
 namespace lockstep::host {
 namespace THIS_FILE {
 
-std::unique_ptr<ObjectStore> store_of(std::string_view type, const api::JsonObject& sub) {
+std::unique_ptr<RealStore> store_of(std::string_view type, const api::JsonObject& sub) {
   const auto json = api::JsonObject().text("type", type).raw("sub", sub.print()).print();
   return open_object_store(JsonSettings::parse(json).value(), StoreAccess::write).value().store;
 }
 
-std::string listing(ObjectStore& store, const std::string& prefix) {
-  const auto objects = store.list(prefix);
-  if (!objects) return objects.error().text;
+std::string listing(RealStore& store, const std::string& prefix, const std::string& after = "") {
   std::string text;
-  for (const ObjectInfo& object : *objects) text += fmt::format("{}={} ", object.key, object.bytes);
-  return text;
+  const Status listed = store.list(prefix, after, [&](std::string_view key) {
+    text += fmt::format("{} ", key);
+    return true;
+  });
+  return listed ? text : listed.error().text;
 }
 
 std::string url_of(SmallServer& server) {
@@ -42,14 +43,14 @@ TEST(FileStore, lists_by_prefix_and_removes) {
   const auto store =
       store_of("file", api::JsonObject().text("dir", folder.path()).text("name", "n"));
   for (const char* key : {"a/log/2", "a/log/1", "a/base", "b"}) ASSERT_TRUE(store->put(key, key));
-  EXPECT_EQ(listing(*store, ""), "a/base=6 a/log/1=7 a/log/2=7 b=1 ");
+  EXPECT_EQ(listing(*store, ""), "a/base a/log/1 a/log/2 b ");
   EXPECT_TRUE(store->remove("a/log/1"));
   EXPECT_TRUE(store->remove("a/log/1"));
-  EXPECT_EQ(listing(*store, "a/l"), "a/log/2=7 ");
+  EXPECT_EQ(listing(*store, "a/l"), "a/log/2 ");
   EXPECT_EQ(listing(*store, "c/"), "");
   EXPECT_EQ(store->put("../outside", "").error().code, Errc::invalid);
   store->cancel();
-  EXPECT_EQ(store->put("b", "").error().code, Errc::refused);
+  EXPECT_EQ(store->put("b", "").error().code, Errc::cancelled);
 }
 
 TEST(FileStore, failed_upload_keeps_the_old_object_and_its_id) {
@@ -57,23 +58,24 @@ TEST(FileStore, failed_upload_keeps_the_old_object_and_its_id) {
   const auto store =
       store_of("file", api::JsonObject().text("dir", folder.path()).text("name", "n"));
   std::string_view old = "old";
-  ASSERT_TRUE(store->put_stream("n", [&] { return std::exchange(old, {}); }, "1"));
+  ASSERT_TRUE(
+      store->put_stream("n", [&] { return std::exchange(old, {}); }, {.label = {"1", "c"}}));
   bool is_first = true;
   const auto failing = [&]() -> Result<std::string_view> {
     if (std::exchange(is_first, false)) return "longer";
     return fail(Errc::io, "broken");
   };
-  EXPECT_FALSE(store->put_stream("n", failing, "2"));
-  EXPECT_EQ(listing(*store, "n"), "n=3 ");
-  EXPECT_EQ(store->backup_id("n"), "1");
+  EXPECT_FALSE(store->put_stream("n", failing, {.label = {"2", "c"}}));
+  EXPECT_EQ(listing(*store, "n"), "n ");
+  EXPECT_EQ(store->stat("n")->label.id, "1");
   EXPECT_EQ(std::distance(std::filesystem::directory_iterator(folder.path()), {}), 2);
   ASSERT_TRUE(store->remove("n"));
-  EXPECT_EQ(store->backup_id("n"), "");
+  EXPECT_EQ(store->stat("n").error().code, Errc::not_found);
 }
 
 TEST(PartReader, full_last_part_is_known_to_be_last) {
   std::string_view all = "abcdef";
-  const ObjectSource source = [&] { return std::exchange(all, {}); };
+  const env::ObjectSource source = [&] { return std::exchange(all, {}); };
   PartReader parts(source);
   EXPECT_EQ(parts.next(3), "abc");
   EXPECT_FALSE(parts.is_last());
@@ -95,7 +97,7 @@ TEST(S3Store, follows_the_pages_of_a_listing) {
   api::JsonObject sub;
   sub.text("endpoint", url_of(server)).text("bucket", "b").text("path", "p");
   const auto store = store_of("s3", sub.text("access_key_id", "i").text("secret_access_key", "s"));
-  EXPECT_EQ(listing(*store, "p/"), "p/&=4 p/2=5 ");
+  EXPECT_EQ(listing(*store, "p/"), "p/& p/2 ");
   EXPECT_TRUE(store->remove("p/3"));
   EXPECT_EQ(server.asked().back().line(), "DELETE /b/p/3 HTTP/1.1");
 }
@@ -129,7 +131,7 @@ TEST(GcsStore, follows_the_pages_of_a_listing) {
   api::JsonObject sub;
   sub.text("endpoint", url_of(server)).text("bucket", "b").text("name", "p");
   const auto store = store_of("gcs", sub.text("credentials_path", account));
-  EXPECT_EQ(listing(*store, "p/"), "p/1=4 p/2=5 ");
+  EXPECT_EQ(listing(*store, "p/"), "p/1 p/2 ");
   EXPECT_TRUE(store->remove("p/3"));
   EXPECT_EQ(server.asked().back().line(), "DELETE /storage/v1/b/b/o/p%2F3 HTTP/1.1");
 }

@@ -1,18 +1,11 @@
-#include "host/backup/object_store.h"
+#include "host/store/store_config.h"
 
-#include <utility>
-
-#include "host/backup/file_store.h"
-#include "host/backup/gcs_store.h"
-#include "host/backup/s3_store.h"
 #include "host/config/json_settings.h"
+#include "host/store/file_store.h"
+#include "host/store/gcs_store.h"
+#include "host/store/s3_store.h"
 
 namespace lockstep::host {
-
-Status ObjectStore::put(const std::string& key, std::string_view bytes) {
-  return put_stream(
-      key, [&]() -> Result<std::string_view> { return std::exchange(bytes, {}); }, "");
-}
 
 Result<StoreLocation> open_object_store(const JsonSettings& config, StoreAccess access) {
   std::string type;

@@ -1,7 +1,7 @@
 // An object store in a bucket of Amazon S3 or of a compatible server.
 #pragma once
 
-#include "host/backup/object_store.h"
+#include "host/store/store_config.h"
 
 namespace lockstep::host {
 

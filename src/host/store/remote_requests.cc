@@ -1,4 +1,4 @@
-#include "host/backup/remote_requests.h"
+#include "host/store/remote_requests.h"
 
 #include <fmt/format.h>
 
@@ -25,7 +25,7 @@ bool is_transient(const Result<CurlResponse>& response) {
 
 Status pause_after(CurlClient& client, int attempt) {
   if (client.sleep(milliseconds(100) * (1 << attempt))) return {};
-  return fail(Errc::refused, "the request was cancelled");
+  return fail(Errc::cancelled, "the request was cancelled");
 }
 
 }  // namespace
@@ -44,7 +44,7 @@ Result<CurlResponse> send_with_retries(CurlClient& client, const MakeRequest& ma
 
 Result<CurlResponse> download_with_retries(
     CurlClient& client, const std::function<Result<CurlRequest>(const CurlHeaders&)>& make,
-    std::string_view version_header, const ObjectSink& sink) {
+    std::string_view version_header, const env::ObjectSink& sink) {
   std::uint64_t delivered = 0;
   std::string version;
   Status accepted;
@@ -89,6 +89,14 @@ Result<std::string_view> PartReader::next(std::size_t bytes) {
     pending_.remove_prefix(taken.size());
   }
   return part_;
+}
+
+Result<bool> ListingOrder::admits(const std::string& key) {
+  if (key < last_)
+    return fail(Errc::io,
+                "the server does not list objects in the order of their names; use a bucket that "
+                "does, such as a general purpose bucket of S3");
+  return std::exchange(last_, key) != key && key > after_;
 }
 
 std::optional<Endpoint> parse_store_endpoint(std::string_view text) {

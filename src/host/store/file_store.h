@@ -3,7 +3,7 @@
 // of the newest backup is in METADATA.json, as in rqlite.
 #pragma once
 
-#include "host/backup/object_store.h"
+#include "host/store/store_config.h"
 
 namespace lockstep::host {
 

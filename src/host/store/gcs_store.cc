@@ -1,8 +1,7 @@
-#include "host/backup/gcs_store.h"
+#include "host/store/gcs_store.h"
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
@@ -11,17 +10,17 @@
 #include <utility>
 
 #include "api/json/json_object.h"
-#include "host/backup/gcs_token.h"
-#include "host/backup/remote_requests.h"
 #include "host/config/json_settings.h"
 #include "host/os/entropy.h"
+#include "host/store/gcs_token.h"
+#include "host/store/remote_requests.h"
 
 namespace lockstep::host {
 namespace {
 
 constexpr unsigned kResumeIncomplete = 308;
 
-class GcsStore final : public ObjectStore {
+class GcsStore final : public RealStore {
  public:
   GcsStore(std::string endpoint, std::string bucket, GcsToken token,
            std::unique_ptr<CurlClient> client)
@@ -30,19 +29,23 @@ class GcsStore final : public ObjectStore {
         token_(std::move(token)),
         client_(std::move(client)) {}
 
-  Status put_stream(const std::string& key, const ObjectSource& source,
-                    const std::string& id) override {
+  Status put_stream(const std::string& key, const env::ObjectSource& source,
+                    const env::PutOptions& options) override {
     api::JsonObject resource;
     resource.text("name", key);
-    if (!id.empty())
-      resource.raw("metadata", api::JsonObject().text("rqlite-auto-backup-id", id).print());
-    const std::string url = fmt::format("{}/upload/storage/v1/b/{}/o", endpoint_, bucket_);
+    if (options.label != env::ObjectLabel{})
+      resource.raw("metadata", api::JsonObject()
+                                   .text("rqlite-auto-backup-id", options.label.id)
+                                   .text("lockstep-cluster", options.label.cluster)
+                                   .print());
+    const std::string url = fmt::format("{}/upload/storage/v1/b/{}/o?{}", endpoint_, bucket_,
+                                        options.only_if_absent ? "ifGenerationMatch=0&" : "");
     PartReader parts(source);
     TRY_ASSIGN(std::string_view part, parts.next(kUploadPartBytes));
     if (parts.is_last()) return put_whole(key, url, resource.print(), part);
 
     TRY_ASSIGN(const CurlResponse created,
-               send("POST", url + "?uploadType=resumable",
+               send("POST", url + "uploadType=resumable",
                     {{"content-type", "application/json; charset=UTF-8"}}, resource.print()));
     TRY(check(created, "POST", key));
     const std::string session(created.header("location"));
@@ -53,7 +56,7 @@ class GcsStore final : public ObjectStore {
     }
   }
 
-  Status get(const std::string& key, const ObjectSink& sink) override {
+  Status get(const std::string& key, const env::ObjectSink& sink) override {
     const auto make = [&](const CurlHeaders& range) {
       return authorize("GET", object_url(key) + "?alt=media", range, {});
     };
@@ -62,17 +65,21 @@ class GcsStore final : public ObjectStore {
     return check(response, "GET", key);
   }
 
-  Result<std::string> backup_id(const std::string& key) override {
+  Result<env::ObjectInfo> stat(const std::string& key) override {
     TRY_ASSIGN(const CurlResponse response, send("GET", object_url(key)));
-    if (response.status == 404) return std::string();
     TRY(check(response, "GET", key));
-    return json_text_at(response.body, "/metadata/rqlite-auto-backup-id");
+    const std::string& json = response.body;
+    return env::ObjectInfo{.bytes = std::strtoull(json_text_at(json, "/size").c_str(), nullptr, 10),
+                           .label = {.id = json_text_at(json, "/metadata/rqlite-auto-backup-id"),
+                                     .cluster = json_text_at(json, "/metadata/lockstep-cluster")}};
   }
 
-  Result<std::vector<ObjectInfo>> list(const std::string& prefix) override {
-    const std::string url =
+  Status list(const std::string& prefix, const std::string& after,
+              const env::KeyVisitor& visit) override {
+    std::string url =
         fmt::format("{}/storage/v1/b/{}/o?prefix={}", endpoint_, bucket_, percent_encode(prefix));
-    std::vector<ObjectInfo> objects;
+    if (!after.empty()) url += "&startOffset=" + percent_encode(after);
+    ListingOrder order(after);
     std::string token;
     do {
       TRY_ASSIGN(const CurlResponse page,
@@ -85,15 +92,14 @@ class GcsStore final : public ObjectStore {
       if (const auto* items = json.find_pointer("/items", error);
           items != nullptr && items->is_array()) {
         for (const auto& item : items->get_array()) {
-          const std::string text = boost::json::serialize(item);
-          objects.push_back({json_text_at(text, "/name"),
-                             std::strtoull(json_text_at(text, "/size").c_str(), nullptr, 10)});
+          const std::string key = json_text_at(boost::json::serialize(item), "/name");
+          TRY_ASSIGN(const bool is_wanted, order.admits(key));
+          if (is_wanted && !visit(key)) return {};
         }
       }
       token = json_text_at(page.body, "/nextPageToken");
     } while (!token.empty());
-    std::ranges::sort(objects, {}, &ObjectInfo::key);
-    return objects;
+    return {};
   }
 
   Status remove(const std::string& key) override {
@@ -136,10 +142,14 @@ class GcsStore final : public ObjectStore {
     const std::string reason =
         percent_encode(json_text_at(response.body, "/error/errors/0/reason").substr(0, 64));
     const bool is_denied = response.status == 401 || response.status == 403;
-    return fail(response.status == 404 ? Errc::not_found : Errc::io,
-                fmt::format("{} {} returned status {}{}{}{}", method, describe(key),
-                            response.status, reason.empty() ? "" : " ", reason,
-                            is_denied ? "; check the permissions of the service account" : ""));
+    Errc kind = Errc::io;
+    if (response.status == 403) kind = Errc::refused;
+    if (response.status == 404) kind = Errc::not_found;
+    if (response.status == 412) kind = Errc::exists;
+    return fail(
+        kind, fmt::format("{} {} returned status {}{}{}{}", method, describe(key), response.status,
+                          reason.empty() ? "" : " ", reason,
+                          is_denied ? "; check the permissions of the service account" : ""));
   }
 
   Status put_whole(const std::string& key, const std::string& url, const std::string& resource,
@@ -150,7 +160,7 @@ class GcsStore final : public ObjectStore {
         "--{0}\r\nContent-Type: application/octet-stream\r\n\r\n{2}\r\n--{0}--\r\n",
         boundary, resource, content);
     TRY_ASSIGN(const CurlResponse response,
-               send("POST", url + "?uploadType=multipart",
+               send("POST", url + "uploadType=multipart",
                     {{"content-type", "multipart/related; boundary=" + boundary}}, body));
     return check(response, "POST", key);
   }

@@ -1,24 +1,27 @@
-#include "host/backup/file_store.h"
+#include "host/store/file_store.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <atomic>
-#include <boost/json/parse.hpp>
-#include <boost/json/serialize.hpp>
-#include <boost/json/value.hpp>
 #include <cerrno>
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <functional>
+#include <set>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "base/time.h"
 #include "host/config/json_settings.h"
 #include "host/os/small_file.h"
+#include "host/store/file_labels.h"
 
 namespace lockstep::host {
 namespace {
@@ -26,7 +29,8 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::string_view kUploadPrefix = ".upload-";
-constexpr const char* kMetadataFile = "METADATA.json";
+// A listing sorts this many names at a time, and reads the directory again for the next ones.
+constexpr std::size_t kSortedNamesMax = 50'000;
 
 std::unexpected<Error> file_failure(std::string_view action, const fs::path& path, int number) {
   return fail(number == ENOSPC ? Errc::no_space : Errc::io,
@@ -74,19 +78,23 @@ void delete_abandoned_uploads(const fs::path& directory) {
   }
 }
 
-class FileStore final : public ObjectStore {
+class FileStore final : public RealStore {
  public:
   explicit FileStore(fs::path directory) : directory_(std::move(directory)) {}
 
-  Status put_stream(const std::string& key, const ObjectSource& source,
-                    const std::string& id) override {
+  Status put_stream(const std::string& key, const env::ObjectSource& source,
+                    const env::PutOptions& options) override {
     TRY_ASSIGN(const fs::path path, path_of(key));
     TRY(create_durable_directory(path.parent_path()));
-    if (!id.empty()) delete_abandoned_uploads(directory_);
+    const bool has_label = options.label != env::ObjectLabel{};
+    if (has_label) delete_abandoned_uploads(directory_);
     std::string temporary = path.parent_path() / fmt::format("{}XXXXXX", kUploadPrefix);
     const OpenFile file(::mkostemp(temporary.data(), O_CLOEXEC));
     if (file.descriptor < 0) return file_failure("create a file in", path.parent_path(), errno);
     Status written = fill(file, path, source);
+    if (written && has_label) written = record_label(file, key, options.label);
+    if (written && options.only_if_absent && ::access(path.c_str(), F_OK) == 0)
+      written = fail(Errc::exists, path.string() + " exists");
     if (written && ::rename(temporary.c_str(), path.c_str()) != 0)
       written = file_failure("replace", path, errno);
     if (!written) {
@@ -94,15 +102,13 @@ class FileStore final : public ObjectStore {
       return written;
     }
     TRY(sync_directory(path.parent_path()));
-    if (id.empty()) return {};
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    return put(kMetadataFile, boost::json::serialize(boost::json::object{
-                                  {"id", id},
-                                  {"timestamp", std::chrono::floor<milliseconds>(now).count()},
-                                  {"name", path.string()}}));
+    if (!has_label) return {};
+    return update_metadata([&](std::string_view metadata) {
+      return with_last_backup(metadata, path, options.label.id);
+    });
   }
 
-  Status get(const std::string& key, const ObjectSink& sink) override {
+  Status get(const std::string& key, const env::ObjectSink& sink) override {
     TRY_ASSIGN(const fs::path path, path_of(key));
     const OpenFile file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
     if (file.descriptor < 0 && errno == ENOENT)
@@ -118,44 +124,23 @@ class FileStore final : public ObjectStore {
     }
   }
 
-  // The ID counts only while the file that METADATA.json names exists, under `key` or under `key`
-  // with a timestamp.
-  Result<std::string> backup_id(const std::string& key) override {
-    const fs::path path = directory_ / kMetadataFile;
-    const auto text = read_small_file(path, std::size_t{1} << 20);
-    if (!text) return text.error().code == Errc::not_found ? std::string() : text;
-    boost::system::error_code malformed;
-    const boost::json::value json = boost::json::parse(*text, malformed);
-    const auto* id = json.find_pointer("/id", malformed);
-    const auto* name = json.find_pointer("/name", malformed);
-    if (id == nullptr || name == nullptr || !id->is_string() || !name->is_string())
-      return fail(Errc::corrupt, fmt::format("{} has no \"id\" and \"name\"", path.string()));
-    const std::string file = fs::path(name->get_string().c_str()).filename();
-    std::error_code error;
-    if (!file.ends_with(key) || !fs::exists(directory_ / file, error)) return std::string();
-    return std::string(id->get_string());
+  Result<env::ObjectInfo> stat(const std::string& key) override {
+    TRY_ASSIGN(const fs::path path, path_of(key));
+    struct stat file{};
+    if (::stat(path.c_str(), &file) != 0) {
+      if (errno != ENOENT) return file_failure("examine", path, errno);
+      return fail(Errc::not_found, fmt::format("{} does not exist", path.string()));
+    }
+    TRY_ASSIGN(const std::string metadata, read_metadata());
+    return env::ObjectInfo{.bytes = static_cast<std::uint64_t>(file.st_size),
+                           .label = find_file_label(metadata, key, file)};
   }
 
-  Result<std::vector<ObjectInfo>> list(const std::string& prefix) override {
-    TRY_ASSIGN(const fs::path inside, path_of(prefix + "x"));
-    std::vector<ObjectInfo> objects;
-    std::error_code error;
-    fs::recursive_directory_iterator each(inside.parent_path(), error);
-    if (error == std::errc::no_such_file_or_directory) return objects;
-    for (; !error && each != fs::recursive_directory_iterator(); each.increment(error)) {
-      TRY(check_not_cancelled());
-      std::string key = each->path().lexically_relative(directory_);
-      if (!key.starts_with(prefix) || each->path().filename().string().starts_with('.')) {
-        each.disable_recursion_pending();
-        continue;
-      }
-      std::error_code not_a_file;
-      const std::uint64_t bytes = each->file_size(not_a_file);
-      if (!not_a_file) objects.push_back({std::move(key), bytes});
-    }
-    if (error) return file_failure("list", inside.parent_path(), error.value());
-    std::ranges::sort(objects, {}, &ObjectInfo::key);
-    return objects;
+  Status list(const std::string& prefix, const std::string& after,
+              const env::KeyVisitor& visit) override {
+    TRY(path_of(prefix + "x"));
+    TRY(list_folder(prefix.substr(0, prefix.rfind('/') + 1), prefix, after, visit));
+    return {};
   }
 
   Status remove(const std::string& key) override {
@@ -171,7 +156,7 @@ class FileStore final : public ObjectStore {
 
  private:
   [[nodiscard]] Status check_not_cancelled() const {
-    if (cancelled_) return fail(Errc::refused, "the request was cancelled");
+    if (cancelled_) return fail(Errc::cancelled, "the request was cancelled");
     return {};
   }
 
@@ -182,7 +167,78 @@ class FileStore final : public ObjectStore {
     return directory_ / key;
   }
 
-  Status fill(const OpenFile& file, const fs::path& path, const ObjectSource& source) const {
+  [[nodiscard]] Result<std::string> read_metadata() const {
+    const auto text = read_small_file(directory_ / kMetadataFile, std::size_t{1} << 20);
+    return !text && text.error().code == Errc::not_found ? std::string() : text;
+  }
+
+  // Other clusters may keep their backups in the same directory. Without the lock, which a network
+  // file system may refuse, a label can be lost, and its file then passes for another cluster's.
+  Status update_metadata(const std::function<std::string(std::string_view)>& update) {
+    const OpenFile lock(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    for (int attempt = 0; attempt < 100; ++attempt) {
+      if (::flock(lock.descriptor, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) break;
+      std::this_thread::sleep_for(milliseconds(10));
+    }
+    TRY_ASSIGN(const std::string metadata, read_metadata());
+    return put(kMetadataFile, update(metadata));
+  }
+
+  Status record_label(const OpenFile& file, const std::string& key, const env::ObjectLabel& label) {
+    struct stat facts{};
+    if (::fstat(file.descriptor, &facts) != 0) return file_failure("examine", key, errno);
+    return update_metadata(
+        [&](std::string_view metadata) { return with_file_label(metadata, key, facts, label); });
+  }
+
+  // Returns the first keys in `folder` that are greater than `last` and that may belong to the
+  // listing. The key of a directory ends with "/".
+  [[nodiscard]] Result<std::set<std::string>> next_keys(const std::string& folder,
+                                                        const std::string& prefix,
+                                                        const std::string& after,
+                                                        const std::string& last) const {
+    std::set<std::string> keys;
+    const fs::path path = directory_ / folder;
+    const std::unique_ptr<DIR, int (*)(DIR*)> entries(::opendir(path.c_str()), ::closedir);
+    if (!entries && errno == ENOENT) return keys;
+    if (!entries) return file_failure("list", path, errno);
+    std::string key;
+    for (errno = 0; const dirent* entry = ::readdir(entries.get()); errno = 0) {
+      TRY(check_not_cancelled());
+      if (entry->d_name[0] == '.') continue;
+      key.assign(folder).append(entry->d_name);
+      std::error_code ignored;
+      const bool is_folder =
+          entry->d_type == DT_DIR ||
+          (entry->d_type != DT_REG && fs::is_directory(directory_ / key, ignored));
+      if (is_folder) key += '/';
+      const bool is_wanted = key > after || (is_folder && after.starts_with(key));
+      if (!is_wanted || key <= last || !key.starts_with(prefix)) continue;
+      if (keys.size() == kSortedNamesMax && key > *keys.rbegin()) continue;
+      keys.insert(key);
+      if (keys.size() > kSortedNamesMax) keys.erase(std::prev(keys.end()));
+    }
+    if (errno != 0) return file_failure("list", path, errno);
+    return keys;
+  }
+
+  // Returns false if the visitor has ended the listing.
+  [[nodiscard]] Result<bool> list_folder(const std::string& folder, const std::string& prefix,
+                                         const std::string& after,
+                                         const env::KeyVisitor& visit) const {
+    for (std::string last;;) {
+      TRY_ASSIGN(const std::set<std::string> keys, next_keys(folder, prefix, after, last));
+      for (const std::string& key : keys) {
+        TRY_ASSIGN(const bool goes_on,
+                   key.ends_with('/') ? list_folder(key, prefix, after, visit) : visit(key));
+        if (!goes_on) return false;
+      }
+      if (keys.size() < kSortedNamesMax) return true;
+      last = *keys.rbegin();
+    }
+  }
+
+  Status fill(const OpenFile& file, const fs::path& path, const env::ObjectSource& source) const {
     while (true) {
       TRY(check_not_cancelled());
       TRY_ASSIGN(std::string_view piece, source());

@@ -1,4 +1,4 @@
-#include "host/backup/gcs_token.h"
+#include "host/store/gcs_token.h"
 
 #include <fmt/format.h>
 #include <openssl/err.h>
@@ -14,8 +14,8 @@
 #include "api/json/json_object.h"
 #include "api/json/json_syntax.h"
 #include "base/base64.h"
-#include "host/backup/remote_requests.h"
 #include "host/os/small_file.h"
+#include "host/store/remote_requests.h"
 
 namespace lockstep::host {
 namespace {

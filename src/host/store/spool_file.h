@@ -11,23 +11,24 @@
 #include <utility>
 
 #include "base/result.h"
+#include "env/object_store.h"
 
 namespace lockstep::host {
 
-class SpoolFile {
+class SpoolFile final : public env::ScratchFile {
  public:
   explicit SpoolFile(std::string directory) : directory_(std::move(directory)) {}
-  ~SpoolFile() { clear(); }
+  ~SpoolFile() override { clear(); }
   SpoolFile(const SpoolFile&) = delete;
   SpoolFile& operator=(const SpoolFile&) = delete;
 
   // Fails with Errc::no_space rather than take the last 256 MiB of the disk, or its last tenth if
   // that is less, because the node needs that space for writes. It also leaves `also_free` bytes.
-  Status append(std::string_view bytes, std::uint64_t also_free = 0);
-  // Returns up to `bytes` bytes, and nothing at the end.
-  [[nodiscard]] Result<std::string> read(std::uint64_t offset, std::size_t bytes) const;
-  void clear();
-  [[nodiscard]] std::uint64_t size() const { return size_; }
+  Status append(std::string_view bytes, std::uint64_t also_free);
+  Status append(std::string_view bytes) override { return append(bytes, 0); }
+  [[nodiscard]] Result<std::string> read(std::uint64_t offset, std::size_t bytes) const override;
+  void clear() override;
+  [[nodiscard]] std::uint64_t size() const override { return size_; }
 
  private:
   [[nodiscard]] std::unexpected<Error> failure(std::string_view action) const;

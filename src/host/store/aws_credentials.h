@@ -6,8 +6,8 @@
 #include <string>
 
 #include "base/result.h"
-#include "host/backup/aws_signature.h"
 #include "host/curl/curl_client.h"
+#include "host/store/aws_signature.h"
 
 namespace lockstep::host {
 

@@ -1,4 +1,4 @@
-#include "host/backup/spool_file.h"
+#include "host/store/spool_file.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>

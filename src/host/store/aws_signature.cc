@@ -1,4 +1,4 @@
-#include "host/backup/aws_signature.h"
+#include "host/store/aws_signature.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "host/backup/remote_requests.h"
+#include "host/store/remote_requests.h"
 
 namespace lockstep::host {
 namespace {
