@@ -243,6 +243,12 @@ void Node::enforce_foreign_keys(bool on, std::move_only_function<void(Status)> d
   state_->agreement.enforce_foreign_keys(on, std::move(done));
 }
 
+void Node::record_restore(bool failed, std::optional<bool> foreign_keys,
+                          std::move_only_function<void(Status)> done) {
+  if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
+  state_->agreement.record_restore(failed, foreign_keys, std::move(done));
+}
+
 void Node::raise_version(wire::ClusterVersion version, std::move_only_function<void(Status)> done) {
   if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
   state_->agreement.raise_version(version, std::move(done));

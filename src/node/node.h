@@ -92,6 +92,10 @@ class Node {
   // Leader only: whether foreign keys are enforced, from an entry on; done once it is committed.
   // Failures as change_membership().
   void enforce_foreign_keys(bool on, std::move_only_function<void(Status)> done);
+  // Leader only: sets ClusterSettings::restore_failed, and the enforcement of foreign keys if it is
+  // given. It completes and fails like enforce_foreign_keys().
+  void record_restore(bool failed, std::optional<bool> foreign_keys,
+                      std::move_only_function<void(Status)> done);
   // Leader only: raises the cluster version (wire/cluster_version.h); done once that is committed.
   // invalid: the version is lower than the cluster's, or a member does not support it. refused: a
   // member did not respond, or the membership changed. Otherwise as change_membership().

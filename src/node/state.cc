@@ -177,9 +177,11 @@ void Node::State::start(ServeForwardFn serve_in, std::function<void(End)> ended_
     key_discovery.emplace(env, options, consensus, founding, joiner, in_service).start();
   }
   if (options.archive != nullptr)
-    archiver.emplace(ArchiveContext{env, *options.archive, consensus, applier, snapshotter,
-                                    *database, options.raft.election_timeout, rng.derive("archive"),
-                                    [this] { return !failed && !out_of_service(); }, on_failure()});
+    archiver.emplace(ArchiveContext{
+        env, *options.archive, consensus, applier, snapshotter, *database,
+        options.raft.election_timeout, rng.derive("archive"),
+        [this] { return !failed && !out_of_service() && !proposer.awaits_restore(); },
+        on_failure()});
   directory.start();
   room.start();
   if (const auto at = database->status(); at.applied > LogIndex{})

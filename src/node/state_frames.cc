@@ -53,7 +53,11 @@ struct Node::State::FrameVisitor {
   void operator()(wire::JoinReply& reply) { node.joiner.on_reply({from, address, cluster}, reply); }
   void operator()(wire::ProbeAsk& ask) { node.directory.on_ask(from, ask); }
   void operator()(wire::ProbeReply& reply) { node.directory.on_reply(from, std::move(reply)); }
-  void operator()(wire::ReadAsk& ask) { node.reads.on_ask(from, ask); }
+  void operator()(wire::ReadAsk& ask) {
+    // A follower is ready once it has applied a read index, so it gets none during a restore.
+    if (node.proposer.awaits_restore() && !LOCKSTEP_BUG(ready_before_restore)) return;
+    node.reads.on_ask(from, ask);
+  }
   void operator()(wire::ReadReply& reply) { node.reads.on_reply(from, reply); }
   void operator()(wire::ImageAsk& ask) {
     // What may be wrong is given to nobody.

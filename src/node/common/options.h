@@ -119,8 +119,8 @@ struct NodeOptions {
   StreamOptions streams = {};
   // Where a leader archives its log (node/archive/archiver.h). It outlives the node. May be null.
   ArchiveTarget* archive = nullptr;
-  // Until this has ended, a leader with an empty database is not ready, and accepts only the load
-  // that has it as its client. May be null.
+  // Until this has ended, the node is not ready. As the leader it accepts only the load that has it
+  // as its client, archives nothing, and keeps its followers from becoming ready. May be null.
   std::shared_ptr<sql::Demand> restore = {};
 };
 

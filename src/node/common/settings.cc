@@ -10,15 +10,17 @@ namespace lockstep::node {
 namespace {
 
 constexpr std::uint8_t kFormatWithVersion = 2;
+constexpr std::uint8_t kFormatWithRestore = 3;
 
 }  // namespace
 
 std::string encode(const ClusterSettings& settings) {
   Encoder out;
-  out.u8(kFormatWithVersion);
+  out.u8(settings.restore_failed ? kFormatWithRestore : kFormatWithVersion);
   out.u64(0);
   out.boolean(settings.foreign_keys);
   out.u32(settings.version);
+  if (settings.restore_failed) out.boolean(true);
   return out.take();
 }
 
@@ -29,6 +31,7 @@ std::optional<ClusterSettings> settings_of(const raft::Membership& membership) {
   ClusterSettings settings;
   settings.foreign_keys = in.boolean();
   if (format >= kFormatWithVersion) settings.version = in.u32();
+  if (format >= kFormatWithRestore) settings.restore_failed = in.boolean();
   if (!in.ok() || format == 0 || settings.version < wire::kFirstVersion) return std::nullopt;
   return settings;
 }

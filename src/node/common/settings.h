@@ -4,7 +4,8 @@
 // Format: u8 format (2), u64 unused (0), bool foreign keys, u32 cluster version. Format 1, of
 // release 0.1.0, has an SQL engine fingerprint in the unused field and ends before the cluster
 // version. Later formats add to the end and are read as far as they are known, so every binary can
-// tell which version a log requires.
+// tell which version a log requires. Format 3 adds a bool, restore failed, and is written only if
+// that is true.
 #pragma once
 
 #include <optional>
@@ -19,6 +20,9 @@ namespace lockstep::node {
 struct ClusterSettings {
   wire::ClusterVersion version = wire::kFirstVersion;
   bool foreign_keys = false;  // -fk
+  // The cluster started empty because -auto-restore could not read the backup, so it must not
+  // upload over that backup.
+  bool restore_failed = false;
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
 };
 

@@ -54,7 +54,22 @@ void Agreement::status_changed() {
 
 void Agreement::enforce_foreign_keys(bool on, Done done) {
   desk_.change_settings(
-      [this, on] { return ClusterSettings{.version = in_force().version, .foreign_keys = on}; },
+      [this, on] {
+        ClusterSettings settings = in_force();
+        settings.foreign_keys = on;
+        return settings;
+      },
+      std::move(done));
+}
+
+void Agreement::record_restore(bool failed, std::optional<bool> foreign_keys, Done done) {
+  desk_.change_settings(
+      [this, failed, foreign_keys] {
+        ClusterSettings settings = in_force();
+        settings.restore_failed = failed;
+        settings.foreign_keys = foreign_keys.value_or(settings.foreign_keys);
+        return settings;
+      },
       std::move(done));
 }
 

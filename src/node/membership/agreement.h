@@ -10,6 +10,7 @@
 // Turns only.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,8 +35,9 @@ class Agreement {
   void start();
   // The core's role or membership changed.
   void status_changed();
-  // See Node::enforce_foreign_keys() and Node::raise_version().
+  // See Node::enforce_foreign_keys(), Node::record_restore() and Node::raise_version().
   void enforce_foreign_keys(bool on, Done done);
+  void record_restore(bool failed, std::optional<bool> foreign_keys, Done done);
   void raise_version(wire::ClusterVersion version, Done done);
   // Which flag of this node the cluster's settings override, and which members lack an extension;
   // one line, or empty.

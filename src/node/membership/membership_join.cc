@@ -308,7 +308,8 @@ void MembershipDesk::take_in(const wire::JoinAsk& ask, const raft::Member* known
 void MembershipDesk::finish_join(raft::Member member, Done done, TimePoint give_up) {
   if (!leads()) return done(fail(Errc::not_leader, "not leader"));
   const auto match = consensus_.core().match_index(member.id);
-  if (match && *match >= joining_[member.id].needed) {
+  // A joining node has no -auto-restore, so as the leader it would leave the database empty.
+  if (match && *match >= joining_[member.id].needed && !proposer_.awaits_restore()) {
     const auto* now = consensus_.core().membership().find(member.id);
     raft::Member learner = member;
     learner.voter = false;
