@@ -18,6 +18,10 @@ class ArchiveStore {
  public:
   explicit ArchiveStore(StoreLocation location);
 
+  [[nodiscard]] env::ObjectStore& objects() const { return *store_; }
+  // It ends with a slash.
+  [[nodiscard]] const std::string& prefix() const { return prefix_; }
+
   Status put(const std::string& name, const std::string& bytes);
   Result<std::string> get(const std::string& name);
   Result<std::vector<std::string>> list(const std::string& prefix);

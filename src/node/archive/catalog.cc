@@ -92,6 +92,14 @@ bool ArchiveHistory::newest_base_reaches(LogIndex index) const {
   return range && range->last >= index;
 }
 
+std::optional<bool> ArchiveHistory::foreign_keys_at(LogIndex index) const {
+  for (const auto* objects : {&logs, &starts})
+    for (const ObjectName& object : *objects)
+      if (object.first <= index && index <= object.last && foreign_keys_of(object))
+        return foreign_keys_of(object);
+  return std::nullopt;
+}
+
 std::vector<ArchiveHistory> read_catalog(const std::vector<std::string>& names) {
   std::map<std::string, ArchiveHistory> by_name;
   for (const std::string& text : names) {
@@ -101,6 +109,8 @@ std::vector<ArchiveHistory> read_catalog(const std::vector<std::string>& names) 
     history.name = name->history;
     if (name->kind == ObjectKind::base)
       history.bases.push_back(std::move(*name));
+    else if (name->kind == ObjectKind::start)
+      history.starts.push_back(std::move(*name));
     else
       (name->kind == ObjectKind::part ? history.parts : history.logs).push_back(std::move(*name));
   }
@@ -110,7 +120,8 @@ std::vector<ArchiveHistory> read_catalog(const std::vector<std::string>& names) 
            std::tie(b.first, b.part, b.last, b.time, b.writer);
   };
   for (auto& [name, history] : by_name) {
-    for (auto* objects : {&history.bases, &history.parts, &history.logs})
+    if (history.tail() == nullptr && history.parts.empty()) continue;
+    for (auto* objects : {&history.bases, &history.parts, &history.logs, &history.starts})
       std::ranges::sort(*objects, by_position);
     histories.push_back(std::move(history));
   }

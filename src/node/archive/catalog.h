@@ -2,6 +2,7 @@
 // them, and what retention may delete. Nothing here reads an object.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +25,7 @@ struct ArchiveHistory {
   std::vector<ObjectName> bases;
   std::vector<ObjectName> parts;
   std::vector<ObjectName> logs;
+  std::vector<ObjectName> starts;
 
   [[nodiscard]] std::string_view cluster() const;
   // The log or base whose state has the highest index. Null if there are only parts.
@@ -35,6 +37,8 @@ struct ArchiveHistory {
   [[nodiscard]] std::vector<RestorableRange> ranges() const;
   // Whether the newest base and the log after it can restore `index`.
   [[nodiscard]] bool newest_base_reaches(LogIndex index) const;
+  // Whether the cluster enforced foreign keys at `index`. Release 0.2.0 did not record that.
+  [[nodiscard]] std::optional<bool> foreign_keys_at(LogIndex index) const;
 };
 
 // The index of the state that a log or base object holds.

@@ -20,7 +20,7 @@ constexpr std::size_t kChecksumEnd = 20;
 // The archiver's objects have about 4 MiB, plus one entry of at most 32 MiB.
 constexpr std::uint32_t kBodyBytesMax = 64U << 20U;
 constexpr std::size_t kHistoryLength = 41;
-constexpr std::array<std::string_view, 3> kKindNames{"base", "part", "log"};
+constexpr std::array<std::string_view, 4> kKindNames{"base", "part", "log", "start"};
 
 // Consumes a hyphen and a number. The caller finds errors by printing the name again.
 std::uint64_t take_number(std::string_view& text, int radix) {
@@ -60,6 +60,20 @@ std::optional<ObjectName> parse_object_name(std::string_view text) {
   name.writer = take_number(rest, 16);
   if (to_string(name) != text || name.first > name.last) return std::nullopt;
   return name;
+}
+
+std::uint64_t log_part(std::uint64_t slack, std::optional<bool> foreign_keys) {
+  if (!foreign_keys) return 4 * slack;
+  return (4 * slack) + (*foreign_keys ? 2 : 1);
+}
+
+std::uint64_t slack_ms(const ObjectName& name) {
+  return name.part / 4;
+}
+
+std::optional<bool> foreign_keys_of(const ObjectName& name) {
+  const std::uint64_t code = name.part % 4;
+  return code == 1 || code == 2 ? std::optional(code == 2) : std::nullopt;
 }
 
 bool ArchivedState::admits(const wire::PageEntryHeader& header) const {
@@ -139,6 +153,10 @@ Result<ArchivedLog> decode_archived_log(const ObjectName& name, std::string body
                .rows_affected = in.i64()};
   while (in.ok() && !in.at_end())
     log.entries.push_back({.term = {in.u64()}, .time = {in.i64()}, .pages = in.blob()});
+  const auto slack = static_cast<std::int64_t>(slack_ms(name));
+  for (ArchivedEntry& entry : log.entries)
+    entry.earliest = {entry.time.unix_ms > slack ? entry.time.unix_ms - slack
+                                                 : std::min<std::int64_t>(entry.time.unix_ms, 0)};
   const std::uint64_t count = name.kind == ObjectKind::log ? name.last - name.first + 1 : 0;
   if (!in.ok() || log.entries.size() != count)
     return corrupt_object(to_string(name), "it does not hold the entries that its name states");
