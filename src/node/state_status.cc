@@ -88,8 +88,12 @@ std::vector<PeerStatus> Node::State::members() const {
     if (const auto* entry = directory.find(member.id)) {
       peer.api_addr = entry->api_addr;
       peer.version = entry->version;
+      if (peer.reachable) peer.disk_free_bytes = writable_bytes(entry->room);
     }
-    if (member.id == options.self) peer.api_addr = options.api_addr;
+    if (member.id == options.self) {
+      peer.api_addr = options.api_addr;
+      peer.disk_free_bytes = writable_bytes(room.own());
+    }
     all.push_back(std::move(peer));
   }
   return all;

@@ -93,6 +93,21 @@ TEST_F(ClusterTest, status_has_what_clients_look_for) {
   EXPECT_EQ(get("/status?key=nothing.here"), "{}");
 }
 
+TEST_F(ClusterTest, status_lists_the_members_whose_free_space_is_known) {
+  start(Standing::follower);
+  script_.status.members[1].disk_free_bytes = 20'600;
+  EXPECT_EQ(get("/status?key=store.disks"), R"([{"id":"n2","free_bytes":20600}])");
+}
+
+TEST_F(ClusterTest, a_follower_forwards_a_request_for_the_status_of_the_leader) {
+  start(Standing::follower);
+  wire::ForwardReply reply;
+  reply.status = 200;
+  reply.body = "\"n2\"";
+  script_.replies.emplace_back(std::move(reply));
+  EXPECT_EQ(get("/status?leader&key=store.node_id"), "\"n2\"");
+}
+
 TEST_F(ClusterTest, hash_of_now_or_of_an_index) {
   start(Standing::follower);
   script_.status.comparison = {

@@ -5,6 +5,7 @@
 
 #include "api/changes/change_service.h"
 #include "api/json/json_object.h"
+#include "base/duration.h"
 
 namespace lockstep::api {
 namespace {
@@ -13,6 +14,12 @@ sql::ChangeLogState log_state_of(const ChangeService& service) {
   sql::ChangeLogState state = service.log_state.value_or(sql::ChangeLogState{});
   state.delivered = std::max(state.delivered, service.accepted_index);
   return state;
+}
+
+Duration webhook_lag(const Context& context) {
+  const auto& since = context.options.changes->waiting_since;
+  if (!since) return {};
+  return milliseconds(std::max<std::int64_t>(context.clock.wall().unix_ms - since->unix_ms, 0));
 }
 
 }  // namespace
@@ -31,6 +38,7 @@ std::string changes_json(const Context& context) {
       .number("retained_since", state.floor)
       .number("dropped_commits", state.dropped)
       .number("open_feeds", service.open_feeds)
+      .text("lag", lockstep::to_string(webhook_lag(context)))
       .text("last_error", service.last_error)
       .raw("fifo", JsonObject()
                        .boolean("has_next", service.backlog > 0)
@@ -54,12 +62,10 @@ void write_changes(MetricsText& out, const Context& context) {
             service->open_feeds);
   out.gauge("lockstep_cdc_delivered_index",
             "The webhook has accepted every commit up to this log index.", state.delivered);
-  const std::int64_t lag_ms =
-      service->waiting_since ? context.clock.wall().unix_ms - service->waiting_since->unix_ms : 0;
   out.gauge("lockstep_cdc_webhook_lag_seconds",
             "The age of the oldest commit that this leader has not delivered to the webhook; 0 if "
             "there is none, and on a follower.",
-            Duration(milliseconds(std::max<std::int64_t>(lag_ms, 0))));
+            webhook_lag(context));
   out.counter("lockstep_cdc_losses_total",
               "How often this node, as the leader, dropped changes: a commit did not fit into the "
               "change log, the full log lost undelivered commits, or a batch was given up.",

@@ -41,6 +41,7 @@ Response json_page(const Exchange& exchange, std::string json) {
 }
 
 void serve_status(Context& context, ExchangePtr exchange) {
+  if (exchange->params.of_leader && !context.leads()) return pass_on(context, std::move(exchange));
   StatusExtras extras;
   extras.version = context.options.version;
   extras.http_adv_addr = context.options.http_adv_addr;

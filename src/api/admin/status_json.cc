@@ -126,6 +126,18 @@ std::string members_json(const node::NodeStatus& status) {
   return json_array(members);
 }
 
+std::string disks_json(const node::NodeStatus& status) {
+  std::vector<std::string> disks;
+  for (const auto& peer : status.members) {
+    if (!peer.disk_free_bytes) continue;
+    disks.push_back(JsonObject()
+                        .text("id", peer.member.id.value)
+                        .number("free_bytes", *peer.disk_free_bytes)
+                        .print());
+  }
+  return json_array(disks);
+}
+
 // The database file itself is the one snapshot that a node keeps.
 std::string snapshots_json(const node::NodeStatus& status, const StatusExtras& extras) {
   std::vector<std::string> names;
@@ -225,6 +237,7 @@ std::string store_json(const node::NodeStatus& status, const StatusExtras& extra
       .number("db_applied_index", status.applied.value)
       .raw("db_conf", db_conf_json(status))
       .boolean("disk_full", status.disk_full)
+      .raw("disks", disks_json(status))
       .raw("frames_turned_away", turned_away)
       .number("fsm_index", status.applied.value)
       .number("fsm_term", status.applied_term.value)

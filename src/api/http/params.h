@@ -30,6 +30,7 @@ struct Params {
   bool keeps_random = false;  // /db/sql
   bool keeps_time = false;
   bool no_leader = false;
+  bool of_leader = false;  // GET /status?leader
   bool non_voters = false;
   bool sync = false;
   bool wait = false;  // POST /leader: until leadership has moved

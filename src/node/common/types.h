@@ -60,6 +60,8 @@ struct PeerStatus {
   std::string api_addr;  // "" until it is known
   bool reachable = false;
   std::string version = {};  // of its program; "" until it is known
+  // About how much the member can still write to its disk. Absent if it has not said so lately.
+  std::optional<std::uint64_t> disk_free_bytes = {};
 };
 // Which members answered just now, and after how long.
 using Answered = std::map<NodeId, Duration>;

@@ -44,6 +44,11 @@ std::uint32_t of_quorum(std::vector<wire::Room>& rooms, std::uint32_t wire::Room
 
 }  // namespace
 
+std::optional<std::uint64_t> writable_bytes(wire::Room room) {
+  if (room.writes_max == 0) return std::nullopt;
+  return room.writes_max * kCopiesOfPage * kFrameBytes;
+}
+
 Room::Room(env::Env env, NodeId self, const Consensus& consensus, const sql::Database& database,
            const Directory& directory)
     : env_(env),

@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "env/env.h"
@@ -25,6 +26,10 @@
 #include "wire/command.h"
 
 namespace lockstep::node {
+
+// Returns about how many bytes a node that reports `room` can still write: the free space of its
+// disk, plus the unused part of its WAL file. Returns nothing if the node cannot tell.
+std::optional<std::uint64_t> writable_bytes(wire::Room room);
 
 class Room {
  public:
