@@ -39,6 +39,12 @@ foreach(source ${sources})
     target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/src/host/discovery/dns_lookup.cc
                    ${CMAKE_SOURCE_DIR}/src/host/discovery/leader_record.cc)
   endif()
+  if(name STREQUAL "fuzz_encryption")
+    foreach(file store/encryption.cc store/encryption_keys.cc os/small_file.cc)
+      target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/src/host/${file})
+    endforeach()
+    target_link_libraries(${name} PRIVATE OpenSSL::Crypto)
+  endif()
   if(name STREQUAL "fuzz_workload")
     target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/sim/workload/workload_file.cc
                    ${CMAKE_SOURCE_DIR}/sim/workload/sql_text.cc)

@@ -33,7 +33,9 @@ Status ObjectStore::copy(const std::string& from, const std::string& to, const P
   };
   scratch.clear();
   Status copied = get(from, [&](std::string_view bytes) { return scratch.append(bytes); });
-  if (copied) copied = put_stream(to, source, options);
+  PutOptions sized = options;
+  sized.expected_bytes = scratch.size();
+  if (copied) copied = put_stream(to, source, sized);
   scratch.clear();
   return copied;
 }

@@ -59,6 +59,9 @@ struct ObjectLabel {
 struct ObjectInfo {
   std::uint64_t bytes = 0;  // As stored.
   ObjectLabel label = {};
+  // It is false if the object was not encrypted with the key that new objects get. Writing it again
+  // lets the operator retire the old key.
+  bool has_current_key = true;
 };
 
 struct PutOptions {
@@ -66,6 +69,8 @@ struct PutOptions {
   // The upload fails with Errc::exists if the key is taken. This needs no permission to read. A
   // server that does not know the condition ignores it.
   bool only_if_absent = false;
+  // An estimate of the size that is at most 5 % too low. S3 needs it for an object above 70 GiB.
+  std::uint64_t expected_bytes = 0;
 };
 
 // A key is a relative path with "/" as its separator. One job uses a store at a time.

@@ -40,6 +40,9 @@ class JsonSettings {
   // Fails if the object has any other key, because a misspelled key must not select a default.
   [[nodiscard]] Status allow_only(std::initializer_list<std::string_view> keys) const;
 
+  // Whether the key is present and not null.
+  [[nodiscard]] bool has(std::string_view key) const { return find(key) != nullptr; }
+
   // Each of these leaves `value` unchanged if the key is absent or null, or is an empty string.
   Status read(std::string_view key, std::string& value) const;
   Status read(std::string_view key, bool& value) const;

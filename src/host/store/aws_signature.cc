@@ -41,6 +41,15 @@ std::string canonical_query(const AwsRequest& request) {
   return query;
 }
 
+std::string content_md5(std::string_view body) {
+  std::array<unsigned char, 16> digest{};
+  if (EVP_Digest(body.data(), body.size(), digest.data(), nullptr, EVP_md5(), nullptr) != 1)
+    return "";
+  std::array<unsigned char, 25> text{};
+  const int length = EVP_EncodeBlock(text.data(), digest.data(), static_cast<int>(digest.size()));
+  return {text.begin(), text.begin() + length};
+}
+
 CurlHeaders signed_headers(const AwsRequest& request, const AwsKeys& keys, std::string_view region,
                            const std::string& time) {
   const std::string payload = sha256_hex(request.body);

@@ -12,7 +12,8 @@ namespace lockstep::host {
 struct AwsKeys {
   std::string id;
   std::string secret;
-  std::string session_token;  // Empty for long-term keys.
+  std::string session_token;    // Empty for long-term keys.
+  std::string expiration = {};  // YYYY-MM-DDTHH:MM:SSZ, or empty if it is not known.
 };
 
 struct AwsRequest {
@@ -26,6 +27,8 @@ struct AwsRequest {
 
 // Returns the query string in the form that is signed, without "?".
 std::string canonical_query(const AwsRequest& request);
+// Returns the value of the header Content-MD5, or "" if OpenSSL is configured without MD5.
+std::string content_md5(std::string_view body);
 // Returns all headers to send, with "authorization" last. `time` is YYYYMMDDTHHMMSSZ.
 CurlHeaders signed_headers(const AwsRequest& request, const AwsKeys& keys, std::string_view region,
                            const std::string& time);

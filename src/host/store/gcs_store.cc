@@ -62,12 +62,12 @@ class GcsStore final : public RealStore {
     };
     TRY_ASSIGN(const CurlResponse response,
                download_with_retries(*client_, make, "x-goog-generation", sink));
-    return check(response, "GET", key);
+    return check(response, "GET", key, "get");
   }
 
   Result<env::ObjectInfo> stat(const std::string& key) override {
     TRY_ASSIGN(const CurlResponse response, send("GET", object_url(key)));
-    TRY(check(response, "GET", key));
+    TRY(check(response, "GET", key, "get"));
     const std::string& json = response.body;
     return env::ObjectInfo{.bytes = std::strtoull(json_text_at(json, "/size").c_str(), nullptr, 10),
                            .label = {.id = json_text_at(json, "/metadata/rqlite-auto-backup-id"),
@@ -84,7 +84,7 @@ class GcsStore final : public RealStore {
     do {
       TRY_ASSIGN(const CurlResponse page,
                  send("GET", token.empty() ? url : url + "&pageToken=" + percent_encode(token)));
-      TRY(check(page, "GET", prefix));
+      TRY(check(page, "GET", prefix, "list"));
       boost::system::error_code error;
       const boost::json::value json = boost::json::parse(page.body, error);
       if (!json.is_object())
@@ -104,7 +104,7 @@ class GcsStore final : public RealStore {
 
   Status remove(const std::string& key) override {
     TRY_ASSIGN(const CurlResponse response, send("DELETE", object_url(key)));
-    return response.status == 404 ? Status{} : check(response, "DELETE", key);
+    return response.status == 404 ? Status{} : check(response, "DELETE", key, "delete");
   }
 
   void cancel() override { client_->cancel(); }
@@ -136,20 +136,25 @@ class GcsStore final : public RealStore {
     return send_with_retries(*client_, [&] { return authorize(method, url, headers, body); });
   }
 
-  Status check(const CurlResponse& response, std::string_view method, const std::string& key) {
+  Status check(
+      const CurlResponse& response, std::string_view method, const std::string& key,
+      std::string_view permission = "create, and storage.objects.delete to replace an object") {
     if (response.ok()) return {};
     if (response.status == 401) token_.forget();
     const std::string reason =
         percent_encode(json_text_at(response.body, "/error/errors/0/reason").substr(0, 64));
-    const bool is_denied = response.status == 401 || response.status == 403;
+    std::string advice;
+    if (response.status == 401) advice = "; check the key of the service account";
+    if (response.status == 403)
+      advice =
+          fmt::format("; the service account needs the permission storage.objects.{}", permission);
     Errc kind = Errc::io;
     if (response.status == 403) kind = Errc::refused;
-    if (response.status == 404) kind = Errc::not_found;
+    if (response.status == 404 && !response.body.contains("bucket does not exist"))
+      kind = Errc::not_found;
     if (response.status == 412) kind = Errc::exists;
-    return fail(
-        kind, fmt::format("{} {} returned status {}{}{}{}", method, describe(key), response.status,
-                          reason.empty() ? "" : " ", reason,
-                          is_denied ? "; check the permissions of the service account" : ""));
+    return fail(kind, fmt::format("{} {} returned status {}{}{}{}", method, describe(key),
+                                  response.status, reason.empty() ? "" : " ", reason, advice));
   }
 
   Status put_whole(const std::string& key, const std::string& url, const std::string& resource,

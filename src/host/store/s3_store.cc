@@ -19,29 +19,42 @@ namespace {
 
 constexpr const char* kS3IdHeader = "x-amz-meta-x-rqlite-auto-backup-id";
 constexpr const char* kS3ClusterHeader = "x-amz-meta-lockstep-cluster";
-// S3 allows 10,000 parts. Their size doubles after this many, which reaches 496 GiB.
-constexpr unsigned kPartsOfOneSize = 2'000;
 constexpr unsigned kS3PartsMax = 10'000;
 
 struct S3Config {
   Endpoint endpoint;  // Includes the bucket, in the host or in the path.
   std::string region;
   std::string name;  // Of the bucket, for describe().
-  AwsKeys keys;      // Empty if find_aws_keys() is to be used.
+  AwsKeys keys;      // Empty if the keys of the host are to be used.
 };
 
 // A server may be silent for minutes while it joins the parts of a large object.
 constexpr Duration kCompletionStallTimeout = std::chrono::minutes(15);
 
+// All parts but the last have one size, because Cloudflare R2 requires it.
+std::size_t s3_part_bytes(std::uint64_t expected_bytes) {
+  constexpr std::uint64_t kPartsPlanned = 9'000;
+  return std::max<std::size_t>(kUploadPartBytes, ((expected_bytes / kPartsPlanned >> 20U) + 1)
+                                                     << 20U);
+}
+
+std::string_view s3_permission_for(const AwsRequest& request) {
+  if (request.query.contains("list-type")) return "s3:ListBucket";
+  if (request.method == "DELETE") return "s3:DeleteObject";
+  return request.method == "GET" || request.method == "HEAD" ? "s3:GetObject" : "s3:PutObject";
+}
+
 class S3Store final : public RealStore {
  public:
   S3Store(S3Config config, std::unique_ptr<CurlClient> client)
-      : config_(std::move(config)), client_(std::move(client)), keys_(config_.keys) {}
+      : config_(std::move(config)),
+        client_(std::move(client)),
+        credentials_(config_.keys, config_.region) {}
 
   Status put_stream(const std::string& key, const env::ObjectSource& source,
                     const env::PutOptions& options) override {
     PartReader parts(source);
-    TRY_ASSIGN(const std::string_view first, parts.next(kUploadPartBytes));
+    TRY_ASSIGN(const std::string_view first, parts.next(s3_part_bytes(options.expected_bytes)));
     AwsRequest request = request_for(parts.is_last() ? "PUT" : "POST", key);
     const auto& [id, cluster] = options.label;
     if (!id.empty()) request.headers.emplace_back(kS3IdHeader, id);
@@ -68,36 +81,32 @@ class S3Store final : public RealStore {
       return sign(request);
     };
     TRY_ASSIGN(const CurlResponse response, download_with_retries(*client_, make, "etag", sink));
-    return check(response, "GET", key);
+    const Status checked = check(response, request, key);
+    return checked ? checked : explain_failed_read(key, checked.error());
   }
 
   Result<env::ObjectInfo> stat(const std::string& key) override {
-    TRY_ASSIGN(const CurlResponse head, call(request_for("HEAD", key), key));
+    const auto response = call(request_for("HEAD", key), key);
+    if (!response) return explain_failed_read(key, response.error());
+    const CurlResponse& head = *response;
     const std::string length(head.header("content-length"));
     return env::ObjectInfo{.bytes = std::strtoull(length.c_str(), nullptr, 10),
                            .label = {.id = std::string(head.header(kS3IdHeader)),
                                      .cluster = std::string(head.header(kS3ClusterHeader))}};
   }
 
+  // AWS keeps a leading slash in a key. MinIO drops it, and lists the object only without it.
   Status list(const std::string& prefix, const std::string& after,
               const env::KeyVisitor& visit) override {
-    AwsRequest request = request_for("GET", "");
-    request.query = {{"list-type", "2"}, {"prefix", prefix}};
-    if (!after.empty()) request.query["start-after"] = after;
-    ListingOrder order(after);
-    while (true) {
-      TRY_ASSIGN(const CurlResponse page, call(request, prefix));
-      if (!page.body.contains("</ListBucketResult>")) return malformed(prefix);
-      for (const std::string_view entry : xml_elements(page.body, "Contents")) {
-        const std::string key = xml_text(entry, "Key");
-        TRY_ASSIGN(const bool is_wanted, order.admits(key));
-        if (is_wanted && !visit(key)) return {};
-      }
-      if (xml_text(page.body, "IsTruncated") != "true") return {};
-      const std::string token = xml_text(page.body, "NextContinuationToken");
-      if (token.empty() || std::exchange(request.query["continuation-token"], token) == token)
-        return malformed(prefix);
-    }
+    const auto unslashed = [](const std::string& key) {
+      return key.substr(std::min(key.size(), key.find_first_not_of('/')));
+    };
+    const std::string bare = unslashed(prefix);
+    const std::string slashes = prefix.substr(0, prefix.size() - bare.size());
+    if (!slashes.empty() && !drops_slashes_) TRY(detect_dropped_slashes(slashes, bare));
+    if (slashes.empty() || drops_slashes_ != true) return list_as_named(prefix, after, visit);
+    return list_as_named(bare, unslashed(after),
+                         [&](std::string_view key) { return visit(slashes + std::string(key)); });
   }
 
   Status remove(const std::string& key) override {
@@ -121,40 +130,110 @@ class S3Store final : public RealStore {
             .body = {}};
   }
 
-  Result<CurlRequest> sign(const AwsRequest& request) {
-    const auto now = std::chrono::steady_clock::now();
-    if (config_.keys.id.empty() && now >= renew_keys_at_ && !client_->cancelled()) {
-      TRY_ASSIGN(keys_, find_aws_keys(*client_, config_.region));
-      renew_keys_at_ = now + std::chrono::minutes(4);
+  Status list_as_named(const std::string& prefix, const std::string& after,
+                       const env::KeyVisitor& visit) {
+    AwsRequest request = request_for("GET", "");
+    request.query = {{"list-type", "2"}, {"prefix", prefix}};
+    if (!after.empty()) request.query["start-after"] = after;
+    ListingOrder order(after);
+    while (true) {
+      TRY_ASSIGN(const CurlResponse page, call(request, prefix));
+      if (!page.body.contains("</ListBucketResult>")) return malformed(prefix);
+      for (const std::string_view entry : xml_elements(page.body, "Contents")) {
+        const std::string key = xml_text(entry, "Key");
+        TRY_ASSIGN(const bool is_wanted, order.admits(key));
+        if (is_wanted && !visit(key)) return {};
+      }
+      if (xml_text(page.body, "IsTruncated") != "true") return {};
+      const std::string token = xml_text(page.body, "NextContinuationToken");
+      if (token.empty() || std::exchange(request.query["continuation-token"], token) == token)
+        return malformed(prefix);
     }
+  }
+
+  Result<std::optional<std::string>> first_key(const std::string& prefix) {
+    std::optional<std::string> first;
+    TRY(list_as_named(prefix, "", [&](std::string_view key) {
+      first = key;
+      return false;
+    }));
+    return first;
+  }
+
+  // The question stays open while the prefix has no object in either form.
+  Status detect_dropped_slashes(const std::string& slashes, const std::string& bare) {
+    TRY_ASSIGN(const auto kept, first_key(slashes + bare));
+    if (kept && kept->starts_with('/')) {
+      drops_slashes_ = false;
+      return {};
+    }
+    const auto dropped = first_key(bare);
+    if (!dropped && dropped.error().code != Errc::refused) return std::unexpected(dropped.error());
+    if (!dropped || !*dropped) return {};
+    const auto head = call(request_for("HEAD", slashes + **dropped), **dropped);
+    if (!head && head.error().code != Errc::not_found) return std::unexpected(head.error());
+    if (head) drops_slashes_ = true;
+    return {};
+  }
+
+  // S3 denies access to an absent object unless the credentials may list the whole bucket. They may
+  // still be allowed to list the object's own name.
+  std::unexpected<Error> explain_failed_read(const std::string& key, Error error) {
+    if (error.code != Errc::refused) return std::unexpected(std::move(error));
+    bool exists = false;
+    const Status listed = list(key, "", [&](std::string_view first) {
+      exists = first == key;
+      return false;
+    });
+    if (!listed && listed.error().code != Errc::refused) return std::unexpected(listed.error());
+    if (listed && !exists) return fail(Errc::not_found, describe(key) + " does not exist");
+    if (!listed)
+      error.text +=
+          ", or the object does not exist, which S3 tells only credentials with s3:ListBucket";
+    return std::unexpected(std::move(error));
+  }
+
+  Result<CurlRequest> sign(const AwsRequest& request) {
+    TRY(credentials_.refresh(*client_));
     CurlRequest http;
     http.method = request.method;
     http.url = config_.endpoint.scheme + "://" + request.host + request.path;
     if (!request.query.empty()) http.url += "?" + canonical_query(request);
-    http.headers = signed_headers(request, keys_, config_.region, utc_now("%Y%m%dT%H%M%SZ"));
+    http.headers =
+        signed_headers(request, credentials_.keys(), config_.region, utc_now("%Y%m%dT%H%M%SZ"));
     http.body = request.body;
     http.timeout = {};
     http.max_body_bytes = kUploadPartBytes;
     return http;
   }
 
-  // Only the error's code is quoted, because its message may repeat the key ID or the token.
-  [[nodiscard]] Status check(const CurlResponse& response, std::string_view method,
-                             const std::string& key) const {
+  Status check(const CurlResponse& response, const AwsRequest& request, const std::string& key) {
     if (response.ok()) return {};
-    const std::string code = percent_encode(xml_text(response.body, "Code").substr(0, 64));
+    const std::string code = xml_text(response.body, "Code");
     const std::string region = percent_encode(response.header("x-amz-bucket-region"));
-    std::string advice;
-    if (!region.empty() && region != config_.region)
-      advice = fmt::format("; set \"sub.region\" to {}", region);
-    else if (response.status == 401 || response.status == 403)
-      advice = "; check the credentials and their permissions";
     Errc kind = Errc::io;
-    if (response.status == 404 && (code.empty() || code == "NoSuchKey")) kind = Errc::not_found;
-    if (response.status == 403 && (code.empty() || code == "AccessDenied")) kind = Errc::refused;
-    if (response.status == 412) kind = Errc::exists;
-    return fail(kind, fmt::format("{} {} returned status {}{}{}{}", method, describe(key),
-                                  response.status, code.empty() ? "" : " ", code, advice));
+    std::string advice;
+    if (!region.empty() && region != config_.region) {
+      advice = fmt::format("; set \"sub.region\" to {}", region);
+    } else if (code == "RequestTimeTooSkewed") {
+      advice = "; correct the clock of this machine";
+    } else if (response.status == 403 && (code.empty() || code == "AccessDenied")) {
+      kind = Errc::refused;
+      advice = fmt::format("; the credentials lack the permission {}", s3_permission_for(request));
+    } else if (response.status == 401 || response.status == 403 || code.ends_with("Token")) {
+      credentials_.mark_rejected();
+      advice = "; check the credentials";
+    } else if (response.status == 404 && (code.empty() || code == "NoSuchKey")) {
+      kind = Errc::not_found;
+    } else if (response.status == 412) {
+      kind = Errc::exists;
+    }
+    const AwsKeys& keys = credentials_.keys();
+    return fail(
+        kind,
+        fmt::format("{} {} returned status {}{}{}", request.method, describe(key), response.status,
+                    aws_error_text(response.body, {keys.id, keys.secret, keys.session_token}),
+                    advice));
   }
 
   [[nodiscard]] std::unexpected<Error> malformed(const std::string& key) const {
@@ -163,31 +242,37 @@ class S3Store final : public RealStore {
                                       describe(key)));
   }
 
-  Result<CurlResponse> call(const AwsRequest& request, const std::string& key,
+  Result<CurlResponse> call(AwsRequest request, const std::string& key,
                             std::optional<Duration> stall_timeout = {}) {
+    // A bucket with Object Lock refuses an upload without a checksum.
+    if (request.method == "PUT")
+      if (std::string md5 = content_md5(request.body); !md5.empty())
+        request.headers.emplace_back("content-md5", std::move(md5));
     const auto make = [&] {
       Result<CurlRequest> http = sign(request);
       if (http && stall_timeout) http->stall_timeout = *stall_timeout;
       return http;
     };
     TRY_ASSIGN(CurlResponse response, send_with_retries(*client_, make));
-    TRY(check(response, request.method, key));
+    TRY(check(response, request, key));
     return response;
   }
 
   Status put_parts(const std::string& key, const std::string& upload, std::string_view part,
                    PartReader& parts, bool only_if_absent) {
+    const std::size_t part_bytes = part.size();
     std::string list = "<CompleteMultipartUpload>";
     for (unsigned number = 1; !part.empty(); ++number) {
       if (number > kS3PartsMax)
-        return fail(Errc::invalid, describe(key) + " would be larger than 496 GiB");
+        return fail(Errc::invalid, fmt::format("{} would need more than {} parts of {} MiB",
+                                               describe(key), kS3PartsMax, part_bytes >> 20U));
       AwsRequest request = request_for("PUT", key);
       request.query = {{"partNumber", std::to_string(number)}, {"uploadId", upload}};
       request.body = part;
       TRY_ASSIGN(const CurlResponse stored, call(request, key));
       list += fmt::format("<Part><PartNumber>{}</PartNumber><ETag>{}</ETag></Part>", number,
                           stored.header("etag"));
-      TRY_ASSIGN(part, parts.next(kUploadPartBytes << (number / kPartsOfOneSize)));
+      TRY_ASSIGN(part, parts.next(part_bytes));
     }
     list += "</CompleteMultipartUpload>";
     AwsRequest request = request_for("POST", key);
@@ -213,8 +298,8 @@ class S3Store final : public RealStore {
 
   const S3Config config_;
   const std::unique_ptr<CurlClient> client_;
-  AwsKeys keys_;
-  std::chrono::steady_clock::time_point renew_keys_at_;
+  AwsCredentials credentials_;
+  std::optional<bool> drops_slashes_;
 };
 
 Status read_s3_endpoint(const JsonSettings& sub, const std::string& bucket, S3Config& config) {

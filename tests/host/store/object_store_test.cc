@@ -1,6 +1,4 @@
 // Listing, removal and part boundaries. ci/e2e/backup tests uploads and downloads with real nodes.
-#include "host/store/store_config.h"
-
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 #include <openssl/evp.h>
@@ -14,6 +12,7 @@
 #include "api/json/json_object.h"
 #include "host/config/json_settings.h"
 #include "host/store/remote_requests.h"
+#include "host/store/store_config.h"
 #include "tests/host/support/world.h"
 #include "tests/small_server.h"
 
@@ -73,6 +72,36 @@ TEST(FileStore, failed_upload_keeps_the_old_object_and_its_id) {
   EXPECT_EQ(store->stat("n").error().code, Errc::not_found);
 }
 
+TEST(FileStore, listing_is_in_byte_order_and_starts_after_a_key) {
+  const TemporaryFolder folder;
+  const auto store =
+      store_of("file", api::JsonObject().text("dir", folder.path()).text("name", "n"));
+  for (const char* key : {"a/2", "a/1", "a-b", "a0", "b/c/d"}) ASSERT_TRUE(store->put(key, ""));
+  EXPECT_EQ(listing(*store, ""), "a-b a/1 a/2 a0 b/c/d ");
+  EXPECT_EQ(listing(*store, "", "a/1"), "a/2 a0 b/c/d ");
+  EXPECT_EQ(listing(*store, "a", "a/~"), "a0 ");
+}
+
+TEST(FileStore, label_belongs_to_one_file_and_not_to_its_replacement) {
+  const TemporaryFolder folder;
+  const auto store =
+      store_of("file", api::JsonObject().text("dir", folder.path()).text("name", "n"));
+  const auto put = [&](const std::string& key, const env::PutOptions& options) {
+    std::string_view bytes = "bytes";
+    return store->put_stream(key, [&] { return std::exchange(bytes, {}); }, options);
+  };
+  ASSERT_TRUE(put("shop", {.label = {"1", "first"}}));
+  ASSERT_TRUE(put("blog", {.label = {"2", "second"}}));
+  EXPECT_EQ(put("shop", {.label = {"3", "third"}, .only_if_absent = true}).error().code,
+            Errc::exists);
+  EXPECT_EQ(store->stat("shop")->label, (env::ObjectLabel{"1", "first"}));
+  EXPECT_EQ(store->stat("blog")->label, (env::ObjectLabel{"2", "second"}));
+  std::ofstream(folder.path() + "/blog") << "copied by hand";
+  EXPECT_EQ(store->stat("blog")->label, env::ObjectLabel{});
+  std::ofstream(folder.path() + "/METADATA.json") << R"({"id":"7","name":"/elsewhere/shop"})";
+  EXPECT_EQ(store->stat("shop")->label, (env::ObjectLabel{"7", ""}));
+}
+
 TEST(PartReader, full_last_part_is_known_to_be_last) {
   std::string_view all = "abcdef";
   const env::ObjectSource source = [&] { return std::exchange(all, {}); };
@@ -100,6 +129,72 @@ TEST(S3Store, follows_the_pages_of_a_listing) {
   EXPECT_EQ(listing(*store, "p/"), "p/& p/2 ");
   EXPECT_TRUE(store->remove("p/3"));
   EXPECT_EQ(server.asked().back().line(), "DELETE /b/p/3 HTTP/1.1");
+}
+
+std::unique_ptr<RealStore> s3_store_of(SmallServer& server) {
+  api::JsonObject sub;
+  sub.text("endpoint", url_of(server)).text("bucket", "b").text("path", "p");
+  return store_of("s3", sub.text("access_key_id", "AKIA1").text("secret_access_key", "hush"));
+}
+
+std::string s3_page(const std::string& key) {
+  return SmallServer::answer(
+      200, fmt::format("<ListBucketResult>{}</ListBucketResult>",
+                       key.empty() ? "" : "<Contents><Key>" + key + "</Key></Contents>"));
+}
+
+TEST(S3Store, lists_a_path_with_a_leading_slash_whether_or_not_the_server_drops_it) {
+  for (const bool drops : {true, false}) {
+    // A server that keeps the slash has an unrelated object without it.
+    SmallServer server([drops](auto& asked) {
+      if (asked.line().starts_with("HEAD")) return SmallServer::answer(drops ? 200 : 404, "");
+      return s3_page(asked.line().contains("prefix=p%2F") ? "p/1" : "");
+    });
+    EXPECT_EQ(listing(*s3_store_of(server), "/p/"), drops ? "/p/1 " : "");
+  }
+}
+
+TEST(S3Store, denied_read_names_the_missing_permission) {
+  const auto stat_with = [](const std::string& listed) {
+    SmallServer server([listed](auto& asked) {
+      return asked.line().starts_with("HEAD") ? SmallServer::answer(403, "") : listed;
+    });
+    return s3_store_of(server)->stat("p").error();
+  };
+  EXPECT_EQ(stat_with(s3_page("p.old")).code, Errc::not_found);
+  const Error unreadable = stat_with(s3_page("p"));
+  EXPECT_EQ(unreadable.code, Errc::refused);
+  EXPECT_TRUE(unreadable.text.ends_with("s3:GetObject")) << unreadable.text;
+  const Error unknown = stat_with(SmallServer::answer(403, "<Code>AccessDenied</Code>"));
+  EXPECT_EQ(unknown.code, Errc::refused);
+  EXPECT_TRUE(unknown.text.ends_with("s3:ListBucket")) << unknown.text;
+  EXPECT_EQ(stat_with(SmallServer::answer(403, "<Code>InvalidAccessKeyId</Code>")).code, Errc::io);
+}
+
+TEST(S3Store, upload_has_a_checksum_and_its_error_explains_without_secrets) {
+  SmallServer server([](auto&) {
+    return SmallServer::answer(
+        403, "<Code>RequestTimeTooSkewed</Code><Message>AKIA1 is late\x1b</Message>");
+  });
+  const std::string error = s3_store_of(server)->put("p", "abc").error().text;
+  EXPECT_TRUE(error.ends_with(
+      "403 RequestTimeTooSkewed (... is late%1B); correct the clock of this machine"))
+      << error;
+  EXPECT_TRUE(server.asked().back().head.contains("content-md5: kAFQmDzST7DWlj99KOF/cg=="));
+}
+
+TEST(S3Store, parts_of_a_very_large_object_are_larger_and_equal) {
+  SmallServer server([](auto&) {
+    return SmallServer::answer(200, "<UploadId>u</UploadId>CompleteMultipartUploadResult");
+  });
+  const std::string bytes(std::size_t{25} << 20U, 'x');
+  std::string_view rest = bytes;
+  ASSERT_TRUE(s3_store_of(server)->put_stream("p", [&] { return std::exchange(rest, {}); },
+                                              {.expected_bytes = std::uint64_t{100} << 30U}));
+  std::vector<std::size_t> mebibytes;
+  for (const auto& asked : server.asked())
+    if (asked.line().starts_with("PUT")) mebibytes.push_back(asked.body.size() >> 20U);
+  EXPECT_EQ(mebibytes, (std::vector<std::size_t>{12, 12, 1}));
 }
 
 std::string new_rsa_key() {
