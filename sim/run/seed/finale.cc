@@ -114,6 +114,22 @@ std::string first_difference(const Tables& a, const Tables& b) {
   return "equal";
 }
 
+// The webhook and the change feeds still read after the clients have stopped. They can fill a short
+// read queue (pending_reads_max may be 2), for example while a WAL drain holds them. The node then
+// rightly refuses other reads, but not for longer than kAnswerBound.
+std::optional<api::Response> dump_when_admitted(World& world, std::size_t machine,
+                                                const char* sql) {
+  const TimePoint end = world.now() + kAnswerBound;
+  while (true) {
+    // A job may pause for a tenth of a second at each page, and long rows have hundreds.
+    auto response = world.ask(machine, dump_request(sql, check::Level::none), kConvergeBound);
+    const bool is_queue_full = response && response->status == 503 &&
+                               response->body.contains("too many reads are waiting");
+    if (!is_queue_full || world.now() >= end || world.violations().any()) return response;
+    world.run_for(milliseconds(100));
+  }
+}
+
 // The tables of every machine that is left, read at none.
 struct Dumps {
   std::vector<std::pair<std::string, Tables>> by_name;
@@ -246,8 +262,7 @@ std::optional<Tables> read_tables(World& world, std::size_t machine) {
       {"SELECT id, tag FROM queued ORDER BY id", &tables.queued},
   }};
   for (const auto& [sql, body] : wanted) {
-    // A job may pause for a tenth of a second at each page, and long rows have hundreds.
-    auto response = world.ask(machine, dump_request(sql, check::Level::none), kConvergeBound);
+    auto response = dump_when_admitted(world, machine, sql);
     if (!response || response->status != 200) return std::nullopt;
     *body = std::move(response->body);
   }
