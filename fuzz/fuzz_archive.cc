@@ -13,7 +13,7 @@
 
 #include "base/check.h"
 #include "base/codec.h"
-#include "node/archive/restore.h"
+#include "node/recovery/restore.h"
 
 namespace lockstep {
 namespace {

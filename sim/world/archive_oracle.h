@@ -11,8 +11,8 @@
 
 #include "base/rng.h"
 #include "node/archive/catalog.h"
-#include "node/archive/restore.h"
 #include "node/node.h"
+#include "node/recovery/restore.h"
 #include "sim/judges/violation.h"
 
 namespace lockstep::sim {

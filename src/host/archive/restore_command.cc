@@ -1,45 +1,29 @@
 #include "host/archive/restore_command.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <unistd.h>
+#include <fmt/ranges.h>
 
-#include <algorithm>
-#include <cerrno>
 #include <cstdio>
-#include <cstring>
-#include <filesystem>
 #include <string>
-#include <tuple>
-#include <utility>
 #include <vector>
 
-#include "api/text/go_time.h"
 #include "api/text/user_text.h"
 #include "base/hash.h"
-#include "host/archive/archive_config.h"
-#include "host/archive/restore_options.h"
-#include "host/disk/posix_disk.h"
-#include "node/archive/restore.h"
+#include "host/archive/scratch_folder.h"
+#include "host/archive/verify_command.h"
+#include "host/extensions/extension_loader.h"
 
 namespace lockstep::host {
 namespace {
 
-using Histories = std::vector<node::ArchiveHistory>;
-
-std::string instant_text(WallTime time) {
-  return api::format_rfc3339(time.unix_ms / 1000,
-                             static_cast<std::uint32_t>(time.unix_ms % 1000) * 1'000'000);
-}
-
-std::string listing(const Histories& histories) {
+std::string listing_text(const std::vector<node::ArchiveHistory>& histories) {
   std::string text;
   for (const node::ArchiveHistory& history : histories) {
     text += fmt::format("history {}\n", history.name);
     const auto ranges = history.ranges();
     for (const node::RestorableRange& range : ranges) {
-      text += fmt::format("  {} to {}, index {} to {}\n", instant_text(range.from),
-                          instant_text(range.until), range.first.value, range.last.value);
+      text += fmt::format("  {} to {}, index {} to {}\n", node::time_text(range.from),
+                          node::time_text(range.until), range.first.value, range.last.value);
       if (range.last < node::state_index(*history.tail()))
         text += fmt::format("  gap: entry {} is missing\n", range.last.next().value);
     }
@@ -51,117 +35,118 @@ std::string listing(const Histories& histories) {
   return text;
 }
 
-bool can_restore(const node::ArchiveHistory& history, const node::RestorePoint& point) {
-  return std::ranges::any_of(history.ranges(), [&point](const node::RestorableRange& range) {
-    return point.index ? range.first <= *point.index && *point.index <= range.last
-                       : range.from <= *point.time && *point.time <= range.until;
-  });
+void print_event_row(std::string_view time, std::string_view index, std::string_view before,
+                     std::string_view size, std::string_view changes) {
+  const std::string line =
+      fmt::format("  {:<24} {:>9} {:>9} {:>9}  {}\n", time, index, before, size, changes);
+  // A closed pipe is not an error worth reporting.
+  std::fputs(line.c_str(), stdout);
+  std::fflush(stdout);
 }
 
-// Never guesses between histories. For --latest, it also sets the point.
-Result<const node::ArchiveHistory*> choose_history(const Histories& histories,
-                                                   RestoreOptions& options) {
-  const node::ArchiveHistory& newest = histories.back();
-  if (!std::ranges::all_of(histories,
-                           [&](auto& each) { return each.cluster() == newest.cluster(); }))
-    return fail(Errc::refused, "the archive holds several clusters: choose one with --history");
-  if (options.latest && newest.tail() != nullptr)
-    options.point.index = node::state_index(*newest.tail());
-  if (options.latest && !(options.point.index && can_restore(newest, options.point)))
-    return fail(Errc::not_found,
-                "the end of the newest history cannot be restored: choose an "
-                "earlier point with --to-time or --to-index");
-  std::vector<const node::ArchiveHistory*> found;
-  for (const node::ArchiveHistory& history : histories) {
-    if (options.latest ? history.newest_time() >= newest.ranges().front().from
-                       : can_restore(history, options.point))
-      found.push_back(&history);
-  }
-  if (found.size() == 1) return found.front();
-  if (found.size() > 1)
-    return fail(Errc::refused, "several histories hold that point: choose one with --history");
-  if (options.point.time && *options.point.time > newest.newest_time())
-    return fail(Errc::not_found,
-                "the archive ends before that time: use --latest for its last transaction");
-  return fail(Errc::not_found, "that point is not in the archive: choose one that is listed");
+void print_event(const node::ArchiveEvent& event) {
+  const std::uint64_t kib = event.bytes >> 10U;
+  print_event_row(
+      node::time_text(event.time), to_string(event.index), to_string(event.before),
+      kib < 10'240 ? fmt::format("{} KiB", kib) : fmt::format("{} MiB", kib >> 10U),
+      api::escape_controls(fmt::format("{}{}", fmt::join(event.changes, "; "),
+                                       event.is_time_exact ? "" : " (perhaps earlier)")));
 }
 
-// SQLite would apply a journal or WAL that it finds beside the new file.
-Status check_output_is_new(const std::string& output) {
-  for (const char* suffix : {"", "-wal", "-journal"}) {
-    std::error_code ignored;
-    if (std::filesystem::exists(std::filesystem::symlink_status(output + suffix, ignored)))
-      return fail(Errc::exists, output + suffix + " exists: remove it, or choose another name");
+Status print_events(OpenArchive& archive, const node::ArchiveListing& listing,
+                    const node::EventQuery& query) {
+  TRY_ASSIGN(const auto scratch, ScratchFolder::create(""));
+  TRY_ASSIGN(const auto file, scratch->disk().open("events", env::OpenMode::create));
+  file->stay_in_memory();
+  const node::ArchiveHistory* headed = nullptr;
+  bool is_complete = true;
+  for (const node::ArchiveHistory& history : listing.histories()) {
+    if (query.since && history.newest_time() < *query.since) continue;
+    const auto print = [&](const node::ArchiveEvent& event) {
+      archive.progress().clear();
+      if (std::exchange(headed, &history) != &history) {
+        std::printf("history %s\n", history.name.c_str());
+        print_event_row("TIME", "INDEX", "BEFORE", "SIZE", "CHANGES");
+      }
+      print_event(event);
+    };
+    TRY_ASSIGN(const auto skipped,
+               node::list_events(archive.source(), history, query, *file, print));
+    archive.progress().clear();
+    for (const std::string& stretch : skipped) print_restore_message(stretch);
+    is_complete = is_complete && skipped.empty();
   }
+  std::puts(headed == nullptr
+                ? "found no schema change, load or large transaction"
+                : "For the database just before an event, give its BEFORE to --to-index.");
+  return is_complete ? Status{} : fail(Errc::corrupt, "the list of events is incomplete");
+}
+
+// Sets `details` if the list of restorable points helps to understand the error.
+Status use_archive(OpenArchive& archive, const RestoreOptions& options, std::string& details) {
+  if (options.verify) return verify_archive(archive, options);
+  TRY_ASSIGN(auto listing, node::ArchiveListing::read(archive.source(), options.history));
+  archive.progress().clear();
+  if (options.events) return print_events(archive, listing, options.query);
+  if (options.list) {
+    std::fputs(listing_text(listing.histories()).c_str(), stdout);
+    return {};
+  }
+  const auto restored = restore_to_file(archive, listing, options, options.output);
+  if (!restored) {
+    if (restored.error().code == Errc::refused || restored.error().code == Errc::corrupt)
+      details = listing_text(listing.histories());
+    return std::unexpected(restored.error());
+  }
+  const node::RestoredDatabase& database = restored->database;
+  fmt::print("restored {} to index {} ({}): {} pages, verified hash {}\n",
+             api::escape_controls(options.output), database.index.value,
+             node::time_text(database.time), database.state.pages, hex_of(database.state.hash()));
   return {};
 }
 
-Result<node::RestoredDatabase> write_output(const node::ArchiveHistory& history,
-                                            const RestoreOptions& options, ArchiveStore& store) {
-  TRY(check_output_is_new(options.output));
-  const std::filesystem::path path(options.output);
-  const std::string folder = path.has_parent_path() ? path.parent_path() : ".";
-  const int directory = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (directory < 0)
-    return fail(Errc::io, fmt::format("cannot open {}: {}", folder, std::strerror(errno)));
-  PosixDisk disk(folder, directory, -1);
-  const std::string partial = fmt::format("restore-{}.part", ::getpid());
-  auto restored = [&]() -> Result<node::RestoredDatabase> {
-    TRY_ASSIGN(const auto file, disk.open(partial, env::OpenMode::create));
-    TRY(file->truncate(0));
-    const auto read = [&store](const std::string& name) { return store.get(name); };
-    TRY_ASSIGN(const auto database, node::restore_archive(history, options.point, read, *file));
-    TRY(file->sync());
-    TRY(check_output_is_new(options.output));
-    if (::renameat(directory, partial.c_str(), AT_FDCWD, options.output.c_str()) != 0)
-      return fail(Errc::io,
-                  fmt::format("cannot create {}: {}", options.output, std::strerror(errno)));
-    TRY(disk.sync_dir());
-    return database;
-  }();
-  if (!restored) std::ignore = disk.remove(partial);
-  return restored;
+Status use_backup(BackupSource& backup, const RestoreOptions& options) {
+  if (options.verify) return verify_backup(backup, options);
+  FetchedBackup fetched;
+  TRY(write_new_file(options.output, [&](env::File& file) -> Status {
+    ProgressLine progress;
+    TRY_ASSIGN(fetched, backup.fetch(file, progress));
+    return {};
+  }));
+  fmt::print("restored {} from the backup {}: {} bytes\n", api::escape_controls(options.output),
+             api::escape_controls(fetched.name), fetched.bytes);
+  return {};
 }
 
 int report_restore_failure(const Error& error, int code, const std::string& details = "") {
-  std::fprintf(stderr, "lockstep restore: %s\n%s", api::escape_controls(error.text).c_str(),
-               details.c_str());
+  print_restore_message(error.text);
+  std::fputs(details.c_str(), stderr);
   return code;
 }
 
 }  // namespace
 
 int run_restore(std::span<const std::string_view> arguments) {
-  auto options = parse_restore_options(arguments);
+  const auto options = parse_restore_options(arguments);
   if (!options) return report_restore_failure(options.error(), 2);
   if (options->help) {
     fmt::print("{}", restore_usage());
     return 0;
   }
-  auto config = read_archive_config(options->archive, StoreAccess::read, 1);
-  if (!config) return report_restore_failure(config.error(), 2);
-  ArchiveStore& store = config->stores.front();
-  const auto names = store.list(options->history);
-  if (!names) return report_restore_failure(names.error(), 1);
-  const Histories histories = node::read_catalog(*names);
-  if (histories.empty()) {
-    const std::string which =
-        options->history.empty() ? "" : " that begins with " + options->history;
-    return report_restore_failure(
-        {Errc::not_found, fmt::format("found no history{} in {}", which, store.describe())}, 1);
+  if (const Status loaded = load_extensions(options->extensions_path); !loaded)
+    return report_restore_failure(loaded.error(), 2);
+  if (!options->backup.empty()) {
+    auto backup = BackupSource::open(options->backup);
+    if (!backup) return report_restore_failure(backup.error(), 2);
+    const Status done = use_backup(*backup, *options);
+    return done ? 0 : report_restore_failure(done.error(), 1);
   }
-  if (options->list) {
-    fmt::print("{}", listing(histories));
-    return 0;
-  }
-  const auto history = choose_history(histories, *options);
-  if (!history) return report_restore_failure(history.error(), 1, listing(histories));
-  const auto restored = write_output(**history, *options, store);
-  if (!restored) return report_restore_failure(restored.error(), 1);
-  fmt::print("restored {} to index {} ({}): {} pages, verified hash {}\n",
-             api::escape_controls(options->output), restored->index.value,
-             instant_text(restored->time), restored->state.pages, hex_of(restored->state.hash()));
-  return 0;
+  const auto archive = OpenArchive::open(options->archive);
+  if (!archive) return report_restore_failure(archive.error(), 2);
+  std::string details;
+  const Status done = use_archive(**archive, *options, details);
+  (*archive)->progress().clear();
+  return done ? 0 : report_restore_failure(done.error(), 1, details);
 }
 
 }  // namespace lockstep::host

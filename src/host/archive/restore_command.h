@@ -1,4 +1,5 @@
-// `lockstep restore`: lists an archive, or rebuilds a SQLite file from it.
+// `lockstep restore`: examines or verifies an archive or a backup, or rebuilds a SQLite file from
+// it.
 #pragma once
 
 #include <span>

@@ -1,22 +1,29 @@
 // The command line of `lockstep restore`.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include "base/result.h"
-#include "node/archive/restore.h"
+#include "node/recovery/events.h"
 
 namespace lockstep::host {
 
 struct RestoreOptions {
   std::string archive;
   std::string history;  // A prefix of its name.
+  std::string backup;   // A configuration of -auto-backup, or a backup file.
   std::string output;
+  std::string extensions_path;
   node::RestorePoint point;
+  node::EventQuery query;
+  std::optional<Duration> max_age;
   bool latest = false;
   bool list = false;
+  bool events = false;
+  bool verify = false;
   bool help = false;
 };
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "node/archive/apply_times.h"
-#include "node/archive/restore.h"
+#include "node/recovery/restore.h"
 #include "sim/machine/disk/disk.h"
 #include "sql/checksum/page_hash.h"
 
@@ -110,10 +110,11 @@ TEST(ArchiveObject, any_changed_byte_or_name_is_refused) {
   }
 }
 
-TEST_F(Archive, a_base_copied_during_writes_restores_only_from_its_end) {
+TEST_F(Archive, a_base_copied_during_writes_restores_only_from_its_newest_page) {
   add_base(1, 3, page_of(2));
   add_log(2, 4);
-  EXPECT_TRUE(restore_index(2).contains("no complete base"));
+  EXPECT_TRUE(restore_index(1).contains("no complete base"));
+  EXPECT_EQ(restore_index(2), "2");
   EXPECT_EQ(restore_index(3), "3");
   EXPECT_EQ(restore({.time = WallTime{3999}}), "3");
   EXPECT_EQ(restore({.time = WallTime{4000}}), "4");

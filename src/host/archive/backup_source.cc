@@ -1,0 +1,146 @@
+#include "host/archive/backup_source.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <ctime>
+#include <utility>
+
+#include "api/text/gzip.h"
+#include "api/text/user_text.h"
+#include "host/config/json_settings.h"
+#include "host/disk/posix_disk.h"
+#include "host/os/small_file.h"
+#include "sql/util/file_header.h"
+
+namespace lockstep::host {
+namespace {
+
+constexpr std::size_t kBackupPieceBytes = 256U << 10U;
+constexpr std::size_t kBackupConfigBytesMax = 1U << 20U;
+// With "timestamp", the last component of a key begins with YYYYMMDDhhmmss_.
+constexpr std::size_t kKeyTimeLength = 15;
+
+std::optional<WallTime> time_in_name(std::string_view name) {
+  const std::string stamp(name.substr(0, kKeyTimeLength));
+  std::tm fields{};
+  const char* rest = ::strptime(stamp.c_str(), "%Y%m%d%H%M%S_", &fields);
+  if (rest != stamp.c_str() + kKeyTimeLength) return std::nullopt;
+  return WallTime{std::int64_t{::timegm(&fields)} * 1000};
+}
+
+// Writes a SQLite file or its gzip, which arrives in pieces, to a file.
+class BackupUnpacker {
+ public:
+  explicit BackupUnpacker(env::File& out) : out_(out) {}
+
+  Status take(std::string_view piece) {
+    if (piece.empty()) return {};
+    is_gzip_ = is_gzip_.value_or(piece.front() == '\x1f');
+    if (!*is_gzip_) return append(piece);
+    while (true) {
+      TRY_ASSIGN(const std::string plain, gzip_.read(piece, kBackupPieceBytes));
+      if (plain.empty()) return {};
+      TRY(append(plain));
+    }
+  }
+
+  Status finish() {
+    if (is_gzip_ == true) TRY(gzip_.finish());
+    std::string header(sql::kHeaderBytes, '\0');
+    TRY(out_.read(0, header));
+    if (header.starts_with(sql::kMagic)) return {};
+    return fail(Errc::corrupt, "it is not a SQLite database");
+  }
+
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+
+ private:
+  Status append(std::string_view plain) {
+    return out_.write(std::exchange(bytes_, bytes_ + plain.size()), plain);
+  }
+
+  env::File& out_;
+  api::GzipReader gzip_;
+  std::optional<bool> is_gzip_;
+  std::uint64_t bytes_ = 0;
+};
+
+}  // namespace
+
+Result<BackupSource> BackupSource::open(const std::string& path) {
+  BackupSource source;
+  source.path_ = path;
+  TRY_ASSIGN(const auto file, open_to_read(path));
+  std::string head(sql::kHeaderBytes, '\0');
+  TRY(file->read(0, head));
+  const std::string_view text = api::without_bom(head);
+  if (const auto at = text.find_first_not_of(" \t\r\n"); at == text.npos || text[at] != '{')
+    return source;
+  const Status parsed = [&]() -> Status {
+    TRY_ASSIGN(const std::string config, read_small_file(path, kBackupConfigBytesMax));
+    TRY_ASSIGN(const JsonSettings json, JsonSettings::parse(config));
+    TRY(json.read("timestamp", source.has_timestamps_));
+    TRY_ASSIGN(source.target_, open_object_store(json, StoreAccess::read));
+    return {};
+  }();
+  if (!parsed) return fail(Errc::invalid, path + ": " + parsed.error().text);
+  return source;
+}
+
+Result<FetchedBackup> BackupSource::fetch(env::File& out, ProgressLine& progress) {
+  BackupUnpacker unpacker(out);
+  const auto sink = [&](std::string_view piece) {
+    progress.show("reading the backup, in MiB", unpacker.bytes() >> 20U);
+    return unpacker.take(piece);
+  };
+  auto fetched = target_.store ? download(sink) : read_file(sink);
+  const Status whole = fetched ? unpacker.finish() : std::unexpected(fetched.error());
+  if (!whole)
+    return fail(whole.error().code,
+                fmt::format("cannot read the backup {}: {}",
+                            fetched ? fetched->name : "of " + path_, whole.error().text));
+  fetched->bytes = unpacker.bytes();
+  return fetched;
+}
+
+Result<FetchedBackup> BackupSource::read_file(const env::ObjectSink& sink) const {
+  TRY_ASSIGN(const auto file, open_to_read(path_));
+  std::string piece(kBackupPieceBytes, '\0');
+  for (std::uint64_t offset = 0;;) {
+    TRY_ASSIGN(const std::size_t got, file->read(offset, piece));
+    if (got == 0) break;
+    TRY(sink({piece.data(), got}));
+    offset += got;
+  }
+  FetchedBackup fetched{.name = path_, .time = {}};
+  if (struct stat info{}; ::stat(path_.c_str(), &info) == 0)
+    fetched.time = WallTime{std::int64_t{info.st_mtime} * 1000};
+  return fetched;
+}
+
+Result<FetchedBackup> BackupSource::download(const env::ObjectSink& sink) const {
+  TRY_ASSIGN(const std::string key, newest_key());
+  FetchedBackup fetched{.name = target_.store->describe(key), .time = {}};
+  if (has_timestamps_) fetched.time = time_in_name(key.substr(key.rfind('/') + 1));
+  TRY(target_.store->get(key, sink));
+  return fetched;
+}
+
+Result<std::string> BackupSource::newest_key() const {
+  if (!has_timestamps_) return target_.key;
+  const std::string folder = target_.key.substr(0, target_.key.rfind('/') + 1);
+  std::string newest;
+  TRY(target_.store->list(folder + "2", "", [&](std::string_view key) {
+    const std::string_view name = key.substr(folder.size());
+    if (time_in_name(name) && name.substr(kKeyTimeLength) == target_.key.substr(folder.size()))
+      newest = key;
+    return true;
+  }));
+  if (!newest.empty()) return newest;
+  return fail(Errc::not_found,
+              "there is no timestamped backup of " + target_.store->describe(target_.key));
+}
+
+}  // namespace lockstep::host

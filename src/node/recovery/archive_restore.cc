@@ -1,0 +1,311 @@
+#include "node/recovery/archive_restore.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <ranges>
+#include <utility>
+
+#include "node/recovery/btree.h"
+
+namespace lockstep::node {
+namespace {
+
+constexpr int kRelistingsMax = 2;
+
+ClusterId cluster_id_of(std::string_view history) {
+  ClusterId id;
+  std::from_chars(history.data(), history.data() + 16, id.high, 16);
+  std::from_chars(history.data() + 16, history.data() + 32, id.low, 16);
+  return id;
+}
+
+// The highest index that the history's names mention.
+LogIndex end_of(const ArchiveHistory& history) {
+  if (const ObjectName* tail = history.tail()) return std::max(state_index(*tail), tail->last);
+  return history.parts.empty() ? LogIndex{} : history.parts.back().last;
+}
+
+bool lists_point(const ArchiveHistory& history, const RestorePoint& point) {
+  return std::ranges::any_of(history.ranges(), [&point](const RestorableRange& range) {
+    return point.index ? range.first <= *point.index && *point.index <= range.last
+                       : range.from <= *point.time && *point.time <= range.until;
+  });
+}
+
+// Whether other objects may succeed where these have not.
+bool lacks_objects(const Error& error) {
+  return error.code == Errc::corrupt || error.code == Errc::refused;
+}
+
+std::unexpected<Error> several_clusters() {
+  return fail(Errc::refused, "the archive holds several clusters: choose one with --history");
+}
+
+class HistoryChooser {
+ public:
+  HistoryChooser(const ArchiveSource& source, env::File& out)
+      : hooks_(source.hooks()), read_(source.reader()), out_(out) {}
+
+  Result<RestoredDatabase> run(const std::vector<ArchiveHistory>& histories,
+                               const ArchiveSelection& selection) {
+    auto restored = choose(group_by_cluster(histories), selection);
+    // A failure of the store, such as a missing permission, must not look like missing objects.
+    if (store_failure_) return std::unexpected(*store_failure_);
+    return restored;
+  }
+
+  [[nodiscard]] bool has_store_failed() const { return store_failure_.has_value(); }
+
+  Result<bool> is_output_empty() {
+    TRY_ASSIGN(const auto schema, read_schema(out_));
+    return std::ranges::all_of(schema, &SchemaObject::is_internal);
+  }
+
+ private:
+  Result<RestoredDatabase> choose(std::vector<ClusterHistories> clusters,
+                                  const ArchiveSelection& selection) {
+    const RestorePoint& point = selection.point;
+    const bool is_latest = !point.index && !point.time;
+    if (selection.follows_clusters && is_latest) return restore_last_cluster(clusters);
+    if (selection.follows_clusters && clusters.size() > 1)
+      std::erase_if(clusters, [&point](const ClusterHistories& cluster) {
+        return std::ranges::none_of(cluster, [&](auto* each) { return lists_point(*each, point); });
+      });
+    if (clusters.size() != 1) return several_clusters();
+    return is_latest ? restore_latest(clusters[0]) : restore_point(clusters[0], point);
+  }
+
+  Result<RestoredDatabase> restore(const ArchiveHistory& history, const RestorePoint& point) {
+    const auto read = [this](const std::string& name) -> Result<std::string> {
+      if (store_failure_) return std::unexpected(*store_failure_);
+      auto bytes = read_(name);
+      if (!bytes && bytes.error().code != Errc::corrupt && bytes.error().code != Errc::not_found)
+        store_failure_ = bytes.error();
+      return bytes;
+    };
+    return restore_archive(history, point, read, out_, hooks_);
+  }
+
+  // A base of one history can go with the log of another, since each transaction names the hash of
+  // the database that it changes.
+  Result<RestoredDatabase> restore_merged(const ClusterHistories& cluster,
+                                          const RestorePoint& point) {
+    if (cluster.size() == 1) return restore(*cluster[0], point);
+    return restore(merge_histories(cluster), point);
+  }
+
+  Result<RestoredDatabase> restore_point(const ClusterHistories& cluster,
+                                         const RestorePoint& point) {
+    std::optional<RestoredDatabase> found;
+    std::optional<Error> failure;
+    const ArchiveHistory* lost = nullptr;  // A later attempt has overwritten this one's result.
+    const ArchiveHistory* used = nullptr;
+    for (const ArchiveHistory* history : cluster) {
+      if (!lists_point(*history, point)) continue;
+      auto restored = restore(*history, point);
+      if (!restored && !lacks_objects(restored.error())) return restored;
+      if (restored && found && found->state.hash() != restored->state.hash())
+        return fail(Errc::refused,
+                    fmt::format("several histories hold that point, with different content: {} at "
+                                "index {} and {} at index {}. Choose one with --history",
+                                found->history, found->index.value, restored->history,
+                                restored->index.value));
+      lost = restored ? nullptr : used;
+      if (restored) {
+        found = std::move(*restored);
+        used = history;
+      } else {
+        failure = restored.error();
+      }
+    }
+    if (!found) return restore_unlisted(cluster, point, failure);
+    if (lost != nullptr) TRY(restore(*lost, point));
+    if (failure)
+      found->notes.push_back(
+          fmt::format("history {} was used. Another history lists that point too, and could not be "
+                      "compared with it: {}",
+                      found->history, failure->text));
+    return std::move(*found);
+  }
+
+  // No history restores the point by itself. `failure` is that of one whose names promised it.
+  Result<RestoredDatabase> restore_unlisted(const ClusterHistories& cluster,
+                                            const RestorePoint& point,
+                                            const std::optional<Error>& failure) {
+    if (failure && cluster.size() == 1) return std::unexpected(*failure);
+    const ArchiveHistory& newest = *cluster.back();
+    if (point.time && *point.time > newest.newest_time())
+      return fail(Errc::refused,
+                  fmt::format("the archive ends before that time, with index {} at {}. It cannot "
+                              "tell an idle cluster from failed uploads: use --latest for its last "
+                              "transaction",
+                              end_of(newest).value, time_text(newest.newest_time())));
+    const auto reaches = [&](auto* history) { return end_of(*history) >= *point.index; };
+    if (point.index && std::ranges::none_of(cluster, reaches))
+      return fail(Errc::refused, fmt::format("that point is not in the archive, which ends with "
+                                             "index {}: choose one that is listed",
+                                             end_of(newest).value));
+    auto restored = restore_merged(cluster, point);
+    if (restored || !lacks_objects(restored.error())) return restored;
+    if (failure) return std::unexpected(*failure);
+    return fail(restored.error().code,
+                "that point is not in the archive: " + restored.error().text);
+  }
+
+  // Whether `other`, which was written at the same time as `lead`, holds nothing that `lead` lacks.
+  Result<bool> is_contained(const ArchiveHistory& other, const ArchiveHistory& lead,
+                            bool is_lead_newest) {
+    const RestorePoint end{.index = end_of(other)};
+    if (!lists_point(lead, end)) return is_lead_newest;
+    const auto theirs = restore(other, end);
+    const auto ours = restore(lead, end);
+    for (const auto* restored : {&theirs, &ours})
+      if (!*restored && !lacks_objects(restored->error()))
+        return std::unexpected(restored->error());
+    if (!theirs || !ours) return is_lead_newest || other.bases.empty();
+    return theirs->state.hash() == ours->state.hash();
+  }
+
+  // A deposed leader may still add to the old history after its successor has started a new one.
+  Result<const ArchiveHistory*> find_lead(const ClusterHistories& cluster) {
+    const ArchiveHistory* newest = cluster.back();
+    const auto ranges = newest->ranges();
+    const WallTime start = ranges.empty() ? oldest_time(*newest) : ranges.front().from;
+    ClusterHistories rivals = cluster;
+    std::erase_if(rivals, [start](auto* history) { return history->newest_time() < start; });
+    const ArchiveHistory* lead = newest;
+    for (const ArchiveHistory* rival : rivals)
+      if (end_of(*rival) > end_of(*lead)) lead = rival;
+    for (const ArchiveHistory* rival : rivals) {
+      if (rival == lead) continue;
+      TRY_ASSIGN(const bool contained, is_contained(*rival, *lead, lead == newest));
+      if (!contained)
+        return fail(Errc::refused,
+                    fmt::format("several histories were written at the same time, {} and {}: "
+                                "choose one with --history",
+                                rival->name, lead->name));
+    }
+    return lead;
+  }
+
+  Result<RestoredDatabase> restore_latest(const ClusterHistories& cluster) {
+    TRY_ASSIGN(const ArchiveHistory* lead, find_lead(cluster));
+    const RestorePoint end{.index = end_of(*lead)};
+    auto restored = restore(*lead, end);
+    if (!restored && lacks_objects(restored.error()) && cluster.size() > 1)
+      if (auto merged = restore_merged(cluster, end); merged || !lacks_objects(merged.error()))
+        restored = std::move(merged);
+    if (!restored && lacks_objects(restored.error()))
+      return fail(Errc::corrupt,
+                  "the end of the newest history cannot be restored: " + restored.error().text +
+                      ". Choose an earlier point with --to-time or --to-index");
+    for (const ArchiveHistory* other : cluster)
+      if (restored && end_of(*other) > restored->index)
+        restored->notes.push_back(fmt::format(
+            "history {} has older times but reaches the higher index {}, so the cluster was "
+            "started "
+            "from an old copy of its disks, or a clock was wrong. Select it with --history",
+            other->name, end_of(*other).value));
+    return restored;
+  }
+
+  // As restore_latest(), but leaves out histories at the end whose first base was never finished.
+  // Returns nullopt if all are of that kind.
+  Result<std::optional<RestoredDatabase>> restore_finished(ClusterHistories cluster,
+                                                           std::vector<std::string>& notes) {
+    for (; !cluster.empty(); cluster.pop_back()) {
+      auto restored = restore_latest(cluster);
+      if (restored) return std::move(*restored);
+      if (restored.error().code != Errc::corrupt || !cluster.back()->bases.empty())
+        return std::unexpected(restored.error());
+      notes.push_back(
+          fmt::format("history {} has no complete base, so its entries up to index {} "
+                      "({}) were not restored",
+                      cluster.back()->name, end_of(*cluster.back()).value,
+                      time_text(cluster.back()->newest_time())));
+    }
+    return std::nullopt;
+  }
+
+  Result<RestoredDatabase> restore_last_cluster(const std::vector<ClusterHistories>& clusters) {
+    std::vector<std::string> notes;
+    const ClusterHistories* chosen = nullptr;  // The last with a schema.
+    const ClusterHistories* empty = nullptr;   // The last without one.
+    WallTime chosen_start;
+    std::optional<RestoredDatabase> restored;
+    const ClusterHistories* in_output = nullptr;
+    for (const ClusterHistories& cluster : clusters | std::views::reverse) {
+      if (chosen != nullptr && cluster.back()->newest_time() < chosen_start) break;
+      TRY_ASSIGN(restored, restore_finished(cluster, notes));
+      in_output = &cluster;
+      if (!restored) continue;
+      TRY_ASSIGN(const bool is_empty, is_output_empty());
+      if (is_empty) {
+        if (empty == nullptr) empty = &cluster;
+        notes.push_back(fmt::format("cluster {} left an empty database", cluster[0]->cluster()));
+        continue;
+      }
+      if (chosen != nullptr)
+        return fail(Errc::refused,
+                    fmt::format("the clusters {} and {} wrote to the archive at the same time: "
+                                "select the history of one of them",
+                                cluster[0]->cluster(), (*chosen)[0]->cluster()));
+      chosen = &cluster;
+      chosen_start = cluster.back()->newest_time();
+      for (const auto* each : cluster) chosen_start = std::min(chosen_start, oldest_time(*each));
+    }
+    if (chosen == nullptr) chosen = empty;
+    if (chosen == nullptr)
+      return fail(Errc::corrupt, "no history of the archive has a complete base");
+    if (in_output != chosen) {
+      std::vector<std::string> repeated;
+      TRY_ASSIGN(restored, restore_finished(*chosen, repeated));
+    }
+    if (!restored) return fail(Errc::corrupt, "the archive has changed during the restore");
+    restored->notes.insert(restored->notes.begin(), notes.begin(), notes.end());
+    return std::move(*restored);
+  }
+
+  const RestoreHooks hooks_;
+  const ReadObject read_;
+  env::File& out_;
+  std::optional<Error> store_failure_;
+};
+
+}  // namespace
+
+Result<ArchiveRestore> restore_from_archive(const ArchiveSource& source,
+                                            const ArchiveSelection& selection, env::File& out) {
+  TRY_ASSIGN(ArchiveListing listing, ArchiveListing::read(source, selection.history));
+  return restore_from_archive(source, listing, selection, out);
+}
+
+Result<ArchiveRestore> restore_from_archive(const ArchiveSource& source, ArchiveListing& listing,
+                                            const ArchiveSelection& selection, env::File& out) {
+  HistoryChooser chooser(source, out);
+  auto restored = chooser.run(listing.histories(), selection);
+  for (int i = 0; i < kRelistingsMax; ++i) {
+    if (restored || chooser.has_store_failed() || !lacks_objects(restored.error())) break;
+    TRY_ASSIGN(const bool has_grown, listing.complete());
+    if (!has_grown) break;
+    restored = chooser.run(listing.histories(), selection);
+  }
+  if (!restored) return std::unexpected(restored.error());
+  // A file whose schema cannot be read is not known to be empty.
+  ArchiveRestore result{.database = *restored,
+                        .history = restored->history,
+                        .origin = {.cluster = cluster_id_of(restored->history), .foreign_keys = {}},
+                        .is_empty = chooser.is_output_empty().value_or(false)};
+  // The log may have come from another history than the base.
+  std::optional<bool>& foreign_keys = result.origin.foreign_keys;
+  for (const ArchiveHistory& history : listing.histories()) {
+    if (cluster_id_of(history.name) != result.origin.cluster) continue;
+    const auto recorded = history.foreign_keys_at(restored->index);
+    if (recorded && (!foreign_keys || history.name == result.history)) foreign_keys = recorded;
+  }
+  return result;
+}
+
+}  // namespace lockstep::node

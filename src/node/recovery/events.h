@@ -1,0 +1,41 @@
+// Finds the transactions of an archive that an operator may want to undo: schema changes, loads,
+// and large changes. The log holds pages and no SQL, so this replays it and compares the database
+// before and after each transaction. It blocks.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/recovery/archive_source.h"
+
+namespace lockstep::node {
+
+// A transaction that deletes or updates all or most rows of a table is listed whatever its size.
+struct EventQuery {
+  std::optional<WallTime> since = {};
+  std::optional<WallTime> until = {};
+  std::uint64_t bytes_min = 1U << 20U;  // Of changed pages.
+  std::uint64_t rows_min = 1000;        // Deleted or updated in one table.
+};
+
+struct ArchiveEvent {
+  LogIndex index;   // Of the commit.
+  LogIndex before;  // Restoring this index gives the database just before the transaction.
+  WallTime time;
+  bool is_time_exact = true;  // Otherwise the commit may have been earlier.
+  std::uint64_t bytes = 0;    // Of changed pages.
+  // Such as "DROP TABLE orders". The names in them are not escaped.
+  std::vector<std::string> changes = {};
+};
+
+// Visits the events of `history` in order, and uses `scratch` for a copy of the database. After
+// damage it continues with another base. Returns a description of each stretch that it had to skip.
+Result<std::vector<std::string>> list_events(const ArchiveSource& source,
+                                             const ArchiveHistory& history, const EventQuery& query,
+                                             env::File& scratch,
+                                             const std::function<void(const ArchiveEvent&)>& visit);
+
+}  // namespace lockstep::node

@@ -1,0 +1,73 @@
+// Replay copies a base into a file and applies the log to it, in bounded memory.
+//
+// A base is copied during writes, so its pages belong to different indexes. Diffs are byte ranges,
+// and applying all that were committed since the copy began gives each byte its last value.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "node/recovery/restore_log.h"
+
+namespace lockstep::node {
+
+struct ReplayedTransaction {
+  LogIndex first;  // Its first entry.
+  LogIndex last;   // The entry that commits it.
+  WallTime time;
+  bool from_scratch = false;
+  std::vector<std::uint32_t> pages = {};  // The numbers of the changed pages. They may repeat.
+};
+
+class ReplayObserver {
+ public:
+  virtual ~ReplayObserver() = default;
+  // The two are called before and after the file is changed. An error ends the replay.
+  virtual Status before(const ReplayedTransaction& transaction) = 0;
+  virtual Status after(const ReplayedTransaction& transaction) = 0;
+};
+
+// Damage is Errc::corrupt. After any error the object must not be used again.
+class Replay {
+ public:
+  Replay(const ArchiveHistory& history, ArchiveReader& reader, env::File& out)
+      : history_(history), reader_(reader), out_(out) {}
+
+  // Replaces the content of the file. The next entry to apply is the one after `base.first`.
+  Status copy_base(const ObjectName& base);
+  // Applies the entry after at().index.
+  Status apply(const ArchivedEntry& entry);
+  // Checks every page against the hash that the cluster had at at().index.
+  Status verify();
+
+  void observe(ReplayObserver& observer) { observer_ = &observer; }
+  [[nodiscard]] const RestoredDatabase& at() const { return at_; }
+
+ private:
+  // The unfinished transaction, which may yet be abandoned or end after the restore point.
+  struct Run {
+    ReplayedTransaction transaction;
+    std::uint64_t bytes = 0;
+    std::vector<Blob> entries = {};  // Empty if the run is too large. It is then read again.
+  };
+
+  Result<std::string> read_part(const ObjectName& base, const ObjectName& part);
+  Status commit(const wire::PageEntry& last);
+  Status patch_earlier_entries();
+  Status patch(const Blob& entry);
+  Status patch(const wire::PageEntry& entry);
+  Status resize(std::uint32_t pages);
+  [[nodiscard]] Status malformed() const;
+
+  const ArchiveHistory& history_;
+  ArchiveReader& reader_;
+  env::File& out_;
+  ReplayObserver* observer_ = nullptr;
+  RestoredDatabase at_;
+  std::uint32_t file_pages_ = 0;
+  std::optional<Run> run_;
+};
+
+}  // namespace lockstep::node

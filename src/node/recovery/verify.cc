@@ -1,0 +1,156 @@
+#include "node/recovery/verify.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "node/recovery/archive_restore.h"
+#include "node/recovery/restore_replay.h"
+
+namespace lockstep::node {
+namespace {
+
+class WindowCheck {
+ public:
+  WindowCheck(const ArchiveSource& source, WallTime window_start, env::File& scratch)
+      : source_(source),
+        window_start_(window_start),
+        scratch_(scratch),
+        reader_(source.reader(), source.hooks()) {}
+
+  Result<ArchiveVerdict> run(const std::vector<ArchiveHistory>& histories) {
+    const auto clusters = group_by_cluster(histories);
+    const ClusterHistories& cluster = clusters.back();
+    verdict_.cluster = cluster[0]->cluster();
+    verdict_.from = verdict_.until = cluster.back()->newest_time();
+    const ArchiveHistory* previous = nullptr;
+    for (const ArchiveHistory* history : cluster) {
+      if (history->bases.empty()) continue;
+      if (previous != nullptr) TRY(record(check_transition(*previous, *history)));
+      if (history == cluster.back() || history->newest_time() >= window_start_)
+        TRY(check_history(*history));
+      previous = history;
+    }
+    for (const auto& [name, why] : reader_.damage()) add_problem(why);
+    for (const ClusterHistories& other : clusters)
+      if (&other != &cluster) check_other_cluster(*other.back());
+    if (verdict_.problems.empty() && (cluster.size() > 1 || previous == nullptr))
+      TRY(record(restore_newest()));
+    return std::move(verdict_);
+  }
+
+ private:
+  void add_problem(const std::string& text) {
+    if (std::ranges::count(verdict_.problems, text) == 0) verdict_.problems.push_back(text);
+  }
+
+  // Turns damage into a problem.
+  Status record(Status status) {
+    if (status || status.error().code != Errc::corrupt) return status;
+    add_problem(status.error().text);
+    return {};
+  }
+
+  Status check_history(const ArchiveHistory& history) {
+    const std::vector<ObjectName>& bases = history.bases;
+    // Retention may be deleting the bases before this one.
+    std::size_t first = 0;
+    for (std::size_t i = 0; i < bases.size(); ++i)
+      if (bases[i].time <= window_start_) first = i;
+    verdict_.from = std::min(verdict_.from, bases[first].time);
+    for (std::size_t i = first; i < bases.size(); ++i) {
+      const LogIndex end = i + 1 < bases.size() ? bases[i + 1].last : state_index(*history.tail());
+      TRY(record(check_base(history, bases[i], std::max(end, bases[i].last))));
+      ++verdict_.bases;
+    }
+    return {};
+  }
+
+  Status check_base(const ArchiveHistory& history, const ObjectName& base, LogIndex end) {
+    Replay replay(history, reader_, scratch_);
+    TRY(replay.copy_base(base));
+    LogCursor log(history, reader_, base.first, end);
+    // Later transactions could overwrite a wrong page of the base.
+    for (const LogIndex stop : {base.last, end}) {
+      while (replay.at().index < stop) {
+        TRY(reader_.report({.phase = "replaying the log",
+                            .done = replay.at().index - base.first,
+                            .total = end - base.first}));
+        TRY_ASSIGN(const ArchivedEntry entry, log.next());
+        TRY(replay.apply(entry));
+      }
+      TRY(replay.verify());
+    }
+    verdict_.newest = replay.at();
+    return {};
+  }
+
+  Status check_transition(const ArchiveHistory& earlier, const ArchiveHistory& later) {
+    const ObjectName& end = *earlier.tail();
+    const ObjectName& start = later.bases.front();
+    if (start.time <= window_start_ || start.last <= state_index(end)) return {};
+    if (start.first == start.last) {
+      TRY_ASSIGN(const ArchivedLog before, reader_.read_log(end));
+      TRY_ASSIGN(const ArchivedLog after, reader_.read_log(start));
+      if (before.state.hash() == after.state.hash()) return {};
+    }
+    return fail(
+        Errc::corrupt,
+        fmt::format("the archive has a gap from {} (index {}) to {} (index {}), between the "
+                    "histories {} and {}",
+                    time_text(end.time), state_index(end).value, time_text(start.time),
+                    start.last.value, earlier.name, later.name));
+  }
+
+  void check_other_cluster(const ArchiveHistory& newest) {
+    const std::string text =
+        fmt::format("cluster {} also wrote to the archive, until {}, and was not checked",
+                    newest.cluster(), time_text(newest.newest_time()));
+    if (newest.newest_time() < verdict_.from)
+      verdict_.notes.push_back(text);
+    else
+      add_problem(text + ": choose a cluster with --history");
+  }
+
+  Status restore_newest() {
+    TRY_ASSIGN(const ArchiveRestore restored,
+               restore_from_archive(source_, {.history = verdict_.cluster}, scratch_));
+    verdict_.newest = restored.database;
+    std::ranges::copy(restored.database.notes, std::back_inserter(verdict_.notes));
+    return {};
+  }
+
+  const ArchiveSource& source_;
+  const WallTime window_start_;
+  env::File& scratch_;
+  ArchiveReader reader_;
+  ArchiveVerdict verdict_;
+};
+
+// Whether retention has deleted a base of `before`.
+bool has_lost_base(const std::vector<ArchiveHistory>& before,
+                   const std::vector<ArchiveHistory>& after) {
+  return std::ranges::any_of(before, [&after](const ArchiveHistory& old) {
+    const auto now = std::ranges::find(after, old.name, &ArchiveHistory::name);
+    return !old.bases.empty() && (now == after.end() || now->bases.empty() ||
+                                  now->bases.front().first > old.bases.front().first);
+  });
+}
+
+}  // namespace
+
+Result<ArchiveVerdict> verify_archive(const ArchiveSource& source, const std::string& history,
+                                      WallTime window_start, env::File& scratch) {
+  TRY_ASSIGN(ArchiveListing listing, ArchiveListing::read(source, history));
+  auto verdict = WindowCheck(source, window_start, scratch).run(listing.histories());
+  if (!verdict || verdict->problems.empty()) return verdict;
+  // The problem may be an incomplete listing, or objects that expired during the check.
+  TRY_ASSIGN(const bool has_grown, listing.complete());
+  TRY_ASSIGN(const ArchiveListing fresh, ArchiveListing::read(source, history));
+  if (has_lost_base(listing.histories(), fresh.histories()))
+    return WindowCheck(source, window_start, scratch).run(fresh.histories());
+  return has_grown ? WindowCheck(source, window_start, scratch).run(listing.histories()) : verdict;
+}
+
+}  // namespace lockstep::node

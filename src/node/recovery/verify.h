@@ -1,0 +1,31 @@
+// Checks that every moment of an archive's retention window can be restored. It reads every base
+// and log object of the window, replays the log from each base to the next, and compares the pages
+// with the cluster's hash. It blocks, and only reads the store.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "node/recovery/archive_source.h"
+
+namespace lockstep::node {
+
+struct ArchiveVerdict {
+  std::vector<std::string> problems;  // The window is intact if there are none.
+  std::vector<std::string> notes;
+  // The rest is valid only without problems.
+  std::string cluster;
+  std::uint64_t bases = 0;
+  WallTime from;
+  WallTime until;
+  RestoredDatabase newest;
+};
+
+// Checks the time from `window_start` on, for the last cluster among the histories that begin with
+// `history`. Without problems, `scratch` then holds the newest database. Errors are those of
+// restore_from_archive(), except that damage is a problem.
+Result<ArchiveVerdict> verify_archive(const ArchiveSource& source, const std::string& history,
+                                      WallTime window_start, env::File& scratch);
+
+}  // namespace lockstep::node
