@@ -1,9 +1,10 @@
-// The Cluster view: this node's health, the members with their roles and lag, and live charts.
+// The Cluster view: warnings, the state of backups and disks, the members with their lag, and live charts.
 import {getJson, may, messageOf, poll, request, session, urlOf} from './api.js';
 import {createChart} from './chart.js';
-import {ask, badge, button, card, div, fill, h, notice, span, table, update, updateRows} from './dom.js';
+import {ask, badge, button, card, div, fill, h, notice, span, table, update, updateEach, updateRows} from './dom.js';
 import {count, duration, oneLine, rounded, size} from './format.js';
-import {consoleOf, monitor, readMembers} from './monitor.js';
+import {consoleOf, findings, monitor, readMembers, warnings} from './monitor.js';
+import {freeDiskSpace, toneOfDisk} from './safety.js';
 
 /** @typedef {{id: string, match_index?: number, lag?: number, last_contact_ms?: number}} Progress */
 
@@ -14,27 +15,23 @@ function facts() {
   return Object.entries({
     Leader: oneLine(store.leader.node_id) || 'none',
     'Voters reachable': voters.length > 0 ? `${reachable.length} of ${voters.length}` : '–',
-    Term: count(store.raft.term),
     'Commit index': count(store.raft.commit_index),
     Database: size(store.sqlite3.db_size),
     Uptime: duration(Math.round((Date.parse(node.current_time) - Date.parse(node.start_time)) / 1000)),
   }).map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value)));
 }
 
-function problems() {
-  const {store} = monitor.status;
-  return [
-    store.out_of_service ? notice('bad', store.out_of_service) :
-      store.waits_for && notice('warn', `This node is waiting for ${store.waits_for}.`),
-    store.disk_full && notice('bad', 'The disk of this node is full, so writes are refused.'),
-    store.settings && store.settings.differs && notice('warn', store.settings.differs),
-  ];
+/** @param {import('./safety.js').Finding} finding */
+function tileOf({name, value, tone, details, warnings: problems}) {
+  return h('div', {class: `card tile ${tone}${problems.length > 0 ? ' failing' : ''}`, 'data-tile': name},
+    h('dt', {}, name), h('dd', {class: 'dot'}, value), ...details.map(text => h('dd', {class: 'detail'}, text)));
 }
 
 /** @returns {import('./main.js').View} */
 export function clusterView() {
   const summary = h('dl', {class: 'facts card'});
-  const warnings = h('div', {class: 'stack', role: 'status'});
+  const tiles = h('dl', {class: 'tiles'});
+  const notices = h('div', {class: 'stack warnings', role: 'status'});
   const failure = h('div', {role: 'alert'});
   const members = h('tbody');
   const raw = h('pre', {class: 'scroll'});
@@ -67,12 +64,14 @@ export function clusterView() {
     const leads = id === monitor.status.store.leader.node_id;
     /** @type {Progress} */
     const {lag, last_contact_ms: silence} = progress.find(each => each.id === id) || {id};
+    const free = freeDiskSpace(monitor.status, monitor.leader).get(id);
     return [
       span('', h('strong', {}, oneLine(id)), id === session.node_id && span('muted', ' (this node)')),
       leads ? badge('good', 'Leader') : badge('plain', voter ? 'Follower' : 'Read replica'),
       reachable ? span('dot good', 'Reachable') : span('dot bad', 'Unreachable'),
       lag === undefined ? '–' : `${count(lag)} ${lag === 1 ? 'entry' : 'entries'}`,
       silence === undefined || leads ? '–' : duration(silence / 1000),
+      free === undefined ? '–' : toneOfDisk(free) === 'good' ? size(free) : badge(toneOfDisk(free), size(free)),
       consoleOf(member) && h('a', {href: consoleOf(member)}, oneLine(String(member.api_addr).replace(/^\w+:\/\//, ''))),
       span('muted', oneLine(member.version || '')),
       may('leader-ops') && voter && reachable && !leads && button('Make leader', () => transferLeadership(id), 'small'),
@@ -83,16 +82,18 @@ export function clusterView() {
     if (!monitor.status) return;
     element.classList.toggle('stale', !monitor.responds);
     update(summary, ...facts());
-    update(warnings, ...problems());
+    update(notices, ...warnings().map(({tone, text}) => notice(tone, text)));
+    updateEach(tiles, findings().map(tileOf));
     updateRows(members, new Map(monitor.members.map(member => [member.id, cellsOf(member)])));
     for (const chart of charts) chart.draw();
   }
 
   // The JSON stays as it was when it was opened, so that it can be read and copied.
   rawDetails.addEventListener('toggle', () => fill(raw, JSON.stringify(monitor.status, null, 2)));
-  const element = div('stack', warnings, failure, summary,
+  const element = div('stack', notices, failure, summary, tiles,
     card('Members',
-      table(['Node', 'Role', 'State', 'Lag', 'Last contact', 'Address', 'Version', ''], members, 'members')),
+      table(['Node', 'Role', 'State', 'Lag', 'Last contact', 'Free disk', 'Address', 'Version', ''], members,
+        'members')),
     div('columns', ...charts.map(chart => chart.element)), rawDetails);
   return {
     element,

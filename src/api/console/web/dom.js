@@ -38,6 +38,22 @@ export function update(element, ...children) {
   element.replaceChildren(...fresh);
 }
 
+/**
+ * Like update(), but replaces only the descendants that have changed, so that text beside a
+ * changing figure can be selected. No element may have both text and elements as its children.
+ * @param {Element} element
+ * @param {Element[]} children
+ */
+export function updateEach(element, children) {
+  if (children.length !== element.children.length) return fill(element, ...children);
+  [...element.children].forEach((old, i) => {
+    const fresh = children[i];
+    const isSameParent = fresh.children.length > 0 && old.cloneNode().isEqualNode(fresh.cloneNode());
+    if (isSameParent) updateEach(old, [...fresh.children]);
+    else if (!old.isEqualNode(fresh)) old.replaceWith(fresh);
+  });
+}
+
 /** @param {string} classes @param {Child[]} children */
 export const div = (classes, ...children) => h('div', {class: classes}, ...children);
 /** @param {string} classes @param {Child[]} children */

@@ -29,6 +29,28 @@ export function duration(seconds) {
   return hours < 48 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} days`;
 }
 
+/**
+ * Formats a time span in whole seconds or coarser units.
+ * @param {number} ms
+ */
+export const age = ms => ms < 1000 ? '0 s' : duration(Math.floor(ms / 1000));
+
+/** @type {Record<string, number>} */
+const SECONDS_OF_UNIT = {h: 3600, m: 60, s: 1, ms: 1e-3, 'µs': 1e-6, ns: 1e-9};
+
+/**
+ * Returns the seconds of a duration as the node prints it, such as "1m2.5s". Without one it returns 0.
+ * @param {string} [text]
+ */
+export const parseDuration = (text = '') => [...text.matchAll(/([\d.]+)(ms|µs|ns|h|m|s)/g)]
+  .reduce((sum, [, number, unit]) => sum + Number(number) * SECONDS_OF_UNIT[unit], 0);
+
+/**
+ * Formats a time so that `lockstep restore --to-time` accepts it, such as 2026-01-31T23:59:59Z.
+ * @param {number} ms
+ */
+export const utcTime = ms => `${new Date(ms).toISOString().slice(0, 19)}Z`;
+
 /** Returns the current UTC time in a form for file names, such as 20260131-235959. */
 export const timestamp = () => new Date().toISOString().slice(0, 19).replace(/[-:]/g, '').replace('T', '-');
 

@@ -5,8 +5,8 @@ import {backupView} from './backup.js';
 import {changesView} from './changes.js';
 import {clusterView} from './cluster.js';
 import {button, div, fill, h, label, notice, select, span, update} from './dom.js';
-import {oneLine} from './format.js';
-import {consoleOf, monitor, startMonitor} from './monitor.js';
+import {oneLine, plural} from './format.js';
+import {consoleOf, monitor, startMonitor, warnings} from './monitor.js';
 import {queryView} from './query.js';
 import {runningView} from './running.js';
 import {schemaView} from './schema.js';
@@ -42,6 +42,7 @@ const isPermitted = page => page.needs.some(all => all.every(may));
 const links = PAGES.map((page, i) => h('a', {href: `#${idOf(page)}`, 'aria-keyshortcuts': String(i + 1)},
   page.title, h('kbd', {'aria-hidden': 'true'}, String(i + 1))));
 const nodeState = div('');
+const warningCount = div('');
 const account = div('row');
 const theme = remembered(select('theme', {system: 'System', light: 'Light', dark: 'Dark'}));
 /** @type {Map<typeof PAGES[0], View & {section: HTMLElement}>} */
@@ -83,6 +84,9 @@ function showNodeState() {
   const state = monitor.responds ? role : 'no response';
   const tone = !monitor.responds ? 'bad' : store && !store.ready ? 'warn' : 'good';
   update(nodeState, span(`dot ${tone}`, `Node ${oneLine(session.node_id)}`, state && `, ${state}`));
+  const problems = monitor.responds ? warnings() : [];
+  update(warningCount, problems.length > 0 &&
+    h('a', {href: '#cluster', class: `badge ${problems[0].tone}`}, plural(problems.length, 'warning')));
   const others = monitor.members.filter(member => member.id !== session.node_id && consoleOf(member));
   update(find('#banner'), !monitor.responds && notice('bad',
     `Node ${oneLine(session.node_id)} does not respond. The console keeps trying.`,
@@ -141,7 +145,7 @@ function applyTheme() {
 applyTheme();
 theme.addEventListener('change', applyTheme);
 fill(find('nav'), ...links);
-fill(find('#identity'), nodeState, account, label('Theme', theme));
+fill(find('#identity'), warningCount, nodeState, account, label('Theme', theme));
 monitor.events.addEventListener('change', showNodeState);
 sessionEvents.addEventListener('refused', refreshSession);
 addEventListener('hashchange', () => navigate(true));

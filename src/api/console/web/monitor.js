@@ -1,7 +1,9 @@
 // Watches the node that served the page, whichever view is open: its status, whether it responds,
-// and the samples for the charts.
-import {RequestError, getJson, getText, may, poll, urlOf} from './api.js';
+// and the samples for the charts. Through that node it also watches the leader.
+import {RequestError, getJson, getText, may, messageOf, poll, urlOf} from './api.js';
 import {parseMetrics, sampleBetween} from './metrics.js';
+import {judgeSafety} from './safety.js';
+import {judgeWriter} from './writer.js';
 
 /** @typedef {{id: string, api_addr?: string, version?: string, voter: boolean, reachable: boolean}} Member */
 
@@ -13,6 +15,18 @@ export const monitor = {
    * @type {any}
    */
   status: null,
+  /**
+   * The leader's last status, or null if that is unknown.
+   * @type {any}
+   */
+  leader: null,
+  /** Why the leader's status is unknown. It is empty before the first response. */
+  leaderError: '',
+  /**
+   * What runs on the leader, or null if that is unknown.
+   * @type {import('./running.js').Statement[] | null}
+   */
+  statements: null,
   /**
    * The last GET /metrics, or null if that failed.
    * @type {import('./metrics.js').Reading | null}
@@ -32,11 +46,53 @@ async function readNode() {
     await getText(urlOf('readyz', {noleader: true}));
     return;
   }
-  monitor.status = await getJson(urlOf('status'));
+  const status = await getJson(urlOf('status'));
+  // A node that is starting or under repair has almost nothing to report, and refuses the next request.
+  if (status.store.open) monitor.status = status;
   const reading = parseMetrics(await getText(urlOf('metrics')));
   if (monitor.reading) monitor.samples.push(sampleBetween(monitor.reading, reading));
   monitor.samples = monitor.samples.filter(({at}) => at > reading.at - CHART_SPAN_MS);
   monitor.reading = reading;
+}
+
+async function readLeader() {
+  try {
+    const status = await getJson(urlOf('status', {leader: true, timeout: '2s'}));
+    if (!status.store.open) throw new Error('This node has not opened its data directory.');
+    monitor.statements = !may('query') ? null :
+      await getJson(urlOf('statements', {timeout: '2s'})).then(reply => reply.statements, () => null);
+    monitor.leader = status;
+    monitor.leaderError = '';
+  } catch (error) {
+    monitor.leader = monitor.statements = null;
+    monitor.leaderError = messageOf(error);
+  }
+}
+
+/** Returns the state of the backups, the disks and the writer, or nothing before the first responses. */
+export function findings() {
+  const {status, leader, leaderError, statements} = monitor;
+  if (!status || !(leader || leaderError)) return [];
+  return [...judgeSafety(status, leader), judgeWriter(leader, statements)];
+}
+
+/**
+ * Returns all that needs attention in the cluster and on this node, the most severe first.
+ * @returns {{tone: import('./dom.js').Tone, text: string}[]}
+ */
+export function warnings() {
+  if (!monitor.status) return [];
+  const {out_of_service: refusal, waits_for: wait, settings} = monitor.status.store;
+  const all = [
+    {tone: 'bad', text: refusal},
+    {tone: 'warn', text: !refusal && wait && `This node is waiting for ${wait}.`},
+    {tone: 'warn', text: settings && settings.differs},
+    {tone: 'warn', text: monitor.responds && monitor.leaderError &&
+      `The leader's status is unknown, so a failing backup would not show here: ${monitor.leaderError}`},
+    ...findings().flatMap(finding => finding.warnings.map(text => ({tone: finding.tone, text}))),
+  ];
+  return /** @type {const} */ (['bad', 'warn']).flatMap(
+    tone => all.filter(each => each.text && each.tone === tone).map(({text}) => ({tone, text})));
 }
 
 /** Probes the members. The result is kept, so that the page can link to them when this node is gone. */
@@ -52,8 +108,13 @@ export const consoleOf = ({api_addr: address = ''}) => /^https?:\/\//.test(addre
 
 /** @param {AbortSignal} signal */
 export function startMonitor(signal) {
-  // The Cluster view reports a failure of this request when it repeats it.
-  if (may('status')) readMembers().catch(() => null);
+  if (may('status')) {
+    // The Cluster view reports a failure of this request when it repeats it.
+    readMembers().catch(() => null);
+    poll(1000, signal, () => readLeader().then(() => monitor.events.dispatchEvent(new Event('change'))));
+  } else {
+    monitor.status = null;
+  }
   poll(1000, signal, async () => {
     try {
       await readNode();
