@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/check.h"
+#include "wire/cluster_stamp.h"
 #include "wire/command.h"
 #include "wire/command_header.h"
 
@@ -30,6 +31,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if ((static_cast<std::uint8_t>(bytes[wire::kFlagsAt]) & wire::kLongSeedFlag) == 0) {
     again[wire::kFlagsAt] ^= wire::kLongSeedFlag;
     again.resize(again.size() - wire::kSeedTrailerSize);
+  }
+  if ((static_cast<std::uint8_t>(bytes[wire::kFlagsAt]) & wire::kClusterFlag) != 0) {
+    const lockstep::ClusterId cluster = wire::stamped_cluster(bytes);
+    again[wire::kFlagsAt] ^= wire::kClusterFlag;
+    again.insert(again.size() - wire::kSeedTrailerSize, reinterpret_cast<const char*>(&cluster),
+                 sizeof cluster);
   }
   CHECK(again == bytes);
   return 0;

@@ -253,6 +253,13 @@ Status copy_file(Source& from, const std::string& name, env::Disk& into) {
   return {};
 }
 
+Result<std::optional<sql::Origin>> origin_of_copy(env::Disk& into) {
+  TRY_ASSIGN(const auto main, into.open(sql::kMainName, env::OpenMode::existing));
+  std::string header(sql::kHeaderBytes, '\0');
+  TRY_ASSIGN(const std::size_t got, main->read(0, std::span<char>(header)));
+  return sql::read_origin(std::string_view(header).substr(0, got));
+}
+
 }  // namespace
 
 Result<Report> look_at_folder(Source& from) {
@@ -293,10 +300,13 @@ Result<Report> convert_folder(Source& from, env::Disk& into, const Options& opti
   }
 }
 
-Status convert_file(Source& from, const std::string& name, env::Disk& into,
-                    const Options& options) {
+Status convert_file(Source& from, const std::string& name, env::Disk& into, const Options& options,
+                    std::optional<sql::Origin>* origin) {
   options.begin("copying " + name);
   TRY(copy_file(from, name, into));
+  if (origin != nullptr) {
+    TRY_ASSIGN(*origin, origin_of_copy(into));
+  }
   TRY(take_in(into, options));
   options.begin("creating the data directory");
   TRY(sql::Database::open(into, database_options(options, nullptr)));

@@ -21,6 +21,7 @@
 #include "migration/replay.h"
 #include "migration/source.h"
 #include "raft/position.h"
+#include "sql/backup/origin.h"
 
 namespace lockstep::migration {
 
@@ -50,6 +51,8 @@ Result<Report> look_at_folder(Source& from);
 Result<Report> convert_folder(Source& from, env::Disk& into, const Options& options);
 
 // The same of a SQLite file that nobody has open, together with its write-ahead file.
-Status convert_file(Source& from, const std::string& name, env::Disk& into, const Options& options);
+// `origin`, unless it is null, gets the file's origin stamp.
+Status convert_file(Source& from, const std::string& name, env::Disk& into, const Options& options,
+                    std::optional<sql::Origin>* origin = nullptr);
 
 }  // namespace lockstep::migration

@@ -25,7 +25,7 @@ enum class Tag : std::uint8_t { null = 0, integer = 1, real = 2, text = 3, blob 
 void append_string(std::string& out, std::string_view text) {
   const auto size = static_cast<std::uint32_t>(text.size());
   // A long text would fill the buffer exactly, and the few bytes after it would double it.
-  constexpr std::size_t kSpareBytes = 16;
+  constexpr std::size_t kSpareBytes = 8 + kTrailersSize;
   if (const std::size_t needed = out.size() + text.size() + kSpareBytes; needed > out.capacity())
     out.reserve(needed);
   out.append(reinterpret_cast<const char*>(&size), sizeof size);
@@ -101,6 +101,10 @@ bool has_long_seed(std::string_view command) {
   return (static_cast<std::uint8_t>(command[kFlagsAt]) & kLongSeedFlag) != 0;
 }
 
+bool has_cluster(std::string_view command) {
+  return (static_cast<std::uint8_t>(command[kFlagsAt]) & kClusterFlag) != 0;
+}
+
 bool decode_header(Decoder& in, Command& command) {
   const auto version = in.u8();
   const auto kind = in.u8();
@@ -117,6 +121,7 @@ bool decode_header(Decoder& in, Command& command) {
     return false;
   }
   if ((flags & ~kFlagsMask) != 0 || command.db_timeout < Duration::zero()) return false;
+  if ((flags & kClusterFlag) != 0 && (flags & kLongSeedFlag) == 0) return false;
   command.kind = static_cast<CommandKind>(kind);
   command.transaction = (flags & kTransactionFlag) != 0;
   command.no_parse = (flags & kNoParseFlag) != 0;
@@ -167,7 +172,7 @@ std::string CommandWriter::take() {
   end_statement();
   overwrite(out_, kStatementsAt, statements_);
   // The event loop stamps the command, and must not copy a large one for that.
-  out_.reserve(out_.size() + kSeedTrailerSize);
+  out_.reserve(out_.size() + kTrailersSize);
   return std::move(out_);
 }
 
@@ -179,7 +184,7 @@ void stamp_command(std::string& command, const Stamp& stamp) {
   CHECK(command.size() >= kHeaderSize);
   if (!has_long_seed(command)) command.append(kSeedTrailerSize, '\0');
   auto flags = static_cast<std::uint8_t>(command[kFlagsAt]);
-  flags &= kTransactionFlag | kNoParseFlag;
+  flags &= kTransactionFlag | kNoParseFlag | kClusterFlag;
   flags |= kLongSeedFlag;
   if (stamp.foreign_keys) flags |= kSettledFlag;
   if (stamp.foreign_keys.value_or(false)) flags |= kForeignKeysFlag;
@@ -222,6 +227,7 @@ Result<Command> decode_command(std::string_view bytes) {
       return fail(Errc::corrupt, "command: bad statement");
     }
   }
+  if (has_cluster(bytes)) in.bytes(kClusterTrailerSize);
   if (has_long_seed(bytes)) command.seed.high = in.u64();
   if (!in.complete()) return fail(Errc::corrupt, "command: trailing bytes");
   return command;
@@ -245,6 +251,7 @@ std::uint64_t digest_of(std::string_view command) {
   const bool is_known = has_key(command);
   std::string_view asked = command.substr(kHeaderSize);
   if (has_long_seed(command)) asked.remove_suffix(kSeedTrailerSize);
+  if (has_cluster(command)) asked.remove_suffix(kClusterTrailerSize);
   if (is_known) {
     Decoder in(asked);
     asked.remove_prefix(sizeof(std::uint32_t) + in.string().size());

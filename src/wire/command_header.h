@@ -11,8 +11,9 @@ inline constexpr std::uint8_t kNoParseFlag = 2;
 inline constexpr std::uint8_t kSettledFlag = 4;
 inline constexpr std::uint8_t kForeignKeysFlag = 8;
 inline constexpr std::uint8_t kLongSeedFlag = 16;
-inline constexpr std::uint8_t kFlagsMask =
-    kTransactionFlag | kNoParseFlag | kSettledFlag | kForeignKeysFlag | kLongSeedFlag;
+inline constexpr std::uint8_t kClusterFlag = 32;  // See cluster_stamp.h.
+inline constexpr std::uint8_t kFlagsMask = kTransactionFlag | kNoParseFlag | kSettledFlag |
+                                           kForeignKeysFlag | kLongSeedFlag | kClusterFlag;
 
 inline constexpr std::size_t kVersionAt = 0;
 inline constexpr std::size_t kKindAt = 1;
@@ -25,5 +26,7 @@ inline constexpr std::size_t kWritesAt = 32;
 inline constexpr std::size_t kStatementsAt = 36;
 inline constexpr std::size_t kHeaderSize = 40;
 inline constexpr std::size_t kSeedTrailerSize = 8;
+inline constexpr std::size_t kClusterTrailerSize = 16;
+inline constexpr std::size_t kTrailersSize = kClusterTrailerSize + kSeedTrailerSize;
 
 }  // namespace lockstep::wire

@@ -12,6 +12,7 @@
 #include "sim/clients/workload.h"
 #include "sim/run/seed/finale.h"
 #include "sim/world/changes.h"
+#include "sql/backup/origin.h"
 
 namespace lockstep::sim {
 namespace {
@@ -41,43 +42,85 @@ std::optional<bool> has_newer_table(World& world, std::size_t machine) {
   return answer.results.at(0).rows.at(0).at(0) == "1";
 }
 
+std::optional<api::Response> ask_leader(World& world, api::Request request) {
+  const auto leader = world.leader();
+  return leader ? world.ask(*leader, std::move(request)) : std::nullopt;
+}
+
 bool make_newer_table(World& world) {
-  auto response = world.ask(*world.leader(), {.method = "POST",
-                                              .target = "/db/execute",
-                                              .headers = {{"content-type", "application/json"}},
-                                              .body = R"j(["CREATE TABLE behind_the_copy(v)"])j"});
+  auto response = ask_leader(world, {.method = "POST",
+                                     .target = "/db/execute",
+                                     .headers = {{"content-type", "application/json"}},
+                                     .body = R"j(["CREATE TABLE behind_the_copy(v)"])j"});
   return response && response->status == 200 && response->body.find("error") == std::string::npos;
 }
 
-// A write that is carried out once for its key, whatever takes the database's place meanwhile.
-api::Request keyed_write() {
+// The tags of the rows that are inserted with an idempotency key.
+constexpr int kInTheCopy = -1;
+constexpr int kBehindTheCopy = -2;
+constexpr int kBeforeForeignLoad = -3;
+
+api::Request keyed_write(int tag) {
   return {.method = "POST",
           .target = "/db/execute?timeout=2s",
-          .headers = {{"content-type", "application/json"}, {"idempotency-key", "across the load"}},
-          .body = R"j(["INSERT INTO noise(tag) VALUES(-1)"])j"};
+          .headers = {{"content-type", "application/json"},
+                      {"idempotency-key", fmt::format("across the load {}", tag)}},
+          .body = fmt::format(R"j(["INSERT INTO noise(tag) VALUES({})"])j", tag)};
 }
 
-bool is_done(const std::optional<api::Response>& response) {
-  if (!response) return false;
-  const Answer answer = read_answer({.fate = Fate::answered, .response = *response});
-  return answer.outcome == check::Outcome::ok && !answer.results.empty() &&
-         answer.results.front().error.empty();
+// The result of a request with one statement, if it has succeeded.
+std::optional<Answer> done_by_leader(World& world, api::Request request) {
+  auto response = ask_leader(world, std::move(request));
+  if (!response) return std::nullopt;
+  Answer answer = read_answer({.fate = Fate::answered, .response = std::move(*response)});
+  const bool is_done = answer.outcome == check::Outcome::ok && !answer.results.empty() &&
+                       answer.results.front().error.empty();
+  return is_done ? std::optional(std::move(answer)) : std::nullopt;
 }
 
-void judge_key(World& world) {
-  constexpr char kSql[] = "SELECT count(*) FROM noise WHERE tag = -1";
-  if (!world.leader()) return;
-  const std::size_t leader = *world.leader();
-  const auto before = world.ask(leader, dump_request(kSql, check::Level::linearizable));
-  const auto again = world.ask(leader, keyed_write());
-  const auto after = world.ask(leader, dump_request(kSql, check::Level::linearizable));
-  if (!is_done(before) || !is_done(again) || !is_done(after)) return;
+// Sends a write again, twice. Returns the number of its rows if it was acknowledged.
+std::optional<int> rows_after_replay(World& world, int tag) {
+  for (int i = 0; i < 2; ++i)
+    if (!done_by_leader(world, keyed_write(tag))) return std::nullopt;
+  const std::string sql = fmt::format("SELECT count(*) FROM noise WHERE tag = {}", tag);
+  const auto count = done_by_leader(world, dump_request(sql, check::Level::linearizable));
+  if (!count) return std::nullopt;
+  return std::stoi(count->results.front().rows.at(0).at(0).value_or("0"));
+}
+
+// Whether or not the rewind has undone the write, a replay leaves exactly one row.
+void judge_replay(World& world, int tag) {
+  constexpr Rule kTwice{"idempotent request executed twice"};
+  constexpr Rule kLost{"acknowledged row lost"};
+  const auto rows = rows_after_replay(world, tag);
+  if (!rows) return;
+  world.violations().judged(kTwice);
+  world.violations().judged(kLost);
+  if (*rows == 1) return;
+  world.violations().report(
+      world.now(), *rows == 0 ? kLost : kTwice,
+      fmt::format("an INSERT from {} the backup was sent again with its idempotency key after a "
+                  "load of that backup, and acknowledged, but the table has {} such rows",
+                  tag == kInTheCopy ? "before" : "after", *rows));
+}
+
+// A load of another cluster's file keeps the keys. `file` passes for one, because it gets another
+// stamp and a rewind has undone its newest keyed write.
+void judge_foreign_load(World& world, std::string file) {
+  sql::write_origin(file, {.cluster = {.high = 1, .low = 1}});
+  if (!done_by_leader(world, keyed_write(kBeforeForeignLoad)) || !world.leader()) return;
+  std::optional<Exchange> answer;
+  world.clients().send(*world.leader(), load_request(std::move(file)), kLoadBound,
+                       [&answer](Exchange exchange) { answer = std::move(exchange); });
+  world.run_until([&answer] { return answer.has_value(); }, kLoadBound + seconds(1));
+  if (!answer || !converge(world, kLastLoadBound) || told_by(*answer) != Told::loaded) return;
+  const auto rows = rows_after_replay(world, kBeforeForeignLoad);
+  if (!rows) return;
   world.violations().judged("idempotent request executed twice");
-  if (before->body != after->body)
+  if (*rows != 0)
     world.violations().report(world.now(), "idempotent request executed twice",
                               "a write was executed again when it was retried with its idempotency "
-                              "key after a restore: the row count went from " +
-                                  before->body + " to " + after->body);
+                              "key after a load of another cluster's file");
 }
 
 // The feed continues across a load, and reports it.
@@ -114,11 +157,14 @@ void judge(World& world, const Exchange& exchange) {
 void run_last_load(World& world) {
   if (!world.leader()) return;
   Rng rng = world.rng().derive("last load");
-  auto copy = world.ask(*world.leader(), copy_request());
+  const bool copy_has_key = done_by_leader(world, keyed_write(kInTheCopy)).has_value();
+  auto copy = ask_leader(world, copy_request());
   // Legal: where disks are full, or have rotted, nobody owes anything.
   if (!copy || copy->status != 200 || !make_newer_table(world)) return;
-  const auto asked = world.leader();
-  const bool has_key = asked && is_done(world.ask(*asked, keyed_write()));
+  const bool has_key = done_by_leader(world, keyed_write(kBehindTheCopy)).has_value();
+  auto later_copy = ask_leader(world, copy_request());
+  // Release 0.2.0 stamps no file, so the keys have to show whose it is.
+  if (copy_has_key && world.rng().derive("unstamped").chance(1, 3)) sql::clear_origin(copy->body);
   std::optional<Exchange> answer;
   world.clients().send(rng.below(world.size()), load_request(std::move(copy->body)), kLoadBound,
                        [&answer](Exchange exchange) { answer = std::move(exchange); });
@@ -142,8 +188,12 @@ void run_last_load(World& world) {
   judge(world, *answer);
   // Else the file may take the place of all between two looks.
   const bool is_loaded = told_by(*answer) == Told::loaded;
-  if (has_key && is_loaded && !world.violations().any()) judge_key(world);
-  if (is_loaded && !world.violations().any()) judge_load_event(world);
+  if (!is_loaded) return;
+  if (copy_has_key && !world.violations().any()) judge_replay(world, kInTheCopy);
+  if (has_key && !world.violations().any()) judge_replay(world, kBehindTheCopy);
+  if (has_key && later_copy && later_copy->status == 200 && !world.violations().any())
+    judge_foreign_load(world, std::move(later_copy->body));
+  if (!world.violations().any()) judge_load_event(world);
 }
 
 }  // namespace lockstep::sim

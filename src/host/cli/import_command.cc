@@ -118,10 +118,15 @@ void tell_doubts(const migration::Doubts& doubts) {
                  static_cast<unsigned long long>(doubts.count - doubts.told.size()));
 }
 
-int complete(const ImportSource& source, ImportTarget& target, const std::string& to) {
+int complete(const ImportSource& source, ImportTarget& target, const std::string& to,
+             bool foreign_keys = false) {
   if (const Status same = source.check_unchanged(); !same) return failed(same.error());
   if (const Status finished = target.finish(); !finished) return failed(finished.error());
-  std::printf("%s is ready: lockstepd -node-id ID %s\n", to.c_str(), to.c_str());
+  if (foreign_keys)
+    std::puts(
+        "The file's cluster enforced foreign keys. Give -fk at the first start to keep that.");
+  std::printf("%s is ready: lockstepd -node-id ID %s%s\n", to.c_str(), foreign_keys ? "-fk " : "",
+              to.c_str());
   return 0;
 }
 
@@ -201,12 +206,13 @@ int import_file(const Line& line, const migration::Options& options) {
   if (!source) return failed(source.error());
   const auto target = ImportTarget::begin(line.to);
   if (!target) return failed(target.error());
-  const Status converted =
-      migration::convert_file(**source, file.filename().string(), (*target)->disk(), options);
+  std::optional<sql::Origin> origin;
+  const Status converted = migration::convert_file(**source, file.filename().string(),
+                                                   (*target)->disk(), options, &origin);
   if (!converted)
     return failed({converted.error().code == Errc::invalid ? Errc::refused : converted.error().code,
                    line.from + ": " + converted.error().text});
-  return complete(**source, **target, line.to);
+  return complete(**source, **target, line.to, origin && origin->foreign_keys.value_or(false));
 }
 
 }  // namespace

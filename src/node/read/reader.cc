@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "wire/cluster_stamp.h"
 
 namespace lockstep::node {
 namespace {
@@ -28,6 +29,7 @@ void ReadGate::read(ReadLevel level, std::string command, Duration wait, ReadTer
     return strong(std::move(command), std::move(terms), std::move(done));
   // 'now' and random() in a read: the same injection as for writes.
   wire::stamp_command(command, {env_.clock.wall(), seeds_.next(), consensus_.foreign_keys(), {}});
+  wire::stamp_cluster(command, consensus_.identity().cluster());
   if (level == ReadLevel::none)
     return pool_.query(std::move(command), std::move(terms), {}, std::move(done));
   if (level == ReadLevel::linearizable)
@@ -90,6 +92,7 @@ void ReadGate::strong(std::string command, ReadTerms terms, AnswerFn done) {
   if (LOCKSTEP_BUG(strong_read_unordered))
     return pool_.query(std::move(command), std::move(terms), {}, std::move(done));
   wire::stamp_command(command, {env_.clock.wall(), seeds_.next(), consensus_.foreign_keys(), {}});
+  wire::stamp_cluster(command, consensus_.identity().cluster());
   proposer_.order_read(life_.guard([this, command = std::move(command), terms = std::move(terms),
                                     done = std::move(done)](Result<Answer> answer) mutable {
     if (!answer) return done(std::move(answer));

@@ -98,12 +98,17 @@ std::string own_error(Connection& connection, int code) {
   return sqlite3_errmsg(connection.handle());
 }
 
-BackupEnd write_backup(Connection& connection, const wire::Statement& form, const PutPiece& put) {
+BackupEnd write_backup(Connection& connection, const wire::Statement& form, const Origin& origin,
+                       const PutPiece& put) {
   const TrustScope trust(connection.authorizer(), Trust::host);
-  if (form.sql == "vacuum") return write_vacuumed(connection, put);
+  const PutPiece put_stamped = [&origin, &put, is_first = true](std::string piece) mutable {
+    if (std::exchange(is_first, false)) write_origin(piece, origin);
+    return put(std::move(piece));
+  };
+  if (form.sql == "vacuum") return write_vacuumed(connection, put_stamped);
   CHECK(connection.in_transaction());
   if (form.sql == "wal" || form.sql == "delete")
-    return write_file(connection, form.sql == "delete", put);
+    return write_file(connection, form.sql == "delete", put_stamped);
   CHECK(form.sql == "sql");
   std::vector<std::string> tables;
   for (const wire::Parameter& table : form.parameters)

@@ -12,6 +12,7 @@
 #include <functional>
 #include <string>
 
+#include "sql/backup/origin.h"
 #include "sql/exec/connection.h"
 #include "wire/command.h"
 
@@ -29,7 +30,9 @@ struct BackupEnd {
 // reason that is not its own: whoever asked is gone, or the machine fails.
 std::string own_error(Connection& connection, int code);
 
+// A database file is stamped with `origin`.
 // Precondition: the connection is a reader; in a transaction, but for a vacuum, which has its own.
-BackupEnd write_backup(Connection& connection, const wire::Statement& form, const PutPiece& put);
+BackupEnd write_backup(Connection& connection, const wire::Statement& form, const Origin& origin,
+                       const PutPiece& put);
 
 }  // namespace lockstep::sql

@@ -9,6 +9,7 @@
 #include "sql/backup/backup.h"
 #include "sql/exec/request_runner.h"
 #include "sql/util/sql_text.h"
+#include "wire/cluster_stamp.h"
 
 namespace lockstep::sql {
 namespace {
@@ -128,6 +129,7 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
     if (!begun) return unless_fatal(begun.error());
   }
   Found found{.asker = asker, .share = {memory_.get(), asker.trial_steps > 0}};
+  found.origin = {.cluster = wire::stamped_cluster(bytes), .foreign_keys = command->foreign_keys};
   if (asker.stream != nullptr) asker.stream->begin();
   connection_->meter().draw_on(&found.share);
   const Status done = read_statements(*command, found);
@@ -325,7 +327,7 @@ Result<StatementResult> ConnectionReader::read_rows(Statement& statement, Found&
 Result<StatementResult> ConnectionReader::back_up(const wire::Statement& form, Found& found) {
   Rows rows{.columns = {{.name = "piece", .type = "blob"}}};
   Status counted;
-  const BackupEnd end = write_backup(*connection_, form, [&](std::string piece) {
+  const BackupEnd end = write_backup(*connection_, form, found.origin, [&](std::string piece) {
     if (interruption_.must_end()) return false;
     const std::size_t bytes = piece.size();
     rows.cells.emplace_back(Bytes{std::move(piece)});

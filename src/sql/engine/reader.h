@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "sql/backup/origin.h"
 #include "sql/exec/connection.h"
 #include "sql/exec/statement.h"
 #include "sql/limits/read_share.h"
@@ -53,6 +54,7 @@ class ConnectionReader final : public Reader {
     bool sends = false;
     bool tried_to_write = false;
     bool ended = false;  // the stream wants no more
+    Origin origin = {};  // For a backup.
   };
   Result<CommandResult> run(std::string_view command, const Asker& asker);
   bool finds_new_schema();

@@ -8,6 +8,7 @@
 #include "sql/exec/own_tables.h"
 #include "sql/extensions.h"
 #include "sql/restore/loader.h"
+#include "wire/cluster_stamp.h"
 
 namespace lockstep::sql {
 namespace {
@@ -136,7 +137,7 @@ Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& reque
   Interruption& interruption = context_.interruption;
   interruption.begin(command.db_timeout, request.demand);
   if (!may_postpone) interruption.keep();
-  auto result = carry_out(command, shares, batch);
+  auto result = carry_out(command, wire::stamped_cluster(request.command), shares, batch);
   const bool is_interrupted = interruption.asked() || interruption.is_put_off();
   interruption.end();
   const bool is_final = !result && is_storage_failure(result.error());
@@ -172,21 +173,24 @@ Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& reque
 }
 
 Result<std::optional<CommandResult>> WriteSession::carry_out(const wire::Command& command,
-                                                             bool shares, const Batch& batch) {
+                                                             ClusterId cluster, bool shares,
+                                                             const Batch& batch) {
   if (shares) return runner_->run_shared(command);
-  TRY_ASSIGN(CommandResult result,
-             runs_statements(command) ? runner_->run_alone(command) : upload(command, batch));
+  TRY_ASSIGN(CommandResult result, runs_statements(command) ? runner_->run_alone(command)
+                                                            : upload(command, cluster, batch));
   return result;
 }
 
-Result<CommandResult> WriteSession::upload(const wire::Command& command, const Batch& batch) {
+Result<CommandResult> WriteSession::upload(const wire::Command& command, ClusterId cluster,
+                                           const Batch& batch) {
   if (wire::load_form(command)) {
     if (replaces_database(command)) context_.key_index.reset();
     const LoadContext load{.connection = *connection_,
                            .options = context_.options,
                            .interruption = context_.interruption,
                            .command = command,
-                           .room = batch.room};
+                           .room = batch.room,
+                           .cluster = cluster};
     return load_database(load, *runner_, context_.uploads, batch.at);
   }
   const auto step = wire::staged_step(command);

@@ -101,9 +101,9 @@ class WriteSession {
   Status set_up_extensions(const wire::Command& command);
   Status begin();
   Result<std::optional<CommandResult>> find_key(const wire::Command& command, std::uint64_t digest);
-  Result<std::optional<CommandResult>> carry_out(const wire::Command& command, bool shares,
-                                                 const Batch& batch);
-  Result<CommandResult> upload(const wire::Command& command, const Batch& batch);
+  Result<std::optional<CommandResult>> carry_out(const wire::Command& command, ClusterId cluster,
+                                                 bool shares, const Batch& batch);
+  Result<CommandResult> upload(const wire::Command& command, ClusterId cluster, const Batch& batch);
   Status reset_connection();
   Status ignore_references_to_keys();
 

@@ -85,14 +85,14 @@ std::string for_each_row(sqlite3* from, const char* read, sqlite3* to, const cha
 // for what is forgotten goes by their distance. Keys are found by going through all of one hash, of
 // which somebody may have written very many; and a longer answer than is kept may be of so many
 // statements that no node has memory for them. (Of a text, length() counts what is before a zero.)
-std::string set_own_apart(sqlite3* to) {
+std::string set_own_apart(sqlite3* to, LogIndex at) {
   if (sqlite3_create_function(to, "lockstep_hash_of_key", 1, SQLITE_UTF8 | SQLITE_DIRECTONLY,
                               nullptr, hash_of_key_in_sql, nullptr, nullptr) != SQLITE_OK)
     return sqlite3_errmsg(to);
   static_assert(wire::kKeyBytesMax == 255);
   const std::string sql =
-      "CREATE TEMP TABLE own AS SELECT lockstep_hash_of_key(key) AS hash,key,request,stamp,"
-      "iif(typeof(answer)='blob' AND length(answer)<=" +
+      "CREATE TEMP TABLE own AS SELECT lockstep_hash_of_key(key) AS hash,key,request,stamp," +
+      to_string(at) + " AS entry,iif(typeof(answer)='blob' AND length(answer)<=" +
       std::to_string(KeyedAnswers::kAnswerBytesMax) +
       ",answer,NULL) AS answer FROM main.sqlite_lockstep_keys WHERE id IN (SELECT max(id) FROM "
       "main.sqlite_lockstep_keys WHERE typeof(key)='blob' AND length(key) BETWEEN 1 AND 255 "
@@ -104,15 +104,48 @@ std::string set_own_apart(sqlite3* to) {
 
 // Of the keys that the file brings and that are ours as well, ours count. Of a sender that numbers
 // its commands, whatever number was remembered (wire/joined_command.h).
-std::string drop_carried(sqlite3* from, sqlite3* to) {
+std::string drop_carried(sqlite3* from, sqlite3* to, bool rewinds) {
   return for_each_row(
-      from, "SELECT hash,key FROM main.sqlite_lockstep_keys", to,
+      from, "SELECT hash,key FROM main.sqlite_lockstep_keys WHERE NOT ? OR substr(key,1,1)=x'00'",
+      to,
       "DELETE FROM temp.own WHERE hash=?1 AND (key=?2 OR (substr(?2,1,1)=x'00' AND "
       "length(key)=length(?2) AND substr(key,1,length(?2)-8)=substr(?2,1,length(?2)-8)))",
-      2);
+      2, rewinds ? 1 : 0);
 }
 
-std::string carry_rows(sqlite3* from, sqlite3* to) {
+// A write that a rewind does not undo keeps the index that it has here.
+std::string keep_entries(sqlite3* from, sqlite3* to) {
+  return for_each_row(
+      from, "SELECT hash,key,request,stamp,entry FROM main.sqlite_lockstep_keys", to,
+      "UPDATE temp.own SET entry=?5 WHERE hash=?1 AND key=?2 AND request=?3 AND stamp=?4", 5);
+}
+
+// Whether this cluster has executed the newest keyed request of `to`. A load gives the keys that it
+// brings its own index, so those of another cluster do not match.
+bool shares_newest_key(sqlite3* from, sqlite3* to) {
+  const auto prepare = [](sqlite3* db, const char* sql) {
+    sqlite3_stmt* statement = nullptr;
+    sqlite3_prepare_v2(db, sql, -1, &statement, nullptr);
+    return Prepared(statement, sqlite3_finalize);
+  };
+  const Prepared newest = prepare(to,
+                                  "SELECT key,request,stamp,entry FROM main.sqlite_lockstep_keys "
+                                  "WHERE substr(key,1,1)<>x'00' ORDER BY id DESC LIMIT 1");
+  const Prepared match = prepare(
+      from,
+      "SELECT 1 FROM main.sqlite_lockstep_keys WHERE key=? AND request=? AND stamp=? AND entry=?");
+  if (!newest || !match || sqlite3_step(newest.get()) != SQLITE_ROW) return false;
+  for (int i = 0; i < sqlite3_column_count(newest.get()); ++i)
+    sqlite3_bind_value(match.get(), i + 1, sqlite3_column_value(newest.get(), i));
+  return sqlite3_step(match.get()) == SQLITE_ROW;
+}
+
+std::string carry_rows(sqlite3* from, sqlite3* to, bool rewinds) {
+  if (rewinds)
+    return for_each_row(from,
+                        "SELECT hash,key,request,stamp,entry,answer FROM main.sqlite_lockstep_keys "
+                        "WHERE substr(key,1,1)=x'00' ORDER BY id",
+                        to, kInsertKey, 6);
   return for_each_row(from,
                       "SELECT hash,key,request,stamp,entry,iif(id<? AND "
                       "substr(key,1,1)<>x'00',NULL,answer) FROM main.sqlite_lockstep_keys "
@@ -122,7 +155,7 @@ std::string carry_rows(sqlite3* from, sqlite3* to) {
 
 }  // namespace
 
-std::string carry_answers(sqlite3* from, sqlite3* to, LogIndex at) {
+std::string carry_answers(sqlite3* from, sqlite3* to, LogIndex at, bool has_own_stamp) {
   if (!is_clean(to))
     return "it has an object whose name starts with sqlite_lockstep, which is reserved";
   const ReservedNames names(to);
@@ -134,21 +167,24 @@ std::string carry_answers(sqlite3* from, sqlite3* to, LogIndex at) {
   if (has_table(to, kPiecesTable) && !run("DELETE FROM main.sqlite_lockstep_load"))
     return failure();
   const bool brings_some = has_table(to, kKeysTable);
-  if (brings_some)
-    if (std::string why = set_own_apart(to); !why.empty()) return why;
   const bool carries_some = has_table(from, kKeysTable) && !LOCKSTEP_BUG(keys_left_by_load);
+  const bool is_own = has_own_stamp || (brings_some && carries_some && shares_newest_key(from, to));
+  const bool rewinds = is_own && !LOCKSTEP_BUG(rewind_keeps_keys);
+  if (brings_some)
+    if (std::string why = set_own_apart(to, at); !why.empty()) return why;
   if (!brings_some && carries_some && !run(kCreateKeys)) return failure();
   if (!run("BEGIN")) return failure();
   if (brings_some && carries_some)
-    if (std::string why = drop_carried(from, to); !why.empty()) return why;
+    if (std::string why = drop_carried(from, to, rewinds); !why.empty()) return why;
+  if (brings_some && carries_some && rewinds)
+    if (std::string why = keep_entries(from, to); !why.empty()) return why;
   const std::string moved =
       "INSERT INTO main.sqlite_lockstep_keys(hash,key,request,stamp,entry,answer) SELECT hash,key,"
-      "request,stamp," +
-      to_string(at) + ",answer FROM temp.own WHERE rowid>(SELECT max(rowid) FROM temp.own)-" +
+      "request,stamp,entry,answer FROM temp.own WHERE rowid>(SELECT max(rowid) FROM temp.own)-" +
       std::to_string(KeyRetention{}.count_max) + " ORDER BY rowid; DROP TABLE temp.own";
   if (brings_some && !run(moved.c_str())) return failure();
   if (carries_some)
-    if (std::string why = carry_rows(from, to); !why.empty()) return why;
+    if (std::string why = carry_rows(from, to, rewinds); !why.empty()) return why;
   return run("COMMIT") ? "" : failure();
 }
 

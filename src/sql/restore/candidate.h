@@ -26,6 +26,7 @@ struct LoadContext {
   Interruption& interruption;
   const wire::Command& command;
   wire::Room room;
+  ClusterId cluster = {};  // This cluster; nil if it has no ID.
   std::uint64_t refused_before = refused_allocations();
 
   // For long work outside SQLite. False: the load was cancelled.

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sql/backup/origin.h"
 #include "sql/checksum/page_hash.h"
 #include "sql/exec/computed_indexes.h"
 #include "sql/exec/connection.h"
@@ -84,7 +85,7 @@ Status take_over_answers(Connection& connection) {
         SQLITE_OK);
   const std::unique_ptr<sqlite3, int (*)(sqlite3*)> nothing(opened, sqlite3_close);
   const TrustScope trust(connection.authorizer(), Trust::host);
-  std::string problem = carry_answers(nothing.get(), connection.handle(), kFirstIndex);
+  std::string problem = carry_answers(nothing.get(), connection.handle(), kFirstIndex, false);
   if (problem.empty()) problem = carry_changes(nothing.get(), connection.handle());
   return problem.empty() ? Status() : refused(std::move(problem));
 }
@@ -149,7 +150,9 @@ Status adopt_file(env::Disk& disk, const DatabaseOptions& options) {
   bool as_ours = false;
   {
     TRY_ASSIGN(const auto file, disk.open(kMainName, env::OpenMode::existing));
-    TRY(read_header(*file));
+    TRY_ASSIGN(std::string unstamped, read_header(*file));
+    clear_origin(unstamped);
+    TRY(file->write(0, unstamped));
     TRY(file->write(kJournalAt, kRollbackMode));
     TRY(disk.open(kWalName, env::OpenMode::create));
     DatabaseFiles files(disk);

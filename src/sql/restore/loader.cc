@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "base/check.h"
+#include "sql/backup/origin.h"
 #include "sql/exec/computed_indexes.h"
 #include "sql/exec/own_tables.h"
 #include "sql/idempotency/carried_answers.h"
@@ -59,7 +60,7 @@ std::string convert(const LoadContext& context, Candidate& source, std::uint64_t
 
 // `converts`: the rows are copied into a file of the native format first.
 Result<CommandResult> take_over(const LoadContext& context, std::unique_ptr<env::File> file,
-                                FileSize size, bool converts, LogIndex at) {
+                                FileSize size, bool converts, bool has_own_stamp, LogIndex at) {
   Connection& connection = context.connection;
   TRY_ASSIGN(auto candidate, Candidate::open(context, std::move(file), size));
   std::string problem = check(*candidate, size.bytes > kCheckedFully);
@@ -70,7 +71,8 @@ Result<CommandResult> take_over(const LoadContext& context, std::unique_ptr<env:
     problem = convert(context, *candidate, size.bytes, *copy);
     candidate = std::move(copy);
   }
-  if (problem.empty()) problem = carry_answers(connection.handle(), candidate->handle(), at);
+  if (problem.empty())
+    problem = carry_answers(connection.handle(), candidate->handle(), at, has_own_stamp);
   if (problem.empty()) problem = carry_changes(connection.handle(), candidate->handle());
   TRY(context.check_resources());
   if (!problem.empty()) return refusal(problem);
@@ -91,7 +93,12 @@ Result<CommandResult> replace_with(const LoadContext& context, std::unique_ptr<e
   const FileSize size{.bytes = bytes, .page_bytes = page_bytes_of(header)};
   // SQLite would read zeros there, and find no fault with them in the middle of a value.
   if (size.bytes % size.page_bytes != 0) return refusal(kCutShort);
-  return take_over(context, std::move(file), size, !has_native_format(header), at);
+  const auto origin = read_origin(header);
+  const bool has_own_stamp =
+      origin && !origin->cluster.is_nil() && origin->cluster == context.cluster;
+  clear_origin(header);
+  TRY(file->write(0, header));
+  return take_over(context, std::move(file), size, !has_native_format(header), has_own_stamp, at);
 }
 
 // Errc::invalid: the text is refused.

@@ -3,7 +3,8 @@
 //
 // A file replaces the database in one transaction. It is checked first, because a malformed
 // database could later stop every node, and is converted to 4,096-byte pages without a pointer map.
-// The idempotency keys of both databases are kept (sql/idempotency/carried_answers.h).
+// Its origin stamp (sql/backup/origin.h) is cleared. See sql/idempotency/carried_answers.h for what
+// becomes of the idempotency keys.
 #pragma once
 
 #include <cstdint>
