@@ -60,7 +60,8 @@ class Restorer {
   Result<bool> began_by_point(const ObjectName& base) {
     if (!time_) return base.first <= required_;
     for (const ObjectName& part : history_.parts)
-      if (part.writer == base.writer && part.time <= *time_) return true;
+      if (part.writer == base.writer && part.first == base.first && part.time <= *time_)
+        return true;
     for (const LogIndex after :
          {base.first, LogIndex{std::max<std::uint64_t>(base.first.value, 1) - 1}}) {
       const auto entry = LogCursor(history_, reader_, after).next();
@@ -78,8 +79,13 @@ class Restorer {
         restored->notes.push_back(failure_->text + "; another base was used");
       for (const auto& [name, why] : reader_.damage())
         restored->notes.push_back(why + "; the restore did without it");
-    } else if (restored.error().code == Errc::corrupt && !failure_ && !is_too_new_) {
-      failure_ = restored.error();
+    } else if (restored.error().code == Errc::corrupt && !is_too_new_) {
+      // The first failure says why the best base is of no use, and the last may name an index.
+      const std::string& last = restored.error().text;
+      if (!failure_) first_failure_ = last;
+      failure_ =
+          Error{Errc::corrupt,
+                last == first_failure_ ? last : first_failure_ + ". With another base: " + last};
     }
     return restored;
   }
@@ -135,7 +141,8 @@ class Restorer {
   LogIndex expected_end_;
   LogIndex unavailable_;          // An entry that no intact object has. Older bases need it too.
   bool is_too_new_ = false;       // The last attempt failed because of pages after the point.
-  std::optional<Error> failure_;  // The first that damage caused.
+  std::optional<Error> failure_;  // Why the attempts so far have failed.
+  std::string first_failure_;
 };
 
 }  // namespace

@@ -63,11 +63,12 @@ Status find_clock_steps(const ArchiveHistory& history, ArchiveReader& reader, Wa
     LogCursor log(history, reader, object->first.prev());
     for (LogIndex index = object->first; index <= object->last; index = index.next()) {
       TRY_ASSIGN(const auto entry, next_if_intact(log));
-      if (!entry) break;
-      if (entry->time <= time)
+      // The name of a damaged object still tells that some of its entries are late.
+      if ((entry ? entry->time : object->time) <= time)
         doubt.latest = std::max(doubt.latest, index);
       else
         doubt.earliest = std::min(doubt.earliest, index.prev());
+      if (!entry) break;
     }
   }
   return {};
@@ -76,10 +77,18 @@ Status find_clock_steps(const ArchiveHistory& history, ArchiveReader& reader, Wa
 // The last of the entries after `index` that may have been committed by `time`.
 Result<LogIndex> end_of_inexact(const ArchiveHistory& history, ArchiveReader& reader, WallTime time,
                                 LogIndex index) {
-  for (LogCursor log(history, reader, index);; index = index.next()) {
-    TRY(reader.report({.phase = "checking the times of later entries"}));
-    TRY_ASSIGN(const auto entry, next_if_intact(log));
-    if (!entry || entry->earliest > time) return index;
+  LogIndex last = index;
+  while (true) {
+    for (LogCursor log(history, reader, index);; last = index) {
+      index = index.next();
+      TRY(reader.report({.phase = "checking the times of later entries"}));
+      TRY_ASSIGN(const auto entry, next_if_intact(log));
+      if (!entry) break;
+      if (entry->earliest > time) return last;
+    }
+    const auto next = std::ranges::upper_bound(history.logs, index, {}, &ObjectName::first);
+    if (next == history.logs.end()) return last;
+    index = next->first.prev();
   }
 }
 

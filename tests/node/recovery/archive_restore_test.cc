@@ -1,0 +1,244 @@
+// Which state a restore chooses, and what it does about damage, imprecise times and several
+// histories or clusters.
+#include "node/recovery/archive_restore.h"
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+
+#include "node/recovery/verify.h"
+#include "sim/machine/store/memory_store.h"
+#include "sql/checksum/page_hash.h"
+
+namespace lockstep::node {
+namespace THIS_FILE {
+
+// A database of one page that holds `mark`. Its schema has one table, unless `mark` is 0.
+wire::Page marked_page(std::uint64_t mark) {
+  constexpr std::string_view kCell("\x0d\x01\x06\x17\x0f\x0f\x01\x00tablett\x02", 16);
+  wire::Page page{};
+  page[60] = static_cast<char>(mark);
+  page[100] = 13;
+  page[104] = mark == 0 ? 0 : 1;
+  page[108] = 1;
+  kCell.copy(&page[256], kCell.size());
+  page[256] = 14;
+  return page;
+}
+
+ArchivedState marked_state(std::uint64_t mark) {
+  return {.term = {2}, .page_sum = sql::page_hash(1, marked_page(mark)), .pages = 1};
+}
+
+// Unless a test says otherwise, entry N sets the mark to N at second N.
+class ArchiveRestoreTest : public testing::Test {
+ protected:
+  struct Times {
+    std::int64_t shift_s = 0;
+    std::uint64_t slack_ms = 0;
+  };
+
+  void use_history(char cluster, int number) {
+    history_ = fmt::format("{}-{:08}", std::string(32, cluster), number);
+  }
+  std::string add(ObjectKind kind, std::uint64_t first, std::uint64_t last, std::uint64_t part,
+                  std::int64_t second, std::string_view body) {
+    const std::string name =
+        to_string(ObjectName{history_, kind, {first}, {last}, part, {second * 1000}, 7});
+    store_.objects["a/" + name] = bytes_[name] = encode_object(name, body);
+    return "a/" + name;
+  }
+  // Returns the key of the part.
+  std::string add_base(std::uint64_t index, std::int64_t second, std::uint64_t mark) {
+    add(ObjectKind::base, index, index, 1, second, encode_archived_log({marked_state(mark), {}}));
+    return add(ObjectKind::part, index, index, 0, second, sql::bytes_of(marked_page(mark)));
+  }
+  std::string add_base(std::uint64_t index) {
+    return add_base(index, static_cast<std::int64_t>(index), index);
+  }
+  std::string add_log(std::uint64_t first, std::uint64_t last, Times times) {
+    ArchivedLog log{marked_state(last), {}};
+    std::int64_t second = 0;
+    for (std::uint64_t index = first; index <= last; ++index) {
+      std::string diff;
+      wire::append_diff(marked_page(index - 1), marked_page(index), diff);
+      wire::PageEntryWriter writer;
+      writer.add(1, diff);
+      second = static_cast<std::int64_t>(index) + times.shift_s;
+      log.entries.push_back({{2},
+                             {second * 1000},
+                             Blob(writer.finish({.begins = true,
+                                                 .commits = true,
+                                                 .pages = 1,
+                                                 .hash_before = marked_state(index - 1).page_sum,
+                                                 .hash_after = marked_state(index).page_sum}))});
+    }
+    return add(ObjectKind::log, first, last, log_part(times.slack_ms, true), second,
+               encode_archived_log(log));
+  }
+  std::string add_log(std::uint64_t first, std::uint64_t last) { return add_log(first, last, {}); }
+  void corrupt(const std::string& key) { store_.objects.at(key).remove_suffix(1); }
+
+  // Returns the mark with the range of any doubt, or the error.
+  std::string restore(const ArchiveSelection& selection) {
+    sim::MemoryFile file;
+    result_ = restore_from_archive({.store = store_, .prefix = "a/"}, selection, file);
+    if (!result_) return result_.error().text;
+    const auto& doubt = result_->database.doubt;
+    return std::to_string(file.bytes.at(60)) +
+           (doubt ? fmt::format(" of {}-{}", doubt->earliest.value, doubt->latest.value) : "");
+  }
+  std::string at_ms(std::int64_t ms) { return restore({.point = {.time = WallTime{ms}}}); }
+  std::string at_index(std::uint64_t index) {
+    return restore({.point = {.index = LogIndex{index}}});
+  }
+  std::string following() { return restore({.follows_clusters = true}); }
+  std::string problems(std::int64_t window_start_s) {
+    sim::MemoryFile file;
+    const auto verdict =
+        verify_archive({.store = store_, .prefix = "a/"}, "", {window_start_s * 1000}, file)
+            .value();
+    return verdict.problems.empty() ? "" : verdict.problems[0];
+  }
+
+  std::string history_ = std::string(32, 'a') + "-00000001";
+  std::map<std::string, std::string> bytes_;
+  sim::MemoryStore store_;
+  Result<ArchiveRestore> result_;
+};
+
+TEST_F(ArchiveRestoreTest, only_an_absent_archive_is_not_found) {
+  following();
+  EXPECT_EQ(result_.error().code, Errc::not_found);
+  add_log(2, 3);
+  following();
+  EXPECT_EQ(result_.error().code, Errc::corrupt);
+  add_base(1);
+  for (const Errc code : {Errc::invalid, Errc::refused, Errc::timeout}) {
+    store_.read_failure = Error{code, "from the store"};
+    EXPECT_EQ(following(), "from the store");
+    EXPECT_EQ(result_.error().code, code);
+  }
+  store_.read_failure.reset();
+  EXPECT_EQ(following(), "3");
+  EXPECT_EQ(result_->origin.foreign_keys, true);
+  EXPECT_EQ(to_string(result_->origin.cluster), std::string(32, 'a'));
+}
+
+TEST_F(ArchiveRestoreTest, intact_objects_replace_damaged_ones) {
+  add_base(1);
+  corrupt(add_base(5));
+  add_log(2, 4);
+  corrupt(add_log(3, 6));
+  add_log(5, 7);
+  corrupt(add_log(8, 9));
+  EXPECT_EQ(at_index(7), "7");
+  EXPECT_EQ(result_->database.notes.size(), 2U);
+  EXPECT_EQ(at_ms(7000), "7");
+  EXPECT_TRUE(at_ms(7500).contains("Restore index 7"));
+  EXPECT_TRUE(restore({}).contains("is corrupt"));
+}
+
+TEST_F(ArchiveRestoreTest, incomplete_listings_are_repeated) {
+  add_base(1);
+  store_.unlisted[add_log(2, 3)] = 2;
+  store_.unlisted[add_log(6, 7)] = 1;
+  add_log(4, 5);
+  EXPECT_EQ(restore({}), "7");
+}
+
+TEST_F(ArchiveRestoreTest, times_that_are_only_upper_bounds_are_ambiguous) {
+  add_base(1);
+  add_log(2, 3);
+  add_log(4, 5, {.shift_s = 10, .slack_ms = 5000});
+  add_log(6, 7, {.shift_s = 10});
+  EXPECT_EQ(at_ms(8999), "3");
+  EXPECT_EQ(at_ms(9000), "3 of 3-4");
+  EXPECT_EQ(at_ms(13'000), "3 of 3-5");
+  EXPECT_EQ(at_ms(15'000), "5");
+  EXPECT_TRUE(at_ms(17'001).contains("with index 7"));
+}
+
+TEST_F(ArchiveRestoreTest, times_that_go_backwards_are_ambiguous) {
+  add_base(1);
+  add_log(2, 6);
+  add_log(7, 12, {.shift_s = -3});
+  EXPECT_EQ(at_ms(3500), "3");
+  EXPECT_EQ(at_ms(4500), "4 of 4-7");
+  EXPECT_EQ(at_ms(6000), "9");
+  add_base(8, 5, 8);
+  EXPECT_EQ(at_ms(5000), "8 of 5-8");
+}
+
+TEST_F(ArchiveRestoreTest, the_time_between_two_histories_restores_only_if_nothing_changed) {
+  add_base(1);
+  add_log(2, 3);
+  use_history('a', 2);
+  add_base(4, 10, 3);
+  EXPECT_EQ(at_ms(7000), "3");
+  EXPECT_EQ(problems(0), "");
+  use_history('a', 3);
+  add_base(20);
+  EXPECT_TRUE(at_ms(15'000).contains("Restore index 4 (1970-01-01T00:00:10Z) or index 20"));
+  EXPECT_TRUE(problems(19).contains("has a gap from"));
+  EXPECT_EQ(problems(20), "");
+}
+
+TEST_F(ArchiveRestoreTest, histories_with_the_same_content_replace_each_other) {
+  add_base(1);
+  add_log(2, 5);
+  use_history('a', 2);
+  const std::string part = add_base(4);
+  add_log(5, 8);
+  EXPECT_EQ(at_index(5), "5");
+  EXPECT_EQ(restore({}), "8");
+  corrupt(part);
+  EXPECT_EQ(at_index(5), "5");
+  EXPECT_EQ(restore({}), "8");
+  use_history('a', 3);
+  add_base(5, 6, 99);
+  EXPECT_TRUE(at_index(5).contains("several histories"));
+}
+
+TEST_F(ArchiveRestoreTest, an_empty_or_unfinished_cluster_does_not_hide_the_last_one_with_data) {
+  add_base(1);
+  use_history('b', 1);
+  add_base(2);
+  add_log(3, 9);
+  use_history('c', 1);
+  add_base(1, 20, 0);
+  use_history('d', 1);
+  add_log(2, 3, {.shift_s = 30});
+  EXPECT_TRUE(restore({}).contains("several clusters"));
+  EXPECT_EQ(following(), "9");
+  EXPECT_EQ(result_->database.notes.size(), 2U);
+  use_history('e', 1);
+  add_base(1, 5, 0);
+  EXPECT_EQ(following(), "9");
+  use_history('f', 1);
+  add_base(4);
+  EXPECT_TRUE(following().contains("at the same time"));
+}
+
+TEST_F(ArchiveRestoreTest, a_damaged_cluster_is_not_replaced_by_an_older_one) {
+  add_base(1);
+  use_history('b', 1);
+  corrupt(add_base(5));
+  EXPECT_TRUE(following().contains("is corrupt"));
+}
+
+TEST_F(ArchiveRestoreTest, verify_finds_damage_that_a_restore_gets_around) {
+  add_base(1);
+  add_log(2, 4);
+  add_base(4);
+  add_log(5, 6);
+  EXPECT_EQ(problems(0), "");
+  corrupt(add_log(3, 3));
+  EXPECT_TRUE(problems(0).contains("is corrupt"));
+  EXPECT_EQ(problems(4), "");
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::node
