@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "sql/backup/dump.h"
+#include "sql/exec/counters.h"
 #include "sql/limits/meter.h"
 #include "sql/util/file_header.h"
 
@@ -69,6 +70,8 @@ BackupEnd make_copy(Connection& connection) {
   const int code =
       sqlite3_exec(connection.handle(), "VACUUM INTO 'copy'", nullptr, nullptr, nullptr);
   connection.budget().arm(false);
+  // Later queries on this connection must not see the copy's last rowid and changes.
+  set_counters(connection.handle(), {});
   return {.code = code, .error = code == SQLITE_OK ? "" : own_error(connection, code)};
 }
 
