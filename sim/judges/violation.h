@@ -85,6 +85,14 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "archive restores the wrong state",
     "archive has a gap",
     "archive does not catch up",
+    // sim/world/backups.h
+    "good backup lost",
+    "backup replaced after a failed restore",
+    "commit not backed up in time",
+    "backup status is wrong",
+    "ready without the backup",
+    "restored cluster has other settings",
+    "maintenance did not run",
     // The end of a run.
     "no progress",
     "request never answered",

@@ -32,7 +32,7 @@ Swarm workload_swarm(const WorkloadFile& workload, std::uint64_t seed, unsigned 
   swarm.acts = {};
   swarm.changes = {};
   swarm.loads = swarm.expires_keys = swarm.has_calm = swarm.faults_from_start = false;
-  swarm.archives = false;
+  swarm.archives = swarm.backups = false;
   swarm.ballast_bytes = swarm.long_write_bytes = 0;
   swarm.node.write_timeout = usual.write_timeout;
   swarm.node.database.keys = usual.database.keys;

@@ -319,6 +319,8 @@ Swarm draw_swarm(Rng rng) {
   draw_discovery(rng.derive("discovery"), swarm);
   // Stream 10 selects none of the seeds that were saved for other injected bugs.
   swarm.archives = rng.derive("archive", 10).chance(1, 8);
+  // Stream 372 is chosen for the same reason.
+  swarm.backups = rng.derive("backups", 372).chance(1, 8);
   Rng loads = rng.derive("loads");
   swarm.loads = loads.chance(1, 4);
   swarm.staged_piece_bytes = pick<std::size_t>(loads, {3'000, 10'000, 40'000});

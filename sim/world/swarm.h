@@ -111,6 +111,7 @@ struct Swarm {
     bool starts_partitioned = false;
   } discovery;
   bool archives = false;  // See sim/world/archive.h.
+  bool backups = false;   // See sim/world/backups.h.
   // See sim/world/changes.h.
   struct Changes {
     bool enabled = false;

@@ -130,7 +130,8 @@ std::string describe(const Swarm& swarm) {
       node.database.overlay_pages, node.database.entry_bytes, node.database.entry_pages,
       swarm.slow_writes_per_100, ms(swarm.lanes.statement_pause_max), ms(node.write_timeout),
       ms(swarm.fault_interval), ms(swarm.fault_length_max), faults.empty() ? "none" : faults,
-      describe_discovery(swarm) + (swarm.archives ? "\narchive: on" : ""));
+      describe_discovery(swarm) + (swarm.archives ? "\narchive: on" : "") +
+          (swarm.backups ? "\nautomatic backup: on" : ""));
 }
 
 }  // namespace lockstep::sim

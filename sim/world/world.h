@@ -29,6 +29,7 @@
 #include "sim/machine/trace.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/archive.h"
+#include "sim/world/backups.h"
 #include "sim/world/client_link.h"
 #include "sim/world/discovery.h"
 #include "sim/world/neighbours.h"
@@ -157,6 +158,7 @@ class World final : public MachineHost {
   [[nodiscard]] ClientLink& clients() { return *clients_; }
   [[nodiscard]] Upgrades& upgrades() { return upgrades_; }
   [[nodiscard]] SimArchive& archive() { return archive_; }
+  [[nodiscard]] SimBackups& backups() { return backups_; }
   // Null unless the nodes capture changes (sim/world/changes.h).
   [[nodiscard]] SimChanges* changes();
   [[nodiscard]] Violations& violations() { return violations_; }
@@ -279,6 +281,7 @@ class World final : public MachineHost {
   PowerOracle power_oracle_;
   Upgrades upgrades_{*this};
   SimArchive archive_{*this};
+  SimBackups backups_{*this};
   std::shared_ptr<SimChanges> changes_;
   std::unique_ptr<ReadOracle> read_oracle_;
   std::unique_ptr<RaftOracle> raft_oracle_;

@@ -222,6 +222,7 @@ void World::heal() {
   clients_->calm();
   if (discovery_) discovery_->set_faulty(false);
   archive_.set_faulty(false);
+  backups_.set_faulty(false);
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     Machine& machine = *machines_[i];
     machine.disk().fail_syncs(0);
@@ -245,6 +246,7 @@ void World::heal() {
 void World::relapse() {
   if (discovery_) discovery_->set_faulty(true);
   archive_.set_faulty(true);
+  backups_.set_faulty(true);
   network_.set_options(swarm_.network);
   clients_->set_options(client_options());
   for (const auto& machine : machines_) machine->scarcity().allow(true);

@@ -39,6 +39,7 @@ node::NodeOptions World::observed(std::size_t number, node::NodeOptions options)
     if (next) next(at, command, result);
   };
   archive_.configure(number, options);
+  backups_.configure(number, options);
   return options;
 }
 

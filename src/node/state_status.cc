@@ -49,8 +49,7 @@ NodeStatus Node::State::status() const {
   if (const auto error = out_of_service()) status.out_of_service = error->text;
   const bool settled = joiner.is_settled() || LOCKSTEP_BUG(ready_before_voter);
   status.ready = is_in_touch() && readiness.caught_up() && settled && !out_of_service() &&
-                 !proposer.is_refreshing() &&
-                 !(status.role == raft::Role::leader && proposer.awaits_restore());
+                 !proposer.is_refreshing() && !proposer.awaits_restore();
   status.comparison = comparison_status();
   status.scrub = scrubber.status();
   status.waits_for = waits_for();
@@ -242,13 +241,12 @@ std::string Node::State::waits_for() const {
     return "the forced recovery in raft/peers.json to commit; if the cluster is running without a "
            "recovery, delete the file and restart this node";
   if (fetcher.busy()) return "a snapshot" + (no_image.empty() ? "" : ": " + no_image);
+  if (proposer.awaits_restore()) return "the backup of -auto-restore to be loaded";
   if (!readiness.caught_up())
     return readiness.target() == LogIndex{}
                ? "the leader's commit index"
                : "entry " + to_string(readiness.target()) +
                      " to be applied; the applied index is " + to_string(applier.applied());
-  if (proposer.awaits_restore() && consensus.core().role() == raft::Role::leader)
-    return "the backup of -auto-restore to be loaded";
   if (proposer.is_refreshing())
     return "a check of the indexes on expressions, which another version of SQLite has written";
   if (const auto rivals = joiner.rivals(); !rivals.empty())

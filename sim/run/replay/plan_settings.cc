@@ -82,6 +82,7 @@ class Settings {
       return s.faults[static_cast<std::size_t>(which)];
     };
     flag("archive", s.archives);
+    flag("backup", s.backups);
     flag("bootstrap_expect", s.expect);
     number("discovery", s.discovery.mode, 0, 2);
     number("discovery/discovery_expect", s.discovery.expect, 0, kPlanNodesMax);

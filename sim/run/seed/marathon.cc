@@ -30,6 +30,7 @@ Swarm draw_marathon(const Rng& rng, bool is_busy) {
   swarm.acts = {};
   swarm.changes = {};
   swarm.faults_from_start = swarm.reopens = swarm.tries_power_losses = swarm.archives = false;
+  swarm.backups = false;
   node::NodeOptions& node = swarm.node;
   for (Duration* time : {&node.raft.election_timeout, &node.raft.heartbeat_interval,
                          &swarm.fault_length_max, &swarm.restart_max})

@@ -159,6 +159,7 @@ void finish_run(World& world, Record& record, bool is_set_up, SeedReport& report
   if (!world.violations().any()) judge_histories(world, record, &report.staleness);
   if (world.swarm().loads && !world.violations().any()) run_last_load(world);
   if (!world.violations().any()) world.archive().finish();
+  if (!world.violations().any()) world.backups().finish();
 }
 
 void add_recording(const PlanRecorder& recorder, SeedReport& report) {

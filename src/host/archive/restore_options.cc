@@ -18,25 +18,6 @@ std::unexpected<Error> wrong_restore_usage(const std::string& what) {
   return fail(Errc::invalid, what + "; see lockstep restore -h");
 }
 
-// RFC 3339, also with a space in place of the T. Digits beyond milliseconds are cut off.
-std::optional<WallTime> parse_instant(std::string text) {
-  if (text.size() > 10 && text[10] == ' ') text[10] = 'T';
-  std::tm fields{};
-  const char* rest = ::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &fields);
-  if (rest == nullptr) return std::nullopt;
-  std::int64_t ms = 0;
-  if (*rest == '.' || *rest == ',') {
-    std::int64_t weight = 100;
-    for (++rest; *rest >= '0' && *rest <= '9'; ++rest, weight /= 10) ms += (*rest - '0') * weight;
-  }
-  std::tm zone{};
-  rest = ::strptime(rest, "%z", &zone);
-  const int day = fields.tm_mday;
-  const std::int64_t utc = ::timegm(&fields) - zone.tm_gmtoff;
-  if (rest == nullptr || *rest != '\0' || fields.tm_mday != day) return std::nullopt;
-  return WallTime{utc * 1000 + ms};
-}
-
 bool parse_count(const std::string& text, std::uint64_t& count) {
   const char* end = text.data() + text.size();
   const auto parsed = std::from_chars(text.data(), end, count);
@@ -125,6 +106,24 @@ Status check_restore_options(const RestoreOptions& options, const std::set<std::
 }
 
 }  // namespace
+
+std::optional<WallTime> parse_instant(std::string text) {
+  if (text.size() > 10 && text[10] == ' ') text[10] = 'T';
+  std::tm fields{};
+  const char* rest = ::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &fields);
+  if (rest == nullptr) return std::nullopt;
+  std::int64_t ms = 0;
+  if (*rest == '.' || *rest == ',') {
+    std::int64_t weight = 100;
+    for (++rest; *rest >= '0' && *rest <= '9'; ++rest, weight /= 10) ms += (*rest - '0') * weight;
+  }
+  std::tm zone{};
+  rest = ::strptime(rest, "%z", &zone);
+  const int day = fields.tm_mday;
+  const std::int64_t utc = ::timegm(&fields) - zone.tm_gmtoff;
+  if (rest == nullptr || *rest != '\0' || fields.tm_mday != day) return std::nullopt;
+  return WallTime{utc * 1000 + ms};
+}
 
 std::string_view restore_usage() {
   return R"(lockstep restore: examines an archive or a backup, and restores a database from it

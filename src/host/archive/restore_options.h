@@ -27,6 +27,9 @@ struct RestoreOptions {
   bool help = false;
 };
 
+// RFC 3339, also with a space in place of the T. Digits beyond milliseconds are cut off.
+std::optional<WallTime> parse_instant(std::string text);
+
 std::string_view restore_usage();
 Result<RestoreOptions> parse_restore_options(std::span<const std::string_view> arguments);
 

@@ -1,26 +1,25 @@
-// The configuration files of -auto-backup and -auto-restore, in rqlite's format.
+// The configuration files of -auto-backup and -auto-restore, in rqlite's format. The file of
+// -archive can serve -auto-restore too.
 #pragma once
 
+#include <memory>
 #include <string>
 
+#include "api/backup/auto_backup.h"
+#include "api/backup/backup_download.h"
 #include "base/result.h"
-#include "base/time.h"
 #include "host/store/store_config.h"
 
 namespace lockstep::host {
 
 struct BackupConfig {
-  StoreLocation target;
-  Duration interval{};
-  bool no_compress = false;
-  bool timestamp = false;
-  bool vacuum = false;
+  std::unique_ptr<RealStore> store;
+  api::BackupOptions options;
 };
 
 struct RestoreConfig {
-  StoreLocation source;
-  Duration timeout = seconds(30);
-  bool continue_on_failure = false;
+  std::unique_ptr<RealStore> store;
+  api::AutoRestoreOptions options;
 };
 
 // Errors name the flag, the file and the key.

@@ -6,40 +6,53 @@
 #include "api/admin/metrics_text.h"
 #include "api/json/json_object.h"
 #include "api/text/go_time.h"
+#include "host/backup/backup_config.h"
+#include "host/os/entropy.h"
+#include "host/runtime/loop.h"
 
 namespace lockstep::host {
 
-// The mask 0x10002 examines all tables, not only those that the writer's connection has queried.
 BackupServices::BackupServices(Loop& loop, LogSink& log, const Config& config)
     : loop_(loop),
-      log_(log),
+      env_{.clock = loop, .turns = loop, .log = log},
       config_(config),
-      vacuum_(loop, log, "VACUUM", config.auto_vacuum_interval),
-      optimize_(loop, log, "PRAGMA optimize=0x10002", config.auto_optimize_interval) {}
+      vacuum_(env_, api::PeriodicStatement::vacuum(config.auto_vacuum_interval)),
+      optimize_(env_, api::PeriodicStatement::optimize(config.auto_optimize_interval)) {}
 
 Status BackupServices::configure(std::function<void(const Error&)> fatal) {
   if (!config_.auto_restore.empty()) {
     TRY_ASSIGN(RestoreConfig restore, read_restore_config(config_.auto_restore));
-    restore_.emplace(loop_, log_, std::move(restore), config_.data_folder, std::move(fatal));
+    if (config_.auto_restore == config_.archive) restore.options.is_archive = true;
+    restore_store_ = thread_for(std::move(restore.store));
+    restore_.emplace(env_, *restore_store_, std::move(restore.options), draw_seed(),
+                     std::move(fatal));
   }
   if (!config_.auto_backup.empty()) {
     TRY_ASSIGN(BackupConfig backup, read_backup_config(config_.auto_backup));
-    backup_.emplace(loop_, log_, std::move(backup), config_.data_folder);
+    backup_store_ = thread_for(std::move(backup.store));
+    backup_.emplace(env_, *backup_store_, std::move(backup.options), draw_seed());
   }
   return {};
 }
 
-void BackupServices::prepare(std::function<void()> open_node) {
-  if (restore_) return restore_->prepare(std::move(open_node));
-  abandon_restore(config_.data_folder);
-  open_node();
+std::unique_ptr<StoreThreads> BackupServices::thread_for(std::unique_ptr<RealStore> store) const {
+  std::vector<std::unique_ptr<RealStore>> stores;
+  stores.push_back(std::move(store));
+  return std::make_unique<StoreThreads>(loop_, std::move(stores), config_.data_folder);
+}
+
+Status BackupServices::prepare(env::Disk& disk) {
+  disk_ = &disk;
+  if (restore_) return restore_->prepare(disk);
+  api::abandon_restore(disk);
+  return {};
 }
 
 void BackupServices::attach(node::Node& node) {
   if (restore_) restore_->attach(node);
   if (backup_) backup_->attach(node);
-  vacuum_.attach(node);
-  optimize_.attach(node);
+  vacuum_.attach(node, *disk_);
+  optimize_.attach(node, *disk_);
 }
 
 void BackupServices::detach() {
@@ -53,6 +66,8 @@ void BackupServices::stop() {
   detach();
   restore_.reset();
   backup_.reset();
+  restore_store_.reset();
+  backup_store_.reset();
 }
 
 std::shared_ptr<sql::Demand> BackupServices::restore_gate() const {
@@ -86,9 +101,9 @@ std::string BackupServices::vacuum_status() const {
 }
 
 std::vector<api::DebugVar> BackupServices::vars() const {
-  const BackupCounts backup = backup_ ? backup_->counts() : BackupCounts{};
-  const RestoreCounts restore = restore_ ? restore_->counts() : RestoreCounts{};
-  const auto last_ms = [](const PeriodicStatement& statement) {
+  const api::BackupCounts backup = backup_ ? backup_->counts() : api::BackupCounts{};
+  const api::RestoreCounts restore = restore_ ? restore_->counts() : api::RestoreCounts{};
+  const auto last_ms = [](const api::PeriodicStatement& statement) {
     return static_cast<std::uint64_t>(statement.runs().last_duration / milliseconds(1));
   };
   return {{"downloader", "download_bytes", restore.download_bytes},
@@ -116,7 +131,7 @@ std::vector<api::DebugVar> BackupServices::vars() const {
 }
 
 void BackupServices::write_metrics(api::MetricsText& out) const {
-  const BackupCounts backup = backup_ ? backup_->counts() : BackupCounts{};
+  const api::BackupCounts backup = backup_ ? backup_->counts() : api::BackupCounts{};
   out.family("lockstep_auto_backups_total", "counter",
              "Automatic backups, by result: uploaded, unchanged or failed.");
   out.sample(backup.uploaded, {{"result", "uploaded"}});
@@ -130,6 +145,16 @@ void BackupServices::write_metrics(api::MetricsText& out) const {
             Duration(milliseconds(backup.last_upload.unix_ms)));
   out.counter("lockstep_auto_backup_bytes_total", "Bytes of the automatic backups uploaded.",
               backup.total_bytes);
+  const api::BackupHealth health = backup_ ? backup_->health() : api::BackupHealth{};
+  out.gauge("lockstep_auto_backup_lag_seconds",
+            "Age of the oldest commit that may be in no automatic backup; 0 on a follower.",
+            health.lag);
+  out.gauge("lockstep_auto_backup_overdue",
+            "1 if commits may not reach an automatic backup within one interval; 0 on a follower.",
+            std::uint64_t{health.is_overdue ? 1U : 0U});
+  out.counter("lockstep_auto_backup_replaced_total",
+              "Times that this cluster found its automatic backup replaced by another writer.",
+              backup.replaced);
   out.counter("lockstep_auto_maintenance_failures_total",
               "Automatic runs of VACUUM or PRAGMA optimize that failed.",
               vacuum_.runs().failed + optimize_.runs().failed);

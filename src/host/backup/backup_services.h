@@ -1,5 +1,6 @@
-// The automatic backup, restore, VACUUM and PRAGMA optimize of one server, and what they add to
-// /status, /metrics and /debug/vars. Event loop only.
+// Gives the automatic backup, restore, VACUUM and PRAGMA optimize (api/backup/) of one server their
+// configuration and threads, and adds their reports to /status, /metrics and /debug/vars. Event
+// loop only.
 #pragma once
 
 #include <functional>
@@ -8,11 +9,12 @@
 #include <string>
 #include <vector>
 
+#include "api/backup/auto_backup.h"
+#include "api/backup/auto_restore.h"
+#include "api/backup/periodic_statement.h"
 #include "api/http/options.h"
-#include "host/backup/auto_backup.h"
-#include "host/backup/auto_restore.h"
-#include "host/backup/periodic_statement.h"
 #include "host/config/flags.h"
+#include "host/store/store_threads.h"
 
 namespace lockstep::host {
 
@@ -22,8 +24,8 @@ class BackupServices {
 
   // Reads the configuration files. `fatal` ends the process if a restore fails.
   Status configure(std::function<void(const Error&)> fatal);
-  // Calls `open_node` once a backup to restore, if any, has been downloaded.
-  void prepare(std::function<void()> open_node);
+  // Call it before the node is opened. `disk` is the data directory, and stays valid until stop().
+  Status prepare(env::Disk& disk);
   // `node` stays valid until detach().
   void attach(node::Node& node);
   void detach();
@@ -36,17 +38,21 @@ class BackupServices {
   void add_reports(api::HandlerOptions& options) const;
 
  private:
+  std::unique_ptr<StoreThreads> thread_for(std::unique_ptr<RealStore> store) const;
   [[nodiscard]] std::vector<api::DebugVar> vars() const;
   void write_metrics(api::MetricsText& out) const;
   [[nodiscard]] std::string vacuum_status() const;
 
   Loop& loop_;
-  LogSink& log_;
+  const api::ServiceEnv env_;
   const Config& config_;
-  std::optional<AutoBackup> backup_;
-  std::optional<AutoRestore> restore_;
-  PeriodicStatement vacuum_;
-  PeriodicStatement optimize_;
+  env::Disk* disk_ = nullptr;
+  std::unique_ptr<StoreThreads> backup_store_;
+  std::unique_ptr<StoreThreads> restore_store_;
+  std::optional<api::AutoBackup> backup_;
+  std::optional<api::AutoRestore> restore_;
+  api::PeriodicStatement vacuum_;
+  api::PeriodicStatement optimize_;
 };
 
 }  // namespace lockstep::host

@@ -382,9 +382,9 @@ int Server::run() {
   }
   state.wait_for_signal();
   state.loop.post([&state] {
-    state.backups.prepare([&state] {
-      if (!state.stop) state.life->begin();
-    });
+    if (const Status prepared = state.backups.prepare(*state.disk); !prepared)
+      return state.fatal(prepared.error());
+    if (!state.stop) state.life->begin();
     state.notifier.started();
   });
   state.loop.run();

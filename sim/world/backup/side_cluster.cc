@@ -1,0 +1,154 @@
+#include "sim/world/backup/side_cluster.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace lockstep::sim {
+namespace {
+
+// The store's trace tells these machines from the World's.
+constexpr std::size_t kFirstSideMachine = 100;
+
+std::uint64_t vacuums_of(const std::unique_ptr<BackupProcess>& process) {
+  return process ? process->vacuum().runs().succeeded + process->vacuum().runs().failed : 0;
+}
+
+}  // namespace
+
+SideCluster::SideCluster(const BackupSite& site, Shape shape, Rng rng)
+    : site_(site),
+      shape_(std::move(shape)),
+      rng_(rng),
+      network_(site.queue, own_trace_, rng.derive("network"), {.straggler_per_10k = 0}) {
+  const std::size_t count = shape_.voters + (shape_.has_replica ? 1 : 0);
+  for (std::size_t i = 0; i < count; ++i) {
+    const auto skew = static_cast<std::int64_t>(rng_.below(200));
+    Machine::Options options{.number = i,
+                             .name = fmt::format("s{}", i + 1),
+                             .clock = {.wall_start = {1'700'000'000'000 + skew}},
+                             .disk_speed = {},
+                             .lanes = {},
+                             .turns = {}};
+    machines_.push_back(std::make_unique<Machine>(
+        site.queue, own_trace_, network_, *this, rng.derive("machine", i), std::move(options),
+        [this, i](std::uint64_t start) { return node_options(i, start); }));
+    network_.add_machine(machines_.back()->raft_address());
+    stores_.push_back(
+        &site.store.connect(kFirstSideMachine + i, 1, [this, i] { return machines_[i]->gate(); }));
+  }
+  processes_.resize(count);
+  ready_starts_.resize(count);
+  network_.on_deliver([this](std::size_t, std::size_t to, std::string frame, std::uint64_t id) {
+    machines_[to]->receive(std::move(frame), id);
+  });
+}
+
+node::NodeOptions SideCluster::node_options(std::size_t index, std::uint64_t start) {
+  Machine& machine = *machines_[index];
+  node::NodeOptions options = site_.node;
+  options.self = NodeId{machine.name()};
+  options.raft_addr = machine.raft_address();
+  options.api_addr = "http://" + machine.name() + ":4001";
+  options.voter = index < shape_.voters;
+  options.database.foreign_keys = shape_.foreign_keys;
+  const bool is_together = shape_.bootstraps_together && shape_.voters > 1 && options.voter;
+  if (is_together) options.expect.members = shape_.voters;
+  for (std::size_t i = 0; i < shape_.voters; ++i)
+    if ((index > 0 || is_together) && i != index)
+      options.join.push_back(machines_[i]->raft_address());
+  Rng seeds = rng_.derive("node " + machine.name(), start);
+  options.seed = seeds.next();
+  options.log.seed = seeds.next();
+  options.database.seed = seeds.next();
+  options.new_cluster = {.high = seeds.next(), .low = seeds.next()};
+
+  BackupFlags flags = shape_.flags;
+  if (index > 0 && !is_together) flags.restore.reset();
+  const auto exit = [this, index, start](const Error& error) {
+    last_exit_ = error.text;
+    site_.queue.after({}, [this, index, start] {
+      if (machines_[index]->starts() == start) crash(index, {}, milliseconds(300));
+    });
+  };
+  earlier_vacuums_ += vacuums_of(processes_[index]);
+  processes_[index] = std::make_unique<BackupProcess>(
+      BackupProcess::Wiring{site_.queue, site_.trace, Trace::kCluster, *stores_[index], exit},
+      machine, flags, options);
+  return options;
+}
+
+void SideCluster::start() {
+  for (std::size_t i = 0; i < size(); ++i) start_machine(i);
+}
+
+void SideCluster::stop() {
+  is_stopped_ = true;
+  for (const auto& machine : machines_) machine->crash({});
+}
+
+void SideCluster::start_machine(std::size_t index) {
+  Machine& machine = *machines_[index];
+  if (is_stopped_ || machine.gate() != nullptr) return;
+  const Status started = machine.start();
+  if (started && machine.running()) return;
+  site_.violations.report(
+      site_.queue.now(), "node failed to start",
+      machine.name() + ": " + (started ? machine.why_repairing() : started.error().text));
+}
+
+void SideCluster::crash(std::size_t index, Crash how, Duration restart_after) {
+  machines_[index]->crash(how);
+  site_.queue.after(restart_after, [this, index] { start_machine(index); });
+}
+
+void SideCluster::send(std::size_t index, const std::string& path, const std::string& sql,
+                       std::function<void(const std::string&)> done) {
+  machines_[index]->handle({.method = "POST",
+                            .target = path,
+                            .headers = {{"content-type", "application/json"}},
+                            .body = fmt::format(R"(["{}"])", sql)},
+                           [done = std::move(done)](const api::Response& response) {
+                             if (response.status == 200 && !response.body.contains("\"error\""))
+                               done(response.body);
+                           });
+}
+
+bool SideCluster::is_ready() const {
+  for (std::size_t i = 0; i < size(); ++i)
+    if (!machines_[i]->running() || ready_starts_[i] != machines_[i]->starts()) return false;
+  return leader().has_value();
+}
+
+std::optional<std::size_t> SideCluster::leader() const {
+  for (std::size_t i = 0; i < size(); ++i)
+    if (machines_[i]->running() && machines_[i]->node().core().role() == raft::Role::leader)
+      return i;
+  return std::nullopt;
+}
+
+std::uint64_t SideCluster::vacuums() const {
+  std::uint64_t count = earlier_vacuums_;
+  for (const auto& process : processes_) count += vacuums_of(process);
+  return count;
+}
+
+void SideCluster::after_step(Machine& machine) {
+  const std::size_t index = machine.number();
+  if (ready_starts_[index] == machine.starts() || !machine.node().status().ready) return;
+  ready_starts_[index] = machine.starts();
+  site_.queue.after({}, [this, index, start = machine.starts()] {
+    if (on_ready && machines_[index]->running() && machines_[index]->starts() == start)
+      on_ready(index);
+  });
+}
+
+void SideCluster::process_ended(Machine& machine, std::optional<node::End> end) {
+  if (!end || end->kind != node::End::Kind::reopen)
+    site_.violations.report(site_.queue.now(), "node stopped without a fault",
+                            machine.name() + ": " + (end ? end->error.text : "crashed"));
+  crash(machine.number(), {}, milliseconds(1));
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,341 @@
+#include "api/backup/auto_backup.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <variant>
+
+#include "api/backup/node_requests.h"
+#include "base/bugs.h"
+#include "base/duration.h"
+#include "sql/result_stream.h"
+#include "wire/command.h"
+
+namespace lockstep::api {
+namespace {
+
+constexpr Duration kBackupPollInterval = milliseconds(100);
+// The delay lets the first writes of a new cluster share one upload.
+constexpr Duration kFirstCheckDelay = seconds(1);
+constexpr Duration kBackupRetryMin = seconds(1);
+constexpr Duration kBackupRetryMax = std::chrono::minutes(5);
+
+// Writes the pieces of a backup (sql/backup/backup.h) to a file, on the reader's thread.
+class SpoolingStream final : public sql::ResultStream {
+ public:
+  explicit SpoolingStream(std::shared_ptr<env::ScratchFile> file) : spool(std::move(file)) {}
+
+  void begin() override {
+    spool->clear();
+    written = {};
+  }
+  bool take(const sql::CommandResult& part, bool /*goes_on*/, bool /*may_send*/) override {
+    for (const sql::StatementResult& statement : part.statements) {
+      const auto* rows = std::get_if<sql::Rows>(&statement.outcome);
+      if (rows == nullptr) continue;
+      for (const sql::Cell& cell : rows->cells) {
+        if (written) written = spool->append(std::get<sql::Bytes>(cell).value);
+      }
+    }
+    return written.has_value() && !ended_.has_ended();
+  }
+  void end() override { ended_.end(); }
+
+  const std::shared_ptr<env::ScratchFile> spool;
+  Status written;
+
+ private:
+  sql::Demand ended_;
+};
+
+bool has_restore_failed(const node::Node& node) {
+  return cluster_settings(node).restore_failed && !LOCKSTEP_BUG(failed_restore_uploads);
+}
+
+// `key` is empty if the newest backup has a timestamp that is not known yet.
+Result<StoredBackup> examine_newest(env::ObjectStore& store, const std::string& name,
+                                    std::string key, TransferProgress& progress) {
+  if (key.empty()) {
+    TRY_ASSIGN(key, find_newest_timestamped(store, name, progress));
+    if (key.empty()) return fail(Errc::not_found, "there is no backup");
+  }
+  return examine_backup(store, key);
+}
+
+}  // namespace
+
+AutoBackup::AutoBackup(ServiceEnv env, env::StoreWorkers& store, BackupOptions options,
+                       std::uint64_t writer)
+    : env_(env), store_(store), options_(std::move(options)), writer_(writer) {}
+
+void AutoBackup::attach(node::Node& node) {
+  node_ = &node;
+  attached_.emplace();
+  tick();
+}
+
+void AutoBackup::detach() {
+  if (attempt_) attempt_->progress->cancel();
+  attempt_.reset();
+  leadership_.reset();
+  attached_.reset();
+  node_ = nullptr;
+}
+
+void AutoBackup::tick() {
+  const raft::Core& core = node_->core();
+  const TimePoint now = env_.clock.now();
+  if (core.role() != raft::Role::leader || core.membership().cluster.is_nil()) {
+    leadership_.reset();
+    counts_.consecutive_failures = 0;
+    last_error_.clear();
+  } else if (!leadership_ || leadership_->term != core.term()) {
+    const Duration delay = LOCKSTEP_BUG(backup_interval_restarts)
+                               ? options_.interval
+                               : std::min(options_.interval, kFirstCheckDelay);
+    leadership_ = Leadership{.term = core.term(), .due = now + delay, .covered_at = now};
+  }
+  if (leadership_ && leadership_->stored == database_state()) leadership_->covered_at = now;
+  if (attempt_)
+    watch_attempt();
+  else if (leadership_ && now >= leadership_->due)
+    check();
+  TimePoint next = now + std::min(options_.interval, kBackupPollInterval);
+  if (leadership_ && leadership_->due > now) next = std::min(next, leadership_->due);
+  env_.turns.at(next, attached_->guard([this] { tick(); }));
+}
+
+void AutoBackup::watch_attempt() {
+  // The upload could end after the next leader's, and replace a newer backup.
+  if (!leadership_ && node_->core().leader()) attempt_->progress->cancel();
+  const TimePoint now = env_.clock.now();
+  if (attempt_->copy_bytes == 0 || now - attempt_->logged_at < kProgressLogInterval) return;
+  attempt_->logged_at = now;
+  const std::uint64_t sent = attempt_->progress->state().done;
+  env_.log.write(LogLevel::info, "backup",
+                 fmt::format("uploading to {}: {} of {} MiB", store_.describe(attempt_->plan.key),
+                             sent >> 20U, attempt_->copy_bytes >> 20U));
+}
+
+void AutoBackup::check() {
+  ++counts_.checks;
+  attempt_ = Attempt{.began = env_.clock.now(), .logged_at = env_.clock.now()};
+  UploadPlan& plan = attempt_->plan;
+  plan.label = {.cluster = to_string(node_->core().membership().cluster),
+                .writer = writer_,
+                .term = leadership_->term,
+                .time = env_.clock.wall()};
+  plan.cluster_key = cluster_backup_name(options_.key, plan.label.cluster);
+  plan.restore_failed = has_restore_failed(*node_);
+  plan.is_upload_only = is_upload_only_;
+  plan.compress = !options_.no_compress;
+  if (LOCKSTEP_BUG(backup_checked_once) && leadership_->stored == database_state())
+    return succeed(counts_.skipped, database_state());
+  const auto survey = [plan, name = options_.key, progress = attempt_->progress,
+                       key = options_.timestamp ? leadership_->timestamped_key
+                                                : options_.key](env::ObjectStore& store) {
+    auto found = examine_newest(store, name, key, *progress);
+    const bool is_foreign = found ? found->label.cluster != plan.label.cluster
+                                  : found.error().code == Errc::refused && plan.is_upload_only;
+    if (plan.restore_failed && is_foreign)
+      return Result<Survey>(Survey{examine_backup(store, plan.cluster_key), true});
+    return Result<Survey>(Survey{std::move(found), false});
+  };
+  // The read follows the survey. If it succeeds, the survey has seen nothing of a later leader.
+  env::run_on(store_, survey, attached_->guard([this](const Result<Survey>& seen) {
+    if (!seen) return give_up(seen.error());
+    has_user_schema(*node_, "%", attached_->guard([this, seen](const Result<bool>& has_schema) {
+      // The restore may have failed during the survey. The next tick then begins again.
+      if (!is_attempt_current() || attempt_->plan.restore_failed != has_restore_failed(*node_))
+        return attempt_.reset();
+      if (!has_schema) return give_up(has_schema.error());
+      // A new, empty cluster must not replace the backup of the cluster that was lost.
+      if (!*has_schema) return succeed(counts_.skipped, database_state());
+      compare(*seen);
+    }));
+  }));
+}
+
+void AutoBackup::compare(const Survey& survey) {
+  const Result<StoredBackup>& found = survey.found;
+  const BackupState state = database_state();
+  const bool is_hidden = !found && found.error().code == Errc::refused;
+  if (!found && found.error().code != Errc::not_found) {
+    ++counts_.id_reads_failed;
+    if (!is_hidden) return give_up(found.error());
+  }
+  is_upload_only_ = is_upload_only_ && is_hidden;
+  if (is_upload_only_ && leadership_->stored == state) return succeed(counts_.skipped, state);
+
+  UploadPlan& plan = attempt_->plan;
+  plan.is_upload_only = is_upload_only_;
+  plan.is_key_unique = options_.timestamp && !survey.is_diverted;
+  plan.key = survey.is_diverted   ? plan.cluster_key
+             : options_.timestamp ? timestamped_name(options_.key, plan.label.time)
+                                  : options_.key;
+  if (found) {
+    plan.seen = found->label;
+    plan.is_seen_own = is_own(found->label);
+    if (plan.is_key_unique) leadership_->timestamped_key = found->key;
+    if (!found->label.cluster.empty()) leadership_->backup_time = found->label.time;
+  }
+  const bool is_current = found && found->label.state == state && found->info.has_current_key;
+  const bool was_diverted = std::exchange(leadership_->is_diverted, survey.is_diverted);
+  if (!is_current && !is_upload_only_ && was_diverted == survey.is_diverted) note_difference(found);
+  leadership_->own = plan.is_seen_own ? plan.seen : std::nullopt;
+  const bool has_compared = std::exchange(leadership_->has_compared, true);
+  if (is_current) return succeed(has_compared ? counts_.skipped : counts_.skipped_by_id, state);
+  copy();
+}
+
+// A copy of this cluster's disks has the same cluster ID, but its terms and indexes go on
+// independently.
+bool AutoBackup::is_own(const BackupLabel& label) const {
+  if (label.cluster != attempt_->plan.label.cluster) return false;
+  if (label.writer == writer_ || label == leadership_->own) return true;
+  return !leadership_->has_compared && label.term < leadership_->term &&
+         label.index <= node_->applied() &&
+         node_->core().term_at(label.index).value_or(label.term) <= label.term;
+}
+
+// Updates what is known to be in a backup, when the store does not hold the present state.
+void AutoBackup::note_difference(const Result<StoredBackup>& found) {
+  Leadership& known = *leadership_;
+  if (attempt_->plan.is_seen_own) {
+    if (known.has_compared) return;
+    const Duration age = milliseconds(
+        std::max<std::int64_t>(env_.clock.wall().unix_ms - found->label.time.unix_ms, 0));
+    known.covered_at = env_.clock.now() - age;
+    known.is_covered = true;
+    known.is_late = age > options_.interval + allowance();
+    return;
+  }
+  if (found && found->label.state == known.stored) return;
+  if (!known.own) return;
+  known.stored.reset();
+  known.backup_time.reset();
+  known.is_covered = false;
+  known.is_late = true;
+  if (found) return report_replaced(found->label);
+  env_.log.write(LogLevel::warning, "backup",
+                 fmt::format("the backup {} has been deleted; uploading it again",
+                             store_.describe(options_.key)));
+}
+
+void AutoBackup::copy() {
+  const BackupState before = database_state();
+  const wire::HashPoint point = node_->newest_hash();
+  attempt_->plan.label.state = before;
+  attempt_->plan.label.index = point.index;
+  wire::CommandWriter command(wire::CommandKind::backup, !options_.vacuum, false, {});
+  command.statement(options_.vacuum ? "vacuum" : "wal");
+  const auto stream = std::make_shared<SpoolingStream>(store_.scratch());
+  const auto copied = [this, stream, point](const Result<node::Answer>& answer) {
+    if (answer) stream->take(answer->result, false, false);
+    Status whole = stream->written ? outcome_of(answer) : stream->written;
+    if (whole && !is_attempt_current()) whole = fail(Errc::not_leader, "not leader");
+    if (!whole) {
+      ++counts_.copies_failed;
+      return give_up(whole.error());
+    }
+    ++counts_.copies;
+    // The copy may include later writes, so its ID must not equal the hash of any state.
+    if (node_->newest_hash() != point) attempt_->plan.label.state.id += "+";
+    upload(stream->spool);
+  };
+  node_->read(node::ReadLevel::linearizable, command.take(), seconds(30), attached_->guard(copied),
+              {.stream = stream});
+}
+
+void AutoBackup::upload(std::shared_ptr<env::ScratchFile> copy) {
+  attempt_->copy_bytes = copy->size();
+  const auto work = [plan = attempt_->plan, copy = std::move(copy), scratch = store_.scratch(),
+                     progress = attempt_->progress](env::ObjectStore& store) {
+    auto outcome = upload_backup(store, plan, *copy, *scratch, *progress);
+    copy->clear();  // Freeing a large file takes too long for the event loop.
+    return outcome;
+  };
+  env::run_on(store_, work, attached_->guard([this](const Result<UploadOutcome>& outcome) {
+    outcome ? uploaded(*outcome) : give_up(outcome.error());
+  }));
+}
+
+void AutoBackup::uploaded(const UploadOutcome& outcome) {
+  const UploadPlan plan = attempt_->plan;
+  last_index_ = plan.label.index;
+  last_duration_ = env_.clock.now() - attempt_->began;
+  counts_.last_upload = env_.clock.wall();
+  counts_.last_bytes = outcome.bytes;
+  counts_.total_bytes += outcome.bytes;
+  if (outcome.displaced) report_displaced(outcome);
+  const bool is_diverted = outcome.key == plan.cluster_key;
+  const std::string& key = is_diverted ? outcome.key : options_.key;
+  const bool is_news = std::exchange(last_key_, key) != key;
+  if (is_news || counts_.consecutive_failures > 0 || last_duration_ >= kProgressLogInterval)
+    env_.log.write(LogLevel::info, "backup",
+                   fmt::format("uploaded a backup of {} bytes to {}", outcome.bytes,
+                               store_.describe(outcome.key)));
+  is_upload_only_ = outcome.is_upload_only;
+  if (is_attempt_current()) {
+    leadership_->own = plan.label;
+    leadership_->backup_time = plan.label.time;
+    leadership_->is_diverted = is_diverted;
+    if (plan.is_key_unique && !is_diverted) leadership_->timestamped_key = outcome.key;
+    if (is_news && (is_diverted || is_upload_only_))
+      env_.log.write(LogLevel::warning, "backup", warning());
+  }
+  succeed(counts_.uploaded, plan.label.state);
+}
+
+void AutoBackup::succeed(std::uint64_t& counter, const BackupState& stored) {
+  ++counter;
+  counts_.consecutive_failures = 0;
+  last_error_.clear();
+  if (is_attempt_current()) {
+    Leadership& known = *leadership_;
+    known.stored = stored;
+    known.covered_at = attempt_->began;
+    known.is_covered = true;
+    known.is_late = false;
+    known.due = attempt_->began + options_.interval;
+    // The backup that could not be restored is gone. A failure here is retried at the next check.
+    if (attempt_->plan.restore_failed && known.own && !known.is_diverted)
+      node_->record_restore(false, {}, [](const Status&) {});
+  }
+  attempt_.reset();
+}
+
+void AutoBackup::give_up(const Error& error) {
+  const bool is_current = is_attempt_current();
+  const TimePoint now = env_.clock.now();
+  const Duration backoff =
+      std::min(kBackupRetryMin * (1 << std::min<std::uint64_t>(counts_.consecutive_failures, 16)),
+               kBackupRetryMax);
+  // A long attempt is followed by a pause of the same length.
+  const Duration delay = std::min(options_.interval, std::max(backoff, now - attempt_->began));
+  attempt_.reset();
+  if (!is_current) return;
+  leadership_->due = now + delay;
+  ++counts_.failed;
+  ++counts_.consecutive_failures;
+  last_error_ = error.text;
+  env_.log.write(LogLevel::error, "backup",
+                 fmt::format("automatic backup to {} failed and is retried in {}: {}",
+                             store_.describe(options_.key),
+                             to_string(std::chrono::ceil<milliseconds>(delay)), error.text));
+}
+
+bool AutoBackup::is_attempt_current() const {
+  const raft::Core& core = node_->core();
+  return leadership_ && core.role() == raft::Role::leader && core.term() == leadership_->term &&
+         core.term() == attempt_->plan.label.term;
+}
+
+BackupState AutoBackup::database_state() const {
+  return {.id = fmt::format("{:016x}", node_->newest_hash().hash),
+          .foreign_keys = cluster_settings(*node_).foreign_keys};
+}
+
+}  // namespace lockstep::api

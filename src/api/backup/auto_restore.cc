@@ -1,0 +1,290 @@
+#include "api/backup/auto_restore.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "api/backup/node_requests.h"
+#include "base/bugs.h"
+#include "base/duration.h"
+#include "base/hash.h"
+#include "storage/meta/at_rest.h"
+#include "wire/staged_file.h"
+
+namespace lockstep::api {
+namespace {
+
+constexpr std::string_view kRestoreMarker = "restore-pending";
+constexpr Duration kRestorePollInterval = milliseconds(100);
+constexpr Duration kDownloadStallTimeout = seconds(30);
+
+std::string download_progress_text(const TransferProgress::State& state) {
+  if (state.phase.empty()) return fmt::format("{} MiB so far", state.done >> 20U);
+  if (state.total == 0) return fmt::format("{}, {}", state.phase, state.done);
+  return fmt::format("{}, {} %", state.phase, state.done * 100 / state.total);
+}
+
+}  // namespace
+
+// One attempt to load the backup (wire/staged_file.h), within one term.
+struct AutoRestore::Load {
+  Term term;
+  std::string name;
+  TimePoint logged_at;
+  std::uint64_t offset = 0;
+  std::uint64_t hash = 0;
+  bool is_last_step = false;
+  Result<std::string> command = {};
+
+  Result<std::string> next_step(const FetchedBackup& backup) {
+    TRY_ASSIGN(const std::string piece, backup.read(offset, wire::kStagedPieceMax));
+    is_last_step = piece.empty();
+    if (is_last_step)
+      return wire::encode_staged(wire::StagedFile{.load = name, .bytes = offset, .hash = hash});
+    hash = hash64(piece, hash);
+    const std::uint64_t start = std::exchange(offset, offset + piece.size());
+    return wire::encode_staged(wire::StagedPiece{.load = name,
+                                                 .offset = start,
+                                                 .bytes = static_cast<std::uint32_t>(piece.size()),
+                                                 .packed = piece});
+  }
+};
+
+// A marker that stays only makes the next start look at the database again.
+void abandon_restore(env::Disk& disk) {
+  if (disk.remove(kRestoreMarker)) (void)disk.sync_dir();
+}
+
+AutoRestore::AutoRestore(ServiceEnv env, env::StoreWorkers& store, AutoRestoreOptions options,
+                         std::uint64_t seed, std::function<void(const Error&)> fatal)
+    : env_(env),
+      store_(store),
+      options_(std::move(options)),
+      seed_(seed),
+      fatal_(std::move(fatal)) {}
+
+Status AutoRestore::prepare(env::Disk& disk) {
+  disk_ = &disk;
+  TRY_ASSIGN(const auto names, disk.list());
+  if (std::ranges::count(names, kRestoreMarker) > 0) return {};
+  if (std::ranges::count(names, storage::kManifestName) == 0) {
+    TRY(disk.open(kRestoreMarker, env::OpenMode::create));
+    return disk.sync_dir();
+  }
+  env_.log.write(LogLevel::info, "restore", "ignoring -auto-restore because this node has data");
+  ++counts_.skipped;
+  gate_->end();
+  return {};
+}
+
+void AutoRestore::attach(node::Node& node) {
+  node_ = &node;
+  attached_.emplace();
+  if (!gate_->has_ended()) look();
+}
+
+void AutoRestore::detach() {
+  node_ = nullptr;
+  attached_.reset();
+}
+
+void AutoRestore::look() {
+  const raft::Role role = node_->core().role();
+  const bool leads = role == raft::Role::leader;
+  if ((leads && download_) || !node_->core().leader()) return look_later();
+  const auto decide = [this, role, leads, term = node_->core().term()](Result<bool> has_schema) {
+    if (!has_schema || node_->core().term() != term || node_->core().role() != role)
+      return look_later();
+    if (!leads || *has_schema || cluster_settings(*node_).restore_failed) {
+      env_.log.write(LogLevel::info, "restore",
+                     *has_schema
+                         ? "-auto-restore has nothing to do because the cluster has data"
+                         : "-auto-restore has nothing to do because the cluster has started "
+                           "with an empty database");
+      ++counts_.skipped;
+      return finish();
+    }
+    if (!fetched_) return start_download();
+    *fetched_ ? apply_settings(term) : start_empty(fetched_->error());
+  };
+  has_user_schema(*node_, "%", attached_->guard(decide));
+}
+
+void AutoRestore::look_later() {
+  env_.turns.at(env_.clock.now() + kRestorePollInterval, attached_->guard([this] { look(); }));
+}
+
+void AutoRestore::start_download() {
+  env_.log.write(LogLevel::info, "restore",
+                 "downloading the backup " + store_.describe(options_.key));
+  download_ = std::make_unique<Download>();
+  Download& download = *download_;
+  download.began = download.logged_at = download.advanced_at = env_.clock.now();
+  const auto work = [options = options_, spool = store_.scratch(), disk = disk_,
+                     progress = download.progress](env::ObjectStore& store) {
+    auto fetched = fetch_backup(store, options, spool, *disk, *progress);
+    if (!fetched) spool->clear();
+    return fetched;
+  };
+  env::run_on(store_, work, download.running.guard([this](Result<FetchedBackup> fetched) {
+    downloaded(std::move(fetched));
+  }));
+  watch_download();
+  look_later();
+}
+
+void AutoRestore::watch_download() {
+  Download& download = *download_;
+  const TimePoint now = env_.clock.now();
+  const TransferProgress::State state = download.progress->state();
+  if (std::exchange(download.reports, state.reports) != state.reports) download.advanced_at = now;
+  if (options_.timeout && now - download.began >= *options_.timeout)
+    return downloaded(
+        fail(Errc::timeout, fmt::format("the download did not finish within \"timeout\" ({})",
+                                        to_string(*options_.timeout))));
+  // An archive reports its progress only between objects, and the store ends a stalled request.
+  if (!options_.timeout && state.phase.empty() &&
+      now - download.advanced_at >= kDownloadStallTimeout)
+    return downloaded(fail(
+        Errc::timeout, "the download made no progress for " + to_string(kDownloadStallTimeout)));
+  if (now - download.logged_at >= kProgressLogInterval) {
+    download.logged_at = now;
+    env_.log.write(LogLevel::info, "restore",
+                   fmt::format("downloading {}: {}", store_.describe(options_.key),
+                               download_progress_text(state)));
+  }
+  env_.turns.at(now + kRestorePollInterval, download.running.guard([this] { watch_download(); }));
+}
+
+void AutoRestore::downloaded(Result<FetchedBackup> fetched) {
+  download_->progress->cancel();
+  download_.reset();
+  if (!fetched) {
+    if (LOCKSTEP_BUG(unreadable_backup_absent)) fetched.error().code = Errc::not_found;
+    ++counts_.downloads_failed;
+  } else {
+    ++counts_.downloads;
+    counts_.download_bytes = fetched->downloaded_bytes;
+    for (const std::string& warning : fetched->warnings)
+      env_.log.write(LogLevel::warning, "restore", warning);
+  }
+  fetched_ = std::move(fetched);
+}
+
+void AutoRestore::start_empty(const Error& error) {
+  const std::string name = store_.describe(options_.key);
+  if (error.code == Errc::not_found) {
+    env_.log.write(
+        LogLevel::warning, "restore",
+        fmt::format("there is no backup at {}, so this cluster starts with an empty "
+                    "database. Unless this is a first deployment, check the name and the "
+                    "mount, and start again with empty data directories",
+                    name));
+    return finish();
+  }
+  if (!options_.continue_on_failure || error.code == Errc::invalid) return stop_start(error.text);
+  node_->record_restore(true, {}, attached_->guard([this, name, error](const Status& recorded) {
+    if (!recorded) return look_later();
+    env_.log.write(LogLevel::error, "restore",
+                   fmt::format("starting without the backup {} because \"continue_on_failure\" is "
+                               "set: {}. This cluster will not upload over it",
+                               name, error.text));
+    finish();
+  }));
+}
+
+// The settings come first, so a later leader that finds the data loaded finds them too.
+void AutoRestore::apply_settings(Term term) {
+  const FetchedBackup& backup = **fetched_;
+  if (!backup.is_sqlite) return stop_start("it is not a SQLite database file");
+  const auto load =
+      std::make_shared<Load>(Load{.term = term,
+                                  .name = fmt::format("{:016x}{:016x}", seed_, ++loads_begun_),
+                                  .logged_at = env_.clock.now()});
+  const bool enforced = cluster_settings(*node_).foreign_keys;
+  if (backup.foreign_keys.value_or(enforced) == enforced || LOCKSTEP_BUG(restore_drops_settings))
+    return read_piece(load);
+  const auto recorded = [this, load, enforced](const Status& done) {
+    if (!done) return look_later();
+    env_.log.write(LogLevel::info, "restore",
+                   fmt::format("foreign keys are {}, as in the cluster that made the backup, "
+                               "whatever -fk says; POST /settings changes that",
+                               enforced ? "not enforced" : "enforced"));
+    read_piece(load);
+  };
+  node_->record_restore(false, backup.foreign_keys, attached_->guard(recorded));
+}
+
+void AutoRestore::read_piece(const std::shared_ptr<Load>& load) {
+  node_->aside([load, backup = **fetched_] { load->command = load->next_step(backup); },
+               attached_->guard([this, load] { write_step(load); }));
+}
+
+void AutoRestore::write_step(const std::shared_ptr<Load>& load) {
+  if (!load->command) return stop_start(load->command.error().text);
+  // The database is known to be empty only in the term in which it was read.
+  if (node_->core().term() != load->term) return look_later();
+  const std::uint64_t bytes = (*fetched_)->bytes;
+  if (load->is_last_step) {
+    env_.log.write(LogLevel::info, "restore",
+                   fmt::format("checking and replicating the backup's {} bytes", bytes));
+  } else if (env_.clock.now() - load->logged_at >= kProgressLogInterval) {
+    load->logged_at = env_.clock.now();
+    env_.log.write(
+        LogLevel::info, "restore",
+        fmt::format("loading the backup: {} of {} MiB", load->offset >> 20U, bytes >> 20U));
+  }
+  const auto written = [this, load](const Result<node::Answer>& answer) {
+    if (const Status done = outcome_of(answer); !done) return load_failed(*load, done.error());
+    load->is_last_step ? loaded() : read_piece(load);
+  };
+  node_->write(std::move(*load->command), attached_->guard(written), gate_);
+}
+
+void AutoRestore::loaded() {
+  const FetchedBackup& backup = **fetched_;
+  env_.log.write(LogLevel::info, "restore",
+                 fmt::format("restored {} bytes from {}", backup.bytes, backup.name));
+  ++counts_.restored;
+  if (backup.foreign_keys || cluster_settings(*node_).foreign_keys) return finish();
+  has_user_schema(*node_, "%REFERENCES%", attached_->guard([this](const Result<bool>& found) {
+    if (found == true)
+      env_.log.write(LogLevel::warning, "restore",
+                     "the backup declares foreign keys, but does not say whether they were "
+                     "enforced. This cluster does not enforce them; POST /settings changes that");
+    finish();
+  }));
+}
+
+void AutoRestore::load_failed(const Load& load, const Error& error) {
+  ++counts_.loads_failed;
+  if (error.code == Errc::invalid || error.code == Errc::no_space) return stop_start(error.text);
+  env_.log.write(LogLevel::warning, "restore",
+                 "loading the backup was interrupted, and begins again if the database is still "
+                 "empty: " +
+                     error.text);
+  node_->write(wire::encode_staged(wire::StagedDrop{load.name}),
+               attached_->guard([this](const Result<node::Answer>&) { look_later(); }), gate_);
+}
+
+void AutoRestore::finish() {
+  gate_->end();
+  if (download_) download_->progress->cancel();
+  download_.reset();
+  // Freeing a large file takes too long for the event loop.
+  node_->aside(
+      [disk = disk_, fetched = std::exchange(fetched_, std::nullopt)]() mutable {
+        abandon_restore(*disk);
+        fetched.reset();
+      },
+      [] {});
+}
+
+void AutoRestore::stop_start(const std::string& reason) {
+  fatal_({Errc::invalid, fmt::format("flag -auto-restore: cannot restore {}: {}",
+                                     store_.describe(options_.key), reason)});
+}
+
+}  // namespace lockstep::api

@@ -1,0 +1,96 @@
+#include "api/backup/backup_names.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <charconv>
+#include <cstddef>
+
+#include "api/text/go_time.h"
+
+namespace lockstep::api {
+namespace {
+
+constexpr std::size_t kTimestampDigits = 14;
+constexpr std::size_t kClusterTextMax = 40;
+
+std::size_t file_name_at(const std::string& name) {
+  return name.rfind('/') + 1;
+}
+
+}  // namespace
+
+env::ObjectLabel encode_label(const BackupLabel& label) {
+  if (label.cluster.empty()) return {.id = label.state.id, .cluster = {}};
+  return {
+      .id = label.state.id,
+      .cluster = fmt::format("{}.{}.{}.{}.{}.{:d}", label.cluster, label.writer, label.term.value,
+                             label.index.value, label.time.unix_ms, label.state.foreign_keys)};
+}
+
+BackupLabel decode_label(const env::ObjectLabel& label) {
+  BackupLabel unknown{.state = {.id = label.id}};
+  const std::string_view text = label.cluster;
+  // The cluster ID becomes part of a name, so it must not hold any other character.
+  const std::size_t length = text.find_first_not_of("0123456789abcdef-");
+  if (length == 0 || length > kClusterTextMax) return unknown;
+  const char* next = text.data() + length;
+  const char* const end = text.data() + text.size();
+  std::array<std::uint64_t, 5> numbers{};
+  for (std::uint64_t& number : numbers) {
+    if (next == end || *next != '.') return unknown;
+    const auto parsed = std::from_chars(next + 1, end, number);
+    if (parsed.ec != std::errc{}) return unknown;
+    next = parsed.ptr;
+  }
+  const auto [writer, term, index, time, foreign_keys] = numbers;
+  if (time > static_cast<std::uint64_t>(Duration::max() / milliseconds(1))) return unknown;
+  return {.state = {.id = label.id, .foreign_keys = foreign_keys != 0},
+          .cluster = std::string(text.substr(0, length)),
+          .writer = writer,
+          .term = Term{term},
+          .index = LogIndex{index},
+          .time = {static_cast<std::int64_t>(time)}};
+}
+
+std::string timestamped_name(std::string name, WallTime time) {
+  std::string digits = format_rfc3339(time.unix_ms / 1000, 0);
+  std::erase_if(digits, [](char c) { return c < '0' || c > '9'; });
+  name.insert(file_name_at(name), digits + "_");
+  return name;
+}
+
+std::string cluster_backup_name(const std::string& name, std::string_view cluster) {
+  return fmt::format("{}.cluster-{}", name, cluster);
+}
+
+std::string unlabelled_backup_name(const std::string& name, std::string_view cluster) {
+  return fmt::format("{}.before-{}", name, cluster);
+}
+
+Result<std::string> find_newest_timestamped(env::ObjectStore& store, const std::string& name,
+                                            TransferProgress& progress) {
+  const std::size_t at = file_name_at(name);
+  const std::string ending = "_" + name.substr(at);
+  std::string newest;
+  TRY(store.list(name.substr(0, at) + "20", "", [&](std::string_view key) {
+    const std::size_t digits_end = key.find_first_not_of("0123456789", at);
+    if (digits_end == at + kTimestampDigits && key.substr(digits_end) == ending) newest = key;
+    return progress.advance(0).has_value();
+  }));
+  TRY(progress.advance(0));
+  return newest;
+}
+
+Result<std::string> find_kept_backup(env::ObjectStore& store, const std::string& name) {
+  std::string kept;
+  TRY(store.list(name + ".", "", [&](std::string_view key) {
+    if (key.starts_with(cluster_backup_name(name, "")) ||
+        key.starts_with(unlabelled_backup_name(name, "")))
+      kept = key;
+    return kept.empty();
+  }));
+  return kept;
+}
+
+}  // namespace lockstep::api

@@ -1,0 +1,56 @@
+// The names and labels of automatic backups. For the configured name NAME, a target may hold:
+//
+//   NAME                     the newest backup
+//   YYYYMMDDHHMMSS_NAME      each backup, with "timestamp"
+//   NAME.cluster-ID          the newest backup of cluster ID that is, or was, not safe under NAME
+//   NAME.cluster-ID-WRITER   likewise, if a process with the same cluster ID replaced it
+//   NAME.before-ID           the first backup without a label that cluster ID replaced
+//   NAME.before-ID-latest    the newest of any further ones
+//
+// ObjectLabel::id is the database's hash, as in release 0.2.0. ObjectLabel::cluster is
+// "CLUSTER.WRITER.TERM.INDEX.TIME.FOREIGN_KEYS", with decimal numbers; a later release may add
+// fields.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "api/backup/service_env.h"
+#include "base/ids.h"
+#include "base/time.h"
+#include "env/object_store.h"
+
+namespace lockstep::api {
+
+// Two backups of equal states have the same content.
+struct BackupState {
+  std::string id;
+  bool foreign_keys = false;
+  friend bool operator==(const BackupState&, const BackupState&) = default;
+};
+
+struct BackupLabel {
+  BackupState state = {};
+  // If this is empty, as after release 0.2.0, rqlite or a copy by hand, only state.id may be known.
+  std::string cluster = {};
+  std::uint64_t writer = 0;  // It is drawn anew for each process.
+  Term term = {};
+  LogIndex index = {};
+  WallTime time = {};  // The backup has every commit before this time.
+  friend bool operator==(const BackupLabel&, const BackupLabel&) = default;
+};
+
+env::ObjectLabel encode_label(const BackupLabel& label);
+BackupLabel decode_label(const env::ObjectLabel& label);
+
+std::string timestamped_name(std::string name, WallTime time);
+std::string cluster_backup_name(const std::string& name, std::string_view cluster);
+std::string unlabelled_backup_name(const std::string& name, std::string_view cluster);
+
+// These block, and return an empty string if there is no such object.
+Result<std::string> find_newest_timestamped(env::ObjectStore& store, const std::string& name,
+                                            TransferProgress& progress);
+Result<std::string> find_kept_backup(env::ObjectStore& store, const std::string& name);
+
+}  // namespace lockstep::api
