@@ -32,6 +32,7 @@ var types = map[string]func() metav1.Object{
 	"policy/v1 PodDisruptionBudget": func() metav1.Object { return new(policyv1.PodDisruptionBudget) },
 	"v1 ConfigMap":                  func() metav1.Object { return new(corev1.ConfigMap) },
 	"v1 Service":                    func() metav1.Object { return new(corev1.Service) },
+	"v1 ServiceAccount":             func() metav1.Object { return new(corev1.ServiceAccount) },
 }
 
 // parse decodes as the API server does: field names are case-sensitive, and a number is not accepted as a string.

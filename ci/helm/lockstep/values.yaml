@@ -43,6 +43,43 @@ clusterSecret:
   # The key cluster.secret is the -cluster-secret-file.
   secretName: ""
 
+# Each of these four is the content of a JSON file of lockstepd, and an empty one turns its feature off. The files go
+# into a ConfigMap, so write ${NAME} in place of a secret. A change restarts the voters, one at a time.
+# -auto-backup, such as {type: s3, interval: 5m, sub: {region: eu-west-1, bucket: backups, path: db.sqlite.gz}}
+autoBackup: {}
+# -auto-restore. A cluster with data ignores it, and a new one starts empty if there is no backup.
+autoRestore: {}
+# -archive, for point-in-time recovery.
+archive: {}
+# -cdc-config, such as {endpoint: feed} or {endpoint: "https://cdc.example.com/events?token=${CDC_TOKEN}"}
+cdc: {}
+
+credentials:
+  # Each key of this Secret becomes an environment variable of the voters, such as AWS_SECRET_ACCESS_KEY or CDC_TOKEN.
+  secretName: ""
+# Encrypts the backups and the archive.
+encryption:
+  # The key backup.key holds one encryption key a line. The first encrypts, and all decrypt.
+  secretName: ""
+  # Refuses to restore anything that is not encrypted.
+  required: false
+
+# SQLite extensions, which the voters and the read replicas all load.
+extensions:
+  # A volume without its name, such as {configMap: {name: extensions}}. It is mounted at /extensions.
+  volume: {}
+  # Libraries, directories or archives, relative to that volume or absolute. The default is every file of the volume.
+  paths: []
+
+serviceAccount:
+  create: false
+  # With `create` the default is the name of the client service, and otherwise the namespace's default account.
+  name: ""
+  # For the account that the chart creates, such as eks.amazonaws.com/role-arn.
+  annotations: {}
+  # Mounts the token for the Kubernetes API, which Lockstep does not use. EKS mounts a token of its own for a role.
+  automountToken: false
+
 # Voluntary evictions, such as a drain, take at most this many voters at a time.
 podDisruptionBudget:
   enabled: true
@@ -93,3 +130,6 @@ preStopSeconds: 5
 # Further flags of lockstepd, such as -fk or -log-format=json, and further environment variables.
 extraArgs: []
 extraEnv: []
+# Further volumes and their mounts, in Kubernetes' form, such as a shared file system for backups.
+extraVolumes: []
+extraVolumeMounts: []

@@ -13,8 +13,28 @@
 {{- if eq .role "voter" }}
 -bootstrap-expect=$(BOOTSTRAP_EXPECT)
 -raft-reap-read-only-node-timeout={{ $values.readReplicas.removeAfter }}
+{{- range $flag, $_ := include "lockstep.config" .root | fromJson }}
+-{{ $flag }}=/config/{{ $flag }}.json
+{{- end }}
 {{- else }}
 -raft-non-voter
+{{- /* A read replica never leads, so it needs no target and no credentials. It does serve the change feed. */}}
+{{- if $values.cdc }}
+-cdc-config=feed
+{{- end }}
+{{- end }}
+
+{{- with $values.extensions }}
+{{- $paths := list }}
+{{- range .paths }}
+{{- if not (or (isAbs .) $values.extensions.volume) }}
+{{- fail (printf "extensions.paths has the relative path %s, but there is no volume. Set extensions.volume too." .) }}
+{{- end }}
+{{- $paths = append $paths (isAbs . | ternary . (printf "/extensions/%s" .)) }}
+{{- end }}
+{{- if or $paths .volume }}
+-extensions-path={{ join "," $paths | default "/extensions" }}
+{{- end }}
 {{- end }}
 
 {{- if $values.auth.secretName }}

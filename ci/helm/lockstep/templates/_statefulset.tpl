@@ -13,7 +13,29 @@
 {{- $secrets := dict -}}
 {{- range $folder, $section := dict "auth" $values.auth "http-tls" $values.tls.http "node-tls" $values.tls.node "cluster" $values.clusterSecret }}
 {{- with $section.secretName }}{{ $_ := set $secrets $folder . }}{{ end }}
-{{- end -}}
+{{- end }}
+{{- $config := dict -}}
+{{- $envFrom := list -}}
+{{- if eq .role "voter" }}
+{{- $config = include "lockstep.config" .root | fromJson }}
+{{- with ($values.encryption).secretName }}{{ $_ := set $secrets "encryption" . }}{{ end }}
+{{- with ($values.credentials).secretName }}{{ $envFrom = list (dict "secretRef" (dict "name" .)) }}{{ end }}
+{{- end }}
+{{- $annotations := deepCopy ($pod.podAnnotations | default dict) -}}
+{{- $volumes := list -}}
+{{- $mounts := list -}}
+{{- with $config }}
+{{- /* A node reads these files only at start, so a change must replace the pods. */}}
+{{- $_ := set $annotations "checksum/config" (toJson . | sha256sum) }}
+{{- $volumes = append $volumes (dict "name" "config" "configMap" (dict "name" (printf "%s-config" (include "lockstep.fullname" $.root)))) }}
+{{- $mounts = append $mounts (dict "name" "config" "mountPath" "/config" "readOnly" true) }}
+{{- end }}
+{{- with ($values.extensions).volume }}
+{{- $volumes = append $volumes (merge (dict "name" "extensions") .) }}
+{{- $mounts = append $mounts (dict "name" "extensions" "mountPath" "/extensions" "readOnly" true) }}
+{{- end }}
+{{- $volumes = concat $volumes ($pod.extraVolumes | default list) -}}
+{{- $mounts = concat $mounts ($pod.extraVolumeMounts | default list) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -32,15 +54,18 @@ spec:
     metadata:
       labels:
         {{- merge (include "lockstep.selector" . | fromYaml) ($pod.podLabels | default dict) | toYaml | nindent 8 }}
-      {{- with $pod.podAnnotations }}
+      {{- with $annotations }}
       annotations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      automountServiceAccountToken: false
+      {{- with include "lockstep.serviceAccount" .root }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      automountServiceAccountToken: {{ ($values.serviceAccount).automountToken | default false }}
       enableServiceLinks: false
-      # A graceful stop takes at most 19 seconds.
-      terminationGracePeriodSeconds: {{ add $pod.preStopSeconds 25 }}
+      # A graceful stop takes at most 19 seconds{{ if hasKey $config "archive" }}, and 11 more to upload what the archive lacks{{ end }}.
+      terminationGracePeriodSeconds: {{ add $pod.preStopSeconds (hasKey $config "archive" | ternary 40 25) }}
       {{- range $field, $value := dict "securityContext" $pod.podSecurityContext "nodeSelector" $pod.nodeSelector "tolerations" $pod.tolerations "priorityClassName" $pod.priorityClassName }}
       {{- with $value }}
       {{- dict $field . | toYaml | nindent 6 }}
@@ -72,6 +97,10 @@ spec:
             {{- with $pod.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+          {{- with $envFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - {name: http, containerPort: 4001}
             - {name: raft, containerPort: 4002}
@@ -110,11 +139,17 @@ spec:
             {{- range $folder, $_ := $secrets }}
             - {name: {{ $folder }}, mountPath: /secrets/{{ $folder }}, readOnly: true}
             {{- end }}
-      {{- with $secrets }}
+            {{- with $mounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      {{- if or $secrets $volumes }}
       volumes:
-        {{- range $folder, $secret := . }}
+        {{- range $folder, $secret := $secrets }}
         - name: {{ $folder }}
           secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
+        {{- end }}
+        {{- with $volumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
       {{- end }}
   volumeClaimTemplates:
