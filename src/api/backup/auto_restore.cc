@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "api/backup/node_requests.h"
@@ -54,7 +55,7 @@ struct AutoRestore::Load {
 
 // A marker that stays only makes the next start look at the database again.
 void abandon_restore(env::Disk& disk) {
-  if (disk.remove(kRestoreMarker)) (void)disk.sync_dir();
+  if (disk.remove(kRestoreMarker)) std::ignore = disk.sync_dir();
 }
 
 AutoRestore::AutoRestore(ServiceEnv env, env::StoreWorkers& store, AutoRestoreOptions options,

@@ -7,6 +7,7 @@
 #include <charconv>
 #include <chrono>
 #include <memory>
+#include <tuple>
 
 #include "api/backup/node_requests.h"
 #include "api/json/json_request.h"
@@ -107,7 +108,7 @@ void PeriodicStatement::save() {
   node_->aside(
       [disk = disk_, name = options_.file, text = fmt::format("{:019}\n", runs_.next.unix_ms)] {
         if (const auto file = disk->open(name, env::OpenMode::create))
-          (void)(*file)->write(0, text);
+          std::ignore = (*file)->write(0, text);
       },
       [] {});
 }
