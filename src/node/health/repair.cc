@@ -125,6 +125,9 @@ Result<std::unique_ptr<Repair>> Repair::plan(env::Env env, const NodeOptions& op
     const bool beyond = durable > log->recovered.base.index + log->recovered.terms.size();
     if (beyond && !repair->database_damaged_) return std::unexpected(std::move(original));
     if (behind) repair->database_damaged_ = true;
+  } else {
+    // A damaged log does not show where it begins, but it leads on from the last snapshot.
+    repair->least_ = found.durable.index;
   }
   // With nothing to mend, opening would fail again as it did, and so for ever.
   if (!repair->damage_ && !repair->database_damaged_) return std::unexpected(std::move(original));
