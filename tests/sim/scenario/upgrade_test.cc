@@ -196,11 +196,14 @@ TEST(ClusterSettings, those_of_release_0_1_0_mean_the_first_version) {
 }
 
 TEST(ClusterSettings, have_a_fixed_encoding_that_later_formats_extend) {
-  const node::ClusterSettings settings{.version = 7, .foreign_keys = true};
+  node::ClusterSettings settings{.version = 7, .foreign_keys = true};
   raft::Membership membership;
   membership.settings = encode(settings);
   EXPECT_EQ(membership.settings, std::string("\x02\0\0\0\0\0\0\0\0\x01\x07\0\0\0", 14));
-  membership.settings[0] = 3;
+  settings.restore_failed = true;
+  membership.settings = encode(settings);
+  EXPECT_EQ(membership.settings, std::string("\x03\0\0\0\0\0\0\0\0\x01\x07\0\0\0\x01", 15));
+  membership.settings[0] = 4;
   membership.settings += "more";
   EXPECT_EQ(node::settings_of(membership), settings);
 }
