@@ -1,4 +1,4 @@
-// Any bytes as an archive: listing, retention and restoring must not crash, and a restore that
+// Any bytes as an archive: listing and restoring must not crash, and a restore that
 // succeeds must have the size that it reports.
 //
 // The input is a sequence of objects, each a string with its name and a string with its body. The
@@ -64,7 +64,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto histories = node::read_catalog(names);
   for (const node::ArchiveHistory& history : histories) {
     if (history.bases.empty()) continue;
-    std::ignore = node::expired_objects(histories, history, history.newest_time());
+    std::ignore = history.foreign_keys_at(history.bases.front().first);
     restore(history, {.index = node::state_index(*history.tail())}, objects);
     for (const node::RestorableRange& range : history.ranges())
       restore(history, {.time = range.until}, objects);

@@ -85,6 +85,10 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "archive restores the wrong state",
     "archive has a gap",
     "archive does not catch up",
+    // sim/judges/archive/writer_oracle.h
+    "archive loses part of its window",
+    "archive has a wrong time",
+    "archive uploads in a loop",
     // sim/world/backups.h
     "good backup lost",
     "backup replaced after a failed restore",

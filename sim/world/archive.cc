@@ -1,11 +1,12 @@
 #include "sim/world/archive.h"
 
-#include <functional>
+#include <iterator>
 #include <map>
-#include <string>
 #include <utility>
 
 #include "node/archive/target.h"
+#include "sim/judges/archive/writer_oracle.h"
+#include "sim/machine/store/object_store.h"
 #include "sim/world/archive_oracle.h"
 #include "sim/world/world.h"
 
@@ -14,122 +15,164 @@ namespace {
 
 constexpr Duration kArchiveCheckInterval = milliseconds(700);
 constexpr Duration kArchiveCatchUpBound = seconds(60);
+constexpr std::string_view kTwinCluster = "ffffffffffffffffffffffffffffffff";
+
+std::optional<node::ObjectName> archive_name_of(std::string_view key) {
+  return node::parse_object_name(key.substr(std::string_view(kArchivePrefix).size()));
+}
+
+node::ArchivePolicy draw_archive_policy(Rng& rng) {
+  return {.interval = milliseconds(rng.between(50, 600)),
+          .base_interval = milliseconds(rng.between(500, 10'000)),
+          .retention = milliseconds(rng.between(500, 20'000)),
+          .part_pages = 1U << rng.between(2, 8),
+          .log_object_bytes = std::uint64_t{1} << rng.between(13, 22),
+          // This stands for a disk without room, and makes gaps.
+          .backlog_bytes_max = rng.derive("backlog").chance(1, 3)
+                                   ? rng.derive("bytes").between(1, 100'000)
+                                   : UINT64_MAX};
+}
 
 }  // namespace
 
 struct SimArchive::Bucket {
-  explicit Bucket(World& world_in)
+  Bucket(World& world_in, const node::ArchivePolicy& policy_in, SimStore::Options options)
       : world(world_in),
-        rng(world.rng().derive("archive target")),
-        oracle(world.violations(), world.rng().derive("archive oracle")) {
-    policy.interval = milliseconds(rng.between(50, 600));
-    policy.base_interval = milliseconds(rng.between(500, 10'000));
-    policy.retention = milliseconds(rng.between(500, 20'000));
-    policy.part_pages = 1U << rng.between(2, 8);
-    policy.log_object_bytes = std::uint64_t{1} << rng.between(13, 22);
-    failures_per_100 = 5 * rng.below(3);
-    latency_max_ms = rng.between(1, 60);
+        policy(policy_in),
+        store(world.queue(), world.trace(), world.rng().derive("archive store"), options),
+        oracle(world.violations(), store, world.rng().derive("archive oracle")),
+        writers(world.violations(), policy) {
+    store.observe(std::bind_front(&Bucket::observe, this));
   }
 
-  Duration draw_latency() { return microseconds(rng.between(100, 1000 * latency_max_ms)); }
-
-  bool fails() {
-    if (world.now() < outage_until) return true;
-    if (failures_per_100 > 0 && rng.chance(1, 100))
-      outage_until = world.now() + milliseconds(rng.between(100, 8'000));
-    return rng.chance(failures_per_100, 100);
+  void observe(std::size_t number, const std::string& key, const SimStore::Object* next) {
+    changed = true;
+    const node::ObjectName name = archive_name_of(key).value();
+    const Machine& machine = world.machine(number);
+    if (next == nullptr) {
+      oracle.deleted(name);
+      return writers.deleted(world.now(), machine, name);
+    }
+    writers.uploaded(world.now(), machine, name, next->bytes);
+    if (has_twin) add_twin(name, *next);
   }
 
-  void keep_checking() {
-    world.queue().after(kArchiveCheckInterval, [this] {
+  // The second cluster writes the same objects under its own ID, and never deletes any.
+  void add_twin(node::ObjectName name, SimStore::Object object) {
+    const std::string body = node::decode_object(to_string(name), object.bytes).value();
+    name.history.replace(0, kTwinCluster.size(), kTwinCluster);
+    object.bytes = node::encode_object(to_string(name), body);
+    store.objects()[kArchivePrefix + to_string(name)] = std::move(object);
+  }
+
+  void inject_faults(SimArchive& archive) {
+    const std::size_t machine = rng.below(world.size());
+    if (rng.chance(1, 3) && world.machine(machine).running()) archive.drain(machine, [] {});
+    if (damages_left == 0 || store.objects().empty() || !rng.chance(1, 8)) return;
+    --damages_left;
+    const auto victim = std::next(store.objects().begin(),
+                                  static_cast<std::ptrdiff_t>(rng.below(store.objects().size())));
+    archive.damage(std::string(victim->first), rng.chance(1, 2));
+  }
+
+  void keep_checking(SimArchive& archive) {
+    world.queue().after(kArchiveCheckInterval, [this, &archive] {
       if (std::exchange(changed, false)) oracle.check(world.now());
-      keep_checking();
+      if (archive.faulty_) inject_faults(archive);
+      keep_checking(archive);
     });
   }
 
   World& world;
-  Rng rng;
-  ArchiveOracle oracle;
+  Rng rng = world.rng().derive("archive faults");
   node::ArchivePolicy policy;
-  std::uint64_t failures_per_100 = 0;
-  std::uint64_t latency_max_ms = 0;
-  TimePoint outage_until;
+  SimStore store;
+  ArchiveOracle oracle;
+  ArchiveWriterOracle writers;
+  bool has_twin = false;
+  unsigned damages_left = 0;
   bool changed = false;
-  std::map<std::size_t, std::unique_ptr<node::ArchiveTarget>> clients;
-};
-
-// One machine's connection to the target. It outlives the machine's processes.
-class SimArchive::Client final : public node::ArchiveTarget {
- public:
-  Client(Bucket& bucket, const bool& faulty, std::size_t machine)
-      : bucket_(bucket), faulty_(faulty), machine_(machine) {
-    policy = bucket.policy;
-  }
-
-  void put(std::string name, Content content, std::function<void(Status)> done) override {
-    request<Status>(std::move(done), [this, name, content] {
-      bucket_.oracle.put(name, content());
-      bucket_.changed = true;
-      return Status{};
-    });
-  }
-  void list(std::string prefix, std::function<void(Names)> done) override {
-    request<Names>(std::move(done), [this, prefix] { return bucket_.oracle.list(prefix); });
-  }
-  void get(std::string name, std::function<void(Result<std::string>)> done) override {
-    request<Result<std::string>>(std::move(done),
-                                 [this, name] { return bucket_.oracle.get(name); });
-  }
-  void remove(std::string name, std::function<void(Status)> done) override {
-    request<Status>(std::move(done), [this, name] {
-      bucket_.oracle.remove(name);
-      bucket_.changed = true;
-      return Status{};
-    });
-  }
-
- private:
-  template <class Response>
-  void respond(std::function<void(Response)> done, Response response) {
-    bucket_.world.queue().after(bucket_.draw_latency(), [this, done, response] {
-      bucket_.world.trace().add("archive response", machine_, response.has_value());
-      bucket_.world.machine(machine_).post([done, response] { done(response); });
-    });
-  }
-
-  template <class Response>
-  void request(std::function<void(Response)> done, std::function<Response()> execute) {
-    EventQueue& queue = bucket_.world.queue();
-    if (!faulty_ || !bucket_.fails()) {
-      queue.after(bucket_.draw_latency(), [this, done, execute] { respond(done, execute()); });
-      return;
-    }
-    if (bucket_.rng.chance(1, 4))
-      queue.after(50 * bucket_.draw_latency(), [execute] { (void)execute(); });
-    respond<Response>(std::move(done), fail(Errc::timeout, "the request timed out"));
-  }
-
-  Bucket& bucket_;
-  const bool& faulty_;
-  const std::size_t machine_;
+  std::map<std::size_t, std::unique_ptr<node::ArchiveTarget>> targets;
 };
 
 SimArchive::SimArchive(World& world) : world_(world) {}
 SimArchive::~SimArchive() = default;
 
+void SimArchive::script(const node::ArchivePolicy& policy) {
+  bucket_ = std::make_unique<Bucket>(world_, policy, SimStore::Options{});
+}
+
 void SimArchive::configure(std::size_t machine, node::NodeOptions& options) {
-  if (!world_.swarm().archives) return;
+  if (!bucket_ && !world_.swarm().archives) return;
   if (!bucket_) {
-    bucket_ = std::make_unique<Bucket>(world_);
-    bucket_->keep_checking();
+    Rng rng = world_.rng().derive("archive target");
+    const node::ArchivePolicy policy = draw_archive_policy(rng);
+    bucket_ = std::make_unique<Bucket>(world_, policy, SimStore::draw_options(rng));
+    bucket_->has_twin = rng.chance(1, 4);
+    bucket_->damages_left = rng.chance(1, 4) ? 2 : 0;
+    bucket_->store.set_faulty(faulty_);
+    bucket_->keep_checking(*this);
   }
-  auto& client = bucket_->clients[machine];
-  if (!client) client = std::make_unique<Client>(*bucket_, faulty_, machine);
-  options.archive = client.get();
+  auto& target = bucket_->targets[machine];
+  if (!target) {
+    env::StoreWorkers& workers = bucket_->store.connect(
+        machine, node::kArchiveWorkers, [this, machine] { return world_.machine(machine).gate(); });
+    target = std::make_unique<node::ArchiveTarget>(workers, kArchivePrefix, bucket_->policy);
+  }
+  options.archive = target.get();
+}
+
+void SimArchive::set_faulty(bool faulty) {
+  faulty_ = faulty;
+  if (bucket_) bucket_->store.set_faulty(faulty);
+}
+
+SimStore* SimArchive::store() {
+  return bucket_ ? &bucket_->store : nullptr;
+}
+
+const node::ArchiveTarget& SimArchive::target(std::size_t machine) const {
+  return *bucket_->targets.at(machine);
 }
 
 void SimArchive::after_step(const Machine& machine) {
-  if (bucket_) bucket_->oracle.after_step(machine.node());
+  if (!bucket_) return;
+  bucket_->oracle.after_step(machine.node());
+  std::vector<const Machine*> all;
+  for (std::size_t each = 0; each < world_.size(); ++each) all.push_back(&world_.machine(each));
+  const auto space = world_.machine(machine.number()).disk().space();
+  const bool has_room = space && space->free_bytes > SimDisk::kUnbounded / 2 &&
+                        bucket_->policy.backlog_bytes_max == UINT64_MAX;
+  bucket_->writers.after_step(world_.now(), machine, target(machine.number()).status, has_room,
+                              all);
+}
+
+void SimArchive::drain(std::size_t machine, std::function<void()> done) {
+  world_.machine(machine).as_step([this, machine, done](const node::Node& node) {
+    const node::ArchiveTarget& own = target(machine);
+    const TimePoint began = world_.now();
+    const TimePoint began_here = world_.machine(machine).clock().now();
+    own.drain([=, this, &own, &node, led = own.status.active, term = node.core().term(),
+               applied = node.applied()] {
+      const bool had_time =
+          world_.machine(machine).clock().now() - began_here < node::kArchiveDrainLimit;
+      if (led && own.status.active && node.core().term() == term && had_time &&
+          bucket_->store.last_fault() + seconds(1) < began)
+        bucket_->writers.drained(world_.now(), world_.machine(machine), applied);
+      done();
+    });
+  });
+}
+
+void SimArchive::damage(const std::string& key, bool deletes) {
+  world_.trace().add("archive damage", deletes);
+  bucket_->oracle.expect_damage();
+  bucket_->writers.expect_damage();
+  std::string& bytes = bucket_->store.objects().at(key).bytes;
+  // The header is spared, because a changed version is a newer format and not damage.
+  constexpr std::size_t kHeaderBytes = 12;
+  bytes[bucket_->rng.between(kHeaderBytes, bytes.size() - 1)] ^= 1;
+  if (deletes) bucket_->store.objects().erase(key);
 }
 
 void SimArchive::finish() {

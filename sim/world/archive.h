@@ -1,17 +1,27 @@
-// The simulated archive target. If Swarm::archives is set, every node archives to it. Requests are
-// slow, fail in outages, and may take effect after they have failed. ArchiveOracle checks the
-// stored objects. Otherwise every method does nothing.
+// The simulated archive target. If Swarm::archives is set, every node archives to one SimStore. In
+// some seeds objects are deleted or corrupted, or a second cluster uses the same place, and in all
+// of them nodes drain the archive as a graceful stop does. ArchiveOracle and ArchiveWriterOracle
+// check the result. Otherwise every method does nothing.
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
+#include <string>
 
 #include "node/common/options.h"
+
+namespace lockstep::node {
+struct ArchivePolicy;
+}
 
 namespace lockstep::sim {
 
 class Machine;
+class SimStore;
 class World;
+
+inline constexpr const char* kArchivePrefix = "archive/";
 
 class SimArchive {
  public:
@@ -22,13 +32,24 @@ class SimArchive {
 
   // Gives the node of this machine its connection to the target.
   void configure(std::size_t machine, node::NodeOptions& options);
-  void set_faulty(bool faulty) { faulty_ = faulty; }
+  void set_faulty(bool faulty);
   void after_step(const Machine& machine);
   // Requires that the archive catches up with the leader. Precondition: the faults have ended.
   void finish();
 
+  // Returns null if the nodes do not archive.
+  [[nodiscard]] SimStore* store();
+  // For scenarios: uses this policy and a fast store, and draws no faults. Call it before the
+  // start.
+  void script(const node::ArchivePolicy& policy);
+  // Precondition of these three: the machine has been started.
+  [[nodiscard]] const node::ArchiveTarget& target(std::size_t machine) const;
+  // Does what a graceful stop does for the archive. `done` is not called if the process ends first.
+  void drain(std::size_t machine, std::function<void()> done);
+  // Deletes an object, or flips one of its bits.
+  void damage(const std::string& key, bool deletes);
+
  private:
-  class Client;
   struct Bucket;
 
   World& world_;

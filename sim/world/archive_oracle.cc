@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/hash.h"
+#include "sim/world/archive.h"
 
 namespace lockstep::sim {
 namespace {
@@ -44,24 +45,27 @@ class RestoredFile final : public env::File {
 }  // namespace
 
 Result<std::string> ArchiveOracle::get(const std::string& name) const {
-  const auto found = objects_.find(name);
-  if (found == objects_.end()) return fail(Errc::not_found, name + " does not exist");
-  return found->second;
+  const auto found = store_.objects().find(kArchivePrefix + name);
+  if (found == store_.objects().end()) return fail(Errc::not_found, name + " does not exist");
+  return found->second.bytes;
 }
 
 std::vector<std::string> ArchiveOracle::list(const std::string& prefix) const {
+  const std::string_view folder = kArchivePrefix;
   std::vector<std::string> names;
-  for (const auto& [name, bytes] : objects_)
-    if (name.starts_with(prefix)) names.push_back(name);
+  for (auto each = store_.objects().lower_bound(kArchivePrefix + prefix);
+       each != store_.objects().end() && each->first.starts_with(kArchivePrefix + prefix); ++each)
+    names.push_back(each->first.substr(folder.size()));
   return names;
 }
 
-void ArchiveOracle::remove(const std::string& name) {
-  objects_.erase(name);
-  const std::string history = name.substr(0, name.find('/'));
-  const auto base = objects_.lower_bound(history + "/base");
-  if (base == objects_.end() || !base->first.starts_with(history + "/base"))
-    retired_.insert(history);
+// ArchiveWriterOracle checks whether the deletion is allowed.
+void ArchiveOracle::deleted(const node::ObjectName& name) {
+  const auto bases = list(node::name_prefix(name.history, node::ObjectKind::base));
+  const LogIndex end = name.kind == node::ObjectKind::log ? name.last : name.first;
+  if (bases.empty() || bases.back() == to_string(name) ||
+      node::parse_object_name(bases.back())->first < end)
+    retired_.insert(name.history);
 }
 
 void ArchiveOracle::after_step(const node::Node& node) {
@@ -73,10 +77,15 @@ void ArchiveOracle::after_step(const node::Node& node) {
 void ArchiveOracle::check(TimePoint now) {
   auto histories = node::read_catalog(list(""));
   std::erase_if(histories, [this](const node::ArchiveHistory& history) {
-    return history.bases.empty() || retired_.contains(history.name);
+    return history.bases.empty() || retired_.contains(history.name) ||
+           (is_damaged_ && history.ranges().empty()) ||
+           std::ranges::none_of(hashes_, [&history](const auto& known) {
+             return to_string(known.first) == history.cluster();
+           });
   });
   if (histories.empty()) return;
   for (const node::ArchiveHistory& history : histories) {
+    if (is_damaged_) break;
     violations_.judged("archive has a gap");
     const LogIndex end = node::state_index(*history.tail());
     if (!history.newest_base_reaches(end))
@@ -115,24 +124,27 @@ bool ArchiveOracle::check_index(TimePoint now, const node::Node& node, LogIndex 
   for (const auto& history : node::read_catalog(list(to_string(node.core().membership().cluster))))
     for (const node::RestorableRange& range : history.ranges()) {
       if (index < range.first || index > range.last) continue;
-      check_restore(now, history, {.index = index});
-      return true;
+      if (check_restore(now, history, {.index = index})) return true;
     }
   return false;
 }
 
-void ArchiveOracle::check_restore(TimePoint now, const node::ArchiveHistory& history,
+bool ArchiveOracle::check_restore(TimePoint now, const node::ArchiveHistory& history,
                                   const node::RestorePoint& point) {
   RestoredFile file;
   const auto restored = node::restore_archive(
       history, point, [this](const std::string& name) { return get(name); }, file);
-  if (!restored)
-    return violations_.report(now, "archive restores the wrong state", restored.error().text);
+  if (!restored) {
+    if (!is_damaged_)
+      violations_.report(now, "archive restores the wrong state", restored.error().text);
+    return false;
+  }
   if (point.index && restored->index != *point.index)
-    return violations_.report(now, "archive restores the wrong state",
-                              fmt::format("a restore to index {} ended at {}", point.index->value,
-                                          restored->index.value));
+    violations_.report(now, "archive restores the wrong state",
+                       fmt::format("a restore to index {} ended at {}", point.index->value,
+                                   restored->index.value));
   check_hash(now, history, restored->index, file.hash(restored->state));
+  return true;
 }
 
 void ArchiveOracle::check_damaged(TimePoint now, node::ArchiveHistory history, LogIndex index) {

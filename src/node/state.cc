@@ -152,7 +152,8 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
       handover(env, kHandoverId, 2 * options.raft.election_timeout, consensus),
       directory(
           env, options, [this] { return room.own(); }, consensus),
-      room(env, options.self, consensus, *database, directory),
+      room(env, options.self, consensus, *database, directory,
+           std::bind_front(&Snapshotter::note_free_space, &snapshotter)),
       agreement(env, options, consensus, directory, membership),
       doorkeeper(env),
       vigil(env, consensus, applier, proposer, [this] { return waits_for(); }),
@@ -177,11 +178,11 @@ void Node::State::start(ServeForwardFn serve_in, std::function<void(End)> ended_
     key_discovery.emplace(env, options, consensus, founding, joiner, in_service).start();
   }
   if (options.archive != nullptr)
-    archiver.emplace(ArchiveContext{
-        env, *options.archive, consensus, applier, snapshotter, *database,
-        options.raft.election_timeout, rng.derive("archive"),
-        [this] { return !failed && !out_of_service() && !proposer.awaits_restore(); },
-        on_failure()});
+    archiver.emplace(
+        ArchiveParts{env, *options.archive, consensus, applier, snapshotter, *database,
+                     options.raft.election_timeout, rng.derive("archive"),
+                     [this] { return !failed && !out_of_service() && !proposer.awaits_restore(); },
+                     [this] { return lag.current_at(applier.applied()); }, on_failure()});
   directory.start();
   room.start();
   if (const auto at = database->status(); at.applied > LogIndex{})

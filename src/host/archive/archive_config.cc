@@ -12,7 +12,6 @@ namespace lockstep::host {
 namespace {
 
 constexpr std::size_t kArchiveConfigBytesMax = 1U << 20U;
-constexpr std::size_t kArchiveObjectBytesMax = 128U << 20U;
 
 Result<ArchiveConfig> parse_archive_config(std::string_view text, StoreAccess access,
                                            std::size_t connections) {
@@ -40,23 +39,6 @@ Result<ArchiveConfig> parse_archive_config(std::string_view text, StoreAccess ac
 ArchiveStore::ArchiveStore(StoreLocation location)
     : store_(std::move(location.store)), prefix_(std::move(location.key)) {
   if (!prefix_.ends_with('/')) prefix_ += '/';
-}
-
-Status ArchiveStore::put(const std::string& name, const std::string& bytes) {
-  return store_->put(prefix_ + name, bytes);
-}
-
-Result<std::string> ArchiveStore::get(const std::string& name) {
-  return store_->get_bytes(prefix_ + name, kArchiveObjectBytesMax);
-}
-
-Result<std::vector<std::string>> ArchiveStore::list(const std::string& prefix) {
-  std::vector<std::string> names;
-  TRY(store_->list(prefix_ + prefix, "", [&](std::string_view key) {
-    names.emplace_back(key.substr(prefix_.size()));
-    return true;
-  }));
-  return names;
 }
 
 Result<ArchiveConfig> read_archive_config(const std::string& path, StoreAccess access,

@@ -1,5 +1,5 @@
 // The JSON file that -archive and `lockstep restore` take
-// (docs/operations/point-in-time-recovery.md).
+// (docs/operations/archive.md).
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@
 
 namespace lockstep::host {
 
-// The objects below one prefix of an ObjectStore. Its calls block; one thread uses it at a time.
+// A connection to the store of an archive, and the prefix of its keys.
 class ArchiveStore {
  public:
   explicit ArchiveStore(StoreLocation location);
@@ -22,13 +22,10 @@ class ArchiveStore {
   // It ends with a slash.
   [[nodiscard]] const std::string& prefix() const { return prefix_; }
 
-  Status put(const std::string& name, const std::string& bytes);
-  Result<std::string> get(const std::string& name);
-  Result<std::vector<std::string>> list(const std::string& prefix);
-  Status remove(const std::string& name) { return store_->remove(prefix_ + name); }
+  // Gives up the connection. No other call may follow.
+  std::unique_ptr<RealStore> release() { return std::move(store_); }
   // Any thread.
   void cancel() { store_->cancel(); }
-  [[nodiscard]] std::string describe() const { return store_->describe(prefix_); }
 
  private:
   std::unique_ptr<RealStore> store_;

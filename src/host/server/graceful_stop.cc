@@ -11,6 +11,7 @@
 #include "host/http/http_server.h"
 #include "host/runtime/loop.h"
 #include "host/runtime/out_of_memory.h"
+#include "node/archive/target.h"
 
 namespace lockstep::host {
 
@@ -184,8 +185,15 @@ void GracefulStop::left(const Status& status) {
 }
 
 void GracefulStop::drain() {
-  go_on_ = next(options_.drain_limit, &GracefulStop::snapshot);
+  go_on_ = next(options_.drain_limit, &GracefulStop::drain_archive);
   http_.drain(go_on_);
+}
+
+// The archiver ends the wait itself. The limit here is for a node that is closed meanwhile.
+void GracefulStop::drain_archive() {
+  if (options_.archive == nullptr || !options_.archive->drain) return snapshot();
+  go_on_ = next(node::kArchiveDrainLimit + seconds(1), &GracefulStop::snapshot);
+  options_.archive->drain(go_on_);
 }
 
 void GracefulStop::snapshot() {

@@ -7,7 +7,8 @@
 //   2. its write queue takes no more, and what it holds is written;
 //   3. if that is wanted, it leaves the cluster;
 //   4. it accepts no more requests and finishes those in work;
-//   5. it makes a snapshot, so that the next start has little to replay.
+//   5. it uploads what the archive lacks, unless another node will;
+//   6. it makes a snapshot, so that the next start has little to replay.
 // A node that is not there (not open yet, or between two lives) skips what needs one.
 #pragma once
 
@@ -38,6 +39,7 @@ class GracefulStop {
     Duration snapshot_limit = seconds(5);
     std::shared_ptr<api::WriteQueue> write_queue = nullptr;  // null: there is none
     Duration queue_limit = seconds(5);
+    node::ArchiveTarget* archive = nullptr;  // It is null without -archive.
   };
   // Strand thread. The references outlive this object. `node` says who is there at the moment, or
   // null.
@@ -58,6 +60,7 @@ class GracefulStop {
   void try_to_leave();
   void left(const Status& status);
   void drain();
+  void drain_archive();
   void snapshot();
   void finish();
   std::function<void()> next(Duration limit, void (GracefulStop::*step)());

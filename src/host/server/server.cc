@@ -323,7 +323,8 @@ void Server::State::begin_stop(const std::string& why, bool leave_cluster) {
       GracefulStop::Options{.step_down = config.raft_shutdown_stepdown,
                             .leave_cluster = leave_cluster,
                             .user = config.join_as,
-                            .write_queue = write_queue});
+                            .write_queue = write_queue,
+                            .archive = archive.get()});
   stop->begin([this](const Status& status) {
     if (!status) return fatal(status.error());
     end_loop();

@@ -1,11 +1,11 @@
-// ApplyTimes remembers when this node applied each entry, since entries carry no time. An answer is
-// never earlier than the truth, so a restore to a time includes no later transaction.
+// ApplyTimes remembers when this node applied each entry of its log, since entries carry no time,
+// and how much earlier the entry may have been committed. It needs 4 bytes for each millisecond in
+// which entries were applied.
 #pragma once
 
-#include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
@@ -14,35 +14,38 @@ namespace lockstep::node {
 
 class ApplyTimes {
  public:
-  // The entries up to `index` were applied by `now`.
-  void note(LogIndex index, WallTime now) {
-    if (!marks_.empty() && marks_.back().time == now) marks_.pop_back();
-    marks_.push_back({index, now});
-    if (marks_.size() < kMarksMax) return;
-    // Halves the resolution of the older half.
-    std::size_t kept = 0;
-    for (std::size_t i = 0; i < marks_.size(); ++i)
-      if (i % 2 == 1 || i >= kMarksMax / 2) marks_[kept++] = marks_[i];
-    marks_.resize(kept);
-  }
+  // Consecutive entries that were each committed at most `slack_ms` before their time.
+  struct Span {
+    std::vector<WallTime> times;
+    std::uint64_t slack_ms = 0;
+  };
 
-  void forget_through(LogIndex index) {
-    while (!marks_.empty() && marks_.front().index <= index) marks_.pop_front();
-  }
-
+  // The entries after those noted before, up to `index`, were applied at `now`. A slack other than
+  // 0 is rounded up by at most a factor of two, so that many entries share it.
+  void note(LogIndex index, WallTime now, std::uint64_t slack_ms);
+  void forget_through(LogIndex index);
   // Returns `now` if no entry from `index` on was noted.
-  [[nodiscard]] WallTime of(LogIndex index, WallTime now) const {
-    const auto mark = std::ranges::lower_bound(marks_, index, {}, &Mark::index);
-    return mark == marks_.end() ? now : mark->time;
-  }
+  [[nodiscard]] WallTime of(LogIndex index, WallTime now) const;
+  // Returns the entries from `first` to `end`, or up to the first one with another slack.
+  [[nodiscard]] Span span(LogIndex first, LogIndex end, WallTime now) const;
 
  private:
-  static constexpr std::size_t kMarksMax = 1U << 16U;
+  // Both are offsets from the start of the block.
   struct Mark {
+    std::uint16_t index;
+    std::uint16_t time_ms;
+  };
+  struct Block {
     LogIndex index;
     WallTime time;
+    std::uint64_t slack_ms;
+    std::vector<Mark> marks;  // Never empty.
+    [[nodiscard]] LogIndex last() const { return index + marks.back().index; }
   };
-  std::deque<Mark> marks_;
+  // Returns null if no entry from `index` on was noted.
+  [[nodiscard]] const Block* block_of(LogIndex index) const;
+
+  std::deque<Block> blocks_;
 };
 
 }  // namespace lockstep::node

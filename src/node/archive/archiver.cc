@@ -1,62 +1,177 @@
 #include "node/archive/archiver.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
+#include "base/bugs.h"
 #include "node/archive/session.h"
+#include "node/archive/standby.h"
 
 namespace lockstep::node {
 namespace {
 
-// A follower does not know how far the archive is. It keeps the entries of at least this many
-// upload intervals, so that it can continue the history if it becomes the leader.
-constexpr int kHeldIntervals = 30;
+// While a node hears from its leader without a break, what it hears is assumed to be at most this
+// many election timeouts old. A deposed leader steps down within the same time.
+constexpr int kStaleTimeouts = 3;
+constexpr Duration kDrainPoll = milliseconds(20);
+// A successor uploads the same entries, but knows their times less exactly.
+constexpr Duration kDrainLimitWithSuccessor = seconds(2);
+constexpr std::uint64_t kDrainFailuresMax = 5;
+
+// A slack that reaches back to the year 1970.
+std::uint64_t unknown_slack(WallTime now) {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(now.unix_ms, 1));
+}
 
 }  // namespace
 
-Archiver::Archiver(ArchiveContext context)
-    : context_(std::move(context)),
-      sampled_at_(context_.env.clock.now()),
-      ticker_(context_.env, context_.target.policy.interval, [this] { tick(); }) {
-  context_.snapshotter.hold_for_archive(older_);
-  applied(context_.applier.applied());
+Archiver::Archiver(ArchiveParts parts)
+    : context_(std::make_unique<ArchiveContext>(std::move(parts))),
+      ran_at_(context_->now()),
+      ticker_(context_->env, context_->period(), [this] { tick(); }),
+      drain_ticker_(context_->env, kDrainPoll, [this] { continue_drain(); }) {
+  context_->changed = [this] { publish(); };
+  context_->target.drain = std::bind_front(&Archiver::begin_drain, this);
+  context_->hold_log_after({});
+  const WallTime now = context_->env.clock.wall();
+  context_->times.note(context_->applier.applied(), now, unknown_slack(now));
   ticker_.start();
 }
 
-Archiver::~Archiver() = default;
+Archiver::~Archiver() {
+  context_->target.drain = nullptr;
+  ArchiveStatus& status = context_->target.status;
+  ArchiveStatus idle;
+  idle.failures = status.failures;
+  idle.bases = status.bases;
+  idle.gaps = status.gaps;
+  status = std::move(idle);
+}
 
+// The time of a commit is the moment at which its leader applies it, and responds to the client.
 void Archiver::applied(LogIndex index) {
-  const WallTime now = context_.env.clock.wall();
-  context_.times.note(index, now);
-  ArchiveStatus& status = context_.target.status;
+  watch_for_pause();
+  const raft::Core& core = context_->consensus.core();
+  const WallTime now = context_->env.clock.wall();
+  std::uint64_t slack = unknown_slack(now);
+  if (commit_floor_)
+    slack = static_cast<std::uint64_t>(
+        std::chrono::ceil<milliseconds>(context_->now() - *commit_floor_).count());
+  const bool is_exact = core.role() == raft::Role::leader && core.term_at(index) == core.term() &&
+                        context_->now() >= unsure_until_;
+  if (is_exact) {
+    if (core.term_at(led_through_) != core.term())
+      context_->times.note(context_->end_of_earlier_terms(), now, slack);
+    led_through_ = index;
+  }
+  context_->times.note(index, now, is_exact ? 0 : slack);
+  ArchiveStatus& status = context_->target.status;
   if (session_ && !status.pending_since && index > status.archived) status.pending_since = now;
 }
 
+void Archiver::watch_for_pause() {
+  const TimePoint now = context_->now();
+  if (now - std::exchange(ran_at_, now) <= context_->period() + context_->election_timeout) return;
+  in_contact_since_ = kNever;
+  if (context_->has_peers()) unsure_until_ = now + kStaleTimeouts * context_->election_timeout;
+}
+
+void Archiver::advance_commit_floor() {
+  const TimePoint now = context_->now();
+  const bool leads = may_lead();
+  const auto contact = leads ? std::optional(now) : context_->consensus.core().leader_contact();
+  if (!contact || now - *contact > context_->election_timeout) {
+    in_contact_since_ = kNever;
+    return;
+  }
+  in_contact_since_ = std::min(in_contact_since_, now);
+  const Duration margin = context_->period() + kStaleTimeouts * context_->election_timeout;
+  const auto current_at = leads ? std::optional(now) : context_->current_at();
+  if (current_at && *current_at >= in_contact_since_ + margin)
+    commit_floor_ = std::max(commit_floor_, std::optional(*current_at - margin));
+}
+
 // Once an entry of its own term is applied, a leader has applied all that earlier ones archived.
-bool Archiver::may_archive() const {
-  const raft::Core& core = context_.consensus.core();
+bool Archiver::may_lead() const {
+  const raft::Core& core = context_->consensus.core();
   return core.role() == raft::Role::leader &&
-         core.term_at(context_.applier.applied()) == core.term() &&
-         !context_.consensus.committed_membership().cluster.is_nil() && context_.in_service();
+         core.term_at(context_->applier.applied()) == core.term();
+}
+
+void Archiver::choose_role() {
+  const bool is_in_service = !context_->cluster().is_nil() && context_->in_service();
+  if (std::exchange(cluster_, context_->cluster()) != context_->cluster() || !is_in_service) {
+    session_.reset();
+    standby_.reset();
+    shipper_.reset();
+  }
+  if (!is_in_service) return;
+  if (session_ && session_->is_over()) session_.reset();
+  if (!session_ && may_lead()) {
+    standby_.reset();
+    shipper_.reset();
+    session_ = std::make_unique<ArchiveSession>(*context_, shipper_);
+  }
+  if (!session_ && !standby_)
+    standby_ = std::make_unique<ArchiveStandby>(*context_, shipper_, led_through_);
 }
 
 void Archiver::tick() {
-  const raft::Core& core = context_.consensus.core();
-  context_.times.forget_through(core.first_index().prev());
-  if (session_ && (!may_archive() || session_->is_over())) session_.reset();
-  if (!session_ && may_archive()) session_ = std::make_unique<ArchiveSession>(context_);
-  if (session_)
-    session_->tick();
-  else
-    hold_recent_log();
+  watch_for_pause();
+  advance_commit_floor();
+  context_->times.forget_through(context_->consensus.core().first_index().prev());
+  choose_role();
+  if (session_) session_->tick();
+  if (standby_) standby_->tick();
+  publish();
 }
 
-void Archiver::hold_recent_log() {
-  const TimePoint now = context_.env.clock.now();
-  if (now - sampled_at_ < kHeldIntervals * context_.target.policy.interval) return;
-  sampled_at_ = now;
-  older_ = std::exchange(newer_, context_.applier.applied());
-  context_.snapshotter.hold_for_archive(older_);
+void Archiver::publish() {
+  ArchiveStatus& status = context_->target.status;
+  ArchiveStatus next;
+  next.failures = status.failures;
+  next.bases = status.bases;
+  next.gaps = status.gaps;
+  if (shipper_) next.error = shipper_->error();
+  if (standby_ && next.error.empty()) next.error = standby_->error();
+  if (session_) session_->describe(next);
+  if (status.error.empty() && !next.error.empty())
+    context_->log(LogLevel::warning, "archiving failed and is being retried: " + next.error);
+  if (!status.error.empty() && next.error.empty() && status.active == next.active)
+    context_->log(LogLevel::info, "archiving works again");
+  status = std::move(next);
+}
+
+void Archiver::begin_drain(std::function<void()> done) {
+  drain_ = Drain{.began = context_->now(),
+                 .failures = context_->target.status.failures,
+                 .done = std::move(done)};
+  context_->is_draining = !LOCKSTEP_BUG(archive_stop_drops_tail);
+  drain_ticker_.poke();
+}
+
+void Archiver::continue_drain() {
+  if (context_->is_draining) tick();
+  const ArchiveStatus& status = context_->target.status;
+  const bool is_behind = context_->is_draining && ((session_ && !session_->has_caught_up()) ||
+                                                   (standby_ && !standby_->has_caught_up()));
+  const bool has_successor = standby_ && standby_->has_successor();
+  const Duration limit = has_successor ? kDrainLimitWithSuccessor : kArchiveDrainLimit;
+  if (is_behind && context_->now() < drain_->began + limit &&
+      status.failures < drain_->failures + kDrainFailuresMax)
+    return;
+  if (is_behind && !has_successor)
+    context_->log(LogLevel::warning,
+                  fmt::format("stopping before the archive can restore index {}: {}. The next "
+                              "leader uploads the rest; keep the data directory until then",
+                              context_->applier.applied().value,
+                              status.error.empty() ? "the upload takes too long" : status.error));
+  context_->is_draining = false;
+  drain_ticker_.stop();
+  std::exchange(drain_, std::nullopt)->done();
 }
 
 }  // namespace lockstep::node

@@ -8,8 +8,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/bugs.h"
-
 namespace lockstep::node {
 namespace {
 
@@ -24,17 +22,6 @@ std::optional<RestorableRange> range_of(const ArchiveHistory& history, const Obj
     range.until = std::max(range.until, log.time);
   }
   return range.last < range.first ? std::nullopt : std::optional(range);
-}
-
-// Bases go first, so that an interrupted deletion leaves no base without its parts or its log.
-void expire_before(const ArchiveHistory& history, LogIndex kept, std::vector<std::string>& out) {
-  for (const ObjectName& base : history.bases)
-    if (base.first < kept) out.push_back(to_string(base));
-  for (const ObjectName& part : history.parts)
-    if (part.first < kept) out.push_back(to_string(part));
-  for (const ObjectName& log : history.logs)
-    if ((LOCKSTEP_BUG(archive_pruned_too_far) ? log.first.prev() : log.last) <= kept)
-      out.push_back(to_string(log));
 }
 
 }  // namespace
@@ -129,23 +116,6 @@ std::vector<ArchiveHistory> read_catalog(const std::vector<std::string>& names) 
     return std::pair(history.newest_time(), std::string_view(history.name));
   });
   return histories;
-}
-
-std::vector<std::string> expired_objects(const std::vector<ArchiveHistory>& histories,
-                                         const ArchiveHistory& current, WallTime cutoff) {
-  LogIndex kept = current.bases.front().first;
-  for (const ObjectName& base : current.bases)
-    if (base.time <= cutoff) kept = base.first;
-  std::vector<std::string> expired;
-  expire_before(current, kept, expired);
-  for (const ArchiveHistory& other : histories) {
-    if (other.name == current.name || other.newest_time() >= cutoff) continue;
-    // A history that is further on may be a newer leader's, whatever the clocks say.
-    const ObjectName* tail = other.tail();
-    const LogIndex end = tail != nullptr ? state_index(*tail) : other.parts.back().first;
-    if (end < current.bases.back().first) expire_before(other, LogIndex{UINT64_MAX}, expired);
-  }
-  return expired;
 }
 
 }  // namespace lockstep::node

@@ -1,5 +1,5 @@
-// What the names of an archive's objects say: which histories exist, what can be restored from
-// them, and what retention may delete. Nothing here reads an object.
+// What the names of an archive's objects say: which histories exist, and what can be restored from
+// them. Nothing here reads an object.
 #pragma once
 
 #include <optional>
@@ -46,10 +46,5 @@ LogIndex state_index(const ObjectName& name);
 
 // Orders the histories from the oldest to the newest. Names of other files are ignored.
 std::vector<ArchiveHistory> read_catalog(const std::vector<std::string>& names);
-
-// The objects that no restore to `cutoff` or later needs, in the order in which to delete them.
-// Precondition: `current` has a base, and all `histories` belong to its cluster.
-std::vector<std::string> expired_objects(const std::vector<ArchiveHistory>& histories,
-                                         const ArchiveHistory& current, WallTime cutoff);
 
 }  // namespace lockstep::node

@@ -44,6 +44,10 @@ std::string to_string(const ObjectName& name) {
                      name.writer);
 }
 
+std::string name_prefix(std::string_view history, ObjectKind kind) {
+  return fmt::format("{}/{}-", history, kKindNames[static_cast<std::size_t>(kind)]);
+}
+
 std::optional<ObjectName> parse_object_name(std::string_view text) {
   if (text.find_first_not_of("0123456789abcdef-") != kHistoryLength) return std::nullopt;
   std::string_view rest = text.substr(kHistoryLength + 1);
@@ -97,15 +101,18 @@ std::uint64_t ArchivedState::hash() const {
 }
 
 std::string encode_object(std::string_view name, std::string_view body) {
-  Encoder checked;
-  checked.u32(static_cast<std::uint32_t>(body.size()));
-  checked.bytes(wire::compress(body));
-  Encoder out;
-  out.bytes(kMagic);
-  out.u32(kVersion);
-  out.u64(hash64(checked.view(), hash64(name)));
-  out.bytes(checked.view());
-  return out.take();
+  Encoder header;
+  header.bytes(kMagic);
+  header.u32(kVersion);
+  header.u64(0);
+  header.u32(static_cast<std::uint32_t>(body.size()));
+  // The compressed body has spare capacity, so the header is added without a second copy.
+  std::string object = wire::compress(body);
+  object.insert(0, header.view());
+  Encoder checksum;
+  checksum.u64(hash64(std::string_view(object).substr(kChecksumEnd), hash64(name)));
+  object.replace(kChecksumEnd - checksum.view().size(), checksum.view().size(), checksum.view());
+  return object;
 }
 
 Result<std::string> decode_object(std::string_view name, std::string_view bytes) {
@@ -128,7 +135,13 @@ Result<std::string> decode_object(std::string_view name, std::string_view bytes)
 }
 
 std::string encode_archived_log(const ArchivedLog& log) {
+  constexpr std::size_t kStateBytes = 36;
+  constexpr std::size_t kEntryHeaderBytes = 20;
+  std::size_t bytes = kStateBytes;
+  for (const ArchivedEntry& entry : log.entries)
+    bytes += kEntryHeaderBytes + entry.pages.view().size();
   Encoder out;
+  out.reserve(bytes);
   out.u64(log.state.term.value);
   out.u64(log.state.page_sum);
   out.u32(log.state.pages);

@@ -50,6 +50,8 @@ struct ObjectName {
 };
 
 std::string to_string(const ObjectName& name);
+// What the names of all objects of one kind begin with.
+std::string name_prefix(std::string_view history, ObjectKind kind);
 std::optional<ObjectName> parse_object_name(std::string_view text);
 
 // The `part` of a `log` or `start` object: 4 * slack, plus 1 if foreign keys are off or 2 if they

@@ -10,254 +10,164 @@
 namespace lockstep::node {
 namespace {
 
-// Bounds the work that one log object causes on the event loop.
-constexpr std::uint64_t kObjectEntriesMax = 4096;
 // A leader without a quorum steps down within this many election timeouts.
 constexpr int kDeposedWithin = 3;
+// Listings may be late or incomplete, so a history is given up only after several searches.
+constexpr int kSearchesBeforeGap = 3;
+constexpr Duration kSearchPause = milliseconds(500);
+constexpr Duration kListingPatience = seconds(3);
+// Another node notices within this time that it has to upload entries which this leader lacks.
+constexpr Duration kPeerPatience = seconds(12);
 constexpr const char* kOtherDatabase = "it ends with another database than this cluster had";
 
 }  // namespace
 
-ArchiveSession::ArchiveSession(ArchiveContext& context)
+ArchiveSession::ArchiveSession(ArchiveContext& context, std::unique_ptr<LogShipper>& shipper)
     : context_(context),
-      target_(context.target),
+      shipper_(shipper),
       term_(context.consensus.core().term()),
-      cluster_(context.consensus.committed_membership().cluster),
-      writer_(context.rng.next()),
-      began_(context.env.clock.now()),
-      began_wall_(context.env.clock.wall()) {}
-
-ArchiveSession::~ArchiveSession() {
-  ArchiveStatus idle;
-  idle.failures = target_.status.failures;
-  idle.bases = target_.status.bases;
-  idle.gaps = target_.status.gaps;
-  target_.status = std::move(idle);
-}
+      cluster_(context.cluster()),
+      began_(context.now()),
+      searching_since_(context.env.clock.wall()),
+      job_(context) {}
 
 bool ArchiveSession::is_over() const {
   const raft::Core& core = context_.consensus.core();
   return core.role() != raft::Role::leader || core.term() != term_ ||
-         context_.consensus.committed_membership().cluster != cluster_;
+         context_.cluster() != cluster_;
+}
+
+bool ArchiveSession::has_caught_up() const {
+  return keeper_ && keeper_->has_base() && shipper_->archived() >= context_.applier.applied();
 }
 
 void ArchiveSession::tick() {
-  if (history_.empty()) {
-    if (!jobs_[kLog].busy) needs_new_history_ ? start_history() : find_history();
-  } else {
-    if (!jobs_[kBase].busy && (base_ || is_base_due())) copy_base();
-    if (!jobs_[kRetention].busy) apply_retention();
-    if (!jobs_[kLog].busy)
-      ship_log(LOCKSTEP_BUG(archive_uncommitted) ? context_.consensus.core().durable_index()
-                                                 : context_.applier.applied());
+  if (keeper_ && shipper_->broken() != LogShipper::Break::none) {
+    const auto broken = std::exchange(shipper_, nullptr);
+    keeper_.reset();
+    searching_since_ = context_.times.of(broken->archived().next(), context_.env.clock.wall());
+    // After a compaction, another node may still have the entries.
+    if (broken->broken() == LogShipper::Break::other_database)
+      abandon_history(broken->history(), kOtherDatabase);
   }
-  publish();
-}
-
-void ArchiveSession::log(LogLevel level, const std::string& line) const {
-  context_.env.log.write(level, "archive", line);
-}
-
-void ArchiveSession::job_failed(Job job, const Error& error) {
-  ++target_.status.failures;
-  if (target_.status.error.empty())
-    log(LogLevel::warning, "archiving failed and is being retried: " + error.text);
-  jobs_[job].error = error.text;
-}
-
-void ArchiveSession::job_succeeded(Job job) {
-  const bool had_failed = !std::exchange(jobs_[job].error, {}).empty();
-  if (had_failed && std::ranges::all_of(jobs_, [](const auto& each) { return each.error.empty(); }))
-    log(LogLevel::info, "archiving works again");
-}
-
-void ArchiveSession::publish() {
-  ArchiveStatus& status = target_.status;
-  status.active = true;
-  status.history = history_;
-  status.archived = archived_;
-  status.base_time = newest_base_ ? std::optional(newest_base_->time) : std::nullopt;
-  status.pending_since.reset();
-  if (history_.empty())
-    status.pending_since = began_wall_;
-  else if (archived_ < context_.applier.applied())
-    status.pending_since = context_.times.of(archived_.next(), context_.env.clock.wall());
-  status.error.clear();
-  for (const JobState& job : jobs_)
-    if (status.error.empty()) status.error = job.error;
-}
-
-void ArchiveSession::read_pages(std::uint32_t first, std::uint32_t count,
-                                std::function<void(Result<sql::PageRange>)> done) {
-  env::run_on(
-      context_.env.lanes, {env::LaneKind::apply, 0},
-      [&database = context_.database, first, count] { return database.read_pages(first, count); },
-      life_->guard([this, done = std::move(done)](Result<sql::PageRange> range) {
-        if (!range && range.error().code != Errc::needs_migration)
-          return context_.failed(range.error());
-        if (!is_over()) done(std::move(range));
-      }));
-}
-
-// Returns nullopt if the log was compacted beyond the range's index since it was read.
-std::optional<ArchivedState> ArchiveSession::state_of(const sql::PageRange& range) const {
-  const auto term = context_.consensus.core().term_at(range.index);
-  if (!term) return std::nullopt;
-  return ArchivedState{.term = *term,
-                       .page_sum = range.page_sum,
-                       .pages = range.pages,
-                       .last_insert_id = range.last_insert_id,
-                       .rows_affected = range.rows_affected};
+  if (!keeper_) {
+    if (job_.is_ready()) needs_new_history_ ? start_history() : find_history();
+    return;
+  }
+  LogIndex goal = shipper_->goal();
+  if (context_.now() >= upload_due_ || context_.is_draining) {
+    upload_due_ = context_.now() + context_.target.policy.interval - context_.period() / 2;
+    goal = LOCKSTEP_BUG(archive_uncommitted) ? context_.consensus.core().durable_index()
+                                             : context_.applier.applied();
+  }
+  shipper_->ship_through(goal);
+  keeper_->tick();
 }
 
 void ArchiveSession::find_history() {
-  target_.list(listing_prefix(), step(kLog, [this](const ArchiveTarget::Names& names) {
-                 if (!is_over()) try_to_continue(read_catalog(*names));
-               }));
+  if (context_.now() < search_due_) return;
+  const HistoryQuery query =
+      context_.history_query(wait_ ? HistorySearch::thorough : HistorySearch::quick);
+  job_.run([query](ArchivePlace& place) { return find_history_ends(place, query); },
+           [this, query](const Result<HistoryEnds>& found) {
+             search_due_ = context_.now() + kSearchPause;
+             if (is_over()) return;
+             // Another node has uploaded entries that were applied here during the search.
+             const bool is_outdated = std::ranges::any_of(found->ends, [&](const HistoryEnd& end) {
+               return query.applied < end.index() && end.index() <= context_.applier.applied();
+             });
+             if (!is_outdated) choose_history(*found);
+           });
 }
 
-void ArchiveSession::try_to_continue(const std::vector<ArchiveHistory>& histories) {
-  const ArchiveHistory* best = nullptr;
-  const ObjectName* tail = nullptr;
-  const LogIndex applied = context_.applier.applied();
-  const ArchiveHistory* ahead = nullptr;
-  for (const ArchiveHistory& history : histories) {
-    const ObjectName* its = history.tail();
-    if (its == nullptr) continue;
-    if (state_index(*its) > applied) {
-      ahead = &history;
-    } else if (tail == nullptr || state_index(*its) >= state_index(*tail)) {
-      best = &history;
-      tail = its;
-    }
+void ArchiveSession::choose_history(const HistoryEnds& found) {
+  const HistoryEnd* furthest = found.ends.empty() ? nullptr : &found.ends.front();
+  const bool is_ahead = furthest != nullptr && furthest->index() > context_.applier.applied();
+  // Either a newer leader wrote that, or this cluster was started from an old copy of its disks.
+  if (is_ahead && context_.now() < began_ + kDeposedWithin * context_.election_timeout) return;
+  if (const HistoryEnd* end = context_.continuable(found)) {
+    context_.log(LogLevel::info, fmt::format("continuing history {} after index {}",
+                                             end->tail.history, end->index().value));
+    context_.known_tail = end->tail;
+    return use_history(end->tail.history, end->index(), *end->state, end);
   }
-  if (ahead != nullptr) {
-    // Either a newer leader wrote that, or this cluster was started from an old copy of its disks.
-    if (context_.env.clock.now() < began_ + kDeposedWithin * context_.election_timeout) return;
-    if (best == nullptr) return abandon_history(ahead->name, "it is ahead of this cluster's log");
-  }
-  if (best == nullptr) return start_history();
-  std::optional<ObjectName> base;
-  if (best->newest_base_reaches(state_index(*tail))) base = best->bases.back();
-  target_.get(to_string(*tail), step(kLog, [this, name = *tail, base](Result<std::string> bytes) {
-                if (is_over()) return;
-                auto body = decode_object(to_string(name), *bytes);
-                if (!body) return abandon_history(name.history, body.error().text);
-                const auto found = decode_archived_log(name, std::move(*body));
-                if (!found) return abandon_history(name.history, found.error().text);
-                const LogIndex index = state_index(name);
-                // If the entry is compacted, ship_log() reports the gap.
-                const auto term = context_.consensus.core().term_at(index);
-                if (term && *term != found->state.term)
-                  return abandon_history(name.history, "it ends with another entry than this log");
-                history_ = name.history;
-                newest_base_ = base;
-                set_archived(index, found->state);
-                log(LogLevel::info,
-                    fmt::format("continuing history {} after index {}", history_, index.value));
-                tick();
-              }));
-}
-
-void ArchiveSession::abandon_history(const std::string& history, const std::string& why) {
-  ++target_.status.gaps;
-  log(LogLevel::warning,
-      fmt::format("history {} cannot be continued: {}. Starting a new history; the time between "
-                  "the two cannot be restored",
-                  history, why));
-  life_ = std::make_unique<Lifeline>();
-  jobs_[kLog].busy = false;
-  jobs_[kBase] = jobs_[kRetention] = {};
+  const LogIndex index = furthest != nullptr ? furthest->index() : LogIndex{};
+  if (!wait_ || index > wait_->end) wait_ = Wait{.since = context_.now(), .end = index};
+  const Duration patience =
+      found.has_history || !is_first_leader() ? patience_with(furthest) : Duration::zero();
+  if (patience > Duration::zero() &&
+      (++wait_->searches < kSearchesBeforeGap || context_.now() < wait_->since + patience))
+    return;
   needs_new_history_ = true;
-  history_.clear();
-  archived_ = {};
-  newest_base_.reset();
-  base_.reset();
-  expired_.clear();
+  if (furthest != nullptr) {
+    std::string why = furthest->state ? "it ends with another entry than this log"
+                                      : "its last objects are corrupt";
+    if (is_ahead) why = "it is ahead of this cluster's log";
+    if (index.next() < context_.consensus.core().first_index())
+      why = fmt::format("the entries after index {} were compacted before they could be archived",
+                        index.value);
+    abandon_history(furthest->tail.history, why);
+  }
   start_history();
 }
 
+// Entry 1 bootstraps a cluster, so the leader of entry 2 had no predecessor.
+bool ArchiveSession::is_first_leader() const {
+  return context_.consensus.core().term_at(LogIndex{2}) == term_;
+}
+
+Duration ArchiveSession::patience_with(const HistoryEnd* end) const {
+  const raft::Core& core = context_.consensus.core();
+  const bool lacks_entries = end != nullptr && end->index().next() < core.first_index();
+  return lacks_entries && context_.has_peers() ? kPeerPatience : kListingPatience;
+}
+
+void ArchiveSession::abandon_history(const std::string& history, const std::string& why) {
+  ++context_.target.status.gaps;
+  gap_ = fmt::format("history {} cannot be continued: {}", history, why);
+  context_.log(LogLevel::warning,
+               gap_ + ". Starting a new history; the time between the two cannot be restored");
+  needs_new_history_ = true;
+}
+
 void ArchiveSession::start_history() {
-  read_pages(1, 0, step(kLog, [this](const Result<sql::PageRange>& range) {
-               const auto state = state_of(*range);
-               if (!state) return;
-               history_ = fmt::format("{}{:08x}", listing_prefix(), context_.rng.next() >> 32U);
-               set_archived(range->index, *state);
-               log(LogLevel::info,
-                   fmt::format("starting history {} at index {}", history_, archived_.value));
-               tick();
-             }));
-}
-
-void ArchiveSession::set_archived(LogIndex index, const ArchivedState& state) {
-  archived_ = index;
-  state_ = state;
-  context_.snapshotter.hold_for_archive(index);
-  job_succeeded(kLog);
-}
-
-void ArchiveSession::ship_log(LogIndex through) {
-  if (is_over()) return;
-  // A cluster that was started from an old copy of its disks can reach the same index and term.
-  const sql::DatabaseStatus database = context_.database.status();
-  if (database.applied == archived_ && database.hash != state_.hash() &&
-      !LOCKSTEP_BUG(archive_gap_ignored))
-    return abandon_history(history_, kOtherDatabase);
-  if (archived_ >= through) return;
-  Consensus& consensus = context_.consensus;
-  if (archived_.next() < consensus.core().first_index()) {
-    if (!LOCKSTEP_BUG(archive_gap_ignored))
-      return abandon_history(history_, fmt::format("the entries after index {} were compacted "
-                                                   "before they could be archived",
-                                                   archived_.value));
-    archived_ = consensus.core().first_index().prev();
-    if (archived_ >= through) return;
-  }
-  const LogIndex first = archived_.next();
-  const LogIndex end = std::min(through.next(), first + kObjectEntriesMax);
-  const std::uint64_t bytes = target_.policy.log_object_bytes;
-  const auto cached = consensus.cache().take(first, end, kObjectEntriesMax, bytes);
-  if (!cached.empty()) return upload_log(cached, through);
-  jobs_[kLog].busy = true;
-  consensus.fetch(first, end, bytes,
-                  life_->guard([this, through](const std::vector<raft::Entry>& entries) {
-                    upload_log(entries, through);
-                  }));
-}
-
-void ArchiveSession::upload_log(const std::vector<raft::Entry>& entries, LogIndex through) {
-  ArchivedLog object{.state = state_, .entries = {}};
-  const WallTime now = context_.env.clock.wall();
-  for (const raft::Entry& entry : entries) {
-    object.state.term = entry.term;
-    object.entries.push_back(
-        {.term = entry.term, .time = context_.times.of(entry.index, now), .pages = {}});
-    if (entry.kind != raft::EntryKind::pages) continue;
-    const auto decoded = wire::decode_page_entry(entry.payload.view());
-    if (!decoded) return context_.failed(decoded.error());
-    if (!object.state.admits(decoded->header) && !LOCKSTEP_BUG(archive_gap_ignored))
-      return abandon_history(history_, kOtherDatabase);
-    object.state.advance(decoded->header);
-    object.entries.back().pages = entry.payload;
-  }
-  const LogIndex last = entries.back().index;
-  const std::string name = to_string(ObjectName{.history = history_,
-                                                .kind = ObjectKind::log,
-                                                .first = entries.front().index,
-                                                .last = last,
-                                                .part = 0,
-                                                .time = object.entries.back().time,
-                                                .writer = writer_});
-  auto done = step(kLog, [this, last, state = object.state, through](const Status&) {
-    set_archived(last, state);
-    ship_log(through);
+  if (!gap_.empty() && !context_.take_repair()) return;
+  gap_.clear();
+  job_.read_pages(1, 0, [this](const sql::PageRange& range, std::optional<ArchivedState> state) {
+    if (!state || is_over()) return;
+    job_.forget_failure();
+    const std::string history =
+        fmt::format("{}-{:08x}", to_string(cluster_), context_.rng.next() >> 32U);
+    context_.log(LogLevel::info,
+                 fmt::format("starting history {} at index {}", history, range.index.value));
+    use_history(history, range.index, *state, nullptr);
   });
-  target_.put(
-      name,
-      [name, object = std::move(object)] {
-        return encode_object(name, encode_archived_log(object));
-      },
-      std::move(done));
+}
+
+void ArchiveSession::use_history(const std::string& history, LogIndex index,
+                                 const ArchivedState& state, const HistoryEnd* end) {
+  needs_new_history_ = false;
+  wait_.reset();
+  upload_due_ = {};
+  shipper_ = std::make_unique<LogShipper>(context_, history, index, state);
+  keeper_ = std::make_unique<HistoryKeeper>(context_, *shipper_, end);
+  tick();
+}
+
+void ArchiveSession::describe(ArchiveStatus& status) const {
+  status.active = true;
+  if (status.error.empty()) status.error = job_.error().empty() ? gap_ : job_.error();
+  if (context_.held < context_.applier.applied())
+    status.backlog_bytes = context_.snapshotter.archive_backlog_bytes();
+  if (!keeper_) {
+    status.pending_since = searching_since_;
+    return;
+  }
+  status.history = shipper_->history();
+  status.archived = shipper_->archived();
+  if (status.archived < context_.applier.applied())
+    status.pending_since = context_.times.of(status.archived.next(), context_.env.clock.wall());
+  keeper_->describe(status);
 }
 
 }  // namespace lockstep::node

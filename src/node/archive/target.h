@@ -1,58 +1,64 @@
-// ArchiveTarget is the archiver's view of an object store. The server implements it in
-// host/archive/, and the simulator with injected faults. It outlives the nodes of a process, so it
+// ArchiveTarget is the place that a node archives to. It outlives the nodes of a process, so it
 // also holds the archiver's settings and status. Event-loop thread only.
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "base/ids.h"
-#include "base/result.h"
 #include "base/time.h"
+#include "env/object_store.h"
 
 namespace lockstep::node {
 
+// One each to encode the log, upload the log, upload a base, inspect, and delete.
+inline constexpr std::size_t kArchiveWorkers = 5;
+// The longest wait of ArchiveTarget::drain.
+inline constexpr Duration kArchiveDrainLimit = seconds(10);
+
 struct ArchivePolicy {
-  Duration interval = seconds(1);  // Between uploads of the log, and between retries.
+  Duration interval = seconds(1);  // Between uploads of the log.
   Duration base_interval = std::chrono::hours(6);
   Duration retention = std::chrono::hours(24);
   std::uint32_t part_pages = 1024;  // The size of one object of a base.
   std::uint64_t log_object_bytes = 4U << 20U;
+  // The most log that waits for the archive, however large the disk is.
+  std::uint64_t backlog_bytes_max = UINT64_MAX;
 };
 
 struct ArchiveStatus {
-  bool active = false;  // This node leads. The next five fields are empty otherwise.
+  bool active = false;  // This node leads. The next seven fields are empty otherwise.
   std::string history;
   LogIndex archived;                      // The last entry that the target has.
   std::optional<WallTime> pending_since;  // When the oldest entry that it lacks was applied.
+  std::uint64_t backlog_bytes = 0;        // An estimate of the log that it lacks.
   std::optional<WallTime> base_time;      // Of the newest complete base of the history.
-  std::string error;                      // Why requests fail at present.
+  // The unbroken period that ends with the last archived entry.
+  std::optional<WallTime> restorable_from;
+  std::optional<WallTime> restorable_until;
+  std::string error;  // What is wrong at present.
   std::uint64_t failures = 0;
   std::uint64_t bases = 0;
-  std::uint64_t gaps = 0;  // How often the previous history could not be continued.
+  std::uint64_t gaps = 0;  // How often a period was found that cannot be restored.
 };
 
-// Each `done` runs at most once, in a later task. A request that fails may still take effect, also
-// later. A reader sees an object whole or not at all.
 class ArchiveTarget {
  public:
-  using Names = Result<std::vector<std::string>>;
-  // Encodes an object. It owns its input, and may run on any thread.
-  using Content = std::function<std::string()>;
+  // `workers` has kArchiveWorkers workers, and outlives this object.
+  ArchiveTarget(env::StoreWorkers& workers_in, std::string prefix_in, ArchivePolicy policy_in)
+      : workers(workers_in), prefix(std::move(prefix_in)), policy(policy_in) {}
 
-  virtual ~ArchiveTarget() = default;
-  virtual void put(std::string name, Content content, std::function<void(Status)> done) = 0;
-  virtual void list(std::string prefix, std::function<void(Names)> done) = 0;
-  virtual void get(std::string name, std::function<void(Result<std::string>)> done) = 0;
-  // Succeeds if the object does not exist.
-  virtual void remove(std::string name, std::function<void(Status)> done) = 0;
-
+  env::StoreWorkers& workers;
+  std::string prefix;  // Of all keys. It ends with a slash.
   ArchivePolicy policy;
   ArchiveStatus status;  // The archiver writes it.
+  // A graceful stop calls this to upload the entries that no other node will upload. `done` runs in
+  // a later task, unless the node is destroyed first. It is null while no node runs.
+  std::function<void(std::function<void()> done)> drain;
 };
 
 }  // namespace lockstep::node

@@ -50,12 +50,13 @@ std::optional<std::uint64_t> writable_bytes(wire::Room room) {
 }
 
 Room::Room(env::Env env, NodeId self, const Consensus& consensus, const sql::Database& database,
-           const Directory& directory)
+           const Directory& directory, SpareLogFn spare_log)
     : env_(env),
       self_(std::move(self)),
       consensus_(consensus),
       database_(database),
       directory_(directory),
+      spare_log_(std::move(spare_log)),
       ticker_(env, kRoomInterval, [this] { look(); }) {}
 
 void Room::start() {
@@ -85,8 +86,8 @@ void Room::look() {
 void Room::weigh(const env::Disk::Space& space, const sql::DatabaseStatus& database) {
   // What is in use of the write-ahead file may have to grow the database yet; the rest of it will
   // be used again.
-  const std::uint64_t writable =
-      space.free_bytes + less(database.wal_file_bytes, database.wal_bytes);
+  const std::uint64_t writable = space.free_bytes + spare_log_(space.free_bytes) +
+                                 less(database.wal_file_bytes, database.wal_bytes);
   const std::uint64_t kept_back = std::min(kKeptBackMax, space.total_bytes / kKeptBackShare);
   const std::uint64_t growth = less(writable, kept_back + database.wal_bytes);
   own_ = {.pages_max = clamp(database.pages + growth / (kFrameBytes + kHomeBytes)),

@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -33,8 +34,11 @@ std::optional<std::uint64_t> writable_bytes(wire::Room room);
 
 class Room {
  public:
+  // Gets the free bytes of each look at the disk, and returns how many more the log can release.
+  using SpareLogFn = std::function<std::uint64_t(std::uint64_t free_bytes)>;
+
   Room(env::Env env, NodeId self, const Consensus& consensus, const sql::Database& database,
-       const Directory& directory);
+       const Directory& directory, SpareLogFn spare_log);
   // Looks at the disk now, and then every second.
   void start();
   // What this node's disk has room for; {0, 0}: it cannot tell.
@@ -53,6 +57,7 @@ class Room {
   const Consensus& consensus_;
   const sql::Database& database_;
   const Directory& directory_;
+  SpareLogFn spare_log_;
   wire::Room own_;
   bool looking_ = false;
   mutable std::vector<wire::Room> voters_;  // for_entry()'s, which each write asks for

@@ -19,6 +19,8 @@ class LogLengths {
   void note(LogIndex index, std::uint64_t written);
   // The newest index that is known to have `bytes` of the log behind it; {0}: none.
   [[nodiscard]] LogIndex behind_which(std::uint64_t bytes) const;
+  // Estimates the bytes of the entries after `index`.
+  [[nodiscard]] std::uint64_t bytes_after(LogIndex index) const;
   // The log no longer has the entries up to `index`.
   void compacted(LogIndex index);
 
@@ -32,6 +34,7 @@ class LogLengths {
   const std::uint64_t grain_;
   std::uint64_t found_bytes_ = 0;
   std::uint64_t end_ = 0;
+  LogIndex noted_;
   std::deque<Mark> marks_;  // ascending in both
 };
 

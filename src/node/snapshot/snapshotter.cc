@@ -1,5 +1,7 @@
 #include "node/snapshot/snapshotter.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -25,6 +27,12 @@ constexpr std::uint64_t kLogGrains = 16;
 // zeros, to the write-ahead file and to the database.
 constexpr std::uint64_t kEntryCost = 4;
 constexpr std::uint64_t kFreeSpaceShare = 4;
+// The archive's backlog may grow until it equals the free space, less this reserve.
+constexpr std::uint64_t kBacklogReserveBytes = 256U << 20U;
+// Each entry in the log takes about 40 bytes of memory.
+constexpr std::uint64_t kBacklogEntriesMax = 1U << 20U;
+// What is added to the log also goes to the WAL and to the database.
+constexpr std::uint64_t kCopiesOfEntry = 3;
 
 }  // namespace
 
@@ -58,6 +66,7 @@ void Snapshotter::poke() {
   wal_run_bytes_ = status.wal_run_bytes;
   if (!wal_is_full()) was_left_full_ = false;
   log_lengths_.note(applied_, consensus_.log_bytes_written());
+  if (waits_for_archive()) shorten_log();
   update_drain(!halted_ && applied_ == settled_);
   if (busy_ || halted_) return;
   if (drain_.is_ready()) return start(Job::restart_drained_wal);
@@ -249,12 +258,69 @@ void Snapshotter::compact(const std::optional<env::Disk::Space>& space) {
     std::uint64_t bytes = std::max(image / kEntryCost, options_.keep_bytes_min);
     // A short statement can log many pages. Those must not take the space that later writes need.
     if (space) bytes = std::min(bytes, space->free_bytes / kFreeSpaceShare);
-    if (archive_hold_) base = std::min(base, *archive_hold_);
     base = std::max(base, std::min(limit, log_lengths_.behind_which(bytes)));
   }
-  if (base == LogIndex{}) return;
+  compactable_ = std::max(compactable_, base);
+  if (space) note_free_space(space->free_bytes);
+  shorten_log();
+}
+
+void Snapshotter::shorten_log() {
+  if (halted_) return;
+  const LogIndex first = consensus_.core().first_index();
+  LogIndex base = std::min(compactable_, hold_.value_or(compactable_));
+  if (archive_hold_ && base > *archive_hold_ && base >= first) {
+    if (archive_backlog_fits()) {
+      base = *archive_hold_;
+    } else if (!std::exchange(has_dropped_backlog_, true)) {
+      env_.log.write(LogLevel::warning, "archive",
+                     fmt::format("compacting the log although the archive may lack the entries "
+                                 "after index {}: {} entries with {} bytes wait, and the disk has "
+                                 "{} bytes free. Check the archive's target",
+                                 archive_hold_->value, applied_ - *archive_hold_,
+                                 archive_backlog_bytes(), free_bytes_));
+    }
+  }
+  if (base < first) return;
   consensus_.compact(base);
   log_lengths_.compacted(base);
+}
+
+bool Snapshotter::archive_backlog_fits() const {
+  if (LOCKSTEP_BUG(archive_backlog_compacted))
+    return archive_backlog_bytes() <= options_.keep_bytes_min;
+  if (applied_ > consensus_.core().first_index() + kBacklogEntriesMax) return false;
+  const std::uint64_t used = kCopiesOfEntry * (consensus_.log_bytes_written() - written_at_sample_);
+  const std::uint64_t free = free_bytes_ - std::min(free_bytes_, used);
+  const std::uint64_t room =
+      std::max(free / kFreeSpaceShare, free - std::min(free, kBacklogReserveBytes));
+  return archive_backlog_bytes() <= std::min(room, archive_bytes_max_);
+}
+
+void Snapshotter::hold_for_archive(LogIndex at, std::uint64_t bytes_max) {
+  if (at >= consensus_.core().first_index().prev()) has_dropped_backlog_ = false;
+  archive_hold_ = at;
+  archive_bytes_max_ = bytes_max;
+  shorten_log();
+}
+
+bool Snapshotter::waits_for_archive() const {
+  return archive_hold_ && compactable_ > *archive_hold_;
+}
+
+std::uint64_t Snapshotter::archive_backlog_bytes() const {
+  return log_lengths_.bytes_after(
+      std::max(archive_hold_.value_or(applied_), consensus_.core().first_index().prev()));
+}
+
+std::uint64_t Snapshotter::note_free_space(std::uint64_t bytes) {
+  free_bytes_ = bytes;
+  written_at_sample_ = consensus_.log_bytes_written();
+  if (!waits_for_archive()) return 0;
+  const std::uint64_t backlog = archive_backlog_bytes();
+  const std::uint64_t spare = backlog - std::min(backlog, log_lengths_.bytes_after(compactable_));
+  shorten_log();
+  return spare;
 }
 
 void Snapshotter::halt(std::move_only_function<void()> done) {

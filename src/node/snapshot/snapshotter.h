@@ -58,8 +58,15 @@ class Snapshotter {
   bool may_apply(bool begins_run);
   // While set, the log keeps everything above `at`: an image that stands there is on its way.
   void hold_log(std::optional<LogIndex> at);
-  // The log keeps the entries above `at` for the archive, within its usual bound in bytes.
-  void hold_for_archive(LogIndex at) { archive_hold_ = at; }
+  // The log keeps the entries above `at` for the archive, also when a client asks for a shorter
+  // log. It gives them up if they take more than `bytes_max`, or space that writes will soon need.
+  void hold_for_archive(LogIndex at, std::uint64_t bytes_max);
+  // Whether the log would be shorter without that hold.
+  [[nodiscard]] bool waits_for_archive() const;
+  // Estimates the size of the entries that are held for the archive.
+  [[nodiscard]] std::uint64_t archive_backlog_bytes() const;
+  // The disk has this much free space now. Returns how much more it would have without the hold.
+  std::uint64_t note_free_space(std::uint64_t bytes);
   // No job begins any more; `done` as soon as none is under way, maybe at once.
   void halt(std::move_only_function<void()> done);
 
@@ -94,6 +101,8 @@ class Snapshotter {
   void count(bool is_awaited);
   void answer(const Result<bool>& result);
   void compact(const std::optional<env::Disk::Space>& space);
+  [[nodiscard]] bool archive_backlog_fits() const;
+  void shorten_log();
   void log_snapshot(bool created, bool requested);
 
   env::Env env_;
@@ -116,8 +125,13 @@ class Snapshotter {
   std::uint64_t checkpoint_at_ = 0;
   std::optional<LogIndex> hold_;
   std::optional<LogIndex> archive_hold_;
-  std::vector<Done> asked_;    // wait for the next job to begin
-  std::vector<Done> running_;  // wait for this one to end
+  std::uint64_t archive_bytes_max_ = 0;
+  bool has_dropped_backlog_ = false;  // And the archive has not advanced since.
+  LogIndex compactable_;              // Only the archive may need the entries up to here.
+  std::uint64_t free_bytes_ = UINT64_MAX;
+  std::uint64_t written_at_sample_ = 0;  // The log's bytes_written() when `free_bytes_` was set.
+  std::vector<Done> asked_;              // wait for the next job to begin
+  std::vector<Done> running_;            // wait for this one to end
   std::optional<std::uint64_t> keep_asked_;
   bool busy_ = false;
   Job job_ = Job::durable_point;  // The last one started.

@@ -1,4 +1,4 @@
-// The format of archive objects, what their names can restore, retention, and restores.
+// The format of archive objects, what their names can restore, their times, and restores.
 #include <gtest/gtest.h>
 
 #include <fstream>
@@ -149,27 +149,35 @@ TEST_F(Archive, overlapping_objects_must_agree) {
   EXPECT_TRUE(restore_index(7).contains("two different entries at index 5"));
 }
 
-TEST_F(Archive, retention_keeps_exactly_what_restores_the_cutoff) {
-  for (const std::uint64_t index : {1, 5, 9}) add_base(index, index, page_of(index));
-  for (const std::uint64_t index : {2, 4, 7}) add_log(index, index + 2);
-  const auto histories = catalog();
-  const auto expired = expired_objects(histories, histories[0], WallTime{8000});
-  EXPECT_EQ(expired, (std::vector{to_string(name_of(ObjectKind::base, 1, 1, 1)),
-                                  to_string(name_of(ObjectKind::part, 1, 1)),
-                                  to_string(name_of(ObjectKind::log, 2, 4))}));
-  for (const std::string& name : expired) objects_.erase(name);
-  EXPECT_EQ(restore({.time = WallTime{8000}}), "8");
+TEST(ArchiveObject, the_name_gives_the_earliest_time_of_each_entry_and_the_setting) {
+  const ObjectName name = name_of(ObjectKind::log, 1, 2, log_part(300, true));
+  const std::string body = encode_archived_log({{}, {{{2}, {100}, {}}, {{2}, {1000}, {}}}});
+  const auto entries = decode_archived_log(name, body).value().entries;
+  EXPECT_EQ(entries.at(0).earliest, WallTime{0});
+  EXPECT_EQ(entries.at(1).earliest, WallTime{700});
+  EXPECT_EQ(foreign_keys_of(name), true);
+  EXPECT_EQ(foreign_keys_of(name_of(ObjectKind::log, 1, 2)), std::nullopt);
 }
 
-TEST(ApplyTimes, thinning_never_makes_an_entry_earlier) {
+TEST(ApplyTimes, a_long_backlog_keeps_every_time) {
   ApplyTimes times;
   constexpr std::int64_t kLast = 200'000;
-  for (std::int64_t i = 1; i <= kLast; ++i) times.note({static_cast<std::uint64_t>(i)}, {i});
-  for (std::int64_t i = 1; i <= kLast; ++i) {
-    const std::int64_t time = times.of({static_cast<std::uint64_t>(i)}, {}).unix_ms;
-    ASSERT_GE(time, i);
-    ASSERT_LE(time, i > kLast - 30'000 ? i : i + 1024);
-  }
+  const auto time_of = [](std::int64_t i) { return WallTime{i < 150'000 ? 3 * i : i}; };
+  for (std::int64_t i = 1; i <= kLast; ++i)
+    times.note({2 * static_cast<std::uint64_t>(i)}, time_of(i), 0);
+  for (std::int64_t i = 2; i <= 2 * kLast; ++i)
+    ASSERT_EQ(times.of({static_cast<std::uint64_t>(i)}, {}), time_of((i + 1) / 2));
+}
+
+TEST(ApplyTimes, a_span_ends_where_exact_times_begin) {
+  ApplyTimes times;
+  times.note({2}, {5000}, 1000);
+  times.note({3}, {5100}, 1100);
+  times.note({5}, {5200}, 0);
+  const ApplyTimes::Span bounded = times.span({1}, {6}, {});
+  EXPECT_EQ(bounded.times, (std::vector<WallTime>{{5000}, {5000}, {5100}}));
+  EXPECT_GE(bounded.slack_ms, 1100U);
+  EXPECT_EQ(times.span({4}, {6}, {}).slack_ms, 0U);
 }
 
 }  // namespace THIS_FILE

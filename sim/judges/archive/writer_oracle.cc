@@ -1,0 +1,187 @@
+#include "sim/judges/archive/writer_oracle.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "node/archive/catalog.h"
+
+namespace lockstep::sim {
+namespace {
+
+// A listing may lack an object that is younger than this.
+constexpr Duration kListedWithin = seconds(5);
+
+std::string cluster_of_object(const node::ObjectName& name) {
+  return name.history.substr(0, name.history.find('-'));
+}
+
+std::string cluster_of_machine(const Machine& machine) {
+  const raft::Core& core = machine.node().core();
+  return to_string(core.membership_at(core.commit()).cluster);
+}
+
+Term term_of_machine(const Machine& machine) {
+  return machine.running() ? machine.node().core().term() : Term{};
+}
+
+}  // namespace
+
+ArchiveWriterOracle::Writer& ArchiveWriterOracle::watch_clock(const Machine& machine) {
+  Writer& writer = writers_[machine.number()];
+  const WallTime wall = machine.clock().wall();
+  const std::int64_t offset =
+      wall.unix_ms - ((machine.clock().now() - TimePoint{}) / milliseconds(1));
+  if (!writer.wall_offset_ms) writer.wall_offset_ms = offset;
+  if (std::abs(offset - *writer.wall_offset_ms) > 1) writer.has_wall_jumped = true;
+  writer.latest_wall = std::max(writer.latest_wall, wall);
+  return writer;
+}
+
+void ArchiveWriterOracle::after_step(TimePoint now, const Machine& machine,
+                                     const node::ArchiveStatus& status, bool has_room,
+                                     std::span<const Machine* const> all) {
+  Writer& writer = watch_clock(machine);
+  const LogIndex first = machine.node().core().first_index();
+  const LogIndex applied = machine.node().applied();
+  if (std::exchange(writer.process, machine.starts()) != machine.starts()) {
+    writer.first_index = first;
+    writer.applied = applied;
+    writer.has_had_room = true;
+  }
+  writer.has_had_room = writer.has_had_room && has_room;
+  const bool is_new = !status.history.empty() && histories_.insert(status.history).second;
+  if (!is_new && first == writer.first_index && applied == writer.applied) return;
+  Cluster& cluster = clusters_[cluster_of_machine(machine)];
+  note_commits(cluster, machine, std::exchange(writer.applied, applied), all);
+  if (is_new) {
+    check_new_history(now, cluster, machine);
+    cluster.begun = std::max(cluster.begun, status.archived);
+  }
+  if (std::exchange(writer.first_index, first) == first || !writer.has_had_room ||
+      !cluster.first_upload || now < *cluster.first_upload + kListedWithin)
+    return;
+  violations_.judged("archive loses part of its window");
+  if (first.prev() > std::max(cluster.stored, cluster.begun))
+    violations_.report(now, "archive loses part of its window",
+                       fmt::format("{} compacted its log through index {}, but the archive ends "
+                                   "at {} and the disk has room",
+                                   machine.name(), first.prev().value, cluster.stored.value));
+}
+
+void ArchiveWriterOracle::note_commits(Cluster& cluster, const Machine& machine, LogIndex after,
+                                       std::span<const Machine* const> all) {
+  const raft::Core& core = machine.node().core();
+  std::vector<WallTime> walls;
+  walls.reserve(all.size());
+  for (const Machine* each : all) {
+    watch_clock(*each);
+    walls.push_back(each->clock().wall());
+  }
+  for (LogIndex index = after.next(); index <= machine.node().applied(); index = index.next()) {
+    const auto term = core.term_at(index);
+    if (!term) continue;
+    Commit& commit = cluster.commits.try_emplace(index, Commit{*term, walls, {}}).first->second;
+    if (core.role() == raft::Role::leader && (commit.leader_applied.empty() || term == core.term()))
+      commit.leader_applied = walls;
+  }
+}
+
+void ArchiveWriterOracle::check_new_history(TimePoint now, const Cluster& cluster,
+                                            const Machine& machine) {
+  if (is_damaged_ || !cluster.first_upload || now < cluster.stored_at + kListedWithin) return;
+  if (cluster.stored.next() < writers_[machine.number()].first_index ||
+      cluster.stored > machine.node().applied())
+    return;
+  violations_.report(now, "archive loses part of its window",
+                     fmt::format("{} started a new history, although its log continues the one "
+                                 "that ends at index {}",
+                                 machine.name(), cluster.stored.value));
+}
+
+void ArchiveWriterOracle::uploaded(TimePoint now, const Machine& machine,
+                                   const node::ObjectName& name, const std::string& bytes) {
+  Cluster& cluster = clusters_[cluster_of_object(name)];
+  if (!cluster.first_upload) cluster.first_upload = now;
+  if (state_index(name) > cluster.stored) {
+    cluster.stored = state_index(name);
+    cluster.stored_at = now;
+  }
+  if (name.kind == node::ObjectKind::log) check_times(now, cluster, machine, name, bytes);
+  if (name.kind == node::ObjectKind::start) check_base_is_due(now, cluster, machine, name);
+  if (name.kind == node::ObjectKind::base)
+    cluster.bases.push_back({name, machine.number(), machine.starts(), term_of_machine(machine)});
+}
+
+void ArchiveWriterOracle::check_times(TimePoint now, const Cluster& cluster, const Machine& machine,
+                                      const node::ObjectName& name, const std::string& bytes) {
+  if (watch_clock(machine).has_wall_jumped) return;
+  const node::ArchivedLog log =
+      decode_archived_log(name, node::decode_object(to_string(name), bytes).value()).value();
+  for (LogIndex index = name.first; index <= name.last; index = index.next()) {
+    const node::ArchivedEntry& entry = log.entries[index - name.first];
+    const auto found = cluster.commits.find(index);
+    if (found == cluster.commits.end() || found->second.term != entry.term ||
+        found->second.leader_applied.empty())
+      continue;
+    const WallTime first = found->second.first_applied[machine.number()];
+    const WallTime last = found->second.leader_applied[machine.number()];
+    violations_.judged("archive has a wrong time");
+    if (first <= entry.time && entry.earliest <= last) continue;
+    return violations_.report(
+        now, "archive has a wrong time",
+        fmt::format("{} says that entry {} was committed from {} to {}, but it was first applied "
+                    "at {}, and by a leader at {}",
+                    to_string(name), index.value, entry.earliest.unix_ms, entry.time.unix_ms,
+                    first.unix_ms, last.unix_ms));
+  }
+}
+
+// One early base is excused: the request for the previous one may be a late one of an earlier term.
+void ArchiveWriterOracle::check_base_is_due(TimePoint now, const Cluster& cluster,
+                                            const Machine& machine, const node::ObjectName& start) {
+  Writer& writer = watch_clock(machine);
+  if (is_damaged_ || writer.has_wall_jumped || cluster.bases.empty()) return;
+  const Base& last = cluster.bases.back();
+  if (last.name.history != start.history || last.name.writer == start.writer ||
+      last.machine != machine.number() || last.process != machine.starts() ||
+      last.term != term_of_machine(machine))
+    return;
+  violations_.judged("archive uploads in a loop");
+  const Duration age = milliseconds(start.time.unix_ms - last.name.time.unix_ms);
+  if (age < Duration::zero() || age + milliseconds(1) >= policy_.base_interval) return;
+  if (++writer.early_bases > 1)
+    violations_.report(now, "archive uploads in a loop",
+                       fmt::format("{} began another base {} ms after {}", machine.name(),
+                                   age / milliseconds(1), to_string(last.name)));
+}
+
+void ArchiveWriterOracle::deleted(TimePoint now, const Machine& machine,
+                                  const node::ObjectName& name) {
+  const WallTime cutoff{watch_clock(machine).latest_wall.unix_ms -
+                        (policy_.retention / milliseconds(1))};
+  violations_.judged("archive loses part of its window");
+  if (std::ranges::any_of(clusters_[cluster_of_object(name)].bases, [&](const Base& base) {
+        if (base.name.time > cutoff) return false;
+        if (name.kind == node::ObjectKind::log) return name.last <= base.name.first;
+        return name.writer != base.name.writer &&
+               std::pair(name.first, name.time) < std::pair(base.name.first, base.name.time);
+      }))
+    return;
+  violations_.report(now, "archive loses part of its window",
+                     fmt::format("{} deleted {}, although no later base is older than {}",
+                                 machine.name(), to_string(name), cutoff.unix_ms));
+}
+
+void ArchiveWriterOracle::drained(TimePoint now, const Machine& machine, LogIndex applied) {
+  violations_.judged("archive loses part of its window");
+  const LogIndex stored = clusters_[cluster_of_machine(machine)].stored;
+  if (stored < applied)
+    violations_.report(now, "archive loses part of its window",
+                       fmt::format("{} would stop at index {}, but the archive ends at {}",
+                                   machine.name(), applied.value, stored.value));
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,205 @@
+#include "node/archive/history_keeper.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <functional>
+#include <utility>
+
+#include "base/bugs.h"
+#include "node/archive/catalog.h"
+
+namespace lockstep::node {
+namespace {
+
+constexpr Duration kRetentionPeriodMax = std::chrono::hours(1);
+// Listings may be late, so an inspection is repeated after this time before its result counts.
+constexpr Duration kSecondInspectionDelay = seconds(3);
+constexpr Duration kUnlistedErrorAfter = seconds(5);
+
+std::int64_t whole_ms(Duration duration) {
+  return std::chrono::duration_cast<milliseconds>(duration).count();
+}
+
+// This is the injected bug archive_lists_on_loop.
+void read_catalog_on_loop(ArchiveJob& job, const std::string& history) {
+  job.run(
+      [history](ArchivePlace& place) -> Result<std::vector<std::string>> {
+        std::vector<std::string> names;
+        TRY(place.visit(history, ObjectKind::log, {}, [&names](const ObjectName& name) {
+          names.push_back(to_string(name));
+          return true;
+        }));
+        return names;
+      },
+      [](const Result<std::vector<std::string>>& names) { read_catalog(*names); });
+}
+
+}  // namespace
+
+HistoryKeeper::HistoryKeeper(ArchiveContext& context, const LogShipper& shipper,
+                             const HistoryEnd* end)
+    : context_(context),
+      shipper_(shipper),
+      base_(end != nullptr ? end->base : std::nullopt),
+      may_resume_(end != nullptr),
+      inspection_(context),
+      retention_(context) {}
+
+void HistoryKeeper::tick() {
+  const bool is_repair = has_old_key_ || !damage_.empty();
+  if (!copier_ && (is_repair ? context_.take_repair() : is_base_due())) {
+    std::optional<LogIndex> resumes_after;
+    if (std::exchange(may_resume_, false)) resumes_after = base_ ? base_->first : LogIndex{};
+    copier_ = std::make_unique<BaseCopier>(context_, shipper_, resumes_after,
+                                           std::bind_front(&HistoryKeeper::finish_base, this));
+  }
+  if (copier_) copier_->tick();
+  if (!base_ || context_.is_draining) return;
+  if (context_.now() >= inspection_due_ && inspection_.is_ready()) inspect();
+  if (!is_base_usable_ || suspects_damage_ || !retention_.is_ready()) return;
+  if (!expired_.empty()) return delete_more();
+  if (context_.now() >= retention_due_) plan_deletions();
+}
+
+bool HistoryKeeper::is_base_due() const {
+  if (!base_) return true;
+  const std::int64_t age = context_.env.clock.wall().unix_ms - base_->time.unix_ms;
+  return shipper_.archived() > base_->first &&
+         std::abs(age) >= whole_ms(context_.target.policy.base_interval);
+}
+
+std::optional<ObjectName> HistoryKeeper::tail() const {
+  const std::optional<ObjectName>& tail = context_.known_tail;
+  const bool is_own = tail && tail->kind == ObjectKind::log && tail->history == shipper_.history();
+  return is_own ? tail : std::nullopt;
+}
+
+void HistoryKeeper::finish_base(ObjectName base) {
+  base_ = std::move(base);
+  copier_.reset();
+  is_base_usable_ = true;
+  suspects_damage_ = has_old_key_ = false;
+  damage_.clear();
+  cursor_ = {};
+  inspection_due_ = retention_due_ = {};
+}
+
+bool HistoryKeeper::add_corrupt(CorruptObjects found) {
+  constexpr std::size_t kRememberedMax = 256;
+  const std::size_t known = corrupt_.size();
+  corrupt_.merge(found);
+  const bool has_grown = corrupt_.size() > known;
+  while (corrupt_.size() > kRememberedMax) corrupt_.erase(corrupt_.begin());
+  return has_grown;
+}
+
+void HistoryKeeper::inspect() {
+  Inspection inspection{.base = *base_, .tail = tail(), .corrupt = corrupt_, .cursor = cursor_};
+  inspection_.run([inspection](ArchivePlace& place) { return inspect_history(place, inspection); },
+                  [this, writer = base_->writer](Result<Inspection> found) {
+                    add_corrupt(std::move(found->corrupt));
+                    if (!base_ || base_->writer != writer) return;
+                    base_ = found->base;
+                    cursor_ = found->cursor;
+                    inspection_due_ = context_.now() + context_.inspection_period();
+                    if (!found->damage.empty()) return note_damage(*found);
+                    suspects_damage_ = false;
+                    is_base_usable_ = true;
+                    has_old_key_ = found->has_old_key;
+                    note_listing(*found);
+                  });
+}
+
+void HistoryKeeper::note_damage(const Inspection& found) {
+  if (!std::exchange(suspects_damage_, true)) {
+    inspection_due_ = context_.now() + kSecondInspectionDelay;
+    return;
+  }
+  damage_ = fmt::format("history {} is damaged: {}", shipper_.history(), found.damage);
+  context_.log(
+      LogLevel::warning,
+      fmt::format("{}. Archiving a new base{}. Check what else deletes or changes objects "
+                  "in the target",
+                  damage_,
+                  found.is_gap ? "; the time from the damage until then cannot be restored" : ""));
+  if (found.is_gap) {
+    ++context_.target.status.gaps;
+    restorable_from_.reset();
+  }
+  base_.reset();
+  // An unfinished base may need the damaged entries too.
+  copier_.reset();
+  may_resume_ = is_base_usable_ = false;
+}
+
+// The objects exist, so another upload would not help.
+void HistoryKeeper::note_listing(const Inspection& found) {
+  const LogIndex written = found.tail ? found.tail->last : LogIndex{};
+  if (found.is_base_listed &&
+      found.listed_through >= (unlisted_since_ ? unlisted_index_ : written)) {
+    unlisted_since_.reset();
+    listing_error_.clear();
+    return;
+  }
+  if (LOCKSTEP_BUG(archive_upload_loops)) return base_.reset();
+  if (!unlisted_since_) {
+    unlisted_since_ = context_.now();
+    unlisted_index_ = written;
+  }
+  const Duration waited = context_.now() - *unlisted_since_;
+  inspection_due_ =
+      std::min(inspection_due_, context_.now() + std::max(waited, kSecondInspectionDelay));
+  if (waited < kUnlistedErrorAfter) return;
+  ++context_.target.status.failures;
+  listing_error_ = fmt::format(
+      "listings of {} do not show objects that were written there, so a restore would not find "
+      "them; check the path and the server",
+      context_.target.workers.describe(context_.target.prefix));
+}
+
+void HistoryKeeper::plan_deletions() {
+  const ArchivePolicy& policy = context_.target.policy;
+  const Duration period = std::min(policy.retention / 4, kRetentionPeriodMax);
+  if (LOCKSTEP_BUG(archive_lists_on_loop)) {
+    retention_due_ = context_.now() + period;
+    return read_catalog_on_loop(retention_, shipper_.history());
+  }
+  const WallTime cutoff{context_.env.clock.wall().unix_ms - whole_ms(policy.retention)};
+  retention_.run(
+      [cluster = context_.cluster(), history = shipper_.history(), cutoff, corrupt = corrupt_](
+          ArchivePlace& place) { return plan_retention(place, cluster, history, cutoff, corrupt); },
+      [this, period](Result<RetentionPlan> plan) {
+        retention_due_ = context_.now() + period;
+        if (add_corrupt(std::move(plan->corrupt))) inspection_due_ = {};
+        if (cursor_.is_at_end) cursor_ = {};
+        expired_ = std::move(plan->expired);
+        restorable_from_ = plan->restorable_from;
+        tick();
+      });
+}
+
+void HistoryKeeper::delete_more() {
+  retention_.run(
+      [expiry = expired_.back()](ArchivePlace& place) { return delete_expired(place, expiry); },
+      [this](Result<std::optional<Expiry>> rest) {
+        expired_.pop_back();
+        if (*rest) expired_.push_back(std::move(**rest));
+        tick();
+      });
+}
+
+void HistoryKeeper::describe(ArchiveStatus& status) const {
+  for (const std::string* error : {copier_ ? &copier_->error() : &damage_, &damage_,
+                                   &inspection_.error(), &retention_.error(), &listing_error_})
+    if (status.error.empty()) status.error = *error;
+  if (!base_ || !is_base_usable_) return;
+  status.base_time = base_->time;
+  status.restorable_from = std::min(restorable_from_.value_or(base_->time), base_->time);
+  const auto last = tail();
+  status.restorable_until = last ? std::max(last->time, base_->time) : base_->time;
+}
+
+}  // namespace lockstep::node

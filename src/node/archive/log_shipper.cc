@@ -1,0 +1,115 @@
+#include "node/archive/log_shipper.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bugs.h"
+
+namespace lockstep::node {
+
+LogShipper::LogShipper(ArchiveContext& context, std::string history, LogIndex archived,
+                       ArchivedState state)
+    : context_(context),
+      history_(std::move(history)),
+      writer_(context.rng.next()),
+      goal_(archived),
+      archived_(archived),
+      encoded_through_(archived),
+      state_(state),
+      encoding_(context),
+      upload_(context) {
+  context_.hold_log_after(archived);
+}
+
+void LogShipper::ship_through(LogIndex index) {
+  goal_ = std::max(goal_, index);
+  // A cluster that was started from an old copy of its disks can reach the same index and term.
+  const sql::DatabaseStatus database = context_.database.status();
+  if (database.applied == encoded_through_ && database.hash != state_.hash() &&
+      !LOCKSTEP_BUG(archive_gap_ignored))
+    break_ = Break::other_database;
+  advance();
+}
+
+void LogShipper::advance() {
+  if (!encoded_.empty() && upload_.is_ready()) upload_next();
+  if (encoded_.size() < 2 && encoded_through_ < goal_ && break_ == Break::none &&
+      encoding_.is_ready())
+    encode_next();
+}
+
+void LogShipper::encode_next() {
+  const raft::Core& core = context_.consensus.core();
+  if (encoded_through_.next() < core.first_index()) {
+    if (!LOCKSTEP_BUG(archive_gap_ignored)) {
+      break_ = Break::compacted;
+      return;
+    }
+    encoded_through_ = core.first_index().prev();
+    if (encoded_through_ >= goal_) return;
+  }
+  const LogIndex first = encoded_through_.next();
+  LogIndex end =
+      std::min({goal_.next(), core.durable_index().next(), first + kLogObjectEntriesMax});
+  if (end <= first) return;
+  // The name states one setting and one slack for all entries of the object.
+  while (core.membership_index_at(end.prev()) > first) end = core.membership_index_at(end.prev());
+  ApplyTimes::Span span = context_.times.span(first, end, context_.env.clock.wall());
+  end = first + span.times.size();
+  ObjectName name{.history = history_,
+                  .kind = ObjectKind::log,
+                  .first = first,
+                  .last = first,
+                  .part = log_part(span.slack_ms, context_.foreign_keys_at(first)),
+                  .time = {},
+                  .writer = writer_};
+  encoding_.read_log(first, end, [this, name, span](std::vector<raft::Entry> entries) {
+    encoding_.run([name, state = state_, entries = std::move(entries), times = span.times](
+                      ArchivePlace&) { return encode(name, state, entries, times); },
+                  [this](Result<Encoded> object) {
+                    if (object->bytes == nullptr) {
+                      break_ = Break::other_database;
+                      return;
+                    }
+                    encoded_through_ = object->name.last;
+                    state_ = object->state;
+                    encoded_.push_back(std::move(*object));
+                    advance();
+                  });
+  });
+}
+
+Result<LogShipper::Encoded> LogShipper::encode(ObjectName name, ArchivedState state,
+                                               const std::vector<raft::Entry>& entries,
+                                               const std::vector<WallTime>& times) {
+  ArchivedLog log{.state = state, .entries = {}};
+  for (const raft::Entry& entry : entries) {
+    log.state.term = entry.term;
+    name.last = entry.index;
+    name.time = times[entry.index - name.first];
+    log.entries.push_back({.term = entry.term, .time = name.time, .pages = {}});
+    if (entry.kind != raft::EntryKind::pages) continue;
+    TRY_ASSIGN(const wire::PageEntry decoded, wire::decode_page_entry(entry.payload.view()));
+    if (!log.state.admits(decoded.header) && !LOCKSTEP_BUG(archive_gap_ignored))
+      return Encoded{.name = name, .bytes = nullptr, .state = state};
+    log.state.advance(decoded.header);
+    log.entries.back().pages = entry.payload;
+  }
+  auto bytes =
+      std::make_shared<const std::string>(encode_object(to_string(name), encode_archived_log(log)));
+  return Encoded{.name = std::move(name), .bytes = std::move(bytes), .state = log.state};
+}
+
+void LogShipper::upload_next() {
+  upload_.run([object = encoded_.front()](
+                  ArchivePlace& place) { return place.put(object.name, *object.bytes); },
+              [this](const Status&) {
+                archived_ = encoded_.front().name.last;
+                context_.known_tail = std::move(encoded_.front().name);
+                encoded_.pop_front();
+                context_.hold_log_after(archived_);
+                advance();
+              });
+}
+
+}  // namespace lockstep::node
