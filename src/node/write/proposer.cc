@@ -223,7 +223,6 @@ void Proposer::start_batch() {
   }
   advance_stamp();
   const std::optional<bool> foreign_keys = consensus_.foreign_keys();
-  const ClusterId cluster = consensus_.identity().cluster();
   std::vector<Write> batch;
   batch.reserve(std::min<std::size_t>(queue_.size(), options_.batch_entries_max));
   // An owed entry goes first and alone, so that no write meets a stale index.
@@ -234,7 +233,7 @@ void Proposer::start_batch() {
     Write& write = batch.emplace_back(std::move(queue_.front()));
     queue_.pop_front();
     wire::stamp_command(write.command, {last_stamp_, seeds_.next(), foreign_keys, room});
-    wire::stamp_cluster(write.command, cluster);
+    wire::stamp_cluster(write.command, consensus_.identity().cluster());
   }
   execution_.run(std::move(batch), room);
 }
