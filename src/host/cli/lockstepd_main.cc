@@ -34,6 +34,8 @@
 #include "host/runtime/hangups.h"
 #include "host/runtime/out_of_memory.h"
 #include "host/server/server.h"
+#include "host/undo/undo_command.h"
+#include "host/undo/undo_options.h"
 #include "sql/fingerprint.h"
 #include "sql/sandbox/bounded.h"
 #include "sql/util/nesting.h"
@@ -197,6 +199,8 @@ int choose(std::vector<std::string_view> arguments) {
   arguments.erase(arguments.begin());
   if (verb != "run") lockstep::host::release_hangups();
   if (verb == "import") return lockstep::host::run_import(arguments);
+  if (verb == "restore" && lockstep::host::names_cluster(arguments))
+    return lockstep::host::run_undo(arguments);
   if (verb == "restore") return lockstep::host::run_restore(arguments);
   if (verb == "run") return run_in_container(std::move(arguments));
   const std::string address = from_environment("HTTP_ADDR");

@@ -1,0 +1,35 @@
+// RestoreScript: writes the SQL text that repeats a table restore (table_restore.h) in the cluster.
+// Other writes may arrive before it runs. It therefore fails as a whole, with kChangedSincePreview
+// or a constraint's error, instead of overwriting one of them.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "sql/undo/table_shape.h"
+
+namespace lockstep::sql {
+
+class RestoreScript {
+ public:
+  using Put = std::function<Status(std::string_view)>;
+
+  // Both arguments outlive it.
+  RestoreScript(LocalFiles& files, const Put& put);
+
+  void add(std::string_view statement);
+  // Fails the script unless the SQL `condition` holds.
+  void require(const std::string& condition);
+  // Turns the rows of `current`, which is null for a new table, into those of `result`.
+  Status add_rows(const TableShape* current, const TableShape& result);
+  Status finish();
+
+ private:
+  Status flush_if_long();
+
+  LocalFiles& files_;
+  const Put& put_;
+  std::string text_;
+};
+
+}  // namespace lockstep::sql
