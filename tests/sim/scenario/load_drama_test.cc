@@ -107,7 +107,7 @@ TEST_F(LoadDrama, a_converted_load_is_atomic_when_a_node_loses_power) {
   EXPECT_GE(completed, 6);
 }
 
-TEST_F(LoadDrama, what_has_a_key_is_done_once_beyond_a_load) {
+TEST_F(LoadDrama, a_write_that_a_rewind_has_undone_is_executed_once_more) {
   begin(3);
   const std::string copy = back_up(0);
   const api::Headers key = {{"idempotency-key", "once"}};
@@ -117,10 +117,13 @@ TEST_F(LoadDrama, what_has_a_key_is_done_once_beyond_a_load) {
   ASSERT_TRUE(send(1, "POST", "/db/load", copy));
   const auto again = send(2, "POST", "/db/execute?raft_index", add, key);
   ASSERT_TRUE(again);
-  EXPECT_EQ(again->body, first->body);
+  EXPECT_NE(again->body, first->body);
+  const auto retry = send(0, "POST", "/db/execute?raft_index", add, key);
+  ASSERT_TRUE(retry);
+  EXPECT_EQ(retry->body, again->body);
   const auto count = send(1, "POST", "/db/query", R"(["SELECT n FROM counter WHERE id = 1"])");
   ASSERT_TRUE(count);
-  EXPECT_NE(count->body.find("[[0]]"), std::string::npos) << count->body;
+  EXPECT_NE(count->body.find("[[1]]"), std::string::npos) << count->body;
 }
 
 }  // namespace THIS_FILE
