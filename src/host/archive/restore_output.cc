@@ -30,6 +30,8 @@ Status check_output_is_new(const std::string& output) {
   return {};
 }
 
+}  // namespace
+
 Status stamp_origin(env::File& file, const sql::Origin& origin) {
   std::array<char, sql::kHeaderBytes> header{};
   TRY_ASSIGN(const std::size_t got, file.read(0, header));
@@ -37,8 +39,6 @@ Status stamp_origin(env::File& file, const sql::Origin& origin) {
   sql::write_origin(header, origin);
   return file.write(0, {header.data(), header.size()});
 }
-
-}  // namespace
 
 OpenArchive::OpenArchive(std::vector<ArchiveStore> connections, std::string prefix,
                          Duration retention)
@@ -91,7 +91,8 @@ Result<node::ArchiveRestore> restore_to_file(OpenArchive& archive, node::Archive
                              archive.source(), listing,
                              {.point = options.point, .history = options.history}, file));
     archive.progress().show("writing the file");
-    return stamp_origin(file, restored.origin);
+    // Release 0.2.0 archived no settings, and its states keep the bytes that it restored.
+    return restored.origin.foreign_keys ? stamp_origin(file, restored.origin) : Status();
   });
   archive.progress().clear();
   TRY(written);

@@ -36,8 +36,10 @@ class OpenArchive {
 // name is taken, or a journal of that name is.
 Status write_new_file(const std::string& path, const std::function<Status(env::File&)>& fill);
 
-// Restores the selected point to the new file `path`, stamps it with its origin, and prints the
-// notes. `listing` is for `options.history`.
+Status stamp_origin(env::File& file, const sql::Origin& origin);
+
+// Restores the selected point to the new file `path`, stamps it with its origin unless release
+// 0.2.0 archived that point, and prints the notes. `listing` is for `options.history`.
 Result<node::ArchiveRestore> restore_to_file(OpenArchive& archive, node::ArchiveListing& listing,
                                              const RestoreOptions& options,
                                              const std::string& path);

@@ -58,6 +58,8 @@ class Undo {
     TRY_ASSIGN(const auto content,
                scratch_.disk().open(options_.tables.empty() ? kEarlierFile : kScriptFile,
                                     env::OpenMode::existing));
+    // The stamp makes the load a rewind, also to a point that release 0.2.0 archived.
+    if (options_.tables.empty()) TRY(stamp_origin(*content, earlier_.origin));
     const auto loaded = cluster_.load(*content);
     if (loaded) return report_success(*loaded);
     if (loaded.error().code == Errc::unknown) return report_unknown(loaded.error());
