@@ -94,55 +94,102 @@ groups:
           summary: "The replica consistency check on {{ $labels.instance }} says {{ $labels.result }}"
           description: "The nodes do not hold the same data. Compare GET /db/hash on all nodes, and read their logs."
 
-      - alert: LockstepBackupFailing
-        expr: lockstep_auto_backup_consecutive_failures > 0
-        for: 10m
+      - alert: LockstepWriterHeld
+        expr: lockstep_transaction_holder_age_seconds > 30
         labels:
           severity: warning
         annotations:
-          summary: "The automatic backups of {{ $labels.instance }} are failing"
-          description: "The stored backup is out of date. Read auto_backups.last_error in GET /status."
+          summary: "A transaction on {{ $labels.instance }} has held the writer for {{ $value | humanizeDuration }}"
+          description: "All other writes wait. The console and transactions.holder in GET /status?leader name its client."
+
+      # Only the leader reports on backups, the archive and the webhook, and a new leader starts from 0. So these rules
+      # take the maximum of the cluster over the last minutes, and an election neither resets nor resolves them.
+      - alert: LockstepBackupOverdue
+        expr: max by (job, namespace) (max_over_time(lockstep_auto_backup_overdue[3m])) == 1
+        for: 8m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The automatic backup of cluster {{ $labels.job }} is overdue"
+          description: "Commits older than the backup interval are in no backup. Read auto_backups in GET /status?leader."
+
+      - alert: LockstepBackupFailing
+        expr: max by (job, namespace) (max_over_time(lockstep_auto_backup_consecutive_failures[3m])) > 0
+        for: 13m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The automatic backups of cluster {{ $labels.job }} are failing"
+          description: "The stored backup is out of date. Read auto_backups.last_error in GET /status?leader."
+
+      - alert: LockstepBackupReplaced
+        # increase() misses an event between a node's start and its first scrape, which the second line covers.
+        expr: |
+          increase(lockstep_auto_backup_replaced_total[1d]) > 0
+          or lockstep_auto_backup_replaced_total > 0 and lockstep_uptime_seconds < 86400
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} found its cluster's backup replaced in the last day"
+          description: "Another cluster probably uploads to the same place. Read the node's log, and give each cluster its own path."
 
       - alert: LockstepArchiveBehind
         # A healthy archive lags by up to its `interval`, which is at most a minute, plus an upload.
-        expr: lockstep_archive_lag_seconds > 120
-        for: 5m
+        expr: max by (job, namespace) (max_over_time(lockstep_archive_lag_seconds[3m])) > 120
+        for: 8m
         labels:
           severity: warning
         annotations:
-          summary: "The archive of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
-          description: "Recent transactions cannot be restored. The target fails or is too slow; read archive.error in GET /status."
+          summary: "The archive of cluster {{ $labels.job }} is {{ $value | humanizeDuration }} behind"
+          description: "Recent transactions cannot be restored. The target fails or is too slow; read archive.error in GET /status?leader."
 
       - alert: LockstepArchiveFailing
         # Bases and deletions can fail while the log is archived on time.
-        expr: increase(lockstep_archive_failures_total[5m]) > 0
+        expr: sum by (job, namespace) (increase(lockstep_archive_failures_total[5m])) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "Requests from {{ $labels.instance }} to the archive's target keep failing"
-          description: "Read archive.error in GET /status, and the node's log."
+          summary: "Requests from cluster {{ $labels.job }} to the archive's target keep failing"
+          description: "Read archive.error in GET /status?leader, and the leader's log."
 
       - alert: LockstepArchiveGap
-        expr: increase(lockstep_archive_gaps_total[1h]) > 0
+        expr: |
+          increase(lockstep_archive_gaps_total[1h]) > 0
+          or lockstep_archive_gaps_total > 0 and lockstep_uptime_seconds < 3600
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} started a new archive history in the last hour"
-          description: "The time between the two histories cannot be restored. The node's log says why."
+          summary: "{{ $labels.instance }} found a gap in the archive in the last hour"
+          description: "That period cannot be restored. The node's log says why, and lockstep restore --list shows what remains."
+
+      - alert: LockstepArchiveNotRestorable
+        # The second line requires a recent leader that has the metric, which one of release 0.2.0 lacks.
+        expr: |
+          max by (job, namespace) (lockstep_archive_restorable_from_timestamp_seconds) == 0
+          and on (job, namespace) (
+            max_over_time(lockstep_archive_active[3m]) == 1
+            and last_over_time(lockstep_archive_restorable_from_timestamp_seconds[3m]))
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Cluster {{ $labels.job }} knows of nothing that its archive can restore"
+          description: "No base is complete, or the target cannot be read. Read archive in GET /status?leader, and run lockstep restore --list."
 
       - alert: LockstepWebhookStalled
-        # Only the leader has a lag, so taking the maximum carries the alert across an election.
-        expr: max by (job, namespace) (lockstep_cdc_webhook_lag_seconds) > 120
-        for: 5m
+        expr: max by (job, namespace) (max_over_time(lockstep_cdc_webhook_lag_seconds[3m])) > 120
+        for: 8m
         labels:
           severity: warning
         annotations:
           summary: "The webhook of cluster {{ $labels.job }} is {{ $value | humanizeDuration }} behind"
-          description: "Changes are dropped once the change log is full. Read cdc.last_error in the leader's GET /status."
+          description: "Changes are dropped once the change log is full. Read cdc.last_error in GET /status?leader."
 
       - alert: LockstepChangesDropped
-        expr: increase(lockstep_cdc_losses_total[1h]) > 0
+        expr: |
+          increase(lockstep_cdc_losses_total[1h]) > 0
+          or lockstep_cdc_losses_total > 0 and lockstep_uptime_seconds < 3600
         labels:
           severity: warning
         annotations:

@@ -13,12 +13,14 @@ from pathlib import Path
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 GIB = 1 << 30
 DAY = 86400
+RESTORABLE = "lockstep_archive_restorable_from_timestamp_seconds"
 Series = dict[str, str]  # values by metric, which may have labels
 Cluster = dict[str, Series]  # by instance
 
 FOLLOWER: Series = {
     "up": "1x30",
     'lockstep_info{version="1"}': "1x30",
+    "lockstep_uptime_seconds": f"{2 * DAY}+60x30",
     "lockstep_ready": "1x30",
     "lockstep_raft_leader": "0x30",
     "lockstep_raft_has_leader": "1x30",
@@ -36,11 +38,19 @@ FOLLOWER: Series = {
     "lockstep_scrub_findings_total": "0x30",
     "lockstep_repairs_total": "0x30",
     "lockstep_auto_backup_consecutive_failures": "0x30",
+    'lockstep_auto_backups_total{result="failed"}': "0x30",
+    "lockstep_auto_backup_overdue": "0x30",
+    "lockstep_auto_backup_lag_seconds": "0x30",
+    "lockstep_auto_backup_replaced_total": "0x30",
+    "lockstep_archive_active": "0x30",
+    RESTORABLE: "0x30",
+    "lockstep_archive_backlog_bytes": "0x30",
     "lockstep_archive_lag_seconds": "0x30",
     "lockstep_archive_failures_total": "0x30",
     "lockstep_archive_gaps_total": "0x30",
     "lockstep_cdc_webhook_lag_seconds": "0x30",
     "lockstep_cdc_losses_total": "0x30",
+    "lockstep_transaction_holder_age_seconds": "0x30",
     'lockstep_certificate_expires_seconds{for="http"}': f"{15 * DAY}x30",
     'lockstep_http_requests_total{endpoint="/db/query",code="200"}': "0+600x30",
     'lockstep_http_requests_total{endpoint="/db/query",code="503"}': "0+60x30",
@@ -58,12 +68,25 @@ LEADER = FOLLOWER | {
     "lockstep_raft_leader_contact_seconds": "_",
     "lockstep_raft_commit_index": "100000+60000x30",
     "lockstep_raft_applied_index": "100000+60000x30",
+    "lockstep_archive_active": "1x30",
+    RESTORABLE: "200x30",
 }
 DEAD = {metric: "1 stale" for metric in FOLLOWER} | {"up": "1 0x30"}
 LEADERLESS = FOLLOWER | {"lockstep_raft_has_leader": "1x15 0x15", "lockstep_ready": "1x15 0x15"}
 
 # A dashboard of three nodes, of which b has had trouble and c is dead.
-DASHBOARD = {"a": LEADER, "c": DEAD, "b": FOLLOWER | {
+DASHBOARD = {"c": DEAD, "a": LEADER | {
+    "lockstep_auto_backup_lag_seconds": "90x30",
+    "lockstep_archive_lag_seconds": "2x30",
+    "lockstep_cdc_webhook_lag_seconds": "3x30",
+    "lockstep_archive_backlog_bytes": "5000x30",
+    "lockstep_transaction_holder_age_seconds": "4x30",
+}, "b": FOLLOWER | {
+    'lockstep_auto_backups_total{result="failed"}': "0x10 3x20",
+    'lockstep_auto_backups_total{result="uploaded"}': "0x10 9x20",
+    "lockstep_auto_backup_replaced_total": "0x10 1x20",
+    "lockstep_archive_failures_total": "0x10 4x20",
+    "lockstep_archive_gaps_total": "0x10 2x20",
     "lockstep_leader_changes_total": "1+1x30",
     "lockstep_scrub_findings_total": "0x10 2x20",
     "lockstep_repairs_total": "0x10 1x20",
@@ -74,6 +97,12 @@ PANELS: dict[str, dict[str, float]] = {
     "Nodes that serve": {"ready": 2, "all": 3},
     "Leader": {"a": 1},
     "Replica consistency check": {"a: equal": 1, "b: equal": 1},
+    "Backup, archive and webhook lag": {"backup": 90, "archive": 2, "webhook": 3},
+    "Restorable range of the archive": {"oldest restorable moment": 1000},
+    "Backup and archive problems (1 h)": {"failed backups": 3, "replaced backups": 1,
+                                          "failed archive requests": 4, "archive gaps": 2},
+    "Archive backlog": {"backlog": 5000},
+    "Writer held by a transaction": {"held for": 4},
     "Request rate": {"/db/query": 22},
     "Error rate": {"/db/query 503": 2},
     "Request latency": {"median": 0.01, "p99": 0.108},
@@ -94,6 +123,17 @@ PANELS: dict[str, dict[str, float]] = {
 
 def with_b(changes: Series) -> Cluster:
     return {"a": LEADER, "b": FOLLOWER | changes, "c": FOLLOWER}
+
+
+def across_an_election(metric: str, value: int) -> Cluster:
+    """The leader dies after minute 16, and its successor reports the problem from minute 19."""
+    return {"a": {name: "_" for name in FOLLOWER} | {metric: f"{value}x16 stale"},
+            "b": LEADER | {metric: f"0x18 {value}x11"}}
+
+
+def restarted_with(metric: str) -> Cluster:
+    """The counter of b is 1 already at the first scrape after its start."""
+    return with_b({metric: "_x10 1x20", "lockstep_uptime_seconds": "_x10 20+60x20"})
 
 
 def idle_at(index: int) -> Series:
@@ -129,21 +169,47 @@ SITUATIONS: list[tuple[str, Cluster, list[str]]] = [
     ("diverged", with_b({'lockstep_comparison{result="equal"}': "_",
                          'lockstep_comparison{result="undecided"}': "1x30"}), ["ReplicasDiffer b"]),
     ("backups fail", with_b({"lockstep_auto_backup_consecutive_failures": "0+1x30"}),
-     ["BackupFailing b"]),
+     ["BackupFailing"]),
+    ("backups fail across an election",
+     across_an_election("lockstep_auto_backup_consecutive_failures", 1), ["BackupFailing"]),
+    ("an overdue backup", across_an_election("lockstep_auto_backup_overdue", 1), ["BackupOverdue"]),
+    ("a late backup", with_b({"lockstep_auto_backup_overdue": "0x13 1x3 0x12"}), []),
+    ("a backup that has caught up", with_b({"lockstep_auto_backup_overdue": "1x15 0x14"}), []),
+    ("a daily backup", with_b({"lockstep_auto_backup_lag_seconds": "80000+60x30"}), []),
+    ("a replaced backup", with_b({"lockstep_auto_backup_replaced_total": "0x9 1x20"}),
+     ["BackupReplaced b"]),
+    ("a backup found replaced at start", restarted_with("lockstep_auto_backup_replaced_total"),
+     ["BackupReplaced b"]),
+    ("a backup replaced long ago", with_b({"lockstep_auto_backup_replaced_total": "1x30"}), []),
     ("one backup failed", with_b({"lockstep_auto_backup_consecutive_failures": "0x15 1x15"}), []),
-    ("a slow archive", with_b({"lockstep_archive_lag_seconds": "0+30x30"}), ["ArchiveBehind b"]),
+    ("a slow archive", with_b({"lockstep_archive_lag_seconds": "0+30x30"}), ["ArchiveBehind"]),
+    ("a slow archive across an election", across_an_election("lockstep_archive_lag_seconds", 900),
+     ["ArchiveBehind"]),
     ("the longest archive interval", with_b({"lockstep_archive_lag_seconds": "65x30"}), []),
-    ("bases fail", with_b({"lockstep_archive_failures_total": "0+60x30"}), ["ArchiveFailing b"]),
+    ("bases fail", with_b({"lockstep_archive_failures_total": "0+60x30"}), ["ArchiveFailing"]),
+    ("bases fail across an election",
+     {"a": FOLLOWER | {"lockstep_archive_failures_total": "0+60x13 780x16"},
+      "b": LEADER | {"lockstep_archive_failures_total": "0x14 60+60x15"}}, ["ArchiveFailing"]),
     ("a short archive outage", with_b({"lockstep_archive_lag_seconds": "0x16 60 120 180 240 0x9",
                                        "lockstep_archive_failures_total": "0x16 60+60x13"}), []),
     ("old archive failures", with_b({"lockstep_archive_failures_total": "0 60x29"}), []),
     ("an archive gap", with_b({"lockstep_archive_gaps_total": "0x9 1x20"}), ["ArchiveGap b"]),
+    ("a gap found at start", restarted_with("lockstep_archive_gaps_total"), ["ArchiveGap b"]),
+    ("no base across an election",
+     {"a": FOLLOWER | {"lockstep_archive_active": "1x16 0x13"},
+      "b": FOLLOWER | {"lockstep_archive_active": "0x18 1x11"}}, ["ArchiveNotRestorable"]),
+    ("the first base is being uploaded", {"a": LEADER | {RESTORABLE: "0x9 200x20"}}, []),
+    ("a leader of 0.2.0", {"a": LEADER | {RESTORABLE: "_"}, "b": FOLLOWER}, []),
+    ("no archive", {"a": LEADER | {RESTORABLE: "_", "lockstep_archive_active": "_"}}, []),
+    ("a long transaction", with_b({"lockstep_transaction_holder_age_seconds": "0x19 45"}),
+     ["WriterHeld b"]),
+    ("short transactions", with_b({"lockstep_transaction_holder_age_seconds": "4x30"}), []),
     ("a dead webhook", with_b({"lockstep_cdc_webhook_lag_seconds": "0+60x30"}), ["WebhookStalled"]),
     ("a dead webhook across an election",
-     {"a": LEADER | {"lockstep_cdc_webhook_lag_seconds": "0+60x17 0x12"},
-      "b": FOLLOWER | {"lockstep_cdc_webhook_lag_seconds": "0x17 1080+60x12"}}, ["WebhookStalled"]),
+     across_an_election("lockstep_cdc_webhook_lag_seconds", 900), ["WebhookStalled"]),
     ("a webhook outage", with_b({"lockstep_cdc_webhook_lag_seconds": "0x16 60+60x3 0x9"}), []),
     ("dropped changes", with_b({"lockstep_cdc_losses_total": "0x9 1x20"}), ["ChangesDropped b"]),
+    ("changes dropped at start", restarted_with("lockstep_cdc_losses_total"), ["ChangesDropped b"]),
     ("a restart after an old loss", with_b({"lockstep_cdc_losses_total": "3x9 0x20"}), []),
     ("13 days left", with_b({'lockstep_certificate_expires_seconds{for="http"}': f"{13 * DAY}x30"}),
      ["CertificateExpiring b"]),
