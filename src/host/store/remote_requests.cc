@@ -19,7 +19,8 @@ constexpr int kAttempts = 4;
 
 bool is_transient(const Result<CurlResponse>& response) {
   if (!response) return response.error().code == Errc::io || response.error().code == Errc::timeout;
-  return response->status == 408 || response->status == 429 || response->status >= 500 ||
+  return response->status == 408 || response->status == 429 ||
+         (response->status >= 500 && response->status != 501) ||
          xml_text(response->body, "Code") == "RequestTimeout";
 }
 

@@ -254,6 +254,11 @@ class S3Store final : public RealStore {
       return http;
     };
     TRY_ASSIGN(CurlResponse response, send_with_retries(*client_, make));
+    // Some servers refuse a condition that they do not implement.
+    const auto is_condition = [](const auto& header) { return header.first == "if-none-match"; };
+    if (response.status == 501 && std::erase_if(request.headers, is_condition) > 0) {
+      TRY_ASSIGN(response, send_with_retries(*client_, make));
+    }
     TRY(check(response, request, key));
     return response;
   }

@@ -183,6 +183,18 @@ TEST(S3Store, upload_has_a_checksum_and_its_error_explains_without_secrets) {
   EXPECT_TRUE(server.asked().back().head.contains("content-md5: kAFQmDzST7DWlj99KOF/cg=="));
 }
 
+TEST(S3Store, condition_is_dropped_only_if_the_server_does_not_implement_it) {
+  for (const int status : {412, 501}) {
+    SmallServer server([status](auto& asked) {
+      return SmallServer::answer(asked.head.contains("if-none-match: *") ? status : 200, "");
+    });
+    const Status put = s3_store_of(server)->put_stream("p", [] { return std::string_view(); },
+                                                       {.only_if_absent = true});
+    EXPECT_EQ(put.has_value(), status == 501);
+    EXPECT_TRUE(put || put.error().code == Errc::exists);
+  }
+}
+
 TEST(S3Store, parts_of_a_very_large_object_are_larger_and_equal) {
   SmallServer server([](auto&) {
     return SmallServer::answer(200, "<UploadId>u</UploadId>CompleteMultipartUploadResult");
