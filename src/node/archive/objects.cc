@@ -17,7 +17,7 @@ namespace {
 constexpr std::string_view kMagic = "LSARCHIV";
 constexpr std::uint32_t kVersion = 1;
 constexpr std::size_t kChecksumEnd = 20;
-// The archiver's objects have about 4 MiB, plus one entry of at most 32 MiB.
+// The archiver's objects have at most 4 MiB, plus one entry of at most 32 MiB.
 constexpr std::uint32_t kBodyBytesMax = 64U << 20U;
 constexpr std::size_t kHistoryLength = 41;
 constexpr std::array<std::string_view, 4> kKindNames{"base", "part", "log", "start"};

@@ -25,7 +25,8 @@ struct ArchivePolicy {
   Duration base_interval = std::chrono::hours(6);
   Duration retention = std::chrono::hours(24);
   std::uint32_t part_pages = 1024;  // The size of one object of a base.
-  std::uint64_t log_object_bytes = 4U << 20U;
+  // Reading, encoding, encrypting and sending hold several copies of an object at a time.
+  std::uint64_t log_object_bytes = 2U << 20U;
   // The most log that waits for the archive, however large the disk is.
   std::uint64_t backlog_bytes_max = UINT64_MAX;
 };
