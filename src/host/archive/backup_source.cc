@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 
-#include <algorithm>
 #include <ctime>
 #include <utility>
 
+#include "api/backup/backup_names.h"
 #include "api/text/gzip.h"
 #include "api/text/user_text.h"
 #include "host/config/json_settings.h"
@@ -124,20 +124,18 @@ Result<FetchedBackup> BackupSource::download(const env::ObjectSink& sink) const 
   TRY_ASSIGN(const std::string key, newest_key());
   FetchedBackup fetched{.name = target_.store->describe(key), .time = {}};
   if (has_timestamps_) fetched.time = time_in_name(key.substr(key.rfind('/') + 1));
+  // The label is read first, so that a backup that is replaced meanwhile cannot seem too new.
+  if (const auto info = target_.store->stat(key))
+    if (const api::BackupLabel label = api::decode_label(info->label); !label.cluster.empty())
+      fetched.time = label.time;
   TRY(target_.store->get(key, sink));
   return fetched;
 }
 
 Result<std::string> BackupSource::newest_key() const {
   if (!has_timestamps_) return target_.key;
-  const std::string folder = target_.key.substr(0, target_.key.rfind('/') + 1);
-  std::string newest;
-  TRY(target_.store->list(folder + "2", "", [&](std::string_view key) {
-    const std::string_view name = key.substr(folder.size());
-    if (time_in_name(name) && name.substr(kKeyTimeLength) == target_.key.substr(folder.size()))
-      newest = key;
-    return true;
-  }));
+  api::TransferProgress unused;
+  TRY_ASSIGN(std::string newest, api::find_newest_timestamped(*target_.store, target_.key, unused));
   if (!newest.empty()) return newest;
   return fail(Errc::not_found,
               "there is no timestamped backup of " + target_.store->describe(target_.key));

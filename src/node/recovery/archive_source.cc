@@ -74,9 +74,9 @@ Status ArchiveListing::add_listing(const std::string& prefix, const std::string&
   TRY(status);
   TRY(going);
   if (added.empty()) return {};
-  const auto middle = names_.insert(names_.end(), std::make_move_iterator(added.begin()),
-                                    std::make_move_iterator(added.end()));
-  std::ranges::inplace_merge(names_, middle);
+  names_.insert(names_.end(), std::make_move_iterator(added.begin()),
+                std::make_move_iterator(added.end()));
+  if (!std::ranges::is_sorted(names_)) std::ranges::sort(names_);
   added = std::vector<std::string>();
   histories_.clear();
   histories_ = read_catalog(names_);
@@ -101,8 +101,9 @@ ArchiveHistory merge_histories(const ClusterHistories& histories) {
   for (auto list : {&ArchiveHistory::bases, &ArchiveHistory::parts, &ArchiveHistory::logs}) {
     for (const ArchiveHistory* history : histories)
       std::ranges::copy(history->*list, std::back_inserter(merged.*list));
-    std::ranges::stable_sort(merged.*list, {}, [](const ObjectName& object) {
-      return std::tuple(object.first, object.part, object.last);
+    std::ranges::sort(merged.*list, {}, [](const ObjectName& object) {
+      return std::tie(object.first, object.part, object.last, object.time, object.history,
+                      object.writer);
     });
   }
   return merged;

@@ -173,7 +173,9 @@ class EventFinder final : public ReplayObserver {
     if (event.changes.empty() && event.bytes < query_.bytes_min &&
         std::ranges::none_of(effect.tables, is_mass))
       return {};
-    std::ranges::stable_sort(effect.tables, std::greater(), rows_lost);
+    std::ranges::sort(effect.tables, [](const TableChange& a, const TableChange& b) {
+      return rows_lost(a) != rows_lost(b) ? rows_lost(a) > rows_lost(b) : a.table < b.table;
+    });
     for (const TableChange& change : effect.tables)
       if (effect.schema_steps == 0 || rows_lost(change) > 0 ||
           change.rows_after > change.rows_before)

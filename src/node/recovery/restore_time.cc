@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <tuple>
 #include <vector>
 
 #include "base/bugs.h"
@@ -48,8 +49,9 @@ std::vector<const ObjectName*> suspects_of(const ArchiveHistory& history, WallTi
     const bool is_neighbour = i + kNeighbours >= here && i < here + kNeighbours;
     if (crosses || is_neighbour || (may_step && is_near)) suspects.push_back(&log);
   }
-  std::ranges::stable_sort(suspects, {},
-                           [time](const ObjectName* log) { return distance_ms(log->time, time); });
+  std::ranges::sort(suspects, {}, [time](const ObjectName* log) {
+    return std::tuple(distance_ms(log->time, time), log->first, log->last);
+  });
   suspects.resize(std::min(suspects.size(), kSuspectsMax));
   return suspects;
 }
