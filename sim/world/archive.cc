@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/archive/target.h"
+#include "sim/judges/archive/restore_oracle.h"
 #include "sim/judges/archive/writer_oracle.h"
 #include "sim/machine/store/object_store.h"
 #include "sim/world/archive_oracle.h"
@@ -75,9 +76,19 @@ struct SimArchive::Bucket {
     archive.damage(std::string(victim->first), rng.chance(1, 2));
   }
 
+  void check_restores() {
+    RestoreOracle::Objects objects;
+    for (const auto& [key, object] : store.objects())
+      objects[key.substr(std::string_view(kArchivePrefix).size())] = object.bytes;
+    restores.check(world.now(), objects);
+  }
+
   void keep_checking(SimArchive& archive) {
     world.queue().after(kArchiveCheckInterval, [this, &archive] {
-      if (std::exchange(changed, false)) oracle.check(world.now());
+      if (std::exchange(changed, false)) {
+        oracle.check(world.now());
+        check_restores();
+      }
       if (archive.faulty_) inject_faults(archive);
       keep_checking(archive);
     });
@@ -88,6 +99,7 @@ struct SimArchive::Bucket {
   node::ArchivePolicy policy;
   SimStore store;
   ArchiveOracle oracle;
+  RestoreOracle restores{world.violations(), world.rng().derive("restore oracle")};
   ArchiveWriterOracle writers;
   bool has_twin = false;
   unsigned damages_left = 0;
@@ -140,6 +152,7 @@ void SimArchive::after_step(const Machine& machine) {
   bucket_->oracle.after_step(machine.node());
   std::vector<const Machine*> all;
   for (std::size_t each = 0; each < world_.size(); ++each) all.push_back(&world_.machine(each));
+  bucket_->restores.after_step(machine, all);
   const auto space = world_.machine(machine.number()).disk().space();
   const bool has_room = space && space->free_bytes > SimDisk::kUnbounded / 2 &&
                         bucket_->policy.backlog_bytes_max == UINT64_MAX;

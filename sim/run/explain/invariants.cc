@@ -183,7 +183,7 @@ constexpr auto kInvariants = std::to_array<Invariant>({
     {"restore outcome contradicts response", Topic::database,
      "An acknowledged restore replaces the database on every node, and a refused one on none."},
     {"archive restores the wrong state", Topic::database,
-     "Each index that the archive lists restores to the replicas' hash, and damage is reported."},
+     "If the intact objects suffice, a restore gives the replicas' state at that index or time."},
     {"archive has a gap", Topic::database,
      "A history holds its newest base and every later entry, whatever retention has deleted."},
     {"archive does not catch up", Topic::liveness,
