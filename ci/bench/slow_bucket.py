@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""An S3 endpoint on loopback whose transfers share a limited bandwidth. Objects are files in FOLDER.
+"""An S3 endpoint on loopback with a limited bandwidth. Its objects are files in FOLDER.
 
 usage: ci/bench/slow_bucket.py PORT FOLDER BYTES_PER_SECOND
 It serves what the archiver uses, checks no signature, and has no multipart uploads.
@@ -17,15 +17,15 @@ UPLINK, DOWNLINK = threading.Lock(), threading.Lock()
 
 
 def listing(query: dict[str, str]) -> bytes:
-    after = query.get("continuation-token") or query.get("start-after", "")
+    after = query.get("continuation-token", query.get("start-after", ""))
     stored = (urllib.parse.unquote(path.name) for path in FOLDER.glob("[!.]*"))
     keys = sorted(key for key in stored if key.startswith(query.get("prefix", "")) and key > after)
     page = keys[:KEYS_PER_PAGE]
     text = "".join(f"<Contents><Key>{key}</Key></Contents>" for key in page)
     if len(keys) > len(page):
         text += f"<NextContinuationToken>{page[-1]}</NextContinuationToken>"
-    truncated = str(len(keys) > len(page)).lower()
-    return f"<ListBucketResult><IsTruncated>{truncated}</IsTruncated>{text}</ListBucketResult>".encode()
+    text += f"<IsTruncated>{str(len(keys) > len(page)).lower()}</IsTruncated>"
+    return f"<ListBucketResult>{text}</ListBucketResult>".encode()
 
 
 class Handler(http.server.BaseHTTPRequestHandler):

@@ -60,8 +60,9 @@ Result<std::vector<HistoryEnd>> find_ends(ArchivePlace& place, const HistoryQuer
   for (const std::string& history : histories) {
     TRY_ASSIGN(auto end, find_end(place, query, history, low));
     if (!end) continue;
-    ends.push_back(std::move(*end));
-    std::ranges::stable_sort(ends, std::greater<>(), &HistoryEnd::index);
+    const auto after =
+        std::ranges::upper_bound(ends, end->index(), std::greater<>(), &HistoryEnd::index);
+    ends.insert(after, std::move(*end));
     if (ends.size() > kHistoryEndsMax) ends.pop_back();
   }
   return ends;
