@@ -1,9 +1,12 @@
 #include "sim/world/archive.h"
 
+#include <fmt/format.h>
+
 #include <iterator>
 #include <map>
 #include <utility>
 
+#include "node/archive/cluster_marks.h"
 #include "node/archive/target.h"
 #include "sim/judges/archive/restore_oracle.h"
 #include "sim/judges/archive/writer_oracle.h"
@@ -48,7 +51,9 @@ struct SimArchive::Bucket {
 
   void observe(std::size_t number, const std::string& key, const SimStore::Object* next) {
     changed = true;
-    const node::ObjectName name = archive_name_of(key).value();
+    const auto parsed = archive_name_of(key);
+    if (!parsed) return;  // It is one of the marks of node/archive/cluster_marks.h.
+    const node::ObjectName& name = *parsed;
     const Machine& machine = world.machine(number);
     if (next == nullptr) {
       oracle.deleted(name);
@@ -63,7 +68,12 @@ struct SimArchive::Bucket {
     const std::string body = node::decode_object(to_string(name), object.bytes).value();
     name.history.replace(0, kTwinCluster.size(), kTwinCluster);
     object.bytes = node::encode_object(to_string(name), body);
-    store.objects()[kArchivePrefix + to_string(name)] = std::move(object);
+    store.objects()[kArchivePrefix + to_string(name)] = object;
+    if (name.kind != node::ObjectKind::base || std::exchange(has_twin_announced, true)) return;
+    object.bytes = fmt::format("{} {}\n", kTwinCluster, name.time.unix_ms + 1000);
+    world.queue().after(seconds(1), [this, object] {
+      store.objects()[kArchivePrefix + std::string(node::kLastClusterMark)] = object;
+    });
   }
 
   void inject_faults(SimArchive& archive) {
@@ -102,6 +112,7 @@ struct SimArchive::Bucket {
   RestoreOracle restores{world.violations(), world.rng().derive("restore oracle")};
   ArchiveWriterOracle writers;
   bool has_twin = false;
+  bool has_twin_announced = false;
   unsigned damages_left = 0;
   bool changed = false;
   std::map<std::size_t, std::unique_ptr<node::ArchiveTarget>> targets;

@@ -96,6 +96,7 @@ std::string ArchiveService::status_json() const {
   if (status.restorable_until)
     json.text("restorable_until", precise_time_text(*status.restorable_until));
   if (!status.error.empty()) json.text("error", status.error);
+  if (!status.warning.empty()) json.text("warning", status.warning);
   return json.print_sorted();
 }
 

@@ -68,8 +68,16 @@ void Archiver::applied(LogIndex index) {
     led_through_ = index;
   }
   context_->times.note(index, now, is_exact ? 0 : slack);
+  watch_for_empty_database();
   ArchiveStatus& status = context_->target.status;
   if (session_ && !status.pending_since && index > status.archived) status.pending_since = now;
+}
+
+// A leader that is to restore a backup is not in service while its database is empty.
+void Archiver::watch_for_empty_database() {
+  if (!is_database_empty_) return;
+  is_database_empty_ = context_->database.status().pages <= 1;
+  if (is_database_empty_ && may_lead() && context_->in_service()) context_->has_served_empty = true;
 }
 
 void Archiver::watch_for_pause() {
@@ -121,6 +129,7 @@ void Archiver::choose_role() {
 
 void Archiver::tick() {
   watch_for_pause();
+  watch_for_empty_database();
   advance_commit_floor();
   context_->times.forget_through(context_->consensus.core().first_index().prev());
   choose_role();

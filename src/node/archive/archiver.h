@@ -59,12 +59,14 @@ class Archiver {
   [[nodiscard]] bool may_lead() const;
   void choose_role();
   void watch_for_pause();
+  void watch_for_empty_database();
   void advance_commit_floor();
   void publish();
   void begin_drain(std::function<void()> done);
   void continue_drain();
 
   const std::unique_ptr<ArchiveContext> context_;
+  bool is_database_empty_ = true;  // This node has not seen it with data yet.
   ClusterId cluster_;
   std::unique_ptr<LogShipper> shipper_;
   // At most one of the two is set.

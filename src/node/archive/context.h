@@ -8,10 +8,10 @@
 #include <string>
 #include <utility>
 
-#include "node/archive/apply_times.h"
 #include "node/archive/archiver.h"
 #include "node/archive/history_ends.h"
 #include "node/archive/target.h"
+#include "node/common/apply_times.h"
 
 namespace lockstep::node {
 
@@ -23,6 +23,7 @@ struct ArchiveContext : ArchiveParts {
   LogIndex held;  // The log keeps the entries after this index for the archive.
   std::optional<ObjectName> known_tail;  // The last object that this node wrote or saw.
   bool is_draining = false;
+  bool has_served_empty = false;  // This node has led, and accepted writes, with an empty database.
   // A base or history that replaces a damaged one starts no earlier than this.
   TimePoint repair_at;
   Duration repair_delay{};

@@ -45,10 +45,17 @@ HistoryKeeper::HistoryKeeper(ArchiveContext& context, const LogShipper& shipper,
       shipper_(shipper),
       base_(end != nullptr ? end->base : std::nullopt),
       may_resume_(end != nullptr),
+      owes_first_base_(!base_),
+      marks_(context, [this] { tick(); }),
       inspection_(context),
-      retention_(context) {}
+      retention_(context) {
+  if (owes_first_base_) marks_.announce(context_.env.clock.wall());
+}
 
 void HistoryKeeper::tick() {
+  marks_.tick();
+  // A restore that finds a base must find the marks too.
+  if (owes_first_base_ && marks_.is_announcing()) return;
   const bool is_repair = has_old_key_ || !damage_.empty();
   if (!copier_ && (is_repair ? context_.take_repair() : is_base_due())) {
     std::optional<LogIndex> resumes_after;
@@ -66,6 +73,8 @@ void HistoryKeeper::tick() {
 
 bool HistoryKeeper::is_base_due() const {
   if (!base_) return true;
+  const auto last = tail();
+  if (marks_.is_overtaken(last ? std::max(last->time, base_->time) : base_->time)) return true;
   const std::int64_t age = context_.env.clock.wall().unix_ms - base_->time.unix_ms;
   return shipper_.archived() > base_->first &&
          std::abs(age) >= whole_ms(context_.target.policy.base_interval);
@@ -78,6 +87,7 @@ std::optional<ObjectName> HistoryKeeper::tail() const {
 }
 
 void HistoryKeeper::finish_base(ObjectName base) {
+  if (std::exchange(owes_first_base_, false)) marks_.announce(base.time);
   base_ = std::move(base);
   copier_.reset();
   is_base_usable_ = true;
@@ -195,6 +205,7 @@ void HistoryKeeper::describe(ArchiveStatus& status) const {
   for (const std::string* error : {copier_ ? &copier_->error() : &damage_, &damage_,
                                    &inspection_.error(), &retention_.error(), &listing_error_})
     if (status.error.empty()) status.error = *error;
+  marks_.describe(status);
   if (!base_ || !is_base_usable_) return;
   status.base_time = base_->time;
   status.restorable_from = std::min(restorable_from_.value_or(base_->time), base_->time);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "node/archive/base_copier.h"
+#include "node/archive/cluster_marks.h"
 #include "node/archive/inspection.h"
 #include "node/archive/retention.h"
 
@@ -58,6 +59,8 @@ class HistoryKeeper {
 
   TimePoint retention_due_;
   std::vector<Expiry> expired_;
+  bool owes_first_base_;
+  ClusterMarks marks_;
   ArchiveJob inspection_;
   ArchiveJob retention_;
 };

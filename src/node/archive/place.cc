@@ -33,6 +33,22 @@ Status ArchivePlace::put(const ObjectName& name, std::string_view bytes) {
   return store_.put(prefix_ + to_string(name), bytes);
 }
 
+Status ArchivePlace::put_mark(std::string_view name, std::string_view text) {
+  TRY(check_demand());
+  return store_.put(prefix_ + std::string(name), text);
+}
+
+Result<std::string> ArchivePlace::read_mark(std::string_view name) {
+  constexpr std::size_t kMarkBytesMax = 1024;
+  TRY(check_demand());
+  auto text = store_.get_bytes(prefix_ + std::string(name), kMarkBytesMax);
+  if (text) return text;
+  const Errc code = text.error().code;
+  const bool is_unusable =
+      code == Errc::not_found || code == Errc::corrupt || code == Errc::invalid;
+  return is_unusable ? std::string() : text;
+}
+
 Status ArchivePlace::remove(const ObjectName& name) {
   TRY(check_demand());
   return store_.remove(prefix_ + to_string(name));

@@ -38,6 +38,10 @@ class ArchivePlace {
   // Likewise for the state in a `base`, `start` or `log` object.
   Result<std::optional<ArchivedState>> read_state(const ObjectName& name);
 
+  // For the objects of cluster_marks.h. One that is absent, damaged or has an unknown key is empty.
+  Status put_mark(std::string_view name, std::string_view text);
+  Result<std::string> read_mark(std::string_view name);
+
   Result<std::vector<std::string>> histories(ClusterId cluster);
   // Some servers list from the start of a prefix whatever key they are given. These two calls are
   // quick there too, but may miss something. The first finds at least one history for each first

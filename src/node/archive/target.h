@@ -15,7 +15,8 @@
 
 namespace lockstep::node {
 
-// One each to encode the log, upload the log, upload a base, inspect, and delete.
+// One each to encode the log, upload the log, upload a base, inspect, and delete. The short jobs
+// for marks share them.
 inline constexpr std::size_t kArchiveWorkers = 5;
 // The longest wait of ArchiveTarget::drain.
 inline constexpr Duration kArchiveDrainLimit = seconds(10);
@@ -41,7 +42,8 @@ struct ArchiveStatus {
   // The unbroken period that ends with the last archived entry.
   std::optional<WallTime> restorable_from;
   std::optional<WallTime> restorable_until;
-  std::string error;  // What is wrong at present.
+  std::string error;    // What is wrong at present.
+  std::string warning;  // Another cluster uses the same place.
   std::uint64_t failures = 0;
   std::uint64_t bases = 0;
   std::uint64_t gaps = 0;  // How often a period was found that cannot be restored.

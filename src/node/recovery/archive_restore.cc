@@ -7,6 +7,7 @@
 #include <ranges>
 #include <utility>
 
+#include "node/archive/cluster_marks.h"
 #include "node/recovery/btree.h"
 
 namespace lockstep::node {
@@ -46,7 +47,7 @@ std::unexpected<Error> several_clusters() {
 class HistoryChooser {
  public:
   HistoryChooser(const ArchiveSource& source, env::File& out)
-      : hooks_(source.hooks()), read_(source.reader()), out_(out) {}
+      : source_(source), hooks_(source.hooks()), read_(source.reader()), out_(out) {}
 
   Result<RestoredDatabase> run(const std::vector<ArchiveHistory>& histories,
                                const ArchiveSelection& selection) {
@@ -229,6 +230,13 @@ class HistoryChooser {
     return std::nullopt;
   }
 
+  Result<bool> has_started_empty(std::string_view cluster) {
+    const auto mark = source_.store.stat(source_.prefix + started_empty_mark(cluster));
+    if (mark || mark.error().code == Errc::not_found) return mark.has_value();
+    store_failure_ = mark.error();
+    return std::unexpected(mark.error());
+  }
+
   Result<RestoredDatabase> restore_last_cluster(const std::vector<ClusterHistories>& clusters) {
     std::vector<std::string> notes;
     const ClusterHistories* chosen = nullptr;  // The last with a schema.
@@ -237,7 +245,11 @@ class HistoryChooser {
     std::optional<RestoredDatabase> restored;
     const ClusterHistories* in_output = nullptr;
     for (const ClusterHistories& cluster : clusters | std::views::reverse) {
-      if (chosen != nullptr && cluster.back()->newest_time() < chosen_start) break;
+      const bool is_earlier = chosen != nullptr && cluster.back()->newest_time() < chosen_start;
+      if (is_earlier) {
+        TRY_ASSIGN(const bool is_unrelated, has_started_empty((*chosen)[0]->cluster()));
+        if (!is_unrelated) break;
+      }
       TRY_ASSIGN(restored, restore_finished(cluster, notes));
       in_output = &cluster;
       if (!restored) continue;
@@ -247,10 +259,15 @@ class HistoryChooser {
         notes.push_back(fmt::format("cluster {} left an empty database", cluster[0]->cluster()));
         continue;
       }
+      if (is_earlier)
+        return fail(Errc::refused,
+                    fmt::format("cluster {} wrote last, but it started with an empty database and "
+                                "not with the data of cluster {}: choose one with --history",
+                                (*chosen)[0]->cluster(), cluster[0]->cluster()));
       if (chosen != nullptr)
         return fail(Errc::refused,
                     fmt::format("the clusters {} and {} wrote to the archive at the same time: "
-                                "select the history of one of them",
+                                "choose one with --history",
                                 cluster[0]->cluster(), (*chosen)[0]->cluster()));
       chosen = &cluster;
       chosen_start = cluster.back()->newest_time();
@@ -268,6 +285,7 @@ class HistoryChooser {
     return std::move(*restored);
   }
 
+  const ArchiveSource& source_;
   const RestoreHooks hooks_;
   const ReadObject read_;
   env::File& out_;

@@ -14,7 +14,8 @@ struct ArchiveSelection {
   std::string history = {};  // A prefix of its name.
   // Without this, an archive with several clusters is refused. With it, the latest state is that of
   // the last cluster that has a complete base and a schema, unless another such cluster wrote at
-  // the same time. A time or an index is taken from the only cluster that has it.
+  // the same time, or wrote earlier and the last one started with an empty database. A time or an
+  // index is taken from the only cluster that has it.
   bool follows_clusters = false;
 };
 

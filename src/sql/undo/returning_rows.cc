@@ -230,11 +230,17 @@ class RowReturn {
                    "SELECT count(*) FROM {} e WHERE {} AND NOT {} AND {}", table.earlier.path,
                    had_picked_parent(*link.key), table.is_picked("e"),
                    table.survives("NOT " + same_values(link.key->from, "c", "e")))));
-    if (taken > 0)
-      notes_.push_back(
-          fmt::format("{} had {} that referred to rows that come back, but whose keys "
-                      "now belong to rows with other references",
-                      table.label(), rows_text(taken)));
+    if (taken == 0) return {};
+    const std::string problem = fmt::format(
+        "{} cannot get back {} that referred to returning rows, because rows with other references "
+        "have their keys now",
+        table.label(), rows_text(taken));
+    if (request_.changed_rows == ChangedRows::refuse)
+      return fail(Errc::refused,
+                  problem +
+                      ". Give --changed-rows=keep to go on without them, and copy them with new "
+                      "keys from a restored file, or put the whole database back");
+    notes_.push_back(problem + "; copy them with new keys from a restored file");
     return {};
   }
 

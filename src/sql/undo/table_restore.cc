@@ -80,7 +80,9 @@ class TablePlanner {
       return refuse(table->problem + ". Restore the whole database instead");
     if (const std::string why = now == nullptr ? "" : misfit(*table, *shapes_.current.table(name));
         !why.empty())
-      return refuse(why + ". Rename or drop the present table first");
+      return refuse(why +
+                    ". If it lacks a column, add that again and give --changed-rows=revert. "
+                    "Otherwise copy the rows from a restored file, or put the whole database back");
     with_rows_.insert(object->table);
     return {};
   }

@@ -131,7 +131,7 @@ TEST(BackupConfig, the_interval_takes_days_but_no_count_of_milliseconds) {
     root.put("/backup.json", R"({"type": "file", "sub": {"name": "b", "dir": ")" + root.path() +
                                  R"("}, "interval": )" + interval + "}");
     const auto config = read_backup_config(root.path() + "/backup.json");
-    return config ? std::optional(config->interval) : std::nullopt;
+    return config ? std::optional(config->options.interval) : std::nullopt;
   };
   EXPECT_EQ(interval_of(R"("7 days")"), std::chrono::days(7));
   EXPECT_EQ(interval_of("100000000"), milliseconds(100));

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "node/archive/apply_times.h"
+#include "node/common/apply_times.h"
 #include "node/recovery/restore.h"
 #include "sim/machine/disk/disk.h"
 #include "sql/checksum/page_hash.h"

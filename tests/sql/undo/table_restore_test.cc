@@ -207,6 +207,27 @@ constexpr char kTwoRows[] =
     "CREATE TABLE t(id INTEGER PRIMARY KEY, v UNIQUE ON CONFLICT REPLACE); INSERT INTO t "
     "VALUES(1,'a'),(2,'b');";
 
+TEST_F(TableRestoreTest, leaves_out_a_cascaded_row_whose_key_is_taken_only_when_told_to) {
+  const std::string before = std::string(kTwoRows) +
+                             "CREATE TABLE c(id INTEGER PRIMARY KEY, t REFERENCES t ON DELETE "
+                             "CASCADE); INSERT INTO c VALUES(1,1),(2,2);";
+  const std::string since =
+      "DELETE FROM t; INSERT INTO t VALUES(3,'c'); INSERT INTO c(t) VALUES(3);";
+  EXPECT_TRUE(restore(before, since, {"t"}).contains("cannot get back 1 row"));
+  EXPECT_EQ(restore(before, since, {"t"}, ChangedRows::keep), "");
+  EXPECT_TRUE(notes("cannot get back 1 row"));
+  EXPECT_EQ(rows("SELECT * FROM c ORDER BY id"), " 1,3 / 2,2");
+}
+
+TEST_F(TableRestoreTest, a_dropped_column_returns_after_it_is_added_again) {
+  const std::string before =
+      "CREATE TABLE t(id INTEGER PRIMARY KEY, a, b); INSERT INTO t VALUES(1,2,3);";
+  const std::string since = "ALTER TABLE t DROP a;";
+  EXPECT_TRUE(restore(before, since, {"t"}).contains("add that again"));
+  EXPECT_EQ(restore(before, since + "ALTER TABLE t ADD a;", {"t"}, ChangedRows::revert), "");
+  EXPECT_EQ(rows("SELECT id, a, b FROM t"), " 1,2,3");
+}
+
 TEST_F(TableRestoreTest, overwrites_a_changed_row_only_when_told_to) {
   const std::string since = "DELETE FROM t; INSERT INTO t(v) VALUES('new');";
   EXPECT_TRUE(restore(kTwoRows, since, {"t"}).contains("1 row with other values"));

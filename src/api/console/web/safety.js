@@ -59,14 +59,15 @@ function judgeBackup(backups, now) {
 }
 
 /** @param {any} archive */
-function judgeArchiveLag({active, lag: lagText, error}) {
+function judgeArchiveLag({active, lag: lagText, error, warning}) {
   const lag = parseDuration(lagText);
   const isLate = lag > LAG_SECONDS_MAX;
   const cause = error ? `The last request failed: ${sentence(error)}` : 'Its target is too slow.';
   if (!active && !error) return neutral('Starting', 'The leader has not begun to archive');
   return verdict(error && !(lag > 0) ? 'Failing' : behind(lag), [], {
     bad: [isLate && `The archive is ${behind(lag)}, so newer commits cannot be restored. ${cause}`],
-    warn: [!isLate && error && `The archive is failing: ${sentence(error)}`],
+    warn: [!isLate && error && `The archive is failing: ${sentence(error)}`,
+      warning && `Archive: ${sentence(warning)}`],
   });
 }
 

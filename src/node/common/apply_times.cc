@@ -1,4 +1,4 @@
-#include "node/archive/apply_times.h"
+#include "node/common/apply_times.h"
 
 #include <algorithm>
 
