@@ -71,6 +71,7 @@ struct SimArchive::Bucket {
     store.objects()[kArchivePrefix + to_string(name)] = object;
     if (name.kind != node::ObjectKind::base || std::exchange(has_twin_announced, true)) return;
     object.bytes = fmt::format("{} {}\n", kTwinCluster, name.time.unix_ms + 1000);
+    writers.expect_extra_base();
     world.queue().after(seconds(1), [this, object] {
       store.objects()[kArchivePrefix + std::string(node::kLastClusterMark)] = object;
     });

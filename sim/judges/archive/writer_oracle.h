@@ -36,6 +36,8 @@ class ArchiveWriterOracle {
   // A leader has finished a drain that began at `applied`, with a healthy target.
   void drained(TimePoint now, const Machine& machine, LogIndex applied);
   void expect_damage() { is_damaged_ = true; }
+  // Another cluster has announced itself, which an idle leader answers with one base.
+  void expect_extra_base() { ++early_bases_max_; }
 
  private:
   // Each list has the wall clock of every machine.
@@ -80,6 +82,7 @@ class ArchiveWriterOracle {
   Violations& violations_;
   const node::ArchivePolicy policy_;
   bool is_damaged_ = false;
+  unsigned early_bases_max_ = 1;
   std::map<std::string, Cluster> clusters_;
   std::set<std::string> histories_;
   std::map<std::size_t, Writer> writers_;

@@ -38,11 +38,15 @@ std::vector<const ObjectName*> suspects_of(const ArchiveHistory& history, WallTi
   const auto here = static_cast<std::size_t>(
       std::ranges::upper_bound(logs, stop, {}, &ObjectName::first) - logs.begin());
   std::vector<const ObjectName*> suspects;
+  LogIndex early_through = logs.empty() ? LogIndex{} : logs[0].first;
   for (std::size_t i = 0; i < logs.size(); ++i) {
     const ObjectName& log = logs[i];
     const ObjectName& previous = logs[i == 0 ? 0 : i - 1];
     const bool is_late = log.time > time;
-    const bool crosses = is_late != (previous.time > time) || (i == 0 && is_late);
+    // Objects overlap, so the one before this may be a late copy of early entries.
+    const bool crosses =
+        is_late ? log.first <= early_through.next() || previous.time <= time : previous.time > time;
+    if (!is_late) early_through = std::max(early_through, log.last);
     const bool may_step = log.time < previous.time || log.writer != previous.writer;
     const bool is_near =
         std::min(distance_ms(log.time, time), distance_ms(previous.time, time)) <= kClockErrorMaxMs;

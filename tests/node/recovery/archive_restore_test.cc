@@ -172,6 +172,16 @@ TEST_F(ArchiveRestoreTest, times_that_go_backwards_are_ambiguous) {
   EXPECT_EQ(at_ms(5000), "8 of 5-8");
 }
 
+TEST_F(ArchiveRestoreTest, a_late_copy_of_early_entries_does_not_hide_a_step_of_the_clock) {
+  add_base(1);
+  add_log(2, 3);
+  add_log(2, 3, {.shift_s = 100});
+  for (std::uint64_t index = 4; index < 14; ++index) add_log(index, index, {.shift_s = 100});
+  add_log(14, 20);
+  add_base(15);
+  EXPECT_EQ(at_ms(17'000), "17 of 3-17");
+}
+
 TEST_F(ArchiveRestoreTest, the_time_between_two_histories_restores_only_if_nothing_changed) {
   add_base(1);
   add_log(2, 3);
