@@ -79,9 +79,12 @@ bool Snapshotter::has_large_run() const {
   return wal_run_bytes_ > options_.wal_bytes_max / kRestartFactor;
 }
 
+std::uint64_t Snapshotter::wal_bytes_without_large_run() const {
+  return wal_bytes_ - (has_large_run() ? std::min(wal_run_bytes_, wal_bytes_) : 0);
+}
+
 void Snapshotter::update_drain(bool may_begin) {
-  const std::uint64_t excused = has_large_run() ? std::min(wal_run_bytes_, wal_bytes_) : 0;
-  drain_.update(wal_bytes_ - excused, may_begin);
+  drain_.update(wal_bytes_without_large_run(), may_begin);
 }
 
 // A drain pauses the writes that would make the next checkpoint due.
@@ -219,7 +222,8 @@ void Snapshotter::answer(const Result<bool>& result) {
 
 // No write may come any more that would make the WAL long enough for the next try.
 void Snapshotter::press() {
-  listener_.relieve();
+  // A backup that begins right after a large load has not made the WAL grow.
+  if (wal_bytes_without_large_run() >= options_.wal_bytes_max) listener_.relieve();
   overdue_.waits(
       "the WAL has grown to " + std::to_string(wal_bytes_) +
       " bytes and cannot be checkpointed until long-running reads and snapshot transfers end");

@@ -93,6 +93,7 @@ class Snapshotter {
   void update_drain(bool may_begin);
   void drain_tick();
   [[nodiscard]] bool has_large_run() const;
+  [[nodiscard]] std::uint64_t wal_bytes_without_large_run() const;
   [[nodiscard]] std::optional<Job> due() const;
   [[nodiscard]] bool wal_is_very_long() const;
   void start(Job job);

@@ -145,6 +145,22 @@ TEST_F(OverlappingReads, transactions_keep_the_wal_below_its_limit_and_delay_no_
   EXPECT_LT(longest_delay_[kShortQuery], milliseconds(10));
 }
 
+TEST_F(OverlappingReads, one_large_transaction_does_not_interrupt_a_long_read_but_more_writes_do) {
+  begin_cluster();
+  keep_transacting(open(), seconds(4));
+  world->run_for(milliseconds(1500));
+  keep_writing(3 << 20, seconds(3600));
+  world->run_for(seconds(2));
+  ASSERT_GT(status(leader_).wal_bytes, kWalLimit);
+  world->run_for(seconds(1));
+  EXPECT_TRUE(errors_.empty());
+  keep_writing(100'000, milliseconds(20));
+  world->run_for(seconds(5));
+  is_stopping_ = true;
+  world->run_for(seconds(5));
+  EXPECT_EQ(errors_, std::set<std::string>{"transaction: aborted | aborted"});
+}
+
 TEST_F(OverlappingReads, queries_on_every_node_wait_for_about_one_read) {
   begin_cluster();
   for (std::size_t i = 0; i < world->size(); ++i) start_queries(i);
