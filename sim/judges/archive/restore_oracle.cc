@@ -67,6 +67,7 @@ RestoreOracle::Content RestoreOracle::read_content(const std::string& history,
     if (!name) continue;
     if (name->kind == node::ObjectKind::base) content.listed_bases.push_back(*name);
     auto body = node::decode_object(text, bytes);
+    if (!body && name->kind == node::ObjectKind::log) content.corrupt_logs.push_back(*name);
     if (!body) continue;
     if (name->kind == node::ObjectKind::base) content.bases.push_back(*name);
     if (name->kind == node::ObjectKind::part) parts.push_back(*name);
@@ -197,14 +198,17 @@ std::string RestoreOracle::check_time(const Content& content, WallTime time,
       fmt::format("it gave index {} and allows {} to {}", restored.index.value,
                   range.earliest.value, range.latest.value);
   // After a clock is set back, a base can have an earlier time than the entries that it includes.
-  const bool ends_at_base = std::ranges::any_of(content.listed_bases, [&](const auto& base) {
-    return base.last == range.latest && base.time <= time;
-  });
+  // The name of a corrupt log object has the time that another leader's clock gave its last entry.
+  const auto is_early_end = [&](const node::ObjectName& name) {
+    return name.last == range.latest && name.time <= time;
+  };
+  const bool ends_at_name = std::ranges::any_of(content.listed_bases, is_early_end) ||
+                            std::ranges::any_of(content.corrupt_logs, is_early_end);
   for (const auto& [index, entry] : content.entries) {
     // A doubt must begin with an entry that may be later, and end with one that may be earlier.
     if (restored.doubt &&
         ((index == range.earliest.next() && std::ranges::max(entry.times) <= time) ||
-         (index == range.latest && entry.earliest > time && !ends_at_base)))
+         (index == range.latest && entry.earliest > time && !ends_at_name)))
       return fmt::format("{}, but the time of entry {} is no reason for that", result, index.value);
     const Commit* commit = find_commit(content, index);
     if (!entry.commits || commit == nullptr) continue;

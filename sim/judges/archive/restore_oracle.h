@@ -60,6 +60,7 @@ class RestoreOracle {
     std::map<LogIndex, Entry> entries;
     std::vector<node::ObjectName> bases;  // Those with all their parts.
     std::vector<node::ObjectName> listed_bases;
+    std::vector<node::ObjectName> corrupt_logs = {};
 
     [[nodiscard]] bool restores(LogIndex index, std::optional<WallTime> time) const;
     [[nodiscard]] bool suffices_for(const node::RestorePoint& point) const;

@@ -30,7 +30,11 @@ class MemoryStore final : public env::ObjectStore {
     }
     return {};
   }
-  Result<env::ObjectInfo> stat(const std::string& key) override { return unsupported(key); }
+  Result<env::ObjectInfo> stat(const std::string& key) override {
+    const auto found = objects.find(key);
+    if (found == objects.end()) return fail(Errc::not_found, key + " does not exist");
+    return env::ObjectInfo{.bytes = found->second.size()};
+  }
   Status put_stream(const std::string& key, const env::ObjectSource& /*source*/,
                     const env::PutOptions& /*options*/) override {
     return unsupported(key);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <list>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "base/check.h"
@@ -130,7 +131,7 @@ class SimStore::Connection final : public env::ObjectStore {
       const int delay = store_.rng_.chance(1, 2) ? 0 : 50;
       store_.queue_.after(delay * store_.draw_latency(), [&store = store_, execute] {
         store.last_fault_ = store.queue_.now();
-        (void)execute();
+        std::ignore = execute();
       });
     }
     TRY(wait(store_.draw_latency()));

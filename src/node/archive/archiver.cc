@@ -96,6 +96,9 @@ void Archiver::advance_commit_floor() {
     return;
   }
   in_contact_since_ = std::min(in_contact_since_, now);
+  // A new leader knows all that is committed only once it has committed an entry of its own term.
+  const raft::Core& core = context_->consensus.core();
+  if (core.term_at(context_->applier.applied()) != core.term()) return;
   const Duration margin = context_->period() + kStaleTimeouts * context_->election_timeout;
   const auto current_at = leads ? std::optional(now) : context_->current_at();
   if (current_at && *current_at >= in_contact_since_ + margin)

@@ -232,6 +232,16 @@ TEST_F(ArchiveRestoreTest, an_empty_or_unfinished_cluster_does_not_hide_the_last
   EXPECT_TRUE(following().contains("at the same time"));
 }
 
+TEST_F(ArchiveRestoreTest, a_cluster_that_started_empty_does_not_replace_an_older_one) {
+  store_.objects["a/.started-empty-" + std::string(32, 'a')] = "";
+  add_base(1);
+  use_history('b', 1);
+  add_base(5);
+  EXPECT_EQ(following(), "5");
+  store_.objects["a/.started-empty-" + std::string(32, 'b')] = "";
+  EXPECT_TRUE(following().contains("started with an empty database"));
+}
+
 TEST_F(ArchiveRestoreTest, a_damaged_cluster_is_not_replaced_by_an_older_one) {
   add_base(1);
   use_history('b', 1);

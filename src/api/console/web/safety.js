@@ -170,7 +170,7 @@ export function judgeSafety(own, leader) {
     {name: 'Archive', ...service(status => status.archive, '-archive', judgeArchive)},
     {name: 'Restorable', ...leader && leader.archive ? judgeRange(leader.archive, now) :
       own.archive ? neutral('Unknown', 'Run "lockstep restore --list"') : neutral('No archive', 'Needs -archive')},
-    {name: 'Webhook', ...service(webhookOf, '-cdc-config', judgeWebhook)},
+    {name: 'Webhook', ...service(webhookOf, '-cdc-config with a webhook', judgeWebhook)},
     {name: 'Free disk space', ...judgeDisks(own, leader)},
   ];
 }
