@@ -227,9 +227,10 @@ class RowReturn {
     const Versions& table = *link.child;
     TRY_ASSIGN(const std::uint64_t taken,
                files_.count(fmt::format(
-                   "SELECT count(*) FROM {} e WHERE {} AND NOT {} AND {}", table.earlier.path,
-                   had_picked_parent(*link.key), table.is_picked("e"),
-                   table.survives("NOT " + same_values(link.key->from, "c", "e")))));
+                   "SELECT count(*) FROM {} e WHERE {} AND NOT {} AND {} AND {}",
+                   table.earlier.path, had_picked_parent(*link.key), table.is_picked("e"),
+                   table.survives("NOT " + same_values(link.key->from, "c", "e")),
+                   met_the_mistake(table.earlier, same_values(link.key->from, "c", "e")))));
     if (taken == 0) return {};
     const std::string problem = fmt::format(
         "{} cannot get back {} that referred to returning rows, because rows with other references "
