@@ -3,46 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <span>
 #include <string_view>
 
-#include "base/hash.h"
+#include "sim/judges/archive/restore_oracle.h"
+#include "sim/machine/store/memory_store.h"
 #include "sim/world/archive.h"
 
 namespace lockstep::sim {
-namespace {
-
-class RestoredFile final : public env::File {
- public:
-  Result<std::size_t> read(std::uint64_t offset, std::span<char> into) override {
-    return offset > bytes_.size() ? 0 : bytes_.copy(into.data(), into.size(), offset);
-  }
-  Status write(std::uint64_t offset, std::string_view bytes) override {
-    if (offset > bytes_.size()) bytes_.resize(offset);
-    bytes_.replace(offset, bytes.size(), bytes);
-    return {};
-  }
-  Status sync() override { return {}; }
-  Status truncate(std::uint64_t size) override {
-    bytes_.resize(size);
-    return {};
-  }
-  Result<std::uint64_t> size() override { return bytes_.size(); }
-
-  // The database hash, counted from the file and not taken from the restore's own check.
-  [[nodiscard]] std::uint64_t hash(node::ArchivedState state) const {
-    state.page_sum = 0;
-    for (std::size_t at = 0; at < bytes_.size(); at += wire::kPageSize)
-      state.page_sum +=
-          hash64(std::string_view(bytes_).substr(at, wire::kPageSize), at / wire::kPageSize + 1);
-    return state.hash();
-  }
-
- private:
-  std::string bytes_;
-};
-
-}  // namespace
 
 Result<std::string> ArchiveOracle::get(const std::string& name) const {
   const auto found = store_.objects().find(kArchivePrefix + name);
@@ -131,7 +98,7 @@ bool ArchiveOracle::check_index(TimePoint now, const node::Node& node, LogIndex 
 
 bool ArchiveOracle::check_restore(TimePoint now, const node::ArchiveHistory& history,
                                   const node::RestorePoint& point) {
-  RestoredFile file;
+  MemoryFile file;
   const auto restored = node::restore_archive(
       history, point, [this](const std::string& name) { return get(name); }, file);
   if (!restored) {
@@ -143,7 +110,7 @@ bool ArchiveOracle::check_restore(TimePoint now, const node::ArchiveHistory& his
     violations_.report(now, "archive restores the wrong state",
                        fmt::format("a restore to index {} ended at {}", point.index->value,
                                    restored->index.value));
-  check_hash(now, history, restored->index, file.hash(restored->state));
+  check_hash(now, history, restored->index, hash_of_restored(file.bytes, restored->state));
   return true;
 }
 
@@ -158,9 +125,9 @@ void ArchiveOracle::check_damaged(TimePoint now, node::ArchiveHistory history, L
     if (bytes && name == damaged) (*bytes)[rng_.below(bytes->size())] ^= 1;
     return bytes;
   };
-  RestoredFile file;
+  MemoryFile file;
   if (const auto restored = node::restore_archive(history, {.index = index}, read, file))
-    check_hash(now, history, index, file.hash(restored->state));
+    check_hash(now, history, index, hash_of_restored(file.bytes, restored->state));
 }
 
 void ArchiveOracle::check_hash(TimePoint now, const node::ArchiveHistory& history, LogIndex index,

@@ -253,7 +253,7 @@ std::string usage(std::string_view program) {
       " import SOURCE DATA_DIR    create a data directory from an rqlite data directory or a "
       "SQLite file\n       " +
       std::string(program) +
-      " restore ...               search, verify or restore an archive or a backup\n       " +
+      " restore --archive FILE ... search, verify or restore an archive\n       " +
       std::string(program) + " certs DIR [NAME...]       create certificates for TLS\n\n";
   for (const Flag& each : kFlags) {
     std::string flag = "  -" + std::string(each.letter) + ", --" + std::string(each.name) + ' ' +

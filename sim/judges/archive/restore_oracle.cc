@@ -17,6 +17,13 @@ namespace {
 
 constexpr Rule kWrongRestore = "archive restores the wrong state";
 
+template <class Map>
+auto draw_element(Rng& rng, Map& map) {
+  return std::next(map.begin(), static_cast<std::ptrdiff_t>(rng.below(map.size())));
+}
+
+}  // namespace
+
 std::uint64_t hash_of_restored(const std::string& file, node::ArchivedState state) {
   state.page_sum = 0;
   for (std::size_t at = 0; at < file.size(); at += wire::kPageSize)
@@ -24,13 +31,6 @@ std::uint64_t hash_of_restored(const std::string& file, node::ArchivedState stat
         hash64(std::string_view(file).substr(at, wire::kPageSize), at / wire::kPageSize + 1);
   return state.hash();
 }
-
-template <class Map>
-auto draw_element(Rng& rng, Map& map) {
-  return std::next(map.begin(), static_cast<std::ptrdiff_t>(rng.below(map.size())));
-}
-
-}  // namespace
 
 void RestoreOracle::after_step(const Machine& machine, const std::vector<const Machine*>& all) {
   const node::Node& node = machine.node();

@@ -23,6 +23,9 @@ namespace lockstep::sim {
 
 class Machine;
 
+// The database hash, counted from the file and not taken from the restore's own check.
+std::uint64_t hash_of_restored(const std::string& file, node::ArchivedState state);
+
 class RestoreOracle {
  public:
   // The stored bytes by object name, without the prefix of the archive.

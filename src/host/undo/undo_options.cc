@@ -37,7 +37,7 @@ std::unexpected<Error> wrong_undo_usage(const std::string& what) {
   return fail(Errc::invalid, what + "; see lockstep restore --cluster NODE -h");
 }
 
-// Null for an argument that parse_restore_options() has to judge.
+// Null for an argument that parse_restore_options() has to check.
 const UndoFlag* undo_flag_of(std::string_view argument) {
   if (!argument.starts_with('-')) return nullptr;
   argument.remove_prefix(argument.starts_with("--") ? 2 : 1);
