@@ -64,7 +64,7 @@ class Rewind : public testing::Test {
   void insert(int value, std::string key = "") {
     const std::string text = std::to_string(value);
     rig.run({"INSERT INTO t VALUES(" + text + ")"},
-            {.stamp = ++now, .key = key.empty() ? text : std::move(key)});
+            {.stamp = ++now, .key = key.empty() ? text : key});
   }
   std::string values() { return rig.query({"SELECT v FROM t ORDER BY v"}).substr(4); }
 

@@ -144,8 +144,8 @@ std::string any_writes(Rng& rng, int first, int& next_id) {
         "INSERT INTO notes SELECT {1}, code, {2} FROM orders WHERE id = {0};",
         "INSERT INTO tasks SELECT {1}, id FROM orders WHERE id = {0};",
         "INSERT INTO replies SELECT {1}, id, NULL FROM orders WHERE id = {0};",
-        "INSERT INTO replies SELECT {1}, NULL, id FROM replies WHERE o = {0} OR up IN (SELECT id "
-        "FROM replies WHERE o = {0}) ORDER BY id DESC LIMIT 1;"};
+        ("INSERT INTO replies SELECT {1}, NULL, id FROM replies WHERE o = {0} OR up IN (SELECT id "
+         "FROM replies WHERE o = {0}) ORDER BY id DESC LIMIT 1;")};
     sql += fmt::format(fmt::runtime(kWrites[rng.below(std::size(kWrites))]), order, ++next_id,
                        any_value(rng));
   }
