@@ -61,7 +61,7 @@ class Rewind : public testing::Test {
     wire::stamp_cluster(request, kShop);
     EXPECT_EQ(rig.batch({request}).at(0), "");
   }
-  void insert(int value, std::string key = "") {
+  void insert(int value, const std::string& key = "") {
     const std::string text = std::to_string(value);
     rig.run({"INSERT INTO t VALUES(" + text + ")"},
             {.stamp = ++now, .key = key.empty() ? text : key});
