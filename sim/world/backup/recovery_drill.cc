@@ -68,8 +68,10 @@ bool RecoveryDrill::start_cluster() {
     pass(milliseconds(rng_.chance(2, 3) ? rng_.below(150) : rng_.below(2'000)));
     if (site_.violations.any()) return false;
     const std::size_t any = rng_.below(cluster_->size());
-    cluster_->crash(rng_.chance(1, 2) ? cluster_->leader().value_or(any) : any,
-                    {.power = rng_.chance(1, 2)}, milliseconds(rng_.below(500)));
+    const Duration downtime = milliseconds(rng_.below(500));
+    const bool loses_power = rng_.chance(1, 2);
+    const std::size_t victim = rng_.chance(1, 2) ? cluster_->leader().value_or(any) : any;
+    cluster_->crash(victim, {.power = loses_power}, downtime);
   }
   if (backup_ != Backup::unreachable) store.set_faulty(false);
   const bool is_ready = wait_([this] { return cluster_->is_ready(); }, kDrillBound);
