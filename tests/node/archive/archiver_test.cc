@@ -317,7 +317,17 @@ TEST_F(Archiving, the_setting_for_foreign_keys_is_known_at_each_index) {
   EXPECT_EQ(history.foreign_keys_at(after), true);
 }
 
+bool are_allocations_charged() {
+  TurnWatch::take_longest();
+  {
+    const TurnWatch turn(true);
+    ::operator delete(::operator new(1));
+  }
+  return TurnWatch::take_longest() > Duration{};
+}
+
 TEST_F(Archiving, many_objects_cause_no_long_task) {
+  if (!are_allocations_charged()) GTEST_SKIP() << "a sanitizer has its own operator new";
   policy_.retention = seconds(1000);
   start(3);
   run(kSmall);
@@ -326,6 +336,7 @@ TEST_F(Archiving, many_objects_cause_no_long_task) {
 }
 
 TEST_F(Archiving, a_listing_on_the_event_loop_is_found) {
+  if (!are_allocations_charged()) GTEST_SKIP() << "a sanitizer has its own operator new";
   const BugOn bug(Bug::archive_lists_on_loop);
   policy_.retention = seconds(1000);
   start(3);
