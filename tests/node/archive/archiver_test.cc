@@ -23,7 +23,10 @@ class Archiving : public WriteDrama {
     history_ = archive().history;
     world->run_for(seconds(6));
   }
-  void TearDown() override { EXPECT_EQ(violation(), ""); }
+  void TearDown() override {
+    if (IsSkipped()) return;
+    EXPECT_EQ(violation(), "");
+  }
 
   SimStore& store() { return *world->archive().store(); }
   std::size_t leader() { return world->leader().value(); }
