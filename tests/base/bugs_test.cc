@@ -26,7 +26,7 @@ TEST(Bugs, names_are_unique_and_come_back) {
 TEST(Bugs, every_enumerator_is_listed_in_order) {
   // This is the last enumerator: a bug added without a row makes the count differ.
   const auto bugs = all_bugs();
-  ASSERT_EQ(bugs.size(), static_cast<std::size_t>(Bug::rewind_keeps_keys));
+  ASSERT_EQ(bugs.size(), static_cast<std::size_t>(Bug::archive_never_pruned));
   for (std::size_t i = 0; i < bugs.size(); ++i) EXPECT_EQ(static_cast<std::size_t>(bugs[i]), i + 1);
 }
 
