@@ -197,6 +197,7 @@ Status Machine::start_node() {
                           .turns = p.turns.get(),
                           .sqlite = {"sim", 0, "", "", "", {}}};
   scarcity_.govern(api);
+  host_.configure_handler(*this, api);
   p.handler = std::make_unique<api::Handler>(*p.node, clock_, std::move(api));
   p.gate->at(queue_.now(), Wake::turn, [this] {
     Process& started = *process_;

@@ -61,6 +61,8 @@ class MachineHost {
                                                              env::Turns& /*turns*/) {
     return nullptr;
   }
+  // Completes the options of a handler that is about to be created, as flags do in the server.
+  virtual void configure_handler(Machine& /*machine*/, api::HandlerOptions& /*options*/) {}
 };
 
 struct DiskSpeed {
