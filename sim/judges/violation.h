@@ -143,6 +143,14 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     // sim/clients/loader.h, sim/run/seed/last_load.h
     "invalid restore acknowledged",
     "restore outcome contradicts response",
+    // sim/clients/admin/, sim/judges/admin/
+    "permission check is wrong",
+    "audit log is wrong",
+    "status page is wrong",
+    "response breaks the HTTP API",
+    "backup differs from the committed state",
+    "loaded database differs from its source",
+    "undo gives the wrong rows",
     // sim/workload/; it is checked only in runs with the user's own SQL.
     "SQL invariant violated",
 });

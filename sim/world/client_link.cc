@@ -33,7 +33,9 @@ Duration ClientLink::draw_request_delay() {
   return late ? draw_delay() * 3'000 : draw_delay();
 }
 
-void ClientLink::send(std::size_t machine, api::Request request, Duration timeout, Done done) {
+void ClientLink::send(std::size_t machine, api::Request request, Duration timeout, Done done,
+                      Witness witness) {
+  if (on_send) on_send(request);
   const std::uint64_t id = ++last_id_;
   trace_.add_bytes(request.target, machine, request.body);
   request.demand = std::make_shared<sql::Demand>();
@@ -51,13 +53,15 @@ void ClientLink::send(std::size_t machine, api::Request request, Duration timeou
                  {"target", request.target},
                  {"text", abbreviate(request.body, kTracedBodyBytes)}});
   if (lost) return trace_.count(Sign::lost_request);
-  queue_.after(delay, [this, id, machine, request = std::move(request)]() mutable {
-    arrive(id, machine, std::move(request));
+  queue_.after(delay, [this, id, machine, request = std::move(request),
+                       witness = std::move(witness)]() mutable {
+    arrive(id, machine, std::move(request), std::move(witness));
   });
 }
 
 // The client may have given up: a late request is served all the same.
-void ClientLink::arrive(std::uint64_t id, std::size_t number, api::Request request) {
+void ClientLink::arrive(std::uint64_t id, std::size_t number, api::Request request,
+                        Witness witness) {
   Machine& machine = *machines_[number];
   if (!machine.running()) {
     trace_.count(Sign::refused_request);
@@ -70,9 +74,11 @@ void ClientLink::arrive(std::uint64_t id, std::size_t number, api::Request reque
                                   .start = machine.starts(),
                                   .since = queue_.now(),
                                   .target = request.target});
-  const bool taken = machine.handle(std::move(request), [this, id](api::Response response) {
+  auto take_response = [this, id, witness = std::move(witness)](api::Response response) {
+    if (witness) witness(response);
     answered(id, std::move(response));
-  });
+  };
+  const bool taken = machine.handle(std::move(request), std::move(take_response));
   CHECK(taken);
 }
 

@@ -39,13 +39,16 @@ class ClientLink {
     unsigned late_per_10k = 0;  // requests that arrive when the client may have given up
   };
   using Done = std::move_only_function<void(Exchange)>;
+  // Sees a response in the step in which the node gives it, even if it is then lost or late.
+  using Witness = std::function<void(const api::Response&)>;
 
   // All of it outlives the link.
   ClientLink(EventQueue& queue, Trace& trace, Violations& violations,
              std::vector<std::unique_ptr<Machine>>& machines, Rng rng, Options options);
 
   // Calls `done` exactly once, in a later event.
-  void send(std::size_t machine, api::Request request, Duration timeout, Done done);
+  void send(std::size_t machine, api::Request request, Duration timeout, Done done,
+            Witness witness = nullptr);
   // No request or answer is lost or late from here on.
   void calm() { options_.loss_per_10k = options_.late_per_10k = 0; }
   void set_options(Options options) { options_ = options; }
@@ -54,6 +57,9 @@ class ClientLink {
 
   // A request that waits at a running, unpaused process for longer than `bound`: one line about it.
   [[nodiscard]] std::optional<std::string> overdue(Duration bound) const;
+
+  // May complete each request before it is sent.
+  std::function<void(api::Request&)> on_send;
 
  private:
   struct Call {
@@ -67,7 +73,7 @@ class ClientLink {
     std::string target;
     bool answered = false;
   };
-  void arrive(std::uint64_t id, std::size_t number, api::Request request);
+  void arrive(std::uint64_t id, std::size_t number, api::Request request, Witness witness);
   void answered(std::uint64_t id, api::Response response);
   void finish(std::uint64_t id, Exchange exchange);
   Duration draw_delay();

@@ -112,6 +112,12 @@ struct Swarm {
   } discovery;
   bool archives = false;  // See sim/world/archive.h.
   bool backups = false;   // See sim/world/backups.h.
+  // See sim/clients/admin/ and sim/world/admin/users.h.
+  struct Admin {
+    bool users = false;
+    bool requests = false;
+    bool imports = false;  // After the faults.
+  } admin;
   // See sim/world/changes.h.
   struct Changes {
     bool enabled = false;

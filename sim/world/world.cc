@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "sim/judges/committed_log.h"
 #include "sim/machine/util/excluded.h"
+#include "sim/world/admin/users.h"
 
 namespace lockstep::sim {
 namespace {
@@ -65,6 +66,8 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink events)
                                                   rng_.derive("reopen oracle"), swarm_.reopens);
   clients_ = std::make_unique<ClientLink>(queue_, trace_, violations_, machines_,
                                           rng_.derive("client link"), client_options());
+  if (swarm_.admin.users) users_ = std::make_shared<SimUsers>(machines_, rng_.derive("users"));
+  if (users_) clients_->on_send = &SimUsers::sign;
   network_.on_deliver(
       [this](std::size_t from, std::size_t to, std::string frame, std::uint64_t number) {
         if ((from < size()) != (to < size())) trace_.count(Sign::crossed_frame);
@@ -275,6 +278,7 @@ bool World::is_of_this_cluster(const Machine& machine) {
 void World::after_step(Machine& machine) {
   if (!swarm_.keeps_history) return;
   const std::size_t number = machine.number();
+  for (const auto& watch : step_watchers) watch(machine);
   standing_.after_step(queue_.now(), machine);
   read_oracle_->after_step(now(), number, machine.node().core());
   upgrades_.after_step(machine);

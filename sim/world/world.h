@@ -39,6 +39,7 @@
 namespace lockstep::sim {
 
 class SimChanges;
+class SimUsers;
 
 // How a machine belongs to the cluster.
 enum class Membership { none, learner, voter };
@@ -161,6 +162,8 @@ class World final : public MachineHost {
   [[nodiscard]] SimBackups& backups() { return backups_; }
   // Null unless the nodes capture changes (sim/world/changes.h).
   [[nodiscard]] SimChanges* changes();
+  // Null unless the nodes have -auth (sim/world/admin/users.h).
+  [[nodiscard]] SimUsers* users() { return users_.get(); }
   [[nodiscard]] Violations& violations() { return violations_; }
   [[nodiscard]] const RaftOracle& raft_oracle() const { return *raft_oracle_; }
   [[nodiscard]] const WireOracle& wire_oracle() const { return wire_oracle_; }
@@ -197,6 +200,10 @@ class World final : public MachineHost {
   std::function<void(std::size_t machine, node::NodeOptions& options)> on_start;
   // Called just before a machine opens again what an image or a repair has left on its disk.
   std::function<void(std::size_t machine)> on_reopen;
+  // Workloads add these. The first are called after each step of a node, and the second once the
+  // cluster has converged at the end of a run.
+  std::vector<std::function<void(const Machine& machine)>> step_watchers;
+  std::vector<std::function<void()>> final_checks;
 
   // MachineHost.
   void after_step(Machine& machine) override;
@@ -207,6 +214,7 @@ class World final : public MachineHost {
   void before_sync(Machine& machine, std::string_view file) override;
   std::shared_ptr<api::ChangeService> change_service(const env::Clock& clock,
                                                      env::Turns& turns) override;
+  void configure_handler(Machine& machine, api::HandlerOptions& options) override;
   void wal_written(Machine& machine) override {
     if (on_wal_write) on_wal_write(machine.number());
   }
@@ -283,6 +291,7 @@ class World final : public MachineHost {
   SimArchive archive_{*this};
   SimBackups backups_{*this};
   std::shared_ptr<SimChanges> changes_;
+  std::shared_ptr<SimUsers> users_;
   std::unique_ptr<ReadOracle> read_oracle_;
   std::unique_ptr<RaftOracle> raft_oracle_;
   std::unique_ptr<HashOracle> hash_oracle_;

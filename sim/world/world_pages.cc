@@ -3,13 +3,19 @@
 #include <utility>
 
 #include "sim/machine/turn_watch.h"
+#include "sim/world/admin/users.h"
 #include "sim/world/command_text.h"
 #include "sim/world/world.h"
 #include "wire/command.h"
 
 namespace lockstep::sim {
 
+void World::configure_handler(Machine& machine, api::HandlerOptions& options) {
+  if (users_) users_->configure(machine.number(), options);
+}
+
 node::NodeOptions World::observed(std::size_t number, node::NodeOptions options) {
+  if (users_) users_->configure(number, options);
   if (!swarm_.keeps_history) return options;
   options.streams.observer = [this, number](raft::Position at,
                                             const std::vector<std::string>& commands) {

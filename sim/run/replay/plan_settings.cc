@@ -83,6 +83,8 @@ class Settings {
     };
     flag("archive", s.archives);
     flag("backup", s.backups);
+    flag("users", s.admin.users);
+    flag("final_imports", s.admin.imports);
     flag("bootstrap_expect", s.expect);
     number("discovery", s.discovery.mode, 0, 2);
     number("discovery/discovery_expect", s.discovery.expect, 0, kPlanNodesMax);
