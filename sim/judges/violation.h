@@ -151,6 +151,10 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "backup differs from the committed state",
     "loaded database differs from its source",
     "undo gives the wrong rows",
+    // sim/run/ageing/; these are checked only with --age.
+    "data deleted before its retention ended",
+    "data kept beyond its retention",
+    "unbounded growth",
     // sim/workload/; it is checked only in runs with the user's own SQL.
     "SQL invariant violated",
 });

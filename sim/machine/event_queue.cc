@@ -38,7 +38,7 @@ void EventQueue::cancel(Id id) {
 
 bool EventQueue::step() {
   if (order_.empty()) return false;
-  now_ = order_.top().when;
+  now_ = next_time();
   ++events_run_;
   take(order_.top())();
   return true;

@@ -3,6 +3,7 @@
 // simulator waits.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <queue>
@@ -33,9 +34,13 @@ class EventQueue {
   // Runs the next event; false if there is none.
   bool step();
   // Time of the next event; kNever if there is none.
-  [[nodiscard]] TimePoint next_time() const { return order_.empty() ? kNever : order_.top().when; }
+  [[nodiscard]] TimePoint next_time() const {
+    return order_.empty() ? kNever : std::max(now_, order_.top().when);
+  }
   // Moves time forward to `when`. Precondition: no event is due before it.
   void advance(TimePoint when);
+  // Moves time forward past any events. Those run late, in their order.
+  void skip(Duration span) { now_ += span; }
   [[nodiscard]] std::uint64_t events_run() const { return events_run_; }
 
  private:

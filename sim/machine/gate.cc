@@ -8,7 +8,7 @@ namespace lockstep::sim {
 
 void Gate::pass(Wake wake, env::Task task) {
   if (!alive_) return;
-  if (paused_) {
+  if (paused_ || (holds_timers_ && wake == Wake::timer)) {
     held_.push_back({wake, std::move(task)});
     return;
   }
@@ -34,6 +34,12 @@ void Gate::kill() {
 
 void Gate::pause() {
   paused_ = true;
+}
+
+void Gate::hold_timers(bool held) {
+  holds_timers_ = held;
+  if (held) return;
+  for (Held& each : std::exchange(held_, {})) at(queue_.now(), each.wake, std::move(each.task));
 }
 
 bool Gate::resume(Rng& rng) {

@@ -30,6 +30,7 @@ struct SimOptions {
   unsigned jobs = 0;   // processes; 0: as many as there are processors
   unsigned scale = 1;
   unsigned hours = 0;     // of a marathon; 0: an ordinary run
+  unsigned days = 0;      // --age; 0: an ordinary run
   unsigned limit_s = 60;  // seconds of processor time that a seed may take
   Bug bug = Bug::none;
   // --shard: of the seeds given, this machine's; first_seed and last_seed are narrowed to them.

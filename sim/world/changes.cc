@@ -77,6 +77,7 @@ SimChanges* World::changes() {
 
 std::shared_ptr<api::ChangeService> World::change_service(const env::Clock& clock,
                                                           env::Turns& turns) {
+  if (on_change_service) return on_change_service(clock, turns);
   return changes() == nullptr ? nullptr : changes_->new_service(clock, turns);
 }
 

@@ -198,6 +198,9 @@ class World final : public MachineHost {
   std::function<void(std::size_t machine)> on_wal_write;
   // May change what a machine is started with.
   std::function<void(std::size_t machine, node::NodeOptions& options)> on_start;
+  // Replaces the change capture that the swarm describes.
+  std::function<std::shared_ptr<api::ChangeService>(const env::Clock&, env::Turns&)>
+      on_change_service;
   // Called just before a machine opens again what an image or a repair has left on its disk.
   std::function<void(std::size_t machine)> on_reopen;
   // Workloads add these. The first are called after each step of a node, and the second once the

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <string_view>
 
 namespace lockstep::sim {
@@ -12,7 +13,10 @@ namespace {
 constexpr auto kRareRefusal = static_cast<std::size_t>(Refusal::full_rename);
 // Two of five machines have to be damaged at once: seeds 160022001..160023000 have no such run.
 constexpr auto kRareSign = static_cast<std::size_t>(Sign::damaged_beside);
-constexpr std::size_t kUserRule = Rule("SQL invariant violated").number();
+// Only --workload and --age check these.
+constexpr auto kRulesOfOtherModes =
+    std::to_array<Rule>({"SQL invariant violated", "data deleted before its retention ended",
+                         "data kept beyond its retention", "unbounded growth"});
 constexpr std::uint64_t kSeedsForRare = 10'000;
 
 template <class Numbers>
@@ -81,7 +85,8 @@ std::vector<std::string> Coverage::missing(std::uint64_t seeds) const {
     if (refusals[i] == 0 && (i != kRareRefusal || seeds >= kSeedsForRare))
       names.push_back(kRefusalNames[i]);
   for (std::size_t i = 0; i < kRuleCount; ++i)
-    if (judged[i] == 0 && i != kUserRule) names.push_back("invariant: " + std::string(kRules[i]));
+    if (judged[i] == 0 && std::ranges::count(kRulesOfOtherModes, i, &Rule::number) == 0)
+      names.push_back("invariant: " + std::string(kRules[i]));
   return names;
 }
 
