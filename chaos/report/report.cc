@@ -85,7 +85,7 @@ void add_faults(const RunRecord& run, const std::vector<FaultSpan>& spans,
   for (const FaultSpan& span : spans) {
     const auto& [asked, installed, effective, healed] = span.evidence;
     sim::TraceFields fields{
-        {"lasts", span.end - span.begin}, {"fault", asked}, {"effect", effective}};
+        {"lasts", span.end - span.begin}, {"injection", asked}, {"effect", effective}};
     if (span.effective) fields.emplace_back("point", *span.effective - span.begin);
     const std::string node = span.where == "all" ? "" : span.where;
     content.events.push_back(sim::event_json(

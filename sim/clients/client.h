@@ -64,6 +64,8 @@ class Client {
 
   // Asks until `until`; then becomes idle.
   void start(TimePoint until);
+  // Replaces the time that start() was given.
+  void stop_at(TimePoint until) { until_ = until; }
   // In place of start(): carries out one operation, and becomes idle. Precondition: is_idle().
   void perform(Operation operation);
   [[nodiscard]] bool is_idle() const { return idle_; }

@@ -124,9 +124,9 @@ void SimNetwork::launch(std::size_t from, std::size_t to,
   });
 }
 
-void SimNetwork::set_cut(std::size_t from, std::size_t to, bool cut) {
+void SimNetwork::set_cut(std::size_t from, std::size_t to, bool cut, std::string_view fault) {
   link(from, to).cut = cut;
-  trace_.emit(cut ? EventKind::fault : EventKind::heal, "link_cut", from,
+  trace_.emit(cut ? EventKind::fault : EventKind::heal, fault, from,
               {{"to", trace_.node_name(to)}});
 }
 

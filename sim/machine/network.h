@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/rng.h"
@@ -54,13 +55,14 @@ class SimNetwork {
   void move_machine(std::size_t number, std::string address);
   // From now on each of the two is reached where the other one was.
   void trade_addresses(std::size_t one, std::size_t other);
-  void on_deliver(Deliver deliver) { deliver_ = std::move(deliver); }
+  // Returns the previous function, so that the new one can pass frames on to it.
+  Deliver on_deliver(Deliver deliver) { return std::exchange(deliver_, std::move(deliver)); }
   void watch(Watch watch) { watch_ = std::move(watch); }
 
   void send(std::size_t from, const std::string& address, std::string frame);
 
-  // Cuts or mends one direction.
-  void set_cut(std::size_t from, std::size_t to, bool cut);
+  // Cuts or mends one direction. `fault` is the type of the trace event.
+  void set_cut(std::size_t from, std::size_t to, bool cut, std::string_view fault = "link_cut");
   [[nodiscard]] bool is_cut(std::size_t from, std::size_t to) const;
   // Cuts both directions between the two sides (bit i: machine i is on the left).
   void split(std::uint64_t left);

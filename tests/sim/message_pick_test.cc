@@ -1,4 +1,4 @@
-#include "sim/run/scenario/message_pick.h"
+#include "sim/run/plan/message_pick.h"
 
 #include <gtest/gtest.h>
 

@@ -12,17 +12,26 @@ namespace lockstep::sim {
 namespace {
 
 // The faults that last until a `heal` event.
-constexpr auto kLastingFaults =
-    std::to_array<std::string_view>({"partition", "link_cut", "clog", "foreign_messages", "pause",
-                                     "stall", "slow_disk", "disk_full", "clock_drift"});
+constexpr auto kLastingFaults = std::to_array<std::string_view>(
+    {"partition", "link_cut", "block_inbound", "block_outbound", "clog", "hold_messages",
+     "foreign_messages", "pause", "stall", "slow_disk", "disk_full", "clock_drift"});
+
+bool lasts(const TraceEvent& fault) {
+  return std::ranges::count(kLastingFaults, fault.type) > 0 || fault.number("one_in");
+}
+
+bool cuts_one_link(const TraceEvent& fault) {
+  return fault.type == "link_cut" || fault.type.starts_with("block_");
+}
 
 bool is_network_fault(const TraceEvent& fault) {
-  return fault.node.empty() || fault.type == "link_cut" || fault.type == "clog";
+  return fault.node.empty() || cuts_one_link(fault) || fault.type == "clog";
 }
 
 std::string fault_label(const TraceEvent& fault) {
   if (fault.type == "partition") return "partition " + fault.text("sides");
   if (fault.type == "stall") return "stalled " + fault.text("worker") + " worker";
+  if (fault.number("one_in")) return fault.type + " one_in=" + fault.text("one_in");
   if (fault.text("to").empty()) return fault.type;
   return fmt::format("{} {}->{}", fault.type, fault.node, fault.text("to"));
 }
@@ -53,11 +62,10 @@ void ClusterState::add(const TraceEvent& event) {
 void ClusterState::add_fault(const TraceEvent& event) {
   const bool heals_links = event.kind == EventKind::heal && event.type == "partition";
   std::erase_if(faults_, [&](const TraceEvent& fault) {
-    return (heals_links && (fault.type == "partition" || fault.type == "link_cut")) ||
+    return (heals_links && (fault.type == "partition" || cuts_one_link(fault))) ||
            (fault.node == event.node && fault_label(fault) == fault_label(event));
   });
-  if (event.kind == EventKind::fault && std::ranges::count(kLastingFaults, event.type) > 0)
-    faults_.push_back(event);
+  if (event.kind == EventKind::fault && lasts(event)) faults_.push_back(event);
 }
 
 // With an empty `node`, the network faults.

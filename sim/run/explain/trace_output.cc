@@ -8,8 +8,29 @@
 #include <variant>
 
 #include "sim/check/history/printable.h"
+#include "sim/run/plan/fault_names.h"
 
 namespace lockstep::sim {
+namespace {
+
+// Programs that read a trace know some faults by their earlier names.
+void add_fault_names(const TraceEvent& event, boost::json::object& out) {
+  if (event.kind == EventKind::nemesis) {
+    const std::string name = event.text("name");
+    out["fault"] = name;
+    // A plan's steps have always had the present names.
+    if (const auto former = fault_names(name).seed; !former.empty() && !event.number("line"))
+      out["name"] = former;
+    return;
+  }
+  const bool is_fault = event.kind == EventKind::fault || event.kind == EventKind::heal;
+  if (!is_fault && event.kind != EventKind::admin) return;
+  const std::string_view former = fault_names(event.type).event;
+  if (is_fault || !former.empty()) out["fault"] = check::printable(event.type);
+  if (!former.empty()) out["type"] = former;
+}
+
+}  // namespace
 
 bool TraceFilter::passes(const TraceEvent& event) const {
   const bool of_kind =
@@ -38,6 +59,7 @@ std::string event_json(const TraceEvent& event) {
     };
     std::visit(add, field.value);
   }
+  add_fault_names(event, out);
   return boost::json::serialize(out);
 }
 

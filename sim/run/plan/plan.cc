@@ -1,5 +1,7 @@
 #include "sim/run/plan/plan.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <bit>
 #include <iterator>
@@ -7,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/run/plan/message_pick.h"
 
 namespace lockstep::sim {
 
@@ -27,6 +30,9 @@ const VerbInfo& verb_info(Verb verb) {
       {"calm", T::none, {}},
       {"heal", T::none, {}},
       {"reseed", T::none, {P::seed}},
+      {"await_leader", T::none, {}},
+      {"await_message", T::one, {P::message, P::nth}},
+      {"end", T::none, {P::what}},
       {"kill", T::one, {P::restart}},
       {"power_loss", T::one, {P::loses, P::restart}},
       {"crash_in_io", T::one, {P::operations, P::power, P::loses, P::restart}},
@@ -37,6 +43,9 @@ const VerbInfo& verb_info(Verb verb) {
       {"block_inbound", T::one, {P::length}},
       {"block_outbound", T::one, {P::length}},
       {"clog", T::one, {P::to, P::length}},
+      {"drop_messages", T::one, {P::one_in, P::length}},
+      {"duplicate_messages", T::one, {P::one_in, P::length}},
+      {"hold_messages", T::one, {P::length}},
       {"foreign_messages", T::none, {P::length}},
       {"change_address", T::one, {P::restart}},
       {"swap_address", T::one, {P::restart}},
@@ -119,6 +128,8 @@ const ParamInfo& param_info(Param param) {
        {"all", "suffix", "some_writes", "some_512B_sectors", "some_4KiB_sectors"}},
       {"ppm", T::number, -500'000, 500'000},
       {"by", T::duration, -kLong, kLong},
+      {"one_in", T::number, 1, 10'000},
+      {"what", T::choice, 0, 0, {"crashes", "partitions", "pauses", "messages"}},
       {"for", T::duration, 0, kLong},
       {"restart", T::duration, 0, kLong},
       {"on",
@@ -126,13 +137,73 @@ const ParamInfo& param_info(Param param) {
        0,
        0,
        {"elected", "admitted", "vote", "ack", "read_round", "snapshot_request", "log_write",
-        "wal_write", "vote_sync", "database_sync", "file_sync", "reopen"}},
+        "wal_write", "vote_sync", "database_sync", "file_sync", "reopen", "log_sync"}},
+      {"message", T::choice, 0, 0, message_types()},
       {"of", T::node},
       {"nth", T::number, 1, kMany},
       {"after", T::duration, 0, kLong},
+      {"wait", T::flag},
   };
   static_assert(std::size(kInfos) == kParams);
   return kInfos[static_cast<std::size_t>(param)];
+}
+
+std::optional<FaultGroup> fault_group(Verb verb) {
+  if (verb == Verb::pause) return FaultGroup::pauses;
+  if (is_message_fault(verb)) return FaultGroup::messages;
+  if (verb >= Verb::partition && verb <= Verb::clog) return FaultGroup::partitions;
+  if (std::ranges::count(verb_info(verb).params, Param::restart) > 0) return FaultGroup::crashes;
+  return std::nullopt;
+}
+
+namespace {
+
+Status check_trigger(const PlanStep& step) {
+  const Trigger trigger = step.trigger();
+  for (const Param param : {Param::of, Param::nth, Param::after, Param::wait})
+    if (trigger == Trigger::none && step.get(param) != 0)
+      return fail(Errc::invalid,
+                  fmt::format("{} requires on=EVENT or message=TYPE", param_info(param).name));
+  if (trigger == Trigger::message && step.get(Param::on) != 0)
+    return fail(Errc::invalid, "use only one of on=EVENT and message=TYPE");
+  if (trigger == Trigger::none || trigger == Trigger::elected || step.node(Param::of)) return {};
+  if (step.nodes == 0 && step.role == NodeRole::none)
+    return fail(Errc::invalid, "add of=NODE to say whose event the step waits for");
+  return {};
+}
+
+Status check_message_step(const PlanStep& step) {
+  const std::string_view verb = verb_info(step.verb).name;
+  const bool picks = step.trigger() == Trigger::message;
+  if (step.verb == Verb::await_message || step.verb == Verb::hold_messages) {
+    if (!picks) return fail(Errc::invalid, fmt::format("{} requires message=TYPE", verb));
+  } else if (picks == (step.get(Param::one_in) != 0)) {
+    return fail(Errc::invalid, fmt::format("{} requires either message=TYPE or one_in=N", verb));
+  }
+  if (picks && (step.get(Param::of) != 0 || step.get(Param::after) != 0))
+    return fail(Errc::invalid,
+                fmt::format("{} acts on the message itself; remove `of` and `after`", verb));
+  return {};
+}
+
+}  // namespace
+
+Status check_step(const PlanStep& step) {
+  if (is_message_fault(step.verb) || step.verb == Verb::await_message)
+    TRY(check_message_step(step));
+  TRY(check_trigger(step));
+  if (step.verb == Verb::end && step.get(Param::what) == 0)
+    return fail(Errc::invalid, "end requires what=crashes, partitions, pauses or messages");
+  if (step.verb == Verb::clog && !step.node(Param::to))
+    return fail(Errc::invalid, "clog requires to=NODE");
+  if (step.verb == Verb::clock_jump && step.get(Param::by) < 0)
+    return fail(Errc::invalid, "the monotonic clock cannot jump back; use wall_clock_jump");
+  return {};
+}
+
+std::string_view PlanStep::message_type() const {
+  if (get(Param::message) == 0) return {};
+  return param_info(Param::message).choices.at(choice(Param::message));
 }
 
 std::size_t PlanStep::node() const {

@@ -26,6 +26,10 @@ namespace lockstep::sim {
 
 inline constexpr std::size_t kPlanNodesMax = 9;  // Including the learner.
 inline constexpr Duration kPlanTimeMax = seconds(1'000'000);
+// Written as "forever". A fault of this length lasts until an `end` step or `heal`.
+inline constexpr Duration kForever = kPlanTimeMax;
+// A step that holds up the plan waits this long for its leader or event.
+inline constexpr Duration kStepWaitMax = seconds(5);
 
 // What a step does. plan.cc has the name, the nodes and the parameters of each.
 enum class Verb : std::uint8_t {
@@ -34,6 +38,11 @@ enum class Verb : std::uint8_t {
   calm,    // All faults are healed until every node has applied a new write.
   heal,    // All faults are healed for good, and the final checks begin.
   reseed,  // Delays and losses are drawn anew, and steps that still wait for an event are dropped.
+  // These two hold up the later steps: until a node other than the former leader leads, and until a
+  // node sends a message.
+  await_leader,
+  await_message,
+  end,  // Ends all faults of one FaultGroup.
   // Faults.
   kill,
   power_loss,
@@ -45,6 +54,9 @@ enum class Verb : std::uint8_t {
   block_inbound,
   block_outbound,
   clog,
+  drop_messages,
+  duplicate_messages,
+  hold_messages,
   foreign_messages,
   change_address,
   swap_address,
@@ -93,6 +105,9 @@ enum class Verb : std::uint8_t {
 constexpr bool is_fault(Verb verb) {
   return verb >= Verb::kill && verb < Verb::workload;
 }
+constexpr bool is_message_fault(Verb verb) {
+  return verb >= Verb::drop_messages && verb <= Verb::hold_messages;
+}
 constexpr bool is_operation(Verb verb) {
   return verb >= Verb::write;
 }
@@ -131,12 +146,16 @@ enum class Param : std::uint8_t {
   loses,
   ppm,
   by,
+  one_in,
+  what,    // A FaultGroup.
   length,  // Written as "for".
   restart,
-  on,  // A Trigger. The step waits for that event, from its time on.
+  on,       // A Trigger. The step waits for that event, from its time on.
+  message,  // In place of `on`: the step waits for a message of this type.
   of,
   nth,
   after,
+  wait,  // Later steps move by the time that this one waits for its event.
   count_
 };
 inline constexpr std::size_t kParams = static_cast<std::size_t>(Param::count_);
@@ -156,8 +175,19 @@ enum class Trigger : std::uint8_t {
   database_sync,
   file_sync,
   reopen,
+  log_sync,
+  message,  // Param::on never has this value; see Param::message.
   count_
 };
+
+enum class FaultGroup : std::uint8_t { crashes, partitions, pauses, messages };
+// The group of the `end` step that ends this fault, if there is one.
+std::optional<FaultGroup> fault_group(Verb verb);
+
+// A step may name a role in place of a node. NodeNames (node_names.h) says which node has it.
+enum class NodeRole : std::uint8_t { none, leader, former_leader, follower, other_follower, all };
+inline constexpr auto kNodeRoleNames = std::to_array<std::string_view>(
+    {"", "leader", "former_leader", "follower", "other_follower", "all"});
 
 struct NodeDelay {
   std::size_t node = 0;
@@ -169,7 +199,8 @@ struct NodeDelay {
 struct PlanStep {
   Duration at{};  // Since the nodes were first started.
   Verb verb = Verb::heal;
-  std::uint64_t nodes = 0;  // One bit for each node that the step names.
+  std::uint64_t nodes = 0;         // One bit for each node that the step names.
+  NodeRole role = NodeRole::none;  // In place of `nodes`.
   // The node that led when the step was recorded. If another one leads in a replay, the two
   // exchange their names for this and later steps.
   std::optional<std::size_t> leader = {};
@@ -187,7 +218,20 @@ struct PlanStep {
   [[nodiscard]] std::optional<std::size_t> node(Param param) const;
   // The position of the value in ParamInfo::choices, or `otherwise`.
   [[nodiscard]] std::size_t choice(Param param, std::size_t otherwise = 0) const;
-  [[nodiscard]] Trigger trigger() const { return static_cast<Trigger>(get(Param::on)); }
+  [[nodiscard]] Trigger trigger() const {
+    return get(Param::message) != 0 ? Trigger::message : static_cast<Trigger>(get(Param::on));
+  }
+  // The value of Param::message, or an empty string.
+  [[nodiscard]] std::string_view message_type() const;
+  // Whether later steps wait for this step's event.
+  [[nodiscard]] bool awaits_event() const {
+    return verb == Verb::await_message || get(Param::wait) != 0;
+  }
+  // Whether later steps wait for this one at all. If what it waits for does not come within
+  // kStepWaitMax, the plan continues at `heal`.
+  [[nodiscard]] bool holds_up_plan() const {
+    return verb == Verb::await_leader || role != NodeRole::none || awaits_event();
+  }
 
   PlanStep& set(Param param, std::int64_t value);
   PlanStep& set(Param param, Duration value) { return set(param, value.count()); }
@@ -220,10 +264,16 @@ struct Plan {
   std::optional<std::uint64_t> base_seed = {};
   std::vector<PlanSetting> settings = {};
   std::vector<PlanStep> steps = {};  // In the order of their times. Exactly one is `heal`.
+  // Clients choose their own requests from `ready` until `heal`, and only the invariants that
+  // clients can observe are checked, as on real nodes. See scenario.h.
+  bool is_scenario = false;
+  // What PlanStep::line counts: "step" for a plan that was read from JSON.
+  std::string_view line_unit = "line";
 
   // What the run did when the plan was written. None of it affects a replay.
-  std::string bug = {};       // The injected bug that was enabled.
-  std::string violates = {};  // The invariant.
+  std::string bug = {};                   // The injected bug that was enabled.
+  std::string violates = {};              // The invariant.
+  std::vector<std::string> omitted = {};  // The parts of the run that a scenario cannot express.
   std::uint64_t workload_requests = 0;
   std::optional<std::uint64_t> hash = {};
   std::vector<std::uint16_t> checkpoints = {};  // Part of the trace hash at each step's time.
@@ -239,7 +289,7 @@ enum class Targets : std::uint8_t { none, one, set, name };
 struct VerbInfo {
   std::string_view name;
   Targets targets;
-  std::vector<Param> params;     // Every fault also takes `on`, `of`, `nth` and `after`.
+  std::vector<Param> params;     // Every fault also takes the parameters from `on` to `wait`.
   std::string_view delays = {};  // The parameter that holds PlanStep::delays, if any.
 };
 const VerbInfo& verb_info(Verb verb);
@@ -253,6 +303,9 @@ struct ParamInfo {
   std::vector<std::string_view> choices = {};
 };
 const ParamInfo& param_info(Param param);
+
+// Errc::invalid: the parameters of the step contradict each other, or one is missing.
+Status check_step(const PlanStep& step);
 
 // Errc::invalid: "line N: " and what is wrong there. Operations without `op` get unused numbers,
 // and a plan without `heal` gets one a second after its last step. The names and ranges of the

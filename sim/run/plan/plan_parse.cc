@@ -11,6 +11,7 @@
 
 #include "api/text/user_text.h"
 #include "sim/check/history/printable.h"
+#include "sim/run/plan/fault_names.h"
 #include "sim/run/plan/plan.h"
 
 namespace lockstep::sim {
@@ -18,7 +19,8 @@ namespace {
 
 using Words = std::span<const std::string_view>;
 constexpr std::size_t kQuotedBytesMax = 60;
-constexpr std::array kTriggerParams = {Param::on, Param::of, Param::nth, Param::after};
+constexpr std::array kTriggerParams = {Param::on,  Param::message, Param::of,
+                                       Param::nth, Param::after,   Param::wait};
 
 std::unexpected<Error> expected(std::string_view what, std::string_view got) {
   return fail(Errc::invalid, fmt::format("expected {}, got '{}'", what,
@@ -98,6 +100,10 @@ class PlanParser {
     if (!keywords_.insert(std::string(first)).second)
       return fail(Errc::invalid, fmt::format("the plan has a '{}' line already", first));
     if (first == "nodes") return read_cluster(rest, value);
+    if (first == "scenario") {
+      plan_.is_scenario = true;
+      return value.empty() ? Status() : expected("nothing after 'scenario'", value);
+    }
     if (first == "bug" || first == "violates") {
       (first == "bug" ? plan_.bug : plan_.violates) = value;
       return {};
@@ -117,8 +123,8 @@ class PlanParser {
       plan_.workload_requests = number.value_or(0);
     else
       return expected(
-          "a time in seconds, or nodes, noise, set, leader, base-seed, bug, violates, checkpoints, "
-          "workload-requests or hash",
+          "a time in seconds, or nodes, noise, set, leader, base-seed, scenario, bug, violates, "
+          "checkpoints, workload-requests or hash",
           keyword);
     return number ? Status() : expected(fmt::format("a number after '{}'", keyword), value);
   }
@@ -176,7 +182,7 @@ class PlanParser {
     std::vector<std::string_view> names;
     for (std::size_t i = 0; i < static_cast<std::size_t>(Verb::count_); ++i) {
       names.push_back(verb_info(static_cast<Verb>(i)).name);
-      if (names.back() == name) return static_cast<Verb>(i);
+      if (names.back() == current_fault_name(name)) return static_cast<Verb>(i);
     }
     return fail(Errc::invalid, fmt::format("no step is named '{}'; expected one of {}",
                                            check::printable(name.substr(0, kQuotedBytesMax)),
@@ -217,6 +223,11 @@ class PlanParser {
       return word.empty() || word.contains('=') ? expected("the workload's name", word) : Status();
     }
     if (targets == Targets::set && word == "none") return {};
+    const auto role = std::ranges::find(kNodeRoleNames, word);
+    if (!word.empty() && role != kNodeRoleNames.end() && !is_operation(step.verb)) {
+      step.role = static_cast<NodeRole>(role - kNodeRoleNames.begin());
+      return {};
+    }
     auto names = split_at(word, ",");
     if (targets == Targets::one || names.empty()) names = {word};
     for (const std::string_view name : names) {
@@ -268,7 +279,7 @@ class PlanParser {
       return expected(fmt::format("a non-negative integer for {}", info.name), text);
     }
     if (info.type == ParamType::duration) {
-      const auto span = duration_of(text);
+      const auto span = text == "forever" ? kForever : duration_of(text);
       if (span && span->count() >= info.min) return span->count();
       return expected(fmt::format("a duration such as 250ms or 1.5s for {}", info.name), text);
     }
@@ -290,20 +301,6 @@ class PlanParser {
     return {};
   }
 
-  static Status check_step(const PlanStep& step) {
-    const bool waits = step.trigger() != Trigger::none;
-    for (const Param param : kTriggerParams)
-      if (!waits && step.get(param) != 0)
-        return fail(Errc::invalid, fmt::format("{} requires on=EVENT", param_info(param).name));
-    if (waits && step.trigger() != Trigger::elected && step.nodes == 0 && !step.node(Param::of))
-      return fail(Errc::invalid, "add of=NODE to say whose event the step waits for");
-    if (step.verb == Verb::clog && !step.node(Param::to))
-      return fail(Errc::invalid, "clog requires to=NODE");
-    if (step.verb == Verb::clock_jump && step.get(Param::by) < 0)
-      return fail(Errc::invalid, "the monotonic clock cannot jump back; use wall_clock_jump");
-    return {};
-  }
-
   Status check_place(const PlanStep& step) {
     std::string unique;
     if (step.verb == Verb::ready || step.verb == Verb::heal || step.verb == Verb::workload)
@@ -315,7 +312,9 @@ class PlanParser {
     const bool needs_tables = step.verb >= Verb::workload || step.verb == Verb::calm;
     if (needs_tables && !lines_.contains("ready"))
       return fail(Errc::invalid, "this step needs the tables; put a line such as '0 ready' first");
-    if (!may_follow_heal(step.verb) && lines_.contains("heal"))
+    if (step.holds_up_plan() && !lines_.contains("ready"))
+      return fail(Errc::invalid, "a step that waits or names a role must come after 'ready'");
+    if ((!may_follow_heal(step.verb) || step.holds_up_plan()) && lines_.contains("heal"))
       return fail(Errc::invalid, fmt::format("{} must come before 'heal', which is on line {}",
                                              verb_info(step.verb).name, lines_["heal"]));
     return {};

@@ -35,6 +35,7 @@ std::string param_text(const PlanStep& step, Param param) {
     case ParamType::bits:
       return fmt::format("{}={}", info.name, static_cast<std::uint64_t>(step.get(param)));
     case ParamType::duration:
+      if (step.duration(param) == kForever) return fmt::format("{}=forever", info.name);
       return fmt::format("{}={}", info.name, plan_duration_text(step.duration(param)));
     case ParamType::node:
       return fmt::format("{}={}", info.name, plan_node_name(*step.node(param)));
@@ -78,6 +79,8 @@ std::string step_text(const PlanStep& step) {
   std::vector<std::string> nodes;
   for (std::size_t i = 0; i < kPlanNodesMax; ++i)
     if ((step.nodes >> i & 1) != 0) nodes.push_back(plan_node_name(i));
+  if (step.role != NodeRole::none)
+    nodes = {std::string(kNodeRoleNames.at(static_cast<std::size_t>(step.role)))};
   if (verb.targets == Targets::name) text += " " + step.name;
   if (verb.targets == Targets::set && nodes.empty()) text += " none";
   if (!nodes.empty()) text += fmt::format(" {}", fmt::join(nodes, ","));
@@ -92,6 +95,7 @@ std::string step_text(const PlanStep& step) {
 
 std::string plan_text(const Plan& plan) {
   std::string text = "lockstep-plan 1\n";
+  if (plan.is_scenario) text += "scenario\n";
   if (!plan.bug.empty()) text += fmt::format("bug {}\n", plan.bug);
   if (!plan.violates.empty()) text += fmt::format("violates {}\n", plan.violates);
   text += fmt::format("nodes {}{}\n", plan.nodes, plan.learner ? " learner" : "");

@@ -18,10 +18,24 @@ void FaultInjector::inject(const PlanStep& step, const Cause& cause) {
   CHECK(is_fault(step.verb));
   if (recorder_ != nullptr) recorder_->add(step, cause);
   if (step.verb < Verb::partition) return inject_in_process(step, cause);
+  if (is_message_fault(step.verb)) return messages_.inject(step);
   if (step.verb < Verb::slow_disk) return inject_in_network(step);
   if (step.verb < Verb::clock_jump) return inject_in_disk(step);
   if (step.verb < Verb::snapshot) return inject_in_clock(step);
   operate(step);
+}
+
+void FaultInjector::end(const PlanStep& step) {
+  if (recorder_ != nullptr) recorder_->add(step);
+  const auto group = static_cast<FaultGroup>(step.choice(Param::what));
+  if (group == FaultGroup::messages) return messages_.end_all();
+  if (group == FaultGroup::partitions) return world_.network().heal(false);
+  for (std::size_t i = 0; i < world_.size(); ++i) {
+    if (group == FaultGroup::crashes)
+      world_.start_machine(i);
+    else
+      world_.machine(i).resume();
+  }
 }
 
 std::optional<std::size_t> FaultInjector::damageable(std::size_t machine) {
@@ -98,7 +112,9 @@ void FaultInjector::inject_in_network(const PlanStep& step) {
   const std::size_t machine = step.node();
   const bool inbound = step.verb == Verb::block_inbound;
   for (std::size_t i = 0; i < world_.size(); ++i)
-    if (i != machine) world_.network().set_cut(inbound ? i : machine, inbound ? machine : i, true);
+    if (i != machine)
+      world_.network().set_cut(inbound ? i : machine, inbound ? machine : i, true,
+                               verb_info(step.verb).name);
   heal_links_after(length);
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "sim/run/plan/plan.h"
+#include "sim/run/replay/message_faults.h"
 #include "sim/run/replay/recorder.h"
 #include "sim/world/world.h"
 
@@ -21,6 +22,9 @@ class FaultInjector {
 
   // Injects the fault now, and schedules its end. The step's time and trigger are not looked at.
   void inject(const PlanStep& step, const Cause& cause = {});
+  // Carries out an `end` step.
+  void end(const PlanStep& step);
+  MessageFaults& messages() { return messages_; }
   // The machine that gets the damage that is meant for `machine`, so that a majority stays intact.
   std::optional<std::size_t> damageable(std::size_t machine);
   // Why inject() would do nothing now, if the node or the leader that the step needs is missing.
@@ -36,6 +40,7 @@ class FaultInjector {
 
   World& world_;
   PlanRecorder* recorder_;
+  MessageFaults messages_{world_};
   std::uint64_t cuts_ = 0;
   std::vector<std::size_t> damaged_;
 };

@@ -71,8 +71,10 @@ void PlanRecorder::add(PlanStep step, const Cause& cause) {
   step.leader = cause.trigger == Trigger::none ? working_leader(*world_) : cause.leader;
   if (step.verb < Verb::kill) step.leader.reset();
   if (step.verb == Verb::ready) settled_ = now;
-  step.set(Param::on, static_cast<std::int64_t>(cause.trigger));
-  for (const Param param : {Param::of, Param::nth, Param::after}) step.set(param, 0);
+  step.role = NodeRole::none;
+  if (cause.trigger != Trigger::message)
+    step.set(Param::on, static_cast<std::int64_t>(cause.trigger)).set(Param::message, 0);
+  for (const Param param : {Param::of, Param::nth, Param::after, Param::wait}) step.set(param, 0);
   if (cause.trigger != Trigger::none) {
     const bool is_own = step.nodes == std::uint64_t{1} << cause.node;
     if (!is_own && cause.trigger != Trigger::elected) step.set_index(Param::of, cause.node);

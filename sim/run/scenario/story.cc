@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "sim/check/history/history_text.h"
-#include "sim/run/scenario/message_pick.h"
+#include "sim/run/plan/message_pick.h"
 
 namespace lockstep::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "sim/run/scenario/message_pick.h"
+#include "sim/run/plan/message_pick.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {

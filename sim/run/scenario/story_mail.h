@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "sim/run/scenario/message_pick.h"
+#include "sim/run/plan/message_pick.h"
 #include "sim/run/scenario/story.h"
 
 namespace lockstep::sim {

@@ -4,18 +4,18 @@
 
 #include <algorithm>
 #include <chrono>
-#include <list>
 #include <memory>
-#include <numeric>
 #include <set>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "sim/machine/util/excluded.h"
+#include "sim/run/plan/node_names.h"
 #include "sim/run/replay/fault_injector.h"
 #include "sim/run/replay/operations.h"
 #include "sim/run/replay/plan_settings.h"
+#include "sim/run/replay/triggers.h"
 #include "sim/run/replay/workloads.h"
 #include "sim/run/seed/calm.h"
 #include "sim/run/seed/final_record.h"
@@ -28,20 +28,20 @@ constexpr Duration kRollbackPoll = milliseconds(5);
 constexpr Duration kWorkloadOverrun = seconds(1);
 constexpr const char* kTooLate = "dropped, because it could not begin before `calm` or `heal`";
 constexpr Duration kLastRequestsBound = seconds(11);
+constexpr Duration kScenarioOverrun = milliseconds(700);  // Of its clients, after `heal`.
 
-// The machine for each node name of the plan.
-using NodeNames = std::vector<std::size_t>;
-
-// These faults only set a switch, so they can begin in the middle of a node's step.
-bool acts_within_event(Verb verb) {
-  return verb == Verb::pause || verb == Verb::stall || verb == Verb::slow_disk ||
-         verb == Verb::crash_in_io || verb == Verb::disk_full || verb == Verb::fail_syncs ||
-         verb == Verb::fail_writes;
+std::string place_of(const Plan& plan, const PlanStep& step) {
+  return fmt::format("{} {} ({} at {} s)", plan.line_unit, step.line, verb_info(step.verb).name,
+                     plan_time_text(step.at));
 }
 
-std::string place_of(const PlanStep& step) {
-  return fmt::format("line {} ({} at {} s)", step.line, verb_info(step.verb).name,
-                     plan_time_text(step.at));
+// About the load that lockstep-chaos puts on real nodes.
+void add_scenario_clients(Swarm& swarm) {
+  swarm.clients = 6;
+  swarm.keys = std::max<std::size_t>(swarm.keys, 5);
+  swarm.think_max = milliseconds(20);
+  swarm.acts[static_cast<std::size_t>(Act::transaction)] = 8;
+  swarm.asks_for_grounds = false;
 }
 
 class Player {
@@ -52,12 +52,13 @@ class Player {
         recorder_(recorder),
         injector_(world, recorder),
         workloads_(world),
-        names_(world.size()) {
-    std::iota(names_.begin(), names_.end(), 0);
-  }
+        names_(plan.nodes),
+        triggers_(
+            world, names_, injector_.messages(),
+            [this](const PlanStep& step, const Cause& cause) { inject(step, cause); },
+            [this](const PlanStep& step) { warn(step, kTooLate); }) {}
 
   void play(std::optional<Duration> give_up, SeedReport& report) {
-    watch_events();
     const PlanStep* const ready = plan_.find(Verb::ready);
     const std::size_t early = ready ? index_of(*ready) : plan_.steps.size();
     schedule(0, early);
@@ -86,15 +87,10 @@ class Player {
   }
 
   [[nodiscard]] Record record() const { return final_record(world_, record_, clients_); }
+  // Empty, or the step whose leader or event did not come.
+  [[nodiscard]] const std::string& missed() const { return missed_; }
 
  private:
-  // A step that waits for its event.
-  struct Armed {
-    const PlanStep* step;
-    TimePoint since;
-    std::int64_t seen = 0;
-  };
-
   [[nodiscard]] std::size_t index_of(const PlanStep& step) const {
     return static_cast<std::size_t>(&step - plan_.steps.data());
   }
@@ -107,11 +103,12 @@ class Player {
   }
 
   void warn(const PlanStep& step, std::string_view text) {
-    warnings_[step.line] = fmt::format("{}: {}", place_of(step), text);
+    warnings_[step.line] = fmt::format("{}: {}", place_of(plan_, step), text);
   }
 
+  // Stops at a step that holds up the plan, because the times of the later ones are not known yet.
   void schedule(std::size_t first, std::size_t end) {
-    for (std::size_t i = first; i < end; ++i) {
+    for (std::size_t i = first; i < end && !plan_.steps[i].holds_up_plan(); ++i) {
       const PlanStep& step = plan_.steps[i];
       if (step.verb == Verb::calm || step.verb == Verb::heal) continue;
       if (is_operation(step.verb)) ++operations_due_;
@@ -125,14 +122,52 @@ class Player {
     checkpoint(ready);
     schedule(index_of(ready) + 1, plan_.steps.size());
     count_requests(true);
+    for (std::size_t i = 0; plan_.is_scenario && i < world_.swarm().clients; ++i) {
+      clients_.push_back(std::make_unique<Client>(world_, record_, i));
+      clients_.back()->start(TimePoint::max());
+    }
     for (const PlanStep& step : plan_.steps) {
+      if (step.holds_up_plan() && !(reach(step) && wait_for(step))) return;
       if (step.verb != Verb::calm || !reach(step)) continue;
       if (recorder_ != nullptr) recorder_->add(step);
       count_requests(false);
       allows_faults_ = false;
+      injector_.messages().end_all();
       allows_faults_ = run_calm_period(world_);
       count_requests(true);
     }
+  }
+
+  // Carries out a step that holds up the plan, and schedules those after it. False: what it waited
+  // for did not come, and the plan continues at `heal`.
+  bool wait_for(const PlanStep& step) {
+    const bool happened = await(step);
+    if (world_.violations().any()) return false;
+    const PlanStep& next = happened ? step : *plan_.find(Verb::heal);
+    shift_ = world_.now().time_since_epoch() - next.at;
+    schedule(index_of(next) + 1, plan_.steps.size());
+    if (happened) return true;
+    warn(step, fmt::format("dropped with all steps up to `heal`, because {}", missed_));
+    missed_ = fmt::format("{} {} was not triggered: {}", plan_.line_unit, step.line, missed_);
+    return false;
+  }
+
+  bool await(const PlanStep& step) {
+    const auto comes = [this](const auto& condition, std::string otherwise) {
+      const bool came = world_.run_until(condition, kStepWaitMax);
+      if (!came && !world_.violations().any()) missed_ = std::move(otherwise);
+      return came;
+    };
+    if (step.verb == Verb::await_leader)
+      return comes([this] { return names_.is_new_leader(world_.leader()); }, kNoNewLeader);
+    const auto has_node = [&] { return !names_.holders(step.role, world_.leader()).empty(); };
+    if (step.role != NodeRole::none && !comes(has_node, missing_role_text(step))) return false;
+    begin(step);
+    if (!step.awaits_event()) return true;
+    if (!comes([this] { return !triggers_.holds_up_plan(); }, missing_event_text(step)))
+      return false;
+    if (step.verb == Verb::await_message) warnings_.erase(step.line);
+    return true;
   }
 
   // Runs until the time of a marker. False: an invariant was violated before.
@@ -147,7 +182,10 @@ class Player {
     if (recorder_ != nullptr) recorder_->add({.verb = Verb::heal});
     count_requests(false);
     allows_faults_ = false;
-    armed_.clear();
+    triggers_.disarm();
+    injector_.messages().end_all();
+    if (plan_.is_scenario)
+      for (const auto& client : clients_) client->stop_at(world_.now() + kScenarioOverrun);
     world_.heal();
     if (give_up) world_.queue().after(*give_up, [this] { world_.violations().give_up(); });
   }
@@ -159,30 +197,24 @@ class Player {
     if (recorder_ != nullptr) recorder_->count_requests(counts);
   }
 
-  // The names under which `machine` is the plan's `leader`. A learner keeps its name.
-  [[nodiscard]] NodeNames names_with(std::optional<std::size_t> leader,
-                                     std::optional<std::size_t> machine) const {
-    NodeNames names = names_;
-    if (leader && machine && std::max(*leader, *machine) < plan_.nodes)
-      std::swap(names[*leader], *std::ranges::find(names, *machine));
-    return names;
-  }
-  [[nodiscard]] PlanStep on_machines(PlanStep step) const {
-    step.map_nodes([this](std::size_t name) { return names_[name]; });
-    return step;
-  }
-
   void begin(const PlanStep& step) {
     checkpoint(step);
     if (step.verb == Verb::reseed) return reseed(step);
+    if (step.verb == Verb::end) return injector_.end(step);
     if (step.trigger() != Trigger::none) {
       // inject() withdraws the warning.
       warn(step, "dropped while it waited for its event");
-      return armed_.push_back({&step, world_.now()});
+      for (PlanStep& each : names_.resolve_role(step, world_.leader()))
+        triggers_.arm(std::move(each));
+      return;
     }
-    names_ = names_with(step.leader, working_leader(world_));
-    if (is_operation(step.verb)) return invoke(operation_of(on_machines(step)));
-    if (is_fault(step.verb)) return inject(on_machines(step), {});
+    names_.follow(step.leader, working_leader(world_));
+    if (is_operation(step.verb)) return invoke(operation_of(names_.on_nodes(step)));
+    if (is_fault(step.verb)) {
+      for (const PlanStep& each : names_.resolve_role(step, world_.leader()))
+        inject(names_.on_nodes(each), {});
+      return;
+    }
     PlanStep workload = step;
     workload.set(Param::length,
                  std::min(step.duration(Param::length), until_heal() + kWorkloadOverrun));
@@ -196,8 +228,7 @@ class Player {
 
   void reseed(const PlanStep& step) {
     if (recorder_ != nullptr) recorder_->add(step);
-    armed_.clear();
-    ++reseeds_;
+    triggers_.cancel_all();
     world_.reseed(static_cast<std::uint64_t>(step.get(Param::seed)));
   }
 
@@ -251,61 +282,6 @@ class Player {
     return false;
   }
 
-  void watch_events() {
-    const auto hook = [this](Trigger trigger) {
-      return [this, trigger](std::size_t machine) { on_event(trigger, machine); };
-    };
-    world_.on_new_leader = hook(Trigger::elected);
-    world_.on_admitted = hook(Trigger::admitted);
-    world_.on_log_write = hook(Trigger::log_write);
-    world_.on_wal_write = hook(Trigger::wal_write);
-    world_.on_reopen = hook(Trigger::reopen);
-    world_.on_promise = [this](std::size_t machine, Promise promise) {
-      on_event(trigger_of(promise), machine);
-    };
-    world_.on_sync = [this](std::size_t machine, std::string_view file) {
-      on_event(trigger_of_sync(file), machine);
-    };
-  }
-
-  void on_event(Trigger trigger, std::size_t machine) {
-    for (auto armed = armed_.begin(); armed != armed_.end();) {
-      const PlanStep& step = *armed->step;
-      if (step.trigger() != trigger || !is_awaited(*armed, machine)) {
-        ++armed;
-        continue;
-      }
-      const Cause cause{.trigger = trigger,
-                        .node = machine,
-                        .time = world_.now(),
-                        .since = armed->since,
-                        .nth = armed->seen,
-                        .leader = trigger == Trigger::elected ? machine : working_leader(world_)};
-      armed = armed_.erase(armed);
-      const Duration after = step.duration(Param::after);
-      // The run may end before the delay does.
-      warn(step, kTooLate);
-      if (after == Duration::zero() && acts_within_event(step.verb))
-        inject(on_machines(step), cause);
-      else
-        world_.queue().after(after, [this, mapped = on_machines(step), cause, reseeds = reseeds_] {
-          if (reseeds == reseeds_) inject(mapped, cause);
-        });
-    }
-  }
-
-  // Counts an event of the step's kind. If it is the awaited one, the node names follow its leader.
-  bool is_awaited(Armed& armed, std::size_t machine) {
-    const PlanStep& step = *armed.step;
-    const bool is_election = step.trigger() == Trigger::elected;
-    NodeNames names = names_with(step.leader, is_election ? machine : working_leader(world_));
-    const auto of = step.node(Param::of);
-    if (!is_election && names[of ? *of : step.node()] != machine) return false;
-    if (++armed.seen < step.get(Param::nth)) return false;
-    names_ = std::move(names);
-    return true;
-  }
-
   const Plan& plan_;
   World& world_;
   PlanRecorder* recorder_;
@@ -314,34 +290,51 @@ class Player {
   Record record_;
   std::vector<std::unique_ptr<Client>> clients_;
   NodeNames names_;
-  std::list<Armed> armed_;
+  Triggers triggers_;
+  std::string missed_;
   std::set<std::size_t> saved_disks_;
   Warnings warnings_;  // By line.
   Duration shift_{};   // Of the steps after `ready`.
   std::size_t operations_due_ = 0;
   std::uint64_t faults_ = 0;
-  std::uint64_t reseeds_ = 0;
   bool allows_faults_ = true;
 };
 
-}  // namespace
-
-SeedReport run_plan(const Plan& plan, const RunOptions& options, std::optional<Duration> give_up) {
+SeedReport play_plan(const Plan& plan, const RunOptions& options, std::optional<Duration> give_up,
+                     std::string* missed) {
   auto swarm = plan_swarm(plan);
   CHECK(swarm);
+  if (plan.is_scenario) add_scenario_clients(*swarm);
   SeedReport report;
   report.seed = plan.noise;
   report.is_replay = true;
   report.swarm = describe_plan(plan);
   World world(plan.noise, std::move(*swarm), options.events);
+  if (plan.is_scenario) world.violations().hear_clients_only();
   if (options.recorder != nullptr) options.recorder->begin(world, plan);
   Player player(plan, world, options.recorder);
   const LiveRunScope live(options.live, world, [&player] { return player.record(); });
   if (options.watch) options.watch(world);
   player.play(give_up, report);
+  if (missed != nullptr) *missed = player.missed();
   if (options.record) options.record(player.record());
   complete_report(world, report);
   if (options.recorder != nullptr) add_recording(*options.recorder, report);
+  return report;
+}
+
+}  // namespace
+
+SeedReport run_plan(const Plan& plan, const RunOptions& options, std::optional<Duration> give_up) {
+  return play_plan(plan, options, give_up, nullptr);
+}
+
+SeedReport run_scenario(Plan scenario, std::uint64_t seed, const RunOptions& options) {
+  scenario.noise = seed;
+  std::string missed;
+  SeedReport report = play_plan(scenario, options, {}, &missed);
+  report.is_replay = false;
+  report.swarm = std::move(missed);
   return report;
 }
 
@@ -361,9 +354,9 @@ std::string compare_with_recording(const Plan& plan, const SeedReport& report) {
   const auto differs = std::ranges::mismatch(plan.checkpoints, report.checkpoints).in1;
   const auto same =
       std::min(static_cast<std::size_t>(differs - plan.checkpoints.begin()), plan.steps.size());
-  const std::string after = same == 0 ? "" : "after " + place_of(plan.steps[same - 1]);
+  const std::string after = same == 0 ? "" : "after " + place_of(plan, plan.steps[same - 1]);
   const bool has_next = same < std::min(plan.checkpoints.size(), plan.steps.size());
-  const std::string before = has_next ? "before " + place_of(plan.steps[same]) : "";
+  const std::string before = has_next ? "before " + place_of(plan, plan.steps[same]) : "";
   return fmt::format("the replay diverges from the recorded run {}{}{}", after,
                      after.empty() || before.empty() ? "" : " and ",
                      after.empty() && before.empty() ? "before its first step" : before);

@@ -19,6 +19,10 @@ namespace lockstep::sim {
 SeedReport run_plan(const Plan& plan, const RunOptions& options,
                     std::optional<Duration> give_up = {});
 
+// Runs a scenario with `seed` as its noise. SeedReport::swarm is empty, or names the step whose
+// leader or event did not come.
+SeedReport run_scenario(Plan scenario, std::uint64_t seed, const RunOptions& options);
+
 // The value of SeedReport::swarm for a replay.
 std::string describe_plan(const Plan& plan);
 // One line on whether the replay was the recorded run, and if not, where they first differ. Empty

@@ -3,8 +3,10 @@
 const $ = selector => document.querySelector(selector);
 const [run, events, messageEvents] =
     ['#run', '#events', '#messages'].map(id => JSON.parse($(id).textContent));
+// A fault's `type` may be its name in an earlier release.
+for (const e of events) e.type = e.fault ?? e.type;
 const seconds = us => (us / 1e6).toFixed(6);
-const UNLISTED = ['step', 'time_us', 'kind', 'type', 'name', 'node', 'lasts_us', 'point_us', 'label'];
+const UNLISTED = ['step', 'time_us', 'kind', 'type', 'fault', 'name', 'node', 'lasts_us', 'point_us', 'label'];
 const details = e => Object.entries(e).filter(([key]) => !UNLISTED.includes(key))
     .map(([key, value]) => `${key}=${value}`).join(' ');
 const append = (map, key, item) => (map.get(key) ?? map.set(key, []).get(key)).push(item);
@@ -31,18 +33,17 @@ function roleBars() {
 // The first pattern that matches a fault's name gives its colour.
 const FAMILIES = [
   ['clock', /clock/],
-  ['disk', /disk|power|rot|corruption|^fail_/],
-  ['network', /partition|isolate|link|clog|message|packet|bridge|halves|^ring|reset|flipped|address/],
-  ['network', /deaf|mute|drop|repeat|hold|pass/],
-  ['operator', /remove|add-node|new-port|rolling|transfer|snapshot/],
+  ['network', /partition|block_|link|clog|message|packet|reset|address|^lose_re/],
+  ['disk', /disk|power|corrupt|^fail_/],
+  ['operator', /member|rolling|binary|transfer|snapshot/],
   ['process', /./]];
 const faultStyle = name => `fault ${FAMILIES.find(([, pattern]) => pattern.test(name))[0]}`;
 
 function faultBars() {
-  const links = ['partition', 'link_cut'], ofProcess = ['pause', 'stall'];
+  const links = ['partition', 'link_cut', 'block_inbound', 'block_outbound'], ofProcess = ['pause', 'stall'];
   const lasting = [...links, ...ofProcess, 'clog', 'foreign_messages', 'slow_disk', 'disk_full',
-                   'clock_drift'];
-  const same = (a, b) => ['type', 'node', 'to', 'worker', 'sides'].every(key => a[key] === b[key]);
+                   'clock_drift', 'hold_messages'];
+  const same = (a, b) => ['type', 'node', 'to', 'worker', 'sides', 'message', 'one_in'].every(key => a[key] === b[key]);
   const lanes = new Map();
   let open = [];
   const close = (time, ends) => open = open.filter(each => !ends(each.e) || void (each.bar.to = time));
@@ -52,11 +53,11 @@ function faultBars() {
     const healsLinks = e.kind === 'heal' && e.type === 'partition';
     close(e.time_us, f => same(f, e) || (healsLinks && links.includes(f.type)));
     if (e.kind === 'heal') continue;
-    const what = e.sides ?? e.worker ?? (e.to ? `to ${e.to}` : '');
-    const drawn = bar(e, faultStyle(e.type), `${e.type.replaceAll('_', ' ')} ${what}`.trim());
+    const what = e.sides ?? e.worker ?? e.message ?? (e.to ? `to ${e.to}` : '');
+    const drawn = bar(e, faultStyle(e.type), `${e.type} ${what}`.trim());
     drawn.isFault = true;
     if (e.lasts_us === undefined) {
-      if (lasting.includes(e.type)) open.push({e, bar: drawn}); else drawn.to = drawn.from;
+      if (lasting.includes(e.type) || e.one_in) open.push({e, bar: drawn}); else drawn.to = drawn.from;
     }
     append(lanes, e.node ?? '', drawn);
   }

@@ -1,4 +1,4 @@
-#include "sim/run/scenario/message_pick.h"
+#include "sim/run/plan/message_pick.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -51,6 +51,12 @@ std::string_view type_of(const wire::FrameBody& body) {
 
 }  // namespace
 
+std::vector<std::string_view> message_types() {
+  std::vector<std::string_view> types(kRaftTypes.begin(), kRaftTypes.end());
+  for (const OtherType& each : kOtherTypes) types.push_back(each.name);
+  return types;
+}
+
 std::string_view message_type(std::string_view frame) {
   const auto read = wire::decode_frame(frame);
   return read ? type_of(read->body) : "";
@@ -59,12 +65,9 @@ std::string_view message_type(std::string_view frame) {
 Status MessagePick::check() const {
   if (nth == 0) return fail(Errc::invalid, "the message number must be 1 or more");
   if (std::ranges::count(kRaftTypes, type) > 0) return {};
-  if (std::ranges::count(kOtherTypes, type, &OtherType::name) == 0) {
-    std::string known = fmt::format("{}", fmt::join(kRaftTypes, ", "));
-    for (const OtherType& each : kOtherTypes) known.append(", ").append(each.name);
+  if (std::ranges::count(kOtherTypes, type, &OtherType::name) == 0)
     return fail(Errc::invalid, fmt::format("unknown message type {}; expected one of: {}",
-                                           json_string(type), known));
-  }
+                                           json_string(type), fmt::join(message_types(), ", ")));
   if (term > 0 || index > 0)
     return fail(Errc::invalid, "a " + type + " message cannot be selected by term or index");
   return {};

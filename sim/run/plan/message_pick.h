@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 
@@ -25,6 +26,8 @@ struct MessagePick {
   std::optional<std::string> take(std::string_view frame);
 };
 
+// The values of MessagePick::type.
+std::vector<std::string_view> message_types();
 // Of a frame, as MessagePick::type; "": none that can be picked.
 std::string_view message_type(std::string_view frame);
 
