@@ -1,6 +1,7 @@
-// Machine: one simulated computer: a disk and a clock that last, and a process (the real Node and
-// Handler) that starts, is paused, crashes and starts again; or, while its storage is damaged, that
-// repairs itself. It reports to its Host; when to restart is the Host's decision.
+// Machine is one simulated computer: a disk and a clock that last, and a process that starts, is
+// paused, stops, crashes and starts again. The process is the server's own api::NodeSupervisor, for
+// which the Machine provides tasks, workers and a client port. When to restart a process is the
+// decision of the MachineHost.
 #pragma once
 
 #include <functional>
@@ -8,13 +9,11 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
-#include "api/handler.h"
-#include "api/request/write_queue.h"
+#include "api/life/node_supervisor.h"
 #include "base/check.h"
 #include "base/rng.h"
-#include "node/health/repair.h"
-#include "node/health/repair_pace.h"
 #include "node/node.h"
 #include "sim/machine/clock.h"
 #include "sim/machine/disk/disk.h"
@@ -42,9 +41,18 @@ class MachineHost {
   virtual ~MachineHost() = default;
   // After every turn of the process, while it lives. `machine.node()` may be looked at.
   virtual void after_step(Machine& machine) = 0;
+  // The process has exited after a graceful stop. Called as an event of its own.
+  virtual void process_stopped(Machine& /*machine*/) {}
   // The process has just ended by itself: as `end` says, or (empty) because its disk died in a job.
   // Called as an event of its own; the process is gone already.
   virtual void process_ended(Machine& machine, std::optional<node::End> end) = 0;
+  // The process has closed its node for this reason (api::SupervisorHost::reopening), and opens its
+  // disk again in the next step. Called as an event of its own.
+  virtual void reopening(Machine& /*machine*/, const node::End& /*reason*/) {}
+  // It has done so, with what Machine::start() would have returned. After an error it is gone.
+  virtual void reopened(Machine& machine, const Status& opened) {
+    if (!opened) process_ended(machine, node::End{node::End::Kind::failed, opened.error()});
+  }
   // A sync has just failed on the machine's disk, as a fault ordered.
   virtual void sync_failed(Machine& machine) = 0;
   // Likewise a write.
@@ -65,13 +73,26 @@ class MachineHost {
   virtual void configure_handler(Machine& /*machine*/, api::HandlerOptions& /*options*/) {}
 };
 
+// What an operator can see of a machine's processes. No call may crash or start a machine.
+class ProcessWatcher {
+ public:
+  virtual ~ProcessWatcher() = default;
+  virtual void logged(Machine& machine, std::string_view module, std::string_view line) = 0;
+  virtual void stop_began(Machine& machine) = 0;
+  // The process exits with this status once the call returns.
+  virtual void stop_finished(Machine& machine, const Status& status) = 0;
+  // The process is about to be destroyed, for whatever reason.
+  virtual void process_ending(Machine& machine) = 0;
+  virtual void peers_file_renamed(Machine& machine) = 0;
+};
+
 struct DiskSpeed {
   Duration sync_min = microseconds(50);
   Duration sync_max = milliseconds(2);
   Duration operation_max = microseconds(5);  // of any other operation that changes something
 };
 
-class Machine {
+class Machine final : private api::SupervisorHost {
  public:
   struct Options {
     std::size_t number = 0;
@@ -84,15 +105,16 @@ class Machine {
     std::size_t staged_piece_bytes = 1u << 20;
     api::WriteQueue::Options write_queue = {};
     Scarcity::Options scarcity = {};
-    Loss death_loss = Loss::all;  // what a disk that dies in a job loses, if it is a power loss
     std::string http_address = name + ":4001";
+    api::LifeOptions life = {};
+    ProcessWatcher* watcher = nullptr;  // May be null.
   };
-  // What is needed to start a process.
+  // Returns the options of the node for the given value of starts().
   using NodeTemplate = std::function<node::NodeOptions(std::uint64_t start)>;
 
   Machine(EventQueue& queue, Trace& trace, SimNetwork& network, MachineHost& host, Rng rng,
           Options options, NodeTemplate node_template);
-  ~Machine();
+  ~Machine() override;
 
   [[nodiscard]] std::size_t number() const { return options_.number; }
   [[nodiscard]] const std::string& name() const { return options_.name; }
@@ -102,8 +124,10 @@ class Machine {
   void take_address(std::string address) { raft_address_ = std::move(address); }
 
   // Starts a process on what the disk holds: a node, or a repair if it is damaged and has peers.
-  // Failure: what Node::open reported. Precondition: there is no process.
+  // An error means that it has exited at once. Precondition: there is no process.
   Status start();
+  // Sends SIGTERM. `leave_cluster` is -raft-cluster-remove-shutdown.
+  void stop(bool leave_cluster);
   // Ends the process (if any) at this moment, between two of its steps.
   void crash(Crash crash);
   // The process dies inside a lane job, after so many more disk operations.
@@ -111,27 +135,54 @@ class Machine {
   void pause();
   void resume();
   void stall(env::LaneKind lane, Duration span);
-  // See SimLanes::hold_applier(). It ends with the process.
+  // See SimLanes::hold_applier(). It ends with the incarnation.
   void hold_applier(bool held) {
-    if (alive()) process_->lanes->hold_applier(held);
+    if (has_workers()) process_->runtime->sim_lanes->hold_applier(held);
   }
 
+  [[nodiscard]] bool alive() const { return process_ != nullptr && process_->gate->alive(); }
   // A node runs here.
-  [[nodiscard]] bool running() const { return alive() && process_->node != nullptr; }
+  [[nodiscard]] bool running() const {
+    return has_workers() && process_->supervisor->open_node() != nullptr;
+  }
   // A repair does.
-  [[nodiscard]] bool repairing() const { return alive() && process_->repair != nullptr; }
-  // What the newest repair began with.
-  [[nodiscard]] const std::string& why_repairing() const { return why_repairing_; }
+  [[nodiscard]] bool repairing() const {
+    return has_workers() && process_->supervisor->is_repairing();
+  }
+  [[nodiscard]] bool stopping() const { return alive() && process_->supervisor->is_stopping(); }
+  // The process accepts clients. They get 503 while no node runs.
+  [[nodiscard]] bool listening() const { return alive() && !process_->is_draining; }
+  // What is being repaired. Precondition: repairing().
+  [[nodiscard]] std::string why_repairing() const { return process_->supervisor->damage(); }
   [[nodiscard]] bool paused() const { return alive() && process_->gate->paused(); }
   // It has given its lanes jobs that are not done yet.
-  [[nodiscard]] bool waits_for_disk() const { return alive() && process_->lanes->jobs() > 0; }
-  // How often a process was started here, counting from 1.
+  [[nodiscard]] bool waits_for_disk() const {
+    return has_workers() && process_->runtime->sim_lanes->jobs() > 0;
+  }
+  // How often a process was started here or has reopened its disk, counting from 1. The state of a
+  // node lasts as long as this value does.
   [[nodiscard]] std::uint64_t starts() const { return starts_; }
+  // The value of starts() with which the newest process began.
+  [[nodiscard]] std::uint64_t process_start() const { return process_start_; }
   // Precondition: running().
   [[nodiscard]] const node::Node& node() const {
     CHECK(running());
-    return *process_->node;
+    return *process_->supervisor->open_node();
   }
+  // Precondition of these three: alive(), or a call of ProcessWatcher is in progress.
+  [[nodiscard]] const api::WriteQueue& write_queue() const {
+    return process_->supervisor->write_queue();
+  }
+  [[nodiscard]] std::size_t requests_in_progress() const { return process_->requests; }
+  // The active_time() at which the process last accepted a request.
+  [[nodiscard]] Duration last_request_at() const { return process_->last_request_at; }
+  // The time on the machine's clock without pauses and jumps, during which no timer could fire.
+  [[nodiscard]] Duration active_time() const {
+    return paused_at_.value_or(clock_.now()).time_since_epoch() - frozen_time_;
+  }
+  // The text of raft/peers.json, which a process reads when it starts. Writing it is durable.
+  [[nodiscard]] const std::optional<std::string>& peers_file() const { return peers_file_; }
+  void set_peers_file(std::optional<std::string> text) { peers_file_ = std::move(text); }
   [[nodiscard]] SimDisk& disk() { return disk_; }
   [[nodiscard]] Scarcity& scarcity() { return scarcity_; }
   [[nodiscard]] const SimClock& clock() const { return clock_; }
@@ -141,7 +192,12 @@ class Machine {
   // A client's request arrived. False: connection refused. `answer` is called at most once, in a
   // later step or in this one; never after the process died.
   bool handle(api::Request request, api::Responder::Sink answer);
-  // Runs `task` as a step of the process; dropped if there is none.
+  // Adds a service to the present process. It is called with each node that starts, and with null
+  // before that node is closed for a reopen.
+  void add_service(std::function<void(node::Node*)> service) {
+    process_->services.push_back(std::move(service));
+  }
+  // Runs `task` as a step of the node; dropped if there is none.
   void as_step(std::function<void(node::Node&)> task);
   // Likewise, but also while the process repairs its storage.
   void post(env::Task task) {
@@ -163,29 +219,70 @@ class Machine {
   void jump_wall(std::int64_t by_ms);
 
  private:
+  // The tasks and workers of one incarnation. They have a gate of their own, which dies with it.
+  struct Runtime final : api::NodeRuntime {
+    explicit Runtime(Machine& owner) : machine(owner) {}
+    env::Turns& turns() override { return *sim_turns; }
+    env::Lanes& lanes() override { return *sim_lanes; }
+    void stop() override;
+
+    Machine& machine;
+    std::shared_ptr<Gate> gate;
+    std::unique_ptr<SimTurns> sim_turns;
+    std::unique_ptr<SimLanes> sim_lanes;
+    RaftStateTracer tracer;
+  };
   struct Process {
     std::shared_ptr<Gate> gate;
     std::unique_ptr<SimTurns> turns;
-    std::unique_ptr<SimLanes> lanes;
     std::unique_ptr<SimPeers> peers;
     std::unique_ptr<LogSink> log;
-    std::unique_ptr<node::Node> node;
-    std::unique_ptr<node::Repair> repair;  // instead of `node`
-    std::unique_ptr<api::Handler> handler;
-    RaftStateTracer tracer;
+    std::unique_ptr<api::NodeSupervisor> supervisor;
+    Runtime* runtime = nullptr;  // The supervisor owns it. It is null between two incarnations.
+    std::vector<std::function<void(node::Node*)>> services;
+    bool is_opening = false;  // The present step has begun an incarnation.
+    Status opened;            // The error with which that step has made the process exit.
+    std::size_t requests = 0;
+    Duration last_request_at{};
+    bool is_draining = false;
+    std::function<void()> drained;
   };
-  [[nodiscard]] bool alive() const { return process_ != nullptr && process_->gate->alive(); }
+
+  // api::SupervisorHost.
+  std::unique_ptr<api::NodeRuntime> new_runtime() override;
+  node::NodeOptions node_options(std::uint64_t incarnation) override;
+  api::HandlerOptions handler_options() override;
+  std::shared_ptr<void> resolve_join(api::JoinLookup lookup) override;
+  void drain_requests(std::function<void()> drained) override;
+  Status retire_recovery_file() override;
+  void node_failed(const node::End& end) override;
+  void stop_finished(const Status& status) override;
+  void node_started(node::Node& node) override;
+  void node_closing() override;
+  void reopening(const node::End& reason) override;
+  void stop_began() override;
+
+  [[nodiscard]] bool has_workers() const { return alive() && process_->runtime != nullptr; }
+  // The gate through which messages and requests arrive. Precondition: alive().
+  [[nodiscard]] const std::shared_ptr<Gate>& inner_gate() const {
+    return process_->runtime != nullptr ? process_->runtime->gate : process_->gate;
+  }
+  [[nodiscard]] std::unique_ptr<LogSink> new_log();
   void watch_disk();
   void trace_disk(std::string_view op, std::string_view file, std::uint64_t offset,
                   std::string_view bytes);
   void trace_power_loss(Loss loss);
   void trace_raft_state();
-  Status start_node();
-  Status start_repair(Error original);
-  std::unique_ptr<Process> new_process();
-  // The process is dead as of now and is destroyed by an event of its own.
-  void end_later(std::optional<node::End> end);
+  void create_process();
+  void after_step();
+  Status finish_opening();
+  void request_finished();
+  void kill_gates();
+  // The process is dead as of now. An event of its own destroys it and then calls `report`.
+  void exit_later(std::function<void()> report);
+  void exit();
   void destroy_process();
+  void end_pause();
   bool check_disk_death();
   void lose_power(Loss loss);
   void clock_changed();
@@ -208,11 +305,10 @@ class Machine {
   std::uint64_t starts_ = 0;
   unsigned raft_port_ = 4002;
   std::string raft_address_ = options_.name + ":" + std::to_string(raft_port_);
-  node::RepairPace repair_pace_;                  // lasts as long as a real process would
-  bool repair_next_ = false;                      // the last process found its database damaged
-  std::shared_ptr<api::WriteQueue> write_queue_;  // outlives a node that is opened again
-  bool was_member_ = false;  // that process knew that it was a member, and has ended by itself
-  std::string why_repairing_;
+  std::uint64_t process_start_ = 0;
+  std::optional<std::string> peers_file_;
+  std::optional<TimePoint> paused_at_;
+  Duration frozen_time_{};
   std::unique_ptr<Process> process_;
 };
 

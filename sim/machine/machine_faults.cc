@@ -1,8 +1,10 @@
-// The faults of a Machine that change its timing: stalled workers, a slow disk and a skewed clock.
+// The faults of a Machine that change its timing: pauses, stalls, a slow disk and a skewed clock.
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
+#include <utility>
 
 #include "sim/machine/machine.h"
 
@@ -16,14 +18,35 @@ std::string_view worker_name(env::LaneKind lane) {
 
 }  // namespace
 
-void Machine::stall(env::LaneKind lane, Duration span) {
+void Machine::pause() {
   if (!alive()) return;
+  trace_.emit(EventKind::fault, "pause", options_.number);
+  if (!paused_at_) paused_at_ = clock_.now();
+  process_->gate->pause();
+  inner_gate()->pause();
+}
+
+void Machine::resume() {
+  if (!paused()) return;
+  trace_.emit(EventKind::heal, "pause", options_.number);
+  end_pause();
+  const bool node_was_held = inner_gate()->resume(rng_);
+  if (process_->gate->resume(rng_) || node_was_held) trace_.count(Sign::held_step);
+}
+
+void Machine::end_pause() {
+  if (const auto since = std::exchange(paused_at_, std::nullopt))
+    frozen_time_ += clock_.now() - *since;
+}
+
+void Machine::stall(env::LaneKind lane, Duration span) {
+  if (!has_workers()) return;
   trace_.emit_fault_until(queue_.now() + span, "stall", options_.number,
                           {{"worker", worker_name(lane)}});
-  process_->lanes->stall(lane, queue_.now() + span);
+  process_->runtime->sim_lanes->stall(lane, queue_.now() + span);
   if (lane != env::LaneKind::read) return;
   for (const env::LaneKind other : {env::LaneKind::long_read, env::LaneKind::compute})
-    process_->lanes->stall(other, queue_.now() + span);
+    process_->runtime->sim_lanes->stall(other, queue_.now() + span);
 }
 
 void Machine::set_disk_speed(DiskSpeed speed) {
@@ -39,6 +62,7 @@ void Machine::clock_changed() {
   if (!alive()) return;
   trace_.count(Sign::bent_clock);
   process_->turns->clock_changed();
+  if (has_workers()) process_->runtime->sim_turns->clock_changed();
 }
 
 void Machine::set_drift(std::int64_t ppm) {
@@ -51,6 +75,7 @@ void Machine::set_drift(std::int64_t ppm) {
 void Machine::jump_clock(Duration by) {
   trace_.emit(EventKind::fault, "clock_jump", options_.number, {{"by", by}});
   clock_.jump(by);
+  if (!paused_at_) frozen_time_ += by;
   clock_changed();
 }
 

@@ -43,6 +43,11 @@ enum class Sign : std::uint8_t {
   let_in_again,      // a machine that had lost its disk
   member_changed,    //
   recovered,         // a node went on by a file, and is done with it
+  stopped,           // a graceful stop ran to its end
+  left_cluster,      // and removed its node from the cluster
+  removal_stop,      // or began because the node was removed
+  reaped,            // a leader removed a silent member
+  not_open,          // a request reached a process whose node was not open
   handed_over,       // a leader made another one
   snapshot,          // made on demand
   repair,            // a machine mends its storage from others
@@ -103,6 +108,11 @@ inline constexpr std::array<const char*, kSigns> kSignNames = {
     "node rejoined after disk loss",
     "membership changed",
     "forced recovery completed",
+    "graceful stop completed",
+    "node left the cluster at its stop",
+    "removed node stopped itself",
+    "silent member removed",
+    "request while the store was not open",
     "leadership transferred",
     "snapshot on demand",
     "repair started",

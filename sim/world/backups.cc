@@ -47,7 +47,7 @@ class SimBackups::Run {
 
   void configure(std::size_t number, node::NodeOptions& options) {
     Machine& machine = world_.machine(number);
-    // A process that cannot open its node asks again, for the options of a repair.
+    // A process asks again each time that it reopens its disk.
     if (processes_[number] && processes_[number]->is_of(machine)) return;
     processes_[number] = std::make_unique<BackupProcess>(
         BackupProcess::Wiring{world_.queue(), world_.trace(), number, *stores_[number]}, machine,

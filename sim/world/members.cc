@@ -16,7 +16,7 @@ void World::change_member(std::size_t number, Membership wanted, std::optional<s
   const auto led_by = asked ? asked : leader();
   if (!led_by || !machines_[*led_by]->running()) return;
   const Machine& target = *machines_[number];
-  if (lives_[number].recover_members && excluded("membership changes of a recovering node")) return;
+  if (is_recovering(number) && excluded("membership changes of a recovering node")) return;
   const raft::Core& core = machines_[*led_by]->node().core();
   const raft::Member* now = core.membership().find(NodeId{target.name()});
   // Only who holds a log may vote, and only a learner who holds all that it may have been told to
@@ -56,7 +56,7 @@ void World::change_member(std::size_t number, Membership wanted, std::optional<s
 void World::remove_member(std::size_t number, std::optional<std::size_t> asked) {
   const auto led_by = asked ? asked : leader();
   if (!led_by || !machines_[*led_by]->running() || !is_of_this_cluster(*machines_[*led_by])) return;
-  if (lives_[number].recover_members && excluded("membership changes of a recovering node")) return;
+  if (is_recovering(number) && excluded("membership changes of a recovering node")) return;
   lives_[number].told_to_join = true;
   const NodeId id{machines_[number]->name()};
   trace_.add("remove member", number);

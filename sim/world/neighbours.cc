@@ -72,11 +72,13 @@ void Neighbours::start() {
 
 void Neighbours::start_machine(std::size_t index) {
   Machine& machine = *machines_[index];
-  if (machine.running() || machine.repairing()) return;
-  const Status started = machine.start();
+  if (machine.gate() == nullptr) reopened(machine, machine.start());
+}
+
+void Neighbours::reopened(Machine& machine, const Status& started) {
   around_.violations.judged("node failed to start");
   if (started && machine.running())
-    return oracle_.recovered(around_.queue.now(), index, machine.node());
+    return oracle_.recovered(around_.queue.now(), machine.number() - first_, machine.node());
   around_.violations.report(
       around_.queue.now(), "node failed to start",
       machine.name() + ": " + (started ? machine.why_repairing() : started.error().text));
@@ -116,12 +118,14 @@ void Neighbours::after_step(Machine& machine) {
 }
 
 void Neighbours::process_ended(Machine& machine, std::optional<node::End> end) {
+  around_.violations.report(
+      around_.queue.now(), "node stopped without a fault",
+      machine.name() + ": " + (end ? end->error.text : "crashed during disk I/O"));
+}
+
+void Neighbours::reopening(Machine& machine, const node::End& reason) {
   around_.violations.judged("node stopped without a fault");
-  if (!end || end->kind != node::End::Kind::reopen)
-    around_.violations.report(
-        around_.queue.now(), "node stopped without a fault",
-        machine.name() + ": " + (end ? end->error.text : "crashed during disk I/O"));
-  restart_later(machine.number() - first_, milliseconds(1));
+  if (reason.kind != node::End::Kind::reopen) process_ended(machine, reason);
 }
 
 // --- their client

@@ -48,6 +48,8 @@ class Neighbours final : public MachineHost {
   // MachineHost.
   void after_step(Machine& machine) override;
   void process_ended(Machine& machine, std::optional<node::End> end) override;
+  void reopening(Machine& machine, const node::End& reason) override;
+  void reopened(Machine& machine, const Status& started) override;
   void sync_failed(Machine&) override {}
   void write_failed(Machine&) override {}
   void log_written(Machine&, std::string_view) override {}

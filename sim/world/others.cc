@@ -1,7 +1,11 @@
 // What a World's cluster has to tell from itself: frames of another one, and what it was before a
 // recovery.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
+#include <string>
+#include <utility>
 
 #include "base/check.h"
 #include "sim/machine/util/excluded.h"
@@ -70,31 +74,27 @@ void World::recover_all(const std::vector<Duration>& restart_after) {
   const bool agree = !swarm_.draws(Fault::change_member) || agree_on_members();
   if (!agree && excluded("forced recovery during a membership change")) return;
   trace_.emit(EventKind::admin, "forced_recovery", Trace::kCluster);
-  raft::Membership named;
+  std::string file;
   for (std::size_t i = 0; i < machines_.size(); ++i)
-    named.put({.id = NodeId{machines_[i]->name()},
-               .address = machines_[i]->raft_address(),
-               .voter = usual_membership(i) == Membership::voter});
+    file += fmt::format(R"({}{{"id": "{}", "address": "{}"{}}})", i == 0 ? "[" : ", ",
+                        machines_[i]->name(), machines_[i]->raft_address(),
+                        usual_membership(i) == Membership::voter ? "" : R"(, "non_voter": true)");
+  allow_recovery();
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     crash(i, {}, restart_after[i]);
-    recover_with(i, named);
+    machines_[i]->set_peers_file(file + "]\n");
   }
-  finish_recoveries();
 }
 
-// As a host does: the file goes once it has served.
-void World::finish_recoveries() {
-  bool any = false;
-  for (std::size_t i = 0; i < machines_.size(); ++i) {
-    if (!lives_[i].recover_members) continue;
-    any = true;
-    if (!machines_[i]->running()) continue;
-    const node::NodeStatus status = machines_[i]->node().status();
-    if (status.recovering || !status.leader) continue;
-    trace_.count(Sign::recovered);
-    recover_with(i, std::nullopt);
-  }
-  if (any) queue_.after(milliseconds(200), [this] { finish_recoveries(); });
+void World::allow_recovery() {
+  if (excluded("membership checks after a forced recovery")) raft_oracle_->allow_recovery();
+  recovery_allowed_ = true;
+}
+
+void World::recover_with(std::size_t machine, std::optional<raft::Membership> members) {
+  allow_recovery();
+  if (!members) machines_[machine]->as_step([](node::Node& node) { node.recovery_finished(); });
+  lives_[machine].recover_members = std::move(members);
 }
 
 }  // namespace lockstep::sim

@@ -61,6 +61,7 @@ enum class Fault : std::uint8_t {
   trade_address,      // a machine and one of a second cluster come back at each other's address
   stalled_lane,       // log, applier, images or reads stand still, and the rest of the node goes on
   replace_binary,     // a node is upgraded or downgraded (sim/world/upgrades.h)
+  stop,               // SIGTERM to one node, to all at once, or to each in turn
   raise_version,      // the cluster version is raised, with or without a rolling upgrade first
   count_
 };
@@ -118,6 +119,8 @@ struct Swarm {
     bool requests = false;
     bool imports = false;  // After the faults.
   } admin;
+  api::LifeOptions life;
+  bool stop_drill = false;  // See sim/run/seed/stop_drill.h.
   // See sim/world/changes.h.
   struct Changes {
     bool enabled = false;

@@ -50,6 +50,7 @@ constexpr std::array<const char*, kFaults> kFaultNames = {
     "address swap with another cluster",
     "stalled worker",
     "upgrade or downgrade",
+    "stop",
     "cluster version raise",
 };
 constexpr std::array<const char*, kActs> kActNames = {

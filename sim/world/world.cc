@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/life/recovery_file.h"
 #include "base/check.h"
-#include "sim/judges/committed_log.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/admin/users.h"
 
@@ -18,12 +18,6 @@ constexpr std::uint64_t kEventsMax = 20'000'000;
 
 std::string machine_name(std::size_t number) {
   return "n" + std::to_string(number + 1);
-}
-
-std::string stop_reason(const std::optional<node::End>& end) {
-  if (!end) return "crashed during disk I/O";
-  return end->kind == node::End::Kind::reopen ? "reopens after a snapshot install or a repair"
-                                              : end->error.text;
 }
 
 }  // namespace
@@ -42,6 +36,8 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink events)
             auto options = node_options(number, 0);
             // The power loss may bring back a version raise that was truncated before a downgrade.
             options.versions = kNextRelease;
+            if (const auto& file = machines_[number]->peers_file())
+              options.recover_members = api::parse_recovery_members(*file).value();
             return options;
           },
           swarm_.tries_power_losses) {
@@ -145,7 +141,8 @@ void World::add_machine(std::size_t number) {
                            .staged_piece_bytes = swarm_.staged_piece_bytes,
                            .write_queue = swarm_.write_queue,
                            .scarcity = swarm_.scarcity,
-                           .http_address = swarm_.http_address(number)};
+                           .http_address = swarm_.http_address(number),
+                           .life = swarm_.life};
   machines_.push_back(
       std::make_unique<Machine>(queue_, trace_, network_, *this, rng, std::move(options),
                                 [this, number](std::uint64_t start_number) {
@@ -197,74 +194,6 @@ void World::start() {
   if (neighbours_) neighbours_->start();
 }
 
-void World::start_machine(std::size_t number) {
-  Life& life = lives_[number];
-  Machine& machine = *machines_[number];
-  if (life.lost || machine.running() || machine.repairing()) return;
-  queue_.cancel(life.restart);
-  life.may_stop = false;
-  if (std::exchange(life.repairs, false) && !life.reopens) life.repair_was_cut = true;
-  if (std::exchange(life.reopens, false) && on_reopen) on_reopen(number);
-  const Status started = upgrades_.start(machine);
-  if (upgrades_.explains(machine, started)) return;
-  violations_.judged("node failed to start");
-  if (started && machine.repairing()) {
-    trace_.add("repair", number);
-    trace_.emit(EventKind::node, "repair", number, {{"text", machine.why_repairing()}});
-    trace_.count(Sign::repair);
-    life.repairs = true;
-    violations_.judged("repair started without a fault");
-    // Repairs mend mistakes of our own as well, and nobody would know.
-    const bool explained = (life.rotten || life.sync_failed || machine.disk().tampered_with()) &&
-                           excluded("repairs after injected corruption");
-    if (!explained) {
-      violations_.report(queue_.now(), "repair started without a fault",
-                         machine.name() + ": " + machine.why_repairing());
-    }
-    return;
-  }
-  const Duration opens_for = std::exchange(life.opens_for, Duration::zero());
-  if (started && opens_for > Duration::zero()) {
-    trace_.count(Sign::opened_slowly);
-    pause(number, opens_for);
-  }
-  if (started && !swarm_.keeps_history) return;
-  if (started) standing_.recovered(now(), number);
-  if (started) conduct_.recovered(now(), machine);
-  if (started && !is_of_this_cluster(machine)) return;
-  if (started) {
-    raft_oracle_->recovered(queue_.now(), number, machine.node());
-    wire_oracle_.recovered(queue_.now(), number, machine.node().core());
-    const bool is_excused =
-        life.repair_was_cut && excluded("repairs interrupted before their sync");
-    if (swarm_.asks_for_grounds && !is_excused)
-      power_oracle_.opened(machine,
-                           {.damage = !may_copy_disk(number), .failed_sync = life.sync_failed});
-    life.sync_failed = false;
-    return;
-  }
-  trace_.emit(EventKind::node, "start_failed", number, {{"text", started.error().text}});
-  if (started.error().code == Errc::corrupt && life.rotten && is_beyond_help(machine)) {
-    life.lost = true;
-    return;
-  }
-  // The disk died, or failed a sync, while the node was recovering; or it has no room for that.
-  const bool tries_again =
-      started.error().code == Errc::io || started.error().code == Errc::no_space;
-  if (tries_again && excluded("start-up failures from disk faults")) {
-    restart_later(number, milliseconds(100));
-    return;
-  }
-  violations_.report(queue_.now(), "node failed to start",
-                     machine.name() + ": " + started.error().text);
-}
-
-void World::restart_later(std::size_t number, Duration after) {
-  Life& life = lives_[number];
-  queue_.cancel(life.restart);
-  life.restart = queue_.after(after, [this, number] { start_machine(number); });
-}
-
 // An empty machine in a member's place may found a cluster of its own, which is none of this one's
 // business. The cluster is the one of which something was committed first.
 bool World::is_of_this_cluster(const Machine& machine) {
@@ -306,36 +235,6 @@ void World::after_step(Machine& machine) {
   if (may_copy_disk(number)) power_oracle_.promised(machine);
   trace_.add("leader", number, machine.node().core().term().value);
   if (on_new_leader) on_new_leader(number);
-}
-
-void World::process_ended(Machine& machine, std::optional<node::End> end) {
-  Life& life = lives_[machine.number()];
-  trace_.emit(EventKind::node, "stopped", machine.number(), {{"text", stop_reason(end)}});
-  if (end && end->kind == node::End::Kind::reopen) {
-    trace_.count(Sign::image);
-    life.reopens = true;
-    life.unmended = false;
-    return restart_later(machine.number(), milliseconds(1));
-  }
-  if (end && end->kind == node::End::Kind::removed) {
-    // As its log says: it is started again to join.
-    life.told_to_join = true;
-    return restart_later(machine.number(), milliseconds(100));
-  }
-  const bool differs =
-      end && (end->error.code == Errc::corrupt || end->kind == node::End::Kind::repair);
-  const bool explained =
-      (life.may_stop || (life.rotten && differs)) && excluded("nodes stopped by a fault");
-  if (end) violations_.judged("node stopped without a fault");
-  const bool misled = end && neighbours_ && !life.holds_members &&
-                      end->error.text.contains("is in use by a node at") &&
-                      excluded("empty nodes that meet their ID in another cluster");
-  if (end && !explained && !misled) {
-    const EntryAt log = committed_entries(raft_oracle(), wire_oracle());
-    violations_.report(queue_.now(), "node stopped without a fault",
-                       machine.name() + ": " + with_lineage(log, end->error.text));
-  }
-  restart_later(machine.number(), std::max<Duration>(life.restart_after, milliseconds(10)));
 }
 
 void World::log_written(Machine& machine, std::string_view bytes) {

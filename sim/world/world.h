@@ -38,6 +38,7 @@
 
 namespace lockstep::sim {
 
+class LifeOracle;
 class SimChanges;
 class SimUsers;
 
@@ -61,6 +62,8 @@ class World final : public MachineHost {
   // The process of the machine dies in a job; it starts again after `restart_after`.
   void crash_in_job(std::size_t machine, std::uint64_t operations, Crash crash,
                     Duration restart_after);
+  // Sends SIGTERM. The machine starts again `restart_after` its exit, or stays off.
+  void stop(std::size_t machine, bool leave_cluster, std::optional<Duration> restart_after);
   // Starts a machine that is off. A failure that no fault explains is a violation.
   void start_machine(std::size_t machine);
   void pause(std::size_t machine, Duration span);
@@ -104,14 +107,9 @@ class World final : public MachineHost {
   void remove_member(std::size_t machine, std::optional<std::size_t> asked = {});
   // What the machine was meant to be from the start.
   [[nodiscard]] Membership usual_membership(std::size_t machine) const;
-  // From its next start on the machine goes on with these members, whatever its log says.
-  void recover_with(std::size_t machine, std::optional<raft::Membership> members) {
-    if (excluded("membership checks after a forced recovery")) raft_oracle_->allow_recovery();
-    recovery_allowed_ = true;
-    if (!members && machines_[machine]->running())
-      machines_[machine]->as_step([](node::Node& node) { node.recovery_finished(); });
-    lives_[machine].recover_members = std::move(members);
-  }
+  // For scenarios: from its next start on, the node continues with these members, whatever its log
+  // says. Unlike Machine::set_peers_file(), this lasts until the scenario takes it back.
+  void recover_with(std::size_t machine, std::optional<raft::Membership> members);
   // The machine's database is about to be made another one than the others'.
   void expect_difference(std::size_t machine) {
     lives_[machine].rotten = true;
@@ -170,11 +168,11 @@ class World final : public MachineHost {
   [[nodiscard]] WireOracle& wire_oracle() { return wire_oracle_; }
   [[nodiscard]] const WriteOracle& write_oracle() const { return write_oracle_; }
   [[nodiscard]] const HashOracle& hash_oracle() const { return *hash_oracle_; }
-  [[nodiscard]] const ReopenOracle& reopen_oracle() const { return *reopen_oracle_; }
+  [[nodiscard]] LifeOracle& life_oracle() { return *life_oracle_; }
   [[nodiscard]] const StandingOracle& standing() const { return standing_; }
   [[nodiscard]] ReadOracle& read_oracle() { return *read_oracle_; }
 
-  // How many processes were started, on all machines.
+  // The sum of Machine::starts().
   [[nodiscard]] std::uint64_t starts() const;
   // How often a machine began to repair itself, and took an image over.
   [[nodiscard]] std::uint64_t repairs() const { return seen(Sign::repair); }
@@ -210,6 +208,9 @@ class World final : public MachineHost {
 
   // MachineHost.
   void after_step(Machine& machine) override;
+  void reopening(Machine& machine, const node::End& reason) override;
+  void reopened(Machine& machine, const Status& opened) override;
+  void process_stopped(Machine& machine) override;
   void process_ended(Machine& machine, std::optional<node::End> end) override;
   void sync_failed(Machine& machine) override;
   void write_failed(Machine& machine) override;
@@ -225,11 +226,9 @@ class World final : public MachineHost {
  private:
   struct Life {
     std::optional<raft::Membership> recover_members;
-    bool started_once = false;
     bool is_member = false;      // its log has once named members, since its disk was new
     bool holds_members = false;  // and these are durable
     bool lost = false;
-    bool reopens = false;         // the next start takes an image over, or follows a repair
     bool rotten = false;          // a bit was flipped: refusing to start is right
     bool told_to_join = false;    // it was removed, and must join like any other
     bool rolled_back = false;     // its disk was an older copy once: it may have lost anything
@@ -248,6 +247,7 @@ class World final : public MachineHost {
     bool replaced = false;  // its disk is a new one, and no leader has admitted it yet
     bool may_stop = false;  // a fault explains why this process stops itself
     Duration restart_after{};  // for a process that ends by itself
+    std::optional<Duration> restart_after_stop;
     EventQueue::Id restart;
     std::uint64_t pauses = 0;
     std::deque<std::string> vote_asks;  // the last frames that asked for its vote
@@ -270,7 +270,10 @@ class World final : public MachineHost {
   void replace_member(std::size_t machine);
   void keep_for_late(const wire::Frame& frame, std::string_view bytes);
   void repeat_as_stranger(std::string_view bytes);
-  void finish_recoveries();
+  void allow_recovery();
+  [[nodiscard]] bool is_recovering(std::size_t machine) const;
+  void check_opening(Machine& machine, const Status& started);
+  void check_node_end(const Machine& machine, const node::End& end);
   [[nodiscard]] bool agree_on_members() const;
   void deliver_late(std::size_t whose, const std::deque<std::string>& kept);
   void repeat_old_frames(std::size_t machine, TimePoint until);
@@ -295,6 +298,7 @@ class World final : public MachineHost {
   SimBackups backups_{*this};
   std::shared_ptr<SimChanges> changes_;
   std::shared_ptr<SimUsers> users_;
+  std::shared_ptr<LifeOracle> life_oracle_;
   std::unique_ptr<ReadOracle> read_oracle_;
   std::unique_ptr<RaftOracle> raft_oracle_;
   std::unique_ptr<HashOracle> hash_oracle_;

@@ -259,6 +259,7 @@ void Node::recovery_finished() {
 }
 
 void Node::meet(const std::vector<std::string>& addresses) {
+  state_->founding.meet(addresses);
   state_->joiner.meet(addresses);
 }
 

@@ -73,6 +73,8 @@ Sign sign_of(Fault fault) {
       return Sign::snapshot;
     case Fault::replace_binary:
       return Sign::downgraded;
+    case Fault::stop:
+      return Sign::stopped;
     case Fault::raise_version:
       return Sign::version_raised;
     case Fault::count_:

@@ -20,14 +20,21 @@ BackupProcess::BackupProcess(Wiring wiring, Machine& machine, const BackupFlags&
     CHECK(restore_->prepare(machine.disk()));
     options.restore = restore_->gate();
   }
-  // The node starts in a task of this instant. If it is repaired instead, nothing is attached.
-  turns_.at(env_.clock.now() + milliseconds(1), [this, &machine] {
-    machine.as_step([this, &machine](node::Node& node) {
-      if (restore_) restore_->attach(node);
-      if (backup_) backup_->attach(node);
-      vacuum_.attach(node, machine.disk());
-    });
+  machine.add_service([this, &machine](node::Node* node) {
+    node != nullptr ? attach(*node, machine.disk()) : detach();
   });
+}
+
+void BackupProcess::attach(node::Node& node, env::Disk& disk) {
+  if (restore_) restore_->attach(node);
+  if (backup_) backup_->attach(node);
+  vacuum_.attach(node, disk);
+}
+
+void BackupProcess::detach() {
+  if (restore_) restore_->detach();
+  if (backup_) backup_->detach();
+  vacuum_.detach();
 }
 
 void BackupProcess::write(LogLevel level, std::string_view module, std::string_view line) {

@@ -36,11 +36,16 @@ class BackupProcess final : private LogSink {
                 node::NodeOptions& options);
 
   [[nodiscard]] bool is_of(const Machine& machine) const { return gate_ == machine.gate(); }
+  [[nodiscard]] std::shared_ptr<sql::Demand> restore_gate() const {
+    return restore_ ? restore_->gate() : nullptr;
+  }
   // Null without the flag.
   [[nodiscard]] const api::AutoBackup* backup() const { return backup_ ? &*backup_ : nullptr; }
   [[nodiscard]] const api::PeriodicStatement& vacuum() const { return vacuum_; }
 
  private:
+  void attach(node::Node& node, env::Disk& disk);
+  void detach();
   void write(LogLevel level, std::string_view module, std::string_view line) override;
 
   Trace& trace_;

@@ -64,12 +64,16 @@ node::NodeOptions SideCluster::node_options(std::size_t index, std::uint64_t sta
   options.database.seed = seeds.next();
   options.new_cluster = {.high = seeds.next(), .low = seeds.next()};
 
+  if (start != machine.process_start()) {
+    options.restore = processes_[index]->restore_gate();
+    return options;
+  }
   BackupFlags flags = shape_.flags;
   if (index > 0 && !is_together) flags.restore.reset();
   const auto exit = [this, index, start](const Error& error) {
     last_exit_ = error.text;
     site_.queue.after({}, [this, index, start] {
-      if (machines_[index]->starts() == start) crash(index, {}, milliseconds(300));
+      if (machines_[index]->process_start() == start) crash(index, {}, milliseconds(300));
     });
   };
   earlier_vacuums_ += vacuums_of(processes_[index]);
@@ -145,10 +149,12 @@ void SideCluster::after_step(Machine& machine) {
 }
 
 void SideCluster::process_ended(Machine& machine, std::optional<node::End> end) {
-  if (!end || end->kind != node::End::Kind::reopen)
-    site_.violations.report(site_.queue.now(), "node stopped without a fault",
-                            machine.name() + ": " + (end ? end->error.text : "crashed"));
-  crash(machine.number(), {}, milliseconds(1));
+  site_.violations.report(site_.queue.now(), "node stopped without a fault",
+                          machine.name() + ": " + (end ? end->error.text : "crashed"));
+}
+
+void SideCluster::reopening(Machine& machine, const node::End& reason) {
+  if (reason.kind != node::End::Kind::reopen) process_ended(machine, reason);
 }
 
 }  // namespace lockstep::sim

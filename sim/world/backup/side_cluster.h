@@ -61,6 +61,7 @@ class SideCluster final : public MachineHost {
 
   void after_step(Machine& machine) override;
   void process_ended(Machine& machine, std::optional<node::End> end) override;
+  void reopening(Machine& machine, const node::End& reason) override;
   void sync_failed(Machine& /*machine*/) override {}
   void write_failed(Machine& /*machine*/) override {}
   void log_written(Machine& /*machine*/, std::string_view /*bytes*/) override {}

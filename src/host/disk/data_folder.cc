@@ -97,7 +97,7 @@ Result<std::unique_ptr<PosixDisk>> open_data_folder(const std::string& given) {
     ::close(dir);
     return std::unexpected(std::move(whose).error());
   }
-  // Where an operator puts peers.json (host/server/recovery_file.h): it must be there to be found.
+  // Where an operator puts peers.json (api/life/recovery_file.h): it must be there to be found.
   if (::mkdirat(dir, "raft", 0755) != 0 && errno != EEXIST) {
     const int error = errno;
     ::close(dir);

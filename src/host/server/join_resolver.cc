@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <boost/json/parse.hpp>
-#include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
 #include <utility>
 
@@ -155,11 +154,6 @@ StatusAnswer read_status(const std::string& body) {
   std::string text(address->as_string());
   if (parse_host_port(text)) answer.raft_addr = std::move(text);
   return answer;
-}
-
-std::string status_before_open(const std::string& raft_addr, const std::string& why) {
-  return boost::json::serialize(boost::json::object{
-      {"store", {{"addr", raft_addr}, {"open", false}, {"out_of_service", why}}}});
 }
 
 }  // namespace lockstep::host

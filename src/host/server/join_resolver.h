@@ -9,7 +9,7 @@
 // form host:port that stayed silent is handed on as it is, because joining will try it anyway.
 //
 // New nodes that found a cluster together (-bootstrap-expect) need each other's addresses before
-// any of them is open: then a node that is starting tells its own (status_before_open()), and the
+// any of them is open: then a node that is starting tells its own in GET /status, and the
 // list is handed on when all of it is known, or a short grace after one entry knows a leader: there
 // is a cluster, and it will do to join that. Silent host:port count as known after a longer grace.
 #pragma once
@@ -68,8 +68,5 @@ struct StatusAnswer {
   bool has_leader = false;
 };
 StatusAnswer read_status(const std::string& body);
-
-// The /status of a node that is starting, or (`why` is not empty) being repaired.
-std::string status_before_open(const std::string& raft_addr, const std::string& why = {});
 
 }  // namespace lockstep::host

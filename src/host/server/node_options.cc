@@ -34,6 +34,10 @@ std::uint64_t draw_secure_bits() {
   return words.at(--left);
 }
 
+NodeId own_id(const Config& config, const Advertised& advertised) {
+  return {config.node_id.empty() ? advertised.raft_addr : config.node_id};
+}
+
 }  // namespace
 
 // As rqlite's: a quarter more than what makes the next snapshot due.
@@ -41,12 +45,20 @@ std::uint64_t log_keep_entries(const Config& config) {
   return config.raft_snap + config.raft_snap / 4;
 }
 
-api::WriteQueue::Options write_queue_options(const Config& config, const ClusterId& name) {
-  return {.name = "queue " + to_string(name),
-          .capacity = config.write_queue_capacity,
-          .batch_size = config.write_queue_batch_size,
-          .timeout = config.write_queue_timeout,
-          .transaction = config.write_queue_tx};
+api::NodeSupervisor::Options supervisor_options(const Config& config, const Advertised& advertised,
+                                                const ClusterId& queue_name) {
+  return {.self = own_id(config, advertised),
+          .raft_addr = advertised.raft_addr,
+          .life = {.snapshot_interval = config.raft_snap_interval,
+                   .reap = {.voters = config.raft_reap_node_timeout,
+                            .read_replicas = config.raft_reap_read_only_node_timeout},
+                   .stop_when_removed = config.raft_remove_shutdown,
+                   .step_down = config.raft_shutdown_stepdown},
+          .write_queue = {.name = "queue " + to_string(queue_name),
+                          .capacity = config.write_queue_capacity,
+                          .batch_size = config.write_queue_batch_size,
+                          .timeout = config.write_queue_timeout,
+                          .transaction = config.write_queue_tx}};
 }
 
 api::HandlerOptions handler_options(const Config& config, const Advertised& advertised) {
@@ -66,10 +78,11 @@ node::NodeOptions node_options(const Config& config, const Advertised& advertise
                                std::uint64_t seed) {
   const Rng rng(seed);
   node::NodeOptions options;
-  options.self = {config.node_id.empty() ? advertised.raft_addr : config.node_id};
+  options.self = own_id(config, advertised);
   options.raft_addr = advertised.raft_addr;
   options.api_addr = (config.http_cert.empty() ? "http://" : "https://") + advertised.http_addr;
   options.version = kVersion;
+  options.join = config.join;
   options.join_attempts = static_cast<unsigned>(config.join_attempts);
   options.join_interval = config.join_interval;
   options.voter = !config.non_voter;

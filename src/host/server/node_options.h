@@ -5,7 +5,7 @@
 #include <string>
 
 #include "api/handler.h"
-#include "api/request/write_queue.h"
+#include "api/life/node_supervisor.h"
 #include "host/config/flags.h"
 #include "node/node.h"
 
@@ -20,12 +20,13 @@ struct Advertised {
 // Log entries kept behind a snapshot, for slow followers.
 std::uint64_t log_keep_entries(const Config& config);
 
-// `join` is left empty. `seed` differs per start.
+// `seed` differs per start.
 node::NodeOptions node_options(const Config& config, const Advertised& advertised,
                                std::uint64_t seed);
 
-// `name` goes into the replicated data, so no other queue may ever have it.
-api::WriteQueue::Options write_queue_options(const Config& config, const ClusterId& name);
+// `queue_name` goes into the replicated data, so no other write queue may ever have it.
+api::NodeSupervisor::Options supervisor_options(const Config& config, const Advertised& advertised,
+                                                const ClusterId& queue_name);
 
 // As far as flags decide them.
 api::HandlerOptions handler_options(const Config& config, const Advertised& advertised);

@@ -9,9 +9,10 @@
 #include <utility>
 
 #include "api/db/queued_writes.h"
-#include "api/handler.h"
-#include "api/request/write_queue.h"
+#include "api/life/node_supervisor.h"
+#include "api/request/access.h"
 #include "api/text/user_text.h"
+#include "base/rng.h"
 #include "host/archive/archive_service.h"
 #include "host/auth/audit_log.h"
 #include "host/auth/authenticator.h"
@@ -34,27 +35,17 @@
 #include "host/peer/node_links.h"
 #include "host/runtime/hangups.h"
 #include "host/runtime/loop.h"
-#include "host/server/caretaker.h"
-#include "host/server/closed_node.h"
-#include "host/server/graceful_stop.h"
 #include "host/server/host_status.h"
-#include "host/server/join_resolver.h"
-#include "host/server/node_life.h"
-#include "host/server/recovery_file.h"
+#include "host/server/housekeeper.h"
+#include "host/server/node_runtime.h"
+#include "host/server/peers_file.h"
 #include "host/server/server_facts.h"
 #include "host/server/service_notifier.h"
 #include "host/server/service_status.h"
 
 namespace lockstep::host {
 
-namespace {
-
-constexpr Duration kReadyPollInterval = milliseconds(20);
-constexpr Duration kRecoveryPollInterval = milliseconds(100);
-
-}  // namespace
-
-struct Server::State {
+struct Server::State final : api::SupervisorHost {
   State(Config given, Launch given_launch)
       : config(std::move(given)),
         launch(std::move(given_launch)),
@@ -66,16 +57,9 @@ struct Server::State {
   Status set_up();
   Status open_ports();
   void watch_credentials();
-  void make_life();
-  api::HandlerOptions handler_options();
+  Status make_supervisor();
   api::ProcessFacts facts() const;
-  HttpServer::Handle before_open();
-  void opened();
-  void closing();
-  void say_when_ready();
-  void finish_recovery();
   void wait_for_signal();
-  void begin_stop(const std::string& why, bool leave_cluster);
   void end_loop();
   void fatal(const Error& error);
   void take_apart();
@@ -84,6 +68,20 @@ struct Server::State {
     return (users && users->is_reloading()) || (audit && audit->is_reloading()) ||
            (watch && watch->is_reloading());
   }
+
+  std::unique_ptr<api::NodeRuntime> new_runtime() override { return new_thread_runtime(loop); }
+  node::NodeOptions node_options(std::uint64_t incarnation) override;
+  api::HandlerOptions handler_options() override;
+  std::shared_ptr<void> resolve_join(api::JoinLookup lookup) override;
+  void drain_requests(std::function<void()> done) override { http->api().drain(std::move(done)); }
+  Status retire_recovery_file() override { return retire_peers_file(config.data_folder); }
+  void node_failed(const node::End& end) override { fatal(end.error); }
+  void stop_finished(const Status& status) override { status ? end_loop() : fatal(status.error()); }
+  void storage_opened() override { loop.leave_turn_out(); }
+  void delay_clients(TimePoint until) override { http->api().open_at(until); }
+  void node_started(node::Node& node) override;
+  void node_closing() override;
+  void stop_began() override;
 
   Config config;
   const Launch launch;
@@ -94,7 +92,8 @@ struct Server::State {
   std::optional<Hangups> hangups;
   std::uint64_t seed = draw_seed();
   Advertised advertised;
-  std::optional<raft::Membership> recovery;  // not done yet
+  const ClusterId new_cluster =
+      draw_cluster();  // The ID of a cluster that this node may bootstrap.
   std::shared_ptr<api::FolderFacts> folder_facts = std::make_shared<api::FolderFacts>();
   std::unique_ptr<Authenticator> users;  // null: clients are not judged
   std::unique_ptr<PosixDisk> disk;
@@ -107,18 +106,14 @@ struct Server::State {
   BackupServices backups{loop, log, config};
   std::unique_ptr<ArchiveService> archive;  // It is null without -archive.
   std::unique_ptr<CdcService> cdc;          // null: there is no -cdc-config
-  std::unique_ptr<NodeLife> life;
-  std::unique_ptr<Caretaker> caretaker;   // of the present life
-  std::optional<node::Lifeline> present;  // likewise: what polls this life
+  std::unique_ptr<api::NodeSupervisor> supervisor;
+  std::unique_ptr<Housekeeper> housekeeper;  // It is null while no node runs.
   std::shared_ptr<api::Counters> counters = std::make_shared<api::Counters>();
-  std::shared_ptr<api::WriteQueue> write_queue =
-      std::make_shared<api::WriteQueue>(write_queue_options(config, draw_cluster()));
-  std::unique_ptr<GracefulStop> stop;
   int exit_code = 0;
   ServiceNotifier notifier{loop,
                            log,
                            {.address = launch.notify_socket,
-                            .status = [this] { return service_status(*life); },
+                            .status = [this] { return service_status(*supervisor); },
                             .is_reloading = [this] { return is_reloading(); }}};
 };
 
@@ -147,10 +142,10 @@ Status Server::State::set_up() {
   disk->report_file_size_limit(log);
   TRY(http->listen_at_socket_file(config));
   watch_credentials();
-  TRY_ASSIGN(recovery, read_forced_recovery(config, advertised, log));
+  TRY(make_supervisor());
   log.release();
-  make_life();
-  links->peers().name_members([this](const auto& address) { return life->member_at(address); });
+  links->peers().name_members(
+      [this](const auto& address) { return supervisor->member_at(address); });
   // Registered last, so that a SIGHUP sent during start-up first reaches the files to reload.
   hangups.emplace(loop, [this] {
     notifier.reloading();
@@ -164,14 +159,18 @@ Status Server::State::set_up() {
 
 Status Server::State::open_ports() {
   const DescriptorShares shares = share_descriptors();
-  TRY_ASSIGN(http, HttpPorts::open(loop, log, config, shares.clients, audit.get(), before_open()));
+  const auto handle = [this](api::Request&& request, api::Responder&& responder) {
+    supervisor->handle(std::move(request), std::move(responder));
+  };
+  TRY_ASSIGN(http, HttpPorts::open(loop, log, config, shares.clients, audit.get(), handle));
   https = std::make_unique<HttpsClient>(loop, tls::Settings{.cert_file = config.http_cert,
                                                             .key_file = config.http_key,
                                                             .ca_file = config.http_ca_cert});
-  TRY_ASSIGN(links,
-             NodeLinks::open(
-                 loop, log, config, {.links_max = shares.links, .seed = seed, .audit = audit.get()},
-                 [this](std::string_view frame) { return life && life->receive(frame); }));
+  TRY_ASSIGN(links, NodeLinks::open(loop, log, config,
+                                    {.links_max = shares.links, .seed = seed, .audit = audit.get()},
+                                    [this](std::string_view frame) {
+                                      return supervisor && supervisor->receive(frame);
+                                    }));
   TRY_ASSIGN(advertised.http_addr,
              advertised_address(config.http_adv_addr, config.http_addr, http->port()));
   TRY_ASSIGN(advertised.raft_addr,
@@ -185,27 +184,38 @@ void Server::State::watch_credentials() {
   if (!watched.empty()) watch = std::make_unique<CredentialsWatch>(loop, log, std::move(watched));
 }
 
-void Server::State::make_life() {
-  life = std::make_unique<NodeLife>(
-      loop, log, *disk, links->peers(),
-      NodeLife::Options{.config = config,
-                        .advertised = advertised,
-                        .seed = seed,
-                        .memory = http->budget(),
-                        .new_cluster = draw_cluster(),
-                        .handler = [this] { return handler_options(); },
-                        .access = users.get(),
-                        .login = [this] { return users ? users->own_login() : std::nullopt; },
-                        .https = https.get(),
-                        .discovery = discovery.get(),
-                        .restore = backups.restore_gate(),
-                        .archive = archive.get(),
-                        .changes = cdc ? cdc->shared() : nullptr,
-                        .recover_members = recovery},
-      NodeLife::Events{.opened = [this] { opened(); },
-                       .closing = [this] { closing(); },
-                       .may_end = [this](TimePoint until) { http->api().open_at(until); },
-                       .failed = [this](const Error& error) { fatal(error); }});
+Status Server::State::make_supervisor() {
+  auto options = supervisor_options(config, advertised, draw_cluster());
+  if (cdc) options.changes = cdc->shared();
+  supervisor = std::make_unique<api::NodeSupervisor>(
+      api::NodeSupervisor::Process{loop, loop, *disk, links->peers(), log, *this},
+      std::move(options));
+  TRY_ASSIGN(const auto peers, read_peers_file(config.data_folder));
+  const Status accepted = peers ? supervisor->recover_with(*peers) : Status{};
+  if (accepted) return {};
+  return fail(accepted.error().code,
+              peers_file_path(config.data_folder) + ": " + accepted.error().text);
+}
+
+node::NodeOptions Server::State::node_options(std::uint64_t incarnation) {
+  auto options =
+      host::node_options(config, advertised, Rng(seed).derive("life", incarnation).next());
+  options.restore = backups.restore_gate();
+  options.database.memory = http->budget();
+  options.database.shared_temp_files = share_descriptors().temp_files;
+  options.new_cluster = new_cluster;
+  if (discovery) discovery->attach(options);
+  options.archive = archive.get();
+  if (!users) return options;
+  options.join_as = [this] { return users->own_login().value_or(Login{}); };
+  options.judge_join = api::judge_of_joins(*users);
+  return options;
+}
+
+std::shared_ptr<void> Server::State::resolve_join(api::JoinLookup lookup) {
+  return resolve_join_over_http(
+      loop, log, std::move(lookup),
+      {.login = users ? users->own_login() : std::nullopt, .https = https.get()});
 }
 
 api::HandlerOptions Server::State::handler_options() {
@@ -214,7 +224,7 @@ api::HandlerOptions Server::State::handler_options() {
   options.host_status = [this] {
     HostFacts facts = port_facts(config, advertised, *http, *links, loop);
     facts.http_auth = users != nullptr;
-    facts.write_queue = api::queue_json(*write_queue);
+    facts.write_queue = api::queue_json(supervisor->write_queue());
     if (discovery) facts.disco = discovery->status();
     return host_status(facts);
   };
@@ -223,7 +233,6 @@ api::HandlerOptions Server::State::handler_options() {
   options.access = users.get();
   options.audit = audit.get();
   options.take_memory = [this](auto... asked) { return http->api().take_memory(asked...); };
-  options.queue = write_queue;
   options.log = &log;
   backups.add_reports(options);
   if (archive) archive->extend(options);
@@ -235,42 +244,29 @@ api::ProcessFacts Server::State::facts() const {
   facts.longest_turn = loop.longest_turn();
   http->describe(facts);
   links->describe(facts);
-  facts.images_taken = life->images_taken();
-  facts.repairs = life->repairs_begun();
+  facts.images_taken = supervisor->snapshots_installed();
+  facts.repairs = supervisor->repairs_begun();
   return facts;
 }
 
-void Server::State::opened() {
-  http->set_handler([this](api::Request&& request, api::Responder&& responder) {
-    life->handler()->handle(std::move(request), std::move(responder));
-  });
-  std::function<void()> removed;
-  if (config.raft_remove_shutdown)
-    removed = [this] { begin_stop("stopping: this node was removed from the cluster", false); };
-  caretaker = std::make_unique<Caretaker>(loop, log, *life->node(),
-                                          caretaker_options(config, audit.get(), folder_facts),
-                                          std::move(removed));
-  log.write(LogLevel::info, "node",
-            "node " + life->node()->status().self.value + " started: " + where());
-  present.emplace();
-  backups.attach(*life->node());
-  // To open a node takes one, in which nobody could be served.
+void Server::State::node_started(node::Node& node) {
+  const std::string name = "node " + node.status().self.value;
+  housekeeper = std::make_unique<Housekeeper>(loop, log, node, config.data_folder, folder_facts);
+  log.write(LogLevel::info, "node", name + " started: " + where());
+  backups.attach(node);
+  // Opening the node took a long task, during which no client could have been served.
   loop.post([this] { loop.forget_turns(); });
-  say_when_ready();
-  finish_recovery();
+  housekeeper->announce_when_ready(name + " ready: " + where());
 }
 
-HttpServer::Handle Server::State::before_open() {
-  return serve_closed(handler_options(), [this] {
-    return ClosedNode{.raft_addr = advertised.raft_addr, .damage = life->damage()};
-  });
-}
-
-void Server::State::closing() {
+void Server::State::node_closing() {
   backups.detach();
-  present.reset();
-  http->set_handler(before_open());
-  caretaker.reset();
+  housekeeper.reset();
+}
+
+void Server::State::stop_began() {
+  notifier.stopping();
+  if (housekeeper) housekeeper->cancel_announcement();
 }
 
 std::string Server::State::where() const {
@@ -278,63 +274,22 @@ std::string Server::State::where() const {
          config.data_folder;
 }
 
-void Server::State::say_when_ready() {
-  if (stop) return;
-  const auto status = life->node()->status();
-  if (status.ready)
-    return log.write(LogLevel::info, "node", "node " + status.self.value + " ready: " + where());
-  loop.at(loop.now() + kReadyPollInterval, present->guard([this] { say_when_ready(); }));
-}
-
-// The file goes first: while it is there, the node remembers that it has heeded it.
-void Server::State::finish_recovery() {
-  if (!recovery || stop) return;
-  if (!is_recovered(life->node()->status())) {
-    loop.at(loop.now() + kRecoveryPollInterval, present->guard([this] { finish_recovery(); }));
-    return;
-  }
-  if (const auto done = finish_recovery_file(config.data_folder); !done) return fatal(done.error());
-  log.write(LogLevel::info, "recovery",
-            "forced recovery finished; raft/peers.json is now raft/peers.info");
-  recovery.reset();
-  life->forget_recovery();
-  life->node()->recovery_finished();
-}
-
 void Server::State::wait_for_signal() {
   signals.async_wait([this](const boost::system::error_code& error, int signal) {
     if (error) return;
     // The second one: somebody does not want to wait.
-    if (stop) std::_Exit(128 + signal);
+    if (supervisor->is_stopping()) std::_Exit(128 + signal);
     loop.begin_turn();
-    begin_stop(signal == SIGTERM ? "stopping on SIGTERM" : "stopping on SIGINT",
-               config.raft_cluster_remove_shutdown);
+    supervisor->stop(signal == SIGTERM ? "stopping on SIGTERM" : "stopping on SIGINT",
+                     config.raft_cluster_remove_shutdown);
     wait_for_signal();
-  });
-}
-
-void Server::State::begin_stop(const std::string& why, bool leave_cluster) {
-  if (stop) return;
-  log.write(LogLevel::info, "node", why);
-  notifier.stopping();
-  life->be_the_last();
-  stop = std::make_unique<GracefulStop>(
-      loop, log, http->api(), [this] { return life->node(); },
-      GracefulStop::Options{.step_down = config.raft_shutdown_stepdown,
-                            .leave_cluster = leave_cluster,
-                            .user = config.join_as,
-                            .write_queue = write_queue,
-                            .archive = archive.get()});
-  stop->begin([this](const Status& status) {
-    if (!status) return fatal(status.error());
-    end_loop();
   });
 }
 
 // A job that is under way on a thread of the loop would keep it from ending.
 void Server::State::end_loop() {
   notifier.stopping();
-  if (life && life->node()) life->node()->end_reads();
+  if (supervisor && supervisor->node()) supervisor->node()->end_reads();
   end_soon(exit_code);
   loop.stop();
 }
@@ -349,13 +304,11 @@ void Server::State::fatal(const Error& error) {
 // Ports first, so that nothing new comes; then the node, with what its jobs and tasks hold; then
 // what it used.
 void Server::State::take_apart() {
-  stop.reset();
   backups.stop();
-  caretaker.reset();
-  present.reset();
+  housekeeper.reset();
   if (http) http->close_all();
   if (links) links->stop_listening();
-  if (life) life->stop();
+  if (supervisor) supervisor->shut_down();
   if (https) https->stop();
   discovery.reset();
   watch.reset();
@@ -385,7 +338,7 @@ int Server::run() {
   state.loop.post([&state] {
     if (const Status prepared = state.backups.prepare(*state.disk); !prepared)
       return state.fatal(prepared.error());
-    if (!state.stop) state.life->begin();
+    state.supervisor->start();
     state.notifier.started();
   });
   state.loop.run();

@@ -1,10 +1,10 @@
 // Server: one lockstepd. Wires disk, ports, node and API together, and takes them apart in the
 // right order.
 //
-// Both ports listen before the node exists and while it opens again (host/server/node_life.h), so
-// that nodes may start in any order: HTTP answers "store not open" (503), frames of peers are lost.
-// SIGTERM and SIGINT end it in good order (host/server/graceful_stop.h); a second signal ends it at
-// once. Whatever ends it, jobs under way have some seconds left; then the process ends without
+// Both ports listen before the node exists and while it opens again (api/life/node_supervisor.h),
+// so that nodes may start in any order: HTTP answers "store not open" (503), frames of peers are
+// lost. SIGTERM and SIGINT end it in good order (api/life/graceful_stop.h); a second signal ends it
+// at once. Whatever ends it, jobs under way have some seconds left; then the process ends without
 // them.
 #pragma once
 

@@ -1,11 +1,8 @@
 #include "host/server/server_facts.h"
 
-#include <string>
-
 #include "host/http/http_ports.h"
 #include "host/peer/node_links.h"
 #include "host/runtime/loop.h"
-#include "host/server/recovery_file.h"
 
 namespace lockstep::host {
 
@@ -25,18 +22,6 @@ HostFacts port_facts(const Config& config, const Advertised& advertised, HttpPor
           .mux = links.status(advertised.raft_addr),
           .peer_links = links.counts().incoming,
           .frames_dropped = links.counts().frames_dropped};
-}
-
-Result<std::optional<raft::Membership>> read_forced_recovery(const Config& config,
-                                                             const Advertised& advertised,
-                                                             LogSink& log) {
-  const NodeId self = node_options(config, advertised, /*seed=*/0).self;
-  TRY_ASSIGN(auto members, read_recovery_file(config.data_folder, self, advertised.raft_addr));
-  if (members)
-    log.write(LogLevel::warning, "recovery",
-              "forced recovery: replacing the cluster membership with the " +
-                  std::to_string(members->members.size()) + " member(s) in raft/peers.json");
-  return members;
 }
 
 }  // namespace lockstep::host

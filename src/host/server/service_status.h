@@ -3,11 +3,11 @@
 
 #include <string>
 
+#include "api/life/node_supervisor.h"
+
 namespace lockstep::host {
 
-class NodeLife;
-
 // Event-loop thread only.
-std::string service_status(const NodeLife& life);
+std::string service_status(const api::NodeSupervisor& supervisor);
 
 }  // namespace lockstep::host

@@ -62,6 +62,14 @@ Founding::Founding(env::Env env, const NodeOptions& options, bool is_new, std::u
       targets_.push_back({.address = address});
 }
 
+void Founding::meet(const std::vector<std::string>& addresses) {
+  if (mode_ != Mode::held) return;
+  for (const auto& address : addresses)
+    if (address != options_.raft_addr && !is_asked(address))
+      targets_.push_back({.address = address});
+  first_number_ = (round_ + 1) * targets_.size();
+}
+
 bool Founding::is_asked(const std::string& address) const {
   return std::ranges::find(targets_, address, &Target::address) != targets_.end();
 }

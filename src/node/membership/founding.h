@@ -61,6 +61,8 @@ class Founding {
   [[nodiscard]] bool is_listening() const { return mode_ == Mode::listening; }
   // It founds nothing any more: this node has its place elsewhere.
   void give_up() { mode_ = Mode::idle; }
+  // Initial members that have moved since the bootstrap began may be at these addresses.
+  void meet(const std::vector<std::string>& addresses);
 
   // With discovery (node/discovery/), a new node does nothing until one of these four tells it what
   // was found. They have no effect once the node has bootstrapped or begun to join.

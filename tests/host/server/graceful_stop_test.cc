@@ -1,4 +1,4 @@
-#include "host/server/graceful_stop.h"
+#include "api/life/graceful_stop.h"
 
 #include <gtest/gtest.h>
 
@@ -8,11 +8,16 @@
 namespace lockstep::host {
 namespace THIS_FILE {
 
-// Without a node: between two lives, or before the first. What nodes do, node_life_test.cc shows.
+using api::GracefulStop;
+
+// These stops have no node. See node_supervisor_test.cc for those that have one.
 class GracefulStopTest : public testing::Test {
  protected:
   void begin(GracefulStop::Options options) {
-    stop_ = std::make_unique<GracefulStop>(loop_, log_, server_, [] { return nullptr; }, options);
+    stop_ = std::make_unique<GracefulStop>(
+        GracefulStop::Parts{loop_, loop_, log_, [] { return nullptr; },
+                            [this](std::function<void()> done) { server_.drain(std::move(done)); }},
+        options);
     stop_->begin([this](const Status& status) {
       EXPECT_FALSE(outcome_) << "told twice";
       outcome_ = status;

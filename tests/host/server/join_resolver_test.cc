@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "api/life/not_open_handler.h"
 #include "api/request/access.h"
 #include "host/http/http_message.h"
 #include "host/http/http_server.h"
@@ -166,7 +167,7 @@ TEST_F(JoinResolverTest, destroying_it_ends_it) {
 }
 
 TEST_F(JoinResolverTest, a_node_that_is_starting_helps_only_founders) {
-  const auto starting = start_http(status_before_open("node2:4002"));
+  const auto starting = start_http(api::status_before_open("node2:4002"));
   options_.give_up_after = milliseconds(50);
   resolve({"http://" + at(starting)});
   ASSERT_TRUE(until_found());
@@ -182,13 +183,13 @@ TEST_F(JoinResolverTest, a_node_that_is_starting_helps_only_founders) {
 TEST_F(JoinResolverTest, founders_wait_for_all_or_for_a_leader) {
   options_.expects_all = true;
   options_.grace = milliseconds(10);
-  const auto first = start_http(status_before_open("node2:4002"));
+  const auto first = start_http(api::status_before_open("node2:4002"));
   const auto second = free_port();
   const std::vector<std::string> list{"http://" + at(first), "http://" + at(second)};
   resolve(list);
   run_for(loop_, milliseconds(100));
   EXPECT_FALSE(found_);
-  start_http(status_before_open("node3:4002"), second);
+  start_http(api::status_before_open("node3:4002"), second);
   ASSERT_TRUE(until_found());
   EXPECT_EQ(**found_, (std::vector<std::string>{"node2:4002", "node3:4002"}));
   // A cluster has formed meanwhile, and one of them is down: the others will do.
@@ -207,7 +208,7 @@ TEST_F(JoinResolverTest, founders_wait_for_all_or_for_a_leader) {
 TEST_F(JoinResolverTest, founders_that_stay_silent_are_named) {
   options_.expects_all = true;
   options_.give_up_after = milliseconds(50);
-  const auto http = start_http(status_before_open("node2:4002"));
+  const auto http = start_http(api::status_before_open("node2:4002"));
   const auto silent = free_port();
   resolve({"http://" + at(http), "http://" + at(silent)});
   ASSERT_TRUE(until_found());
@@ -221,7 +222,7 @@ TEST_F(JoinResolverTest, founders_that_stay_silent_are_named) {
 TEST_F(JoinResolverTest, founders_believe_that_a_silent_entry_is_a_raft_address) {
   options_.expects_all = true;
   options_.silence_grace = milliseconds(30);
-  const auto http = start_http(status_before_open("node2:4002"));
+  const auto http = start_http(api::status_before_open("node2:4002"));
   const auto silent = free_port();
   resolve({"http://" + at(http), at(silent)});
   ASSERT_TRUE(until_found());
@@ -235,7 +236,7 @@ TEST(JoinStatus, is_read_as_far_as_it_goes) {
   for (const char* bad : {"", "x", "[]", "{}", R"({"store":{}})", R"({"store":{"addr":7}})",
                           R"({"store":{"addr":"nonsense"}})", R"({"store":{"open":false}})"})
     EXPECT_EQ(read_status(bad).raft_addr, "") << bad;
-  const StatusAnswer starting = read_status(status_before_open("a:1"));
+  const StatusAnswer starting = read_status(api::status_before_open("a:1"));
   EXPECT_EQ(starting.raft_addr, "a:1");
   EXPECT_FALSE(starting.open);
   EXPECT_TRUE(read_status(R"({"store":{"leader":{"node_id":"2"}}})").has_leader);

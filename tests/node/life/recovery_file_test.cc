@@ -1,13 +1,11 @@
-#include "host/server/recovery_file.h"
+#include "api/life/recovery_file.h"
 
 #include <gtest/gtest.h>
 
-#include <filesystem>
-#include <fstream>
+#include <string>
+#include <utility>
 
-#include "tests/host/support/world.h"
-
-namespace lockstep::host {
+namespace lockstep::api {
 namespace THIS_FILE {
 
 std::string trouble_of(std::string_view text) {
@@ -57,60 +55,14 @@ TEST(RecoveryFile, mistakes_are_named) {
             "at least one member must be a voter");
 }
 
-class RecoveryFolder : public testing::Test {
- protected:
-  void write(std::string_view text) {
-    std::filesystem::create_directories(folder_.path() + "/raft");
-    std::ofstream(file()) << text;
-  }
-  [[nodiscard]] std::string file() const { return folder_.path() + "/raft/peers.json"; }
-  auto read(const char* self, const char* address) {
-    return read_recovery_file(folder_.path(), NodeId{self}, address);
-  }
-  TemporaryFolder folder_;
-};
-
-TEST_F(RecoveryFolder, no_file_is_no_recovery) {
-  auto none = read("1", "a:2");
-  ASSERT_TRUE(none);
-  EXPECT_FALSE(*none);
-  std::filesystem::create_directories(folder_.path() + "/raft");
-  none = read("1", "a:2");
-  ASSERT_TRUE(none);
-  EXPECT_FALSE(*none);
-}
-
-TEST_F(RecoveryFolder, this_node_must_be_among_the_members_at_its_address) {
-  write(kTwo);
-  const auto members = read("1", "a:2");
-  ASSERT_TRUE(members);
-  ASSERT_TRUE(*members);
-  EXPECT_EQ((*members)->members.size(), 2u);
-  EXPECT_EQ(read("3", "a:2").error().text,
-            file() + ": this node, 3, is not among the members; add it, or check -node-id");
-  EXPECT_EQ(read("1", "x:2").error().text, file() +
-                                               ": this node, 1, is listed at a:2 but advertises "
-                                               "x:2; correct the file or -raft-adv-addr");
-}
-
-TEST_F(RecoveryFolder, errors_name_the_file) {
-  write("[]");
-  EXPECT_EQ(read("1", "a:2").error().code, Errc::invalid);
-  EXPECT_TRUE(read("1", "a:2").error().text.starts_with(file() + ": "));
-  std::filesystem::remove(file());
-  std::filesystem::create_directories(file());
-  EXPECT_EQ(read("1", "a:2").error().code, Errc::io);
-}
-
-TEST_F(RecoveryFolder, a_finished_recovery_is_not_repeated) {
-  write(kTwo);
-  ASSERT_TRUE(finish_recovery_file(folder_.path()));
-  EXPECT_FALSE(*read("1", "a:2"));
-  std::ifstream info(folder_.path() + "/raft/peers.info");
-  std::string text;
-  std::getline(info, text);
-  EXPECT_EQ(text, kTwo);
-  EXPECT_FALSE(finish_recovery_file(folder_.path())) << "there is nothing to rename";
+TEST(RecoveryFile, this_node_must_be_among_the_members_at_its_address) {
+  const raft::Membership members = parse_recovery_members(kTwo).value();
+  EXPECT_TRUE(check_recovery_lists(members, {"1"}, "a:2"));
+  EXPECT_EQ(check_recovery_lists(members, {"3"}, "a:2").error().text,
+            "this node, 3, is not among the members; add it, or check -node-id");
+  EXPECT_EQ(
+      check_recovery_lists(members, {"1"}, "x:2").error().text,
+      "this node, 1, is listed at a:2 but advertises x:2; correct the file or -raft-adv-addr");
 }
 
 TEST(Recovered, once_that_is_committed_and_somebody_leads) {
@@ -123,4 +75,4 @@ TEST(Recovered, once_that_is_committed_and_somebody_leads) {
 }
 
 }  // namespace THIS_FILE
-}  // namespace lockstep::host
+}  // namespace lockstep::api

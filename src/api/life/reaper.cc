@@ -1,6 +1,6 @@
-#include "host/server/reaper.h"
+#include "api/life/reaper.h"
 
-namespace lockstep::host {
+namespace lockstep::api {
 
 std::optional<NodeId> Reaper::look(const node::NodeStatus& status, TimePoint now) {
   const bool leads = status.role == raft::Role::leader;
@@ -23,4 +23,4 @@ std::optional<NodeId> Reaper::look(const node::NodeStatus& status, TimePoint now
   return due;
 }
 
-}  // namespace lockstep::host
+}  // namespace lockstep::api

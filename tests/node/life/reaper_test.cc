@@ -1,8 +1,8 @@
-#include "host/server/reaper.h"
+#include "api/life/reaper.h"
 
 #include <gtest/gtest.h>
 
-namespace lockstep::host {
+namespace lockstep::api {
 namespace THIS_FILE {
 
 using Id = std::optional<NodeId>;
@@ -72,4 +72,4 @@ TEST_F(ReaperTest, without_a_time_nobody_is_removed) {
 }
 
 }  // namespace THIS_FILE
-}  // namespace lockstep::host
+}  // namespace lockstep::api

@@ -1,5 +1,5 @@
 // What a node that is not open tells whom: with users, strangers learn that it lives, and no more.
-#include "host/server/closed_node.h"
+#include "api/life/not_open_handler.h"
 
 #include <gtest/gtest.h>
 
@@ -13,7 +13,7 @@
 namespace lockstep::host {
 namespace THIS_FILE {
 
-class ClosedNodeTest : public testing::Test {
+class NotOpenHandlerTest : public testing::Test {
  protected:
   void judge(const std::string& users) {
     const std::string path = folder_.path() + "/users.json";
@@ -25,11 +25,11 @@ class ClosedNodeTest : public testing::Test {
   api::Response ask(const std::string& method, const std::string& target) {
     api::HandlerOptions options;
     options.access = users_.get();
-    const auto handle = serve_closed(
-        options, [] { return ClosedNode{.raft_addr = "secret:4002", .damage = "torn log"}; });
     std::optional<api::Response> answer;
-    handle({.method = method, .target = target, .headers = {}, .body = {}},
-           api::Responder([&answer](api::Response response) { answer = std::move(response); }));
+    api::NotOpenHandler(options, "secret:4002")
+        .handle({.method = method, .target = target, .headers = {}, .body = {}},
+                api::Responder([&answer](api::Response response) { answer = std::move(response); }),
+                "torn log");
     EXPECT_TRUE(answer) << target;
     return answer.value_or(api::Response{});
   }
@@ -40,13 +40,13 @@ class ClosedNodeTest : public testing::Test {
   std::unique_ptr<Authenticator> users_;
 };
 
-TEST_F(ClosedNodeTest, says_where_it_is_and_what_is_wrong) {
+TEST_F(NotOpenHandlerTest, says_where_it_is_and_what_is_wrong) {
   EXPECT_NE(ask("GET", "/status").body.find("secret:4002"), std::string::npos);
   EXPECT_EQ(ask("POST", "/db/execute").status, 503u);
   EXPECT_NE(ask("POST", "/db/execute").body.find("torn log"), std::string::npos);
 }
 
-TEST_F(ClosedNodeTest, strangers_learn_nothing) {
+TEST_F(NotOpenHandlerTest, strangers_learn_nothing) {
   judge("[]");
   for (const char* target : {"/status", "/status?timeout=bad", "/status?%zz", "/status?level=%zz",
                              "/db/execute", "/db/execute?timeout=bad", "/nodes?timeout=bad"})
@@ -61,7 +61,7 @@ TEST_F(ClosedNodeTest, strangers_learn_nothing) {
   EXPECT_EQ(ask("GET", "/readyz?noleader").status, 200u);
 }
 
-TEST_F(ClosedNodeTest, who_may_is_told) {
+TEST_F(NotOpenHandlerTest, who_may_is_told) {
   judge(R"([{"username": "*", "perms": ["status"]}])");
   EXPECT_NE(ask("GET", "/status").body.find("secret:4002"), std::string::npos);
   EXPECT_EQ(ask("POST", "/db/execute").status, 401u);

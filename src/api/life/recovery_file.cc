@@ -1,38 +1,22 @@
-#include "host/server/recovery_file.h"
+#include "api/life/recovery_file.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
-#include <algorithm>
 #include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
-#include <cerrno>
-#include <cstdio>
-#include <cstring>
 #include <utility>
 
 #include "api/json/json_syntax.h"
-#include "host/os/address.h"
-#include "host/os/small_file.h"
+#include "base/host_port.h"
 
-namespace lockstep::host {
+namespace lockstep::api {
 
 namespace {
 
-constexpr std::size_t kPeersFileBytesMax = 1u << 20;
-
-std::string folder_of(const std::string& data_folder) {
-  return data_folder + "/raft";
-}
-std::string path_of(const std::string& data_folder) {
-  return folder_of(data_folder) + "/peers.json";
+bool is_connectable(const HostPort& address) {
+  return address.port != 0 && !address.host.empty() && address.host != "0.0.0.0" &&
+         address.host != "::";
 }
 
-std::unexpected<Error> bad_peers_file(const std::string& path, std::string_view what) {
-  return fail(Errc::io, path + " " + std::string(what) + ": " + std::strerror(errno));
-}
-
-// A misspelt name must not silently mean something else: unknown ones are refused.
+// Unknown keys are refused, so that a misspelt one does not silently mean something else.
 Result<raft::Member> parse_member(const boost::json::value& value) {
   const auto bad = [](std::string what) { return fail(Errc::invalid, std::move(what)); };
   const auto* object = value.if_object();
@@ -60,14 +44,16 @@ Result<raft::Member> parse_member(const boost::json::value& value) {
     return bad("the id or address is longer than " + std::to_string(raft::kNameBytesMax) +
                " bytes");
   TRY_ASSIGN(const HostPort address, parse_host_port(member.address));
-  if (is_wildcard(address) || address.port == 0)
+  if (!is_connectable(address))
     return bad("other nodes cannot connect to " + member.address +
                "; give the node's advertised Raft address");
   return member;
 }
 
-Status check_self(const raft::Membership& members, const NodeId& self,
-                  const std::string& raft_addr) {
+}  // namespace
+
+Status check_recovery_lists(const raft::Membership& members, const NodeId& self,
+                            const std::string& raft_addr) {
   const auto* member = members.find(self);
   if (member == nullptr)
     return fail(Errc::invalid, "this node, " + self.value +
@@ -79,10 +65,8 @@ Status check_self(const raft::Membership& members, const NodeId& self,
   return {};
 }
 
-}  // namespace
-
 Result<raft::Membership> parse_recovery_members(std::string_view text) {
-  TRY_ASSIGN(text, api::checked_json(text));
+  TRY_ASSIGN(text, checked_json(text));
   const auto parsed = boost::json::parse({text.data(), text.size()});
   const auto* list = parsed.if_array();
   if (list == nullptr || list->empty())
@@ -106,35 +90,8 @@ Result<raft::Membership> parse_recovery_members(std::string_view text) {
   return members;
 }
 
-Result<std::optional<raft::Membership>> read_recovery_file(const std::string& data_folder,
-                                                           const NodeId& self,
-                                                           const std::string& raft_addr) {
-  const std::string path = path_of(data_folder);
-  auto text = read_small_file(path, kPeersFileBytesMax);
-  if (!text && text.error().code == Errc::not_found) return std::nullopt;
-  if (!text) return std::unexpected(std::move(text).error());
-  const auto named = [&](const Error& error) { return fail(error.code, path + ": " + error.text); };
-  auto members = parse_recovery_members(*text);
-  if (!members) return named(members.error());
-  if (const auto fits = check_self(*members, self, raft_addr); !fits) return named(fits.error());
-  return std::move(*members);
-}
-
 bool is_recovered(const node::NodeStatus& status) {
   return status.leader && !status.recovering;
 }
 
-Status finish_recovery_file(const std::string& data_folder) {
-  const std::string folder = folder_of(data_folder);
-  if (::rename(path_of(data_folder).c_str(), (folder + "/peers.info").c_str()) != 0)
-    return bad_peers_file(path_of(data_folder), "cannot be renamed");
-  const int fd = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return bad_peers_file(folder, "cannot be opened");
-  const int failed = ::fsync(fd) == 0 ? 0 : errno;
-  ::close(fd);
-  errno = failed;
-  if (failed != 0) return bad_peers_file(folder, "cannot be synced");
-  return {};
-}
-
-}  // namespace lockstep::host
+}  // namespace lockstep::api

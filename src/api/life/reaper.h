@@ -8,18 +8,15 @@
 #include <map>
 #include <optional>
 
+#include "api/life/life_options.h"
 #include "base/time.h"
 #include "node/node.h"
 
-namespace lockstep::host {
+namespace lockstep::api {
 
 class Reaper {
  public:
-  // After so much silence; 0: never.
-  struct Options {
-    Duration voters{};
-    Duration read_replicas{};
-  };
+  using Options = ReapTimeouts;
   explicit Reaper(Options options) : options_(options) {}
 
   // The member to remove now, one at a time. Asked again, it names the same one until that is gone
@@ -32,4 +29,4 @@ class Reaper {
   std::map<NodeId, TimePoint> silent_since_;
 };
 
-}  // namespace lockstep::host
+}  // namespace lockstep::api

@@ -1,23 +1,18 @@
-#include "host/server/graceful_stop.h"
+#include "api/life/graceful_stop.h"
 
 #include <algorithm>
-#include <cstdio>
-#include <cstdlib>
-#include <thread>
 #include <utility>
 
 #include "api/json/json_response.h"
 #include "api/request/access.h"
-#include "host/http/http_server.h"
-#include "host/runtime/loop.h"
-#include "host/runtime/out_of_memory.h"
+#include "base/bugs.h"
 #include "node/archive/target.h"
 
-namespace lockstep::host {
+namespace lockstep::api {
 
 namespace {
 
-constexpr Duration kQuiet = milliseconds(100);
+constexpr Duration kQuietPeriod = milliseconds(100);
 constexpr Duration kLeaderPoll = milliseconds(10);
 constexpr Duration kTransferPause = milliseconds(50);
 constexpr unsigned kLeaveAttempts = 5;
@@ -39,7 +34,7 @@ wire::Forward remove_request(const NodeId& id, const std::string& user) {
   wire::Forward request;
   request.method = "DELETE";
   request.target = "/remove";
-  if (!user.empty()) request.headers.emplace_back(api::kUserHeader, user);
+  if (!user.empty()) request.headers.emplace_back(kUserHeader, user);
   request.body = "{\"id\":";
   append_json_string(request.body, id.value);
   request.body += '}';
@@ -58,9 +53,13 @@ Status removal_of(const Result<wire::ForwardReply>& reply) {
 
 }  // namespace
 
-GracefulStop::GracefulStop(Loop& loop, LogSink& log, HttpServer& http,
-                           std::function<node::Node*()> node, Options options)
-    : loop_(loop), log_(log), http_(http), node_(std::move(node)), options_(options) {}
+GracefulStop::GracefulStop(Parts parts, Options options)
+    : clock_(parts.clock),
+      turns_(parts.turns),
+      log_(parts.log),
+      node_(std::move(parts.node)),
+      drain_requests_(std::move(parts.drain_requests)),
+      options_(std::move(options)) {}
 
 void GracefulStop::begin(std::function<void(Status)> done) {
   done_ = std::move(done);
@@ -73,7 +72,7 @@ void GracefulStop::begin(std::function<void(Status)> done) {
 }
 
 void GracefulStop::await_quiet(LogIndex last) {
-  loop_.at(loop_.now() + kQuiet, life_.guard([this, last, step = step_] {
+  turns_.at(clock_.now() + kQuietPeriod, life_.guard([this, last, step = step_] {
     if (over(step)) return;
     if (node_() == nullptr) return go_on_();
     const LogIndex now = node_()->status().last_index;
@@ -82,7 +81,8 @@ void GracefulStop::await_quiet(LogIndex last) {
   }));
 }
 
-// The way to the next step, taken once: by whoever calls it, or by itself when time is up.
+// Returns the callback that ends the present step and begins `step`. A timer does the same after
+// `limit`, and only the first of the two has an effect.
 std::function<void()> GracefulStop::next(Duration limit, void (GracefulStop::*step)()) {
   const std::uint64_t current = ++step_;
   std::function<void()> go = life_.guard([this, current, step] {
@@ -90,13 +90,14 @@ std::function<void()> GracefulStop::next(Duration limit, void (GracefulStop::*st
     ++step_;
     (this->*step)();
   });
-  loop_.at(loop_.now() + limit, go);
-  // A turn of its own: callers are often inside a callback of the node.
-  return [this, go] { loop_.post(go); };
+  turns_.at(clock_.now() + limit, go);
+  // It is posted, because callers are often inside a callback of the node.
+  return [this, go] { turns_.post(go); };
 }
 
 void GracefulStop::step_down() {
   node::Node* node = node_();
+  if (LOCKSTEP_BUG(stop_keeps_leadership)) return empty_queue();
   if (!options_.step_down || node == nullptr || !can_hand_over(node->status()))
     return empty_queue();
   log_.write(LogLevel::info, "node", "transferring leadership before shutdown");
@@ -112,13 +113,13 @@ void GracefulStop::try_to_step_down() {
     if (status || status.error().code == Errc::not_leader) return await_leader();
     log_.write(LogLevel::info, "node", "leadership transfer failed: " + status.error().text);
     if (status.error().code == Errc::invalid) return go_on_();
-    loop_.at(loop_.now() + kTransferPause, life_.guard([this, step] {
+    turns_.at(clock_.now() + kTransferPause, life_.guard([this, step] {
       if (!over(step)) try_to_step_down();
     }));
   }));
 }
 
-// Requests that come here find the way to the new leader from now on.
+// Once the new leader is known, requests that still arrive can be forwarded.
 void GracefulStop::await_leader() {
   node::Node* node = node_();
   if (node == nullptr) return go_on_();
@@ -126,13 +127,14 @@ void GracefulStop::await_leader() {
     log_.write(LogLevel::info, "node", "node " + leader->value + " leads now");
     return go_on_();
   }
-  loop_.at(loop_.now() + kLeaderPoll, life_.guard([this, step = step_] {
+  turns_.at(clock_.now() + kLeaderPoll, life_.guard([this, step = step_] {
     if (!over(step)) await_leader();
   }));
 }
 
 void GracefulStop::empty_queue() {
   if (options_.write_queue == nullptr || node_() == nullptr) return leave();
+  if (LOCKSTEP_BUG(stop_drops_queue)) return leave();
   go_on_ = next(options_.queue_limit, &GracefulStop::leave);
   options_.write_queue->close(go_on_);
 }
@@ -168,7 +170,7 @@ void GracefulStop::try_to_leave() {
                 }));
 }
 
-// Asking twice is harmless: who is gone already is removed successfully.
+// A retry is harmless, because removing a node that is no member succeeds.
 void GracefulStop::left(const Status& status) {
   outcome_ = status;
   if (status) {
@@ -179,14 +181,15 @@ void GracefulStop::left(const Status& status) {
                   "this node could not be removed from the cluster: " + status.error().text);
   const bool final = status.error().code == Errc::invalid;
   if (final || ++attempts_ >= kLeaveAttempts) return go_on_();
-  loop_.at(loop_.now() + kLeavePause, life_.guard([this, step = step_] {
+  turns_.at(clock_.now() + kLeavePause, life_.guard([this, step = step_] {
     if (!over(step)) try_to_leave();
   }));
 }
 
 void GracefulStop::drain() {
   go_on_ = next(options_.drain_limit, &GracefulStop::drain_archive);
-  http_.drain(go_on_);
+  if (LOCKSTEP_BUG(stop_cuts_requests)) return go_on_();
+  drain_requests_(go_on_);
 }
 
 // The archiver ends the wait itself. The limit here is for a node that is closed meanwhile.
@@ -213,17 +216,4 @@ void GracefulStop::finish() {
   done_(outcome_);
 }
 
-void end_soon(int exit_code) {
-  // How long the end of the process waits for jobs that are under way.
-  static constexpr Duration kLastJobs = seconds(5);
-  start_thread_or_exit([exit_code] {
-    std::this_thread::sleep_for(kLastJobs);
-    std::fputs(
-        "shutdown timed out after 5 s with a worker still busy; exiting now. Committed entries are "
-        "replayed from the Raft log at the next start\n",
-        stderr);
-    std::_Exit(exit_code);
-  }).detach();
-}
-
-}  // namespace lockstep::host
+}  // namespace lockstep::api

@@ -1,6 +1,6 @@
 // Three nodes in one process, on real disks and sockets: what a host does when a node ends by
 // itself, and how it takes one down.
-#include "host/server/node_life.h"
+#include "api/life/node_supervisor.h"
 
 #include <gtest/gtest.h>
 
@@ -13,7 +13,9 @@
 #include "host/http/http_server.h"
 #include "host/peer/peer_listener.h"
 #include "host/peer/tcp_peers.h"
-#include "host/server/graceful_stop.h"
+#include "host/server/node_options.h"
+#include "host/server/node_runtime.h"
+#include "host/server/peers_file.h"
 #include "tests/host/support/fillable_disk.h"
 #include "tests/host/support/world.h"
 
@@ -21,7 +23,7 @@ namespace lockstep::host {
 namespace THIS_FILE {
 
 // What a Server wires, without its signals.
-struct Member {
+struct Member final : api::SupervisorHost {
   Member(Loop& the_loop, std::string name, std::string folder, std::string join)
       : loop(the_loop), data(std::move(folder)) {
     const Listening raft = listen_anywhere();
@@ -33,16 +35,16 @@ struct Member {
     config.raft_snap = 50;
     config.join_attempts = 100;
     if (!join.empty()) config.join = {std::move(join)};
-    http = std::make_unique<HttpServer>(
-        loop, log, api, HttpOptions{}, [this](api::Request request, api::Responder responder) {
-          if (life && life->handler())
-            life->handler()->handle(std::move(request), std::move(responder));
-        });
+    http = std::make_unique<HttpServer>(loop, log, api, HttpOptions{},
+                                        [this](api::Request request, api::Responder responder) {
+                                          if (life)
+                                            life->handle(std::move(request), std::move(responder));
+                                        });
     port = std::make_unique<PeerListener>(
         loop, log, raft, ListenerOptions{},
         [this](std::string_view frame) { return life && life->receive(frame); });
   }
-  ~Member() { stop(); }
+  ~Member() override { stop(); }
   Member(const Member&) = delete;
   Member& operator=(const Member&) = delete;
 
@@ -51,24 +53,35 @@ struct Member {
     ASSERT_TRUE(folder) << folder.error().text;
     disk = std::make_unique<FillableDisk>(std::move(*folder), "db.sqlite");
     peers = std::make_unique<TcpPeers>(loop, log, PeersOptions{.seed = ++starts});
-    life = std::make_unique<NodeLife>(
-        loop, log, *disk, *peers,
-        NodeLife::Options{.config = config,
-                          .advertised = advertised,
-                          .seed = std::hash<std::string>()(config.node_id) + starts,
-                          .new_cluster = {std::hash<std::string>()(config.node_id), starts},
-                          .handler =
-                              [] {
-                                return api::HandlerOptions{.version = "test",
-                                                           .http_adv_addr = {},
-                                                           .http_allow_origin = {},
-                                                           .host_status = {}};
-                              }},
-        NodeLife::Events{.opened = [this] { ++opened; },
-                         .closing = [this] { ++closed; },
-                         .failed = [this](const Error& error) { failure = error.text; }});
-    loop.post([this] { life->begin(); });
+    life = std::make_unique<api::NodeSupervisor>(
+        api::NodeSupervisor::Process{loop, loop, *disk, *peers, log, *this},
+        supervisor_options(config, advertised, unique_id()));
+    loop.post([this] { life->start(); });
   }
+  [[nodiscard]] ClusterId unique_id() const {
+    return {std::hash<std::string>()(config.node_id), starts};
+  }
+
+  std::unique_ptr<api::NodeRuntime> new_runtime() override { return new_thread_runtime(loop); }
+  node::NodeOptions node_options(std::uint64_t incarnation) override {
+    auto options =
+        host::node_options(config, advertised, unique_id().high + 1'000 * starts + incarnation);
+    options.new_cluster = unique_id();
+    return options;
+  }
+  api::HandlerOptions handler_options() override {
+    return {.version = "test", .http_adv_addr = {}, .http_allow_origin = {}, .host_status = {}};
+  }
+  std::shared_ptr<void> resolve_join(api::JoinLookup lookup) override {
+    return resolve_join_over_http(loop, log, std::move(lookup), {});
+  }
+  void drain_requests(std::function<void()> drained) override { http->drain(std::move(drained)); }
+  Status retire_recovery_file() override { return retire_peers_file(data); }
+  void node_failed(const node::End& end) override { failure = end.error.text; }
+  void stop_finished(const Status& status) override { stopped = status; }
+  void node_started(node::Node& /*node*/) override { ++opened; }
+  void node_closing() override { ++closed; }
+
   void stop() {
     life.reset();
     peers.reset();
@@ -91,11 +104,12 @@ struct Member {
   std::unique_ptr<PeerListener> port;
   std::unique_ptr<FillableDisk> disk;
   std::unique_ptr<TcpPeers> peers;
-  std::unique_ptr<NodeLife> life;
+  std::unique_ptr<api::NodeSupervisor> life;
   std::uint64_t starts = 0;
   int opened = 0;
   int closed = 0;
   std::string failure;
+  std::optional<Status> stopped;
 };
 
 // Every byte of the file becomes another.
@@ -105,7 +119,7 @@ void damage(const std::string& path) {
   std::ofstream(path, std::ios::binary) << std::string(size, '?');
 }
 
-class NodeLifeTest : public testing::Test {
+class NodeSupervisorTest : public testing::Test {
  protected:
   Member& member(std::size_t number) { return *members_[number]; }
 
@@ -150,7 +164,7 @@ class NodeLifeTest : public testing::Test {
   api::Response ask(Member& to, std::string method, std::string target, std::string body) {
     std::optional<api::Response> answer;
     loop_.post([&] {
-      to.life->handler()->handle(
+      to.life->handle(
           {std::move(method), std::move(target), {}, std::move(body)},
           api::Responder([&](api::Response response) { answer = std::move(response); }));
     });
@@ -185,7 +199,7 @@ class NodeLifeTest : public testing::Test {
   std::vector<std::unique_ptr<Member>> members_;
 };
 
-TEST_F(NodeLifeTest, a_node_that_is_sent_an_image_opens_again_by_itself_once_there_is_room) {
+TEST_F(NodeSupervisorTest, a_node_that_is_sent_an_image_opens_again_by_itself_once_there_is_room) {
   start_cluster(3);
   ASSERT_EQ(execute(member(0), "CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT)"),
             R"({"results":[{}]})");
@@ -212,7 +226,7 @@ TEST_F(NodeLifeTest, a_node_that_is_sent_an_image_opens_again_by_itself_once_the
   EXPECT_TRUE(member(2).log.contains("reopening the database with the snapshot"));
 }
 
-TEST_F(NodeLifeTest, a_node_whose_database_is_damaged_gets_it_from_its_peers) {
+TEST_F(NodeSupervisorTest, a_node_whose_database_is_damaged_gets_it_from_its_peers) {
   start_cluster(3);
   execute(member(0), "CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT)");
   insert(member(0), 100);
@@ -232,7 +246,7 @@ TEST_F(NodeLifeTest, a_node_whose_database_is_damaged_gets_it_from_its_peers) {
 }
 
 // Mended, it would be a voter that has promised nothing.
-TEST_F(NodeLifeTest, a_damaged_node_without_its_vote_stays_down) {
+TEST_F(NodeSupervisorTest, a_damaged_node_without_its_vote_stays_down) {
   start_cluster(3);
   execute(member(0), "CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT)");
   all_apply({1, 2});
@@ -249,7 +263,7 @@ TEST_F(NodeLifeTest, a_damaged_node_without_its_vote_stays_down) {
   }
 }
 
-TEST_F(NodeLifeTest, nodes_that_expect_each_other_know_themselves_in_the_list) {
+TEST_F(NodeSupervisorTest, nodes_that_expect_each_other_know_themselves_in_the_list) {
   expect_each_other(3);
   for (std::size_t n : {2u, 0u, 1u}) member(n).start();
   EXPECT_TRUE(run_until(loop_, [&] {
@@ -260,7 +274,7 @@ TEST_F(NodeLifeTest, nodes_that_expect_each_other_know_themselves_in_the_list) {
             std::string::npos);
 }
 
-TEST_F(NodeLifeTest, nodes_that_expect_others_in_vain_say_whom) {
+TEST_F(NodeSupervisorTest, nodes_that_expect_others_in_vain_say_whom) {
   expect_each_other(3);
   for (std::size_t n : {0u, 1u}) {
     member(n).config.bootstrap_expect_timeout = milliseconds(1'500);
@@ -271,7 +285,7 @@ TEST_F(NodeLifeTest, nodes_that_expect_others_in_vain_say_whom) {
       << member(0).failure;
 }
 
-TEST_F(NodeLifeTest, a_damaged_node_that_is_alone_says_what_is_damaged) {
+TEST_F(NodeSupervisorTest, a_damaged_node_that_is_alone_says_what_is_damaged) {
   start_cluster(1);
   execute(member(0), "CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT)");
   ask(member(0), "POST", "/snapshot", "");
@@ -283,7 +297,7 @@ TEST_F(NodeLifeTest, a_damaged_node_that_is_alone_says_what_is_damaged) {
   EXPECT_EQ(member(0).opened, 1) << "it was not opened again";
 }
 
-TEST_F(NodeLifeTest, a_leader_that_stops_hands_leadership_on_and_leaves_nothing_to_replay) {
+TEST_F(NodeSupervisorTest, a_leader_that_stops_hands_leadership_on_and_leaves_nothing_to_replay) {
   start_cluster(3);
   execute(member(0), "CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT)");
   insert(member(0), 3);
@@ -291,9 +305,8 @@ TEST_F(NodeLifeTest, a_leader_that_stops_hands_leadership_on_and_leaves_nothing_
   // On a busy machine it may have become another one.
   ASSERT_TRUE(run_until(loop_, [&] { return leading() != nullptr; }));
   Member& old = *leading();
-  std::optional<Status> outcome;
-  GracefulStop stop(loop_, old.log, *old.http, [&] { return old.life->node(); }, {});
-  loop_.post([&] { stop.begin([&](const Status& status) { outcome = status; }); });
+  const std::optional<Status>& outcome = old.stopped;
+  loop_.post([&] { old.life->stop("stopping", /*leave_cluster=*/false); });
   EXPECT_TRUE(run_until(loop_, [&] { return outcome.has_value(); }));
   EXPECT_TRUE(*outcome);
   EXPECT_TRUE(run_until(loop_, [&] { return leading() != nullptr; }));
@@ -307,13 +320,11 @@ TEST_F(NodeLifeTest, a_leader_that_stops_hands_leadership_on_and_leaves_nothing_
   EXPECT_EQ(rows(next), counted(4));
 }
 
-TEST_F(NodeLifeTest, a_node_that_should_leaves_the_cluster_as_it_stops) {
+TEST_F(NodeSupervisorTest, a_node_that_should_leaves_the_cluster_as_it_stops) {
   start_cluster(3);
   Member& old = member(0);
-  std::optional<Status> outcome;
-  GracefulStop stop(loop_, old.log, *old.http, [&] { return old.life->node(); },
-                    {.leave_cluster = true});
-  loop_.post([&] { stop.begin([&](const Status& status) { outcome = status; }); });
+  const std::optional<Status>& outcome = old.stopped;
+  loop_.post([&] { old.life->stop("stopping", /*leave_cluster=*/true); });
   EXPECT_TRUE(run_until(loop_, [&] { return outcome.has_value(); }));
   EXPECT_TRUE(*outcome) << outcome->error().text;
   old.stop();
@@ -322,13 +333,11 @@ TEST_F(NodeLifeTest, a_node_that_should_leaves_the_cluster_as_it_stops) {
         run_until(loop_, [&] { return member(n).life->node()->status().members.size() == 2; }));
 }
 
-TEST_F(NodeLifeTest, the_only_voter_cannot_leave) {
+TEST_F(NodeSupervisorTest, the_only_voter_cannot_leave) {
   start_cluster(1);
   Member& old = member(0);
-  std::optional<Status> outcome;
-  GracefulStop stop(loop_, old.log, *old.http, [&] { return old.life->node(); },
-                    {.leave_cluster = true});
-  loop_.post([&] { stop.begin([&](const Status& status) { outcome = status; }); });
+  const std::optional<Status>& outcome = old.stopped;
+  loop_.post([&] { old.life->stop("stopping", /*leave_cluster=*/true); });
   EXPECT_TRUE(run_until(loop_, [&] { return outcome.has_value(); }));
   ASSERT_FALSE(*outcome);
   EXPECT_EQ(outcome->error().text,

@@ -1,0 +1,155 @@
+// How a World starts the processes of its machines, and what it checks when one opens its disk or
+// exits.
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "sim/judges/committed_log.h"
+#include "sim/machine/util/excluded.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+
+void World::start_machine(std::size_t number) {
+  Life& life = lives_[number];
+  Machine& machine = *machines_[number];
+  if (life.lost || machine.gate() != nullptr) return;
+  queue_.cancel(life.restart);
+  life.may_stop = false;
+  life.restart_after_stop = milliseconds(100);
+  if (std::exchange(life.repairs, false)) life.repair_was_cut = true;
+  check_opening(machine, upgrades_.start(machine));
+}
+
+void World::reopening(Machine& machine, const node::End& reason) {
+  const std::size_t number = machine.number();
+  Life& life = lives_[number];
+  const bool is_whole = reason.kind == node::End::Kind::reopen;
+  trace_.emit(
+      EventKind::node, "stopped", number,
+      {{"text", is_whole ? "reopens after a snapshot install or a repair" : reason.error.text}});
+  if (reason.kind == node::End::Kind::repair) check_node_end(machine, reason);
+  life.may_stop = false;
+  upgrades_.oracle().starts(now(), machine, upgrades_.binary_of(number));
+  if (!is_whole) return;
+  trace_.count(Sign::image);
+  life.repairs = life.unmended = false;
+  if (on_reopen) on_reopen(number);
+}
+
+void World::reopened(Machine& machine, const Status& opened) {
+  check_opening(machine, opened);
+}
+
+void World::check_opening(Machine& machine, const Status& started) {
+  const std::size_t number = machine.number();
+  Life& life = lives_[number];
+  if (started && !machine.running() && !machine.repairing()) return;  // It waits for disk space.
+  if (upgrades_.explains(machine, started)) return;
+  violations_.judged("node failed to start");
+  if (started && machine.repairing()) {
+    trace_.add("repair", number);
+    trace_.emit(EventKind::node, "repair", number, {{"text", machine.why_repairing()}});
+    trace_.count(Sign::repair);
+    life.repairs = true;
+    violations_.judged("repair started without a fault");
+    // Repairs mend mistakes of our own as well, and nobody would know.
+    const bool explained = (life.rotten || life.sync_failed || machine.disk().tampered_with()) &&
+                           excluded("repairs after injected corruption");
+    if (!explained) {
+      violations_.report(queue_.now(), "repair started without a fault",
+                         machine.name() + ": " + machine.why_repairing());
+    }
+    return;
+  }
+  const Duration opens_for = std::exchange(life.opens_for, Duration::zero());
+  if (started && opens_for > Duration::zero()) {
+    trace_.count(Sign::opened_slowly);
+    pause(number, opens_for);
+  }
+  if (started && !swarm_.keeps_history) return;
+  if (started) standing_.recovered(now(), number);
+  if (started) conduct_.recovered(now(), machine);
+  if (started && !is_of_this_cluster(machine)) return;
+  if (started) {
+    raft_oracle_->recovered(queue_.now(), number, machine.node());
+    wire_oracle_.recovered(queue_.now(), number, machine.node().core());
+    const bool is_excused =
+        life.repair_was_cut && excluded("repairs interrupted before their sync");
+    if (swarm_.asks_for_grounds && !is_excused)
+      power_oracle_.opened(machine,
+                           {.damage = !may_copy_disk(number), .failed_sync = life.sync_failed});
+    life.sync_failed = false;
+    return;
+  }
+  trace_.emit(EventKind::node, "start_failed", number, {{"text", started.error().text}});
+  if (started.error().code == Errc::corrupt && life.rotten && is_beyond_help(machine)) {
+    life.lost = true;
+    return;
+  }
+  // The disk died, or failed a sync, while the node was recovering; or it has no room for that.
+  const bool tries_again =
+      started.error().code == Errc::io || started.error().code == Errc::no_space;
+  if (tries_again && excluded("start-up failures from disk faults")) {
+    restart_later(number, milliseconds(100));
+    return;
+  }
+  violations_.report(queue_.now(), "node failed to start",
+                     machine.name() + ": " + started.error().text);
+}
+
+void World::restart_later(std::size_t number, Duration after) {
+  Life& life = lives_[number];
+  queue_.cancel(life.restart);
+  life.restart = queue_.after(after, [this, number] { start_machine(number); });
+}
+
+void World::stop(std::size_t number, bool leave_cluster, std::optional<Duration> restart_after) {
+  Machine& machine = *machines_[number];
+  if (!machine.alive() || machine.stopping()) return;
+  const bool leaves = leave_cluster && !(is_recovering(number) &&
+                                         excluded("membership changes of a recovering node"));
+  trace_.emit(EventKind::fault, "stop", number, {{"leave", leaves ? "true" : "false"}});
+  lives_[number].restart_after_stop = restart_after;
+  if (leaves) lives_[number].told_to_join = true;
+  machine.stop(leaves);
+}
+
+void World::process_stopped(Machine& machine) {
+  const auto delay = lives_[machine.number()].restart_after_stop;
+  if (delay) restart_later(machine.number(), *delay);
+}
+
+void World::process_ended(Machine& machine, std::optional<node::End> end) {
+  Life& life = lives_[machine.number()];
+  trace_.emit(EventKind::node, "stopped", machine.number(),
+              {{"text", end ? end->error.text : "crashed during disk I/O"}});
+  if (end && end->kind == node::End::Kind::removed) {
+    // The operator does what the log line says, and starts it with -join.
+    life.told_to_join = true;
+    return restart_later(machine.number(), milliseconds(100));
+  }
+  if (end) check_node_end(machine, *end);
+  restart_later(machine.number(), std::max<Duration>(life.restart_after, milliseconds(10)));
+}
+
+void World::check_node_end(const Machine& machine, const node::End& end) {
+  const Life& life = lives_[machine.number()];
+  const bool is_damaged = end.error.code == Errc::corrupt || end.kind == node::End::Kind::repair;
+  const bool explained =
+      (life.may_stop || (life.rotten && is_damaged)) && excluded("nodes stopped by a fault");
+  const bool misled = neighbours_ && !life.holds_members &&
+                      end.error.text.contains("is in use by a node at") &&
+                      excluded("empty nodes that meet their ID in another cluster");
+  violations_.judged("node stopped without a fault");
+  if (explained || misled) return;
+  const EntryAt log = committed_entries(raft_oracle(), wire_oracle());
+  violations_.report(now(), "node stopped without a fault",
+                     machine.name() + ": " + with_lineage(log, end.error.text));
+}
+
+bool World::is_recovering(std::size_t number) const {
+  return lives_[number].recover_members || machines_[number]->peers_file();
+}
+
+}  // namespace lockstep::sim
