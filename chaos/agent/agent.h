@@ -15,9 +15,8 @@
 //  - message FAULT N: one in N of the node's messages meets this (message_proxy.h): lost, late,
 //    doubled, flipped or slow
 //  - messages FAULT: how many have met it
-//  - pick FAULT TYPE TERM INDEX NTH: one message (sim/run/plan/message_pick.h) meets this,
-//  which may be
-//    held or none as well; picked: which one did
+//  - pick FAULT TYPE TERM INDEX NTH: one message (sim/run/plan/message_pick.h) meets this, which
+//    may be held or none as well; picked: which one did
 //  - release: what is held is sent, and every message passes
 //  - mend: no cut any more
 //  - power: the power of node and disk is cut; `start` is next

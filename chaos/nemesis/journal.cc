@@ -5,8 +5,8 @@
 #include <array>
 #include <utility>
 #include "base/text/json_string.h"
-#include "chaos/nemesis/fault_names.h"
 #include "chaos/util/text.h"
+#include "sim/run/plan/fault_names.h"
 
 namespace lockstep::chaos {
 namespace {
@@ -15,10 +15,12 @@ constexpr std::array<const char*, 4> kStages{"asked", "installed", "effective", 
 
 }  // namespace
 
-void Journal::write(Entry entry) {
+void Journal::write(Entry entry, std::string_view former) {
+  if (former.empty()) former = sim::fault_names(entry.fault).chaos;
   entry.at = std::chrono::steady_clock::now() - began_;
-  file_ << fmt::format(R"({{"at_ms":{},"fault":"{}","where":{},"state":"{}","{}":{}}})",
-                       entry.at / milliseconds(1), former_fault_name(entry.fault),
+  file_ << fmt::format(R"({{"at_ms":{},"name":"{}","fault":"{}","where":{},"state":"{}","{}":{}}})",
+                       entry.at / milliseconds(1), entry.fault,
+                       former.empty() ? sim::hyphenated(entry.fault) : std::string(former),
                        json_string(printable(entry.where)),
                        kStages[static_cast<std::size_t>(entry.stage)],
                        entry.reached ? "evidence" : "failed", json_string(printable(entry.words)))
@@ -27,15 +29,16 @@ void Journal::write(Entry entry) {
 }
 
 void Journal::note(const std::string& fault, const std::string& where, Stage stage,
-                   const std::string& evidence) {
+                   const std::string& evidence, std::string_view former) {
   if (stage == Stage::asked) ++counts_[fault].asked;
   if (stage == Stage::effective) ++counts_[fault].effective;
-  write({.fault = fault, .where = where, .stage = stage, .words = evidence});
+  write({.fault = fault, .where = where, .stage = stage, .words = evidence}, former);
 }
 
 void Journal::note_failure(const std::string& fault, const std::string& where, Stage stage,
-                           const std::string& reason) {
-  write({.fault = fault, .where = where, .stage = stage, .reached = false, .words = reason});
+                           const std::string& reason, std::string_view former) {
+  write({.fault = fault, .where = where, .stage = stage, .reached = false, .words = reason},
+        former);
 }
 
 FaultCount Journal::sum() const {

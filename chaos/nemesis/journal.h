@@ -7,6 +7,7 @@
 #include <fstream>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/time.h"
@@ -36,19 +37,20 @@ class Journal {
   Journal(const std::string& path, std::chrono::steady_clock::time_point began)
       : began_(began), file_(path) {}
 
-  // `evidence`: what was seen, in the words of who saw it.
+  // `evidence`: what was seen, in the words of who saw it. `former`: the name that earlier releases
+  // wrote into the file, if it is not the one that `lockstep-chaos run` wrote.
   void note(const std::string& fault, const std::string& where, Stage stage,
-            const std::string& evidence);
+            const std::string& evidence, std::string_view former = {});
   // A state that was not reached, and why.
   void note_failure(const std::string& fault, const std::string& where, Stage stage,
-                    const std::string& reason);
+                    const std::string& reason, std::string_view former = {});
 
   [[nodiscard]] const std::map<std::string, FaultCount>& counts() const { return counts_; }
   [[nodiscard]] FaultCount sum() const;
   [[nodiscard]] const std::vector<Entry>& entries() const { return entries_; }
 
  private:
-  void write(Entry entry);
+  void write(Entry entry, std::string_view former);
 
   const std::chrono::steady_clock::time_point began_;
   std::ofstream file_;

@@ -16,7 +16,6 @@
 #include "chaos/util/deadline.h"
 #include "chaos/workload/verdict.h"
 #include "chaos/workload/workload.h"
-#include "sim/run/scenario/story.h"
 
 namespace lockstep::chaos {
 
@@ -36,9 +35,6 @@ class Nemesis {
   Status prepare();
   // Until `end`, or until something is proven that ends the run. In between the cluster is whole.
   Verdict run(Deadline end);
-  // Does what the story says. inconclusive: a step missed its moment, or is not mappable; the words
-  // say which.
-  Verdict tell(const sim::Story& story);
   // Everything is healed, and the agents say so. infrastructure: one does not. node_ended: one had
   // ended.
   Verdict heal();
@@ -116,15 +112,6 @@ class Nemesis {
   // By SIGTERM. A bug if the exit code is not 0.
   Result<std::string> end_well(std::size_t node);
 
-  // story_teller.cc. Errc::timeout: the step missed its moment.
-  Status take(const sim::StoryStep& step, sim::Cast& cast);
-  Result<std::string> act(const sim::StoryStep& step, std::size_t node);
-  // Until the agent says yes.
-  Result<std::string> await_moment(std::size_t node, const std::string& line,
-                                   const std::string& missed);
-  // Of the messages that a story spoils by their share.
-  void count_spoiled();
-
   // disk_faults.cc
   void power(std::size_t node);
   void power_all();
@@ -179,9 +166,6 @@ class Nemesis {
   // False: a fault of data or of members may have left something behind that nobody sees.
   bool whole_ = true;
   Verdict verdict_;
-  // Of a story, by node: how it is cut off, and what is done to a share of its messages.
-  std::vector<std::optional<sim::Deed>> cuts_;
-  std::vector<std::pair<std::size_t, sim::Deed>> spoiled_;
 };
 
 }  // namespace lockstep::chaos

@@ -46,12 +46,16 @@ void PlanPlayer::inject(const Step& step) {
     case stall:
     case hang_disk:
       // A sync that has begun cannot be released, so it must not outlast the final checks.
-      return slow_syncs(std::min(step.duration(sim::Param::length), sim::kStoryPatience));
+      return slow_syncs(std::min(step.duration(sim::Param::length), sim::kStepWaitMax));
     case partition:
     case block_inbound:
     case block_outbound:
     case clog:
       return cut_links(step);
+    case drop_messages:
+    case duplicate_messages:
+    case hold_messages:
+      return disturb_messages(step);
     case clock_jump:
     case clock_drift:
     case wall_clock_jump:
@@ -69,7 +73,7 @@ void PlanPlayer::for_a_while(const Step& step, int& count, const std::string& be
   };
   change(1);
   note(step, Stage::effective, nemesis_.ask(step.node(), begin));
-  hold(step.duration(sim::Param::length));
+  keep(step, step.duration(sim::Param::length));
   note(step, Stage::healed,
        change(-1) == 0 ? nemesis_.ask(step.node(), end) : "another such fault continues");
 }
@@ -93,7 +97,7 @@ void PlanPlayer::crash(const Step& step) {
   ++nodes_[node].down;
   lock.unlock();
   note(step, Stage::effective, damage(step));
-  hold(step.duration(sim::Param::restart) + step.duration(sim::Param::length));
+  keep(step, step.duration(sim::Param::restart) + step.duration(sim::Param::length));
   if (step.verb == sim::Verb::lose_disk) note(step, Stage::installed, remove_member(node));
   lock.lock();
   const bool is_last = --nodes_[node].down == 0;
@@ -137,13 +141,44 @@ void PlanPlayer::cut_links(const Step& step) {
   });
   note(step, Stage::effective, install_rules());
   lock.unlock();
-  hold(step.duration(sim::Param::length));
+  keep(step, step.duration(sim::Param::length));
   lock.lock();
   each_link([&](NodeFaults& receiver, std::size_t from, std::size_t to) {
     if (clogs) receiver.clogged[from] -= cuts_link(step, from, to) ? 1 : 0;
     if (!clogs && number == cuts_) receiver.cut[from] = false;
   });
   note(step, Stage::healed, install_rules());
+}
+
+std::string_view PlanPlayer::proxy_fault(const Step& step) {
+  if (step.verb == sim::Verb::drop_messages) return "lost";
+  if (step.verb == sim::Verb::duplicate_messages) return "doubled";
+  return step.verb == sim::Verb::hold_messages ? "held" : "none";
+}
+
+// The proxy has acted on a single message already, when it picked it.
+void PlanPlayer::disturb_messages(const Step& step) {
+  const std::size_t node = step.node();
+  if (step.verb == sim::Verb::hold_messages)
+    return for_a_while(step, nodes_[node].messages, "picked", "release");
+  if (step.trigger() == sim::Trigger::message) {
+    note(step, Stage::effective, cluster_.ask(node, "picked"));
+    return note(step, Stage::healed, "nothing to heal");
+  }
+  std::unique_lock lock(mutex_);
+  ++nodes_[node].messages;
+  lock.unlock();
+  const std::string_view fault = proxy_fault(step);
+  note(step, Stage::installed,
+       cluster_.ask(node, fmt::format("message {} {}", fault, step.get(sim::Param::one_in))));
+  keep(step, step.duration(sim::Param::length));
+  const std::string hits = cluster_.ask(node, fmt::format("messages {}", fault)).value_or("0");
+  if (hits != "0") note(step, Stage::effective, hits + " messages affected");
+  lock.lock();
+  const bool is_last = --nodes_[node].messages == 0;
+  lock.unlock();
+  note(step, Stage::healed,
+       is_last ? cluster_.ask(node, "release") : "another such fault continues");
 }
 
 void PlanPlayer::shift_clock(const Step& step) {
@@ -163,7 +198,7 @@ void PlanPlayer::shift_clock(const Step& step) {
   const std::int64_t ms_per_second = (ppm < 0 ? ppm - 999 : ppm + 999) / 1000;
   note(step, Stage::effective, cluster_.ask(node, fmt::format("clock rate {}", ms_per_second)));
   if (step.get(sim::Param::length) == 0) return;
-  hold(step.duration(sim::Param::length));
+  keep(step, step.duration(sim::Param::length));
   note(step, Stage::healed, cluster_.ask(node, "clock rate 0"));
 }
 

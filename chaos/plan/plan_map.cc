@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "chaos/util/text.h"
+
 namespace lockstep::chaos {
 namespace {
 
@@ -41,6 +43,13 @@ Counterpart counterpart_of(const sim::PlanStep& step) {
       return {"net", kResent};
     case Verb::clog:
       return {"net", "the messages arrive at TCP's next retransmission"};
+    case Verb::drop_messages:
+    case Verb::duplicate_messages:
+      return {"messages", ""};
+    case Verb::hold_messages:
+      return {"messages", "the message is lost if its connection closes"};
+    case Verb::await_message:
+      return {"messages", "the next step follows the message by some milliseconds"};
     case Verb::change_address:
       return {"files", "partitions do not affect the node's new port"};
     case Verb::slow_disk:
@@ -78,6 +87,7 @@ Counterpart counterpart_of(const sim::PlanStep& step) {
 
 std::string_view what_provides(std::string_view need) {
   if (need == "net") return "a firewall for each node";
+  if (need == "messages") return "a message proxy for each node";
   if (need == "disk") return "a disk for each node";
   if (need == "clock") return "the chaos build of lockstepd";
   return "an agent beside each node";
@@ -96,7 +106,7 @@ RealTrigger trigger_of(const sim::PlanStep& step, const RealCluster& cluster) {
   const auto point = [&](const char* name) {
     return can_trap ? RealTrigger{crash_point, name} : RealTrigger{};
   };
-  const auto sent = [&](const char* type) {
+  const auto sent = [&](std::string_view type) {
     return can(cluster, "messages") ? RealTrigger{message, type} : RealTrigger{};
   };
   switch (step.trigger()) {
@@ -106,6 +116,10 @@ RealTrigger trigger_of(const sim::PlanStep& step, const RealCluster& cluster) {
       return sent("vote-reply");
     case Trigger::ack:
       return sent("append-reply");
+    case Trigger::message:
+      return sent(step.message_type());
+    case Trigger::log_sync:
+      return point("log-synced");
     case Trigger::log_write:
       return point("log-written");
     case Trigger::wal_write:
@@ -123,6 +137,8 @@ std::string trigger_difference(const MappedFault& fault) {
   const sim::PlanStep& step = *fault.step;
   if (step.trigger() == Trigger::none) return "";
   if (fault.trigger.kind == RealTrigger::Kind::none) return "it does not wait for its event";
+  const bool is_of_message = sim::is_message_fault(step.verb) || step.verb == Verb::await_message;
+  if (is_of_message && step.trigger() == Trigger::message) return "";
   if (fault.trigger.kind != RealTrigger::Kind::crash_point)
     return "it follows its event by some milliseconds";
   const bool exact = step.get(Param::nth) <= 1 && step.get(Param::after) == 0;
@@ -163,7 +179,7 @@ std::vector<MappedFault> map_faults(const sim::Plan& plan, const RealCluster& cl
   const sim::PlanStep* const ready = plan.find(Verb::ready);
   bool has_damaged = false;
   for (const sim::PlanStep& step : plan.steps) {
-    if (!sim::is_fault(step.verb)) continue;
+    if (!is_mapped(step.verb)) continue;
     MappedFault& fault = faults.emplace_back(map_fault(step, cluster));
     if (!fault.omitted.empty()) continue;
     // The simulator checks that enough good copies remain. Without that check, a second damage
@@ -179,14 +195,14 @@ std::vector<MappedFault> map_faults(const sim::Plan& plan, const RealCluster& cl
   return faults;
 }
 
-std::string step_title(const sim::PlanStep& step) {
-  return fmt::format("line {}, {}", step.line, sim::step_text(step));
+std::string step_title(const sim::Plan& plan, const sim::PlanStep& step) {
+  return fmt::format("{} {}, {}", plan.line_unit, step.line, sim::step_text(step));
 }
 
 std::string describe_mapping(const sim::Plan& plan, const RealCluster& cluster) {
   std::string text;
   for (const MappedFault& fault : map_faults(plan, cluster))
-    text += fmt::format("{}: {}\n", step_title(*fault.step),
+    text += fmt::format("{}: {}\n", step_title(plan, *fault.step),
                         !fault.omitted.empty()  ? "NOT REPLAYED: " + fault.omitted
                         : fault.differs.empty() ? "exact"
                                                 : "approximate: " + fault.differs);
@@ -194,6 +210,10 @@ std::string describe_mapping(const sim::Plan& plan, const RealCluster& cluster) 
   if (cluster.nodes != plan.nodes || plan.learner)
     text += fmt::format("The plan has {} voters{}; the real cluster has {} voters.\n", plan.nodes,
                         plan.learner ? " and a learner" : "", cluster.nodes);
+  if (!plan.omitted.empty())
+    text += "The replay omits these parts of the simulated run, which no step can express:\n";
+  for (const std::string& each : plan.omitted) text += indented(each);
+  if (plan.is_scenario) return text;
   return text +
          "The usual clients and settings of lockstep-chaos replace the plan's operations, "
          "workloads and settings.\n";

@@ -33,10 +33,14 @@ struct RealCluster {
   std::optional<std::set<std::string>> able = {};
 };
 
-// One element for each fault of `plan`, in its order. They point into `plan`.
+// The faults, and `await_message`, which also needs something of the agents.
+constexpr bool is_mapped(sim::Verb verb) {
+  return sim::is_fault(verb) || verb == sim::Verb::await_message;
+}
+// One element for each such step of `plan`, in its order. They point into `plan`.
 std::vector<MappedFault> map_faults(const sim::Plan& plan, const RealCluster& cluster);
 // "line 7, 0.469 kill n3 restart=1.2s".
-std::string step_title(const sim::PlanStep& step);
+std::string step_title(const sim::Plan& plan, const sim::PlanStep& step);
 // A line for each fault, and one for each other part of the plan that real nodes do without.
 std::string describe_mapping(const sim::Plan& plan, const RealCluster& cluster);
 

@@ -1,19 +1,23 @@
 // PlanPlayer: injects the faults of a simulator plan into a real cluster, each at its time and for
-// its duration. Faults overlap, so each has a thread of its own.
+// its duration. A scenario is such a plan. Faults overlap, so each has a thread of its own.
 #pragma once
 
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <list>
 #include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/plan/plan_map.h"
+#include "sim/run/plan/node_names.h"
 
 namespace lockstep::chaos {
 
@@ -41,22 +45,38 @@ class PlanPlayer {
     int paused = 0;
     int full = 0;
     int slow = 0;
+    int messages = 0;
     bool removed = false;
     std::int64_t wall_ahead_ms = 0;
     std::vector<int> clogged = {};  // By sender.
     std::vector<bool> cut = {};     // Likewise.
     bool has_rules = false;
   };
+  // A fault on its real nodes, from its step's time until its thread is joined.
+  struct Active {
+    Step step;
+    bool has_begun = false;  // It is in effect, over, or given up.
+    bool is_ended = false;   // By an `end` step.
+    std::thread thread = {};
+  };
 
   // plan_player.cc
+  // Empty unless the plan is a scenario of which this cluster cannot perform a step.
+  [[nodiscard]] std::string obstacle() const;
   void sleep_until(Clock::time_point time);
+  // Polls for the leader until `is_enough` holds. Returns false after sim::kStepWaitMax.
+  bool await_leader(const std::function<bool(std::optional<std::size_t>)>& is_enough);
+  // Returns false if the step holds up the plan, and what it waited for did not come.
+  bool begin(const Step& step, const MappedFault* mapped);
+  bool miss(const Step& step, std::string_view reason);
+  void end_group(sim::FaultGroup group);
   void end_faults();
-  void run_fault(const MappedFault& fault, Step step);
-  // Returns false if the faults were ended first.
+  void run_fault(const MappedFault& fault, Active& active);
+  // Returns false if the faults were ended first, or the plan has waited long enough.
   bool await_trigger(const MappedFault& fault, Step& step);
-  std::optional<std::size_t> await_election(std::int64_t count);
-  // The step with real nodes in place of the plan's, given the node that leads now.
-  Step on_real_nodes(Step step, std::optional<std::size_t> leader);
+  std::optional<std::size_t> await_election(std::int64_t count, Clock::time_point deadline);
+  // Keeps an active fault in effect for this long, or until it is ended.
+  void keep(const Step& step, Duration time);
   // Waits for this long, or until end_faults(). Returns whether the time has passed.
   bool hold(Duration time);
   void note(const Step& step, Stage stage, const Result<std::string>& evidence);
@@ -65,6 +85,9 @@ class PlanPlayer {
   void inject(const Step& step);
   void crash(const Step& step);
   void cut_links(const Step& step);
+  // The name of the step's fault in the commands of an agent (chaos/agent/message_proxy.h).
+  static std::string_view proxy_fault(const Step& step);
+  void disturb_messages(const Step& step);
   void shift_clock(const Step& step);
   void operate(const Step& step);
   // Of overlapping faults that share `count`, only the last to end sends `end`.
@@ -79,7 +102,7 @@ class PlanPlayer {
   Nemesis& nemesis_;
   Workload& workload_;
   const std::vector<MappedFault> faults_;
-  std::vector<std::thread> threads_;
+  Clock::time_point kept_alive_ = Clock::now();
 
   std::mutex firewall_mutex_;  // Guards NodeFaults::clogged, cut and has_rules, and cuts_.
   std::uint64_t cuts_ = 0;
@@ -88,8 +111,10 @@ class PlanPlayer {
   std::condition_variable changed_;
   Journal& journal_;
   std::vector<NodeFaults> nodes_;
-  std::vector<std::size_t> real_nodes_;  // By the plan's numbers.
-  std::size_t waiting_ = 0;              // Faults whose event has not occurred yet.
+  std::list<Active> active_;  // Only the thread of play() adds and removes elements.
+  sim::NodeNames names_;
+  std::size_t waiting_ = 0;  // Faults whose event has not occurred yet.
+  bool has_missed_ = false;  // A step that holds up the plan was given up.
   bool ending_ = false;
   Verdict verdict_;
 };

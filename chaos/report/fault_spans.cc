@@ -3,20 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "sim/run/scenario/story.h"
-
 namespace lockstep::chaos {
-namespace {
-
-// A scenario heals a fault by a step that has a name of its own, such as "start" for "kill".
-bool is_cure_of(const std::string& cure, const std::string& fault) {
-  for (auto deed = sim::Deed{}; !sim::is_cure(deed);
-       deed = static_cast<sim::Deed>(static_cast<int>(deed) + 1))
-    if (fault == sim::deed_name(deed)) return cure == sim::deed_name(sim::cure_of(deed));
-  return false;
-}
-
-}  // namespace
 
 std::vector<FaultSpan> fault_spans(const std::vector<Entry>& entries, Duration healed) {
   std::vector<FaultSpan> spans;
@@ -29,9 +16,7 @@ std::vector<FaultSpan> fault_spans(const std::vector<Entry>& entries, Duration h
     std::erase_if(open, [&](std::size_t position) {
       FaultSpan& span = spans[position];
       const bool heals = entry.stage == Stage::healed;
-      if (span.where != entry.where ||
-          (span.name != entry.fault && !(heals && is_cure_of(entry.fault, span.name))))
-        return false;
+      if (span.where != entry.where || span.name != entry.fault) return false;
       std::string& evidence = span.evidence.at(static_cast<std::size_t>(entry.stage));
       if (!evidence.empty()) return false;
       evidence = (entry.reached ? "" : "not confirmed: ") + entry.words;

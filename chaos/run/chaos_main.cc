@@ -15,6 +15,7 @@
 #include "chaos/run/doctor.h"
 #include "chaos/run/options.h"
 #include "chaos/util/text.h"
+#include "sim/run/plan/scenario.h"
 
 namespace {
 
@@ -38,31 +39,19 @@ int heal(const SwarmOptions& options) {
   return code;
 }
 
-// A scenario is JSON, and a plan is lines of words.
-bool is_scenario(std::string_view text) {
-  const std::size_t first = text.find_first_not_of(" \t\r\n\xEF\xBB\xBF");
-  return first != std::string_view::npos && (text[first] == '{' || text[first] == '[');
-}
-
 int replay(SwarmOptions options, const std::string& file, std::uint64_t tries) {
   const std::ifstream input(file);
   if (!input) return complain("cannot open " + file + ": " + std::strerror(errno), 2);
   std::ostringstream text;
   text << input.rdbuf();
   if (!text) return complain(file + " is empty or is not a file", 2);
-  if (is_scenario(text.view())) {
-    auto story = lockstep::sim::parse_story(text.view());
-    if (!story) return complain(file + ": " + story.error().text, 2);
-    options.story = std::move(*story);
-  } else {
-    auto plan = lockstep::sim::parse_plan(text.view());
-    if (!plan) return complain(file + ": " + plan.error().text, 2);
-    if (!plan->bug.empty() && options.bug.empty())
-      std::printf("The plan was written with an injected bug. To enable it, add --bug=%s\n",
-                  printable(plan->bug).c_str());
-    options.plan = std::move(*plan);
-  }
-  options.story_file = file;
+  auto plan = lockstep::sim::parse_plan_or_scenario(text.view());
+  if (!plan) return complain(file + ": " + plan.error().text, 2);
+  if (!plan->bug.empty() && options.bug.empty())
+    std::printf("The plan was written with an injected bug. To enable it, add --bug=%s\n",
+                printable(plan->bug).c_str());
+  options.plan = std::move(*plan);
+  options.plan_file = file;
   return run_replay(options, tries);
 }
 

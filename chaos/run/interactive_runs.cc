@@ -17,8 +17,7 @@ bool has_interactive_transactions(const std::string& program) {
 std::optional<Duration> idle_limit_for(const SwarmOptions& options, std::uint64_t seed) {
   const bool starts_nodes =
       options.backend == Backend::namespaces || options.backend == Backend::processes;
-  const bool is_replay = options.plan || !options.story.steps.empty();
-  if (!starts_nodes || is_replay || seed % 2 == 0) return std::nullopt;
+  if (!starts_nodes || options.plan || seed % 2 == 0) return std::nullopt;
   if (!has_interactive_transactions(options.program)) return std::nullopt;
   if (!options.other_program.empty() && !has_interactive_transactions(options.other_program))
     return std::nullopt;

@@ -13,8 +13,8 @@
 
 #include "base/bugs.h"
 #include "base/flags/command_line.h"
-#include "chaos/nemesis/fault_names.h"
 #include "chaos/nemesis/nemesis.h"
+#include "sim/run/plan/fault_names.h"
 
 namespace lockstep::chaos {
 namespace {
@@ -56,7 +56,7 @@ Status set_faults(SwarmOptions& swarm, Text value) {
   swarm.null_run = value == "none";
   if (swarm.null_run) swarm.faults.clear();
   for (std::string& each : swarm.faults) {
-    each = std::string(current_fault_name(each));
+    each = std::string(sim::current_fault_name(each));
     if (std::ranges::count(Nemesis::kinds(), each, &Nemesis::Kind::name) == 0)
       return fail(Errc::invalid,
                   "unknown fault " + each + "; `lockstep-chaos doctor` lists the names");
@@ -241,8 +241,12 @@ Result<Options> parse_options(const std::vector<Text>& arguments, const std::str
 
 std::string usage() {
   std::string renamed;
-  for (const RenamedFault& each : kRenamedFaults)
-    renamed += fmt::format("  {:<20}{}\n", each.name, each.former);
+  for (const Nemesis::Kind& kind : Nemesis::kinds()) {
+    const sim::FaultNames names = sim::fault_names(kind.name);
+    if (names.chaos.empty()) continue;
+    renamed += fmt::format("  {:<20}{}{}{}\n", names.name, names.chaos,
+                           names.alias.empty() ? "" : ", ", names.alias);
+  }
   return R"(lockstep-chaos injects faults into a real cluster under load and checks the clients' history.
 
 Usage:
@@ -274,7 +278,7 @@ Flags of run, replay and table:
   --rate=N        limit each run to N operations per second, at least 100 (default: no limit)
   --faults=A,B    run, table: inject only these faults; none gives a control run (default: all available)
   --lockstepd=F   server binary (default: the chaos build, with hooks for clock and sync faults)
-  --other-lockstepd=F   a second server binary, which the fault rolling-upgrade swaps in and out
+  --other-lockstepd=F   a second server binary, which the fault swap_binary swaps in and out
   --bug=NAME      enable an injected bug from `lockstep-sim --list-bugs`; needs the target lockstepd-with-bugs
   --porcupine, --knossos   run, check: also use this external checker
   --out=DIR       directory for each run's report.html, history and logs (default chaos-out)
@@ -286,9 +290,10 @@ Flags of agent:
   --uid=N         run the node as this user
   --log=FILE      write the node's log to this file
   --messages=1    route the node's Raft messages through a proxy, to allow message faults
-  --other-lockstepd=F   a second server binary, to allow the fault rolling-upgrade
+  --other-lockstepd=F   a second server binary, to allow the fault swap_binary
 
-Fault names (left) and their aliases (right):
+Faults have the names that lockstep-sim uses (left). Hyphens may replace underscores, and the
+names of earlier releases (right) are accepted too:
 )" + renamed +
          R"(
 Exit codes:

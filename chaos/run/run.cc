@@ -23,7 +23,7 @@ namespace {
 
 constexpr Duration kFormingBound = seconds(60);
 constexpr Duration kCalm = seconds(1);
-constexpr Duration kStoryCalm = milliseconds(200);  // as in the simulator
+constexpr Duration kBeforeReplay = milliseconds(200);
 constexpr int kCalmTries = 30;
 constexpr Duration kRateWindow = milliseconds(250);
 // Every operation of a null run must have an answer; that it comes late is no fault of the judges.
@@ -54,11 +54,11 @@ std::vector<std::string> draw_flags(Rng rng) {
 // In half of the runs: the kernel's own ways with a broken network are to be seen as well.
 bool wants_messages(const SwarmOptions& options, std::uint64_t seed) {
   if (options.plan)
-    return std::ranges::any_of(
-        map_faults(*options.plan, {.nodes = cluster_size(options)}),
-        [](const MappedFault& each) { return each.trigger.kind == RealTrigger::Kind::message; });
-  if (!options.story.steps.empty())
-    return std::ranges::any_of(options.story.steps, sim::is_of_messages, &sim::StoryStep::deed);
+    return std::ranges::any_of(map_faults(*options.plan, {.nodes = cluster_size(options)}),
+                               [](const MappedFault& each) {
+                                 return each.trigger.kind == RealTrigger::Kind::message ||
+                                        sim::is_message_fault(each.step->verb);
+                               });
   if (options.faults.empty()) return !options.null_run && Rng(seed).derive("proxy").chance(1, 2);
   return std::ranges::any_of(Nemesis::kinds(), [&options](const Nemesis::Kind& kind) {
     return kind.needs == "messages" && std::ranges::count(options.faults, kind.name) > 0;
@@ -183,13 +183,10 @@ class Run {
   [[nodiscard]] bool has_faults() const {
     if (options_.plan)
       return std::ranges::any_of(options_.plan->steps, sim::is_fault, &sim::PlanStep::verb);
-    const auto& steps = options_.story.steps;
-    return steps.empty() ? !options_.null_run
-                         : !std::ranges::all_of(steps, sim::is_cure, &sim::StoryStep::deed);
+    return !options_.null_run;
   }
 
   Verdict replay(Summary& summary) {
-    if (!options_.plan) return nemesis_.tell(options_.story);
     PlanPlayer player(*options_.plan, cluster_, nemesis_, workload_, journal_);
     summary.limitations = player.limitations();
     return player.play();
@@ -203,8 +200,8 @@ class Run {
   }
 
   void break_it(Summary& summary) {
-    if (options_.plan || !options_.story.steps.empty()) {
-      std::this_thread::sleep_for(kStoryCalm);
+    if (options_.plan) {
+      std::this_thread::sleep_for(kBeforeReplay);
       end_faults(summary.verdict, replay(summary));
       std::this_thread::sleep_for(kCalm);
       return;
@@ -288,11 +285,11 @@ constexpr std::array<const char*, 4> kLevels{"none", "weak", "linearizable", "st
 }  // namespace
 
 std::string replay_command(const SwarmOptions& options, std::uint64_t seed) {
-  std::string command = !options.story_file.empty()
-                            ? fmt::format("lockstep-chaos replay {} --seed={}",
-                                          shell_quoted(options.story_file), seed)
-                            : fmt::format("lockstep-chaos run --seed={} --seconds={}", seed,
-                                          options.run_length / seconds(1));
+  std::string command =
+      !options.plan_file.empty()
+          ? fmt::format("lockstep-chaos replay {} --seed={}", shell_quoted(options.plan_file), seed)
+          : fmt::format("lockstep-chaos run --seed={} --seconds={}", seed,
+                        options.run_length / seconds(1));
   const std::string nodes = shell_quoted(fmt::format("{}", fmt::join(options.nodes, ",")));
   if (options.backend == Backend::processes)
     command += fmt::format(" --backend=processes --port={}", options.port);

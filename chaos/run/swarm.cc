@@ -13,7 +13,6 @@
 #include <thread>
 #include <utility>
 
-#include "chaos/nemesis/story_map.h"
 #include "chaos/plan/plan_map.h"
 #include "chaos/run/run.h"
 #include "chaos/util/text.h"
@@ -213,10 +212,9 @@ int run_swarm(const SwarmOptions& options) {
 
 int run_replay(const SwarmOptions& options, std::uint64_t tries) {
   const RealCluster cluster{.nodes = cluster_size(options)};
-  fmt::print("{}", options.plan ? describe_mapping(*options.plan, cluster)
-                                : describe_mapping(options.story));
-  const auto faults =
-      options.plan ? map_faults(*options.plan, cluster) : std::vector<MappedFault>();
+  const sim::Plan& plan = *options.plan;
+  fmt::print("{}", describe_mapping(plan, cluster));
+  const auto faults = map_faults(plan, cluster);
   const auto never_replayed =
       std::ranges::count_if(faults, [](const MappedFault& each) { return !each.omitted.empty(); });
   if (!faults.empty() && never_replayed == std::ssize(faults)) return not_replayed();
@@ -237,7 +235,7 @@ int run_replay(const SwarmOptions& options, std::uint64_t tries) {
         });
     if (is_bug(summary.verdict.cause)) {
       const std::string& words = summary.verdict.words;
-      const std::string& there = options.plan ? options.plan->violates : options.story.breaks;
+      const std::string& there = plan.violates;
       fmt::print("REPRODUCED at try {}: {}{}\n", i + 1,
                  printable(words.substr(0, words.find('\n'))),
                  there.empty() ? "" : " (in the simulator: " + printable(there) + ")");
@@ -248,7 +246,7 @@ int run_replay(const SwarmOptions& options, std::uint64_t tries) {
   }
   if (missed < tries) {
     fmt::print("CLEAN: no invariant was violated (complete replays of the {}: {}){}\n",
-               options.plan ? "plan" : "scenario", tries - missed,
+               plan.is_scenario ? "scenario" : "plan", tries - missed,
                omitted == 0 ? ""
                             : fmt::format(", but {} of its {} faults were not replayed", omitted,
                                           faults.size()));

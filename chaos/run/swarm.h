@@ -12,7 +12,6 @@
 #include "chaos/workload/verdict.h"
 #include "sim/check/foreign.h"
 #include "sim/run/plan/plan.h"
-#include "sim/run/scenario/story.h"
 
 namespace lockstep::chaos {
 
@@ -38,10 +37,9 @@ struct SwarmOptions {
   bool rootless = false;  // who started it is not root, whatever he seems to be in the namespaces
   bool null_run = false;  // no fault: a control
   std::optional<check::Foreign> foreign = {};  // is asked about each run that ours find well
-  sim::Story story = {};                       // in place of drawn faults, if it has steps
-  std::optional<sim::Plan> plan = {};          // likewise
-  std::string story_file = {};                 // that either was read from
-  bool program_given = false;                  // `program` comes from --lockstepd
+  std::optional<sim::Plan> plan = {};          // A plan or scenario, in place of drawn faults.
+  std::string plan_file = {};
+  bool program_given = false;  // `program` comes from --lockstepd
 };
 
 // The nodes that clients use: as many as a plan has, unless the cluster exists already.
@@ -52,8 +50,8 @@ inline std::size_t cluster_size(const SwarmOptions& options) {
 
 // The exit code of the worst run.
 int run_swarm(const SwarmOptions& options);
-// Tells the story or plan of the options to up to so many clusters, until one breaks a promise. The
-// exit code: of that; inconclusive if the story missed its moment each time.
+// Replays the plan on up to `tries` clusters, until one violates an invariant. Returns the exit
+// code of that run, or `inconclusive` if a trigger was missed in every try.
 int run_replay(const SwarmOptions& options, std::uint64_t tries);
 // One fault after another, each alone in `tries` runs: prints a table, in Markdown, of the reads at
 // each level that were stale meanwhile. The exit code of the worst run.

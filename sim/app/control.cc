@@ -15,6 +15,7 @@
 #include "base/duration.h"
 #include "sim/app/advice.h"
 #include "sim/check/history/printable.h"
+#include "sim/run/plan/fault_names.h"
 
 namespace lockstep::sim {
 namespace {
@@ -23,8 +24,8 @@ constexpr Duration kDefaultFaultLength = seconds(5);
 // Longer than idempotency keys are kept. No client is served meanwhile.
 constexpr Duration kAdvanceMax = std::chrono::hours(25);
 constexpr std::string_view kControlRoutes =
-    "GET /status, and POST /kill-leader, /kill-follower, /kill, /partition, /stale-read, "
-    "/lose-response, /lose-request, /kill-in-request, /heal, /advance, /pause-faults and "
+    "GET /status, and POST /kill_leader, /kill_follower, /kill, /partition, /stale_read, "
+    "/lose_response, /lose_request, /kill_in_request, /heal, /advance, /pause-faults and "
     "/resume-faults";
 
 api::Response control_response(unsigned status, const boost::json::object& body) {
@@ -111,7 +112,7 @@ Result<std::string> inject_on_demand(Session& session, std::string_view command,
 Result<std::string> run_control_command(Session& session, std::string_view command,
                                         const api::QueryValues& query) {
   if (command == "kill" || app_fault_kind(command))
-    return inject_on_demand(session, command, query);
+    return inject_on_demand(session, current_fault_name(command), query);
   if (command == "advance") {
     TRY(expect_only(query, {"by"}));
     if (!query.contains("by")) return fail(Errc::invalid, "/advance needs a time, such as ?by=2s");
@@ -176,7 +177,7 @@ api::Response handle_control(Session& session, const api::Request& request) {
   }
   if (is_status) return control_response(200, session_status(session));
   if (!request.body.empty())
-    return refuse(400, "put the parameters into the URL, such as /kill-leader?for=2s");
+    return refuse(400, "put the parameters into the URL, such as /kill_leader?for=2s");
   std::string_view command = target->path;
   if (command.starts_with('/')) command.remove_prefix(1);
   const auto done = run_control_command(session, command, *query);

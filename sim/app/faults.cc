@@ -9,13 +9,14 @@
 
 #include "base/duration.h"
 #include "base/rng.h"
+#include "sim/run/plan/fault_names.h"
 
 namespace lockstep::sim {
 namespace {
 
 constexpr auto kAppFaultNames =
-    std::to_array<std::string_view>({"lose-response", "lose-request", "kill-in-request",
-                                     "kill-leader", "kill-follower", "partition", "stale-read"});
+    std::to_array<std::string_view>({"lose_response", "lose_request", "kill_in_request",
+                                     "kill_leader", "kill_follower", "partition", "stale_read"});
 // A seed gives a fault to one request in so many.
 constexpr auto kFaultIntervals = std::to_array<std::uint64_t>({4, 10, 25});
 
@@ -67,7 +68,7 @@ std::string_view name_of(AppFaultKind kind) {
 }
 
 std::optional<AppFaultKind> app_fault_kind(std::string_view name) {
-  const auto* const found = std::ranges::find(kAppFaultNames, name);
+  const auto* const found = std::ranges::find(kAppFaultNames, current_fault_name(name));
   if (found == kAppFaultNames.end()) return std::nullopt;
   return static_cast<AppFaultKind>(found - kAppFaultNames.begin());
 }

@@ -45,7 +45,7 @@ struct AppFault {
   Duration length = {};
   friend bool operator==(const AppFault&, const AppFault&) = default;
 };
-// "lose-response@7,kill-leader@9.2:800ms", or "none".
+// "lose_response@7,kill_leader@9.2:800ms", or "none".
 std::string faults_text(const std::vector<AppFault>& faults);
 
 // Which faults a run has. Without either member it has none.

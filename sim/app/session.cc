@@ -183,9 +183,7 @@ void Session::note_fault(RequestRecord& record, AppFault fault, std::string effe
   record.fault_effect = std::move(effect);
   ++fault_count_;
   if (!has_length(fault.kind))
-    world_.trace().emit(EventKind::fault,
-                        fault.kind == AppFaultKind::lose_request ? "drop_request" : "drop_response",
-                        record.node);
+    world_.trace().emit(EventKind::fault, name_of(fault.kind), record.node);
 }
 
 void Session::note_armed_fault(RequestRecord& record, std::string effect) {

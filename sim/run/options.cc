@@ -186,13 +186,16 @@ Status check_plan_combination(const SimOptions& options, bool seeds_given) {
     return fail(Errc::invalid,
                 "--replay runs a plan in place of a seed, so it cannot be combined "
                 "with --seed, --seeds, --shard or --scale");
-  const bool has_other_mode =
-      options.hours > 0 || !options.story_file.empty() || !options.found_story_file.empty();
+  const bool has_other_mode = options.hours > 0 || !options.found_story_file.empty();
+  const bool has_scenario = !options.story_file.empty();
   if ((replays || options.shrink || options.causality) && has_other_mode)
     return fail(Errc::invalid,
-                "--replay, --shrink and --causality cannot be combined with --soak or a scenario");
-  const bool needs_own_clients = has_other_mode || replays || options.shrink || options.causality ||
-                                 options.foreign || !options.histories.empty();
+                "--replay, --shrink and --causality cannot be combined with --soak, "
+                "--write-scenario or --find-scenario");
+  if (replays && has_scenario)
+    return fail(Errc::invalid, "use only one of --replay and --scenario");
+  const bool needs_own_clients = has_other_mode || has_scenario || replays || options.shrink ||
+                                 options.causality || options.foreign || !options.histories.empty();
   if (!options.workload_file.empty() && needs_own_clients)
     return fail(Errc::invalid,
                 "--workload cannot be combined with --shrink, --replay, --causality, --soak, a "
@@ -323,7 +326,7 @@ output file cannot be written.
 With --knossos or --porcupine also: 1 the external checker disagrees, 2 it reached no verdict,
 3 it could not be run.
 
-See simulator.md, applications.md, debugging.md, plans.md and ci.md in docs/testing/, and chaos.md for scenarios.
+See simulator.md, applications.md, debugging.md, plans.md and ci.md in docs/testing/.
 )";
 }
 
@@ -332,6 +335,8 @@ void use_plan(SimOptions& options, Plan plan, std::string file) {
   options.first_seed = options.last_seed = std::min(plan.noise, UINT64_MAX - 1);
   options.single = true;
   options.scale = 1;
+  options.story_file.clear();
+  options.run_instead = nullptr;
   options.plan = std::move(plan);
   options.replay_file = std::move(file);
 }
@@ -352,7 +357,7 @@ std::string replay_command(const SimOptions& options, std::uint64_t seed) {
                                      : fmt::format("lockstep-sim --seed {}", seed);
   if (options.bug != Bug::none) command += fmt::format(" --bug {}", bug_name(options.bug));
   if (options.bug_until) command += " --bug-until " + seconds_text(*options.bug_until);
-  if (!options.story_file.empty()) command += fmt::format(" --scenario {}", options.story_file);
+  if (!options.story_file.empty()) command += " --scenario " + shell_word(options.story_file);
   if (!options.workload_file.empty()) command += " --workload " + shell_word(options.workload_file);
   if (options.scale != 1) command += fmt::format(" --scale {}", options.scale);
   if (options.hours > 0) command += fmt::format(" --soak {}", options.hours);

@@ -13,7 +13,6 @@
 #include "sim/check/foreign.h"
 #include "sim/run/debug_options.h"
 #include "sim/run/plan/plan.h"
-#include "sim/run/scenario/story.h"
 #include "sim/run/seed/run.h"
 
 namespace lockstep::sim {
@@ -36,12 +35,9 @@ struct SimOptions {
   // --shard: of the seeds given, this machine's; first_seed and last_seed are narrowed to them.
   std::uint64_t shard = 0;
   std::uint64_t shards = 1;
-  std::string story_file;        // --story: to be read; "": none
-  std::string found_story_file;  // --write-story, --find-story: to be written; "": none
-  // What the seeds live through in place of what they draw: this story, if it has steps, or one
-  // that each draws.
-  Story story = {};
-  bool draws_stories = false;
+  std::string story_file;                 // --story: to be read; "": none
+  std::string found_story_file;           // --write-story, --find-story: to be written; "": none
+  bool draws_stories = false;             // --find-scenario
   std::string histories;                  // a folder for what clients saw; "": nobody wants it
   std::optional<check::Foreign> foreign;  // to be asked, too
   bool json = false;                      // Print one JSON document instead of text.

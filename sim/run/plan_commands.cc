@@ -63,6 +63,7 @@ Trials trials_for(const SimOptions& given, const SeedReport& failure) {
 
 Trials::Job failing_run(const SimOptions& options, const SeedReport& failure) {
   return [&options, seed = failure.seed](std::uint64_t, const RunOptions& run) {
+    if (options.run_instead) return options.run_instead(seed, run);
     return options.plan ? run_plan(*options.plan, run) : run_seed(seed, run);
   };
 }

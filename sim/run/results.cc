@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "sim/check/history/printable.h"
+#include "sim/run/plan/fault_names.h"
 #include "sim/run/replay/plan_settings.h"
 
 namespace lockstep::sim {
@@ -90,7 +91,12 @@ std::string results_json(const SweepResults& results, const SimOptions& options)
   if (options.plan) out["plan"] = plan_json(results, options);
   if (!options.causality_json.empty())
     out["causality"] = boost::json::parse(options.causality_json);
-  out["unexercised"] = boost::json::array(results.unexercised.begin(), results.unexercised.end());
+  boost::json::array unexercised;
+  for (const std::string& name : results.unexercised) {
+    const std::string_view former = fault_names(name).seed;
+    unexercised.emplace_back(former.empty() ? std::string_view(name) : former);
+  }
+  out["unexercised"] = std::move(unexercised);
   boost::json::array warnings;
   for (const auto& [position, text] : totals.warnings) warnings.emplace_back(text);
   out["warnings"] = std::move(warnings);

@@ -13,7 +13,6 @@
 #include "sim/run/explain/replica_query.h"
 #include "sim/run/histories.h"
 #include "sim/run/output_files.h"
-#include "sim/run/scenario/story_world.h"
 #include "sim/run/seed/marathon.h"
 #include "sim/run/seed/player.h"
 #include "sim/world/world.h"
@@ -87,8 +86,7 @@ SeedReport SeedWorker::run_once(const RunOptions& run) {
   if (options_.run_instead) return options_.run_instead(seed_, run);
   if (options_.plan) return run_plan(*options_.plan, run);
   if (options_.hours > 0) return run_marathon(seed_, options_.hours, run);
-  const Story story = options_.draws_stories ? draw_story(Rng(seed_)) : options_.story;
-  return story.steps.empty() ? run_seed(seed_, run) : tell_story(story, seed_, run);
+  return run_seed(seed_, run);
 }
 
 std::string SeedWorker::name() const {
@@ -166,7 +164,7 @@ SeedReport SeedWorker::report_so_far() {
   report.hash = world.trace().hash();
   report.events = world.queue().events_run();
   report.virtual_time = world.now().time_since_epoch();
-  if (options_.story.steps.empty()) report.swarm = describe(world.swarm());
+  if (options_.story_file.empty()) report.swarm = describe(world.swarm());
   report.is_replay = options_.plan.has_value();
   if (options_.plan) report.swarm = describe_plan(*options_.plan);
   if (options_.records || options_.plan) add_recording(recorder_, report);

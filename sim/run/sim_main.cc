@@ -18,9 +18,11 @@
 #include "base/version.h"
 #include "sim/run/explain/failure_report.h"
 #include "sim/run/options.h"
+#include "sim/run/plan/scenario.h"
 #include "sim/run/plan_commands.h"
 #include "sim/run/replay/plan_settings.h"
-#include "sim/run/story_search.h"
+#include "sim/run/scenario_search.h"
+#include "sim/run/seed/player.h"
 #include "sim/run/sweep_command.h"
 #include "sim/serve/commands.h"
 
@@ -43,29 +45,25 @@ int run(const sim::SimOptions& options) {
   return status.value_or(2);
 }
 
-int seek_story(const sim::SimOptions& options) {
+int write_scenario(const sim::SimOptions& options) {
   if (options.bug != Bug::none) switch_bug_on(options.bug);
-  const auto found = sim::find_story(options);
+  const auto found = sim::find_scenario(options);
   if (!found) {
-    fmt::print(stderr, "lockstep-sim: {}\n", found.error().text);
-    return 2;
-  }
-  if (!*found) {
     fmt::print("no seed violated an invariant, so no scenario was written\n");
     return 0;
   }
-  const auto& [tried, run] = **found;
+  const auto& [scenario, failures, run] = *found;
+  const std::string json = sim::scenario_json(scenario);
   fmt::print("{}\nits scenario violates an invariant in {} of {} trial runs:\n{}",
-             sim::violation_headline(run), tried.broken, sim::kStoryWorlds,
-             sim::to_json(tried.story));
-  if (tried.broken == 0)
+             sim::violation_headline(run), failures, sim::kScenarioTrials, json);
+  if (failures == 0)
     fmt::print(
         "this scenario is unlikely to fail on real nodes: the violation depends on timing or on "
         "faults that a scenario cannot express, or clients cannot observe it. Try another seed.\n");
-  else if (std::ranges::all_of(tried.story.steps, sim::is_cure, &sim::StoryStep::deed))
+  else if (std::ranges::none_of(scenario.steps, sim::is_fault, &sim::PlanStep::verb))
     fmt::print("the violation occurs without any fault\n");
   std::ofstream file(options.found_story_file);
-  file << sim::to_json(tried.story);
+  file << json;
   file.close();
   if (file) return 1;
   fmt::print(stderr, "lockstep-sim: cannot write {}: {}\n", options.found_story_file,
@@ -82,14 +80,15 @@ Result<Parsed> parse_file(const std::string& path, Result<Parsed> (*parse)(std::
   return fail(Errc::io, std::string("cannot read the file: ") + std::strerror(errno));
 }
 
-// With --story.
-int read_and_tell(sim::SimOptions options) {
-  auto story = parse_file(options.story_file, sim::parse_story);
-  if (!story) {
-    fmt::print(stderr, "lockstep-sim: {}: {}\n", options.story_file, story.error().text);
+int read_and_run_scenario(sim::SimOptions options) {
+  const auto scenario = parse_file(options.story_file, sim::parse_scenario);
+  if (!scenario) {
+    fmt::print(stderr, "lockstep-sim: {}: {}\n", options.story_file, scenario.error().text);
     return 2;
   }
-  options.story = std::move(*story);
+  options.run_instead = [&scenario](std::uint64_t seed, const sim::RunOptions& run) {
+    return sim::run_scenario(*scenario, seed, run);
+  };
   return run(options);
 }
 
@@ -106,7 +105,7 @@ int run_with_folder(sim::SimOptions options) {
 }
 
 int read_and_replay(sim::SimOptions options) {
-  auto plan = parse_file(options.replay_file, sim::parse_plan);
+  auto plan = parse_file(options.replay_file, sim::parse_plan_or_scenario);
   const auto swarm = plan ? sim::plan_swarm(*plan) : std::unexpected(plan.error());
   if (!swarm) {
     fmt::print(stderr, "lockstep-sim: {}: {}\n", options.replay_file, swarm.error().text);
@@ -146,8 +145,8 @@ int main(int argc, char** argv) {
     list_bugs();
     return 0;
   }
-  if (!options->found_story_file.empty()) return seek_story(*options);
-  if (!options->story_file.empty()) return read_and_tell(*options);
+  if (!options->found_story_file.empty()) return write_scenario(*options);
+  if (!options->story_file.empty()) return read_and_run_scenario(*options);
   if (!options->replay_file.empty()) return read_and_replay(*options);
   if (!options->workload_file.empty()) return read_and_run_workload(*options);
   return run_with_folder(*options);

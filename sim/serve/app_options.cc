@@ -168,8 +168,8 @@ void print_request(const RequestRecord& request) {
 
 constexpr std::string_view kClusterFlagsHelp =
     R"(  --faults LIST          all (default), none, or a list of these, from which the seed draws:
-                         lose-response, lose-request, kill-in-request, kill-leader, kill-follower,
-                         partition, stale-read; lose-response@7 is that fault at request 7
+                         lose_response, lose_request, kill_in_request, kill_leader, kill_follower,
+                         partition, stale_read; lose_response@7 is that fault at request 7
   --invariant SQL        a query that must return no rows after every commit; may be repeated
   --invariants FILE      read such queries from the @invariant sections of FILE
   --nodes N              the number of nodes (default 3, at most 9)
@@ -237,8 +237,8 @@ std::string app_usage(bool is_test) {
     return fmt::format(R"(usage: lockstep-sim serve [--seed N] [OPTIONS]
 
 Puts a simulated cluster behind HTTP ports on 127.0.0.1, and prints their URLs. Any client works
-against it. The seed injects faults, and so does a POST to the control endpoint: /kill-leader,
-/partition, /stale-read, /lose-response and others. SIGINT or SIGTERM stops it and discards the data.
+against it. The seed injects faults, and so does a POST to the control endpoint: /kill_leader,
+/partition, /stale_read, /lose_response and others. SIGINT or SIGTERM stops it and discards the data.
 
   --seed N               the seed (default 1)
 {}

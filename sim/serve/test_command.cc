@@ -18,6 +18,7 @@
 #include "sim/run/explain/failure_report.h"
 #include "sim/run/explain/timeline.h"
 #include "sim/run/output_files.h"
+#include "sim/run/plan/fault_names.h"
 #include "sim/run/report.h"
 #include "sim/run/results.h"
 #include "sim/run/sweep.h"
@@ -233,7 +234,8 @@ class TestCommand {
     document["requests"] = requests();
     if (shrunk_) {
       boost::json::object& failure = document["failures"].as_array().front().as_object();
-      failure["faults"] = faults_text(shrunk_->faults);
+      // Every release accepts this spelling for --faults.
+      failure["faults"] = hyphenated(faults_text(shrunk_->faults));
       failure["advice"] = boost::json::array(shrunk_->advice.begin(), shrunk_->advice.end());
     }
     return boost::json::serialize(document) + "\n";

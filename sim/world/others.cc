@@ -59,7 +59,7 @@ void World::trade_address(std::size_t number, Duration restart_after) {
   if (!all_hold || !neighbours_->stand()) return;
   crash(number, {}, restart_after);
   neighbours_->trade_address(*machines_[number], restart_after);
-  trace_.emit(EventKind::fault, "address_swap", number,
+  trace_.emit(EventKind::fault, "swap_address", number,
               {{"address", machines_[number]->raft_address()}});
   moved_ = lives_[number].moved = true;
 }

@@ -45,7 +45,7 @@ Duration Upgrades::draw_delay(Duration most) {
 void Upgrades::restart_on(std::size_t machine, wire::VersionRange binary) {
   Trace& trace = world_.trace();
   trace.add("binary", machine, binary.max);
-  trace.emit(EventKind::admin, "replace_binary", machine, {{"supports", describe(binary)}});
+  trace.emit(EventKind::admin, "swap_binary", machine, {{"supports", describe(binary)}});
   world_.crash(machine, {}, draw_delay(world_.swarm().restart_max));
   binaries_[machine] = binary;
   correct_later(machine);

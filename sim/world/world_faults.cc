@@ -105,7 +105,7 @@ void World::lose_disk(std::size_t number, Duration restart_after, bool replace) 
   raft_oracle_->forget(number);
   conduct_.forget(number);
   wire_oracle_.forget(number);
-  trace_.emit(EventKind::fault, "disk_lost", number);
+  trace_.emit(EventKind::fault, "lose_disk", number);
   if (!replace) return;
   lives_[number].told_to_join = true;
   if (std::exchange(lives_[number].replaced, true)) return;
@@ -116,7 +116,7 @@ void World::lose_disk(std::size_t number, Duration restart_after, bool replace) 
 void World::move_machine(std::size_t number, Duration restart_after) {
   crash(number, {}, restart_after);
   machines_[number]->move();
-  trace_.emit(EventKind::fault, "address_change", number,
+  trace_.emit(EventKind::fault, "change_address", number,
               {{"address", machines_[number]->raft_address()}});
   moved_ = lives_[number].moved = true;
   network_.move_machine(number, machines_[number]->raft_address());
@@ -174,7 +174,7 @@ void World::roll_back_disk(std::size_t number, Duration restart_after) {
     wire_oracle_.release(number, NodeId{machines_[number]->name()});
   else
     wire_oracle_.forget(number);
-  trace_.emit(EventKind::fault, "disk_rollback", number);
+  trace_.emit(EventKind::fault, "restore_disk", number);
 }
 
 void World::keep_for_late(const wire::Frame& frame, std::string_view bytes) {

@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "chaos/nemesis/fault_names.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/run/run.h"
 #include "chaos/util/tool.h"
@@ -22,7 +21,7 @@ TEST(Options, a_swarm_finds_the_node_beside_itself) {
   EXPECT_EQ(options->swarm.seed, 7u);
   EXPECT_EQ(options->swarm.length, std::chrono::minutes(2));
   EXPECT_EQ(options->swarm.program, "/b/lockstepd");
-  EXPECT_EQ(options->swarm.faults, (std::vector<std::string>{"kill", "packet-loss"}));
+  EXPECT_EQ(options->swarm.faults, (std::vector<std::string>{"kill", "packet_loss"}));
   EXPECT_NE(parse_options({"swarm", "--bug=dirty_read"}, "/b")->swarm.program, "/b/lockstepd")
       << "a bug needs a program that has it";
 }
@@ -84,13 +83,10 @@ TEST(Options, standard_names_and_their_aliases_mean_the_same) {
   EXPECT_EQ(parse_options({"run"}, "/b")->verb, parse_options({"swarm"}, "/b")->verb);
   for (const char* flag : {"--data-dir=/d", "--folder=/d"})
     EXPECT_EQ(parse_options({"agent", flag, "--", "x"}, "/b")->agent.folder, "/d");
-  for (const RenamedFault& each : kRenamedFaults) {
-    const std::string flag = "--faults=" + std::string(each.former) + "," + std::string(each.name);
-    const auto options = parse_options({"run", flag}, "/b");
-    ASSERT_TRUE(options) << options.error().text;
-    EXPECT_EQ(options->swarm.faults, std::vector<std::string>(2, std::string(each.name)));
-    EXPECT_TRUE(usage().contains(each.former));
-  }
+  const auto options =
+      parse_options({"run", "--faults=block_inbound,partition-inbound,deaf"}, "/b");
+  EXPECT_EQ(options->swarm.faults, std::vector<std::string>(3, "block_inbound"));
+  EXPECT_TRUE(usage().contains("block_inbound       deaf, partition-inbound\n"));
   for (const char* word : {"swarm", "--folder", "--version"})
     EXPECT_TRUE(usage().contains(word)) << word;
 }

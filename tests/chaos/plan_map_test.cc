@@ -2,8 +2,12 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <set>
 #include <string>
+
+#include "chaos/shim/bend.h"
+#include "sim/run/plan/scenario.h"
 
 namespace lockstep::chaos {
 namespace THIS_FILE {
@@ -51,6 +55,29 @@ TEST(PlanMap, damages_one_disk_at_most) {
   const auto faults = map_faults(plan, {.nodes = 3});
   EXPECT_EQ(faults.at(0).omitted, "");
   EXPECT_NE(faults.at(1).omitted, "");
+}
+
+TEST(PlanMap, describes_a_scenario_by_its_steps_and_names_what_it_omits) {
+  const sim::Plan scenario = sim::parse_scenario(R"({"story": 1, "not_mappable": ["clock_jump"],
+      "steps": [{"do": "freeze"}, {"do": "drop", "who": "leader", "message": "vote"}]})")
+                                 .value();
+  EXPECT_EQ(describe_mapping(scenario, {.nodes = 3}),
+            "step 1, 0.200 pause all for=forever: exact\n"
+            "step 2, 0.200 drop_messages leader message=vote wait: exact\n"
+            "The replay omits these parts of the simulated run, which no step can express:\n"
+            "  clock_jump\n");
+  const auto plain = map_faults(scenario, {3, std::set<std::string>{"process"}});
+  EXPECT_TRUE(plain.at(1).omitted.contains("a message proxy"));
+}
+
+TEST(PlanMap, each_point_of_a_scenario_is_a_crash_point) {
+  for (const std::string point : {"log-written", "log-synced", "vote-synced"}) {
+    const auto scenario = sim::parse_scenario(
+        R"({"story": 1, "steps": [{"do": "kill", "who": "leader", "at": ")" + point + R"("}]})");
+    const std::string_view mapped = map_faults(scenario.value(), {.nodes = 3}).at(0).trigger.name;
+    EXPECT_EQ(mapped, point);
+    EXPECT_EQ(std::ranges::count(kCrashPoints, mapped, &CrashPoint::name), 1);
+  }
 }
 
 }  // namespace THIS_FILE

@@ -87,16 +87,16 @@ TEST(Report, text_from_nodes_stays_text) {
   EXPECT_EQ(page.data("run").at("table").at(1).at(3), "</script><b>\\u001b[2J");
 }
 
-TEST(FaultSpans, overlapping_faults_of_a_scenario_end_with_their_own_cures) {
+TEST(FaultSpans, overlapping_faults_end_with_their_own_healing) {
   const auto entry = [](int at, const char* fault, const char* where, Stage stage) {
     return Entry{
         .at = seconds(at), .fault = fault, .where = where, .stage = stage, .words = "seen"};
   };
-  const auto spans =
-      fault_spans({entry(1, "isolate", "n1", Stage::asked), entry(2, "kill", "n1", Stage::asked),
-                   entry(2, "kill", "n1", Stage::effective), entry(3, "kill", "n2", Stage::asked),
-                   entry(4, "start", "n1", Stage::healed), entry(5, "mend", "n1", Stage::healed)},
-                  seconds(9));
+  const auto spans = fault_spans(
+      {entry(1, "partition", "n1", Stage::asked), entry(2, "kill", "n1", Stage::asked),
+       entry(2, "kill", "n1", Stage::effective), entry(3, "kill", "n2", Stage::asked),
+       entry(4, "kill", "n1", Stage::healed), entry(5, "partition", "n1", Stage::healed)},
+      seconds(9));
   ASSERT_EQ(spans.size(), 3U);
   EXPECT_EQ(spans[0].end, seconds(5));
   EXPECT_EQ(spans[0].effective, std::nullopt);

@@ -58,8 +58,7 @@ TEST(Coverage, long_sweep_names_what_it_never_tried) {
   for (std::uint64_t i = 0; i + 1 < SweepReport::kCoverageSeeds; ++i) sum.add(seed);
   EXPECT_TRUE(sum.missing().empty());
   sum.add(seed);
-  const std::vector<std::string> expected = {"clogged link", "invariant: entry timestamp decreased",
-                                             "cas"};
+  const std::vector<std::string> expected = {"clog", "invariant: entry timestamp decreased", "cas"};
   EXPECT_EQ(sum.missing(), expected);
 }
 

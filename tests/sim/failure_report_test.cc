@@ -117,7 +117,7 @@ TEST(Findings, name_the_missing_sync_of_the_file_that_the_violation_names) {
 TEST(Findings, name_messages_that_go_to_the_old_address_of_a_node) {
   Findings findings({"no progress", "", TimePoint(seconds(9))});
   const TimePoint late(seconds(8));
-  findings.add({0, {}, EventKind::fault, "address_change", "n3", {{"address", "n3:4003"}}}, false);
+  findings.add({0, {}, EventKind::fault, "change_address", "n3", {{"address", "n3:4003"}}}, false);
   findings.add(
       {0, late, EventKind::message, "receive", "n2", {{"name", "PreVote"}, {"from", "n3"}}}, false);
   findings.add({0,

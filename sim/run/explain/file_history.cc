@@ -35,7 +35,7 @@ void FileHistory::add(const TraceEvent& event) {
   Disk& disk = disks_[event.node];
   if (event.kind == EventKind::disk) return add_disk_event(event, disk.files);
   if (event.type == "corruption") disk.files[event.text("file")].corrupted = event.time;
-  if (event.type == "disk_lost" || event.type == "disk_rollback") disk = {};
+  if (event.type == "lose_disk" || event.type == "restore_disk") disk = {};
   if (event.type != "power_loss") return;
   disk.power_loss = event.time;
   disk.at_power_loss = disk.files;

@@ -37,7 +37,7 @@ void Findings::add(const TraceEvent& event, bool is_direct) {
   if (event.kind == EventKind::index) add_indexes(event, node);
   if (event.kind == EventKind::sql && is_direct) add_execution(event);
   if (event.kind == EventKind::message) add_message(event, node);
-  if (event.kind == EventKind::fault && event.type == "address_change") node.moved = event;
+  if (event.kind == EventKind::fault && event.type == "change_address") node.moved = event;
   if (event.kind == EventKind::fault && event.type == "power_loss" &&
       event.text("unsynced").contains("log-"))
     node.power_loss = event;

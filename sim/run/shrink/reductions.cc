@@ -42,7 +42,7 @@ Indexes steps_where(const Plan& plan, bool (*is_wanted)(Verb)) {
 }
 
 bool is_disruption(Verb verb) {
-  return is_fault(verb) || verb == Verb::calm || verb == Verb::reseed;
+  return is_fault(verb) || verb == Verb::calm || verb == Verb::reseed || verb == Verb::end;
 }
 bool is_workload(Verb verb) {
   return verb == Verb::workload;

@@ -67,7 +67,8 @@ Result<FailingPlan> Trials::record(const Job& original) {
   // at a moment that a plan cannot express.
   std::vector<Trial> variants(2 + kOtherNoises, {recording_of(recorded)});
   for (std::size_t i = 1; i < variants.size(); ++i) {
-    if (!failure_.is_replay) variants[i].plan.base_seed = failure_.seed;
+    if (!failure_.is_replay && !variants[i].plan.is_scenario)
+      variants[i].plan.base_seed = failure_.seed;
     variants[i].plan.noise += i - 1;
   }
   std::optional<FailingPlan> found;
