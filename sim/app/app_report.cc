@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "sim/app/advice.h"
 #include "sim/check/history/printable.h"
+#include "sim/run/explain/client_errors.h"
 
 namespace lockstep::sim {
 namespace {
@@ -17,6 +18,7 @@ constexpr std::size_t kAppReportColumns = 110;
 constexpr std::size_t kFaultLinesMax = 5;
 constexpr std::size_t kRequestLinesMax = 8;
 constexpr std::size_t kOutputLinesMax = 6;
+constexpr std::size_t kAppErrorLinesMax = 3;
 constexpr std::size_t kLabelledLinesMax = 8;
 constexpr std::size_t kOutputLineBytesMax = 200;
 
@@ -104,6 +106,10 @@ AppRun summarize_session(Session& session, const std::optional<Violation>& of_co
   run.marked_requests = std::move(advice.requests);
   run.request_lines = relevant_requests(session.journal(), run.marked_requests);
   run.fault_lines = fault_lines(session);
+  ClientErrors errors;
+  for (const RequestRecord& request : session.journal())
+    errors.add(request.sent, session.world().machine(request.node).name(), request.result);
+  run.error_lines = errors.lines(run.violation->when, kAppErrorLinesMax);
   return run;
 }
 
@@ -146,6 +152,7 @@ std::string app_report(const AppRun& run, std::string_view note, std::string_vie
   else
     lines.push_back(fmt::format("requests ({} of {}):", run.request_lines.size(), run.requests));
   lines.insert(lines.end(), run.request_lines.begin(), run.request_lines.end());
+  lines.insert(lines.end(), run.error_lines.begin(), run.error_lines.end());
   add_output(run.output, lines);
   if (!replay.empty()) lines.push_back("replay: " + check::printable(replay));
   return fmt::format("{}\n", fmt::join(lines, "\n"));

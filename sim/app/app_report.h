@@ -37,6 +37,7 @@ struct AppRun {
   std::vector<std::string> advice = {};
   std::vector<std::string> fault_lines = {};
   std::vector<std::string> request_lines = {};
+  std::vector<std::string> error_lines = {};
   std::set<std::uint64_t> marked_requests = {};
 };
 

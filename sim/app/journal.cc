@@ -13,6 +13,7 @@
 #include "base/hash.h"
 #include "sim/check/history/printable.h"
 #include "sim/machine/trace.h"
+#include "sim/run/explain/client_errors.h"
 #include "sim/workload/sql_text.h"
 #include "wire/command.h"
 
@@ -139,7 +140,8 @@ void describe_response(const api::Response* response, RequestRecord& record) {
     return;
   }
   const std::string_view body = std::string_view(response->body).substr(0, kErrorResponseBytesMax);
-  std::string_view error = string_after(body, record.is_hrana ? "\"message\":" : "\"error\":");
+  std::string error =
+      unescaped_json(string_after(body, record.is_hrana ? "\"message\":" : "\"error\":"));
   if (error.empty() && response->status >= 400) error = body;
   const auto mentions = [&](const auto& texts) {
     return !error.empty() && std::ranges::any_of(texts, [body](std::string_view text) {

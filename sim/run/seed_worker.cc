@@ -208,7 +208,9 @@ void SeedWorker::write_page(const SeedReport& report, bool complete) {
   if (evidence_) {
     summary.text = report.diagnosis;
     summary.marked_operations = evidence_->events.operations();
-    if (evidence_->events.looks_back()) summary.relevant = evidence_->events.moment();
+    summary.wait = evidence_->events.wait_began();
+    if (summary.wait || evidence_->events.looks_back())
+      summary.relevant = evidence_->events.moment();
   }
   summary.causality = options_.causality_json;
   const Status written =

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 #include <vector>
 
 #include "sim/check/history/printable.h"
@@ -18,6 +19,7 @@ constexpr std::size_t kWrapColumn = 120;
 constexpr std::size_t kEventColumnsMax = 170;
 constexpr std::size_t kActualLinesMax = 8;
 constexpr std::size_t kFindingLinesMax = 5;
+constexpr std::size_t kErrorLinesMax = 3;
 
 using Lines = std::vector<std::string>;
 
@@ -68,8 +70,39 @@ void add_actual(const std::string& text, Lines& out) {
     out.push_back((&line == lines.data() ? "actual:   " : "          ") + line);
 }
 
-std::string trace_command(std::string_view replay, TimePoint moment) {
-  const TimePoint from = std::max(TimePoint{}, moment - seconds(1));
+void add_events(std::string heading, std::vector<TraceEvent> events, Lines& out) {
+  out.push_back(std::move(heading));
+  for (TraceEvent& event : events) {
+    std::erase_if(event.fields, [](const TraceField& field) { return field.name == "client"; });
+    out.push_back("  " + abbreviate(event_line(event), kEventColumnsMax));
+  }
+}
+
+// Leaves room for the two commands. After a long wait, the events before it come first.
+void add_evidence(const Evidence& evidence, TimePoint violated_at, Lines& out) {
+  const RelevantEvents& events = evidence.events;
+  const auto wait = events.wait_began();
+  Lines state{fmt::format("state at {} s:", seconds_text(wait ? violated_at : events.moment()))};
+  std::ranges::copy(evidence.cluster().lines(), std::back_inserter(state));
+  std::ranges::copy(evidence.errors.lines(events.moment(), kErrorLinesMax),
+                    std::back_inserter(state));
+  const std::size_t used = out.size() + state.size() + (wait ? 4 : 3);
+  const std::size_t room = kReportLinesMax - std::min(kReportLinesMax, used);
+  if (!wait) {
+    std::ranges::copy(state, std::back_inserter(out));
+    return add_events("relevant events (of similar ones, the latest):", events.select(room), out);
+  }
+  auto during = events.select_during_wait(room * 2 / 5);
+  add_events(
+      fmt::format("relevant events around the start of the wait, at {} s:", seconds_text(*wait)),
+      events.select(room - during.size()), out);
+  std::ranges::copy(state, std::back_inserter(out));
+  if (!during.empty())
+    add_events("during the wait (of similar events, the latest):", std::move(during), out);
+}
+
+std::string trace_command(std::string_view replay, TimePoint moment, Duration span) {
+  const TimePoint from = std::max(TimePoint{}, moment - span);
   return fmt::format("trace:  {} --trace - --from {} --to {}", replay, seconds_text(from),
                      seconds_text(moment));
 }
@@ -91,19 +124,12 @@ std::string failure_report(const SeedReport& report, const Evidence* evidence,
   add_actual(repeats_table ? without_node_indexes(violation.text) : violation.text, lines);
   if (evidence != nullptr) add_findings(evidence->findings, lines);
   if (!report.swarm.empty()) lines.push_back(report.swarm.substr(0, report.swarm.find('\n')));
-  if (evidence != nullptr) {
-    lines.push_back(fmt::format("state at {} s:", seconds_text(evidence->events.moment())));
-    std::ranges::copy(evidence->cluster().lines(), std::back_inserter(lines));
-    lines.emplace_back("relevant events (of similar ones, the latest):");
-    const std::size_t used = std::min(kReportLinesMax, lines.size() + 2);
-    for (TraceEvent& event : evidence->events.select(kReportLinesMax - used)) {
-      std::erase_if(event.fields, [](const TraceField& field) { return field.name == "client"; });
-      lines.push_back("  " + abbreviate(event_line(event), kEventColumnsMax));
-    }
-  }
+  if (evidence != nullptr) add_evidence(*evidence, violation.when, lines);
+  const Duration traced = seconds(evidence != nullptr && evidence->events.wait_began() ? 2 : 1);
   const std::string command = check::printable(replay);
   if (report.events > 0 || evidence != nullptr)
-    lines.push_back(trace_command(command, evidence ? evidence->events.moment() : violation.when));
+    lines.push_back(
+        trace_command(command, evidence ? evidence->events.moment() : violation.when, traced));
   lines.push_back("replay: " + command);
   return fmt::format("{}\n", fmt::join(lines, "\n"));
 }

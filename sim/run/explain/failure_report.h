@@ -1,11 +1,13 @@
 // The short report of a failing seed: the invariant, expected against actual, what the trace
-// shows about it, each node's state, the relevant events and the commands to continue with.
+// shows about it, each node's state, the errors that clients received, the relevant events and the
+// commands to continue with.
 #pragma once
 
 #include <cstddef>
 #include <string>
 #include <string_view>
 
+#include "sim/run/explain/client_errors.h"
 #include "sim/run/explain/cluster_state.h"
 #include "sim/run/explain/findings.h"
 #include "sim/run/explain/relevant_events.h"
@@ -19,21 +21,24 @@ inline constexpr std::size_t kReportLinesMax = 38;
 // What a traced replay of the failing seed has shown.
 struct Evidence {
   explicit Evidence(const Violation& violation) : events(violation), findings(violation) {}
-  // Returns whether it is a direct event.
+  // Returns whether events.moment() may have moved to this event.
   bool add(const TraceEvent& event) {
     cluster_now.add(event);
+    errors.add(event);
+    const bool was_waiting = events.is_waiting();
     const bool direct = events.add(event);
     findings.add(event, direct);
     if (direct) cluster_then = cluster_now;
-    return direct;
+    return direct || (events.is_waiting() && !was_waiting);
   }
-  // The state at events.moment().
+  // The state at the last direct event if the report looks back, and else at the violation.
   [[nodiscard]] const ClusterState& cluster() const {
     return events.looks_back() ? cluster_then : cluster_now;
   }
 
   RelevantEvents events;
   Findings findings;
+  ClientErrors errors;
   ClusterState cluster_now;
   ClusterState cluster_then;  // As of the last direct event.
 };

@@ -14,6 +14,24 @@ namespace {
 constexpr std::size_t kGroupMax = 60;
 // A violation this long after the last direct event was found by a checker of the whole run.
 constexpr Duration kLateVerdict = seconds(2);
+// The beginning of a wait includes the nodes' first reaction to the end of the faults.
+constexpr Duration kFirstReaction = seconds(1);
+constexpr Duration kLongWait = seconds(5);
+constexpr Duration kAlertsBeforeWait = seconds(10);
+
+// The N of the first "within N s" or "for N s".
+std::optional<Duration> stated_wait(std::string_view text) {
+  for (const std::string_view before : {" within ", " for "}) {
+    for (std::size_t at = 0; (at = text.find(before, at)) != std::string_view::npos;) {
+      const std::string_view rest = text.substr(at += before.size());
+      const std::uint64_t number = first_number(rest.substr(0, 7));
+      const std::string stated = fmt::format("{} s", number);
+      if (rest.starts_with(stated) && rest.find_first_of(" :;,.", stated.size()) == stated.size())
+        return seconds(number);
+    }
+  }
+  return std::nullopt;
+}
 
 bool is_alert(const TraceEvent& event) {
   if (event.kind == EventKind::disk)
@@ -38,6 +56,9 @@ RelevantEvents::RelevantEvents(const Violation& violation)
   // These texts list the state of every node, which singles nothing out.
   if (topic_ != Topic::liveness) return;
   focus_ = {};
+  if (const auto wait = stated_wait(violation.text); wait && violation.rule != kCrashed)
+    wait_began_ = std::max(TimePoint{}, violated_at_ - *wait);
+  waits_from_heal_ = !wait_began_ && violation.rule == "no progress";
   // A cluster that cannot apply an entry went wrong when it made that entry.
   if (!stuck_entry_in(violation.text)) return;
   topic_ = Topic::database;
@@ -155,8 +176,18 @@ bool RelevantEvents::is_recent_request(const TraceEvent& event) const {
                                focus_.operations.empty() && focus_.invoked_at.empty());
 }
 
+void RelevantEvents::follow_wait(const TraceEvent& event) {
+  if (waits_from_heal_ && event.kind == EventKind::heal && event.type == "all") {
+    wait_began_ = event.time;
+    before_wait_.reset();
+  }
+  if (wait_began_ && !before_wait_ && event.time > *wait_began_ + kFirstReaction)
+    before_wait_ = now_;
+}
+
 bool RelevantEvents::add(const TraceEvent& event) {
   ++sequence_;
+  follow_wait(event);
   if (event.kind == EventKind::node && event.type == "start") starts_[event.node] = event.step;
   if (is_direct(event)) {
     keep(direct_, event, "");
@@ -178,8 +209,30 @@ bool RelevantEvents::looks_back() const {
   return checked_at_end && !direct_.empty() && violated_at_ - last_direct_ > kLateVerdict;
 }
 
+std::optional<TimePoint> RelevantEvents::wait_began() const {
+  return is_waiting() && violated_at_ - *wait_began_ >= kLongWait ? wait_began_ : std::nullopt;
+}
+
+TimePoint RelevantEvents::moment() const {
+  if (const auto began = wait_began()) return *began + kFirstReaction;
+  return looks_back() ? last_direct_ : violated_at_;
+}
+
+std::vector<TraceEvent> RelevantEvents::select_during_wait(std::size_t limit) const {
+  std::map<std::uint64_t, const TraceEvent*> chosen;
+  for (const auto& [group, total] : {std::pair(&now_.alerts, limit * 2 / 3),
+                                     {&now_.context, limit * 2 / 3 + 1},
+                                     {&now_.topical, limit}})
+    for (auto kept = group->rbegin(); kept != group->rend(); ++kept)
+      if (chosen.size() < std::min(total, limit) && kept->event.time > moment())
+        chosen.emplace(kept->sequence, &kept->event);
+  std::vector<TraceEvent> events;
+  for (const auto& [sequence, event] : chosen) events.push_back(*event);
+  return events;
+}
+
 std::vector<TraceEvent> RelevantEvents::select(std::size_t limit) const {
-  const Background& background = looks_back() ? then_ : now_;
+  const Background& background = wait_began() ? *before_wait_ : looks_back() ? then_ : now_;
   // If the violation names no node, the nodes of the direct events take that place.
   const auto is_involved = [this](const TraceEvent& event) {
     return is_sql_invariant_ || !focus_.nodes.empty() || direct_.empty() || event.node.empty() ||
@@ -198,6 +251,10 @@ std::vector<TraceEvent> RelevantEvents::select(std::size_t limit) const {
   const bool is_liveness = topic_ == Topic::liveness;
   const TimePoint first = direct_.empty() ? violated_at_ : direct_.front().event.time;
   const TimePoint recent = first - (topic_ == Topic::requests ? seconds(1) : seconds(5));
+  if (const auto began = wait_began()) {
+    fill(background.alerts, limit / 3, *began - kAlertsBeforeWait);
+    fill(background.context, limit);
+  }
   fill(direct_, limit - limit / 5);
   fill(background.alerts, is_liveness ? limit / 3 : 2, is_liveness ? TimePoint{} : recent);
   fill(background.context, limit / 4);

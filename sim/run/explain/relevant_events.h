@@ -8,7 +8,8 @@
 //    the violation names.
 //
 // A checker that runs at the end reports long after the cause. For those violations, the other
-// groups are taken from the time of the last direct event.
+// groups are taken from the time of the last direct event. A violation of liveness comes at the end
+// of a long wait, and its groups are taken from the beginning of that wait.
 #pragma once
 
 #include <cstddef>
@@ -39,8 +40,14 @@ class RelevantEvents {
   [[nodiscard]] const std::set<std::uint64_t>& operations() const { return focus_.operations; }
   // Whether the violation was found long after the last direct event.
   [[nodiscard]] bool looks_back() const;
+  // When the wait that ended in the violation began, if it was a long one.
+  [[nodiscard]] std::optional<TimePoint> wait_began() const;
+  // Whether the events so far have passed the beginning of that wait.
+  [[nodiscard]] bool is_waiting() const { return before_wait_.has_value() && direct_.empty(); }
+  // Like select(), for what the nodes did during the wait.
+  [[nodiscard]] std::vector<TraceEvent> select_during_wait(std::size_t limit) const;
   // The end of the period that select() describes.
-  [[nodiscard]] TimePoint moment() const { return looks_back() ? last_direct_ : violated_at_; }
+  [[nodiscard]] TimePoint moment() const;
 
  private:
   struct Kept {
@@ -60,6 +67,7 @@ class RelevantEvents {
   bool is_direct(const TraceEvent& event);
   [[nodiscard]] bool carries_operation(const std::string& sql, const std::string& values) const;
   [[nodiscard]] bool is_recent_request(const TraceEvent& event) const;
+  void follow_wait(const TraceEvent& event);
   void add_topical(const TraceEvent& event);
   TraceEvent changed_indexes(const TraceEvent& event);
   void keep(Group& group, TraceEvent event, std::string key) const;
@@ -72,6 +80,8 @@ class RelevantEvents {
   std::uint64_t stuck_term_ = 0;
   TimePoint violated_at_;
   TimePoint last_direct_{};
+  std::optional<TimePoint> wait_began_;
+  bool waits_from_heal_ = false;  // The violation does not say how long the wait was.
   std::uint64_t sequence_ = 0;
   std::map<std::string, TraceEvent> indexes_;    // The last `index` event of each node.
   std::map<std::string, std::uint64_t> starts_;  // The step in which each node last started.
@@ -80,6 +90,7 @@ class RelevantEvents {
   Group direct_;
   Background now_;
   Background then_;  // As of the last direct event.
+  std::optional<Background> before_wait_;
 };
 
 }  // namespace lockstep::sim

@@ -21,6 +21,7 @@ void Timeline::add(const TraceEvent& event) {
   end_ = event.time;
   // The second cluster of an address swap has no lanes.
   if (!event.node.empty() && !event.node.starts_with('n')) return;
+  errors_.add(event);
   if (event.kind == EventKind::message) {
     messages_.push_back(event_json(event));
     if (messages_.size() > kTimelineMessagesMax) messages_.pop_front();
@@ -38,7 +39,8 @@ std::string Timeline::html(const Summary& summary) const {
                        {.end = end_,
                         .events = {events_.begin(), events_.end()},
                         .messages = {messages.begin(), messages.end()},
-                        .note = truncated_ ? "Only the newest 50,000 events were kept." : ""});
+                        .note = truncated_ ? "Only the newest 50,000 events were kept." : "",
+                        .table = errors_.table(summary.relevant.value_or(end_))});
 }
 
 }  // namespace lockstep::sim

@@ -7,6 +7,7 @@
 
 #include "base/time.h"
 #include "sim/machine/trace_event.h"
+#include "sim/run/explain/client_errors.h"
 #include "sim/run/explain/page/page.h"
 
 namespace lockstep::sim {
@@ -25,6 +26,7 @@ class Timeline {
   std::deque<std::string> events_;  // Each as JSON.
   std::deque<std::string> messages_;
   std::deque<std::string> held_messages_;
+  ClientErrors errors_;
   bool truncated_ = false;
   TimePoint end_{};
 };

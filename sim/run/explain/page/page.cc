@@ -64,6 +64,7 @@ std::string run_json(const PageSummary& summary, const PageContent& content) {
   run["note"] = content.note;
   if (summary.violation) run["violation_us"] = us(*summary.violation);
   if (summary.relevant) run["relevant_us"] = us(*summary.relevant);
+  if (summary.wait) run["wait_us"] = us(*summary.wait);
   run["marked"] =
       boost::json::array(summary.marked_operations.begin(), summary.marked_operations.end());
   if (!summary.causality.empty()) run["causality"] = boost::json::parse(summary.causality);

@@ -19,6 +19,8 @@ struct PageSummary {
   std::optional<TimePoint> violation = {};
   // Where the relevant events are, if that is long before the violation.
   std::optional<TimePoint> relevant = {};
+  // When the wait that ended in the violation began, if it was a long one.
+  std::optional<TimePoint> wait = {};
   std::set<std::uint64_t> marked_operations = {};  // By their `op` numbers.
   // Empty, or the JSON of the causality curve, with times in seconds; `likely` and `certain` may be
   // missing or null:

@@ -37,6 +37,14 @@ function shadeFaults() {
   }
 }
 
+function shadeWait() {
+  const left = Math.max(x(run.wait_us), LEFT), right = Math.min(x(run.violation_us), LEFT + plotWidth());
+  if (right <= left) return;
+  add('rect', {class: 'waiting', x: left, y: lanesTop - 4, width: right - left, height: layout.bottom - lanesTop + 4});
+  const label = `no progress for ${Math.round((run.violation_us - run.wait_us) / 1e6)} s`;
+  if (right - left > (label.length + 2) * CHARACTER) add('text', {x: left + 5, y: lanesTop + 8}, label);
+}
+
 function drawRow({name, bars, y, size}) {
   const baseline = y + size / 2 + 4, right = LEFT + plotWidth();
   add('text', {x: 0, y: baseline}, shortened(name, Math.floor(LEFT / CHARACTER)));
@@ -92,6 +100,7 @@ function show(start, length) {
   add('rect', {x: LEFT - 4, width: plotWidth() + 8, height: layout.bottom}, '', add('clipPath', {id: 'in-view'}));
   drawAxis();
   if (run.load) shadeFaults();
+  if (run.wait_us !== undefined) shadeWait();
   plots.forEach((draw, i) => draw(AXIS + i * PLOT_BAND));
   layout.rows.forEach(drawRow);
   $('#note').textContent =
@@ -109,6 +118,19 @@ function jump(time) {
                                : operations.find(each => each.marked && each.from >= time - 2e6)?.from;
   const before = Math.min(Math.max(time - (lead ?? 0), 1e4), 2e6);
   if (messages.length) show(time - before, before * 1.1); else show(time - before * 1.2, before * 1.4);
+}
+
+// Shows the 2 s before the relevant moment, and the marked operations and the last faults if they
+// began up to 10 s before it. A causality curve is shown from its start.
+function showRelevant() {
+  const marked = operations.filter(each => each.marked);
+  const moment = run.relevant_us ?? Math.min(run.violation_us, marked.at(-1)?.to ?? Infinity);
+  const starts = bars => bars.map(each => each.from).filter(time => time <= moment && time >= moment - 1e7);
+  const lastFaults = starts([...faults.values()].flat()).sort((a, b) => a - b).slice(-3);
+  const first = run.causality ? 0 : Math.max(0, Math.min(moment - 2e6, ...starts(marked), ...lastFaults));
+  const last = Math.max(moment, ...causeWindow().map(([, time]) => time));
+  const margin = (last - first) / 10;
+  show(first - margin / 2, last - first + 2 * margin);
 }
 
 function jumpToCause() {
@@ -134,6 +156,7 @@ run.table.forEach((cells, i) => {
 });
 for (const [id, time] of [['#to-violation', run.violation_us], ['#to-relevant', run.relevant_us]])
   Object.assign($(id), {hidden: time === undefined, onclick: () => jump(time)});
+if (run.wait_us !== undefined) $('#to-relevant').onclick = showRelevant;
 Object.assign($('#to-cause'), {hidden: !causeWindow().length, onclick: jumpToCause});
 $('#routine').parentNode.hidden = !messages.length;
 $('#zoom-in').onclick = () => zoom(0.5);
@@ -153,3 +176,5 @@ svg.onpointermove = event => {
 };
 span = Infinity;
 rearrange();
+// The plots of a run on real nodes are an overview, so that page opens with the whole run.
+if (run.violation_us !== undefined && !run.load) showRelevant();
