@@ -122,6 +122,8 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
           }),
       installer(env, applier, images, snapshotter,
                 {.reopen = [this] { end({End::Kind::reopen, {}}); }, .failed = on_failure()}),
+      staging_cleaner(env,
+                      [this] { return is_in_touch() && !fetcher.busy() && !installer.busy(); }),
       reads(env, {options.secure_random, rng.derive("reads")}, run_number(rng), consensus, proposer,
             applier, read_pool),
       streams(
@@ -191,6 +193,7 @@ void Node::State::start(ServeForwardFn serve_in, std::function<void(End)> ended_
   agreement.start();
   vigil.start();
   scrubber.start();
+  staging_cleaner.postpone();
   applier.poke();
 }
 
@@ -207,6 +210,7 @@ Consensus::Listener Node::State::consensus_listener() {
           .disk_idle = [this] { proposer.disk_idle(); },
           .image_wanted =
               [this](const auto& wanted) {
+                staging_cleaner.postpone();
                 if (!installer.busy()) fetcher.fetch(wanted.from, wanted.at.index);
               },
           .contradicted = [this] { contradict(); },

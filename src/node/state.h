@@ -34,6 +34,7 @@
 #include "node/snapshot/image_sender.h"
 #include "node/snapshot/installer.h"
 #include "node/snapshot/snapshotter.h"
+#include "node/snapshot/staging_cleaner.h"
 #include "node/stream/streams.h"
 #include "node/transport/doorkeeper.h"
 #include "node/write/applier.h"
@@ -109,6 +110,7 @@ struct Node::State {
   ImageFetcher fetcher;
   LogLender lender{consensus};
   Installer installer;
+  StagingCleaner staging_cleaner;
   ReadGate reads;
   Streams streams;
   Readiness readiness;
