@@ -207,8 +207,9 @@ void Execution::on_sealed(Result<sql::SealedEntry> sealed, LogIndex expected) {
   unapplied_.push_back({.index = at->index, .bytes = bytes, .pages = sealed->diffs});
   unapplied_bytes_ += bytes;
   unapplied_pages_ += sealed->diffs;
-  if (sealed->commits) return hand_over(*at);
-  holds_run_ = true;
+  // A write that spilled can still fit into one entry, if it rolled back or changed few bytes.
+  if (!sealed->commits || database_.status().temp_bytes > 0) holds_run_ = true;
+  if (sealed->commits) hand_over(*at);
 }
 
 void Execution::hand_over(raft::Position at) {
