@@ -169,7 +169,8 @@ void Snapshotter::finish(Job job, bool was_full, Outcome outcome) {
     wal_bytes_ = outcome.database.wal_bytes;
     if (job != Job::durable_point) {
       const bool short_again = wal_bytes_ < options_.checkpoint_wal_bytes;
-      checkpoint_at_ = (short_again ? 0 : wal_bytes_) + options_.checkpoint_wal_bytes;
+      checkpoint_at_ = std::min((short_again ? 0 : wal_bytes_) + options_.checkpoint_wal_bytes,
+                                options_.wal_bytes_max);
       if (wal_bytes_ >= options_.wal_bytes_max) press();
     }
     if (wal_bytes_ < options_.wal_bytes_max) overdue_.over();
@@ -264,7 +265,7 @@ void Snapshotter::compact(const std::optional<env::Disk::Space>& space) {
     if (space) bytes = std::min(bytes, space->free_bytes / kFreeSpaceShare);
     base = std::max(base, std::min(limit, log_lengths_.behind_which(bytes)));
   }
-  compactable_ = std::max(compactable_, base);
+  if (asked || !LOCKSTEP_BUG(log_never_compacted)) compactable_ = std::max(compactable_, base);
   if (space) note_free_space(space->free_bytes);
   shorten_log();
 }
