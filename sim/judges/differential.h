@@ -46,6 +46,8 @@ class Differential {
   // Failure: as above.
   Status compare_rows();
   [[nodiscard]] sql::DatabaseStatus status() const { return database_->status(); }
+  // The main file of the replica, after a checkpoint.
+  Result<std::string> file();
   // Until the next entry.
   [[nodiscard]] PlainSqlite& plain() { return *plain_; }
 
@@ -55,7 +57,6 @@ class Differential {
   Unknown follow(const wire::Command& command, const sql::CommandResult& result, LogIndex index);
   void judge_seed(const wire::Command& command, LogIndex index);
   bool is_executed(const wire::Command& command, const sql::CommandResult& result);
-  Result<std::string> file();
   // How the tables differ, or "".
   Result<std::string> table_difference();
   // A sentence on the first entry before `end` after which they do, with a newline; or "".

@@ -8,6 +8,8 @@
 #include <string_view>
 #include <utility>
 
+#include "sim/clients/answer.h"
+#include "sim/clients/workload.h"
 #include "sim/world/changes.h"
 
 namespace lockstep::sim {
@@ -45,6 +47,12 @@ constexpr auto kChangeStatements = std::to_array<std::string_view>({
     "DROP TABLE cs",
     "ALTER TABLE cs RENAME TO cr",
     "DROP TABLE cr",
+    "ALTER TABLE cs RENAME COLUMN added TO renamed",
+    "ALTER TABLE cs DROP COLUMN renamed",
+    "CREATE INDEX IF NOT EXISTS ci ON ca(r)",
+    "DROP INDEX ci",
+    "UPDATE ca SET b = randomblob({1} * 20), r = {0} * -1048576.25 WHERE u = {0}",
+    "UPDATE ca SET b = char(10, 34, 92, 228, 128512), r = NULL WHERE u = {1}",
 });
 
 api::Request feed_request_after(std::uint64_t since, std::int64_t timestamp) {
@@ -70,7 +78,7 @@ void judge_renamed_table(World& world) {
     return;
   const auto response = world.ask(machine, std::move(request), kDrainBound);
   if (response && response->status == 200)
-    world.changes()->oracle().read_table(world.now(), "cr", response->body);
+    world.changes()->oracle().read_table(world.now(), "cr", 0, response->body);
 }
 
 }  // namespace
@@ -119,15 +127,51 @@ void ChangeClient::read() {
   const std::int64_t timestamp = oracle.timestamp_at(since);
   const bool is_foreign = timestamp != 0 && rng_.chance(1, 8);
   const std::size_t machine = rng_.below(world_.size());
+  if (rng_.chance(1, 8)) return read_one_table(machine);
   world_.clients().send(
       machine, feed_request_after(since, is_foreign ? timestamp - 1 : timestamp), kChangeTimeout,
-      [this, &oracle, since, is_foreign](const Exchange& exchange) {
+      [this, &oracle, machine, since, is_foreign](const Exchange& exchange) {
+        const std::uint64_t before = oracle.position();
         if (exchange.fate == Fate::answered && is_foreign)
           oracle.read_other_history(world_.now(), since, exchange.response.status);
         else if (exchange.fate == Fate::answered)
           take_feed(world_, since, exchange.response);
+        const bool has_skipped = exchange.response.status == 410 && oracle.position() > before;
+        if (has_skipped && rng_.chance(1, 2)) return start_from_copy(machine);
         later(&ChangeClient::read);
       });
+}
+
+void ChangeClient::read_one_table(std::size_t machine) {
+  constexpr std::array kTables = {"ca", "cw", "cs", "cr", "kv", "bank"};
+  const std::string table = kTables.at(rng_.below(kTables.size()));
+  const std::uint64_t position = world_.changes()->oracle().position();
+  const std::uint64_t since = position - std::min(position, rng_.below(60));
+  api::Request request = feed_request_after(since, 0);
+  request.target += "&tables=" + table;
+  world_.clients().send(
+      machine, std::move(request), kChangeTimeout, [this, table, since](const Exchange& exchange) {
+        if (exchange.fate == Fate::answered && exchange.response.status == 200)
+          world_.changes()->oracle().read_table(world_.now(), table, since, exchange.response.body);
+        later(&ChangeClient::read);
+      });
+}
+
+// The query is that of docs/guide/changes.md. The oracle takes the tables of that index later.
+void ChangeClient::start_from_copy(std::size_t machine) {
+  constexpr char kPosition[] =
+      "SELECT coalesce(max(entry), 0), coalesce(stamp, 0) FROM sqlite_lockstep_changes";
+  world_.clients().send(machine, dump_request(kPosition, check::Level::none), kChangeTimeout,
+                        [this](const Exchange& exchange) {
+                          const Answer answer = read_answer(exchange);
+                          if (!answer.results.empty() && !answer.results.front().rows.empty()) {
+                            const auto& row = answer.results.front().rows.front();
+                            world_.changes()->oracle().skip_to(
+                                static_cast<std::uint64_t>(to_integer(row.at(0)).value()),
+                                to_integer(row.at(1)).value());
+                          }
+                          later(&ChangeClient::read);
+                        });
 }
 
 void drain_changes(World& world) {

@@ -2,6 +2,7 @@
 // the schema. The other follows GET /db/changes on random nodes, for the ChangeOracle.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 #include "base/rng.h"
@@ -20,6 +21,8 @@ class ChangeClient {
   void later(void (ChangeClient::*next)());
   void write();
   void read();
+  void read_one_table(std::size_t machine);
+  void start_from_copy(std::size_t machine);
 
   World& world_;
   Rng rng_;

@@ -71,7 +71,8 @@ void judge_replay(World& world, const Record& record) {
       return fails(applied.error());
     reads.judge_after(entry->index, writes, database.plain());
     if (world.changes() != nullptr)
-      world.changes()->oracle().judge_entry(world.now(), *entry, database.plain());
+      world.changes()->oracle().judge_entry(world.now(), *entry,
+                                            [&database] { return database.file().value(); });
     for (auto [given, end] = record.given.equal_range(i + 1); given != end; ++given)
       judge_answer(world, given->second, entry->index, writes);
   }

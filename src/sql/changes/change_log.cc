@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/check.h"
 #include "sql/exec/own_tables.h"
 #include "sql/util/file_layout.h"
@@ -176,7 +177,7 @@ Status ChangeLog::remove_old(WallTime now, std::int64_t bytes_max, std::int64_t 
       return false;
     last = sqlite3_column_int64(row, 3);
     if (part.entry > state_->floor) {
-      state_->floor = part.entry;
+      state_->floor = LOCKSTEP_BUG(feed_wrong_after_gap) ? part.entry - 1 : part.entry;
       state_->floor_stamp = part.stamp;
     }
     if (options_->has_webhook && part.entry > state_->delivered) ++state_->dropped;
