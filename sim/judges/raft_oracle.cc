@@ -38,7 +38,7 @@ void RaftOracle::recovered(TimePoint now, std::size_t number, const node::Node& 
 void RaftOracle::check_base(TimePoint now, std::size_t number, const raft::Core& core) {
   const LogIndex base{core.first_index().value - 1};
   const auto after = memberships_.upper_bound(base);
-  if (after == memberships_.begin() || recovery_allowed_) return;
+  if (after == memberships_.begin() || recovery_allowed_ || base < recovered_at_) return;
   const auto& [index, committed] = *std::prev(after);
   violations_.judged("membership differs from the log");
   const raft::Membership& found = core.membership_at(base);
@@ -53,7 +53,7 @@ void RaftOracle::check_base(TimePoint now, std::size_t number, const raft::Core&
 // others: not one that was cut off its log, nor one less.
 void RaftOracle::check_change(TimePoint now, std::size_t number, const raft::Core& core) {
   const auto after = memberships_.upper_bound(core.commit());
-  if (after == memberships_.begin() || recovery_allowed_) return;
+  if (after == memberships_.begin() || recovery_allowed_ || core.commit() < recovered_at_) return;
   const LogIndex newest = std::prev(after)->first;
   const LogIndex known = core.membership_index_at(core.commit());
   const bool compacted = newest < core.first_index() && known < core.first_index();
@@ -98,7 +98,7 @@ void RaftOracle::removed(TimePoint now, const NodeId& id, LogIndex asked) {
 // Whoever knows of the newer place heeds nobody who is in the older one.
 void RaftOracle::check_places(TimePoint now, std::size_t number, LogIndex index,
                               const raft::Membership& members) {
-  if (recovery_allowed_) return;
+  if (recovery_allowed_ || index <= recovered_at_) return;
   violations_.judged("member incarnation decreased");
   for (const raft::Member& member : members.members) {
     Place& newest = places_[member.id];

@@ -35,6 +35,14 @@ class RaftOracle {
   // A machine goes on with members it was given after the quorum was lost: its leader appends them
   // at once.
   void allow_recovery() { recovery_allowed_ = true; }
+  [[nodiscard]] bool allows_recovery() const { return recovery_allowed_; }
+  // Every node has finished the recovery and holds the log up to `commit`. The checks of the
+  // membership resume from there.
+  void recovery_ended(LogIndex commit) {
+    recovery_allowed_ = false;
+    recovered_at_ = commit;
+    places_.clear();
+  }
 
   struct Committed {
     Term term;       // of the entry
@@ -73,6 +81,7 @@ class RaftOracle {
   std::vector<std::string> names_;
   std::vector<Seen> seen_;
   bool recovery_allowed_ = false;
+  LogIndex recovered_at_;
   std::map<Term, std::size_t> leaders_;
   std::vector<Committed> committed_;
   std::map<LogIndex, raft::Membership> memberships_;  // that were committed, by their entries

@@ -107,6 +107,15 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "ready without the backup",
     "restored cluster has other settings",
     "maintenance did not run",
+    // sim/clients/availability/service_oracle.h
+    "election without a cause",
+    "healthy request failed",
+    "healthy request delayed",
+    "failover too slow",
+    "WAL exceeds its limit",
+    // sim/judges/resources/log_oracle.h, sim/run/availability/idle_check.h
+    "Raft log not compacted",
+    "resource not released",
     // The end of a run.
     "no progress",
     "request never answered",

@@ -1,5 +1,7 @@
 #include "sim/machine/outlet.h"
 
+#include <algorithm>
+#include <string>
 #include <utility>
 
 #include "sim/machine/fiber.h"
@@ -10,15 +12,20 @@ SimOutlet::SimOutlet(const api::Request& request, std::weak_ptr<Gate> gate, std:
     : gate_(std::move(gate)), slow_pieces_(slow_pieces) {
   for (const auto& [name, value] : request.headers) {
     if (name == "x-stalls") stalled_ = request.demand;
+    if (name == "x-pauses") pause_ = milliseconds(std::stoi(value));
   }
 }
 
 bool SimOutlet::put(std::string piece) {
   while (is_stalled() && Fiber::pause(milliseconds(10))) {
   }
+  constexpr Duration kStep = milliseconds(50);
+  while (pause_ > Duration::zero() && !closed_ && Fiber::pause(std::min(pause_, kStep)))
+    pause_ -= kStep;
   if (slow_pieces_ > 0 && Fiber::pause(milliseconds(15))) --slow_pieces_;
   begun_->body += piece;
-  return stalled_ == nullptr;
+  // The event loop cannot wait here. It asks has_room() before the next piece.
+  return stalled_ == nullptr || is_stalled();
 }
 
 api::Response SimOutlet::complete(api::Response rest) {

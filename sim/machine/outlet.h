@@ -1,5 +1,6 @@
 // SimOutlet: the way of a long answer to its client, which takes all of it at once. Where jobs can
-// pause, one with the header "x-stalls" takes nothing until it leaves.
+// pause, one with the header "x-stalls" takes nothing until it leaves, and one with
+// "x-pauses: N" waits N milliseconds before it takes the first piece.
 #pragma once
 
 #include <memory>
@@ -18,6 +19,7 @@ class SimOutlet final : public api::Outlet {
 
   void begin(api::Response head) override { begun_ = std::move(head); }
   bool put(std::string piece) override;
+  [[nodiscard]] bool has_room() override { return !is_stalled(); }
   void close() override { closed_ = true; }
   // What the client has got in the end, with the rest.
   api::Response complete(api::Response rest);
@@ -28,6 +30,7 @@ class SimOutlet final : public api::Outlet {
   std::weak_ptr<Gate> gate_;
   std::shared_ptr<sql::Demand> stalled_;
   std::size_t slow_pieces_;  // that are yet to come
+  Duration pause_{};         // What is left of "x-pauses".
   bool closed_ = false;
   std::optional<api::Response> begun_;
 };

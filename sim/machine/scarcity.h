@@ -29,6 +29,8 @@ class Scarcity {
   [[nodiscard]] std::size_t request_arrives();
   // False: those clients are gone, until further notice.
   void allow(bool is_allowed);
+  // What is reserved of the budget now; 0 if there is none.
+  [[nodiscard]] std::uint64_t used_bytes() const { return budget_ ? budget_->used() : 0; }
   // Precondition: the process has given back all that it took.
   void process_ended();
 

@@ -161,6 +161,8 @@ bool World::rot(std::size_t number, Rng& rng) {
   else
     trace_.count(in_use ? Sign::rot_in_use : Sign::rot_at_rest);
   lives_[number].rotten = true;
+  if (!place.file.starts_with("log-") && place.file != "vote")
+    lives_[number].database_rotten = true;
   note_damage(number);
   trace_.emit(EventKind::fault, "corruption", number, {{"file", place.file}, {"offset", offset}});
   return true;

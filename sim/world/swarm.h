@@ -100,7 +100,12 @@ const char* act_name(Act act);
 
 enum class DiscoveryMode : std::uint8_t { none, dns, key };
 
+// What the faults of a seed may hit. All but the first make an availability seed
+// (sim/world/availability.h).
+enum class Disturbed : std::uint8_t { anything, nothing, follower, client, leader };
+
 struct Swarm {
+  Disturbed disturbed = Disturbed::anything;
   // See sim/world/discovery.h.
   struct Discovery {
     DiscoveryMode mode = DiscoveryMode::none;

@@ -1,6 +1,7 @@
 // A Swarm in words.
 #include <fmt/format.h>
 
+#include "sim/world/availability.h"
 #include "sim/world/discovery.h"
 #include "sim/world/swarm.h"
 
@@ -131,7 +132,8 @@ std::string describe(const Swarm& swarm) {
       node.database.overlay_pages, node.database.entry_bytes, node.database.entry_pages,
       swarm.slow_writes_per_100, ms(swarm.lanes.statement_pause_max), ms(node.write_timeout),
       ms(swarm.fault_interval), ms(swarm.fault_length_max), faults.empty() ? "none" : faults,
-      describe_discovery(swarm) + (swarm.archives ? "\narchive: on" : "") +
+      describe_availability(swarm) + describe_discovery(swarm) +
+          (swarm.archives ? "\narchive: on" : "") +
           (swarm.backups ? "\nautomatic backup: on" : ""));
 }
 

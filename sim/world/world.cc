@@ -60,6 +60,8 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink events)
   hash_oracle_ = std::make_unique<HashOracle>(violations_, names);
   reopen_oracle_ = std::make_unique<ReopenOracle>(violations_, wire_oracle_,
                                                   rng_.derive("reopen oracle"), swarm_.reopens);
+  if (swarm_.asks_for_grounds && !swarm_.archives)
+    log_oracle_ = std::make_unique<LogOracle>(violations_, size(), swarm_.node.log_keep_entries);
   clients_ = std::make_unique<ClientLink>(queue_, trace_, violations_, machines_,
                                           rng_.derive("client link"), client_options());
   if (swarm_.admin.users) users_ = std::make_shared<SimUsers>(machines_, rng_.derive("users"));
@@ -90,6 +92,7 @@ void World::watch_frame(std::size_t from, std::string_view bytes) {
   const auto frame = wire::decode_frame(bytes);
   const Promise promise = wire_oracle_.sent(now(), from, frame);
   if (frame) upgrades_.oracle().sent(now(), machine, *frame);
+  if (frame && log_oracle_) watch_transfer(from, *frame);
   if (promise == Promise::vote) wire_oracle_.voted(now(), from, machine.node().core());
   if (swarm_.asks_for_grounds && frame && machine.running())
     ask_for_ground(machine, *frame, promise);
@@ -226,7 +229,9 @@ void World::after_step(Machine& machine) {
   if (swarm_.asks_for_grounds) conduct_.after_step(now(), machine);
   if (swarm_.asks_for_grounds) standing_.check_leader(now(), machine);
   observe_hash(machine);
-  if (!lives_[number].rotten || !excluded("copies of corrupt files"))
+  if (log_oracle_) log_oracle_->after_step(now(), machine);
+  resume_oracles(machine);
+  if (!lives_[number].database_rotten || !excluded("copies of corrupt files"))
     reopen_oracle_->after_step(queue_.now(), machine, swarm_.node);
   if (raft_oracle_->leaders().size() == leaders_seen_) return;
   leaders_seen_ = raft_oracle_->leaders().size();

@@ -19,6 +19,7 @@
 #include "sim/judges/raft_oracle.h"
 #include "sim/judges/read_oracle.h"
 #include "sim/judges/reopen_oracle.h"
+#include "sim/judges/resources/log_oracle.h"
 #include "sim/judges/standing_oracle.h"
 #include "sim/judges/violation.h"
 #include "sim/judges/wire_oracle.h"
@@ -112,7 +113,7 @@ class World final : public MachineHost {
   void recover_with(std::size_t machine, std::optional<raft::Membership> members);
   // The machine's database is about to be made another one than the others'.
   void expect_difference(std::size_t machine) {
-    lives_[machine].rotten = true;
+    lives_[machine].rotten = lives_[machine].database_rotten = true;
     hash_oracle_->leave_out(machine);
   }
   // Until then frames arrive that are much like this cluster's own, but of another one.
@@ -169,6 +170,8 @@ class World final : public MachineHost {
   [[nodiscard]] const WriteOracle& write_oracle() const { return write_oracle_; }
   [[nodiscard]] const HashOracle& hash_oracle() const { return *hash_oracle_; }
   [[nodiscard]] LifeOracle& life_oracle() { return *life_oracle_; }
+  // Null if the nodes archive their logs, and in scripted tests.
+  [[nodiscard]] const LogOracle* log_oracle() const { return log_oracle_.get(); }
   [[nodiscard]] const StandingOracle& standing() const { return standing_; }
   [[nodiscard]] ReadOracle& read_oracle() { return *read_oracle_; }
 
@@ -229,10 +232,11 @@ class World final : public MachineHost {
     bool is_member = false;      // its log has once named members, since its disk was new
     bool holds_members = false;  // and these are durable
     bool lost = false;
-    bool rotten = false;          // a bit was flipped: refusing to start is right
-    bool told_to_join = false;    // it was removed, and must join like any other
-    bool rolled_back = false;     // its disk was an older copy once: it may have lost anything
-    bool was_noticed = false;     // a leader has found that out
+    bool rotten = false;           // a bit was flipped: refusing to start is right
+    bool database_rotten = false;  // and it was not one of the log or the vote
+    bool told_to_join = false;     // it was removed, and must join like any other
+    bool rolled_back = false;      // its disk was an older copy once: it may have lost anything
+    bool was_noticed = false;      // a leader has found that out
     bool unmended = false;        // it was damaged, and has not been repaired or let in again since
     bool repairs = false;         // since its last start
     bool repair_was_cut = false;  // once
@@ -257,6 +261,8 @@ class World final : public MachineHost {
   void add_machine(std::size_t number);
   node::NodeOptions node_options(std::size_t number, std::uint64_t start) const;
   node::NodeOptions observed(std::size_t number, node::NodeOptions options);
+  void watch_transfer(std::size_t from, const wire::Frame& frame);
+  void resume_oracles(const Machine& machine);
   void observe_hash(const Machine& machine);
   void watch_frame(std::size_t from, std::string_view bytes);
   void ask_for_ground(Machine& machine, const wire::Frame& frame, Promise promise);
@@ -303,6 +309,7 @@ class World final : public MachineHost {
   std::unique_ptr<RaftOracle> raft_oracle_;
   std::unique_ptr<HashOracle> hash_oracle_;
   std::unique_ptr<ReopenOracle> reopen_oracle_;
+  std::unique_ptr<LogOracle> log_oracle_;
   std::vector<std::unique_ptr<Machine>> machines_;
   std::vector<Life> lives_;
   std::unique_ptr<Neighbours> neighbours_;   // if addresses are traded

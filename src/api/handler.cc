@@ -22,6 +22,7 @@
 #include "api/request/routes.h"
 #include "api/request/write_queue.h"
 #include "api/text/user_text.h"
+#include "base/bugs.h"
 #include "base/check.h"
 #include "wire/joined_command.h"
 
@@ -125,6 +126,9 @@ void admit(Context& context, const Route& route, ExchangePtr exchange) {
       [](const std::string& body) { return 2 * body.size() + JsonWeight().of(body); },
       [&context, &route](ExchangePtr asked, std::uint64_t bytes) {
         asked->memory = context.options.take_memory(bytes, MemoryFor::request);
+        if (LOCKSTEP_BUG(memory_not_returned))
+          context.options.turns->at(context.clock.now() + std::chrono::hours(24),
+                                    [kept = asked->memory] {});
         if (asked->memory) return enter(context, route, std::move(asked));
         asked->responder.answer(text_response(503, "server busy: the request needs " +
                                                        std::to_string((bytes >> 20) + 1) +

@@ -19,6 +19,7 @@ void Core::State::propose(std::vector<Proposal> proposals, Effects& out) {
                   .payload = std::move(proposal.payload)},
                  out);
     out.accepted.push_back({proposal.id, {index, hard_.term}});
+    if (LOCKSTEP_BUG(heartbeats_starved)) leading_->heartbeat_at = now_ + options_.election_timeout;
   }
 }
 
@@ -139,7 +140,7 @@ void Core::State::advance_commit(Effects& out) {
   if (matches.size() < quorum) return;
   const auto nth = matches.begin() + static_cast<std::ptrdiff_t>(quorum - 1);
   std::ranges::nth_element(matches, nth, std::greater<>());
-  const LogIndex reached = *nth;
+  const LogIndex reached = LOCKSTEP_BUG(slow_follower_blocks) ? std::ranges::min(matches) : *nth;
   if (reached <= commit_) return;
   // Counting replicas proves nothing for entries of older terms (Figure 8, 5.4.2 of the paper).
   if (log_.term_at(reached) != hard_.term && !LOCKSTEP_BUG(commit_older_term)) return;

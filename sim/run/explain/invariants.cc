@@ -138,6 +138,23 @@ constexpr auto kInvariants = std::to_array<Invariant>({
     {"request answered twice", Topic::requests, "Each HTTP request gets at most one response."},
     {"event livelock", Topic::liveness,
      "Virtual time advances; no node schedules work in an endless loop."},
+    {"election without a cause", Topic::contact,
+     "A healthy leader keeps its term and its healthy followers."},
+    {"healthy request failed", Topic::requests,
+     "A healthy node serves every request while at most one follower or client is faulty."},
+    {"healthy request delayed", Topic::requests,
+     "A faulty follower or client delays other requests only within the documented limits."},
+    {"failover too slow", Topic::election,
+     "After the loss of the leader alone, writes succeed again within four election timeouts, "
+     "and two more for each split vote."},
+    {"WAL exceeds its limit", Topic::storage,
+     "Short reads keep the WAL below -db-wal-max-size, and a faulty client or follower below "
+     "twice that."},
+    {"Raft log not compacted", Topic::storage,
+     "A snapshot compacts the log to its trailing entries, unless a transfer needs more."},
+    {"resource not released", Topic::liveness,
+     "An idle node holds no memory, temporary file, stream or request, and a snapshot empties "
+     "its WAL."},
     {"no progress", Topic::liveness,
      "Liveness: without faults, the cluster elects a leader, converges and serves requests."},
     {"request never answered", Topic::requests,

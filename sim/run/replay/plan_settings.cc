@@ -12,7 +12,9 @@
 
 #include "sim/check/history/printable.h"
 #include "sim/run/replay/operations.h"
+#include "sim/run/replay/setting_conflicts.h"
 #include "sim/run/replay/workloads.h"
+#include "sim/world/availability.h"
 
 namespace lockstep::sim {
 namespace {
@@ -81,6 +83,7 @@ class Settings {
     const auto fault = [&s](Fault which) -> unsigned& {
       return s.faults[static_cast<std::size_t>(which)];
     };
+    number("availability", s.disturbed, 0, 4);
     flag("archive", s.archives);
     flag("backup", s.backups);
     flag("users", s.admin.users);
@@ -285,27 +288,12 @@ Status apply_setting(const Settings& settings, const PlanSetting& given) {
 }
 
 Status check_combination(const Plan& plan, const Swarm& swarm) {
-  const auto conflict = [&plan](std::string_view group, std::string_view rule) {
-    std::size_t line = 1;
-    for (const PlanSetting& each : plan.settings)
-      if (group_of(each.name) == group) line = each.line;
-    return fail(Errc::invalid, fmt::format("line {}: {}", line, rule));
-  };
-  const SimNetwork::Options& network = swarm.network;
-  const Swarm::Discovery& discovery = swarm.discovery;
-  if (network.delay_min > network.delay_max)
-    return conflict("delay", "delay_min must not exceed delay_max");
-  if (network.bytes_per_second_min > network.bytes_per_second_max)
-    return conflict("bandwidth", "bandwidth_min must not exceed bandwidth_max");
-  if (swarm.node.raft.heartbeat_interval >= swarm.node.raft.election_timeout)
-    return conflict("election", "heartbeat must be shorter than election_timeout");
-  if (discovery.starts_partitioned && swarm.machines() < 2)
-    return conflict("discovery", "discovery_partitioned requires at least two nodes");
-  if (discovery.mode == DiscoveryMode::dns &&
-      (discovery.expect == 0 || discovery.expect > swarm.nodes))
-    return conflict("discovery",
-                    "discovery=1 requires discovery_expect from 1 to the number of voters");
-  return {};
+  const auto conflict = find_conflict(swarm);
+  if (!conflict) return {};
+  std::size_t line = 1;
+  for (const PlanSetting& each : plan.settings)
+    if (group_of(each.name) == conflict->group) line = each.line;
+  return fail(Errc::invalid, fmt::format("line {}: {}", line, conflict->rule));
 }
 
 // The oracles and the set-up ask the swarm which faults and operations may occur.
@@ -337,7 +325,7 @@ void store_settings(Swarm swarm, Plan& plan) {
 }
 
 Result<Swarm> plan_swarm(const Plan& plan) {
-  Swarm swarm = plan.base_seed ? draw_swarm(Rng(*plan.base_seed).derive("swarm")) : default_swarm();
+  Swarm swarm = plan.base_seed ? draw_seed_swarm(*plan.base_seed) : default_swarm();
   swarm.nodes = plan.nodes;
   swarm.learner = plan.learner;
   const Settings settings(swarm);
@@ -357,11 +345,9 @@ Result<Swarm> plan_swarm(const Plan& plan) {
 std::vector<std::string_view> resettable_groups(const Plan& plan) {
   // The seed generator relies on the first group of each pair whenever it uses the second.
   constexpr std::pair<std::string_view, std::string_view> kNeededBy[] = {
-      {"snapshot_chunk_bytes", "bandwidth"},
-      {"election", "bandwidth"},
-      {"entries", "ballast_bytes"},
-      {"preemption", "memory_pressure"},
-      {"results", "memory_pressure"}};
+      {"snapshot_chunk_bytes", "bandwidth"}, {"election", "bandwidth"},
+      {"long_read_workers", "availability"}, {"entries", "ballast_bytes"},
+      {"preemption", "memory_pressure"},     {"results", "memory_pressure"}};
   const bool loses_disks = plan.find(Verb::lose_disk) != nullptr;
   std::vector<std::string_view> groups;
   // Without its line, a setting would take the value of the base seed and not the default.

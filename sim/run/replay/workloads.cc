@@ -11,7 +11,9 @@ constexpr std::string_view kInvalidRestores = "invalid_restores";
 constexpr std::string_view kSqlDumps = "sql_dumps";
 constexpr std::string_view kExpiringKeys = "expiring_keys";
 constexpr std::string_view kChangeFeed = "change_feed";
-constexpr std::array kWorkloadNames = {kInvalidRestores, kSqlDumps, kExpiringKeys, kChangeFeed};
+constexpr std::string_view kAvailabilityProbe = "availability_probe";
+constexpr std::array kWorkloadNames = {kInvalidRestores, kSqlDumps, kExpiringKeys, kChangeFeed,
+                                       kAvailabilityProbe};
 
 }  // namespace
 
@@ -26,12 +28,14 @@ std::vector<std::string_view> Workloads::wanted_by(const Swarm& swarm) {
   if (swarm.loads && !swarm.draws(Act::any)) wanted.push_back(kSqlDumps);
   if (swarm.expires_keys) wanted.push_back(kExpiringKeys);
   if (swarm.changes.enabled) wanted.push_back(kChangeFeed);
+  if (swarm.disturbed != Disturbed::anything) wanted.push_back(kAvailabilityProbe);
   return wanted;
 }
 
 void Workloads::start(std::string_view name, TimePoint until) {
   if (name == kInvalidRestores) return loader_.start(until);
   if (name == kSqlDumps) return dump_loader_.start(until);
+  if (name == kAvailabilityProbe) return probe_.start(until);
   if (name == kChangeFeed) return change_client_.start(until);
   CHECK(name == kExpiringKeys);
   key_sender_.start(until);

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "sim/clients/availability/probe.h"
 #include "sim/clients/changes/change_client.h"
 #include "sim/clients/dump_loader.h"
 #include "sim/clients/key_sender.h"
@@ -18,7 +19,11 @@ class Workloads {
  public:
   // `world` outlives it.
   explicit Workloads(World& world)
-      : loader_(world), dump_loader_(world), key_sender_(world), change_client_(world) {}
+      : loader_(world),
+        dump_loader_(world),
+        key_sender_(world),
+        change_client_(world),
+        probe_(world) {}
 
   static std::span<const std::string_view> names();
   static std::vector<std::string_view> wanted_by(const Swarm& swarm);
@@ -30,6 +35,7 @@ class Workloads {
   DumpLoader dump_loader_;
   KeySender key_sender_;
   ChangeClient change_client_;
+  AvailabilityProbe probe_;
 };
 
 }  // namespace lockstep::sim

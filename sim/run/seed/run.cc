@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "sim/clients/client.h"
+#include "sim/run/availability/confined_faults.h"
+#include "sim/run/availability/idle_check.h"
 #include "sim/run/replay/plan_settings.h"
 #include "sim/run/replay/recorder.h"
 #include "sim/run/replay/workloads.h"
@@ -14,6 +16,7 @@
 #include "sim/run/seed/finale.h"
 #include "sim/run/seed/last_load.h"
 #include "sim/run/seed/nemesis.h"
+#include "sim/world/availability.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -104,7 +107,7 @@ std::string run_name(const SeedReport& report) {
 }
 
 SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
-  Swarm swarm = draw_swarm(Rng(seed).derive("swarm"));
+  Swarm swarm = draw_seed_swarm(seed);
   swarm.safety *= options.scale;
   SeedReport report;
   report.seed = seed;
@@ -117,6 +120,7 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
     recorder->begin(world, std::move(plan));
   }
   Nemesis nemesis(world, recorder);
+  ConfinedFaults confined_faults(world, recorder);
   Workloads workloads(world);
   Record record;
   Clients clients;
@@ -130,6 +134,7 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
   if (is_set_up && !world.violations().any()) {
     record_marker(recorder, Verb::ready);
     start_workloads(world, workloads, recorder);
+    confined_faults.start(world.now() + world.swarm().safety);
     safety_phase(world, nemesis, record, clients, recorder);
   }
   if (!world.violations().any()) {
@@ -160,6 +165,7 @@ void finish_run(World& world, Record& record, bool is_set_up, SeedReport& report
   if (world.swarm().loads && !world.violations().any()) run_last_load(world);
   if (!world.violations().any()) world.archive().finish();
   if (!world.violations().any()) world.backups().finish();
+  if (!world.violations().any()) judge_idle_cluster(world);
 }
 
 void add_recording(const PlanRecorder& recorder, SeedReport& report) {

@@ -306,7 +306,8 @@ void Streams::check_limits(Stream& s, TimePoint now) {
       has_passed(s.writer->since, options_.total_timeout, now))
     return time_out("blocked other writes for", options_.total_timeout, " (-transaction-timeout)");
   if (s.request) return;
-  if (holds_writer && has_passed(s.idle_since, options_.idle_timeout, now))
+  if (holds_writer && has_passed(s.idle_since, options_.idle_timeout, now) &&
+      !LOCKSTEP_BUG(idle_transaction_kept))
     return time_out("was idle for", options_.idle_timeout, " (-transaction-idle-timeout)");
   if (s.snapshot && has_passed(s.idle_since, options_.read_idle_timeout, now))
     return time_out("was idle for", options_.read_idle_timeout, "");

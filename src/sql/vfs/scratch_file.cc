@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/bugs.h"
 #include "sql/vfs/vfs.h"
 
 namespace lockstep::sql {
@@ -26,7 +27,8 @@ bool is_all_zeros(const Page& page) {
 }  // namespace
 
 ScratchFile::~ScratchFile() {
-  if (counted_bytes_ > 0) files_.temp_space().shrank(counted_bytes_);
+  if (counted_bytes_ > 0 && !LOCKSTEP_BUG(temp_files_leak))
+    files_.temp_space().shrank(counted_bytes_);
 }
 
 bool ScratchFile::has(std::uint64_t block) const {

@@ -1,0 +1,35 @@
+// The manual's limits on how long one client or node may delay the others.
+#pragma once
+
+#include <cstdint>
+
+#include "base/time.h"
+#include "sim/world/swarm.h"
+
+namespace lockstep::sim {
+
+// docs/operations/resource-control.md: the wait for a WAL that has reached half of its limit.
+inline constexpr Duration kWalDrainLimit = seconds(3);
+// docs/guide/transactions.md: a follower stops while a transaction that it forwards has the writer.
+inline constexpr Duration kStoppedForwarderLimit = seconds(10);
+// docs/guide/transactions.md: the idle timeouts that each frozen connection costs other writes.
+inline constexpr int kIdleTimeoutsPerFrozenConnection = 1;
+// docs/operations/resource-control.md: a disconnect rolls back a write of at least this age.
+inline constexpr Duration kDisconnectLimit = milliseconds(100);
+// docs/operations/cluster.md: the election timeouts until there is a new leader, and those that
+// each split vote adds.
+inline constexpr int kFailoverTimeouts = 4;
+inline constexpr int kSplitVoteTimeouts = 2;
+// A vote splits in less than a tenth of the elections, so this many in a row are no chance.
+inline constexpr std::uint64_t kSplitVotesMax = 8;
+
+// The most that a request takes if it waits for nothing but the healthy environment. It passes
+// through, or queues behind, fewer than 60 messages, syncs and jobs, and 20 pauses of statements.
+// The constant covers the node's timers: the restart of the WAL and the 50 ms sweeps.
+inline Duration undisturbed_limit(const Swarm& swarm) {
+  const Duration step = swarm.network.delay_max + swarm.disk_speed.sync_max +
+                        swarm.lanes.start_delay_max + swarm.lanes.pause_max;
+  return 60 * step + 20 * swarm.lanes.statement_pause_max + milliseconds(150);
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,38 @@
+// Tells the oracles of a World when a fault or a transfer limits what they can expect, and when
+// they can expect everything again.
+#include <algorithm>
+#include <string>
+#include <variant>
+
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+
+// A large response travels in chunks, so the request counts too.
+void World::watch_transfer(std::size_t from, const wire::Frame& frame) {
+  if (std::holds_alternative<wire::ImageReply>(frame.body)) log_oracle_->transfers_snapshot(from);
+  if (!std::holds_alternative<wire::ImageAsk>(frame.body)) return;
+  for (std::size_t i = 0; i < size(); ++i)
+    if (machines_[i]->name() == frame.to.value) log_oracle_->transfers_snapshot(i);
+}
+
+void World::resume_oracles(const Machine& machine) {
+  const std::size_t number = machine.number();
+  Life& life = lives_[number];
+  const bool awaits_recovery = raft_oracle_->allows_recovery();
+  if (life.repair_was_cut) {
+    const auto is_repairable = [](const std::string& name) { return name != "db.sqlite-wal"; };
+    life.repair_was_cut = std::ranges::any_of(machines_[number]->disk().unsynced(), is_repairable);
+  }
+  // Every node has the leader's whole log, so nothing is left of a rollback or a forced recovery.
+  if (!(life.rolled_back || awaits_recovery) || !could_go_back(number)) return;
+  const raft::Core& core = machines_[*leader()]->node().core();
+  if (core.fallen().empty()) life.rolled_back = false;
+  const auto still_recovers = [this](const auto& each) {
+    return is_recovering(each->number()) || each->node().core().is_recovering();
+  };
+  if (awaits_recovery && std::ranges::none_of(machines_, still_recovers))
+    raft_oracle_->recovery_ended(core.commit());
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,134 @@
+// The oracles of availability and resources find their injected bugs, and the leaks that they have
+// found stay fixed.
+#include "sim/world/availability.h"
+
+#include <gtest/gtest.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/bugs.h"
+#include "sim/run/seed/run.h"
+#include "sql/image.h"
+#include "tests/sim/support/storage_drama.h"
+
+namespace lockstep::sim {
+namespace THIS_FILE {
+
+// The first rule that `bug` violates in the first `seeds` seeds of this kind, or "".
+std::string first_violation(Disturbed disturbed, Bug bug, int seeds = 20) {
+  std::string rule;
+  switch_bug_on(bug);
+  for (std::uint64_t seed = 1; seeds > 0 && rule.empty(); ++seed) {
+    if (draw_seed_swarm(seed).disturbed != disturbed) continue;
+    --seeds;
+    if (const auto violation = run_seed(seed, {}).violation) rule = violation->rule;
+  }
+  switch_bug_on(Bug::none);
+  return rule;
+}
+
+TEST(Availability, seeds_of_every_kind_pass) {
+  using enum Disturbed;
+  for (const Disturbed disturbed : {nothing, follower, client, leader})
+    EXPECT_EQ(first_violation(disturbed, Bug::none, 2), "");
+}
+
+TEST(Availability, healthy_seeds_find_needless_elections_and_unbounded_growth) {
+  EXPECT_EQ(first_violation(Disturbed::nothing, Bug::heartbeats_starved),
+            "election without a cause");
+  EXPECT_EQ(first_violation(Disturbed::nothing, Bug::wal_never_restarts), "WAL exceeds its limit");
+  EXPECT_EQ(first_violation(Disturbed::nothing, Bug::log_never_compacted),
+            "Raft log not compacted");
+  EXPECT_EQ(first_violation(Disturbed::nothing, Bug::temp_files_leak), "resource not released");
+  EXPECT_EQ(first_violation(Disturbed::nothing, Bug::memory_not_returned), "resource not released");
+}
+
+TEST(Availability, one_faulty_client_or_follower_must_not_block_the_others) {
+  EXPECT_EQ(first_violation(Disturbed::client, Bug::idle_transaction_kept),
+            "healthy request delayed");
+  EXPECT_EQ(first_violation(Disturbed::follower, Bug::slow_follower_blocks),
+            "healthy request delayed");
+}
+
+class IdleNode : public Drama {
+ protected:
+  [[nodiscard]] node::NodeStatus status() { return world->machine(0).node().status(); }
+  static api::Request post(const char* target, const char* body) {
+    return {.method = "POST", .target = target, .headers = {}, .body = body};
+  }
+};
+
+TEST_F(IdleNode, releases_the_temporary_file_of_a_write_that_fits_into_one_entry) {
+  Swarm swarm = calm_swarm();
+  swarm.nodes = 1;
+  swarm.node.database.overlay_pages = 3;
+  begin(swarm, 1);
+  ASSERT_TRUE(world->ask(
+      0, post("/db/execute", R"j(["INSERT INTO noise(p) VALUES(randomblob(40000))"])j")));
+  world->run_for(seconds(1));
+  EXPECT_GT(status().temp_bytes_most, 0U);
+  EXPECT_EQ(status().temp_bytes, 0U);
+}
+
+TEST_F(IdleNode, keeps_the_wal_below_its_limit_after_a_reader_has_delayed_a_checkpoint) {
+  Swarm swarm = calm_swarm();
+  swarm.nodes = 1;
+  swarm.node.wal_bytes_max = 256U << 10U;
+  swarm.node.checkpoint_wal_bytes = 100U << 10U;
+  swarm.lanes.pauses_per_1k = 1;
+  swarm.node.database.part_bytes = swarm.node.database.whole_bytes = swarm.answer_piece_bytes = 1;
+  begin(swarm, 1);
+  api::Request stalled = post("/db/query", R"(["SELECT * FROM bank"])");
+  stalled.headers.emplace_back("x-stalls", "");
+  world->clients().send(0, stalled, seconds(10), [](const Exchange&) {});
+  world->run_for(seconds(2));
+  std::int64_t value = 1;
+  for (; status().wal_bytes < (230U << 10U) && value < 200; value += 2)
+    ASSERT_TRUE(write(0, 1, value));
+  ASSERT_LT(value, 200);
+  world->run_for(seconds(10));
+  for (int i = 0; i < 20; ++i) {
+    ASSERT_TRUE(write(0, 1, value += 2));
+    world->run_for(milliseconds(100));
+    EXPECT_LT(status().wal_bytes, swarm.node.wal_bytes_max);
+  }
+}
+
+class StagedSnapshot : public StorageDrama {
+ protected:
+  bool has_staged_file(std::size_t machine) {
+    return world->machine(machine).disk().contents(sql::kStagedMain).has_value();
+  }
+};
+
+TEST_F(StagedSnapshot, is_removed_by_a_node_that_has_caught_up_without_it) {
+  begin(3);
+  const std::size_t machine = follower();
+  world->crash(machine, {}, std::nullopt);
+  world->machine(machine).disk().put(sql::kStagedMain, std::string(8'192, 'x'));
+  world->start_machine(machine);
+  world->run_for(seconds(15));
+  EXPECT_FALSE(has_staged_file(machine));
+  EXPECT_EQ(violation(), "");
+}
+
+TEST_F(StagedSnapshot, is_kept_while_its_transfer_is_interrupted) {
+  begin(3);
+  const std::size_t lagging = follower();
+  world->crash(lagging, {}, std::nullopt);
+  write_many(*world->leader(), 50);
+  snapshot_everywhere();
+  world->start_machine(lagging);
+  ASSERT_TRUE(world->run_until([&] { return has_staged_file(lagging); }, seconds(5)));
+  world->network().split(std::uint64_t{1} << lagging);
+  world->run_for(seconds(60));
+  EXPECT_TRUE(has_staged_file(lagging));
+  world->heal();
+  EXPECT_TRUE(converge(*world, seconds(20))) << violation();
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::sim
