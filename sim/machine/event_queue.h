@@ -39,8 +39,13 @@ class EventQueue {
   }
   // Moves time forward to `when`. Precondition: no event is due before it.
   void advance(TimePoint when);
-  // Moves time forward past any events. Those run late, in their order.
-  void skip(Duration span) { now_ += span; }
+  // Moves time forward past any events. Those run late, in their order. The timers of processes
+  // (gate.h) wait for `timer_delay` more.
+  void skip(Duration span, Duration timer_delay) {
+    now_ += span;
+    timers_resume_at_ = now_ + timer_delay;
+  }
+  [[nodiscard]] TimePoint timers_resume_at() const { return timers_resume_at_; }
   [[nodiscard]] std::uint64_t events_run() const { return events_run_; }
 
  private:
@@ -52,6 +57,7 @@ class EventQueue {
   env::Task take(Id id);
 
   TimePoint now_{};
+  TimePoint timers_resume_at_{};
   std::uint64_t sequence_ = 0;
   std::uint64_t events_run_ = 0;
   // Those that were cancelled stay until they would be next.

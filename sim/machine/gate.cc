@@ -8,7 +8,11 @@ namespace lockstep::sim {
 
 void Gate::pass(Wake wake, env::Task task) {
   if (!alive_) return;
-  if (paused_ || (holds_timers_ && wake == Wake::timer)) {
+  if (wake == Wake::timer && queue_.now() < queue_.timers_resume_at()) {
+    at(queue_.timers_resume_at(), wake, std::move(task));
+    return;
+  }
+  if (paused_) {
     held_.push_back({wake, std::move(task)});
     return;
   }
@@ -34,12 +38,6 @@ void Gate::kill() {
 
 void Gate::pause() {
   paused_ = true;
-}
-
-void Gate::hold_timers(bool held) {
-  holds_timers_ = held;
-  if (held) return;
-  for (Held& each : std::exchange(held_, {})) at(queue_.now(), each.wake, std::move(each.task));
 }
 
 bool Gate::resume(Rng& rng) {

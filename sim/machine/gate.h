@@ -37,8 +37,6 @@ class Gate : public std::enable_shared_from_this<Gate> {
   // What was held runs as events of this moment: posts and lane steps in their order, and drawn for
   // this once whether messages or timers come first. False: nothing was.
   bool resume(Rng& rng);
-  // While `held`, timers wait and everything else runs. Precondition: the process is not paused.
-  void hold_timers(bool held);
 
  private:
   struct Held {
@@ -49,7 +47,6 @@ class Gate : public std::enable_shared_from_this<Gate> {
   std::function<void()> after_each_;
   bool alive_ = true;
   bool paused_ = false;
-  bool holds_timers_ = false;
   std::vector<Held> held_;
 };
 
