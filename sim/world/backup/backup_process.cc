@@ -13,7 +13,8 @@ BackupProcess::BackupProcess(Wiring wiring, Machine& machine, const BackupFlags&
       gate_(machine.gate()),
       turns_(wiring.queue, machine.clock(), gate_, Rng(options.seed).derive("backup turns"), {}),
       env_{.clock = machine.clock(), .turns = turns_, .log = *this},
-      vacuum_(env_, api::PeriodicStatement::vacuum(flags.vacuum_interval)) {
+      vacuum_(env_, api::PeriodicStatement::vacuum(flags.vacuum_interval)),
+      optimize_(env_, api::PeriodicStatement::optimize(flags.optimize_interval)) {
   if (flags.backup) backup_.emplace(env_, wiring.store, *flags.backup, options.seed);
   if (flags.restore) {
     restore_.emplace(env_, wiring.store, *flags.restore, options.seed, std::move(wiring.fatal));
@@ -29,12 +30,14 @@ void BackupProcess::attach(node::Node& node, env::Disk& disk) {
   if (restore_) restore_->attach(node);
   if (backup_) backup_->attach(node);
   vacuum_.attach(node, disk);
+  optimize_.attach(node, disk);
 }
 
 void BackupProcess::detach() {
   if (restore_) restore_->detach();
   if (backup_) backup_->detach();
   vacuum_.detach();
+  optimize_.detach();
 }
 
 void BackupProcess::write(LogLevel level, std::string_view module, std::string_view line) {

@@ -18,6 +18,7 @@ struct BackupFlags {
   std::optional<api::BackupOptions> backup = {};
   std::optional<api::AutoRestoreOptions> restore = {};
   Duration vacuum_interval{};
+  Duration optimize_interval{};
 };
 
 class BackupProcess final : private LogSink {
@@ -42,6 +43,7 @@ class BackupProcess final : private LogSink {
   // Null without the flag.
   [[nodiscard]] const api::AutoBackup* backup() const { return backup_ ? &*backup_ : nullptr; }
   [[nodiscard]] const api::PeriodicStatement& vacuum() const { return vacuum_; }
+  [[nodiscard]] const api::PeriodicStatement& optimize() const { return optimize_; }
 
  private:
   void attach(node::Node& node, env::Disk& disk);
@@ -56,6 +58,7 @@ class BackupProcess final : private LogSink {
   std::optional<api::AutoBackup> backup_;
   std::optional<api::AutoRestore> restore_;
   api::PeriodicStatement vacuum_;
+  api::PeriodicStatement optimize_;
 };
 
 }  // namespace lockstep::sim
