@@ -24,7 +24,8 @@ void Caretaker::after(Duration delay, void (Caretaker::*task)()) {
 void Caretaker::check_members() {
   after(kMemberCheckInterval, &Caretaker::check_members);
   const node::NodeStatus status = node_.status();
-  const auto silent = reaper_.look(status, env_.clock.now());
+  const auto last_contact = [this](const NodeId& id) { return node_.core().last_contact(id); };
+  const auto silent = reaper_.look(status, last_contact, env_.clock.now());
   if (silent && !is_reaping_) reap(*silent);
   audit_changes(status);
   check_own_removal(status);

@@ -1,12 +1,18 @@
 #include "api/life/reaper.h"
 
+#include <algorithm>
+#include <utility>
+
+#include "base/bugs.h"
+
 namespace lockstep::api {
 
-std::optional<NodeId> Reaper::look(const node::NodeStatus& status, TimePoint now) {
+std::optional<NodeId> Reaper::look(const node::NodeStatus& status, const LastContact& last_contact,
+                                   TimePoint now) {
   const bool leads = status.role == raft::Role::leader;
   if (!leads || status.term != term_) silent_since_.clear();
   term_ = status.term;
-  if (!leads) return std::nullopt;
+  if (!leads || LOCKSTEP_BUG(silent_member_kept)) return std::nullopt;
 
   std::map<NodeId, TimePoint> silent;
   std::optional<NodeId> due;
@@ -14,10 +20,13 @@ std::optional<NodeId> Reaper::look(const node::NodeStatus& status, TimePoint now
     const NodeId& id = peer.member.id;
     if (id == status.self || peer.reachable) continue;
     const auto known = silent_since_.find(id);
-    const TimePoint since = known == silent_since_.end() ? now : known->second;
+    TimePoint since = known == silent_since_.end() ? now : known->second;
+    // Probes are sent only once a second, so a lossy link can lose all of them for a while.
+    since = std::max(since, last_contact(id).value_or(since));
     silent.emplace(id, since);
-    const Duration patience = peer.member.voter ? options_.voters : options_.read_replicas;
-    if (!due && patience > Duration::zero() && now - since >= patience) due = id;
+    const Duration timeout = peer.member.voter ? options_.voters : options_.read_replicas;
+    const bool is_over = now - since >= timeout || LOCKSTEP_BUG(live_member_reaped);
+    if (!due && timeout > Duration::zero() && is_over) due = id;
   }
   silent_since_ = std::move(silent);
   return due;

@@ -1,10 +1,11 @@
-// Reaper: which members a leader should remove because nobody has heard of them for long. A
-// decision alone, from what the node sees; carrying it out is the caller's.
+// Reaper decides which member a leader should remove because it has been silent for too long. The
+// caller carries that out.
 //
-// The time starts when this node leads and first sees the member silent, and starts anew with every
-// term: a new leader knows nothing of how long it was before.
+// A member is silent while it responds neither to probes nor to Raft messages. The time starts anew
+// in every term, because a new leader does not know how long the silence has lasted.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 
@@ -19,9 +20,12 @@ class Reaper {
   using Options = ReapTimeouts;
   explicit Reaper(Options options) : options_(options) {}
 
-  // The member to remove now, one at a time. Asked again, it names the same one until that is gone
-  // or is heard of.
-  std::optional<NodeId> look(const node::NodeStatus& status, TimePoint now);
+  // When a member last replied to a Raft message in this term.
+  using LastContact = std::function<std::optional<TimePoint>(const NodeId&)>;
+
+  // Returns the member to remove now. Later calls return the same one until it is gone or responds.
+  std::optional<NodeId> look(const node::NodeStatus& status, const LastContact& last_contact,
+                             TimePoint now);
 
  private:
   Options options_;

@@ -21,8 +21,12 @@ class ReaperTest : public testing::Test {
   void add(const char* id, bool voter, bool reachable) {
     status_.members.push_back({{NodeId{id}, std::string(id) + ":1", voter}, "", reachable});
   }
-  Id look_at(int second) { return reaper_.look(status_, TimePoint(seconds(100 + second))); }
+  static TimePoint at(int second) { return TimePoint(seconds(100 + second)); }
+  Id look_at(int second) {
+    return reaper_.look(status_, [this](const NodeId&) { return last_reply_; }, at(second));
+  }
 
+  std::optional<TimePoint> last_reply_;
   node::NodeStatus status_;
   Reaper reaper_{{.voters = seconds(10), .read_replicas = seconds(5)}};
 };
@@ -44,6 +48,14 @@ TEST_F(ReaperTest, a_word_in_between_starts_the_time_anew) {
   look_at(10);
   EXPECT_EQ(look_at(19), Id());
   EXPECT_EQ(look_at(20), NodeId{"2"});
+}
+
+TEST_F(ReaperTest, a_member_whose_probes_are_lost_is_not_silent_while_it_replicates) {
+  look_at(0);
+  last_reply_ = at(9);
+  EXPECT_EQ(look_at(10), Id());
+  EXPECT_EQ(look_at(18), Id());
+  EXPECT_EQ(look_at(19), NodeId{"2"});
 }
 
 TEST_F(ReaperTest, read_replicas_have_a_time_of_their_own) {
