@@ -78,8 +78,6 @@ struct SimArchive::Bucket {
   }
 
   void inject_faults(SimArchive& archive) {
-    const std::size_t machine = rng.below(world.size());
-    if (rng.chance(1, 3) && world.machine(machine).running()) archive.drain(machine, [] {});
     if (damages_left == 0 || store.objects().empty() || !rng.chance(1, 8)) return;
     --damages_left;
     const auto victim = std::next(store.objects().begin(),
@@ -172,18 +170,22 @@ void SimArchive::after_step(const Machine& machine) {
                               all);
 }
 
+std::function<void()> SimArchive::watch_stop(const Machine& machine) {
+  if (!bucket_) return nullptr;
+  if (!machine.running() || !target(machine.number()).status.active) return [] {};
+  return [this, &machine, began = world_.now(), began_here = machine.clock().now(),
+          term = machine.node().core().term(), applied = machine.node().applied()] {
+    const bool had_time = machine.clock().now() - began_here < node::kArchiveDrainLimit;
+    if (target(machine.number()).status.active && machine.node().core().term() == term &&
+        had_time && bucket_->store.last_fault() + seconds(1) < began)
+      bucket_->writers.drained(world_.now(), machine, applied);
+  };
+}
+
 void SimArchive::drain(std::size_t machine, std::function<void()> done) {
-  world_.machine(machine).as_step([this, machine, done](const node::Node& node) {
-    const node::ArchiveTarget& own = target(machine);
-    const TimePoint began = world_.now();
-    const TimePoint began_here = world_.machine(machine).clock().now();
-    own.drain([=, this, &own, &node, led = own.status.active, term = node.core().term(),
-               applied = node.applied()] {
-      const bool had_time =
-          world_.machine(machine).clock().now() - began_here < node::kArchiveDrainLimit;
-      if (led && own.status.active && node.core().term() == term && had_time &&
-          bucket_->store.last_fault() + seconds(1) < began)
-        bucket_->writers.drained(world_.now(), world_.machine(machine), applied);
+  world_.machine(machine).as_step([this, machine, done](const node::Node&) {
+    target(machine).drain([check = watch_stop(world_.machine(machine)), done] {
+      check();
       done();
     });
   });

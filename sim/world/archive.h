@@ -1,7 +1,6 @@
 // The simulated archive target. If Swarm::archives is set, every node archives to one SimStore. In
-// some seeds objects are deleted or corrupted, or a second cluster uses the same place, and in all
-// of them nodes drain the archive as a graceful stop does. ArchiveOracle and ArchiveWriterOracle
-// check the result. Otherwise every method does nothing.
+// some seeds objects are deleted or corrupted, or a second cluster uses the same place.
+// ArchiveOracle and ArchiveWriterOracle check the result. Otherwise every method does nothing.
 #pragma once
 
 #include <cstddef>
@@ -34,6 +33,9 @@ class SimArchive {
   void configure(std::size_t machine, node::NodeOptions& options);
   void set_faulty(bool faulty);
   void after_step(const Machine& machine);
+  // Call it when a graceful stop begins. The result checks, when that stop ends, that the archive
+  // has what the node had applied. It is empty if the nodes do not archive.
+  [[nodiscard]] std::function<void()> watch_stop(const Machine& machine);
   // Requires that the archive catches up with the leader. Precondition: the faults have ended.
   void finish();
 
@@ -44,7 +46,7 @@ class SimArchive {
   void script(const node::ArchivePolicy& policy);
   // Precondition of these three: the machine has been started.
   [[nodiscard]] const node::ArchiveTarget& target(std::size_t machine) const;
-  // Does what a graceful stop does for the archive. `done` is not called if the process ends first.
+  // For scenarios: only the archive's step of a graceful stop. `done` is lost if the node ends.
   void drain(std::size_t machine, std::function<void()> done);
   // Deletes an object, or flips one of its bits.
   void damage(const std::string& key, bool deletes);

@@ -64,7 +64,8 @@ void ClientLink::send(std::size_t machine, api::Request request, Duration timeou
 void ClientLink::arrive(std::uint64_t id, std::size_t number, api::Request request,
                         Witness witness) {
   Machine& machine = *machines_[number];
-  if (!machine.running()) {
+  if (machine.listening() && !machine.running()) trace_.count(Sign::not_open);
+  if (!machine.listening()) {
     trace_.count(Sign::refused_request);
     if (trace_.enabled()) trace_.emit(EventKind::http, "refused", number, {{"id", id}});
     const Duration delay = draw_delay();

@@ -12,8 +12,8 @@ namespace {
 
 // How often a fault is taken when it is switched on; rare ones stop the whole cluster.
 constexpr std::array<unsigned, kFaults> kFaultWeights = {
-    8,  8, 3, 8, 4, 5, 8, 12, 5, 6, 6, 6, 4, 4, 3, 2, 4, 10, 10, 10, 6, 5,
-    10, 6, 4, 2, 4, 1, 3, 4,  3, 1, 1, 1, 1, 1, 2, 4, 4, 2,  12, 6,  0, 3,
+    8,  8, 3, 8, 4, 5, 8, 12, 5, 6, 6, 6, 4, 4, 3, 2, 4, 10, 10, 10, 6,  5,
+    10, 6, 4, 2, 4, 1, 3, 4,  3, 1, 1, 1, 1, 1, 2, 4, 4, 2,  12, 6,  12, 3,
 };
 
 template <class T>
@@ -370,6 +370,7 @@ Swarm draw_swarm(Rng rng) {
   draw_write_timeout(rng.derive("write timeout"), swarm);
   draw_interactive(rng.derive("interactive transactions"), swarm);
   draw_changes(rng.derive("cdc"), swarm);
+  draw_life(rng.derive("life cycle"), swarm);
   return swarm;
 }
 

@@ -125,7 +125,7 @@ struct Swarm {
     bool imports = false;  // After the faults.
   } admin;
   api::LifeOptions life;
-  bool stop_drill = false;  // See sim/run/seed/stop_drill.h.
+  bool stop_drill = false;  // See sim/run/life/stop_drill.h.
   // See sim/world/changes.h.
   struct Changes {
     bool enabled = false;
@@ -209,6 +209,8 @@ struct Swarm {
 // The defaults of a scripted drama: three nodes, a fast and faultless world.
 Swarm calm_swarm();
 Swarm draw_swarm(Rng rng);
+// The part of draw_swarm() that sets Swarm::life and Swarm::stop_drill.
+void draw_life(Rng rng, Swarm& swarm);
 // Applies the limits that a swarm with Act::any needs.
 void limit_generated_sql(Swarm& swarm);
 // A few lines for people.

@@ -102,6 +102,10 @@ std::string describe(const Swarm& swarm) {
     const bool damages = fault == Fault::bit_rot || fault == Fault::lost_disk;
     if (damages && swarm.damaged_max > 1) faults += " (up to two nodes)";
   }
+  const api::ReapTimeouts& reap = swarm.life.reap;
+  if (reap.voters + reap.read_replicas > Duration::zero())
+    faults += fmt::format(", reaping after {} ms (read replicas {} ms)", ms(reap.voters),
+                          ms(reap.read_replicas));
   if (swarm.scarcity) faults += ", memory pressure and slow clients";
   if (swarm.changes.failures_per_100 > 0) faults += ", webhook failures";
   if (swarm.has_calm) faults += "; one calm period";

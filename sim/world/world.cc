@@ -7,6 +7,7 @@
 
 #include "api/life/recovery_file.h"
 #include "base/check.h"
+#include "sim/judges/life/life_oracle.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/admin/users.h"
 
@@ -43,6 +44,8 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink events)
           swarm_.tries_power_losses) {
   trace_.set_sink(std::move(events));
   trace_.add("seed", seed);
+  life_oracle_ = std::make_shared<LifeOracle>(violations_, queue_, trace_, swarm_.life);
+  life_oracle_->watch_archive = std::bind_front(&SimArchive::watch_stop, &archive_);
   std::vector<std::string> names;
   for (std::size_t i = 0; i < swarm_.machines(); ++i) {
     names.push_back(machine_name(i));
@@ -72,6 +75,7 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink events)
         if (to >= size()) return neighbours_->receive(to, std::move(frame), number);
         if (machines_[to]->running() && std::exchange(lives_[to].moved, false))
           trace_.count(Sign::moved);
+        if (from < size()) life_oracle_->delivered(*machines_[to], *machines_[from]);
         read_oracle_->arrived(now(), from, to, number);
         machines_[to]->receive(std::move(frame), number);
       });
@@ -145,7 +149,8 @@ void World::add_machine(std::size_t number) {
                            .write_queue = swarm_.write_queue,
                            .scarcity = swarm_.scarcity,
                            .http_address = swarm_.http_address(number),
-                           .life = swarm_.life};
+                           .life = swarm_.life,
+                           .watcher = swarm_.keeps_history ? life_oracle_.get() : nullptr};
   machines_.push_back(
       std::make_unique<Machine>(queue_, trace_, network_, *this, rng, std::move(options),
                                 [this, number](std::uint64_t start_number) {
@@ -211,6 +216,7 @@ void World::after_step(Machine& machine) {
   if (!swarm_.keeps_history) return;
   const std::size_t number = machine.number();
   for (const auto& watch : step_watchers) watch(machine);
+  life_oracle_->after_step(machine);
   standing_.after_step(queue_.now(), machine);
   read_oracle_->after_step(now(), number, machine.node().core());
   upgrades_.after_step(machine);

@@ -234,6 +234,7 @@ void World::heal() {
     machine.set_disk_speed(swarm_.disk_speed);
     machine.scarcity().allow(false);
     ++lives_[i].pauses;
+    lives_[i].restart_after_stop = milliseconds(1);
     machine.resume();
     if (moved_ && !discovery_ && excluded("outdated join lists")) crash(i, {}, milliseconds(1));
     if (!machine.running() && !machine.repairing()) restart_later(i, milliseconds(1));
@@ -303,7 +304,7 @@ bool World::converged() const {
       ++lost;
       continue;
     }
-    if (!machines_[i]->running()) return false;
+    if (!machines_[i]->running() || machines_[i]->stopping()) return false;
     const node::Node& node = machines_[i]->node();
     const raft::Member* member = core.membership().find(NodeId{machines_[i]->name()});
     if (member == nullptr || member->voter != (usual_membership(i) == Membership::voter))

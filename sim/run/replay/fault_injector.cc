@@ -74,6 +74,8 @@ void FaultInjector::inject_in_process(const PlanStep& step, const Cause& cause) 
     }
     case Verb::pause:
       return world_.pause(machine, length);
+    case Verb::stop:
+      return world_.stop(machine, step.get(Param::leave) != 0, restart);
     case Verb::stall:
       return world_.machine(machine).stall(static_cast<env::LaneKind>(step.choice(Param::worker)),
                                            length);

@@ -110,6 +110,12 @@ class Settings {
     weight("upgrades/binary_swaps", fault(Fault::replace_binary));
     weight("upgrades/version_raises", fault(Fault::raise_version));
     time("upgrade_restart_max", s.restart_max);
+    time("snapshot_interval", s.life.snapshot_interval);
+    time("reap/reap_timeout", s.life.reap.voters);
+    time("reap/reap_replica_timeout", s.life.reap.read_replicas);
+    flag("stop_when_removed", s.life.stop_when_removed);
+    flag("stop_transfers_leadership", s.life.step_down);
+    flag("stop_drill", s.stop_drill);
     flag("check_reopening", s.reopens);
     flag("check_power_loss", s.tries_power_losses);
   }

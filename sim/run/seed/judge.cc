@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "sim/check/txn/isolation.h"
 #include "sim/judges/committed_log.h"
 #include "sim/judges/differential.h"
+#include "sim/judges/life/life_oracle.h"
 #include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
@@ -106,6 +108,26 @@ void judge_against_log(World& world, const Tables& tables) {
   if (tags != log->tags) differ("noise", tags, log->tags);
 }
 
+// A client that did not wait for its queued write cannot know whether the node has written it.
+void judge_queues(World& world, const Record& record, const Tables& tables) {
+  std::set<std::int64_t> found;
+  for (const auto& row : rows_of(tables.queued)) found.insert(to_integer(row.at(1)).value_or(0));
+  for (const auto& [origin, tags] : record.queues) {
+    const Machine& machine = world.machine(origin.first);
+    for (const auto& [sequence, tag] : tags) {
+      if (!world.life_oracle().owes(machine, origin.second, static_cast<std::uint64_t>(sequence)))
+        continue;
+      world.violations().judged("queued write lost");
+      if (!found.contains(tag))
+        world.violations().report(
+            world.now(), "queued write lost",
+            fmt::format("the row with tag {} is missing, although {} accepted it in incarnation {} "
+                        "and the queue of that process no longer holds it",
+                        tag, machine.name(), origin.second));
+    }
+  }
+}
+
 }  // namespace
 
 void judge_histories(World& world, Record& record, Staleness* staleness) {
@@ -122,6 +144,7 @@ void judge_histories(World& world, Record& record, Staleness* staleness) {
 
 void judge_tables(World& world, const Record& record, const Tables& tables) {
   audit(record, tables, world.now(), world.violations());
+  judge_queues(world, record, tables);
   judge_against_log(world, tables);
 }
 

@@ -182,6 +182,8 @@ void Nemesis::strike(Fault fault) {
       return injector_.inject(step_on(Verb::snapshot, draw_machine()));
     case Fault::strangers:
       return for_a_while({.verb = Verb::foreign_messages});
+    case Fault::stop:
+      return stop_nodes();
     case Fault::recover:
       return recover();
     case Fault::roll_back:

@@ -75,6 +75,9 @@ class Nemesis {
   void roll_back_soon(std::size_t machine);
   void hand_over();
   void recover();
+  void stop_nodes();
+  void stop_node(std::size_t machine);
+  void restart_in_turn(std::size_t machine);
   void pause_in_round(const Cause& cause);
   void snapshot_in_fetch(const Cause& cause);
 

@@ -8,6 +8,7 @@
 #include "sim/clients/client.h"
 #include "sim/run/availability/confined_faults.h"
 #include "sim/run/availability/idle_check.h"
+#include "sim/run/life/stop_drill.h"
 #include "sim/run/replay/plan_settings.h"
 #include "sim/run/replay/recorder.h"
 #include "sim/run/replay/workloads.h"
@@ -162,6 +163,7 @@ bool form_cluster(World& world) {
 void finish_run(World& world, Record& record, bool is_set_up, SeedReport& report) {
   run_finale(world, record, is_set_up);
   if (!world.violations().any()) judge_histories(world, record, &report.staleness);
+  if (!world.violations().any()) run_stop_drill(world);
   if (world.swarm().loads && !world.violations().any()) run_last_load(world);
   if (!world.violations().any()) world.archive().finish();
   if (!world.violations().any()) world.backups().finish();

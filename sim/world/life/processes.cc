@@ -1,10 +1,12 @@
 // How a World starts the processes of its machines, and what it checks when one opens its disk or
 // exits.
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <utility>
 
 #include "sim/judges/committed_log.h"
+#include "sim/judges/life/life_oracle.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 
@@ -29,6 +31,7 @@ void World::reopening(Machine& machine, const node::End& reason) {
       EventKind::node, "stopped", number,
       {{"text", is_whole ? "reopens after a snapshot install or a repair" : reason.error.text}});
   if (reason.kind == node::End::Kind::repair) check_node_end(machine, reason);
+  life_oracle_->reopening(machine, reason);
   life.may_stop = false;
   upgrades_.oracle().starts(now(), machine, upgrades_.binary_of(number));
   if (!is_whole) return;
@@ -38,6 +41,7 @@ void World::reopening(Machine& machine, const node::End& reason) {
 }
 
 void World::reopened(Machine& machine, const Status& opened) {
+  if (swarm_.keeps_history) life_oracle_->reopened(machine);
   check_opening(machine, opened);
 }
 
@@ -112,6 +116,11 @@ void World::stop(std::size_t number, bool leave_cluster, std::optional<Duration>
   trace_.emit(EventKind::fault, "stop", number, {{"leave", leaves ? "true" : "false"}});
   lives_[number].restart_after_stop = restart_after;
   if (leaves) lives_[number].told_to_join = true;
+  const LogIndex asked{raft_oracle_->committed().size()};
+  const std::function<void()> on_left = [this, &machine, asked] {
+    if (is_of_this_cluster(machine)) raft_oracle_->removed(now(), {machine.name()}, asked);
+  };
+  life_oracle_->signalled(machine, leaves ? on_left : nullptr);
   machine.stop(leaves);
 }
 

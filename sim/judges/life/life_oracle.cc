@@ -1,0 +1,235 @@
+#include "sim/judges/life/life_oracle.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+
+namespace lockstep::sim {
+namespace {
+
+// The limits of "Stop a node" in docs/operations/cluster.md.
+constexpr Duration kStopQuietLimit = milliseconds(500);
+constexpr Duration kStopTransferLimit = seconds(2);
+constexpr Duration kStopQueueLimit = seconds(5);
+constexpr Duration kStopLeaveLimit = seconds(10);
+constexpr Duration kStopRequestsLimit = seconds(1);
+constexpr Duration kStopArchiveLimit = seconds(11);
+constexpr Duration kStopSnapshotLimit = seconds(5);
+constexpr Duration kLateTimers = milliseconds(50);
+// A node looks for the end of its recovery every 100 ms, and for its removal every second.
+constexpr Duration kRenameDelayMax = milliseconds(100) + kLateTimers;
+constexpr Duration kRemovalStopDelayMax = seconds(1) + kLateTimers;
+constexpr Duration kLifeCheckInterval = milliseconds(250);
+
+std::optional<std::pair<Term, LogIndex>> leadership_over_voters(const Machine& machine) {
+  if (!machine.running()) return std::nullopt;
+  const raft::Core& core = machine.node().core();
+  const auto is_other_voter = [&](const raft::Member& member) {
+    return member.voter && member.id.value != machine.name();
+  };
+  if (core.role() != raft::Role::leader ||
+      std::ranges::none_of(core.membership().members, is_other_voter))
+    return std::nullopt;
+  return std::pair(core.term(), core.membership_index());
+}
+
+}  // namespace
+
+LifeOracle::LifeOracle(Violations& violations, EventQueue& queue, Trace& trace,
+                       api::LifeOptions options)
+    : violations_(violations),
+      queue_(queue),
+      trace_(trace),
+      options_(options),
+      reaping_(violations, trace, options.reap) {}
+
+void LifeOracle::report(const Machine& machine, Rule rule, const std::string& text) {
+  violations_.report(queue_.now(), rule, machine.name() + " " + text);
+}
+
+void LifeOracle::after_step(const Machine& machine) {
+  reaping_.after_step(queue_.now(), machine);
+  if (machine.stopping()) return;
+  if (machine.peers_file()) check_recovery(machine, processes_[machine.number()]);
+  if (options_.stop_when_removed) check_removed_node_stops(machine, processes_[machine.number()]);
+}
+
+void LifeOracle::logged(Machine& machine, std::string_view module, std::string_view line) {
+  if (module == "reap") return reaping_.logged(queue_.now(), machine, line);
+  if (line.starts_with("stopping: this node was removed")) return check_stop_for_removal(machine);
+  if (!machine.stopping()) return;
+  Stop& stop = processes_[machine.number()].stop.value();
+  if (module == "queue")
+    std::from_chars(line.data(), line.data() + line.size(), stop.losses_logged);
+  // No voter can take over, for example because all of them need a snapshot.
+  if (line == "leadership transfer failed: cannot find peer") stop.led.reset();
+}
+
+void LifeOracle::reopening(const Machine& machine, const node::End& reason) {
+  Process& process = processes_[machine.number()];
+  if (reason.kind != node::End::Kind::failed)
+    process.must_repair = reason.kind == node::End::Kind::repair;
+  process.recovered_since = process.removed_since = std::nullopt;
+}
+
+void LifeOracle::reopened(const Machine& machine) {
+  if (!machine.alive() || !processes_[machine.number()].must_repair) return;
+  violations_.judged("damaged database reopened");
+  if (machine.running())
+    report(machine, "damaged database reopened",
+           "found its database damaged, and opened it again without a repair");
+}
+
+void LifeOracle::check_recovery(const Machine& machine, Process& process) {
+  if (!machine.node().core().leader() || machine.node().status().recovering)
+    return process.recovered_since.reset();
+  if (!process.recovered_since) process.recovered_since = machine.active_time();
+  if (machine.active_time() - *process.recovered_since > kRenameDelayMax)
+    report(machine, "peers.json mishandled",
+           "keeps raft/peers.json after the recovery, and would apply it at its next start");
+}
+
+void LifeOracle::peers_file_renamed(Machine& machine) {
+  violations_.judged("peers.json mishandled");
+  if (!machine.running() || machine.node().status().recovering ||
+      machine.node().core().is_recovering())
+    report(machine, "peers.json mishandled",
+           "renamed raft/peers.json before the recovery was committed");
+}
+
+void LifeOracle::check_removed_node_stops(const Machine& machine, Process& process) {
+  const Duration now = machine.active_time();
+  if (!process.removed_since && now < process.next_removal_check) return;
+  process.next_removal_check = now + kLifeCheckInterval;
+  if (!machine.node().status().removed) return process.removed_since.reset();
+  if (!process.removed_since) process.removed_since = now;
+  if (now - *process.removed_since > kRemovalStopDelayMax)
+    report(machine, "removal mishandled",
+           "has -raft-remove-shutdown and knows of its removal, but keeps running");
+}
+
+void LifeOracle::check_stop_for_removal(const Machine& machine) {
+  trace_.count(Sign::removal_stop);
+  // A signal that is still pending comes too late.
+  processes_[machine.number()].on_left = nullptr;
+  processes_[machine.number()].is_signalled = true;
+  violations_.judged("removal mishandled");
+  const node::Node& node = machine.node();
+  if (!options_.stop_when_removed)
+    report(machine, "removal mishandled", "stops after its removal without -raft-remove-shutdown");
+  if (!node.status().removed && node.core().membership().find({machine.name()}) != nullptr)
+    report(machine, "removal mishandled", "stops as if it had been removed, but is a member");
+}
+
+void LifeOracle::signalled(const Machine& machine, std::function<void()> on_left) {
+  Process& process = processes_[machine.number()];
+  if (!std::exchange(process.is_signalled, true)) process.on_left = std::move(on_left);
+}
+
+void LifeOracle::stop_began(Machine& machine) {
+  Stop stop{.began = machine.clock().now(), .began_active = machine.active_time()};
+  if (options_.step_down) stop.led = leadership_over_voters(machine);
+  if (watch_archive) stop.check_archive = watch_archive(machine);
+  processes_[machine.number()].stop = std::move(stop);
+  watch_duration(machine);
+}
+
+void LifeOracle::watch_duration(const Machine& machine) {
+  queue_.after(kLifeCheckInterval, [this, &machine, start = machine.process_start()] {
+    if (!machine.stopping() || machine.process_start() != start) return;
+    check_duration(machine);
+    watch_duration(machine);
+  });
+}
+
+void LifeOracle::check_duration(const Machine& machine) {
+  const Process& process = processes_[machine.number()];
+  Duration limit = kStopQuietLimit + kStopTransferLimit + kStopQueueLimit + kStopRequestsLimit +
+                   kStopSnapshotLimit + kLateTimers;
+  if (process.on_left) limit += kStopLeaveLimit;
+  if (process.stop->check_archive) limit += kStopArchiveLimit;
+  const Duration took = machine.active_time() - process.stop->began_active;
+  violations_.judged("graceful stop too slow");
+  if (took > limit)
+    report(machine, "graceful stop too slow",
+           fmt::format("has been stopping for {} ms, and its steps may take {} ms",
+                       took / milliseconds(1), limit / milliseconds(1)));
+}
+
+void LifeOracle::stop_finished(Machine& machine, const Status& status) {
+  const Process& process = processes_[machine.number()];
+  const Stop& stop = process.stop.value();
+  trace_.count(Sign::stopped);
+  outcomes_[machine.number()] = {
+      .status = status,
+      .queued_writes_lost = machine.write_queue().status().requests,
+      .durable = machine.running() ? machine.node().status().durable : LogIndex{}};
+  check_duration(machine);
+  check_queue(machine, stop);
+  check_leadership(machine, stop);
+  check_requests(machine, stop);
+  if (!status && !process.on_left)
+    report(machine, "node stopped without a fault", "exits with an error: " + status.error().text);
+  if (!machine.running()) return;
+  if (stop.check_archive) stop.check_archive();
+  if (!status || !process.on_left) return;
+  trace_.count(Sign::left_cluster);
+  process.on_left();
+}
+
+void LifeOracle::check_queue(const Machine& machine, const Stop& stop) {
+  const std::uint64_t lost = machine.write_queue().status().requests;
+  const Duration waited = machine.clock().now() - stop.began;
+  violations_.judged("graceful stop lost queued writes");
+  if (lost > 0 && machine.running() && waited < kStopQueueLimit)
+    report(machine, "graceful stop lost queued writes",
+           fmt::format("exits after {} ms with {} queued writes", waited / milliseconds(1), lost));
+  if (lost > stop.losses_logged)
+    report(machine, "graceful stop lost queued writes",
+           fmt::format("exits with {} queued writes, but has logged the loss of {}", lost,
+                       stop.losses_logged));
+}
+
+void LifeOracle::check_leadership(const Machine& machine, const Stop& stop) {
+  if (!stop.led) return;
+  const Duration waited = machine.clock().now() - stop.began;
+  violations_.judged("graceful stop kept leadership");
+  if (leadership_over_voters(machine) == stop.led && waited < kStopTransferLimit)
+    report(machine, "graceful stop kept leadership",
+           fmt::format("exits after {} ms, still as the leader of term {}",
+                       waited / milliseconds(1), stop.led->first.value));
+}
+
+void LifeOracle::check_requests(const Machine& machine, const Stop& stop) {
+  const Duration until_last_request =
+      std::max(machine.last_request_at(), stop.began_active) - stop.began_active;
+  const Duration waited = machine.clock().now() - stop.began - until_last_request;
+  violations_.judged("graceful stop cut a request");
+  if (machine.requests_in_progress() > 0 && waited < kStopRequestsLimit)
+    report(machine, "graceful stop cut a request",
+           fmt::format("exits with {} requests in progress, for which it has waited {} ms",
+                       machine.requests_in_progress(), waited / milliseconds(1)));
+}
+
+// An empty queue claims to have written everything that the process has ever accepted.
+LifeOracle::Written::Written(const api::WriteQueue& queue)
+    : last(queue.status().requests == 0 ? UINT64_MAX : queue.status().last_sequence) {
+  for (const auto& failure : queue.failures()) failed.insert(failure.sequence);
+  // The queue has forgotten its older failures.
+  if (queue.status().failed > failed.size()) first = *failed.begin();
+}
+
+void LifeOracle::process_ending(Machine& machine) {
+  written_.try_emplace({machine.number(), machine.starts()}, machine.write_queue());
+  processes_.erase(machine.number());
+}
+
+bool LifeOracle::owes(const Machine& machine, std::uint64_t start, std::uint64_t sequence) const {
+  const auto ended = written_.lower_bound({machine.number(), start});
+  if (ended != written_.end() && ended->first.first == machine.number())
+    return ended->second.has(sequence);
+  return machine.alive() && Written(machine.write_queue()).has(sequence);
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,96 @@
+// The life cycle in a simulated cluster. The World's LifeOracle watches every test.
+#include <cstddef>
+#include <optional>
+#include <string>
+
+#include "base/bugs.h"
+#include "sim/judges/life/life_oracle.h"
+#include "sim/run/life/stop_drill.h"
+#include "tests/sim/support/drama.h"
+
+namespace lockstep::sim {
+namespace THIS_FILE {
+
+class LifeCycle : public Drama {
+ protected:
+  ~LifeCycle() override { switch_bug_on(Bug::none); }
+
+  // Returns the rule that the stop drill finds violated.
+  std::string drill_with(Bug bug) {
+    switch_bug_on(bug);
+    Swarm swarm = calm_swarm();
+    swarm.stop_drill = true;
+    swarm.faults[static_cast<std::size_t>(Fault::change_member)] = 1;
+    swarm.life = {.snapshot_interval = seconds(1), .reap = {.voters = seconds(6)}};
+    begin(swarm, 1);
+    run_stop_drill(*world);
+    return violation().substr(0, violation().find(':'));
+  }
+  bool exits(std::size_t machine) {
+    return world->run_until([&] { return !world->machine(machine).alive(); }, seconds(30));
+  }
+  std::optional<api::Response> queue_a_write(std::size_t machine) {
+    return world->ask(machine, {.method = "POST",
+                                .target = "/db/execute?queue&noleader",
+                                .headers = {{"content-type", "application/json"}},
+                                .body = R"j(["INSERT INTO queued(tag) VALUES(1)"])j"});
+  }
+};
+
+TEST_F(LifeCycle, a_healthy_cluster_passes_the_stop_drill) {
+  EXPECT_EQ(drill_with(Bug::none), "") << violation();
+  EXPECT_EQ(world->seen(Sign::stopped), 7u);
+  EXPECT_EQ(world->seen(Sign::left_cluster), 1u);
+  EXPECT_EQ(world->seen(Sign::reaped), 1u);
+}
+
+TEST_F(LifeCycle, the_stop_drill_finds_injected_bugs) {
+  EXPECT_EQ(drill_with(Bug::stop_keeps_leadership), "graceful stop kept leadership");
+  EXPECT_EQ(drill_with(Bug::live_member_reaped), "live member reaped");
+  EXPECT_EQ(drill_with(Bug::silent_member_kept), "silent member not reaped");
+}
+
+TEST_F(LifeCycle, a_node_without_a_quorum_waits_five_seconds_for_its_queue_and_logs_the_loss) {
+  begin(3);
+  for (const std::size_t other : {1u, 2u}) world->crash(other, {}, std::nullopt);
+  ASSERT_EQ(queue_a_write(0).value().status, 200u);
+  const TimePoint began = world->now();
+  world->stop(0, false, std::nullopt);
+  world->run_for(seconds(3));
+  EXPECT_EQ(queue_a_write(0).value().status, 503u);
+  ASSERT_TRUE(exits(0)) << violation();
+  EXPECT_GE(world->now() - began, seconds(5));
+  EXPECT_EQ(world->life_oracle().last_stop(0).queued_writes_lost, 1u);
+}
+
+TEST_F(LifeCycle, a_forced_recovery_renames_the_file_on_every_node) {
+  begin(3);
+  world->recover_all({milliseconds(1), milliseconds(1), seconds(2)});
+  world->run_for(seconds(1));
+  EXPECT_TRUE(world->machine(0).peers_file()) << "n3 has not taken part yet";
+  EXPECT_TRUE(world->run_until([&] { return world->seen(Sign::recovered) == 3; }, seconds(20)))
+      << violation();
+}
+
+TEST_F(LifeCycle, a_peers_file_without_this_node_is_refused) {
+  begin(1);
+  world->crash(0, {}, std::nullopt);
+  world->machine(0).set_peers_file(R"([{"id": "n2", "address": "n2:4002"}])");
+  const Status started = world->machine(0).start();
+  ASSERT_FALSE(started);
+  EXPECT_TRUE(started.error().text.starts_with("this node, n1, is not among the members"));
+}
+
+TEST_F(LifeCycle, a_removed_node_stops_if_it_is_told_to) {
+  Swarm swarm = calm_swarm();
+  swarm.life.stop_when_removed = true;
+  begin(swarm, 1);
+  const std::size_t follower = (*world->leader() + 1) % 3;
+  world->remove_member(follower);
+  ASSERT_TRUE(exits(follower)) << violation();
+  EXPECT_EQ(world->seen(Sign::removal_stop), 1u);
+  EXPECT_TRUE(world->life_oracle().last_stop(follower).status);
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::sim
