@@ -33,7 +33,8 @@ std::string_view kind_of(std::string_view path, std::string_view method) {
 void note_client(Audit* audit, const Route& route, const Request& request, bool allowed) {
   if (audit == nullptr) return;
   const std::string_view kind = allowed ? kind_of(route.path, request.method) : "login";
-  if (kind.empty() || !allows(route, request.method)) return;
+  // The password is checked before the method, so a wrong method must not hide a refused login.
+  if (kind.empty() || (allowed && !allows(route, request.method))) return;
   const auto login = login_of(request.headers);
   const std::string_view path =
       std::string_view(request.target).substr(0, request.target.find('?'));
