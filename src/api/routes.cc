@@ -14,6 +14,7 @@
 #include "api/db/statements.h"
 #include "api/hrana/endpoints.h"
 #include "api/request/replies.h"
+#include "base/bugs.h"
 
 namespace lockstep::api {
 namespace {
@@ -137,7 +138,8 @@ Rule rule_of(const Route& route, std::string_view method, const Params& params) 
   if (params.no_leader && route.path == "/readyz") return {};
   if (route.path == "/status") return {.all = route.needs, .or_any = kAnyJoin};
   // It changes what writes do, on all nodes.
-  if (route.path == "/settings" && method != "GET") return {.all = leader_ops};
+  if (route.path == "/settings" && method != "GET" && !LOCKSTEP_BUG(permission_not_checked))
+    return {.all = leader_ops};
   if (route.path == kRunningPath && method != "GET") return {.all = leader_ops};
   return {.all = route.needs};
 }

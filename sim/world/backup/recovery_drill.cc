@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/backup/backup_names.h"
+#include "sim/world/backup/restore_drills.h"
 
 namespace lockstep::sim {
 namespace {
@@ -44,6 +45,8 @@ void RecoveryDrill::run() {
   bucket_.protect(fails);
   if (start_cluster()) fails ? check_failed_restore() : check_restarts();
   cluster_->stop();
+  if (rng_.chance(1, 3) && !site_.violations.any())
+    run_timestamp_drill(site_, rng_.derive("timestamps"));
 }
 
 bool RecoveryDrill::start_cluster() {

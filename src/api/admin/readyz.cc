@@ -3,6 +3,7 @@
 #include "api/admin/cluster.h"
 #include "api/json/json_request.h"
 #include "api/request/replies.h"
+#include "base/bugs.h"
 
 namespace lockstep::api {
 namespace {
@@ -72,6 +73,7 @@ Readiness readiness_of(const node::NodeStatus& status, Duration timeout) {
   if (!status.out_of_service.empty())
     return {.status = 503, .body = "[+]node not ok: " + status.out_of_service};
   std::string lines = "[+]node ok";
+  if (!status.leader && LOCKSTEP_BUG(readyz_without_leader)) return {.status = 200, .body = lines};
   if (!status.leader) return {.status = 503, .body = lines + "\n[+]leader does not exist"};
   if (!leader_contactable(status, timeout)) {
     return {.status = 503,

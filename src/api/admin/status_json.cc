@@ -6,6 +6,7 @@
 #include "api/json/json_response.h"
 #include "api/text/go_format.h"
 #include "api/text/go_time.h"
+#include "base/bugs.h"
 #include "base/duration.h"
 #include "base/hash.h"
 #include "sql/extensions.h"
@@ -335,6 +336,7 @@ std::string nodes_json(const node::NodeStatus& status, const std::string& versio
   std::vector<std::string> list;
   for (const auto& peer : status.members) {
     if (!peer.member.voter && !non_voters) continue;
+    if (!peer.reachable && LOCKSTEP_BUG(nodes_omits_member)) continue;
     std::string object = node_json(status, peer, version, &answered);
     if (legacy) {
       by_id.raw(peer.member.id.value, std::move(object));

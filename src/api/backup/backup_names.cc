@@ -7,6 +7,7 @@
 #include <cstddef>
 
 #include "api/text/go_time.h"
+#include "base/bugs.h"
 
 namespace lockstep::api {
 namespace {
@@ -54,6 +55,7 @@ BackupLabel decode_label(const env::ObjectLabel& label) {
 }
 
 std::string timestamped_name(std::string name, WallTime time) {
+  if (LOCKSTEP_BUG(timestamped_backup_replaced)) time.unix_ms -= time.unix_ms % 60'000;
   std::string digits = format_rfc3339(time.unix_ms / 1000, 0);
   std::erase_if(digits, [](char c) { return c < '0' || c > '9'; });
   name.insert(file_name_at(name), digits + "_");

@@ -6,6 +6,7 @@
 #include "api/request/forwarding.h"
 #include "api/request/replies.h"
 #include "api/text/gzip.h"
+#include "base/bugs.h"
 #include "sql/result_stream.h"
 #include "wire/command.h"
 
@@ -139,7 +140,8 @@ void serve_backup(Context& context, ExchangePtr exchange) {
     return pass_on(context, std::move(exchange));
   auto stream = std::make_shared<BackupStream>(context, params, exchange->responder.outlet());
   node::ReadTerms terms{.demand = exchange->request.demand, .stream = stream};
-  const auto level = params.no_leader ? node::ReadLevel::none : node::ReadLevel::linearizable;
+  const bool is_local = params.no_leader || LOCKSTEP_BUG(backup_is_stale);
+  const auto level = is_local ? node::ReadLevel::none : node::ReadLevel::linearizable;
   const Duration wait = params.timeout;
   std::string command = command_for(params);
   auto done = [&context, exchange = std::move(exchange),

@@ -104,7 +104,8 @@ wire::Forward forward_of(const Exchange& exchange, std::string body) {
   // If this node has checked the password, that goes no further.
   const bool is_judged = !exchange.user.empty();
   for (const auto& header : request.headers)
-    if (header.first != kUserHeader && (!is_judged || header.first != "authorization"))
+    if ((header.first != kUserHeader || LOCKSTEP_BUG(forward_drops_user)) &&
+        (!is_judged || header.first != "authorization"))
       forward.headers.push_back(header);
   if (is_judged) forward.headers.emplace_back(kUserHeader, exchange.user);
   forward.body = std::move(body);

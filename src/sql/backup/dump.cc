@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/bugs.h"
 #include "sql/backup/dump_queries.h"
 #include "sql/backup/module_table.h"
 #include "sql/util/literals.h"
@@ -70,7 +71,8 @@ class Dump {
     for (const Object* table : tables()) write_table(*table);
     write_sequence();
     for (const Object& each : objects_)
-      if (each.type != "table" && !each.sql.empty() && is_wanted(each.table))
+      if (each.type != "table" && !each.sql.empty() && is_wanted(each.table) &&
+          !LOCKSTEP_BUG(dump_omits_objects))
         write(with_end(each.sql));
     // These may be made of any table or view, when they are created or when they are filled.
     for (const Object& each : objects_)

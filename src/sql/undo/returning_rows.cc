@@ -8,6 +8,7 @@
 #include <map>
 #include <utility>
 
+#include "base/bugs.h"
 #include "sql/util/schema_text.h"
 
 namespace lockstep::sql {
@@ -164,7 +165,7 @@ class RowReturn {
       for (const Link& link : links_) {
         if (link.key->clears()) continue;
         TRY_ASSIGN(const std::uint64_t picked, pick_cascaded(link));
-        has_grown = has_grown || picked > 0;
+        has_grown = has_grown || (picked > 0 && !LOCKSTEP_BUG(undo_skips_rows));
       }
     }
     return {};

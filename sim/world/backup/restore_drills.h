@@ -1,0 +1,27 @@
+// Two drills of -auto-restore, each on a bucket, a time line and clusters of its own. Nodes crash
+// and the bucket fails while the new cluster starts.
+#pragma once
+
+#include <string>
+
+#include "base/rng.h"
+#include "sim/world/backup/side_cluster.h"
+
+namespace lockstep::sim {
+
+// A cluster makes timestamped backups between its writes, and is lost. Each backup must remain, and
+// its successor must start from the newest. It uses the trace, violations and node options of
+// `site`.
+void run_timestamp_drill(const BackupSite& site, Rng rng);
+
+struct ArchivedCluster {
+  std::string prefix;    // Of the archive in the bucket.
+  std::string history;   // The one to restore, or "" if the restore has no choice.
+  std::string query;     // One statement,
+  std::string response;  // and the cluster's response to it in its latest archived state.
+};
+
+// A new cluster starts from a copy of the archive in `site.store`, and must give that response.
+void run_archive_drill(const BackupSite& site, const ArchivedCluster& original, Rng rng);
+
+}  // namespace lockstep::sim
