@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <iterator>
 #include <map>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "sim/judges/archive/writer_oracle.h"
 #include "sim/machine/store/object_store.h"
 #include "sim/world/archive_oracle.h"
+#include "sim/world/backup/restore_drills.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -103,6 +105,36 @@ struct SimArchive::Bucket {
     });
   }
 
+  // Precondition: the archive has all that the leader has applied.
+  void restore_new_cluster(std::size_t leader) {
+    if (!world.swarm().archives || is_damaged || !rng.chance(1, 2)) return;
+    const Machine& machine = world.machine(leader);
+    const LogIndex archived = machine.node().applied();
+    ArchivedCluster original{.prefix = kArchivePrefix,
+                             .history = targets.at(leader)->status.history,
+                             .query =
+                                 "SELECT name, count(*), sum(ncell), sum(payload) FROM dbstat "
+                                 "WHERE name IN (SELECT tbl_name FROM sqlite_schema) "
+                                 "AND name NOT GLOB 'sqlite_*' GROUP BY name",
+                             .response = {}};
+    const auto is_own = [&original](const auto& each) {
+      const auto name = archive_name_of(each.first);
+      return !name || name->history.starts_with(original.history.substr(0, kTwinCluster.size()));
+    };
+    if (std::ranges::all_of(store.objects(), is_own)) original.history.clear();
+    const auto response = world.ask(leader, {.method = "POST",
+                                             .target = "/db/query?level=none",
+                                             .headers = {{"content-type", "text/plain"}},
+                                             .body = original.query});
+    // A late request may have changed the state meanwhile.
+    if (!response || response->status != 200 || response->body.contains("\"error\"") ||
+        !machine.running() || machine.node().applied() != archived)
+      return;
+    original.response = response->body;
+    run_archive_drill({world.queue(), world.trace(), world.violations(), store, calm_swarm().node},
+                      original, rng.derive("new cluster"));
+  }
+
   World& world;
   Rng rng = world.rng().derive("archive faults");
   node::ArchivePolicy policy;
@@ -113,6 +145,7 @@ struct SimArchive::Bucket {
   bool has_twin = false;
   bool has_twin_announced = false;
   unsigned damages_left = 0;
+  bool is_damaged = false;
   bool changed = false;
   std::map<std::size_t, std::unique_ptr<node::ArchiveTarget>> targets;
 };
@@ -193,6 +226,7 @@ void SimArchive::drain(std::size_t machine, std::function<void()> done) {
 
 void SimArchive::damage(const std::string& key, bool deletes) {
   world_.trace().add("archive damage", deletes);
+  bucket_->is_damaged = true;
   bucket_->oracle.expect_damage();
   bucket_->writers.expect_damage();
   std::string& bytes = bucket_->store.objects().at(key).bytes;
@@ -208,7 +242,8 @@ void SimArchive::finish() {
   for (const TimePoint end = world_.now() + kArchiveCatchUpBound; world_.now() < end;) {
     if (const auto leader = world_.leader()) {
       const node::Node& node = world_.machine(*leader).node();
-      if (bucket_->oracle.check_index(world_.now(), node, node.applied())) return;
+      if (bucket_->oracle.check_index(world_.now(), node, node.applied()))
+        return bucket_->restore_new_cluster(*leader);
     }
     world_.run_for(bucket_->policy.interval);
     if (world_.violations().any()) return;

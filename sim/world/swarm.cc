@@ -321,6 +321,10 @@ Swarm draw_swarm(Rng rng) {
   swarm.archives = rng.derive("archive", 10).chance(1, 8);
   // Stream 372 is chosen for the same reason.
   swarm.backups = rng.derive("backups", 372).chance(1, 8);
+  swarm.admin.users = rng.derive("users").chance(1, 8);
+  swarm.admin.requests = swarm.admin.users || rng.derive("admin requests").chance(1, 8);
+  // The recovery drill needs the workload's tables, which an import replaces.
+  swarm.admin.imports = !swarm.backups && rng.derive("imports").chance(1, 8);
   Rng loads = rng.derive("loads");
   swarm.loads = loads.chance(1, 4);
   swarm.staged_piece_bytes = pick<std::size_t>(loads, {3'000, 10'000, 40'000});

@@ -8,11 +8,14 @@ namespace lockstep::sim {
 namespace {
 
 constexpr std::string_view kInvalidRestores = "invalid_restores";
+constexpr std::string_view kAdminRequests = "admin_requests";
+constexpr std::string_view kLeaderTransfers = "leader_transfers";
 constexpr std::string_view kSqlDumps = "sql_dumps";
 constexpr std::string_view kExpiringKeys = "expiring_keys";
 constexpr std::string_view kChangeFeed = "change_feed";
 constexpr std::string_view kAvailabilityProbe = "availability_probe";
-constexpr std::array kWorkloadNames = {kInvalidRestores, kSqlDumps, kExpiringKeys, kChangeFeed,
+constexpr std::array kWorkloadNames = {kInvalidRestores,  kAdminRequests, kLeaderTransfers,
+                                       kSqlDumps,         kExpiringKeys,  kChangeFeed,
                                        kAvailabilityProbe};
 
 }  // namespace
@@ -26,6 +29,8 @@ std::vector<std::string_view> Workloads::wanted_by(const Swarm& swarm) {
   if (swarm.loads) wanted.push_back(kInvalidRestores);
   // Generated SQL has step limits that no dump fits.
   if (swarm.loads && !swarm.draws(Act::any)) wanted.push_back(kSqlDumps);
+  if (swarm.admin.requests) wanted.push_back(kAdminRequests);
+  if (swarm.admin.requests && swarm.draws(Fault::hand_over)) wanted.push_back(kLeaderTransfers);
   if (swarm.expires_keys) wanted.push_back(kExpiringKeys);
   if (swarm.changes.enabled) wanted.push_back(kChangeFeed);
   if (swarm.disturbed != Disturbed::anything) wanted.push_back(kAvailabilityProbe);
@@ -34,6 +39,8 @@ std::vector<std::string_view> Workloads::wanted_by(const Swarm& swarm) {
 
 void Workloads::start(std::string_view name, TimePoint until) {
   if (name == kInvalidRestores) return loader_.start(until);
+  if (name == kAdminRequests) return admin_client_.start(until);
+  if (name == kLeaderTransfers) return admin_client_.start_transfers(until);
   if (name == kSqlDumps) return dump_loader_.start(until);
   if (name == kAvailabilityProbe) return probe_.start(until);
   if (name == kChangeFeed) return change_client_.start(until);

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "sim/clients/admin/admin_client.h"
 #include "sim/clients/availability/probe.h"
 #include "sim/clients/changes/change_client.h"
 #include "sim/clients/dump_loader.h"
@@ -19,7 +20,8 @@ class Workloads {
  public:
   // `world` outlives it.
   explicit Workloads(World& world)
-      : loader_(world),
+      : admin_client_(world),
+        loader_(world),
         dump_loader_(world),
         key_sender_(world),
         change_client_(world),
@@ -31,6 +33,7 @@ class Workloads {
   void start(std::string_view name, TimePoint until);
 
  private:
+  AdminClient admin_client_;
   Loader loader_;
   DumpLoader dump_loader_;
   KeySender key_sender_;

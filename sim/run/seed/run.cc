@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/clients/admin/imports.h"
 #include "sim/clients/client.h"
 #include "sim/run/availability/confined_faults.h"
 #include "sim/run/availability/idle_check.h"
@@ -164,7 +165,10 @@ void finish_run(World& world, Record& record, bool is_set_up, SeedReport& report
   run_finale(world, record, is_set_up);
   if (!world.violations().any()) judge_histories(world, record, &report.staleness);
   if (!world.violations().any()) run_stop_drill(world);
+  for (const auto& check : world.final_checks)
+    if (!world.violations().any()) check();
   if (world.swarm().loads && !world.violations().any()) run_last_load(world);
+  if (world.swarm().admin.imports && !world.violations().any()) run_imports(world);
   if (!world.violations().any()) world.archive().finish();
   if (!world.violations().any()) world.backups().finish();
   if (!world.violations().any()) judge_idle_cluster(world);
