@@ -217,6 +217,7 @@ if(LOCKSTEP_TESTS)
   # A peer that sends hostile messages.
   add_executable(lockstep-hostile-peer tests/yardstick/hostile_peer_main.cc)
   target_link_libraries(lockstep-hostile-peer PRIVATE lockstep_host)
+  include(ci/lib/coverage.cmake)
   enable_testing()
   add_subdirectory(tests)
 endif()
