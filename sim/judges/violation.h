@@ -99,6 +99,8 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "archive loses part of its window",
     "archive has a wrong time",
     "archive uploads in a loop",
+    // sim/judges/archive/inspection_oracle.h
+    "archive is described wrongly",
     // sim/world/backups.h
     "good backup lost",
     "backup replaced after a failed restore",

@@ -48,6 +48,7 @@ struct Probe {
 Probe draw_status_probe(Rng& rng, World& world);    // status_probes.cc
 Probe draw_protocol_probe(Rng& rng, World& world);  // protocol_probes.cc
 Probe draw_value_probe(Rng& rng);                   // value_probes.cc
+Probe draw_function_probe(Rng& rng);                // function_probes.cc
 Probe draw_operator_probe(Rng& rng, World& world);  // operator_probes.cc
 Probe draw_backup_probe(Rng& rng);
 Probe draw_transfer_probe(Rng& rng, World& world);

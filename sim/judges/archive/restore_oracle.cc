@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "sim/judges/archive/inspection_oracle.h"
 #include "sim/machine/machine.h"
 #include "sim/machine/store/memory_store.h"
 
@@ -136,6 +137,7 @@ void RestoreOracle::check(TimePoint now, const Objects& objects) {
   const Content whole = read_content(history, own);
   if (whole.entries.empty()) return;
   check_restore(now, own, whole, draw_point(whole, true));
+  if (rng_.chance(1, 25)) check_inspection(violations_, now, own, Rng(rng_.next()));
 
   std::deque<std::string> corrupted;
   for (std::uint64_t count = rng_.between(1, 3); count > 0 && own.size() > 1; --count) {

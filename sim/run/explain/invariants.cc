@@ -243,6 +243,8 @@ constexpr auto kInvariants = std::to_array<Invariant>({
      "No compaction, stop or deletion costs the archive a moment of the retention period."},
     {"archive has a wrong time", Topic::database,
      "Each archived entry was committed within the bounds that the archive states."},
+    {"archive is described wrongly", Topic::database,
+     "An archive's events and its verification agree with what a restore gives."},
     {"archive uploads in a loop", Topic::liveness,
      "A leader starts no base before one is due, unless an object was damaged."},
     {"good backup lost", Topic::database,
