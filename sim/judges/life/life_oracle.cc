@@ -62,6 +62,8 @@ void LifeOracle::logged(Machine& machine, std::string_view module, std::string_v
   Stop& stop = processes_[machine.number()].stop.value();
   if (module == "queue")
     std::from_chars(line.data(), line.data() + line.size(), stop.losses_logged);
+  if (line.contains("a snapshot from another node is being installed"))
+    stop.installs_snapshot = true;
   // No voter can take over, for example because all of them need a snapshot.
   if (line == "leadership transfer failed: cannot find peer") stop.led.reset();
 }
@@ -161,10 +163,10 @@ void LifeOracle::stop_finished(Machine& machine, const Status& status) {
   const Process& process = processes_[machine.number()];
   const Stop& stop = process.stop.value();
   trace_.count(Sign::stopped);
-  outcomes_[machine.number()] = {
-      .status = status,
-      .queued_writes_lost = machine.write_queue().status().requests,
-      .durable = machine.running() ? machine.node().status().durable : LogIndex{}};
+  StopOutcome& outcome = outcomes_[machine.number()];
+  outcome = {.status = status, .queued_writes_lost = machine.write_queue().status().requests};
+  if (machine.running() && !stop.installs_snapshot)
+    outcome.durable = machine.node().status().durable;
   check_duration(machine);
   check_queue(machine, stop);
   check_leadership(machine, stop);
@@ -182,7 +184,7 @@ void LifeOracle::check_queue(const Machine& machine, const Stop& stop) {
   const std::uint64_t lost = machine.write_queue().status().requests;
   const Duration waited = machine.clock().now() - stop.began;
   violations_.judged("graceful stop lost queued writes");
-  if (lost > 0 && machine.running() && waited < kStopQueueLimit)
+  if (lost > 0 && waited < kStopQueueLimit)
     report(machine, "graceful stop lost queued writes",
            fmt::format("exits after {} ms with {} queued writes", waited / milliseconds(1), lost));
   if (lost > stop.losses_logged)

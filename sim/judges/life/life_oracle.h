@@ -30,7 +30,8 @@ class LifeOracle final : public ProcessWatcher {
   struct StopOutcome {
     Status status;
     std::uint64_t queued_writes_lost = 0;
-    LogIndex durable;
+    // The index of its snapshot. It is absent if the node was closed or was installing a snapshot.
+    std::optional<LogIndex> durable = {};
   };
 
   // The references outlive the oracle.
@@ -74,6 +75,7 @@ class LifeOracle final : public ProcessWatcher {
     // The term and the membership in which it led other voters, if it must transfer leadership.
     std::optional<std::pair<Term, LogIndex>> led = {};
     std::uint64_t losses_logged = 0;
+    bool installs_snapshot = false;
     std::function<void()> check_archive = {};
   };
   // What is known of a machine's present process. Durations are in active time.

@@ -132,14 +132,21 @@ void GracefulStop::await_leader() {
   }));
 }
 
+bool GracefulStop::awaits_queued_writes() const {
+  return !is_past_queue_ && options_.write_queue != nullptr &&
+         options_.write_queue->status().requests > 0;
+}
+
 void GracefulStop::empty_queue() {
-  if (options_.write_queue == nullptr || node_() == nullptr) return leave();
+  if (options_.write_queue == nullptr) return leave();
+  if (node_() == nullptr && !awaits_queued_writes()) return leave();
   if (LOCKSTEP_BUG(stop_drops_queue)) return leave();
   go_on_ = next(options_.queue_limit, &GracefulStop::leave);
   options_.write_queue->close(go_on_);
 }
 
 void GracefulStop::leave() {
+  is_past_queue_ = true;
   const std::uint64_t lost = options_.write_queue ? options_.write_queue->status().requests : 0;
   if (lost > 0)
     log_.write(LogLevel::warning, "queue",

@@ -7,7 +7,8 @@
 //   5. It accepts no more requests and finishes those in progress.
 //   6. It uploads what the archive lacks, unless another node will.
 //   7. It takes a snapshot, so that the next start has little to replay.
-// Steps that need a node are skipped while none is open. Event-loop thread only.
+// Steps that need a node are skipped while none is open, except that queued writes wait for it to
+// reopen. Event-loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -53,6 +54,8 @@ class GracefulStop {
   // Call it once. `done` runs once, in a later task, with an error if the node should have left the
   // cluster and has not.
   void begin(std::function<void(Status)> done);
+  // Whether queued writes remain that the stop will still wait for.
+  [[nodiscard]] bool awaits_queued_writes() const;
 
  private:
   void await_quiet(LogIndex last);
@@ -80,6 +83,7 @@ class GracefulStop {
   std::function<void()> go_on_;  // Begins the next step.
   std::uint64_t step_ = 0;
   unsigned attempts_ = 0;  // To leave the cluster.
+  bool is_past_queue_ = false;
   Status outcome_;
   node::Lifeline life_;
 };

@@ -38,6 +38,11 @@ std::string repair_advice(env::Disk& disk, const Error& damage) {
   return std::string(storage::kWayOut) + ". If " + alone;
 }
 
+// `stop` is null unless the process is stopping.
+bool needs_node(const GracefulStop* stop) {
+  return stop == nullptr || stop->awaits_queued_writes();
+}
+
 }  // namespace
 
 NodeSupervisor::NodeSupervisor(Process process, Options options)
@@ -112,7 +117,7 @@ std::string NodeSupervisor::member_at(const std::string& address) const {
 }
 
 void NodeSupervisor::begin_incarnation() {
-  if (is_stopping()) return;
+  if (!needs_node(stop_.get())) return;
   CHECK(runtime_ == nullptr);
   ++incarnations_;
   runtime_ = process_.host.new_runtime();
@@ -138,7 +143,7 @@ void NodeSupervisor::end_incarnation() {
 
 void NodeSupervisor::reopen(const node::End& reason) {
   end_incarnation();
-  if (is_stopping()) return;
+  if (!needs_node(stop_.get())) return;
   if (LOCKSTEP_BUG(reopen_drops_queue)) {
     WriteQueue::Options another = options_.write_queue;
     another.name += " " + std::to_string(incarnations_);
@@ -296,7 +301,7 @@ void NodeSupervisor::start_soon() {
 }
 
 void NodeSupervisor::start_node() {
-  if (is_stopping()) return;
+  if (!needs_node(stop_.get())) return;
   not_open_.reset();
   HandlerOptions options = process_.host.handler_options();
   options.turns = &runtime_->turns();

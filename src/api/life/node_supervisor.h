@@ -65,7 +65,7 @@ class NodeSupervisor {
   // Begins the first incarnation, unless a stop has begun. It blocks while the storage is read.
   void start();
   // Begins the graceful stop (api/life/graceful_stop.h), unless it has begun, and logs `reason`.
-  // The node is not reopened afterwards.
+  // From then on the node is reopened only to write its queue.
   void stop(std::string_view reason, bool leave_cluster);
   // Waits for running jobs and destroys the node. The host is not called afterwards.
   void shut_down();

@@ -256,7 +256,7 @@ void Server::State::node_started(node::Node& node) {
   backups.attach(node);
   // Opening the node took a long task, during which no client could have been served.
   loop.post([this] { loop.forget_turns(); });
-  housekeeper->announce_when_ready(name + " ready: " + where());
+  if (!supervisor->is_stopping()) housekeeper->announce_when_ready(name + " ready: " + where());
 }
 
 void Server::State::node_closing() {

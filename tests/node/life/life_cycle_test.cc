@@ -2,6 +2,8 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <variant>
 
 #include "base/bugs.h"
 #include "sim/judges/life/life_oracle.h"
@@ -61,6 +63,30 @@ TEST_F(LifeCycle, a_node_without_a_quorum_waits_five_seconds_for_its_queue_and_l
   ASSERT_TRUE(exits(0)) << violation();
   EXPECT_GE(world->now() - began, seconds(5));
   EXPECT_EQ(world->life_oracle().last_stop(0).queued_writes_lost, 1u);
+}
+
+TEST_F(LifeCycle, a_node_that_installs_a_snapshot_while_it_stops_reopens_for_its_queue) {
+  Swarm swarm = calm_swarm();
+  swarm.node.durable_point_entries = 3;
+  swarm.node.log_keep_entries = 0;
+  begin(swarm, 1);
+  const std::size_t leader = *world->leader();
+  const std::size_t behind = (leader + 1) % 3;
+  world->network().split(1u << behind);
+  for (int value = 1; value <= 30; ++value) ASSERT_TRUE(write(leader, 1, value));
+  world->run_for(seconds(1));
+  ASSERT_EQ(queue_a_write(behind).value().status, 200u);
+  // The response to the queued write is lost until the node has reopened.
+  world->network().watch([&](std::size_t, std::string_view bytes) {
+    const auto frame = wire::decode_frame(bytes);
+    const bool is_reply = frame && std::holds_alternative<wire::ForwardReply>(frame->body);
+    world->network().set_cut(leader, behind, is_reply && world->reopenings() == 0);
+  });
+  world->stop(behind, false, std::nullopt);
+  world->network().heal(false);
+  ASSERT_TRUE(exits(behind)) << violation();
+  EXPECT_EQ(world->reopenings(), 1u);
+  EXPECT_EQ(world->life_oracle().last_stop(behind).queued_writes_lost, 0u);
 }
 
 TEST_F(LifeCycle, a_forced_recovery_renames_the_file_on_every_node) {
