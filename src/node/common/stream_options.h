@@ -12,8 +12,8 @@
 
 namespace lockstep::node {
 
-// Is told of the stamped statements (wire::Command) that a stream ran on the executor without an
-// error, when the entry that commits them is proposed. The entry may never be committed.
+// Is told of a stream's stamped statements (wire::Command) when their entry is proposed, which may
+// never be committed. A failed one is listed only for a constraint error: OR FAIL keeps changes.
 using StreamObserver =
     std::function<void(raft::Position entry, const std::vector<std::string>& commands)>;
 

@@ -145,9 +145,13 @@ void Streams::run_on_writer(Stream& s, std::shared_ptr<sql::StreamWork> work) {
 void Streams::on_progress(Stream& s, sql::StreamProgress progress) {
   std::vector<std::string>& observed = s.writer->commands;
   if (progress.known) observed.clear();
-  if (sql::failed(progress.outcome.result) && !observed.empty() && s.statement &&
-      !s.statement->only_describes)
+  const auto* const error = std::get_if<sql::SqlError>(&progress.outcome.result.outcome);
+  if (error != nullptr && (error->code & 0xff) != kSqliteConstraint && !observed.empty() &&
+      s.statement && !s.statement->only_describes) {
     observed.pop_back();
+    if (s.in_live_transaction() && !progress.in_transaction)
+      observed.push_back(command_for("ROLLBACK"));
+  }
   if (progress.writer != sql::StreamProgress::Writer::held) {
     s.writer->phase = Stream::Writer::Phase::ending;
     s.writer->last = std::move(progress);
