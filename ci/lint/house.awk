@@ -181,7 +181,7 @@ function check_include(   name, parts, other, reasoned) {
   }
   # The judge of what src/sql makes of a request must not go through src/sql. Fuzzers make files, as tests do.
   if (name == "sqlite3.h" && room != "sql" && top != "tests" && top != "fuzz" && file != "sim/judges/plain_sqlite.cc" &&
-      file !~ /^sim\/(clients|judges)\/admin\//)
+      file != "sim/judges/hrana/plain_session.cc" && file !~ /^sim\/(clients|judges)\/admin\//)
     report("sqlite", "sqlite3.h may be included only in src/sql")
   if (other == "boost" && top != "tests") {
     # Sockets of the strand: only the few files that own one include these.

@@ -188,6 +188,7 @@ Result<std::string> Differential::table_difference() {
   TRY_ASSIGN(std::string bytes, file());
   auto found = PlainSqlite(std::move(bytes)).tables();
   for (const auto& [name, rows] : plain_->tables()) {
+    if (name.starts_with(kHranaPrefix)) continue;
     // Its rows are taken from queries without ORDER BY (sim/clients/evolution.h).
     if (name == "er" && excluded("query plans of writes")) continue;
     violations_.judged("rows differ from plain SQLite");

@@ -108,7 +108,13 @@ void bind_places(sqlite3_stmt* statement, std::span<const wire::Parameter> all, 
   }
 }
 
-sql::Cell cell_of(sqlite3_stmt* row, int column) {
+sql::StatementResult error(std::string text) {
+  return sql::error_result(std::move(text), false);
+}
+
+}  // namespace
+
+sql::Cell plain_cell(sqlite3_stmt* row, int column) {
   const int type = sqlite3_column_type(row, column);
   if (type == SQLITE_NULL) return wire::Null{};
   if (type == SQLITE_INTEGER) return std::int64_t{sqlite3_column_int64(row, column)};
@@ -118,12 +124,6 @@ sql::Cell cell_of(sqlite3_stmt* row, int column) {
   if (type == SQLITE_TEXT) return bytes;
   return sql::Bytes{std::move(bytes)};
 }
-
-sql::StatementResult error(std::string text) {
-  return sql::error_result(std::move(text), false);
-}
-
-}  // namespace
 
 struct PlainSqlite::State {
   sqlite3* db = nullptr;
@@ -167,7 +167,7 @@ sql::StatementResult PlainSqlite::State::step(const wire::Command& command,
   int code = sqlite3_step(statement);
   const int columns = sqlite3_column_count(statement);
   for (; code == SQLITE_ROW && (shows_rows || !reads); code = sqlite3_step(statement))
-    for (int i = 0; i < columns; ++i) rows.cells.push_back(cell_of(statement, i));
+    for (int i = 0; i < columns; ++i) rows.cells.push_back(plain_cell(statement, i));
   if (code != SQLITE_ROW && code != SQLITE_DONE) return error(sqlite3_errmsg(db));
   if (!shows_rows)
     return {.outcome = sql::Counters{sqlite3_last_insert_rowid(db), lockstep_sqlite3_changes(db)}};
@@ -309,6 +309,15 @@ bool PlainSqlite::is_long(const wire::Statement& select) {
          (failure->text == "interrupted" || failure->text.contains("too big"));
 }
 
+sqlite3* PlainSqlite::handle() {
+  return state_->db;
+}
+
+void PlainSqlite::set_stamp(WallTime now, wire::Seed seed) {
+  Clock::of_process().now = now;
+  state_->request = {.seed = seed};
+}
+
 void PlainSqlite::set_counters(const sql::Counters& counters) {
   sqlite3_set_last_insert_rowid(state_->db, counters.last_insert_id);
   lockstep_sqlite3_set_changes(state_->db, counters.rows_affected);
@@ -321,7 +330,8 @@ std::map<std::string, sql::CommandResult> PlainSqlite::tables() {
   std::map<std::string, sql::CommandResult> all;
   all["sqlite_schema"] =
       ask("SELECT name, sql, (SELECT * FROM pragma_user_version) FROM sqlite_schema WHERE name NOT "
-          "LIKE 'sqlite%' ORDER BY name");
+          "LIKE 'sqlite%' AND tbl_name NOT GLOB '" +
+          std::string(kHranaPrefix) + "*' ORDER BY name");
   const sql::CommandResult list =
       ask("SELECT name, format('SELECT %s* FROM \"%w\" ORDER BY 1', iif(wr, '', 'rowid,'), name) "
           "FROM pragma_table_list WHERE type IN ('table', 'virtual') AND name NOT LIKE 'sqlite%'");

@@ -13,7 +13,16 @@
 #include "sql/result.h"
 #include "wire/command.h"
 
+struct sqlite3;
+struct sqlite3_stmt;
+
 namespace lockstep::sim {
+
+// The Hrana workload (sim/clients/hrana/) has its own oracle. Its objects have this prefix.
+inline constexpr char kHranaPrefix[] = "hr_";
+
+// A value of the current row.
+sql::Cell plain_cell(sqlite3_stmt* row, int column);
 
 class PlainSqlite {
  public:
@@ -30,8 +39,12 @@ class PlainSqlite {
   bool is_long(const wire::Statement& select);
   // What last_insert_rowid() and changes() answer from here on.
   void set_counters(const sql::Counters& counters);
-  // The rows of the schema and of each table that a client made, by the table's name.
+  // The rows of the schema and of each table that a client made, by the table's name. The schema
+  // leaves out the objects of the Hrana workload.
   std::map<std::string, sql::CommandResult> tables();
+  // The connection, for a caller that runs statements itself, and their time and random numbers.
+  [[nodiscard]] sqlite3* handle();
+  void set_stamp(WallTime now, wire::Seed seed);
 
  private:
   struct State;

@@ -145,6 +145,11 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     // sim/clients/interactive/interactive_transaction.h
     "stream state lost or shared",
     "aborted transaction continued",
+    // sim/judges/hrana/
+    "Hrana protocol violated",
+    "transaction error without a cause",
+    "transaction differs from plain SQLite",
+    "transaction outcome contradicts response",
     // sim/judges/differential.h
     "write result differs from plain SQLite",
     "rows differ from plain SQLite",

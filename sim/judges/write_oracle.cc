@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "sim/judges/plain_sqlite.h"
 #include "wire/command.h"
 
 namespace lockstep::sim {
@@ -35,6 +38,11 @@ void WriteOracle::proposed(TimePoint now, raft::Position at, ExecutedWrite write
 }
 
 void WriteOracle::proposed_by_stream(raft::Position at, std::span<const std::string> commands) {
+  const auto is_of_workload = [](const std::string& command) {
+    return wire::first_sql_of(command).contains(kHranaPrefix);
+  };
+  if (std::ranges::any_of(commands, is_of_workload))
+    return proposals_.push_back({at, {commands.begin(), commands.end()}});
   wire::CommandWriter joined(wire::CommandKind::request, false, false, {});
   bool is_empty = true;
   for (const std::string& command : commands) {

@@ -19,8 +19,14 @@ namespace lockstep::sim {
 struct ExecutedWrite {
   std::string command;  // A stamped wire::Command.
   sql::CommandResult result;
-  // The command joins the statements that a stream ran with success. It has no `result`.
+  // The command joins the statements that a stream ran. It has no `result`.
   bool is_of_stream = false;
+};
+
+// An entry of the Hrana workload, which may never be committed.
+struct StreamProposal {
+  raft::Position at;
+  std::vector<std::string> commands;  // Stamped, with one statement each.
 };
 
 // Clients write this text only in transactions that they roll back.
@@ -39,10 +45,13 @@ class WriteOracle {
   void proposed_by_stream(raft::Position at, std::span<const std::string> commands);
   // The requests that an entry commits, in the order of execution.
   [[nodiscard]] std::span<const ExecutedWrite> writes(LogIndex index, Term term) const;
+  // The entries that name a table of the Hrana workload, oldest first. writes() leaves them out.
+  [[nodiscard]] const std::vector<StreamProposal>& stream_proposals() const { return proposals_; }
 
  private:
   Violations& violations_;
   std::map<std::pair<LogIndex, Term>, std::vector<ExecutedWrite>> batches_;
+  std::vector<StreamProposal> proposals_;
   std::map<Term, WallTime> stamps_;  // The latest in each term.
 };
 

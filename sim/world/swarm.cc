@@ -244,9 +244,15 @@ void draw_key_expiry(Rng rng, Swarm& swarm) {
 }
 
 void draw_interactive(Rng rng, Swarm& swarm) {
-  if (!rng.chance(1, 8)) return;
-  swarm.acts[static_cast<std::size_t>(Act::interactive_lists)] = pick(rng, {40u, 150u});
-  swarm.acts[static_cast<std::size_t>(Act::interactive_bank)] = pick(rng, {10u, 60u});
+  // Generated SQL reads the whole schema, and its oracle does not follow the Hrana clients.
+  swarm.hrana_clients = rng.chance(1, 5) && !swarm.draws(Act::any);
+  if (swarm.hrana_clients) swarm.clients = std::min<std::size_t>(swarm.clients, 3);
+  if (rng.chance(1, 12)) {
+    swarm.acts[static_cast<std::size_t>(Act::interactive_lists)] = pick(rng, {40u, 150u});
+    swarm.acts[static_cast<std::size_t>(Act::interactive_bank)] = pick(rng, {10u, 60u});
+  } else if (!swarm.hrana_clients) {
+    return;
+  }
   node::StreamOptions& streams = swarm.node.streams;
   streams.idle_timeout = pick(rng, {60, 200, 600}) * milliseconds(1);
   streams.total_timeout = pick(rng, {150, 300'000, 300'000}) * milliseconds(1);

@@ -188,7 +188,8 @@ struct Swarm {
   bool loads = false;  // See clients/loader.h, dump_loader.h and run/seed/last_load.h.
   // Idempotency keys expire within the run, and only clients/key_sender.h sends any.
   bool expires_keys = false;
-  bool has_calm = false;  // The faults pause once, until every node has made progress.
+  bool hrana_clients = false;  // See sim/clients/hrana/hrana_clients.h.
+  bool has_calm = false;       // The faults pause once, until every node has made progress.
   api::WriteQueue::Options write_queue;  // its name is filled in per start
   std::int64_t drift_ppm_max = 0;
 

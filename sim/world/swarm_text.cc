@@ -138,7 +138,8 @@ std::string describe(const Swarm& swarm) {
       ms(swarm.fault_interval), ms(swarm.fault_length_max), faults.empty() ? "none" : faults,
       describe_availability(swarm) + describe_discovery(swarm) +
           (swarm.archives ? "\narchive: on" : "") +
-          (swarm.backups ? "\nautomatic backup: on" : ""));
+          (swarm.backups ? "\nautomatic backup: on" : "") +
+          (swarm.hrana_clients ? "\nHrana clients: on" : ""));
 }
 
 }  // namespace lockstep::sim

@@ -12,11 +12,12 @@ constexpr std::string_view kAdminRequests = "admin_requests";
 constexpr std::string_view kLeaderTransfers = "leader_transfers";
 constexpr std::string_view kSqlDumps = "sql_dumps";
 constexpr std::string_view kExpiringKeys = "expiring_keys";
+constexpr std::string_view kHranaClients = "hrana_clients";
 constexpr std::string_view kChangeFeed = "change_feed";
 constexpr std::string_view kAvailabilityProbe = "availability_probe";
-constexpr std::array kWorkloadNames = {kInvalidRestores,  kAdminRequests, kLeaderTransfers,
-                                       kSqlDumps,         kExpiringKeys,  kChangeFeed,
-                                       kAvailabilityProbe};
+constexpr std::array kWorkloadNames = {kInvalidRestores, kAdminRequests,    kLeaderTransfers,
+                                       kSqlDumps,        kExpiringKeys,     kHranaClients,
+                                       kChangeFeed,      kAvailabilityProbe};
 
 }  // namespace
 
@@ -32,6 +33,7 @@ std::vector<std::string_view> Workloads::wanted_by(const Swarm& swarm) {
   if (swarm.admin.requests) wanted.push_back(kAdminRequests);
   if (swarm.admin.requests && swarm.draws(Fault::hand_over)) wanted.push_back(kLeaderTransfers);
   if (swarm.expires_keys) wanted.push_back(kExpiringKeys);
+  if (swarm.hrana_clients) wanted.push_back(kHranaClients);
   if (swarm.changes.enabled) wanted.push_back(kChangeFeed);
   if (swarm.disturbed != Disturbed::anything) wanted.push_back(kAvailabilityProbe);
   return wanted;
@@ -43,6 +45,7 @@ void Workloads::start(std::string_view name, TimePoint until) {
   if (name == kLeaderTransfers) return admin_client_.start_transfers(until);
   if (name == kSqlDumps) return dump_loader_.start(until);
   if (name == kAvailabilityProbe) return probe_.start(until);
+  if (name == kHranaClients) return hrana_clients_.start(until);
   if (name == kChangeFeed) return change_client_.start(until);
   CHECK(name == kExpiringKeys);
   key_sender_.start(until);

@@ -10,6 +10,7 @@
 #include "sim/clients/availability/probe.h"
 #include "sim/clients/changes/change_client.h"
 #include "sim/clients/dump_loader.h"
+#include "sim/clients/hrana/hrana_clients.h"
 #include "sim/clients/key_sender.h"
 #include "sim/clients/loader.h"
 #include "sim/world/world.h"
@@ -24,6 +25,7 @@ class Workloads {
         loader_(world),
         dump_loader_(world),
         key_sender_(world),
+        hrana_clients_(world),
         change_client_(world),
         probe_(world) {}
 
@@ -37,6 +39,7 @@ class Workloads {
   Loader loader_;
   DumpLoader dump_loader_;
   KeySender key_sender_;
+  HranaClients hrana_clients_;
   ChangeClient change_client_;
   AvailabilityProbe probe_;
 };

@@ -13,6 +13,7 @@
 #include "api/json/json_number.h"
 #include "api/text/go_format.h"
 #include "api/text/lenient_base64.h"
+#include "base/bugs.h"
 #include "base/hash.h"
 #include "sql/util/nesting.h"
 #include "wire/command.h"
@@ -291,6 +292,7 @@ bool Condition::holds(const std::vector<StepOutcome>& earlier, bool is_autocommi
   const auto is_true = [&](const Condition& each) { return each.holds(earlier, is_autocommit); };
   switch (kind) {
     case Kind::ok:
+      if (LOCKSTEP_BUG(batch_condition_ignored)) return earlier.at(step) != StepOutcome::error;
       return earlier.at(step) == StepOutcome::ok;
     case Kind::error:
       return earlier.at(step) == StepOutcome::error;

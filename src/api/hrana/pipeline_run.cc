@@ -13,6 +13,7 @@
 #include "api/request/aside.h"
 #include "api/request/forwarding.h"
 #include "api/request/replies.h"
+#include "base/bugs.h"
 #include "base/no_memory.h"
 #include "node/stream/streams.h"
 #include "sql/util/script.h"
@@ -75,6 +76,11 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
       const Operation::Kind kind = operation().kind;
       if (kind == execute || kind == describe) return run_step();
       if (kind == sequence) return continue_sequence();
+      if (LOCKSTEP_BUG(closed_stream_commits) && kind == close && !streams_.is_autocommit(stream_))
+        return streams_.execute(
+            stream_, command_of("COMMIT"),
+            context_.life.guard(
+                [self = shared_from_this()](const node::StatementReply&) { self->record(""); }));
       if (kind == batch) {
         if (steps_.empty()) body_.begin_batch();
         if (skip_to_next_step()) return run_step();

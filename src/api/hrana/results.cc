@@ -8,6 +8,7 @@
 #include "api/json/json_response.h"
 #include "api/text/go_format.h"
 #include "base/base64.h"
+#include "base/bugs.h"
 
 namespace lockstep::api::hrana {
 namespace {
@@ -79,6 +80,7 @@ bool append_rows(std::string& out, const sql::Rows& rows, const ResultFormat& fo
     }
     out.back() = ']';
     if (format.cursor_step) out += "}\n";
+    if (LOCKSTEP_BUG(cursor_drops_rows) && format.cursor_step) break;
   }
   return true;
 }

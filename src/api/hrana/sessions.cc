@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/hash.h"
 
 namespace lockstep::api::hrana {
@@ -46,7 +47,8 @@ Sessions::Lookup Sessions::find(std::string_view baton, std::string_view user) c
   if (found == by_baton_.end()) return {};
   const Session& session = sessions_.at(found->second);
   if (session.user != user) return {};
-  const bool is_used = baton != session.baton;
+  const bool is_used = baton != session.baton &&
+                       !(LOCKSTEP_BUG(baton_reusable) && was_issued_in_transaction(session.baton));
   if (session.closed_because) return {.is_used = is_used, .reason = *session.closed_because};
   return {.stream = found->second, .is_used = is_used};
 }
@@ -79,6 +81,7 @@ std::expected<void, Failure> Sessions::StoredSql::resolve(SqlText& sql) const {
 std::expected<void, Failure> Sessions::StoredSql::apply(Operation& operation) {
   const SqlText& sql = operation.sql;
   if (operation.kind == Operation::Kind::close_sql) {
+    if (LOCKSTEP_BUG(stored_sql_kept)) return {};
     if (const auto gone = texts.extract(*sql.id))
       bytes -= gone.mapped()->size() + kStoredTextOverhead;
     return {};

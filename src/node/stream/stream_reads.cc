@@ -70,6 +70,7 @@ void Streams::start_read(Stream& s) {
     spare_snapshots_.pop_back();
   }
   s.read = std::make_shared<sql::Demand>();
+  if (LOCKSTEP_BUG(snapshot_moves) && s.is_read_only && s.snapshot) s.snapshot->connection->end();
   if (s.snapshot && s.snapshot->is_open) return query(s);
   parts_.gate.ask_index(kStreamReadWait, life_.guard([this, &s](Result<LogIndex> index) {
     if (!index) return fail_read(s, index.error());
@@ -129,6 +130,9 @@ void Streams::record(Stream& s, const sql::StreamRead& read) {
   const auto* const error = std::get_if<sql::SqlError>(&outcome);
   if (!std::holds_alternative<sql::Rows>(outcome) &&
       (error == nullptr || error->code != kSqliteGenericError))
+    return;
+  if (LOCKSTEP_BUG(absent_row_not_validated) && error == nullptr &&
+      std::get<sql::Rows>(outcome).cells.empty())
     return;
   if (!s.reads) s.reads.emplace(s.snapshot->floor);
   s.reads->bytes += s.statement->command.size();

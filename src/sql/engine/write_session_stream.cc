@@ -22,8 +22,9 @@ Status WriteSession::enter_stream(const wire::Command& command, const StreamWork
   settings.stamp = command.stamp;
   settings.foreign_keys = work.state.foreign_keys ? work.state.foreign_keys : command.foreign_keys;
   TRY(prepare_for(settings, false, room));
-  set_counters(connection_->handle(), {.last_insert_id = work.state.counters.last_insert_id,
-                                       .rows_affected = work.state.counters.rows_affected});
+  if (!LOCKSTEP_BUG(stream_counters_shared))
+    set_counters(connection_->handle(), {.last_insert_id = work.state.counters.last_insert_id,
+                                         .rows_affected = work.state.counters.rows_affected});
   // The transaction takes its lock at its first write, so this works after PRAGMA query_only too.
   if (work.upgrade) TRY(connection_->run(HostSql::begin_read));
   const TrustScope trust(connection_->authorizer(), Trust::alone);

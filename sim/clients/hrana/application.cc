@@ -1,0 +1,302 @@
+#include "sim/clients/hrana/application.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "sim/clients/hrana/codec.h"
+
+namespace lockstep::sim::hrana {
+namespace {
+
+constexpr unsigned kKeyedAttemptsMax = 5;
+constexpr unsigned kFailuresMax = 2;  // Then a driver that keeps its baton is reconnected.
+
+const Draft& rollback_draft() {
+  static const Draft kRollback{.role = Role::rollback, .sql = "ROLLBACK"};
+  return kRollback;
+}
+
+bool has_role(const Call& call, Role role) {
+  return std::ranges::any_of(call.operations, [role](const Operation& operation) {
+    return operation.kind != Operation::Kind::describe &&
+           std::ranges::any_of(operation.steps,
+                               [role](const Step& step) { return step.statement.role == role; });
+  });
+}
+
+bool has_written(const Transaction& transaction) {
+  return std::ranges::any_of(transaction.events, [](const Event& each) {
+    return each.statement.role == Role::write && each.outcome.is_ok();
+  });
+}
+
+// Whether another run of the transaction can end with the very same request.
+bool is_bare_commit(const Call& call) {
+  const Operation& first = call.operations.front();
+  return first.kind == Operation::Kind::execute &&
+         first.steps.front().statement.role == Role::commit && !first.steps.front().sql_id &&
+         std::ranges::count_if(call.operations,
+                               [](const Operation& each) { return !each.steps.empty(); }) == 1;
+}
+
+}  // namespace
+
+Shared::Shared(World& of)
+    : world(of),
+      options{.limits = of.swarm().node.streams,
+              .disks_fill = of.swarm().draws(Fault::full_disk),
+              .memory_is_scarce = of.swarm().scarcity.has_value(),
+              .wal_is_small = of.swarm().node.wal_bytes_max < node::NodeOptions().wal_bytes_max},
+      generator(of.rng().derive("Hrana statements"), !of.swarm().draws(Act::evolve)) {}
+
+Moment Shared::now() const {
+  Moment moment{.time = world.now(),
+                .committed = LogIndex{world.raft_oracle().committed().size()},
+                .proposals = world.write_oracle().stream_proposals().size()};
+  for (std::size_t i = 0; i < world.size(); ++i)
+    moment.clocks.push_back(world.machine(i).clock().now());
+  return moment;
+}
+
+Transcript& Shared::new_stream() {
+  return streams.emplace_back(world.violations(), options, streams.size());
+}
+
+std::optional<Reply> Shared::record(Transcript& stream, const Exchange& exchange) const {
+  if (exchange.fate == Fate::refused) stream.connection_refused();
+  if (exchange.fate == Fate::timed_out) stream.no_response();
+  if (exchange.fate != Fate::answered) return std::nullopt;
+  Result<Reply> reply = decode_reply(stream.call(), exchange.response);
+  if (!reply) {
+    world.violations().report(
+        world.now(), "Hrana protocol violated",
+        fmt::format("Hrana stream {}: {}", stream.number(), reply.error().text));
+    return std::nullopt;
+  }
+  stream.receive(*reply, now());
+  return std::move(*reply);
+}
+
+Application::Application(Shared& shared, Rng rng)
+    : shared_(shared), rng_(rng), profile_(draw_profile(rng_)) {}
+
+void Application::start_job() {
+  is_idle_ = false;
+  roams_ = often(25);
+  const std::size_t any = rng_.below(shared_.world.size());
+  if (stream_ == nullptr || often(20))
+    node_ = often(50) ? shared_.world.deposed_leader().value_or(any) : any;
+  creates_schema_ = !shared_.has_schema;
+  if (creates_schema_) {
+    job_ = {.form = Job::Form::batch, .drafts = shared_.generator.schema(), .closes = true};
+    job_.drafts.push_front(profile_.begins.front());
+    job_.drafts.push_back({.role = Role::commit, .sql = "COMMIT"});
+  } else {
+    job_ = driver_.draw_job(stream_ == nullptr, has_session_objects_);
+  }
+  // A slow reader sees whether the commits of others reach its snapshot.
+  think_max_ = milliseconds(often(job_.only_reads ? 80 : 25) ? 40 : 2);
+  advance();
+}
+
+// A frozen client pauses for about as long as one of the limits allows.
+Duration Application::draw_pause() {
+  const node::StreamOptions& limits = shared_.options.limits;
+  const bool freezes = stream_ != nullptr && !stream_->is_autocommit() && often(3);
+  const Duration limit = often(70) ? limits.idle_timeout : limits.read_idle_timeout;
+  return Duration(
+      rng_.below(static_cast<std::uint64_t>((freezes ? 2 * limit : think_max_).count())));
+}
+
+void Application::advance() {
+  const Duration pause = draw_pause();
+  shared_.world.queue().after(pause, [this] {
+    const bool vanishes = stream_ != nullptr && !stream_->is_autocommit() && rng_.chance(1, 120);
+    if (vanishes || shared_.world.now() >= shared_.until) {
+      drop_stream();
+      is_idle_ = true;
+    } else if (profile_.is_custom && !creates_schema_ && !rerun_ && often(4)) {
+      make_mistake();
+    } else {
+      job_.drafts.empty() ? finish_job() : send_statements();
+    }
+  });
+}
+
+void Application::send_statements() {
+  if (stream_ == nullptr) stream_ = &shared_.new_stream();
+  // Outside a transaction this PRAGMA lasts for one statement in SQLite, but not in a stream.
+  if (job_.drafts.front().sql.contains("defer_foreign_keys") && !stream_->is_open()) {
+    job_.drafts.pop_front();
+    return advance();
+  }
+  Driver::Request request = driver_.next_request(job_, stored_, !stream_->is_autocommit());
+  add_key(request.call, request.has_random_conditions);
+  Call call = request.call;
+  send(std::move(call), [this, request = std::move(request)](const std::optional<Reply>& reply) {
+    reply && reply->status == 200 ? on_results(request, *reply) : on_failure();
+  });
+}
+
+// In seeds where keys expire, the oracle for their retention counts only those of other requests.
+void Application::add_key(Call& call, bool has_random_conditions) {
+  if (!profile_.is_custom || shared_.world.swarm().expires_keys || job_.form == Job::Form::sequence)
+    return;
+  // Without a baton, each attempt runs on its own stream. They must not take different branches.
+  if (has_random_conditions && baton_.empty()) return;
+  const bool commits = has_role(call, Role::commit) || has_role(call, Role::release) ||
+                       (has_role(call, Role::write) && stream_->is_autocommit());
+  if (often(commits ? 60 : 5)) call.key = fmt::format("hrana {}", ++shared_.keys);
+}
+
+void Application::on_results(const Driver::Request& request, const Reply& reply) {
+  stored_ = request.stored;
+  const Outcome* const error = reply.first_error();
+  if (creates_schema_ && error == nullptr) shared_.has_schema = true;
+  if (!stream_->is_usable() || stream_->is_closed()) {
+    job_.drafts.clear();
+    return advance();
+  }
+  if (!stream_->transactions().empty()) {
+    const Transaction& last = stream_->transactions().back();
+    if (!last.key.empty() && last.end == Transaction::End::committed && has_written(last))
+      shared_.committed_key = last.key;
+  }
+  if (request.last.sql.contains("hr_own")) has_session_objects_ = true;
+  const Outcome& outcome = reply.results[request.last_operation][request.last_step];
+  if (request.last.then && outcome.is_ok() && job_.form == Job::Form::interactive) {
+    const Drafts more = request.last.then(outcome);
+    job_.drafts.insert(job_.drafts.begin(), more.begin(), more.end());
+  }
+  // A careless program goes on after an error.
+  if (error != nullptr && !stream_->is_autocommit() && often(stream_->is_failed() ? 50 : 25)) {
+    job_.drafts = {rollback_draft()};
+    rerun_.reset();
+  }
+  advance();
+}
+
+void Application::on_failure() {
+  const Call& call = stream_->call();
+  const bool can_rerun = !call.key.empty() && !call.is_rerun && is_bare_commit(call) &&
+                         stream_->is_open() && has_written(stream_->transactions().back());
+  if (can_rerun) {
+    const Call commit = call;
+    drop_stream();
+    rerun_ = commit;
+    rerun_->is_rerun = true;
+    job_ = {.drafts = {profile_.begins.front(), shared_.generator.plain_write()}};
+    return advance();
+  }
+  job_.drafts.clear();
+  rerun_.reset();
+  if (!profile_.keeps_baton || baton_.empty() || ++failures_ > kFailuresMax) {
+    if (!baton_.empty() && often(50)) return close_stream();
+    drop_stream();
+  } else if (!stream_->is_autocommit()) {
+    job_.drafts = {rollback_draft()};
+  }
+  advance();
+}
+
+// Each of these requests must be refused, and must leave its write undone.
+void Application::make_mistake() {
+  const auto flaw = static_cast<Flaw>(rng_.between(1, 4));
+  const bool is_possible = flaw == Flaw::taken_key
+                               ? stream_ == nullptr && !shared_.committed_key.empty()
+                               : stream_ != nullptr && stream_->is_usable() && !baton_.empty() &&
+                                     (flaw != Flaw::old_baton || !used_baton_.empty());
+  if (!is_possible) return advance();
+  if (stream_ == nullptr) stream_ = &shared_.new_stream();
+  Call call = driver_.single(shared_.generator.plain_write());
+  call.flaw = flaw;
+  if (flaw == Flaw::taken_key) call.key = shared_.committed_key;
+  if (flaw == Flaw::old_baton) call.baton = used_baton_;
+  if (flaw == Flaw::unknown_baton)
+    call.baton = often(50) ? "not a baton" : baton_.substr(0, baton_.size() - 1);
+  send(std::move(call), [this, flaw](const std::optional<Reply>&) {
+    if (flaw == Flaw::taken_key) drop_stream();
+    advance();
+  });
+}
+
+void Application::finish_job() {
+  if (rerun_ && stream_ != nullptr && stream_->is_usable() && stream_->is_open())
+    return send(*std::exchange(rerun_, std::nullopt), [this](const std::optional<Reply>&) {
+      drop_stream();
+      is_idle_ = true;
+    });
+  rerun_.reset();
+  if (stream_ != nullptr && (job_.closes || !stream_->is_usable() || !stream_->is_autocommit()))
+    return close_stream();
+  is_idle_ = true;
+}
+
+void Application::close_stream() {
+  const auto done = [this](const std::optional<Reply>&) {
+    drop_stream();
+    is_idle_ = true;
+  };
+  if (baton_.empty() || !stream_->is_usable()) return done(std::nullopt);
+  send({.endpoint = profile_.endpoint, .operations = {{.kind = Operation::Kind::close}}}, done);
+}
+
+void Application::drop_stream() {
+  stream_ = nullptr;
+  rerun_.reset();
+  baton_.clear();
+  used_baton_.clear();
+  stored_.clear();
+  has_session_objects_ = false;
+  failures_ = 0;
+}
+
+void Application::send(Call call, Then then) {
+  if (call.flaw != Flaw::old_baton && call.flaw != Flaw::unknown_baton) call.baton = baton_;
+  api::Request request = encode_call(call);
+  if (call.flaw == Flaw::invalid_body) damage_body(request, rng_.next());
+  stream_->send(std::move(call), shared_.now());
+  attempt(request, 1, std::move(then));
+}
+
+void Application::attempt(const api::Request& request, unsigned number, Then then) {
+  World& world = shared_.world;
+  const Call& call = stream_->call();
+  const std::size_t node = roams_ || number > 1 ? rng_.below(world.size()) : node_;
+  // An impatient client disconnects. A lost response matters most if the request can commit.
+  const bool may_commit = !call.key.empty() || has_role(call, Role::commit);
+  const bool is_impatient = rng_.chance(1, may_commit ? 25 : 100);
+  const bool loses_response = number < 3 && rng_.chance(1, !call.key.empty() ? 4
+                                                           : may_commit      ? 25
+                                                                             : 200);
+  const Duration timeout =
+      is_impatient ? microseconds(rng_.between(100, 8'000)) : world.swarm().client_timeout;
+  auto done = [this, request, number, loses_response,
+               then = std::move(then)](const Exchange& exchange) mutable {
+    const std::optional<Reply> reply =
+        shared_.record(*stream_, loses_response ? Exchange{} : exchange);
+    if (reply && reply->status == 200) {
+      used_baton_ = std::exchange(baton_, reply->baton);
+      failures_ = 0;
+      return then(reply);
+    }
+    // Without a key or a baton, a second attempt could run the statements twice.
+    const Call& sent = stream_->call();
+    const bool is_undecided = stream_->is_call_undecided() || !reply || reply->status == 503;
+    const bool repeats = sent.flaw == Flaw::none && is_undecided &&
+                         (sent.key.empty() ? !sent.baton.empty() && number == 1 && often(30)
+                                           : number < kKeyedAttemptsMax && often(80));
+    const Duration pause = milliseconds(rng_.below(number == 1 ? 20 : 300));
+    if (!repeats || shared_.world.now() + pause >= shared_.until) return then(reply);
+    shared_.world.queue().after(pause, [this, request, number, then = std::move(then)]() mutable {
+      stream_->send_again();
+      attempt(request, number + 1, std::move(then));
+    });
+  };
+  world.clients().send(node, request, timeout, std::move(done));
+}
+
+}  // namespace lockstep::sim::hrana

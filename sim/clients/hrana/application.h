@@ -1,0 +1,85 @@
+// Application: one client of the Hrana workload. It runs jobs through a driver, one at a time, and
+// reacts to errors as careful and careless programs do. Sometimes it freezes or vanishes.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "base/rng.h"
+#include "sim/clients/hrana/driver.h"
+#include "sim/clients/hrana/statements.h"
+#include "sim/judges/hrana/transcript.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim::hrana {
+
+// What all clients of a run share.
+struct Shared {
+  explicit Shared(World& of);
+  [[nodiscard]] Moment now() const;
+  Transcript& new_stream();
+  // Gives the exchange to the transcript. Returns the reply if there is a well-formed one.
+  std::optional<Reply> record(Transcript& stream, const Exchange& exchange) const;
+
+  World& world;
+  const Transcript::Options options;
+  SqlGenerator generator;
+  std::deque<Transcript> streams;
+  TimePoint until{};  // No request is sent from then on.
+  bool has_schema = false;
+  std::size_t keys = 0;       // How many were used.
+  std::string committed_key;  // The newest one that is known to be stored.
+};
+
+class Application {
+ public:
+  // `shared` outlives it.
+  Application(Shared& shared, Rng rng);
+
+  [[nodiscard]] bool is_idle() const { return is_idle_; }
+  // Runs one job, or creates the tables if they may not exist yet. Precondition: is_idle().
+  void start_job();
+
+ private:
+  using Then = std::function<void(const std::optional<Reply>& reply)>;
+
+  bool often(unsigned percent) { return rng_.chance(percent, 100); }
+  void advance();
+  void send_statements();
+  void add_key(Call& call, bool has_random_conditions);
+  void on_results(const Driver::Request& request, const Reply& reply);
+  void on_failure();
+  void make_mistake();
+  void finish_job();
+  void close_stream();
+  void drop_stream();
+  // Sends the call, and repeats it as long as that is useful.
+  void send(Call call, Then then);
+  void attempt(const api::Request& request, unsigned number, Then then);
+  Duration draw_pause();
+
+  Shared& shared_;
+  Rng rng_;
+  const Profile profile_;
+  Driver driver_{profile_, shared_.generator, rng_};
+  std::size_t node_ = 0;
+  bool is_idle_ = true;
+
+  Job job_;
+  bool roams_ = false;  // A load balancer sends each request to another node.
+  Duration think_max_{};
+  bool creates_schema_ = false;
+  std::optional<Call> rerun_;  // The COMMIT of an earlier run of this transaction.
+
+  Transcript* stream_ = nullptr;
+  std::string baton_;
+  std::string used_baton_;
+  StoredTexts stored_;
+  bool has_session_objects_ = false;
+  unsigned failures_ = 0;  // Of requests with baton_.
+};
+
+}  // namespace lockstep::sim::hrana

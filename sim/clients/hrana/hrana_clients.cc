@@ -1,0 +1,97 @@
+#include "sim/clients/hrana/hrana_clients.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <utility>
+
+#include "sim/clients/hrana/application.h"
+#include "sim/clients/hrana/codec.h"
+#include "sim/judges/hrana/session_oracle.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+
+class HranaClients::Run {
+ public:
+  Run(World& world, TimePoint until)
+      : world_(world), rng_(world.rng().derive("Hrana clients")), shared_(world) {
+    shared_.until = until;
+    for (std::uint64_t left = rng_.between(2, 5); left > 0; --left)
+      applications_.emplace_back(shared_, rng_.derive("application", left));
+    schedule_burst();
+  }
+
+  void judge() {
+    if (!read_all_rows())
+      return world_.violations().report(
+          world_.now(), "no progress",
+          "a Hrana client could not read its tables after all faults were healed");
+    hrana::judge_sessions({.streams = shared_.streams,
+                           .raft = world_.raft_oracle(),
+                           .writes = world_.write_oracle(),
+                           .options = shared_.options,
+                           .foreign_keys = world_.swarm().node.database.foreign_keys},
+                          world_.violations(), world_.now());
+  }
+
+ private:
+  static constexpr std::uint64_t kBurstPauseMaxMs = 700;
+  static constexpr Duration kFinalReadBound = seconds(20);
+
+  void schedule_burst() {
+    const TimePoint next = world_.now() + milliseconds(rng_.below(kBurstPauseMaxMs) + 1);
+    if (next >= shared_.until) return;
+    world_.queue().at(next, [this] {
+      shared_.generator.change_focus();
+      for (hrana::Application& each : applications_) {
+        if (each.is_idle() && rng_.chance(3, 4)) each.start_job();
+        if (!shared_.has_schema) break;
+      }
+      schedule_burst();
+    });
+  }
+
+  // The streams of vanished clients may fill the leader's limit until they expire.
+  bool read_all_rows() {
+    using hrana::Operation;
+    hrana::Call call;
+    for (const hrana::Draft& draft : hrana::SqlGenerator::dump())
+      call.operations.push_back({.steps = {{.statement = {.sql = draft.sql}}}});
+    call.operations.push_back({.kind = Operation::Kind::close});
+    const TimePoint end =
+        world_.now() + kFinalReadBound + shared_.options.limits.stream_idle_timeout;
+    while (world_.now() < end && !world_.violations().any()) {
+      hrana::Transcript& stream = shared_.new_stream();
+      stream.send(call, shared_.now());
+      auto response =
+          world_.ask(world_.leader().value_or(0), hrana::encode_call(call), kFinalReadBound);
+      Exchange exchange;
+      if (response) exchange = {.fate = Fate::answered, .response = std::move(*response)};
+      shared_.record(stream, exchange);
+      std::size_t answered = 0;
+      for (const hrana::Transaction& each : stream.transactions())
+        if (each.end == hrana::Transaction::End::committed) ++answered;
+      if (answered + 1 == call.operations.size()) return true;
+      world_.run_for(milliseconds(100));
+    }
+    return false;
+  }
+
+  World& world_;
+  Rng rng_;
+  hrana::Shared shared_;
+  std::deque<hrana::Application> applications_;
+};
+
+HranaClients::HranaClients(World& world) : world_(world) {}
+
+HranaClients::~HranaClients() = default;
+
+void HranaClients::start(TimePoint until) {
+  run_ = std::make_unique<Run>(world_, until);
+  world_.final_checks.emplace_back([this] { run_->judge(); });
+}
+
+}  // namespace lockstep::sim

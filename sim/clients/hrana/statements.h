@@ -1,0 +1,76 @@
+// The SQL of the Hrana clients: a small shop with few, hot rows, whose tables begin with "hr_".
+//
+// The results must not depend on the query plan, and the rowids must survive a VACUUM. Only the
+// statements that insert into hr_events use the clock or random numbers in a write.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/rng.h"
+#include "sim/judges/hrana/call.h"
+
+namespace lockstep::sim::hrana {
+
+// A statement before a driver has chosen how to send it. Each ? in the text stands for a value.
+struct Draft;
+using Drafts = std::deque<Draft>;
+struct Draft {
+  Role role = Role::read;
+  std::string sql = {};
+  std::vector<sql::Cell> values = {};
+  // Returns the statements that follow from a successful result. May be empty.
+  std::function<Drafts(const Outcome& outcome)> then = {};
+  bool has_wrong_arguments = false;  // The values are sent as they are, and do not fit.
+};
+
+// All clients of a run share one generator, which must outlive the drafts.
+class SqlGenerator {
+ public:
+  // ALTER TABLE ... RENAME checks the whole schema, so it needs a schema that is always valid.
+  SqlGenerator(Rng rng, bool may_rename) : rng_(rng), may_rename_(may_rename) {}
+
+  // Creates the tables. It may be repeated.
+  Drafts schema();
+  // Reads the schema and all rows.
+  static Drafts dump();
+
+  // Chooses the rows that half of the next actions compete for.
+  void change_focus();
+  // What an application does in one place of its code.
+  Drafts action(bool only_reads);
+  Drafts schema_change();
+  // Changes the state of a stream that is outside a transaction.
+  Drafts session_setup();
+  // Uses what session_setup() may have created.
+  Drafts session_action();
+  // A write that succeeds.
+  Draft plain_write();
+
+ private:
+  Draft read();
+  Draft failing_statement();
+  // A read, and a write that depends on its result.
+  Draft read_then_write(std::uint64_t kind, std::int64_t row);
+  Draft change_balance(std::int64_t account, std::int64_t by, bool is_transfer);
+  Drafts write();
+  Draft write_item();
+  Draft ddl(const std::string& head, const std::string& rest);
+  std::int64_t draw(std::uint64_t low, std::uint64_t high) {
+    return static_cast<std::int64_t>(rng_.between(low, high));
+  }
+  sql::Cell draw_value();
+  std::string draw_code() { return std::string(1, static_cast<char>('a' + rng_.below(5))); }
+  std::int64_t tag() { return next_tag_++; }
+
+  Rng rng_;
+  const bool may_rename_;
+  std::uint64_t focus_kind_ = 0;
+  std::int64_t focus_row_ = 1;
+  std::int64_t next_tag_ = kFirstTag;
+};
+
+}  // namespace lockstep::sim::hrana

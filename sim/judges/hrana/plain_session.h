@@ -1,0 +1,38 @@
+// PlainSession: a Hrana stream as one connection to plain SQLite. It keeps its TEMP objects,
+// PRAGMAs and change counters, while its main database can be replaced by any state of the log.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "sim/judges/hrana/call.h"
+#include "sim/judges/plain_sqlite.h"
+
+namespace lockstep::sim::hrana {
+
+class PlainSession {
+ public:
+  // The main database is empty at first. `foreign_keys` is the cluster's setting.
+  explicit PlainSession(bool foreign_keys);
+
+  // These two exchange the bytes of the main database, outside a transaction. `staging` is any
+  // other session. It is of no other use afterwards, and must not outlive `file`.
+  [[nodiscard]] std::string file();
+  void load(const std::string& file, PlainSession& staging);
+
+  // Sets the time and the random numbers of the next statement.
+  void set_stamp(WallTime now, wire::Seed seed) { sqlite_.set_stamp(now, seed); }
+  // An error has no message if SQLite itself has none for it.
+  Outcome run(const Statement& statement);
+  Outcome describe(const std::string& sql);
+  [[nodiscard]] bool is_autocommit();
+  // Does nothing outside a transaction.
+  void roll_back();
+  [[nodiscard]] std::int64_t last_rowid();
+  void set_last_rowid(std::int64_t rowid);
+
+ private:
+  PlainSqlite sqlite_;
+};
+
+}  // namespace lockstep::sim::hrana

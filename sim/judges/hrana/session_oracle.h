@@ -1,0 +1,32 @@
+// The oracle for Hrana clients: plain SQLite must return everything that they saw.
+//
+// The committed transactions run in log order, with the leader's clock and random seeds. Any other
+// transaction runs on some state of the log that real time allows. A transaction that was reported
+// as committed has one log entry, and one that was reported as failed has none. If the outcome is
+// unknown, an entry holds the whole transaction. SQLITE_BUSY_SNAPSHOT needs reads that differ.
+//
+// From the nodes, the oracle learns only which stamped statements each log entry commits.
+#pragma once
+
+#include <deque>
+
+#include "base/time.h"
+#include "sim/judges/hrana/transcript.h"
+#include "sim/judges/raft_oracle.h"
+#include "sim/judges/violation.h"
+#include "sim/judges/write_oracle.h"
+
+namespace lockstep::sim::hrana {
+
+struct SessionHistory {
+  const std::deque<Transcript>& streams;
+  const RaftOracle& raft;
+  const WriteOracle& writes;
+  const Transcript::Options& options;
+  bool foreign_keys = false;  // The cluster's setting.
+};
+
+// Reports the first difference to `violations`, as found at `now`.
+void judge_sessions(const SessionHistory& history, Violations& violations, TimePoint now);
+
+}  // namespace lockstep::sim::hrana

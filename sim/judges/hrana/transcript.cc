@@ -1,0 +1,381 @@
+#include "sim/judges/hrana/transcript.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
+
+#include "base/duration.h"
+#include "sim/machine/util/excluded.h"
+
+namespace lockstep::sim::hrana {
+namespace {
+
+using End = Transaction::End;
+using Shown = Event::Shown;
+
+constexpr Rule kProtocolRule{"Hrana protocol violated"};
+constexpr Rule kCauseRule{"transaction error without a cause"};
+constexpr Rule kAbortedRule{"aborted transaction continued"};
+
+// The status that the manual gives for each error of a whole request.
+constexpr auto kStatusOfCode =
+    std::to_array<std::pair<std::string_view, unsigned>>({{"SQLITE_BUSY_SNAPSHOT", 409},
+                                                          {"TRANSACTION_TIMEOUT", 409},
+                                                          {"TRANSACTION_ABORTED", 409},
+                                                          {"STREAM_EXPIRED", 400},
+                                                          {"SQLITE_BUSY", 503},
+                                                          {"UNAVAILABLE", 503},
+                                                          {"OUTCOME_UNKNOWN", 500},
+                                                          {"BATON_REUSED", 400},
+                                                          {"IDEMPOTENCY_KEY_REUSED", 422},
+                                                          {"INVALID_REQUEST", 400},
+                                                          {"REQUEST_TOO_LARGE", 413},
+                                                          {"SQLITE_ERROR", 400},
+                                                          {"SQLITE_FULL", 400}});
+
+bool is_rollback_error(const std::string& code) {
+  return code == "SQLITE_BUSY_SNAPSHOT" || code == "TRANSACTION_TIMEOUT" ||
+         code == "TRANSACTION_ABORTED" || code == "STREAM_EXPIRED";
+}
+
+bool is_resource_error(const std::string& code) {
+  return code == "SQLITE_BUSY" || code == "SQLITE_FULL" || code == "SQLITE_NOMEM" ||
+         code == "SQLITE_INTERRUPT" || code == "RESPONSE_TOO_LARGE";
+}
+
+Duration elapsed(const Moment& from, const Moment& to) {
+  Duration longest{};
+  for (std::size_t i = 0; i < from.clocks.size(); ++i)
+    longest = std::max(longest, to.clocks[i] - from.clocks[i]);
+  return longest;
+}
+
+Undecided statements_from(const Call& call, std::size_t first) {
+  Undecided rest{.key = call.key};
+  if (call.flaw != Flaw::none) return rest;
+  std::size_t number = 0;
+  for (const Operation& operation : call.operations)
+    for (const Step& step : operation.steps)
+      if (number++ >= first && operation.kind != Operation::Kind::describe)
+        rest.statements.push_back(step.statement);
+  return rest;
+}
+
+}  // namespace
+
+void Transcript::report(Rule rule, const std::string& text) {
+  violations_.report(now_.time, rule, fmt::format("Hrana stream {}: {}", number_, text));
+}
+
+void Transcript::send(Call call, Moment now) {
+  call_ = std::move(call);
+  sent_ = std::move(now);
+  is_call_undecided_ = false;
+  send_again();
+}
+
+// A request counts as undecided while it is in flight.
+void Transcript::send_again() {
+  ++baton_uses_;
+  if (!is_call_undecided_) undecided_.push_back(statements_from(call_, 0));
+}
+
+void Transcript::connection_refused() {
+  if (!is_call_undecided_) undecided_.pop_back();
+}
+
+void Transcript::no_response() {
+  is_call_undecided_ = true;
+}
+
+void Transcript::receive(const Reply& reply, Moment now) {
+  now_ = std::move(now);
+  violations_.judged(kProtocolRule);
+  if (reply.status != 200) return on_request_error(reply);
+  if (call_.flaw == Flaw::taken_key && reply.first_error() != nullptr) {
+    is_usable_ = false;  // The statement has failed before the key was looked up.
+    return;
+  }
+  if (call_.flaw != Flaw::none || was_baton_reused_)
+    return report(kProtocolRule,
+                  fmt::format("expected an error, got HTTP 200 for a request with {}",
+                              call_.flaw == Flaw::invalid_body ? "an invalid body or sql_id"
+                              : call_.flaw == Flaw::taken_key  ? "the key of another request"
+                                                               : "a baton that is not valid"));
+  const bool may_be_stored = !call_.key.empty() && (is_call_undecided_ || call_.is_rerun);
+  if (reply.baton.empty() ? !call_.closes() && !may_be_stored : call_.closes())
+    return report(kProtocolRule,
+                  "the baton must be null exactly after close, got '" + reply.baton + "'");
+  // Each attempt without a baton has its own stream. An earlier one may still do better.
+  if (call_.baton.empty() && is_call_undecided_ && reply.first_error() != nullptr) {
+    is_usable_ = false;
+    return;
+  }
+  on_results(reply);
+}
+
+bool Transcript::is_expected_request_error(const std::string& code) const {
+  const bool has_key = !call_.key.empty();
+  if (code == "UNAVAILABLE" || code == "OUTCOME_UNKNOWN") return true;
+  if (code == "INVALID_REQUEST" || code == "REQUEST_TOO_LARGE")
+    return call_.flaw == Flaw::invalid_body;
+  if (code == "IDEMPOTENCY_KEY_REUSED") return call_.flaw == Flaw::taken_key;
+  if (code == "BATON_REUSED")
+    return call_.flaw == Flaw::old_baton || (baton_uses_ > 1 && call_.flaw != Flaw::unknown_baton);
+  if (code == "STREAM_EXPIRED") return !call_.baton.empty();
+  if (code == "TRANSACTION_ABORTED")
+    return has_key || !is_autocommit() || may_be_closed_ || call_.flaw == Flaw::old_baton;
+  if (code == "SQLITE_FULL") return has_key && options_.disks_fill;
+  // The other errors replace the results of a request with a key. SQLITE_ERROR means that it has
+  // committed and then left another transaction open.
+  return has_key;
+}
+
+void Transcript::on_request_error(const Reply& reply) {
+  const Outcome& error = reply.error;
+  const auto* const row =
+      std::ranges::find(kStatusOfCode, error.code, &decltype(kStatusOfCode)::value_type::first);
+  violations_.judged(kCauseRule);
+  if (row == kStatusOfCode.end() || row->second != reply.status)
+    return report(kProtocolRule, fmt::format("the manual has no error with HTTP {} and {}",
+                                             reply.status, error.text()));
+  if (!is_expected_request_error(error.code))
+    return report(kCauseRule, "a request that gave no reason for it failed with " + error.text());
+  if (error.code == "BATON_REUSED") was_baton_reused_ = true;
+  if (error.code == "OUTCOME_UNKNOWN") return no_response();
+  // In reply to a key, this error is final for all attempts. Without a key, it should be too.
+  if (error.code == "STREAM_EXPIRED" &&
+      (!call_.key.empty() || !excluded("a COMMIT that is repeated without a key")))
+    is_call_undecided_ = false;
+  if (!is_call_undecided_) undecided_.pop_back();
+}
+
+void Transcript::on_results(const Reply& reply) {
+  // This request has used the baton, so the earlier ones with the same baton never ran.
+  undecided_.clear();
+  is_call_undecided_ = has_call_committed_ = false;
+  baton_uses_ = next_step_ = 0;
+  if (!is_autocommit()) longest_pause_ = std::max(longest_pause_, elapsed(last_answered_, now_));
+  last_answered_ = sent_;
+  for (std::size_t i = 0; i < call_.operations.size(); ++i) {
+    if (on_operation(call_.operations[i], reply.results[i])) continue;
+    undecided_.push_back(statements_from(call_, next_step_));
+    is_usable_ = false;
+    return;
+  }
+  if (!call_.key.empty() && has_call_committed_ && is_open())
+    report(kProtocolRule, "a request with a key has committed and left another transaction open");
+  if (reply.baton.empty()) is_usable_ = false;
+}
+
+bool Transcript::on_operation(const Operation& operation, const std::vector<Outcome>& outcomes) {
+  using enum Operation::Kind;
+  if (operation.kind == sequence) return on_sequence(operation, outcomes.front());
+  for (std::size_t i = 0; i < operation.steps.size(); ++i) {
+    const Step& step = operation.steps[i];
+    const bool has_run = outcomes[i].status != Outcome::Status::skipped;
+    const auto explains = [&](bool autocommit) {
+      return has_run == (!step.condition || step.condition->holds(outcomes, autocommit));
+    };
+    if (!explains(is_autocommit()) && !(may_be_closed_ && explains(!is_autocommit())))
+      report(kProtocolRule,
+             fmt::format("step {} of a batch, {}, {} although its condition is {}", i,
+                         step.statement.text(), has_run ? "ran" : "was skipped", !has_run));
+    const bool describes = operation.kind == describe;
+    const Shown shown = describes         ? Shown::description
+                        : step.wants_rows ? Shown::all
+                                          : Shown::no_rows;
+    ++next_step_;
+    if (has_run && !on_statement(describes ? Statement{.sql = step.statement.sql} : step.statement,
+                                 outcomes[i], shown))
+      return false;
+  }
+  if (operation.kind == batch || !operation.steps.empty()) return true;
+  if (!outcomes.front().is_ok())
+    report(kProtocolRule, "an operation without SQL failed with " + outcomes.front().text());
+  if (operation.kind == get_autocommit && !may_be_closed_ &&
+      outcomes.front().is_autocommit != is_autocommit())
+    report(kProtocolRule, fmt::format("get_autocommit returned {}; expected {}",
+                                      outcomes.front().is_autocommit, is_autocommit()));
+  if (operation.kind == close && is_open()) end_transaction(End::aborted);
+  return true;
+}
+
+// The response does not say which statement has failed, unless the message names its table.
+bool Transcript::on_sequence(const Operation& operation, const Outcome& outcome) {
+  if (outcome.has_failed() && !outcome.message.contains(kMissingTable)) return false;
+  for (std::size_t i = 0; i < operation.steps.size(); ++i) {
+    const Statement& statement = operation.steps[i].statement;
+    const bool fails = outcome.has_failed() && statement.sql.contains(kMissingTable);
+    on_statement(statement, fails ? outcome : Outcome{.status = Outcome::Status::ok},
+                 Shown::status);
+    if (fails) break;
+  }
+  next_step_ += operation.steps.size();
+  return true;
+}
+
+bool Transcript::on_statement(const Statement& statement, const Outcome& outcome, Shown shown) {
+  if (outcome.has_failed() && is_rollback_error(outcome.code))
+    return on_rollback_error(statement, outcome);
+  if (is_failed() || is_closed()) {
+    violations_.judged(kAbortedRule);
+    if (is_failed() && statement.role == Role::rollback && outcome.is_ok()) {
+      state_ = State::autocommit;
+      return true;
+    }
+    report(
+        kAbortedRule,
+        fmt::format("{} returned {}, although the server has {}", statement.text(), outcome.text(),
+                    is_closed() ? "closed the stream" : "rolled the transaction back"));
+    return false;
+  }
+  if (outcome.code == "OUTCOME_UNKNOWN") {
+    --next_step_;
+    return false;
+  }
+  if (is_resource_error(outcome.code)) return on_resource_error(statement, outcome);
+  on_executed({.statement = statement, .outcome = outcome, .shown = shown});
+  return true;
+}
+
+bool Transcript::on_rollback_error(const Statement& statement, const Outcome& outcome) {
+  check_cause(statement, outcome);
+  // With a key, a closed stream is reported as TRANSACTION_ABORTED.
+  if (!call_.key.empty() || outcome.code == "STREAM_EXPIRED") may_be_closed_ = true;
+  if (is_failed()) violations_.judged(kAbortedRule);
+  const bool was_open = is_open();
+  if (was_open) {
+    current().has_conflict = outcome.code == "SQLITE_BUSY_SNAPSHOT";
+    end_transaction(End::aborted);
+    state_ = State::failed;
+  }
+  if (outcome.code == "STREAM_EXPIRED") state_ = State::closed;
+  // A RELEASE ends the failed transaction only if it has reached SQLite.
+  const bool is_ambiguous = was_open && statement.role == Role::release && began_with_savepoint_;
+  if (is_failed() && (statement.role == Role::commit || is_ambiguous)) state_ = State::autocommit;
+  return !is_ambiguous;
+}
+
+void Transcript::check_cause(const Statement& statement, const Outcome& error) {
+  violations_.judged(kCauseRule);
+  const auto refute = [&](const std::string& why) {
+    report(kCauseRule,
+           fmt::format("{} failed with {}, but {}", statement.text(), error.text(), why));
+  };
+  if (error.code == "STREAM_EXPIRED") return;
+  if (error.code == "TRANSACTION_ABORTED") {
+    const bool needs_nothing =
+        statement.role == Role::rollback ||
+        (is_autocommit() && statement.role == Role::read && !has_own_connection_);
+    if (needs_nothing && call_.key.empty()) refute("the server had nothing to roll back for it");
+    return;
+  }
+  if (is_autocommit()) return refute("no transaction was open");
+  if (!is_open()) return;
+  if (error.code == "SQLITE_BUSY_SNAPSHOT") {
+    if (has_writer_ || statement.role == Role::read || statement.role == Role::commit)
+      refute("only the statement that takes the writer can have a conflict");
+    return;
+  }
+  const node::StreamOptions& limits = options_.limits;
+  const bool may_hold = has_writer_ || has_own_connection_ || statement.role != Role::read;
+  const Duration age = elapsed(current().began, now_);
+  const Duration idle_limit =
+      may_hold ? std::min(limits.idle_timeout, limits.read_idle_timeout) : limits.read_idle_timeout;
+  if (longest_pause_ < idle_limit && !(may_hold && age >= limits.total_timeout))
+    refute(fmt::format("the transaction was at most {} old and idle for at most {}", to_string(age),
+                       to_string(longest_pause_)));
+}
+
+bool Transcript::on_resource_error(const Statement& statement, const Outcome& outcome) {
+  violations_.judged(kCauseRule);
+  const std::string& code = outcome.code;
+  if (code == "SQLITE_BUSY") return true;
+  const bool has_cause =
+      code == "SQLITE_FULL" ? options_.disks_fill
+      : code == "SQLITE_INTERRUPT"
+          ? options_.wal_is_small && excluded("reads interrupted to reset the WAL")
+          : options_.memory_is_scarce && excluded("reads refused under memory pressure");
+  if (!has_cause)
+    report(kCauseRule, fmt::format("{} failed with {}, but the run injects no such fault",
+                                   statement.text(), outcome.text()));
+  current().events.push_back({.statement = statement,
+                              .outcome = outcome,
+                              .shown = Shown::nothing,
+                              .is_on_writer = has_writer_});
+  if (code == "SQLITE_FULL") has_writer_ = true;
+  if (is_autocommit()) end_transaction(End::aborted);
+  // With a key, even a COMMIT that fails is followed by an entry.
+  if (statement.may_commit() && !is_autocommit() && !call_.key.empty()) --next_step_;
+  // SQLite may or may not have ended the transaction.
+  return is_autocommit() || statement.role == Role::read || statement.role == Role::write;
+}
+
+void Transcript::on_executed(Event event) {
+  Transaction& transaction = current();
+  const Statement statement = event.statement;
+  const Role role = statement.role;
+  const bool is_ok = event.outcome.is_ok();
+  const bool violates_constraint = event.outcome.code == "SQLITE_CONSTRAINT";
+  if (statement.sql.contains("TEMP") || statement.sql.contains("ATTACH"))
+    has_own_connection_ = true;
+  if (role == Role::write ? !transaction.is_read_only
+                          : role == Role::begin_immediate || role >= Role::savepoint)
+    has_writer_ = true;
+  event.is_on_writer = has_writer_ || has_own_connection_;
+  transaction.events.push_back(std::move(event));
+
+  if (is_autocommit()) {
+    const bool begins = role == Role::begin || role == Role::begin_read_only ||
+                        role == Role::begin_immediate || role == Role::savepoint;
+    if (!is_ok || !begins) return end_transaction(End::committed);
+    state_ = State::open;
+    transaction.is_read_only = role == Role::begin_read_only;
+    began_with_savepoint_ = role == Role::savepoint;
+  }
+  if (violates_constraint && statement.rolls_back_on_conflict())
+    return end_transaction(End::rolled_back);
+  if (!is_ok) return;
+  if (role == Role::commit) return end_transaction(End::committed);
+  if (role == Role::rollback) return end_transaction(End::rolled_back);
+  if (role >= Role::savepoint) track_savepoint(statement);
+}
+
+void Transcript::track_savepoint(const Statement& statement) {
+  const std::string name = statement.sql.substr(statement.sql.rfind(' ') + 1);
+  if (statement.role == Role::savepoint) return savepoints_.push_back(name);
+  while (!savepoints_.empty() && savepoints_.back() != name) savepoints_.pop_back();
+  if (statement.role == Role::rollback_to || savepoints_.empty()) return;
+  savepoints_.pop_back();
+  if (savepoints_.empty() && began_with_savepoint_) end_transaction(End::committed);
+}
+
+Transaction& Transcript::current() {
+  if (transactions_.empty() || transactions_.back().end != End::open) {
+    transactions_.push_back({.began = sent_});
+    has_writer_ = false;
+    savepoints_.clear();
+    longest_pause_ = {};
+  }
+  transactions_.back().ended = now_;
+  return transactions_.back();
+}
+
+void Transcript::end_transaction(End end) {
+  Transaction& transaction = current();
+  transaction.end = end;
+  transaction.key = call_.key;
+  transaction.is_rerun = call_.is_rerun;
+  const auto wrote = [](const Event& each) {
+    return each.statement.role == Role::write && each.outcome.is_ok();
+  };
+  if (end == End::committed && std::ranges::any_of(transaction.events, wrote))
+    has_call_committed_ = true;
+  state_ = State::autocommit;
+}
+
+}  // namespace lockstep::sim::hrana

@@ -1,0 +1,70 @@
+#include "sim/judges/hrana/workload_log.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+namespace lockstep::sim::hrana {
+namespace {
+
+Stamped stamped_of(const std::string& bytes) {
+  const wire::Command command = wire::decode_command(bytes).value();
+  const wire::Statement& text = command.statements.front();
+  Stamped stamped{
+      .statement = {.sql = std::string(text.sql)}, .time = command.stamp, .seed = command.seed};
+  const auto copy = []<class T>(const T& value) -> sql::Cell {
+    if constexpr (std::is_same_v<T, std::string_view>)
+      return std::string(value);
+    else if constexpr (std::is_same_v<T, wire::BlobBytes>)
+      return sql::Bytes{std::string(value.bytes)};
+    else
+      return value;
+  };
+  for (const wire::Parameter& each : text.parameters)
+    stamped.statement.arguments.push_back({std::string(each.name), std::visit(copy, each.value)});
+  return stamped;
+}
+
+}  // namespace
+
+std::string Entry::text() const {
+  std::string all;
+  for (const Stamped& each : statements) all += (all.empty() ? "" : "; ") + each.statement.text();
+  return fmt::format("[{:.700}]", all);
+}
+
+WorkloadLog::WorkloadLog(const RaftOracle& raft, const WriteOracle& writes) {
+  const auto& committed = raft.committed();
+  bool has_lost_write = false;
+  for (const StreamProposal& proposal : writes.stream_proposals()) {
+    Entry entry{.index = proposal.at.index};
+    for (const std::string& command : proposal.commands)
+      entry.tags.insert(entry.statements.emplace_back(stamped_of(command)).statement.tag());
+    entry.tags.erase(0);
+    const bool is_committed = entry.index.value <= committed.size() &&
+                              committed[entry.index.value - 1].term == proposal.at.term;
+    if (!entry.tags.empty() && !is_committed) has_lost_write = true;
+    if (!entry.tags.empty() && is_committed) entries_.push_back(std::move(entry));
+    if (!has_lost_write) states_by_proposals_.push_back(entries_.size());
+  }
+}
+
+std::size_t WorkloadLog::state_at(LogIndex index) const {
+  const auto after = std::ranges::upper_bound(entries_, index, {}, &Entry::index);
+  return static_cast<std::size_t>(after - entries_.begin());
+}
+
+std::uint64_t WorkloadLog::index_of(std::size_t state) const {
+  return state == 0 ? 0 : entries_[state - 1].index.value;
+}
+
+std::optional<std::size_t> WorkloadLog::state_after_proposals(std::size_t count) const {
+  if (count >= states_by_proposals_.size()) return std::nullopt;
+  return states_by_proposals_[count];
+}
+
+}  // namespace lockstep::sim::hrana
