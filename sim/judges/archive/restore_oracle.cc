@@ -215,8 +215,9 @@ std::string RestoreOracle::check_time(const Content& content, WallTime time,
     const Commit* commit = find_commit(content, index);
     if (!entry.commits || commit == nullptr) continue;
     const bool is_own = commit->on_leader && entry.exact == commit->on_leader;
-    const WallTime lowest = is_own ? *commit->on_leader : commit->lowest;
-    const WallTime highest = is_own ? *commit->on_leader : commit->highest;
+    // Other nodes may have archived the entry too, by their own clocks. A restore reads one copy.
+    const WallTime lowest = is_own ? std::ranges::min(entry.times) : commit->lowest;
+    const WallTime highest = is_own ? std::ranges::max(entry.times) : commit->highest;
     if (index > range.latest && highest <= time)
       return fmt::format("{}, but entry {} was committed by {}", result, index.value,
                          node::time_text(highest));
