@@ -95,9 +95,13 @@ void PeriodicStatement::run() {
                attached_->guard(done));
 }
 
-// The next run is between a half and one and a half intervals away.
+// The next run is at least half an interval after this one. A follower may skip a run that was due
+// days ago, so it counts from the due time. Otherwise it could miss the next run as the leader.
 void PeriodicStatement::advance() {
-  const std::int64_t earliest = env_.clock.wall().unix_ms + interval_ms() / 2;
+  const WallTime now = env_.clock.wall();
+  const WallTime last =
+      node_->core().role() == raft::Role::leader ? now : std::min(now, runs_.next);
+  const std::int64_t earliest = std::max(now.unix_ms, last.unix_ms + (interval_ms() / 2));
   runs_.next = {(earliest / interval_ms() + 1) * interval_ms()};
   save();
   wait_until_due();
