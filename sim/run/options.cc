@@ -13,6 +13,8 @@
 namespace lockstep::sim {
 namespace {
 
+constexpr unsigned kAgeDaysMax = 3650;
+
 std::optional<std::uint64_t> to_number(std::string_view text) {
   std::uint64_t value = 0;
   const auto [stop, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -122,6 +124,7 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
   if (name == "--jobs") options.jobs = small;
   if (name == "--scale") options.scale = small;
   if (name == "--soak") options.hours = small;
+  if (name == "--age") options.days = small;
   if (name == "--limit") options.limit_s = small;
   if (name == "--shrink-limit") options.shrink_limit_s = small;
   return {};
@@ -152,7 +155,7 @@ Result<std::vector<Argument>> split_sim_arguments(const std::vector<std::string>
       "--limit",          "--shard",        "--histories", "--scenario", "--find-scenario",
       "--write-scenario", "--soak",         "--junit",     "--failures", "--replay",
       "--plan",           "--shrink-limit", "--bug-until", "--workload", "--story",
-      "--write-story",    "--find-story",   "--marathon"};
+      "--write-story",    "--find-story",   "--marathon",  "--age"};
   with_value.insert(with_value.end(), kDebugFlags.begin(), kDebugFlags.end());
   return split_command_line(arguments, with_value,
                             {"--list-bugs", "--verbose", "--stats", "--knossos", "--porcupine",
@@ -186,20 +189,22 @@ Status check_plan_combination(const SimOptions& options, bool seeds_given) {
     return fail(Errc::invalid,
                 "--replay runs a plan in place of a seed, so it cannot be combined "
                 "with --seed, --seeds, --shard or --scale");
-  const bool has_other_mode = options.hours > 0 || !options.found_story_file.empty();
+  const bool has_other_mode =
+      options.hours > 0 || options.days > 0 || !options.found_story_file.empty();
   const bool has_scenario = !options.story_file.empty();
   if ((replays || options.shrink || options.causality) && has_other_mode)
     return fail(Errc::invalid,
-                "--replay, --shrink and --causality cannot be combined with --soak, "
+                "--replay, --shrink and --causality cannot be combined with --soak, --age, "
                 "--write-scenario or --find-scenario");
   if (replays && has_scenario)
     return fail(Errc::invalid, "use only one of --replay and --scenario");
   const bool needs_own_clients = has_other_mode || has_scenario || replays || options.shrink ||
                                  options.causality || options.foreign || !options.histories.empty();
   if (!options.workload_file.empty() && needs_own_clients)
-    return fail(Errc::invalid,
-                "--workload cannot be combined with --shrink, --replay, --causality, --soak, a "
-                "scenario or histories, which all use the built-in workloads");
+    return fail(
+        Errc::invalid,
+        "--workload cannot be combined with --shrink, --replay, --causality, --soak, --age, a "
+        "scenario or histories, which all use the built-in workloads");
   if (options.shrink && options.causality)
     return fail(Errc::invalid, "use --shrink first, and then --causality with --replay");
   if (!options.shrink &&
@@ -236,6 +241,13 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
                 "--soak cannot be combined with a scenario, --histories, --knossos, --porcupine or "
                 "--scale");
   }
+  if (options.days > 0 && (options.hours > 0 || has_story || has_history || options.scale != 1))
+    return fail(Errc::invalid,
+                "--age cannot be combined with --soak, a scenario, --histories, --knossos, "
+                "--porcupine or --scale");
+  if (options.days > kAgeDaysMax)
+    return fail(Errc::invalid,
+                fmt::format("--age {}: expected at most {} days", options.days, kAgeDaysMax));
   const bool has_results = options.json || !options.junit.empty();
   if (has_results && options.foreign)
     return fail(Errc::invalid,
@@ -277,8 +289,10 @@ faults, and checks invariants. The same binary and seed always produce the same 
   --scale N              make the fault phase of each run N times longer
   --soak H               simulate H hours per seed, with a burst of faults and of requests with
                          idempotency keys in each hour (also --marathon)
-  --limit S              fail a seed after S seconds of CPU time (default 60); a soak test gets
-                         S more seconds for each simulated day
+  --age DAYS             age a cluster with lockstepd's default limits, and check retention, expiry
+                         and growth; idle time is skipped
+  --limit S              fail a seed after S seconds of CPU time (default 60), and S more for each
+                         day of --soak or each week of --age
   --bug NAME             enable an injected bug and stop at the first violation
   --bug-until TIME       switch the injected bug off at this virtual time
   --list-bugs            list the injected bugs
@@ -361,6 +375,7 @@ std::string replay_command(const SimOptions& options, std::uint64_t seed) {
   if (!options.workload_file.empty()) command += " --workload " + shell_word(options.workload_file);
   if (options.scale != 1) command += fmt::format(" --scale {}", options.scale);
   if (options.hours > 0) command += fmt::format(" --soak {}", options.hours);
+  if (options.days > 0) command += fmt::format(" --age {}", options.days);
   if (options.limit_s != SimOptions().limit_s)
     command += fmt::format(" --limit {}", options.limit_s);
   if (options.twice) command += " --twice";

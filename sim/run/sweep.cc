@@ -157,7 +157,7 @@ class Sweep {
 
  private:
   [[nodiscard]] std::uint64_t limit_s() const {
-    return std::uint64_t{options_.limit_s} * (1 + options_.hours / 24) *
+    return std::uint64_t{options_.limit_s} * (1 + options_.hours / 24 + options_.days / 7) *
            (options_.explains ? kReplayLimitFactor : 1);
   }
 

@@ -28,7 +28,8 @@ class SweepCommand {
         has_scenario_(!options.story_file.empty()),
         shows_progress_(!options.single && !options.json && has_terminal()),
         text_(options.debug.trace_file == "-" ? stderr : stdout) {
-    results_.totals.tries_all = options.hours == 0 && !has_scenario_ && !options.run_instead;
+    results_.totals.tries_all =
+        options.hours == 0 && options.days == 0 && !has_scenario_ && !options.run_instead;
   }
 
   Result<int> run() {
@@ -118,6 +119,8 @@ class SweepCommand {
       fmt::print(text_, "{}\n", check::printable_lines(report.violation->text));
     if (!options_.single && !has_scenario_ && report.violation)
       fmt::print("{}{}\n", shows_progress_ ? "\r" : "", violation_headline(report));
+    if (!options_.single && options_.days > 0 && passed)
+      fmt::print("{}{}: {}\n", shows_progress_ ? "\r" : "", run_name(report), report.swarm);
     if (shows_progress_ && results_.totals.seeds % 10 == 0)
       fmt::print("\r{} of {} seeds, {} failed", results_.totals.seeds,
                  options_.last_seed - options_.first_seed + 1, results_.totals.violated.size());

@@ -185,7 +185,7 @@ void HistoryKeeper::plan_deletions() {
         retention_due_ = context_.now() + period;
         if (add_corrupt(std::move(plan->corrupt))) inspection_due_ = {};
         if (cursor_.is_at_end) cursor_ = {};
-        expired_ = std::move(plan->expired);
+        if (!LOCKSTEP_BUG(archive_never_pruned)) expired_ = std::move(plan->expired);
         restorable_from_ = plan->restorable_from;
         tick();
       });

@@ -155,13 +155,15 @@ Result<std::int64_t> ChangeLog::capacity(const Commit& commit, std::int64_t addi
 
 bool ChangeLog::has_expired(const Oldest& part, std::int64_t before) const {
   if (part.entry == 0) return true;
+  if (LOCKSTEP_BUG(feed_never_expires)) return false;
   return part.stamp < before && (!options_->has_webhook || part.entry <= state_->delivered);
 }
 
 // Removing the first part of a commit raises the floor. Its other parts may go with a later batch.
 Status ChangeLog::remove_old(WallTime now, std::int64_t bytes_max, std::int64_t adding) {
   if (!oldest_) return {};
-  const std::int64_t expiry = now.unix_ms - options_->retention_ms;
+  const std::int64_t expiry = now.unix_ms - options_->retention_ms +
+                              (LOCKSTEP_BUG(feed_expires_early) ? options_->retention_ms / 8 : 0);
   const bool is_full = end_ + adding - oldest_->position > bytes_max;
   if (!is_full && !has_expired(*oldest_, expiry - options_->retention_ms / kSlackDivisor))
     return {};

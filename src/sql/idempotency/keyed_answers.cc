@@ -233,8 +233,9 @@ Status KeyedAnswers::forget_oldest(WallTime now) {
     const auto first = index_->oldest();
     CHECK(first);
     const std::int64_t behind = index_->newest() - first->id;
-    const bool is_old =
-        now.unix_ms > retention_.age_ms && first->stamp < now.unix_ms - retention_.age_ms;
+    const bool is_old = now.unix_ms > retention_.age_ms &&
+                        first->stamp < now.unix_ms - retention_.age_ms &&
+                        !LOCKSTEP_BUG(keys_never_expire);
     const bool is_recent = behind < retention_.count_min && !LOCKSTEP_BUG(keys_expire_early);
     if (behind == 0 || is_recent || (!is_old && behind < retention_.count_max)) return {};
     TRY(forget_row(first->id));
