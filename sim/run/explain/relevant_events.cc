@@ -99,6 +99,11 @@ bool RelevantEvents::carries_operation(const std::string& sql, const std::string
     return std::ranges::any_of(focus_.elements, is_appended);
   return std::ranges::any_of(writes_, [&](std::uint64_t op) {
     if (sql.contains("UPDATE kv")) return first_number(values) == op;
+    // The key comes first, and the small `op` numbers of a plan may equal it.
+    if (sql.contains("INSERT INTO kv")) {
+      const std::size_t after_key = values.find(',', values.find_first_of("0123456789"));
+      return after_key != std::string::npos && mentions_number(values.substr(after_key), op);
+    }
     return sql.contains("INSERT") && mentions_number(values, op);
   });
 }
