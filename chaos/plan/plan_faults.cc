@@ -84,6 +84,7 @@ Result<std::string> PlanPlayer::damage(const Step& step) {
   const auto ask = [&](const std::string& line) { return nemesis_.ask(step.node(), line); };
   if (step.verb == power_loss || step.get(sim::Param::power) != 0) return ask("power");
   if (step.verb == fail_syncs || step.verb == fail_writes) return ask("fail");
+  if (step.verb == stop) return ask("term");
   auto killed = ask("kill");
   if (step.verb == lose_disk) return ask("wipe");
   if (step.verb == corrupt) return ask(fmt::format("rot {}", step.get(sim::Param::seed) & 0x7fff));

@@ -27,6 +27,8 @@ Counterpart counterpart_of(const sim::PlanStep& step) {
     case Verb::snapshot:
     case Verb::transfer_leadership:
       return {"process", ""};
+    case Verb::stop:
+      return {"process", step.get(Param::leave) != 0 ? "the node stays a member" : ""};
     case Verb::power_loss:
       return {"disk", "the kernel decides which unsynced writes are lost"};
     case Verb::crash_in_io:

@@ -18,6 +18,7 @@ namespace {
 constexpr int kScenarioSeedsMax = 20;         // Failing seeds whose faults are tried.
 constexpr std::uint64_t kFirstTrials = 3;     // A scenario that passes these is given up.
 constexpr std::size_t kNewestFaultsMax = 12;  // Of a seed's faults, only these are tried.
+constexpr std::uint64_t kEnoughFailures = 6;  // Above this, a shorter scenario is the better one.
 
 using Faults = std::vector<PlanStep>;
 
@@ -58,8 +59,9 @@ Rated without_needless_faults(const SimOptions& given, Rated rated) {
   for (std::size_t i = rated.faults.size(); i > 0 && rated.failures > 0; --i) {
     Faults fewer = rated.faults;
     fewer.erase(fewer.begin() + static_cast<std::ptrdiff_t>(i) - 1);
-    Rated other = rate_faults(given, std::move(fewer), rated.failures);
-    if (other.failures >= rated.failures) rated = std::move(other);
+    const std::uint64_t wanted = std::min(rated.failures, kEnoughFailures);
+    Rated other = rate_faults(given, std::move(fewer), wanted);
+    if (other.failures >= wanted) rated = std::move(other);
   }
   return rated;
 }
@@ -68,6 +70,7 @@ Rated without_needless_faults(const SimOptions& given, Rated rated) {
 // clients notice something.
 PortableFaults faults_of_seed(const SimOptions& given, std::uint64_t seed) {
   SimOptions options = quiet_options(given, seed, seed);
+  options.run_instead = given.run_instead;
   options.records = true;
   options.watch = [](World& world) { world.violations().hear_clients_only(); };
   Plan recording;  // A run that timed out has none.

@@ -164,7 +164,7 @@ bool World::rot(std::size_t number, Rng& rng) {
   if (!place.file.starts_with("log-") && place.file != "vote")
     lives_[number].database_rotten = true;
   note_damage(number);
-  trace_.emit(EventKind::fault, "corruption", number, {{"file", place.file}, {"offset", offset}});
+  trace_.emit(EventKind::fault, "corrupt", number, {{"file", place.file}, {"offset", offset}});
   return true;
 }
 

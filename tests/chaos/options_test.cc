@@ -99,7 +99,7 @@ TEST(Options, a_value_may_be_the_next_word_and_must_not_be_missing) {
 TEST(Options, the_command_to_repeat_a_run_names_its_nodes_and_binary) {
   const auto again = [](const std::vector<std::string_view>& arguments) {
     Options options = *parse_options(arguments, "/b");
-    options.swarm.story_file = options.subject;
+    options.swarm.plan_file = options.subject;
     return replay_command(options.swarm, 7);
   };
   EXPECT_EQ(again({"run"}), "lockstep-chaos run --seed=7 --seconds=15");

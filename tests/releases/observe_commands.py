@@ -31,6 +31,7 @@ nodes 3
 noise 2
 1.0 ready
 leader n1
+1.1 write n3 key=1
 1.5 kill n1 restart=200ms on=ack of=n2
 1.5 write n3 key=2
 2.0 partition n2 for=300ms

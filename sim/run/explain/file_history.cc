@@ -34,7 +34,7 @@ void FileHistory::add(const TraceEvent& event) {
   if (event.kind != EventKind::disk && event.kind != EventKind::fault) return;
   Disk& disk = disks_[event.node];
   if (event.kind == EventKind::disk) return add_disk_event(event, disk.files);
-  if (event.type == "corruption") disk.files[event.text("file")].corrupted = event.time;
+  if (event.type == "corrupt") disk.files[event.text("file")].corrupted = event.time;
   if (event.type == "lose_disk" || event.type == "restore_disk") disk = {};
   if (event.type != "power_loss") return;
   disk.power_loss = event.time;

@@ -155,8 +155,7 @@ void Findings::add_snapshot_event(const TraceEvent& event) {
     std::string& sentence = found_["snapshot"] = "";
     for (const auto& fact : snapshot_facts_) sentence += fact.second + " ";
     sentence += fmt::format("It sent the last chunk to {} at {} s.", focus_.subject, time);
-  } else if (event.node == snapshot_sender_ && event.type == "corruption" &&
-             file.starts_with("db.")) {
+  } else if (event.node == snapshot_sender_ && event.type == "corrupt" && file.starts_with("db.")) {
     snapshot_facts_.emplace("corrupted",
                             fmt::format("An injected fault corrupted its {} at {} s.", file, time));
   } else if (event.node == snapshot_sender_ && event.type == "write" && file == "db.sqlite") {

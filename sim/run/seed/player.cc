@@ -29,6 +29,9 @@ constexpr Duration kWorkloadOverrun = seconds(1);
 constexpr const char* kTooLate = "dropped, because it could not begin before `calm` or `heal`";
 constexpr Duration kLastRequestsBound = seconds(11);
 constexpr Duration kScenarioOverrun = milliseconds(700);  // Of its clients, after `heal`.
+// A recording has only the time of a step that waited. This sets it apart from the event before it
+// and from the next step, so that a replay keeps their order.
+constexpr Duration kOwnInstant = nanoseconds(1);
 
 std::string place_of(const Plan& plan, const PlanStep& step) {
   return fmt::format("{} {} ({} at {} s)", plan.line_unit, step.line, verb_info(step.verb).name,
@@ -144,7 +147,7 @@ class Player {
     const bool happened = await(step);
     if (world_.violations().any()) return false;
     const PlanStep& next = happened ? step : *plan_.find(Verb::heal);
-    shift_ = world_.now().time_since_epoch() - next.at;
+    shift_ = world_.now().time_since_epoch() + kOwnInstant - next.at;
     schedule(index_of(next) + 1, plan_.steps.size());
     if (happened) return true;
     warn(step, fmt::format("dropped with all steps up to `heal`, because {}", missed_));
@@ -154,7 +157,9 @@ class Player {
 
   bool await(const PlanStep& step) {
     const auto comes = [this](const auto& condition, std::string otherwise) {
-      const bool came = world_.run_until(condition, kStepWaitMax);
+      bool came = world_.run_until(condition, kStepWaitMax);
+      world_.run_for(kOwnInstant);
+      came = came && world_.run_until(condition, kStepWaitMax);
       if (!came && !world_.violations().any()) missed_ = std::move(otherwise);
       return came;
     };

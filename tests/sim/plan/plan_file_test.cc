@@ -93,6 +93,7 @@ TEST(PlanFile, every_verb_is_read_back) {
     if (targets == Targets::one || targets == Targets::set) step.nodes = 0b10;
     if (targets == Targets::name) step.name = "sql_dumps";
     if (step.verb == Verb::clog) step.set_index(Param::to, 0);
+    if (is_message_fault(step.verb)) step.set_index(Param::message, 0);
     if (is_operation(step.verb)) step.set(Param::op, 1);
     step.line = 3;
     const auto plan = parse_plan("lockstep-plan 1\n0 ready\n" + step_text(step));
@@ -117,7 +118,8 @@ TEST(PlanFile, an_error_names_its_line_and_cause) {
       {"2 kill n4", "expected a node from n1 to n3, got 'n4'"},
       {"2 kill", "expected a node from n1 to n3, got ''"},
       {"2 kill n1 restart=5", "expected a duration such as 250ms"},
-      {"2 kill n1 for=1s", "expected a parameter of kill (restart, on, of, nth, after)"},
+      {"2 kill n1 for=1s",
+       "expected a parameter of kill (restart, on, message, of, nth, after, wait)"},
       {"2 kill n1 restart=1s restart=2s", "restart is given twice"},
       {"2 kill n1 nth=2", "nth requires on=EVENT"},
       {"2 clog n1 for=1s", "clog requires to=NODE"},

@@ -164,7 +164,11 @@ TEST(Scenario, waits_for_messages_and_points_and_is_recorded_as_a_plan) {
   EXPECT_EQ(report.swarm, "");
   const Plan recording = recording_of(report);
   EXPECT_TRUE(std::ranges::none_of(recording.steps, &PlanStep::holds_up_plan));
-  EXPECT_EQ(run_plan(recording, {}).strikes, report.strikes);
+  // The hash differs, because it also covers the idle steps of waiting.
+  const SeedReport replayed = run_plan(recording, {});
+  EXPECT_EQ(replayed.strikes, report.strikes);
+  EXPECT_EQ(replayed.entries, report.entries);
+  EXPECT_EQ(replayed.virtual_time, report.virtual_time);
 }
 
 TEST(Scenario, a_step_whose_moment_never_comes_is_named) {
@@ -240,15 +244,29 @@ leader n3
   EXPECT_TRUE(steps_of(scenario_of({&faults.timed[1], 1})).starts_with("0.500 kill follower "));
 }
 
-TEST(Scenario, is_written_from_an_ordinary_seed_that_fails) {
-  const auto options = parse_sim_options({"--seeds=1..100", "--jobs=1", "--write-story=unused"});
-  switch_bug_on(Bug::vote_not_persisted);
-  const auto found = find_scenario(options.value());
+TEST(Scenario, is_written_from_the_one_fault_that_a_failing_run_needs) {
+  const Plan run = parse_plan(R"(lockstep-plan 1
+0 ready
+leader n1
+0.2 pause n2 for=20ms
+0.3 snapshot n2
+0.5 partition n1 for=1.5s
+0.51 write n1
+2.1 pause n3 for=20ms
+3.0 heal
+)")
+                       .value();
+  SimOptions options = parse_sim_options({"--seed=1", "--jobs=1", "--write-story=unused"}).value();
+  options.run_instead = [&run](std::uint64_t, const RunOptions& how) { return run_plan(run, how); };
+  switch_bug_on(Bug::keep_conflicting_tail);
+  const auto found = find_scenario(options);
   switch_bug_on(Bug::none);
   ASSERT_TRUE(found);
   EXPECT_GE(found->failures * 2, kScenarioTrials);
-  EXPECT_LE(std::ranges::count_if(found->scenario.steps, is_fault, &PlanStep::verb), 3);
+  EXPECT_EQ(steps_of(found->scenario),
+            "0.500 partition leader for=forever\n0.500 await_leader\n1.550 end what=partitions\n");
   EXPECT_NE(found->scenario.violates, "");
+  EXPECT_EQ(found->scenario.omitted.back(), "snapshot");
   EXPECT_FALSE(run_scenario(found->scenario, 1, {}).violation);
 }
 
