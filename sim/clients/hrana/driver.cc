@@ -147,6 +147,13 @@ void Driver::add_transaction(Job& job, bool has_session_objects) {
 Job Driver::draw_job(bool is_new_stream, bool has_session_objects) {
   Job job{.closes = !often(profile_.keeps_stream)};
   has_described_ = false;
+  // Short deferred transactions on the same rows are the most likely to conflict.
+  if (generator_.is_race()) {
+    job.drafts = generator_.action(false);
+    job.drafts.push_front(*std::ranges::find(profile_.begins, Role::begin, &Draft::role));
+    job.drafts.push_back({.role = Role::commit, .sql = "COMMIT"});
+    return job;
+  }
   if (often(profile_.whole_batches)) {
     job.form = Job::Form::batch;
     // migrate() of @libsql/client turns foreign keys off around its transaction.

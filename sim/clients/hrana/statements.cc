@@ -210,6 +210,7 @@ Draft SqlGenerator::read_then_write(std::uint64_t kind, std::int64_t row) {
 void SqlGenerator::change_focus() {
   focus_kind_ = rng_.below(kReadThenWriteKinds);
   focus_row_ = draw(1, kHotRows);
+  is_race_ = rng_.chance(1, 3);
 }
 
 Draft SqlGenerator::write_item() {
@@ -291,7 +292,7 @@ Drafts SqlGenerator::write() {
 }
 
 Drafts SqlGenerator::action(bool only_reads) {
-  const std::uint64_t choice = rng_.below(100);
+  const std::uint64_t choice = is_race_ ? 50 : rng_.below(100);
   if (choice < 5) return {failing_statement()};
   // A few writes test that a read-only transaction refuses them.
   if (choice < (only_reads ? 9 : 35)) return write();

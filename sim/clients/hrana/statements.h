@@ -40,6 +40,8 @@ class SqlGenerator {
 
   // Chooses the rows that half of the next actions compete for.
   void change_focus();
+  // Whether all actions compete for them, until the next change of focus.
+  [[nodiscard]] bool is_race() const { return is_race_; }
   // What an application does in one place of its code.
   Drafts action(bool only_reads);
   Drafts schema_change();
@@ -70,6 +72,7 @@ class SqlGenerator {
   const bool may_rename_;
   std::uint64_t focus_kind_ = 0;
   std::int64_t focus_row_ = 1;
+  bool is_race_ = false;
   std::int64_t next_tag_ = kFirstTag;
 };
 
