@@ -108,19 +108,21 @@ bool HistoryKeeper::add_corrupt(CorruptObjects found) {
 
 void HistoryKeeper::inspect() {
   Inspection inspection{.base = *base_, .tail = tail(), .corrupt = corrupt_, .cursor = cursor_};
-  inspection_.run([inspection](ArchivePlace& place) { return inspect_history(place, inspection); },
-                  [this, writer = base_->writer](Result<Inspection> found) {
-                    add_corrupt(std::move(found->corrupt));
-                    if (!base_ || base_->writer != writer) return;
-                    base_ = found->base;
-                    cursor_ = found->cursor;
-                    inspection_due_ = context_.now() + context_.inspection_period();
-                    if (!found->damage.empty()) return note_damage(*found);
-                    suspects_damage_ = false;
-                    is_base_usable_ = true;
-                    has_old_key_ = found->has_old_key;
-                    note_listing(*found);
-                  });
+  inspection_.run(
+      [inspection](ArchivePlace& place) { return inspect_history(place, inspection); },
+      [this, writer = base_->writer, was_at_end = cursor_.is_at_end](Result<Inspection> found) {
+        add_corrupt(std::move(found->corrupt));
+        if (!base_ || base_->writer != writer) return;
+        base_ = found->base;
+        // plan_deletions() may have begun another pass meanwhile.
+        if (cursor_.is_at_end == was_at_end) cursor_ = found->cursor;
+        inspection_due_ = context_.now() + context_.inspection_period();
+        if (!found->damage.empty()) return note_damage(*found);
+        suspects_damage_ = false;
+        is_base_usable_ = true;
+        has_old_key_ = found->has_old_key;
+        note_listing(*found);
+      });
 }
 
 void HistoryKeeper::note_damage(const Inspection& found) {
