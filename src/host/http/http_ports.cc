@@ -121,11 +121,6 @@ Status HttpPorts::listen_at_socket_file(const Config& config) {
   return {};
 }
 
-void HttpPorts::set_handler(const HttpServer::Handle& handle) {
-  api_->set_handler(handle);
-  if (probes_) probes_->set_handler(readiness_alone(handle));
-}
-
 void HttpPorts::describe(api::ProcessFacts& facts) const {
   facts.http_connections = api_->connections();
   facts.http_held_bytes = api_->held_bytes();

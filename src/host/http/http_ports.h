@@ -27,8 +27,6 @@ class HttpPorts {
   // Call this once that exists; it does nothing if there is no such socket.
   Status listen_at_socket_file(const Config& config);
 
-  // For both ports, from the next request on.
-  void set_handler(const HttpServer::Handle& handle);
   void close_all();
 
   [[nodiscard]] HttpServer& api() { return *api_; }
