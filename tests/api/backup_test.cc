@@ -77,6 +77,13 @@ TEST_F(BackupPage, says_why_there_is_none) {
   EXPECT_EQ(get("/db/backup").status, 503u);
 }
 
+TEST_F(BackupPage, reports_an_error_that_arrives_with_a_piece) {
+  start(Standing::leader);
+  script_.parts.push_back(failure("no such table: t").result);
+  script_.answers.emplace_back(node::Answer{});
+  EXPECT_EQ(get("/db/backup?fmt=sql&tables=t").status, 400u);
+}
+
 TEST_F(BackupPage, redirects_if_asked_to) {
   start(Standing::follower);
   const Response response = get("/db/backup?redirect");

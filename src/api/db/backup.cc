@@ -25,6 +25,14 @@ Response backup_head(const Context& context, const Params& params) {
   return response;
 }
 
+// Why there is no backup, or no more of it; nothing: there is one.
+std::optional<std::string> failure_of(const sql::CommandResult& result) {
+  if (!result.error.empty()) return result.error;
+  for (const sql::StatementResult& statement : result.statements)
+    if (const auto* error = std::get_if<sql::SqlError>(&statement.outcome)) return error->text;
+  return std::nullopt;
+}
+
 // Takes the pieces on the lane that reads them, and sends them on from there.
 class BackupStream final : public sql::ResultStream {
  public:
@@ -35,10 +43,12 @@ class BackupStream final : public sql::ResultStream {
   void begin() override {
     out_.clear();
     gzip_.reset();
+    failure_.reset();
     if (params_.compress) gzip_ = std::make_unique<GzipWriter>();
   }
   bool take(const sql::CommandResult& part, bool /*goes_on*/, bool may_send) override {
     if (has_sent_) out_.reserve(context_.options.piece_bytes);
+    if (!failure_) failure_ = failure_of(part);
     add(part);
     if (!outlet_) return out_.size() <= kHeldBytesMax;
     if (!may_send || out_.size() < context_.options.piece_bytes) return true;
@@ -54,6 +64,8 @@ class BackupStream final : public sql::ResultStream {
   }
 
   [[nodiscard]] bool has_sent() const { return has_sent_; }
+  // An error that came with a piece, and so is not in the result of the read.
+  [[nodiscard]] const std::optional<std::string>& failure() const { return failure_; }
   // Once the read has ended, on any turn: the rest of the body, or all of it if nothing was sent.
   std::string finish(const sql::CommandResult& rest) {
     add(rest);
@@ -78,6 +90,7 @@ class BackupStream final : public sql::ResultStream {
   const std::shared_ptr<Outlet> outlet_;
   std::unique_ptr<GzipWriter> gzip_;
   std::string out_;
+  std::optional<std::string> failure_;
   bool has_sent_ = false;
 };
 
@@ -90,14 +103,6 @@ std::string command_for(const Params& params) {
   if (is_text)
     for (const std::string& table : params.tables) writer.parameter("", std::string_view(table));
   return writer.take();
-}
-
-// Why there is no backup, or no more of it; nothing: there is one.
-std::optional<std::string> failure_of(const sql::CommandResult& result) {
-  if (!result.error.empty()) return result.error;
-  for (const sql::StatementResult& statement : result.statements)
-    if (const auto* error = std::get_if<sql::SqlError>(&statement.outcome)) return error->text;
-  return std::nullopt;
 }
 
 void answer_failure(Context& context, ExchangePtr exchange, const Error& error) {
@@ -116,8 +121,11 @@ void answer_failure(Context& context, ExchangePtr exchange, const Error& error) 
 
 void answer_backup(Context& context, ExchangePtr exchange, Result<node::Answer> answer,
                    BackupStream& stream) {
-  if (!answer) return answer_failure(context, std::move(exchange), answer.error());
-  if (const auto failure = failure_of(answer->result)) {
+  if (!answer && !stream.has_sent())
+    return answer_failure(context, std::move(exchange), answer.error());
+  auto failure = answer ? failure_of(answer->result) : answer.error().text;
+  if (!failure) failure = stream.failure();
+  if (failure) {
     const bool is_asked_wrong = failure->starts_with("no such table");
     Response response = text_response(is_asked_wrong ? 400 : 500, *failure);
     response.is_broken = stream.has_sent();
