@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <sqlite3.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string_view>
@@ -32,6 +33,7 @@ std::string_view page_at(sqlite3_stmt* pages, std::uint32_t number) {
 // Marks the free pages ("Database File Format", 1.5). Returns false if the list is malformed.
 bool find_free_pages(sqlite3_stmt* pages, std::vector<bool>& is_free) {
   constexpr std::size_t kFirstTrunkAt = 32;
+  constexpr std::size_t kFreePagesAt = 36;
   constexpr std::size_t kLeavesAt = 8;
   const auto mark = [&is_free](std::uint32_t number) {
     if (number < 2 || number >= is_free.size() || is_free[number]) return false;
@@ -40,6 +42,7 @@ bool find_free_pages(sqlite3_stmt* pages, std::vector<bool>& is_free) {
   };
   const std::string_view first = page_at(pages, 1);
   if (first.empty()) return false;
+  const std::uint32_t declared = big32(first.data() + kFreePagesAt);
   for (std::uint32_t trunk = big32(first.data() + kFirstTrunkAt); trunk != 0;) {
     const std::string_view page = page_at(pages, trunk);
     if (page.empty() || !mark(trunk)) return false;
@@ -49,7 +52,7 @@ bool find_free_pages(sqlite3_stmt* pages, std::vector<bool>& is_free) {
       if (!mark(big32(page.data() + kLeavesAt + 4 * i))) return false;
     trunk = big32(page.data());
   }
-  return true;
+  return std::ranges::count(is_free, true) == std::int64_t{declared};
 }
 
 }  // namespace

@@ -57,6 +57,15 @@ TEST_F(Loader, pointer_maps_are_left_out) {
   }
 }
 
+// With a view in the schema, integrity_check may skip the list of free pages.
+TEST_F(Loader, a_wrong_count_of_free_pages_is_refused) {
+  std::string file =
+      made_by_sqlite("CREATE TABLE t(v); CREATE INDEX i ON t(v); CREATE VIEW w AS SELECT v FROM t");
+  file[39] = 1;
+  EXPECT_TRUE(load(file).starts_with("error: cannot load the file: "));
+  EXPECT_EQ(rig.query({"SELECT v FROM old"}), "v [] 1");
+}
+
 TEST_F(Loader, bad_files_change_nothing) {
   const std::string good = made_by_sqlite(kRows);
   std::string torn = good;
