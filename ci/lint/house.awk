@@ -167,7 +167,9 @@ function check_include(   name, parts, other, reasoned) {
   if (name ~ /\.\.\//) report("floors", "includes a file by ../")
   if (top == "src" && other == "sim") report("floors", "src/ includes sim/: " name)
   # sim/serve/ borrows the server's HTTP parser and writer, which touch no socket.
-  if (top == "sim" && other == "host" && !(room == "serve" && name ~ /^host\/http\/http_(parser|message)\.h$/))
+  # The ageing mode reads the defaults of the server's flags, and calls nothing there.
+  if (top == "sim" && other == "host" && !(room == "serve" && name ~ /^host\/http\/http_(parser|message)\.h$/) &&
+      !(file == "sim/run/ageing/profile.cc" && name == "host/config/flags.h"))
     report("floors", "sim/ includes host/: " name)
   if (top == "sim" && $0 ~ /"/) {
     if (other == "sim" && sim_floor[parts[2]] > sim_floor[room] && file != "sim/run/sim_main.cc" ||
@@ -181,7 +183,8 @@ function check_include(   name, parts, other, reasoned) {
   }
   # The judge of what src/sql makes of a request must not go through src/sql. Fuzzers make files, as tests do.
   if (name == "sqlite3.h" && room != "sql" && top != "tests" && top != "fuzz" && file != "sim/judges/plain_sqlite.cc" &&
-      file != "sim/judges/hrana/plain_session.cc" && file !~ /^sim\/(clients|judges)\/admin\//)
+      file != "sim/judges/hrana/plain_session.cc" && file !~ /^sim\/(clients|judges)\/admin\// &&
+      file != "sim/run/ageing/store_retention.cc")
     report("sqlite", "sqlite3.h may be included only in src/sql")
   if (other == "boost" && top != "tests") {
     # Sockets of the strand: only the few files that own one include these.
