@@ -14,7 +14,7 @@ PAGE = "docs/testing/mutation-tests.md"
 
 
 def problems() -> Iterator[str]:
-    bugs = re.findall(r"Row\{Bug::(\w+)", (ROOT / "src/base/bugs.cc").read_text())
+    bugs = re.findall(r"^ +BUG_ROW\(\s*(\w+)", (ROOT / "src/base/bugs.cc").read_text(), re.M)
     finders = dict(re.findall(r"^(\w+) (\S+)$", (ROOT / SEEDS).read_text(), re.M))
     rows = re.findall(r"^\| (`[^|]*)\| ([^|]*) \|$", (ROOT / PAGE).read_text(), re.M)
     on_page = {bug: finder for names, finder in rows for bug in re.findall(r"`(\w+)`", names)}

@@ -133,7 +133,8 @@ bool World::rot(std::size_t number, Rng& rng) {
   std::vector<RotPlace> places;
   // Rows stand at the end of a page; what lies before them is often nothing.
   std::uint64_t within = rng.chance(2, 3) ? 4095 - rng.below(128) : rng.below(4096);
-  const std::uint64_t kind = rng.below(8);
+  // Few seeds have steady power, and only these may damage a slot that is in use.
+  const std::uint64_t kind = swarm_.steady_power && rng.chance(1, 3) ? 4 : rng.below(8);
   if (kind < 4) {
     places = batches_of(machine);
     const std::size_t last = excluded("corruption of the last log batches") ? 2 : 0;

@@ -9,6 +9,7 @@ void Core::State::draw_election_deadline() {
   const auto timeout = static_cast<std::uint64_t>(options_.election_timeout.count());
   const auto extra = static_cast<Duration::rep>(rng_.below(timeout));
   election_deadline_ = now_ + options_.election_timeout + Duration(extra);
+  if (LOCKSTEP_BUG(election_starts_late)) election_deadline_ += 6 * options_.election_timeout;
 }
 
 void Core::State::become_follower(Term term, std::optional<NodeId> leader, Effects& out) {

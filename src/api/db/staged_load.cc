@@ -279,7 +279,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   void end(Result<node::Answer> answer) {
     const bool is_loaded = answer && answer->result.error.empty();
     const bool may_be = !answer && answer.error().code == Errc::unknown;
-    if (!is_loaded && !may_be && bytes_ > 0) {
+    if (!is_loaded && !may_be && bytes_ > 0 && !LOCKSTEP_BUG(abandoned_upload_kept)) {
       // If this is lost, the leader drops the upload after a while.
       carry_out(context_, wire::encode_staged(wire::StagedDrop{name_}),
                 [](const Result<node::Answer>&) {});

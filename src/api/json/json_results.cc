@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/text/go_format.h"
+#include "base/bugs.h"
 
 namespace lockstep::api {
 namespace {
@@ -211,7 +212,9 @@ Status ResultsWriter::append_value(const sql::Cell& cell, ColumnClass column) {
   const bool is_blob = std::holds_alternative<sql::Bytes>(cell);
   const bool in_pieces =
       drain_ && bytes.size() > kPieceBytes && (is_blob || column != ColumnClass::timestamp);
-  if (!in_pieces) return append_cell(out_, cell, column, options_.blob_array);
+  if (!in_pieces)
+    return append_cell(out_, cell, column,
+                       options_.blob_array && !LOCKSTEP_BUG(blob_array_ignored));
   if (!is_blob || column == ColumnClass::text_like) return append_long(bytes, ValueForm::text);
   return append_long(bytes, options_.blob_array ? ValueForm::byte_array : ValueForm::base64);
 }

@@ -1,5 +1,7 @@
 #include "api/life/caretaker.h"
 
+#include "base/bugs.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -64,7 +66,8 @@ void Caretaker::audit_changes(const node::NodeStatus& status) {
 void Caretaker::check_own_removal(const node::NodeStatus& status) {
   const bool is_member = std::ranges::any_of(
       status.members, [&](const auto& each) { return each.member.id == status.self; });
-  const bool is_removed = status.removed || (was_member_ && !is_member);
+  const bool is_told = status.removed && !LOCKSTEP_BUG(removed_node_keeps_running);
+  const bool is_removed = is_told || (was_member_ && !is_member);
   was_member_ = is_member;
   if (is_removed && options_.removed) std::exchange(options_.removed, nullptr)();
 }

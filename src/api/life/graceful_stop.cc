@@ -90,7 +90,7 @@ std::function<void()> GracefulStop::next(Duration limit, void (GracefulStop::*st
     ++step_;
     (this->*step)();
   });
-  turns_.at(clock_.now() + limit, go);
+  if (!LOCKSTEP_BUG(stop_step_unlimited)) turns_.at(clock_.now() + limit, go);
   // It is posted, because callers are often inside a callback of the node.
   return [this, go] { turns_.post(go); };
 }
@@ -209,6 +209,7 @@ void GracefulStop::drain_archive() {
 void GracefulStop::snapshot() {
   node::Node* node = node_();
   if (node == nullptr || node->status().applied <= node->status().durable) return finish();
+  if (LOCKSTEP_BUG(stop_skips_snapshot)) return finish();
   go_on_ = next(options_.snapshot_limit, &GracefulStop::finish);
   node->snapshot({}, life_.guard([this, step = step_](const Result<bool>& made) {
     if (over(step)) return;

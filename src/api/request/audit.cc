@@ -5,6 +5,7 @@
 
 #include "api/request/access.h"
 #include "api/request/routes.h"
+#include "base/bugs.h"
 
 namespace lockstep::api {
 namespace {
@@ -34,7 +35,8 @@ void note_client(Audit* audit, const Route& route, const Request& request, bool 
   if (audit == nullptr) return;
   const std::string_view kind = allowed ? kind_of(route.path, request.method) : "login";
   // The password is checked before the method, so a wrong method must not hide a refused login.
-  if (kind.empty() || (allowed && !allows(route, request.method))) return;
+  const bool needs_method = allowed || LOCKSTEP_BUG(refused_login_unaudited);
+  if (kind.empty() || (needs_method && !allows(route, request.method))) return;
   const auto login = login_of(request.headers);
   const std::string_view path =
       std::string_view(request.target).substr(0, request.target.find('?'));

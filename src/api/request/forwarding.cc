@@ -104,7 +104,7 @@ wire::Forward forward_of(const Exchange& exchange, std::string body) {
   // If this node has checked the password, that goes no further.
   const bool is_judged = !exchange.user.empty();
   for (const auto& header : request.headers)
-    if ((header.first != kUserHeader || LOCKSTEP_BUG(forward_drops_user)) &&
+    if ((header.first != kUserHeader || LOCKSTEP_BUG(forwarded_user_forged)) &&
         (!is_judged || header.first != "authorization"))
       forward.headers.push_back(header);
   if (is_judged) forward.headers.emplace_back(kUserHeader, exchange.user);

@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "base/bugs.h"
 #include "node/recovery/table_tracker.h"
 
 namespace lockstep::node {
@@ -164,7 +165,9 @@ class EventFinder final : public ReplayObserver {
     std::ranges::sort(pages);
     pages.erase(std::ranges::unique(pages).begin(), pages.end());
     ArchiveEvent event{.index = transaction.last,
-                       .before = transaction.first.prev(),
+                       .before = LOCKSTEP_BUG(event_before_too_early)
+                                     ? transaction.first.prev().prev()
+                                     : transaction.first.prev(),
                        .time = transaction.time,
                        .is_time_exact = is_time_exact_,
                        .bytes = pages.size() * wire::kPageSize,

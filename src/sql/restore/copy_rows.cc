@@ -130,7 +130,7 @@ class RowCopier {
       if (!is_generated) add(name_in_quotes(text_at(row, 1)));
     });
     // If columns have taken all three names, no statement can see the rowid.
-    if (has_separate_rowid(quoted, has_key) && !LOCKSTEP_BUG(load_loses_pages))
+    if (has_separate_rowid(quoted, has_key) && !LOCKSTEP_BUG(load_renumbers_rows))
       for (const char* name : {"rowid", "_rowid_", "oid"}) {
         if (taken.contains(name)) continue;
         add(name);
