@@ -2,9 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <variant>
 
 #include "sim/clients/answer.h"
 #include "sim/clients/changes/change_client.h"
@@ -13,6 +16,10 @@
 #include "sim/run/seed/finale.h"
 #include "sim/world/changes.h"
 #include "sql/backup/origin.h"
+#include "sql/load_errors.h"
+#include "wire/command.h"
+#include "wire/frames.h"
+#include "wire/staged_file.h"
 
 namespace lockstep::sim {
 namespace {
@@ -152,6 +159,96 @@ void judge(World& world, const Exchange& exchange) {
   }
 }
 
+// Fills a disk and kills leaders during the load.
+void disturb_load(World& world, Rng& rng, const std::optional<Exchange>& answer) {
+  if (world.swarm().draws(Fault::full_disk)) {
+    const std::size_t machine = rng.below(world.size());
+    const Duration start = milliseconds(rng.below(300));
+    world.queue().after(start, [&world, machine] { world.set_full(machine, true); });
+    world.queue().after(start + (kFullDiskSpan - start) * static_cast<int>(rng.below(8)) / 8,
+                        [&world, machine] { world.set_full(machine, false); });
+  }
+  const std::uint64_t deaths = rng.below(3);
+  for (std::uint64_t i = 0; i < deaths && !answer; ++i) {
+    world.run_for(milliseconds(rng.below(400)));
+    if (const auto leader = world.leader())
+      world.crash(*leader, {.power = true, .loss = Loss::all}, milliseconds(rng.below(500)));
+  }
+}
+
+// Returns whether a node has sent such a frame before the load was answered.
+bool await_frame(World& world, const std::optional<Exchange>& answer,
+                 const std::function<bool(std::string_view)>& matches) {
+  bool is_sent = false;
+  auto watcher = std::exchange(world.on_frame, nullptr);
+  world.on_frame = [&](std::string_view frame) {
+    if (watcher) watcher(frame);
+    is_sent = is_sent || matches(frame);
+  };
+  world.run_until([&] { return answer || is_sent; }, seconds(5));
+  world.on_frame = std::move(watcher);
+  return is_sent;
+}
+
+// The leader's replies to `via`, which forwards the load, are lost for a while. The chunks are sent
+// again, and the upload survives unless the leader changes.
+void lose_chunk_replies(World& world, Rng& rng, std::size_t via,
+                        const std::optional<Exchange>& answer) {
+  constexpr std::size_t kLongFrameBytes = 1'000;
+  const std::size_t leader = *world.leader();
+  const Term term = world.machine(leader).node().core().term();
+  const std::uint64_t starts = world.starts();
+  const std::uint64_t cut_after = rng.between(2, 6);
+  std::uint64_t long_frames = 0;
+  const auto is_due = [&](std::string_view frame) {
+    return frame.size() >= kLongFrameBytes && ++long_frames >= cut_after;
+  };
+  if (!await_frame(world, answer, is_due)) return;
+  world.network().set_cut(leader, via, true);
+  world.run_for(3 * world.swarm().node.raft.election_timeout);
+  world.network().set_cut(leader, via, false);
+  world.run_until([&answer] { return answer.has_value(); }, kLoadBound);
+  if (!answer || world.starts() != starts || world.leader() != leader ||
+      world.machine(leader).node().core().term() != term)
+    return;
+  if (answer->response.body.contains(sql::kUploadLost))
+    world.violations().report(world.now(), kRule,
+                              "POST /db/load lost its upload, although the leader never changed: " +
+                                  answer->response.body);
+}
+
+bool forwards_load(std::string_view bytes) {
+  const auto frame = wire::decode_frame(bytes);
+  const auto* forward = frame ? std::get_if<wire::Forward>(&frame->body) : nullptr;
+  if (forward == nullptr || forward->target != "/db/queue") return false;
+  const auto command = wire::decode_command(forward->body);
+  return command && wire::load_form(*command).has_value();
+}
+
+// `via` receives nothing from the moment when it forwards the last step of the upload until it
+// gives up. It cannot know the outcome, so it must not report a failure.
+void lose_load_outcome(World& world, std::size_t via, const std::optional<Exchange>& answer) {
+  if (!await_frame(world, answer, forwards_load)) return;
+  for (std::size_t i = 0; i < world.size(); ++i)
+    if (i != via) world.network().set_cut(i, via, true);
+}
+
+// Returns whether it has cut links of `via`, in place of the faults of disturb_load().
+bool cut_forwarder(World& world, std::size_t via, const std::optional<Exchange>& answer) {
+  const Swarm& swarm = world.swarm();
+  // A node that is cut off could be reaped.
+  const bool reaps = swarm.life.reap.voters + swarm.life.reap.read_replicas > Duration::zero();
+  if (swarm.nodes < 3 || reaps || world.leader().value_or(via) == via) return false;
+  Rng rng = world.rng().derive("links of the last load");
+  const std::uint64_t choice = rng.below(8);
+  if (choice > 2) return false;
+  if (choice == 0)
+    lose_load_outcome(world, via, answer);
+  else
+    lose_chunk_replies(world, rng, via, answer);
+  return true;
+}
+
 }  // namespace
 
 void run_last_load(World& world) {
@@ -166,21 +263,10 @@ void run_last_load(World& world) {
   // Release 0.2.0 stamps no file, so the keys have to show whose it is.
   if (copy_has_key && world.rng().derive("unstamped").chance(1, 3)) sql::clear_origin(copy->body);
   std::optional<Exchange> answer;
-  world.clients().send(rng.below(world.size()), load_request(std::move(copy->body)), kLoadBound,
+  const std::size_t via = rng.below(world.size());
+  world.clients().send(via, load_request(std::move(copy->body)), kLoadBound,
                        [&answer](Exchange exchange) { answer = std::move(exchange); });
-  if (world.swarm().draws(Fault::full_disk)) {
-    const std::size_t machine = rng.below(world.size());
-    const Duration start = milliseconds(rng.below(300));
-    world.queue().after(start, [&world, machine] { world.set_full(machine, true); });
-    world.queue().after(start + (kFullDiskSpan - start) * static_cast<int>(rng.below(8)) / 8,
-                        [&world, machine] { world.set_full(machine, false); });
-  }
-  const std::uint64_t deaths = rng.below(3);
-  for (std::uint64_t i = 0; i < deaths && !answer; ++i) {
-    world.run_for(milliseconds(rng.below(400)));
-    if (const auto leader = world.leader())
-      world.crash(*leader, {.power = true, .loss = Loss::all}, milliseconds(rng.below(500)));
-  }
+  if (!cut_forwarder(world, via, answer)) disturb_load(world, rng, answer);
   world.run_until([&answer] { return answer.has_value(); }, kLoadBound + seconds(1));
   world.run_for(kFullDiskSpan);
   world.heal();

@@ -9,6 +9,7 @@
 #include "sim/clients/client.h"
 #include "sim/run/availability/confined_faults.h"
 #include "sim/run/availability/idle_check.h"
+#include "sim/run/life/reopen_drill.h"
 #include "sim/run/life/stop_drill.h"
 #include "sim/run/replay/plan_settings.h"
 #include "sim/run/replay/recorder.h"
@@ -172,6 +173,7 @@ void finish_run(World& world, Record& record, bool is_set_up, SeedReport& report
   if (!world.violations().any()) world.archive().finish();
   if (!world.violations().any()) world.backups().finish();
   if (!world.violations().any()) judge_idle_cluster(world);
+  if (!world.violations().any()) run_reopen_drill(world);
 }
 
 void add_recording(const PlanRecorder& recorder, SeedReport& report) {

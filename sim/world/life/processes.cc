@@ -42,6 +42,14 @@ void World::reopening(Machine& machine, const node::End& reason) {
 
 void World::reopened(Machine& machine, const Status& opened) {
   if (swarm_.keeps_history) life_oracle_->reopened(machine);
+  // Only a process that an operator has just started may exit because its disk is full.
+  if (!opened && opened.error().code == Errc::no_space)
+    return violations_.report(
+        now(), "node failed to start",
+        machine.name() + " exits at a reopen instead of waiting for space: " + opened.error().text);
+  if (machine.running() && !is_recovering(machine.number()) && machine.node().status().recovering)
+    return violations_.report(now(), "peers.json mishandled",
+                              machine.name() + " begins a forced recovery without raft/peers.json");
   check_opening(machine, opened);
 }
 

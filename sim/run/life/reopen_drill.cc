@@ -1,0 +1,144 @@
+#include "sim/run/life/reopen_drill.h"
+
+#include <fmt/format.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "sim/machine/util/excluded.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr Duration kReopenDrillBound = seconds(90);
+constexpr std::uint64_t kUncommittedWrites = 6;
+
+api::Request reopen_drill_write() {
+  return {.method = "POST",
+          .target = "/db/execute?transaction",
+          .headers = {{"content-type", "application/json"}},
+          .body = R"j(["CREATE TABLE IF NOT EXISTS reopen_drill(v)",)j"
+                  R"j("INSERT INTO reopen_drill VALUES(1)"])j"};
+}
+
+class ReopenDrill {
+ public:
+  ReopenDrill(World& world, Rng rng) : world_(world), rng_(rng) {}
+
+  void install_snapshot() {
+    if (!converge() || (world_.swarm().draws(Fault::recover) && !recover())) return;
+    const std::size_t lagging = (*world_.leader() + 1) % world_.size();
+    const LogIndex last = isolate(lagging);
+    const bool has_written = write_beyond(last + world_.swarm().node.log_keep_entries + 1, lagging);
+    for (std::size_t i = 0; has_written && i < world_.size(); ++i)
+      if (i != lagging)
+        world_.machine(i).as_step([](node::Node& node) { node.snapshot({}, nullptr); });
+    world_.run_for(milliseconds(300));
+    const auto before = world_.on_reopen;
+    if (rng_.chance(1, 2)) {
+      const Duration span = milliseconds(rng_.between(1, 2'500));
+      world_.on_reopen = [&world = world_, span, is_due = true](std::size_t number) mutable {
+        if (!std::exchange(is_due, false)) return;
+        world.set_full(number, true);
+        world.queue().after(span, [&world, number] { world.set_full(number, false); });
+      };
+    }
+    world_.network().heal(true);
+    // A node looks for the end of a recovery every 100 ms.
+    if (converge()) world_.run_for(milliseconds(200));
+    world_.on_reopen = before;
+  }
+
+  // The other nodes commit different entries at the indexes of the deposed leader's last ones.
+  void damage_uncommitted_entries() {
+    if (!converge()) return;
+    const std::size_t deposed = *world_.leader();
+    const Machine& machine = world_.machine(deposed);
+    isolate(deposed);
+    for (std::uint64_t i = 0; i < kUncommittedWrites; ++i) {
+      world_.clients().send(deposed, reopen_drill_write(), seconds(1), [](const Exchange&) {});
+      world_.run_for(milliseconds(1) + 2 * world_.swarm().disk_speed.sync_max);
+    }
+    if (!machine.running()) return world_.network().heal(true);
+    const LogIndex last = machine.node().core().last_index();
+    world_.crash(deposed, {}, std::nullopt);
+    world_.network().heal(true);
+    if (write_beyond(last, deposed))
+      for (int i = 0; i < 4; ++i) world_.rot(deposed, rng_);
+    world_.start_machine(deposed);
+    converge();
+  }
+
+ private:
+  bool await(const std::function<bool()>& holds) {
+    if (world_.violations().any()) return false;
+    world_.violations().judged("no progress");
+    if (world_.run_until(holds, kReopenDrillBound)) return !world_.violations().any();
+    world_.violations().report(
+        world_.now(), "no progress",
+        fmt::format("the cluster did not converge within {} s in the reopen drill: {}",
+                    kReopenDrillBound / seconds(1), world_.progress_text()));
+    return false;
+  }
+
+  bool converge() {
+    return await([this] { return world_.converged(); });
+  }
+
+  bool recover() {
+    world_.recover_all(std::vector<Duration>(world_.size(), milliseconds(1)));
+    return await([this] {
+      for (std::size_t i = 0; i < world_.size(); ++i)
+        if (world_.machine(i).peers_file()) return false;
+      return world_.converged();
+    });
+  }
+
+  // Returns the machine's last log index.
+  LogIndex isolate(std::size_t number) {
+    world_.network().split(std::uint64_t{1} << number);
+    return world_.machine(number).node().core().last_index();
+  }
+
+  // Returns whether the machines other than `absent` have committed an entry after `index`.
+  bool write_beyond(LogIndex index, std::size_t absent) {
+    const auto is_led = [&] { return world_.leader().value_or(absent) != absent; };
+    for (int attempt = 0; attempt < 60; ++attempt) {
+      if (!world_.run_until(is_led, seconds(10)) || world_.violations().any()) return false;
+      const std::size_t leader = *world_.leader();
+      if (world_.machine(leader).node().core().commit() > index) return true;
+      world_.ask(leader, reopen_drill_write());
+    }
+    return false;
+  }
+
+  World& world_;
+  Rng rng_;
+};
+
+}  // namespace
+
+void run_reopen_drill(World& world) {
+  const Swarm& swarm = world.swarm();
+  // The checks of the archive, the backups and the change feed are complete by now.
+  if (!swarm.any_fault() || swarm.archives || swarm.backups || swarm.changes.enabled) return;
+  if (swarm.nodes < 3 && excluded("corruption or removal with fewer than three voters")) return;
+  if (swarm.draws(Fault::bit_rot) && excluded("corruption of a majority")) return;
+  if (swarm.draws(Fault::change_member) && excluded("membership changes during a repair")) return;
+  for (std::size_t i = 0; i < world.size(); ++i)
+    if (world.is_lost(i) || world.machine(i).peers_file()) return;
+  Rng rng = world.rng().derive("reopen drill");
+  if (!rng.chance(1, 3)) return;
+  ReopenDrill drill(world, rng);
+  // A short log makes a lagging node need a snapshot, and a long one keeps the rival entries.
+  if (swarm.node.log_keep_entries <= 2) return drill.install_snapshot();
+  if (swarm.draws(Fault::recover) && excluded("forced recovery with corruption")) return;
+  drill.damage_uncommitted_entries();
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,13 @@
+// The reopen drill makes a node of a healthy cluster reopen its database in situations that random
+// faults rarely bring about: after a forced recovery, with a full disk, and with damage in log
+// entries that were never committed. The node must catch up without an operator.
+#pragma once
+
+namespace lockstep::sim {
+
+class World;
+
+// Runs in some seeds. It must come last, because it may leave corruption behind.
+void run_reopen_drill(World& world);
+
+}  // namespace lockstep::sim
