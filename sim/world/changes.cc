@@ -21,6 +21,7 @@ WebhookSetup draw_webhook_setup(Rng rng) {
   setup.schema_events = rng.chance(1, 2);
   if (rng.chance(1, 3)) setup.body_bytes_max = rng.between(600, 6'000);
   if (rng.chance(1, 4)) setup.max_attempts = rng.between(1, 3);
+  if (rng.chance(1, 3)) setup.retention_ms = static_cast<std::int64_t>(rng.between(100, 2'000));
   return setup;
 }
 
@@ -52,6 +53,7 @@ std::shared_ptr<api::ChangeService> SimChanges::new_service(const env::Clock& cl
   service->sink = "the webhook";
   service->capture->has_webhook = true;
   service->capture->retention_bytes = drawn.retention_bytes;
+  if (setup_.retention_ms != 0) service->capture->retention_ms = setup_.retention_ms;
   service->capture->part_bytes = drawn.part_bytes;
   service->webhook = {.service_id = "sim",
                       .schema_events = setup_.schema_events,

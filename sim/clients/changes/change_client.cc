@@ -17,6 +17,7 @@ namespace {
 
 constexpr Duration kChangeTimeout = seconds(5);
 constexpr Duration kDrainBound = seconds(120);
+constexpr Duration kRefusalBound = seconds(30);
 constexpr std::uint64_t kChangePauseMaxMs = 400;
 
 constexpr char kChangeTables[] = R"j([
@@ -69,7 +70,23 @@ void take_feed(World& world, std::uint64_t since, const api::Response& response)
   if (response.status == 410) oracle.refused(world.now(), since, response.body);
 }
 
-void judge_renamed_table(World& world) {
+// The position before the oldest one must be refused. During the faults, a read that never ends
+// looks like a lost response.
+void judge_removed_position(World& world, std::size_t machine, std::uint64_t oldest) {
+  if (oldest == 0 || oldest > world.changes()->oracle().position()) return;
+  const std::uint64_t starts = world.starts();
+  const TimePoint end = world.now() + kRefusalBound;
+  const auto response = world.ask(machine, feed_request_after(oldest - 1, 0), kRefusalBound);
+  if (response) return take_feed(world, oldest - 1, *response);
+  if (world.now() >= end && world.starts() == starts && world.machine(machine).running())
+    world.violations().report(
+        world.now(), "no progress",
+        fmt::format("a read of the change feed after index {} gets no response; the oldest "
+                    "position is {}",
+                    oldest - 1, oldest));
+}
+
+void judge_read_from_start(World& world) {
   api::Request request = feed_request_after(0, 0);
   request.target += "&tables=cr";
   const std::uint64_t position = world.changes()->oracle().position();
@@ -79,6 +96,8 @@ void judge_renamed_table(World& world) {
   const auto response = world.ask(machine, std::move(request), kDrainBound);
   if (response && response->status == 200)
     world.changes()->oracle().read_table(world.now(), "cr", 0, response->body);
+  if (response && response->status == 410)
+    judge_removed_position(world, machine, oldest_position_in(response->body));
 }
 
 }  // namespace
@@ -138,8 +157,22 @@ void ChangeClient::read() {
           take_feed(world_, since, exchange.response);
         const bool has_skipped = exchange.response.status == 410 && oracle.position() > before;
         if (has_skipped && rng_.chance(1, 2)) return start_from_copy(machine);
+        const std::uint64_t oldest =
+            exchange.response.status == 410 ? oldest_position_in(exchange.response.body) : 0;
+        if (oldest != 0 && oldest <= oracle.position()) return read_at_edge(machine, oldest);
         later(&ChangeClient::read);
       });
+}
+
+// Reads from the oldest position that a refusal has named, or from the one before it.
+void ChangeClient::read_at_edge(std::size_t machine, std::uint64_t oldest) {
+  const std::uint64_t since = oldest - rng_.below(2);
+  world_.clients().send(machine, feed_request_after(since, 0), kChangeTimeout,
+                        [this, since](const Exchange& exchange) {
+                          if (exchange.fate == Fate::answered)
+                            take_feed(world_, since, exchange.response);
+                          later(&ChangeClient::read);
+                        });
 }
 
 void ChangeClient::read_one_table(std::size_t machine) {
@@ -192,7 +225,7 @@ void drain_changes(World& world) {
     if (response) take_feed(world, since, *response);
     if (oracle.position() < committed) world.run_for(milliseconds(100));
   }
-  judge_renamed_table(world);
+  judge_read_from_start(world);
   world.run_until([&oracle] { return oracle.is_delivered(); }, kDrainBound);
   oracle.judge_delivery(world.now());
 }

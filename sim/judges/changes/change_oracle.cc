@@ -66,6 +66,11 @@ bool commits_transaction(const raft::Entry& entry) {
 
 }  // namespace
 
+std::uint64_t oldest_position_in(std::string_view refusal) {
+  const std::size_t at = refusal.find("since=");
+  return at == std::string_view::npos ? 0 : number_after(std::string(refusal.substr(at)), "since=");
+}
+
 ChangeOracle::ChangeOracle(Violations& violations, bool may_lose, const WebhookSetup& webhook)
     : violations_(violations), may_lose_(may_lose), webhook_(webhook) {}
 
@@ -81,14 +86,14 @@ void ChangeOracle::refused(TimePoint now, std::uint64_t since, std::string_view 
   if (!body.contains("since="))
     return violations_.report(now, kFeedBroken,
                               fmt::format("a valid position was refused: {}", body));
-  if (since != position_) return;
-  note_gap(now, body);
-  const std::string oldest(body.substr(body.find("since=") + 6));
-  const std::uint64_t floor = std::strtoull(oldest.c_str(), nullptr, 10);
+  const std::uint64_t floor = oldest_position_in(body);
   if (floor <= since)
     violations_.report(
         now, kFeedBroken,
         fmt::format("since={} was refused although it is retained: {}", since, body));
+  if (since != position_) return;
+  // Age removes commits that a consumer still needs, but none that the webhook needs.
+  if (webhook_.retention_ms == 0) note_gap(now, body);
   skip_to(floor, 0);
 }
 
@@ -118,6 +123,14 @@ void ChangeOracle::add_commit(TimePoint now, std::uint64_t index, Commit commit)
   }
 }
 
+void ChangeOracle::check_none_between(TimePoint now, std::uint64_t after, std::uint64_t before) {
+  const auto next = commits_.upper_bound(after);
+  if (next != commits_.end() && next->first < before)
+    violations_.report(now, kFeedBroken,
+                       fmt::format("a read after index {} left out index {} without an error",
+                                   after, next->first));
+}
+
 void ChangeOracle::read(TimePoint now, std::uint64_t since, std::string_view body) {
   const std::vector<json::object> lines = lines_of(body);
   if (lines.empty() ||
@@ -140,6 +153,7 @@ void ChangeOracle::read(TimePoint now, std::uint64_t since, std::string_view bod
     if (index < since + (commit.events.empty() ? 0 : 1))
       return violations_.report(now, kFeedBroken,
                                 fmt::format("index {} came after index {}", index, since));
+    check_none_between(now, since, commit.events.empty() ? index + 1 : index);
     if (!commit.events.empty()) add_commit(now, index, std::exchange(commit, {}));
     timestamps_[index] = number_member(line, "commit_timestamp");
     since = index;

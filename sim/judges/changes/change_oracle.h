@@ -25,7 +25,12 @@ struct WebhookSetup {
   bool schema_events = true;
   std::uint64_t body_bytes_max = UINT64_MAX;
   std::uint64_t max_attempts = 0;  // 0: no limit.
+  // A retention_time so short that delivered commits expire during the run. 0: the default.
+  std::int64_t retention_ms = 0;
 };
+
+// The oldest position that the body of a response with status 410 names, or 0 if it names none.
+std::uint64_t oldest_position_in(std::string_view refusal);
 
 class ChangeOracle {
  public:
@@ -72,6 +77,7 @@ class ChangeOracle {
     bool needs_new_copy = false;  // It has a LOAD or a GAP event.
   };
   void add_commit(TimePoint now, std::uint64_t index, Commit commit);
+  void check_none_between(TimePoint now, std::uint64_t after, std::uint64_t before);
   void note_undelivered(TimePoint now, std::uint64_t first, std::uint64_t last);
   void excuse(std::uint64_t first, std::uint64_t last);
   [[nodiscard]] bool is_excused(std::uint64_t index) const { return excused_.contains(index); }
