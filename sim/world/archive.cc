@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <iterator>
 #include <map>
 #include <utility>
+#include <vector>
 
 #include "node/archive/cluster_marks.h"
 #include "node/archive/target.h"
@@ -61,6 +63,7 @@ struct SimArchive::Bucket {
       oracle.deleted(name);
       return writers.deleted(world.now(), machine, name);
     }
+    if (damages_bases && name.kind == node::ObjectKind::base) damage_part_of(name);
     writers.uploaded(world.now(), machine, name, next->bytes);
     if (has_twin) add_twin(name, *next);
   }
@@ -79,7 +82,23 @@ struct SimArchive::Bucket {
     });
   }
 
+  // Retention would replace the earlier bases by this new one, if it were intact.
+  void damage_part_of(const node::ObjectName& base) {
+    if (!std::exchange(has_base, true) || damages_left == 0 || !world.archive().faulty_) return;
+    std::vector<std::string> parts;
+    for (const auto& [key, object] : store.objects())
+      if (const auto name = archive_name_of(key); name && name->kind == node::ObjectKind::part &&
+                                                  name->history == base.history &&
+                                                  name->writer == base.writer)
+        parts.push_back(key);
+    if (parts.empty()) return;
+    --damages_left;
+    const std::string& victim = parts[rng.below(parts.size())];
+    world.archive().damage(victim, rng.chance(1, 2));
+  }
+
   void inject_faults(SimArchive& archive) {
+    if (damages_bases) return;
     if (damages_left == 0 || store.objects().empty() || !rng.chance(1, 8)) return;
     --damages_left;
     const auto victim = std::next(store.objects().begin(),
@@ -105,6 +124,23 @@ struct SimArchive::Bucket {
     });
   }
 
+  // Whether a restore that names no history must take this one. Among the histories of one cluster
+  // it goes by time, and an earlier leader's clock may have been ahead.
+  [[nodiscard]] bool is_default_choice(const std::string& history) const {
+    WallTime own_oldest{INT64_MAX};
+    WallTime others_newest{};
+    for (const auto& [key, object] : store.objects()) {
+      const auto name = archive_name_of(key);
+      if (!name) continue;
+      if (!name->history.starts_with(history.substr(0, kTwinCluster.size()))) return false;
+      if (name->history == history)
+        own_oldest = std::min(own_oldest, name->time);
+      else
+        others_newest = std::max(others_newest, name->time);
+    }
+    return others_newest < own_oldest;
+  }
+
   // Precondition: the archive has all that the leader has applied.
   void restore_new_cluster(std::size_t leader) {
     if (!world.swarm().archives || is_damaged || !rng.chance(1, 2)) return;
@@ -117,11 +153,7 @@ struct SimArchive::Bucket {
                                  "WHERE name IN (SELECT tbl_name FROM sqlite_schema) "
                                  "AND name NOT GLOB 'sqlite_*' GROUP BY name",
                              .response = {}};
-    const auto is_own = [&original](const auto& each) {
-      const auto name = archive_name_of(each.first);
-      return !name || name->history.starts_with(original.history.substr(0, kTwinCluster.size()));
-    };
-    if (std::ranges::all_of(store.objects(), is_own)) original.history.clear();
+    if (is_default_choice(original.history)) original.history.clear();
     const auto response = world.ask(leader, {.method = "POST",
                                              .target = "/db/query?level=none",
                                              .headers = {{"content-type", "text/plain"}},
@@ -145,6 +177,8 @@ struct SimArchive::Bucket {
   bool has_twin = false;
   bool has_twin_announced = false;
   unsigned damages_left = 0;
+  bool damages_bases = false;
+  bool has_base = false;
   bool is_damaged = false;
   bool changed = false;
   std::map<std::size_t, std::unique_ptr<node::ArchiveTarget>> targets;
@@ -161,10 +195,17 @@ void SimArchive::configure(std::size_t machine, node::NodeOptions& options) {
   if (!bucket_ && !world_.swarm().archives) return;
   if (!bucket_) {
     Rng rng = world_.rng().derive("archive target");
-    const node::ArchivePolicy policy = draw_archive_policy(rng);
+    node::ArchivePolicy policy = draw_archive_policy(rng);
+    // In these seeds, several bases expire during the run.
+    const bool damages_bases = rng.derive("damaged bases").chance(1, 4);
+    if (damages_bases) {
+      policy.base_interval = std::min<Duration>(policy.base_interval, seconds(1));
+      policy.retention = std::min<Duration>(policy.retention, seconds(1));
+    }
     bucket_ = std::make_unique<Bucket>(world_, policy, SimStore::draw_options(rng));
     bucket_->has_twin = rng.chance(1, 4);
-    bucket_->damages_left = rng.chance(1, 4) ? 2 : 0;
+    bucket_->damages_left = rng.chance(1, 4) || damages_bases ? 2 : 0;
+    bucket_->damages_bases = damages_bases;
     bucket_->store.set_faulty(faulty_);
     bucket_->keep_checking(*this);
   }
@@ -228,7 +269,7 @@ void SimArchive::damage(const std::string& key, bool deletes) {
   world_.trace().add("archive damage", deletes);
   bucket_->is_damaged = true;
   bucket_->oracle.expect_damage();
-  bucket_->writers.expect_damage();
+  bucket_->writers.damaged(key.substr(std::string_view(kArchivePrefix).size()));
   std::string& bytes = bucket_->store.objects().at(key).bytes;
   // The header is spared, because a changed version is a newer format and not damage.
   constexpr std::size_t kHeaderBytes = 12;

@@ -109,6 +109,9 @@ void ArchiveWriterOracle::uploaded(TimePoint now, const Machine& machine,
     cluster.stored = state_index(name);
     cluster.stored_at = now;
   }
+  // A late request can write a damaged object again.
+  damage_cutoffs_.erase(to_string(name));
+  if (name.kind == node::ObjectKind::part) cluster.parts.push_back(name);
   if (name.kind == node::ObjectKind::log) check_times(now, cluster, machine, name, bytes);
   if (name.kind == node::ObjectKind::start) check_base_is_due(now, cluster, machine, name);
   if (name.kind == node::ObjectKind::base)
@@ -158,20 +161,54 @@ void ArchiveWriterOracle::check_base_is_due(TimePoint now, const Cluster& cluste
                                    age / milliseconds(1), to_string(last.name)));
 }
 
+void ArchiveWriterOracle::damaged(const std::string& name) {
+  is_damaged_ = true;
+  // A second flip of a bit may undo the first.
+  if (damage_cutoffs_.erase(name) != 0) return;
+  const auto object = node::parse_object_name(name);
+  if (!object) return;
+  // No node reads a part back before its base exists, whatever its clock says.
+  const bool is_published =
+      std::ranges::any_of(clusters_[cluster_of_object(*object)].bases,
+                          [&](const Base& base) { return base.name.writer == object->writer; });
+  for (const auto& [number, writer] : writers_)
+    damage_cutoffs_[name][number] = WallTime{
+        is_published ? writer.latest_wall.unix_ms - (policy_.retention / milliseconds(1)) : 0};
+}
+
+// A leader reads a base back only once it is older than the cutoff, so later damage may go
+// unnoticed. A part has several copies if another leader finished the base.
+bool ArchiveWriterOracle::was_damaged_young(const Cluster& cluster, const node::ObjectName& base,
+                                            std::size_t machine) const {
+  if (damage_cutoffs_.empty()) return false;
+  const auto is_lost = [&](const node::ObjectName& object) {
+    const auto found = damage_cutoffs_.find(to_string(object));
+    return found != damage_cutoffs_.end() && found->second.contains(machine) &&
+           found->second.at(machine) < base.time;
+  };
+  std::set<std::uint64_t> intact;
+  for (const node::ObjectName& part : cluster.parts)
+    if (part.writer == base.writer && part.part < base.part && !is_lost(part))
+      intact.insert(part.part);
+  return is_lost(base) || intact.size() < base.part;
+}
+
 void ArchiveWriterOracle::deleted(TimePoint now, const Machine& machine,
                                   const node::ObjectName& name) {
   const WallTime cutoff{watch_clock(machine).latest_wall.unix_ms -
                         (policy_.retention / milliseconds(1))};
   violations_.judged("archive loses part of its window");
-  if (std::ranges::any_of(clusters_[cluster_of_object(name)].bases, [&](const Base& base) {
-        if (base.name.time > cutoff) return false;
+  const Cluster& cluster = clusters_[cluster_of_object(name)];
+  if (std::ranges::any_of(cluster.bases, [&](const Base& base) {
+        if (base.name.time > cutoff || was_damaged_young(cluster, base.name, machine.number()))
+          return false;
         if (name.kind == node::ObjectKind::log) return name.last <= base.name.first;
         return name.writer != base.name.writer &&
                std::pair(name.first, name.time) < std::pair(base.name.first, base.name.time);
       }))
     return;
   violations_.report(now, "archive loses part of its window",
-                     fmt::format("{} deleted {}, although no later base is older than {}",
+                     fmt::format("{} deleted {}, although no later intact base is older than {}",
                                  machine.name(), to_string(name), cutoff.unix_ms));
 }
 

@@ -1,7 +1,8 @@
 // ArchiveWriterOracle checks what nodes do to the archive and to their logs:
 // - No node compacts an entry that the archive lacks while its disk has room.
 // - A leader starts no history while it could continue one, and a drain uploads its tail.
-// - An object is deleted only if a later base of its cluster is older than the retention period.
+// - An object is deleted only if a later base of its cluster is older than the retention period,
+//   and was intact when it reached that age.
 // - The bounds on the time of each entry contain the moment of its commit.
 // - A leader starts no base before one is due, unless an object was damaged.
 #pragma once
@@ -35,7 +36,8 @@ class ArchiveWriterOracle {
   void deleted(TimePoint now, const Machine& machine, const node::ObjectName& name);
   // A leader has finished a drain that began at `applied`, with a healthy target.
   void drained(TimePoint now, const Machine& machine, LogIndex applied);
-  void expect_damage() { is_damaged_ = true; }
+  // A fault has deleted or corrupted the object with this name, which may also be a mark.
+  void damaged(const std::string& name);
   // Another cluster has announced itself, which an idle leader answers with one base.
   void expect_extra_base() { ++early_bases_max_; }
 
@@ -58,6 +60,7 @@ class ArchiveWriterOracle {
     TimePoint stored_at;
     LogIndex begun;  // Where the last history began.
     std::vector<Base> bases;
+    std::vector<node::ObjectName> parts;
     std::map<LogIndex, Commit> commits;
   };
   struct Writer {
@@ -78,10 +81,15 @@ class ArchiveWriterOracle {
                    const node::ObjectName& name, const std::string& bytes);
   void check_base_is_due(TimePoint now, const Cluster& cluster, const Machine& machine,
                          const node::ObjectName& start);
+  [[nodiscard]] bool was_damaged_young(const Cluster& cluster, const node::ObjectName& base,
+                                       std::size_t machine) const;
 
   Violations& violations_;
   const node::ArchivePolicy policy_;
   bool is_damaged_ = false;
+  // For each damaged object, the latest retention cutoff of each machine before the damage, or 0
+  // if its base did not exist yet.
+  std::map<std::string, std::map<std::size_t, WallTime>> damage_cutoffs_;
   unsigned early_bases_max_ = 1;
   std::map<std::string, Cluster> clusters_;
   std::set<std::string> histories_;
