@@ -55,9 +55,10 @@ class SimStore::Connection final : public env::ObjectStore {
       TRY_ASSIGN(const std::string_view piece, source());
       if (piece.empty()) break;
       object.bytes += piece;
+      store_.uploaded_bytes_ += piece.size();
+      // The source can cancel the upload between two pieces, and after the last.
+      TRY(wait(store_.transfer_time(piece.size())));
     }
-    store_.uploaded_bytes_ += object.bytes.size();
-    TRY(wait(store_.transfer_time(object.bytes.size())));
     return request([&store = store_, machine = machine_, key, object = std::move(object),
                     only_if_absent = options.only_if_absent]() mutable -> Status {
       if (only_if_absent && store.objects_.contains(key))

@@ -256,7 +256,8 @@ constexpr auto kInvariants = std::to_array<Invariant>({
     {"archive uploads in a loop", Topic::liveness,
      "A leader starts no base before one is due, unless an object was damaged."},
     {"good backup lost", Topic::database,
-     "Before a cluster replaces another cluster's backup, it keeps that under another name."},
+     "Before a cluster replaces another cluster's backup, it keeps that under another name. A "
+     "deposed leader that knows its successor does not replace a newer backup."},
     {"backup replaced after a failed restore", Topic::database,
      "A cluster that could not read the backup at its start uploads nothing over it."},
     {"commit not backed up in time", Topic::liveness,

@@ -47,6 +47,8 @@ void RecoveryDrill::run() {
   cluster_->stop();
   if (rng_.chance(1, 3) && !site_.violations.any())
     run_timestamp_drill(site_, rng_.derive("timestamps"));
+  if (rng_.chance(1, 4) && !site_.violations.any())
+    run_handover_drill(site_, rng_.derive("handover"));
 }
 
 bool RecoveryDrill::start_cluster() {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -34,10 +35,11 @@ class RestoreDrill {
   SimStore& store() { return store_; }
 
   // It replaces the previous cluster.
-  SideCluster& start(const BackupFlags& flags) {
+  SideCluster& start(const BackupFlags& flags, bool needs_peers = false) {
     if (!clusters_.empty()) clusters_.back()->stop();
-    const SideCluster::Shape shape{
-        .voters = rng_.chance(1, 3) ? 3U : 1U, .bootstraps_together = true, .flags = flags};
+    const SideCluster::Shape shape{.voters = needs_peers || rng_.chance(1, 3) ? 3U : 1U,
+                                   .bootstraps_together = true,
+                                   .flags = flags};
     clusters_.push_back(
         std::make_unique<SideCluster>(site_, shape, rng_.derive("cluster", clusters_.size())));
     clusters_.back()->start();
@@ -139,6 +141,50 @@ void run_timestamp_drill(const BackupSite& site, Rng rng) {
   const std::string query = "SELECT group_concat(name) FROM sqlite_schema WHERE name GLOB 'm*'";
   if (const auto expected = drill.ask("/db/query?level=linearizable", query))
     drill.expect_restored({.key = kTimestampedKey, .timestamp = true}, query, *expected);
+}
+
+void run_handover_drill(const BackupSite& site, Rng rng) {
+  constexpr char kKey[] = "handover/db.sqlite";
+  constexpr Duration kSlowUpload = seconds(3);
+  RestoreDrill drill(site, rng.derive("drill"));
+  SimStore& store = drill.store();
+  const Duration interval = milliseconds(rng.between(200, 1'000));
+  SideCluster& cluster = drill.start(
+      {.backup = api::BackupOptions{.key = kKey, .interval = interval, .no_compress = true}}, true);
+  const auto write = [&](const std::string& mark) {
+    return drill.ask("/db/execute",
+                     fmt::format("CREATE TABLE IF NOT EXISTS {} AS SELECT 1 AS v", mark));
+  };
+  const auto has = [&](const std::string& mark) {
+    const auto found = store.objects().find(kKey);
+    return found != store.objects().end() && found->second.bytes.contains(mark);
+  };
+  const auto back_up = [&](const std::string& mark) {
+    return write(mark) && drill.expect("commit not backed up in time",
+                                       drill.wait([&] { return has(mark); }, kRestoreDrillBound),
+                                       fmt::format("the table {} is in no backup after {} s", mark,
+                                                   kRestoreDrillBound / seconds(1)));
+  };
+  if (!back_up("before_upload")) return;
+
+  // Only the next upload is slow.
+  const std::uint64_t sent = store.uploaded_bytes();
+  const std::uint64_t speed = std::exchange(
+      store.options().bytes_per_second,
+      store.objects().at(kKey).bytes.size() / static_cast<std::uint64_t>(kSlowUpload / seconds(1)));
+  if (!write("in_slow_upload")) return;
+  drill.wait([&] { return store.uploaded_bytes() > sent; }, kRestoreDrillBound);
+  store.options().bytes_per_second = speed;
+  drill.pass(milliseconds(rng.below(500)));
+  if (const auto leader = cluster.leader()) {
+    cluster.step_down(*leader);
+    drill.wait([&] { return cluster.leader() != leader; }, seconds(1));
+  }
+  if (!back_up("after_handover")) return;
+  // The slow upload is larger than the first backup, but not twice as large.
+  drill.expect("good backup lost",
+               !drill.wait([&] { return !has("after_handover"); }, 2 * kSlowUpload),
+               "the upload of a deposed leader replaced its successor's newer backup");
 }
 
 void run_archive_drill(const BackupSite& site, const ArchivedCluster& original, Rng rng) {

@@ -1,5 +1,5 @@
-// Two drills of -auto-restore, each on a bucket, a time line and clusters of its own. Nodes crash
-// and the bucket fails while the new cluster starts.
+// Drills of -auto-backup and -auto-restore, each on a bucket, a time line and clusters of its own.
+// Nodes crash and the bucket fails while a restored cluster starts.
 #pragma once
 
 #include <string>
@@ -13,6 +13,10 @@ namespace lockstep::sim {
 // its successor must start from the newest. It uses the trace, violations and node options of
 // `site`.
 void run_timestamp_drill(const BackupSite& site, Rng rng);
+
+// Leadership moves during a slow upload. Once the successor has backed up a later commit, the
+// backup must keep that commit.
+void run_handover_drill(const BackupSite& site, Rng rng);
 
 struct ArchivedCluster {
   std::string prefix;    // Of the archive in the bucket.

@@ -107,6 +107,11 @@ void SideCluster::crash(std::size_t index, Crash how, Duration restart_after) {
   site_.queue.after(restart_after, [this, index] { start_machine(index); });
 }
 
+void SideCluster::step_down(std::size_t index) {
+  machines_[index]->as_step(
+      [](node::Node& node) { node.transfer_leadership(std::nullopt, [](const Status&) {}); });
+}
+
 void SideCluster::send(std::size_t index, const std::string& path, const std::string& sql,
                        std::function<void(const std::string&)> done) {
   machines_[index]->handle({.method = "POST",

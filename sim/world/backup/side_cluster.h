@@ -43,6 +43,8 @@ class SideCluster final : public MachineHost {
   // Kills every node for good.
   void stop();
   void crash(std::size_t index, Crash how, Duration restart_after);
+  // Asks this node to hand its leadership to another voter.
+  void step_down(std::size_t index);
   // Sends one statement to `path`. `done` gets the body of a response without an error.
   void send(std::size_t index, const std::string& path, const std::string& sql,
             std::function<void(const std::string&)> done);
