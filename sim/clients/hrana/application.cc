@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "sim/clients/hrana/canceller.h"
 #include "sim/clients/hrana/codec.h"
 
 namespace lockstep::sim::hrana {
@@ -25,6 +26,12 @@ bool has_role(const Call& call, Role role) {
            std::ranges::any_of(operation.steps,
                                [role](const Step& step) { return step.statement.role == role; });
   });
+}
+
+std::size_t count_statements(const Call& call) {
+  std::size_t count = 0;
+  for (const Operation& operation : call.operations) count += operation.steps.size();
+  return count;
 }
 
 bool has_written(const Transaction& transaction) {
@@ -56,8 +63,14 @@ Moment Shared::now() const {
   Moment moment{.time = world.now(),
                 .committed = LogIndex{world.raft_oracle().committed().size()},
                 .proposals = world.write_oracle().stream_proposals().size()};
-  for (std::size_t i = 0; i < world.size(); ++i)
-    moment.clocks.push_back(world.machine(i).clock().now());
+  const auto& committed = world.raft_oracle().committed();
+  if (!committed.empty()) moment.oldest_term = committed.back().term;
+  for (std::size_t i = 0; i < world.size(); ++i) {
+    const Machine& machine = world.machine(i);
+    moment.clocks.push_back(machine.clock().now());
+    if (machine.running() && machine.node().core().role() == raft::Role::leader)
+      moment.oldest_term = std::min(moment.oldest_term, machine.node().core().term());
+  }
   return moment;
 }
 
@@ -147,8 +160,9 @@ void Application::add_key(Call& call, bool has_random_conditions) {
     return;
   // Without a baton, each attempt runs on its own stream. They must not take different branches.
   if (has_random_conditions && baton_.empty()) return;
-  const bool commits = has_role(call, Role::commit) || has_role(call, Role::release) ||
-                       (has_role(call, Role::write) && stream_->is_autocommit());
+  const bool commits =
+      has_role(call, Role::commit) || has_role(call, Role::release) ||
+      (has_role(call, Role::write) && (stream_->is_autocommit() || has_role(call, Role::rollback)));
   if (often(commits ? 60 : 5)) call.key = fmt::format("hrana {}", ++shared_.keys);
 }
 
@@ -258,8 +272,25 @@ void Application::send(Call call, Then then) {
   if (call.flaw != Flaw::old_baton && call.flaw != Flaw::unknown_baton) call.baton = baton_;
   api::Request request = encode_call(call);
   if (call.flaw == Flaw::invalid_body) damage_body(request, rng_.next());
+  const bool is_long = count_statements(call) > 2 && has_role(call, Role::write);
+  const bool can_hedge = !call.key.empty() && !call.baton.empty() && call.flaw == Flaw::none;
+  World& world = shared_.world;
+  if (shared_.has_schema && often(!is_long ? 1 : call.key.empty() ? 15 : 60))
+    cancel_writes_soon(world, rng_);
   stream_->send(std::move(call), shared_.now());
-  attempt(request, 1, std::move(then));
+  if (!can_hedge || !often(is_long ? 30 : 5)) return attempt(request, 1, std::move(then));
+  // A proxy repeats the request while the first copy is under way, and drops that copy's response.
+  world.clients().send(node_, request, world.swarm().client_timeout, [](const Exchange&) {});
+  stream_->no_response();
+  repeat_after(microseconds(rng_.below(1'000)), request, 1, std::move(then));
+}
+
+void Application::repeat_after(Duration pause, const api::Request& request, unsigned number,
+                               Then then) {
+  shared_.world.queue().after(pause, [this, request, number, then = std::move(then)]() mutable {
+    stream_->send_again();
+    attempt(request, number + 1, std::move(then));
+  });
 }
 
 void Application::attempt(const api::Request& request, unsigned number, Then then) {
@@ -291,10 +322,7 @@ void Application::attempt(const api::Request& request, unsigned number, Then the
                                            : number < kKeyedAttemptsMax && often(80));
     const Duration pause = milliseconds(rng_.below(number == 1 ? 20 : 300));
     if (!repeats || shared_.world.now() + pause >= shared_.until) return then(reply);
-    shared_.world.queue().after(pause, [this, request, number, then = std::move(then)]() mutable {
-      stream_->send_again();
-      attempt(request, number + 1, std::move(then));
-    });
+    repeat_after(pause, request, number, std::move(then));
   };
   world.clients().send(node, request, timeout, std::move(done));
 }

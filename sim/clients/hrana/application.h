@@ -59,6 +59,7 @@ class Application {
   // Sends the call, and repeats it as long as that is useful.
   void send(Call call, Then then);
   void attempt(const api::Request& request, unsigned number, Then then);
+  void repeat_after(Duration pause, const api::Request& request, unsigned number, Then then);
   Duration draw_pause();
 
   Shared& shared_;

@@ -144,6 +144,28 @@ void Driver::add_transaction(Job& job, bool has_session_objects) {
         {.role = Role::commit, .sql = kCommits.at(profile_.is_custom ? end % kCommits.size() : 0)});
 }
 
+// One request reads, writes, ends the transaction if there is one, and goes on writing. A fault or
+// a retry can then meet it between any two of these.
+void Driver::add_long_request(Job& job) {
+  const bool is_transaction = often(75);
+  if (is_transaction) job.drafts.push_back(profile_.begins[often(75) ? 0 : 1]);
+  if (!is_transaction || often(40)) job.drafts.push_back(generator_.independent(often(50)));
+  const auto join = [&job](Draft draft) {
+    draft.joins_next = true;
+    job.drafts.push_back(std::move(draft));
+  };
+  for (std::uint64_t left = rng_.below(3); left > 0; --left) join(generator_.independent(false));
+  if (often(40)) join(generator_.independent(true));
+  if (is_transaction) {
+    const std::uint64_t end = rng_.below(4);
+    join(end == 0   ? Draft{.role = Role::commit, .sql = "COMMIT"}
+         : end == 1 ? generator_.conflicting_write()
+                    : Draft{.role = Role::rollback, .sql = "ROLLBACK"});
+  }
+  for (std::uint64_t left = rng_.between(1, 6); left > 0; --left)
+    join(generator_.independent(true));
+}
+
 Job Driver::draw_job(bool is_new_stream, bool has_session_objects) {
   Job job{.closes = !often(profile_.keeps_stream)};
   has_described_ = false;
@@ -152,6 +174,10 @@ Job Driver::draw_job(bool is_new_stream, bool has_session_objects) {
     job.drafts = generator_.action(false);
     job.drafts.push_front(*std::ranges::find(profile_.begins, Role::begin, &Draft::role));
     job.drafts.push_back({.role = Role::commit, .sql = "COMMIT"});
+    return job;
+  }
+  if (profile_.is_custom && often(45)) {
+    add_long_request(job);
     return job;
   }
   if (often(profile_.whole_batches)) {
@@ -187,7 +213,8 @@ Drafts Driver::take_drafts(Job& job) {
     taken.push_back(std::move(job.drafts.front()));
     job.drafts.pop_front();
   } while (!job.drafts.empty() && !taken.back().then && taken.back().role != Role::setting &&
-           job.drafts.front().role != Role::setting && often(profile_.joins));
+           job.drafts.front().role != Role::setting &&
+           (taken.back().joins_next || often(profile_.joins)));
   return taken;
 }
 
@@ -259,8 +286,8 @@ Operation Driver::batch_of(const Drafts& drafts, bool in_transaction, bool has_r
             .operands = {*step.condition, negation_of({.kind = Condition::Kind::is_autocommit})}};
     }
     steps.push_back(std::move(step));
-    in_transaction =
-        begins_transaction(draft.role) || (in_transaction && draft.role != Role::commit);
+    in_transaction = begins_transaction(draft.role) ||
+                     (in_transaction && draft.role != Role::commit && draft.role != Role::rollback);
     if (draft.role == Role::commit && steps.size() > 1 && !draft.then)
       steps.push_back({.statement = {.role = Role::rollback, .sql = "ROLLBACK"},
                        .condition = negation_of({.step = steps.size() - 1})});
@@ -314,9 +341,10 @@ Driver::Request Driver::next_request(Job& job, StoredTexts stored, bool in_trans
   } else {
     request.last = drafts.back();
     const bool is_free_form = profile_.is_custom && job.form == Job::Form::interactive;
-    if (job.form == Job::Form::batch || often(drafts.size() == 1 ? profile_.batches
-                                              : is_free_form     ? 60
-                                                                 : 100)) {
+    if (job.form == Job::Form::batch || often(drafts.size() == 1         ? profile_.batches
+                                              : drafts.back().joins_next ? 30
+                                              : is_free_form             ? 60
+                                                                         : 100)) {
       request.has_random_conditions = is_free_form && often(35);
       operations.push_back(batch_of(drafts, in_transaction, request.has_random_conditions));
     } else {

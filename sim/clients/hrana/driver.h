@@ -75,6 +75,7 @@ class Driver {
   bool often(unsigned percent) { return rng_.chance(percent, 100); }
   void add_transaction(Job& job, bool has_session_objects);
   void add_actions(Job& job, bool only_reads, bool has_session_objects);
+  void add_long_request(Job& job);
   Drafts take_drafts(Job& job);
   Step step_of(const Draft& draft, bool is_inline);
   Operation sequence_of(const Drafts& drafts);

@@ -249,6 +249,16 @@ Draft SqlGenerator::plain_write() {
                  {draw_code(), tag()});
 }
 
+Draft SqlGenerator::independent(bool writes) {
+  Draft draft = writes ? write().front() : read();
+  draft.then = nullptr;
+  return draft;
+}
+
+Draft SqlGenerator::conflicting_write() {
+  return writing("INSERT OR ROLLBACK INTO hr_accounts VALUES(1, 20, ?)", {tag()});
+}
+
 Drafts SqlGenerator::write() {
   const std::int64_t account = draw(1, kHotRows + 1);  // The last one does not exist.
   const std::int64_t amount = draw(0, 30) - 18;

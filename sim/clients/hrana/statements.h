@@ -25,6 +25,7 @@ struct Draft {
   // Returns the statements that follow from a successful result. May be empty.
   std::function<Drafts(const Outcome& outcome)> then = {};
   bool has_wrong_arguments = false;  // The values are sent as they are, and do not fit.
+  bool joins_next = false;           // The next statement goes into the same request.
 };
 
 // All clients of a run share one generator, which must outlive the drafts.
@@ -51,6 +52,10 @@ class SqlGenerator {
   Drafts session_action();
   // A write that succeeds.
   Draft plain_write();
+  // A statement that needs no result of another one, and whose result no other one needs.
+  Draft independent(bool writes);
+  // A write that fails and rolls its transaction back.
+  Draft conflicting_write();
 
  private:
   Draft read();

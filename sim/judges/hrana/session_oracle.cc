@@ -284,8 +284,10 @@ class SessionOracle {
                    std::max(oldest, state_at(transaction.ended.committed)), false);
     if (!snapshot || is_committed || (on_snapshot == all && !transaction.has_conflict)) return;
 
-    // The writer may be ahead of the committed log or, on a deposed leader, behind it.
-    const auto proposed = log_.state_after_proposals(transaction.ended.proposals);
+    // The writer may be ahead of the committed log or, on a deposed leader, behind it. Only
+    // the leader that has proposed a write can show it before it is committed.
+    const auto proposed =
+        log_.state_after_proposals(transaction.ended.proposals, transaction.began.oldest_term);
     if (!proposed && excluded("results of write transactions that do not commit"))
       return replay_of(stream).skip(transaction);
     const std::size_t newest =

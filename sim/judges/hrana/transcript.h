@@ -22,8 +22,10 @@ namespace lockstep::sim::hrana {
 // The state of the cluster when a client sends a request or receives a response.
 struct Moment {
   TimePoint time = {};
-  LogIndex committed = {};             // The highest commit index of any node.
-  std::size_t proposals = 0;           // The size of WriteOracle::stream_proposals().
+  LogIndex committed = {};    // The highest commit index of any node.
+  std::size_t proposals = 0;  // The size of WriteOracle::stream_proposals().
+  // The term of the newest committed entry or, if it is lower, the term of a deposed leader.
+  Term oldest_term = {};
   std::vector<TimePoint> clocks = {};  // The monotonic clock of each machine.
 };
 

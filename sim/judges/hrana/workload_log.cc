@@ -39,7 +39,8 @@ std::string Entry::text() const {
 
 WorkloadLog::WorkloadLog(const RaftOracle& raft, const WriteOracle& writes) {
   const auto& committed = raft.committed();
-  bool has_lost_write = false;
+  Prefix prefix;
+  prefixes_.push_back(prefix);
   for (const StreamProposal& proposal : writes.stream_proposals()) {
     Entry entry{.index = proposal.at.index};
     for (const std::string& command : proposal.commands)
@@ -47,9 +48,11 @@ WorkloadLog::WorkloadLog(const RaftOracle& raft, const WriteOracle& writes) {
     entry.tags.erase(0);
     const bool is_committed = entry.index.value <= committed.size() &&
                               committed[entry.index.value - 1].term == proposal.at.term;
-    if (!entry.tags.empty() && !is_committed) has_lost_write = true;
+    if (!entry.tags.empty() && !is_committed)
+      prefix.lost = std::max(prefix.lost.value_or(Term{}), proposal.at.term);
     if (!entry.tags.empty() && is_committed) entries_.push_back(std::move(entry));
-    if (!has_lost_write) states_by_proposals_.push_back(entries_.size());
+    prefix.state = entries_.size();
+    prefixes_.push_back(prefix);
   }
 }
 
@@ -62,9 +65,10 @@ std::uint64_t WorkloadLog::index_of(std::size_t state) const {
   return state == 0 ? 0 : entries_[state - 1].index.value;
 }
 
-std::optional<std::size_t> WorkloadLog::state_after_proposals(std::size_t count) const {
-  if (count >= states_by_proposals_.size()) return std::nullopt;
-  return states_by_proposals_[count];
+std::optional<std::size_t> WorkloadLog::state_after_proposals(std::size_t count, Term since) const {
+  const Prefix& prefix = prefixes_[count];
+  if (prefix.lost && *prefix.lost >= since) return std::nullopt;
+  return prefix.state;
 }
 
 }  // namespace lockstep::sim::hrana

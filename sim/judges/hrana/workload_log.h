@@ -43,12 +43,18 @@ class WorkloadLog {
   [[nodiscard]] std::size_t state_at(LogIndex index) const;
   [[nodiscard]] std::uint64_t index_of(std::size_t state) const;
   // The state after the first `count` of WriteOracle::stream_proposals(). Returns nullopt if one of
-  // them had a write and was never committed.
-  [[nodiscard]] std::optional<std::size_t> state_after_proposals(std::size_t count) const;
+  // them, of term `since` or later, had a write and was never committed.
+  [[nodiscard]] std::optional<std::size_t> state_after_proposals(std::size_t count,
+                                                                 Term since) const;
 
  private:
+  struct Prefix {
+    std::size_t state = 0;
+    std::optional<Term> lost = {};  // The highest term of a write that was never committed.
+  };
+
   std::vector<Entry> entries_;
-  std::vector<std::size_t> states_by_proposals_{0};  // It ends at the first lost write.
+  std::vector<Prefix> prefixes_;  // By the number of proposals.
 };
 
 }  // namespace lockstep::sim::hrana

@@ -67,6 +67,7 @@ void Nemesis::start(TimePoint until) {
   react_to_applying();
   react_to_reopenings();
   react_to_admissions();
+  react_to_stream_commits();
   schedule();
 }
 

@@ -46,6 +46,7 @@ class Nemesis {
   void react_to_syncs();
   void react_to_applying();
   void react_to_reopenings();
+  void react_to_stream_commits();
   void crash_soon(Fault fault, const Cause& cause, Crash how, Duration within);
   Cause saw(Trigger trigger, std::size_t machine);
   void crash(std::size_t machine, Crash how, Duration restart, const Cause& cause = {});
@@ -99,6 +100,7 @@ class Nemesis {
   TimePoint until_{};
   FaultTally tally_;
   std::uint64_t strikes_ = 0;
+  std::optional<std::size_t> stream_proposals_;  // How many were seen, once they are watched.
   bool is_scheduled_ = false;
   bool goes_back_ = false;  // a disk is about to
 };

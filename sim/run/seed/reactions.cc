@@ -1,5 +1,7 @@
 // What the nemesis does at moments that it does not choose: just after a vote, an acknowledgement,
 // an admission, an election; in the middle of a read round, of an append, of an image transfer.
+#include <utility>
+
 #include "sim/run/seed/nemesis.h"
 
 namespace lockstep::sim {
@@ -164,6 +166,26 @@ void Nemesis::react_to_reopenings() {
     const auto loss = static_cast<Loss>(reactions_.below(5));
     crash_in_io(machine, operations, {.power = power, .loss = loss}, {}, cause);
   };
+}
+
+// The leader dies between proposing a stream's commit and responding. A follower that has forwarded
+// the request must then work out whether it could commit, which is hardest without a COMMIT.
+void Nemesis::react_to_stream_commits() {
+  if (!world_.swarm().hrana_clients || stream_proposals_) return;
+  stream_proposals_ = world_.write_oracle().stream_proposals().size();
+  world_.step_watchers.emplace_back([this](const Machine& machine) {
+    const auto& proposals = world_.write_oracle().stream_proposals();
+    if (std::exchange(stream_proposals_, proposals.size()) == proposals.size()) return;
+    const Fault fault = wants(Fault::kill) ? Fault::kill : Fault::power_loss;
+    const bool is_autocommit = proposals.back().commands.size() == 1;
+    if (!wants(fault) || !reactions_.chance(1, is_autocommit ? 4 : 40)) return;
+    const Duration within(reactions_.below(1'000'000));
+    world_.queue().after(within, [this, fault, leader = machine.number()] {
+      if (!active()) return;
+      count(fault);
+      crash(leader, {.power = fault == Fault::power_loss, .loss = Loss::all}, draw_restart());
+    });
+  });
 }
 
 void Nemesis::crash_soon(Fault fault, const Cause& cause, Crash how, Duration within) {
