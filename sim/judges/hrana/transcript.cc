@@ -64,6 +64,16 @@ Undecided statements_from(const Call& call, std::size_t first) {
   return rest;
 }
 
+// Whether the statements can end an open transaction, but cannot commit a write.
+bool can_only_roll_back(const std::vector<Statement>& statements) {
+  bool may_have_ended = false;
+  for (const Statement& each : statements) {
+    if (each.may_commit() || (may_have_ended && each.role == Role::write)) return false;
+    may_have_ended = may_have_ended || each.may_end_transaction();
+  }
+  return may_have_ended;
+}
+
 }  // namespace
 
 void Transcript::report(Rule rule, const std::string& text) {
@@ -146,6 +156,10 @@ void Transcript::on_request_error(const Reply& reply) {
     return report(kCauseRule, "a request that gave no reason for it failed with " + error.text());
   if (error.code == "BATON_REUSED") was_baton_reused_ = true;
   if (error.code == "OUTCOME_UNKNOWN") return no_response();
+  // A request with a key has an entry for that key even if its transaction has no effect.
+  if (error.code == "TRANSACTION_ABORTED" && !call_.key.empty() && !is_autocommit() &&
+      can_only_roll_back(statements_from(call_, 0).statements))
+    return no_response();
   // In reply to a key, this error is final for all attempts. Without a key, it should be too.
   if (error.code == "STREAM_EXPIRED" &&
       (!call_.key.empty() || !excluded("a COMMIT that is repeated without a key")))
