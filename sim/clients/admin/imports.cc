@@ -228,8 +228,9 @@ class Importer {
                          .headers = {{"idempotency-key", key}},
                          .body = import.body};
     constexpr std::size_t kBeginningBytes = 2'000;
+    // The server decides by a body's size whether to stream it, and so alike for each attempt.
     if (request.body.size() > kBeginningBytes && api::comes_in_parts(request) &&
-        rng_.chance(1, 3)) {
+        world_.rng().derive(key).chance(1, 3)) {
       request.rest = std::make_shared<ChunkedBody>(machine, request.body.substr(kBeginningBytes),
                                                    rng_.between(1'000, 20'000));
       request.body.resize(kBeginningBytes);

@@ -37,6 +37,13 @@ void ServiceOracle::start(TimePoint until) {
   leader_ = world_.leader().value();
   term_ = world_.machine(leader_).node().core().term();
   if (world_.swarm().disturbed == Disturbed::follower) victim_ = disturbed_follower(world_.swarm());
+  // A checkpoint can shrink the reported size at once, while the drain goes on until the WAL
+  // restarts. So the size is watched at every step.
+  world_.step_watchers.emplace_back([this](const Machine& machine) {
+    if (is_healthy(machine.number()) &&
+        machine.node().status().wal_bytes >= world_.swarm().node.wal_bytes_max / 2)
+      may_drain_until_ = world_.now() + kWalDrainLimit;
+  });
   tick();
 }
 
@@ -76,7 +83,8 @@ void ServiceOracle::tick() {
 void ServiceOracle::look() {
   watch_leader();
   if (failover_) watch_failover();
-  const bool may_drain = watch_wal();
+  watch_wal();
+  const bool may_drain = world_.now() < may_drain_until_;
   const std::set<std::size_t> blockers = running_blockers();
   for (auto& [id, call] : calls_) {
     call.met_drain = call.met_drain || may_drain;
@@ -166,16 +174,13 @@ void ServiceOracle::watch_failover() {
 }
 
 // Reads of less than a second keep the WAL below its limit, and writes wait at twice the limit. The
-// transaction that crosses either size can have every page of the database. Returns whether a
-// drain may be under way.
-bool ServiceOracle::watch_wal() {
+// transaction that crosses either size can have every page of the database.
+void ServiceOracle::watch_wal() {
   const std::uint64_t limit = world_.swarm().node.wal_bytes_max;
   const std::uint64_t bound = world_.swarm().disturbed == Disturbed::nothing ? limit : 2 * limit;
-  bool may_drain = false;
   for (std::size_t i = 0; i < world_.size(); ++i) {
     if (!is_healthy(i) || !world_.machine(i).running()) continue;
     const node::NodeStatus status = world_.machine(i).node().status();
-    may_drain = may_drain || status.wal_bytes >= limit / 2;
     world_.violations().judged(kWalTooLarge);
     if (status.wal_bytes <= bound + status.pages * kWalFrameBytes) continue;
     world_.violations().report(
@@ -183,7 +188,6 @@ bool ServiceOracle::watch_wal() {
         fmt::format("{} has a WAL of {} bytes; expected at most {} and one transaction of {} pages",
                     world_.machine(i).name(), status.wal_bytes, bound, status.pages));
   }
-  return may_drain;
 }
 
 std::set<std::size_t> ServiceOracle::running_blockers() const {

@@ -71,13 +71,14 @@ class ServiceOracle {
   void watch_leader();
   void begin_failover();
   void watch_failover();
-  bool watch_wal();
+  void watch_wal();
   [[nodiscard]] std::set<std::size_t> running_blockers() const;
   void judge_delay(const Call& call);
   bool judge_response(const Call& call, const Exchange& exchange);
 
   World& world_;
   TimePoint until_{};
+  TimePoint may_drain_until_{};
   std::size_t leader_ = 0;
   Term term_;
   std::optional<std::size_t> victim_;
