@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "sim/machine/util/excluded.h"
@@ -53,6 +54,23 @@ std::size_t row_count(const sql::CommandResult& table) {
   const auto* const rows =
       table.statements.empty() ? nullptr : std::get_if<sql::Rows>(&table.statements[0].outcome);
   return rows == nullptr || rows->columns.empty() ? 0 : rows->cells.size() / rows->columns.size();
+}
+
+// The row IDs of a table, and apart from them its other values, sorted by row.
+std::string text_in_any_order(const sql::CommandResult& table) {
+  const std::size_t count = row_count(table);
+  if (count == 0) return text_of(table);
+  const auto& rows = std::get<sql::Rows>(table.statements[0].outcome);
+  std::string text = Text{}(sql::Rows{.columns = rows.columns});
+  std::vector<std::string> values(count);
+  for (std::size_t i = 0; i < rows.cells.size(); ++i) {
+    const bool is_row_id = i % rows.columns.size() == 0;
+    std::string& target = is_row_id ? text : values[i / rows.columns.size()];
+    target.append(" ").append(std::visit(Text{}, rows.cells[i]));
+  }
+  std::ranges::sort(values);
+  for (const std::string& row : values) text.append(";").append(row);
+  return text;
 }
 
 // Of a transaction that was left open only the first error is told: a later one may be such.
@@ -192,8 +210,11 @@ Result<std::string> Differential::table_difference() {
     // Its rows are taken from queries without ORDER BY (sim/clients/evolution.h).
     if (name == "er" && excluded("query plans of writes")) continue;
     violations_.judged("rows differ from plain SQLite");
-    const std::string said = text_of(found[name]);
-    const std::string right = text_of(rows);
+    // The change workload fills these with CREATE TABLE AS SELECT, so the query plan decides which
+    // row gets which ID. A connection that has created an index may plan unlike a new one.
+    const bool has_any_order = (name == "cs" || name == "cr") && excluded("query plans of writes");
+    const std::string said = has_any_order ? text_in_any_order(found[name]) : text_of(found[name]);
+    const std::string right = has_any_order ? text_in_any_order(rows) : text_of(rows);
     if (said != right)
       return fmt::format("table {} has {} rows, and in plain SQLite {}: {}", name,
                          row_count(found[name]), row_count(rows), difference(said, right));
