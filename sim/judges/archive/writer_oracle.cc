@@ -91,23 +91,30 @@ void ArchiveWriterOracle::note_commits(Cluster& cluster, const Machine& machine,
 
 void ArchiveWriterOracle::check_new_history(TimePoint now, const Cluster& cluster,
                                             const Machine& machine) {
-  if (is_damaged_ || !cluster.first_upload || now < cluster.stored_at + kListedWithin) return;
-  if (cluster.stored.next() < writers_[machine.number()].first_index ||
-      cluster.stored > machine.node().applied())
+  if (is_damaged_ || cluster.ends.empty()) return;
+  const End& end = std::ranges::max_element(cluster.ends, {}, [](const auto& each) {
+                     return each.second.index;
+                   })->second;
+  if (now < end.uploaded_at + kListedWithin ||
+      end.index.next() < writers_[machine.number()].first_index ||
+      end.index > machine.node().applied())
     return;
   violations_.report(now, "archive loses part of its window",
                      fmt::format("{} started a new history, although its log continues the one "
                                  "that ends at index {}",
-                                 machine.name(), cluster.stored.value));
+                                 machine.name(), end.index.value));
 }
 
 void ArchiveWriterOracle::uploaded(TimePoint now, const Machine& machine,
                                    const node::ObjectName& name, const std::string& bytes) {
   Cluster& cluster = clusters_[cluster_of_object(name)];
   if (!cluster.first_upload) cluster.first_upload = now;
-  if (state_index(name) > cluster.stored) {
-    cluster.stored = state_index(name);
-    cluster.stored_at = now;
+  cluster.stored = std::max(cluster.stored, state_index(name));
+  if (name.kind != node::ObjectKind::part) {
+    End& end = cluster.ends[name.history];
+    const bool is_start = name.kind == node::ObjectKind::start;
+    if (std::pair(!is_start, state_index(name)) > std::pair(!end.is_start, end.index))
+      end = {.index = state_index(name), .uploaded_at = now, .is_start = is_start};
   }
   // A late request can write a damaged object again.
   damage_cutoffs_.erase(to_string(name));

@@ -54,11 +54,18 @@ class ArchiveWriterOracle {
     std::uint64_t process;
     Term term;
   };
+  // Where a leader can continue a history. A base may begin beyond the uploaded log, so its `start`
+  // object counts only while the history has no log and no finished base.
+  struct End {
+    LogIndex index;
+    TimePoint uploaded_at;
+    bool is_start = true;
+  };
   struct Cluster {
     std::optional<TimePoint> first_upload;
-    LogIndex stored;  // The furthest state in any object.
-    TimePoint stored_at;
-    LogIndex begun;  // Where the last history began.
+    LogIndex stored;                  // The furthest state in any object.
+    LogIndex begun;                   // Where the last history began.
+    std::map<std::string, End> ends;  // By history.
     std::vector<Base> bases;
     std::vector<node::ObjectName> parts;
     std::map<LogIndex, Commit> commits;
