@@ -42,8 +42,8 @@ Drafts SqlGenerator::schema() {
        {"hr_accounts(id INTEGER PRIMARY KEY, balance INT NOT NULL CHECK(balance >= 0), op INT)",
         "hr_bookings(id INTEGER PRIMARY KEY AUTOINCREMENT, seat INT NOT NULL, op INT)",
         "hr_items(id INTEGER PRIMARY KEY, code TEXT NOT NULL UNIQUE, value, op INT)",
-        "hr_lines(id INTEGER PRIMARY KEY, item INT REFERENCES hr_items ON DELETE CASCADE, "
-        "account INT REFERENCES hr_accounts DEFERRABLE INITIALLY DEFERRED, op INT)",
+        ("hr_lines(id INTEGER PRIMARY KEY, item INT REFERENCES hr_items ON DELETE CASCADE, "
+         "account INT REFERENCES hr_accounts DEFERRABLE INITIALLY DEFERRED, op INT)"),
         "hr_tags(name TEXT PRIMARY KEY, uses Integer, op INT) WITHOUT ROWID",
         "hr_events(id INTEGER PRIMARY KEY, what, at DATETIME, op INT)"})
     all.push_back(ddl("CREATE TABLE", std::string("IF NOT EXISTS ") + table));

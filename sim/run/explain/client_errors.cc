@@ -98,8 +98,9 @@ std::vector<std::vector<std::string>> ClientErrors::table(TimePoint moment) cons
   if (groups_.empty()) return {};
   std::vector<const Group*> ranked;
   for (const auto& [key, group] : groups_) ranked.push_back(&group);
-  std::ranges::stable_sort(ranked, std::ranges::greater(), [moment](const Group* group) {
-    return std::tuple(group->last >= moment - kRecentErrors, group->count);
+  std::ranges::sort(ranked, std::ranges::greater(), [moment](const Group* group) {
+    return std::tuple(group->last >= moment - kRecentErrors, group->count,
+                      std::string_view(group->response));
   });
   std::vector<std::vector<std::string>> rows{
       {"count", "first and last (s)", "nodes", "error that clients received"}};

@@ -182,6 +182,11 @@ Status check_message_step(const PlanStep& step) {
   } else if (picks == (step.get(Param::one_in) != 0)) {
     return fail(Errc::invalid, fmt::format("{} requires either message=TYPE or one_in=N", verb));
   }
+  if (picks && step.verb != Verb::hold_messages && step.get(Param::length) != 0)
+    return fail(Errc::invalid,
+                fmt::format("{} with message=TYPE acts on one message; remove `for`, or use "
+                            "one_in=N to act on all messages for a time",
+                            verb));
   if (picks && (step.get(Param::of) != 0 || step.get(Param::after) != 0))
     return fail(Errc::invalid,
                 fmt::format("{} acts on the message itself; remove `of` and `after`", verb));

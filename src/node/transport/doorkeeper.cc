@@ -111,7 +111,8 @@ void Doorkeeper::turn_away_former(const wire::Frame& frame, const raft::Member& 
   say("former " + frame.from.value + frame.reply_to,
       "ignoring messages from " + sender_of(frame) +
           ": it was removed, and its node ID now belongs to the node at " + now.address +
-          ". Stop the old node");
+          (frame.reply_to == now.address ? ". No action is needed if that node has just rejoined"
+                                         : ". Stop the old node"));
 }
 
 void Doorkeeper::turn_away_lie(const NodeId& from, const std::string& address) {
