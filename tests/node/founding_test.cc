@@ -37,6 +37,7 @@ class FoundingTest : public testing::Test {
       if (message != nullptr) ++sent_[message->body.index()];
     });
     world_->start_machine(0);
+    EXPECT_TRUE(world_->run_until([this] { return world_->machine(0).running(); }, seconds(1)));
   }
 
   // Consensus is for those who know the cluster's name; the rest for those who know of none yet.

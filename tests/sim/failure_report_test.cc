@@ -56,9 +56,11 @@ TEST(FailureReport, looks_back_to_both_executions_of_a_duplicated_write) {
 }
 
 // The report of the first seed with the bug, of any invariant, that has `part`; or "".
-std::string report_with(Bug bug, const std::string& part) {
+// A plan takes the place of the seeds.
+std::string report_with(Bug bug, const std::string& part, const std::string& plan = "") {
   SimOptions options;
   options.last_seed = 60;
+  if (!plan.empty()) use_plan(options, parse_plan(plan).value(), "test.plan");
   options.jobs = 1;
   switch_bug_on(bug);
   std::string text;
@@ -87,8 +89,16 @@ TEST(FailureReport, names_the_first_request_after_which_the_tables_differ) {
 }
 
 TEST(FailureReport, says_what_a_reopened_database_gets_wrong) {
-  EXPECT_NE(report_with(Bug::counters_forgotten, "The pages are right, but the copy has last_"),
-            "");
+  const std::string plan = R"(lockstep-plan 1
+noise 29141
+set bootstrap_expect=1 check_reopening=1 delay_min=0.307ms delay_max=1.52ms
+set checkpoint_wal_bytes=16384
+0.526 ready
+0.906 heal
+)";
+  EXPECT_NE(
+      report_with(Bug::counters_forgotten, "The pages are right, but the copy has last_", plan),
+      "");
   EXPECT_NE(report_with(Bug::replica_applies_differently, "one at a time instead of together"), "");
 }
 
