@@ -37,7 +37,6 @@ class FoundingTest : public testing::Test {
       if (message != nullptr) ++sent_[message->body.index()];
     });
     world_->start_machine(0);
-    EXPECT_TRUE(world_->run_until([this] { return world_->machine(0).running(); }, seconds(1)));
   }
 
   // Consensus is for those who know the cluster's name; the rest for those who know of none yet.
@@ -95,6 +94,7 @@ class FoundingTest : public testing::Test {
 };
 
 TEST_F(FoundingTest, proposes_once_it_knows_all_and_founds_once_all_propose_the_same) {
+  ASSERT_TRUE(until([&] { return !asked_.empty(); }));  // The node has opened its disk.
   EXPECT_EQ(told().stage, Stage::ready);
   answer("n2", Stage::ready, {});
   EXPECT_TRUE(told().founders.members.empty());

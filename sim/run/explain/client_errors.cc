@@ -99,8 +99,7 @@ std::vector<std::vector<std::string>> ClientErrors::table(TimePoint moment) cons
   std::vector<const Group*> ranked;
   for (const auto& [key, group] : groups_) ranked.push_back(&group);
   std::ranges::sort(ranked, std::ranges::greater(), [moment](const Group* group) {
-    return std::tuple(group->last >= moment - kRecentErrors, group->count,
-                      std::string_view(group->response));
+    return std::tuple(group->last >= moment - kRecentErrors, group->count, group->last);
   });
   std::vector<std::vector<std::string>> rows{
       {"count", "first and last (s)", "nodes", "error that clients received"}};
