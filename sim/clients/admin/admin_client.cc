@@ -65,8 +65,10 @@ class AdminClient::Run {
     if (choice < 15) return send(machine, login, writes_.draw(rng_, machine, login));
     if (choice == 15) return send_and_cancel(machine);
     const unsigned backups_max = world_.swarm().ballast_bytes > 0 ? 1 : kBackupsMax;
-    if (choice == 16 && backups_sent_++ < backups_max)
-      return send(lagging_or(machine), login, draw_backup_probe(rng_));
+    if (choice == 16 && backups_sent_++ < backups_max) {
+      Probe backup = draw_backup_probe(rng_);
+      return send(lagging_or(machine), login, std::move(backup));
+    }
     if (choice == 17 && rng_.chance(1, 2)) return send(machine, login, draw_function_probe(rng_));
     send(machine, login, draw_value_probe(rng_));
   }
