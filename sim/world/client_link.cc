@@ -95,7 +95,10 @@ void ClientLink::answered(std::uint64_t id, api::Response response) {
   }
   Exchange exchange{
       .fate = Fate::answered, .response = std::move(response), .start = served->second.start};
-  trace_.add_bytes("answer", exchange.response.status, exchange.response.body);
+  // The licence notices depend on how the program is linked, and the hash must not.
+  const bool is_of_build = served->second.target.starts_with("/licenses");
+  trace_.add_bytes("answer", exchange.response.status,
+                   is_of_build ? std::string_view() : std::string_view(exchange.response.body));
   served->second.answered = true;
   // The connection broke in the middle: to the client that is no answer.
   const bool lost = draw_loss() || exchange.response.is_broken;
