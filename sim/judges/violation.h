@@ -115,6 +115,12 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "healthy request delayed",
     "failover too slow",
     "WAL exceeds its limit",
+    // sim/clients/availability/applications.h
+    "transaction failed without a conflict",
+    "transaction delayed other writes",
+    "planned stop failed a request",
+    "commit not applied exactly once",
+    "stored key differs from the response",
     // sim/judges/resources/log_oracle.h, sim/run/availability/idle_check.h
     "Raft log not compacted",
     "resource not released",
@@ -150,6 +156,9 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "transaction error without a cause",
     "transaction differs from plain SQLite",
     "transaction outcome contradicts response",
+    "needless conflict",
+    "transaction suspended without a cause",
+    "wrong generated key",
     // sim/judges/differential.h
     "write result differs from plain SQLite",
     "rows differ from plain SQLite",

@@ -37,24 +37,24 @@ void WriteOracle::proposed(TimePoint now, raft::Position at, ExecutedWrite write
   batches_[{at.index, at.term}].push_back(std::move(write));
 }
 
-void WriteOracle::proposed_by_stream(raft::Position at, std::span<const std::string> commands) {
-  const auto is_of_workload = [](const std::string& command) {
-    return wire::first_sql_of(command).contains(kHranaPrefix);
+void WriteOracle::proposed_by_stream(raft::Position at, std::vector<StreamStatement> statements) {
+  const auto is_of_workload = [](const StreamStatement& each) {
+    return wire::first_sql_of(each.command).contains(kHranaPrefix);
   };
-  if (std::ranges::any_of(commands, is_of_workload))
-    return proposals_.push_back({at, {commands.begin(), commands.end()}});
+  if (std::ranges::any_of(statements, is_of_workload))
+    return proposals_.push_back({at, std::move(statements)});
+  // These concern only the stream's own connection, and a replay has one connection for all.
+  std::erase_if(statements, [](const StreamStatement& each) {
+    const std::string_view sql = wire::first_sql_of(each.command);
+    return sql.starts_with("PRAGMA") || sql.contains(" temp.");
+  });
+  if (statements.empty()) return;
   wire::CommandWriter joined(wire::CommandKind::request, false, false, {});
-  bool is_empty = true;
-  for (const std::string& command : commands) {
-    const std::string_view sql = wire::first_sql_of(command);
-    // These concern only the stream's own connection, and a replay has one connection for all.
-    if (sql.starts_with("PRAGMA") || sql.contains(" temp.")) continue;
-    joined.statement(sql);
-    is_empty = false;
-  }
-  if (is_empty) return;
-  batches_[{at.index, at.term}].push_back(
-      {.command = joined.take(), .result = {}, .is_of_stream = true});
+  for (const StreamStatement& each : statements) joined.statement(wire::first_sql_of(each.command));
+  batches_[{at.index, at.term}].push_back({.command = joined.take(),
+                                           .result = {},
+                                           .is_of_stream = true,
+                                           .statements = std::move(statements)});
 }
 
 std::span<const ExecutedWrite> WriteOracle::writes(LogIndex index, Term term) const {

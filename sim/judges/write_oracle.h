@@ -12,21 +12,31 @@
 
 #include "raft/messages.h"
 #include "sim/judges/violation.h"
+#include "sql/generated_key.h"
 #include "sql/result.h"
 
 namespace lockstep::sim {
+
+// A statement of a stream, in the run that commits.
+struct StreamStatement {
+  std::string command;           // A stamped wire::Command with one statement.
+  sql::GeneratedKeys keys = {};  // The rowids that it generated, in order.
+};
 
 struct ExecutedWrite {
   std::string command;  // A stamped wire::Command.
   sql::CommandResult result;
   // The command joins the statements that a stream ran. It has no `result`.
   bool is_of_stream = false;
+  std::vector<StreamStatement> statements = {};  // Of a stream.
+  // Of a plain write: the highest rowid of each table that suspended transactions had reserved.
+  sql::GeneratedKeys reserved = {};
 };
 
 // An entry of the Hrana workload, which may never be committed.
 struct StreamProposal {
   raft::Position at;
-  std::vector<std::string> commands;  // Stamped, with one statement each.
+  std::vector<StreamStatement> statements;
 };
 
 // Clients write this text only in transactions that they roll back.
@@ -42,7 +52,7 @@ class WriteOracle {
   // A leader has proposed the entry at `at`, and this is the next request of its batch.
   void proposed(TimePoint now, raft::Position at, ExecutedWrite write);
   // The same for an entry of a stream, as node::StreamObserver reports it.
-  void proposed_by_stream(raft::Position at, std::span<const std::string> commands);
+  void proposed_by_stream(raft::Position at, std::vector<StreamStatement> statements);
   // The requests that an entry commits, in the order of execution.
   [[nodiscard]] std::span<const ExecutedWrite> writes(LogIndex index, Term term) const;
   // The entries that name a table of the Hrana workload, oldest first. writes() leaves them out.

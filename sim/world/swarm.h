@@ -102,7 +102,14 @@ enum class DiscoveryMode : std::uint8_t { none, dns, key };
 
 // What the faults of a seed may hit. All but the first make an availability seed
 // (sim/world/availability.h).
-enum class Disturbed : std::uint8_t { anything, nothing, follower, client, leader };
+enum class Disturbed : std::uint8_t {
+  anything,
+  nothing,
+  follower,
+  client,
+  leader,
+  rolling_restart
+};
 
 struct Swarm {
   Disturbed disturbed = Disturbed::anything;
@@ -189,7 +196,12 @@ struct Swarm {
   // Idempotency keys expire within the run, and only clients/key_sender.h sends any.
   bool expires_keys = false;
   bool hrana_clients = false;  // See sim/clients/hrana/hrana_clients.h.
-  bool has_calm = false;       // The faults pause once, until every node has made progress.
+  // These two are cluster settings. See sim/world/admin/transaction_settings.h.
+  bool concurrent_transactions = false;
+  bool stream_foreign_keys = false;
+  bool switches_transaction_mode = false;  // The Hrana workload turns concurrent mode on and off.
+  std::size_t applications = 0;            // See sim/clients/availability/applications.h.
+  bool has_calm = false;  // The faults pause once, until every node has made progress.
   api::WriteQueue::Options write_queue;  // its name is filled in per start
   std::int64_t drift_ppm_max = 0;
 

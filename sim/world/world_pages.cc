@@ -21,7 +21,11 @@ node::NodeOptions World::observed(std::size_t number, node::NodeOptions options)
                                             const std::vector<std::string>& commands) {
     const Machine& machine = *machines_[number];
     if (machine.running() && is_of_this_cluster(machine))
-      TurnWatch::unwatched([&] { write_oracle_.proposed_by_stream(at, commands); });
+      TurnWatch::unwatched([&] {
+        std::vector<StreamStatement> statements;
+        for (const std::string& command : commands) statements.push_back({command});
+        write_oracle_.proposed_by_stream(at, std::move(statements));
+      });
     if (!trace_.enabled()) return;
     std::string text;
     for (const std::string& command : commands)

@@ -43,8 +43,8 @@ WorkloadLog::WorkloadLog(const RaftOracle& raft, const WriteOracle& writes) {
   prefixes_.push_back(prefix);
   for (const StreamProposal& proposal : writes.stream_proposals()) {
     Entry entry{.index = proposal.at.index};
-    for (const std::string& command : proposal.commands)
-      entry.tags.insert(entry.statements.emplace_back(stamped_of(command)).statement.tag());
+    for (const StreamStatement& each : proposal.statements)
+      entry.tags.insert(entry.statements.emplace_back(stamped_of(each.command)).statement.tag());
     entry.tags.erase(0);
     const bool is_committed = entry.index.value <= committed.size() &&
                               committed[entry.index.value - 1].term == proposal.at.term;

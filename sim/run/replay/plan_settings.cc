@@ -231,6 +231,9 @@ class Settings {
     weight("generated_sql_tables", act(Act::any));
     weight("generated_transaction_tables", act(Act::order));
     weight("interactive_transaction_tables", act(Act::interactive_lists));
+    flag("concurrent_transactions", s.concurrent_transactions);
+    flag("stream_foreign_keys", s.stream_foreign_keys);
+    flag("transaction_mode_switches", s.switches_transaction_mode);
     node::StreamOptions& t = s.node.streams;
     time("transaction_idle_timeout", t.idle_timeout, milliseconds(1));
     time("transaction_timeout", t.total_timeout, milliseconds(1));

@@ -177,7 +177,7 @@ void Nemesis::react_to_stream_commits() {
     const auto& proposals = world_.write_oracle().stream_proposals();
     if (std::exchange(stream_proposals_, proposals.size()) == proposals.size()) return;
     const Fault fault = wants(Fault::kill) ? Fault::kill : Fault::power_loss;
-    const bool is_autocommit = proposals.back().commands.size() == 1;
+    const bool is_autocommit = proposals.back().statements.size() == 1;
     if (!wants(fault) || !reactions_.chance(1, is_autocommit ? 4 : 40)) return;
     const Duration within(reactions_.below(1'000'000));
     world_.queue().after(within, [this, fault, leader = machine.number()] {
