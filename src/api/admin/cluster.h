@@ -49,6 +49,6 @@ struct Readiness {
   unsigned status = 200;
   std::string body;
 };
-Readiness readiness_of(const node::NodeStatus& status, Duration timeout);
+Readiness readiness_of(const Context& context, Duration timeout);
 
 }  // namespace lockstep::api

@@ -15,6 +15,10 @@ constexpr Duration kDatabaseWait = seconds(1);
 constexpr Duration kCatchUpWait = milliseconds(1'500);
 constexpr Duration kCatchUpLook = milliseconds(10);
 
+bool is_shutting_down(const Context& context) {
+  return context.options.is_stopping && context.options.is_stopping();
+}
+
 Response page(unsigned status, std::string body) {
   Response response = empty_response(status);
   response.headers.emplace_back("Content-Type", "text/plain; charset=utf-8");
@@ -69,7 +73,9 @@ void wait_for_sync(Context& context, ExchangePtr exchange, std::string lines) {
 
 }  // namespace
 
-Readiness readiness_of(const node::NodeStatus& status, Duration timeout) {
+Readiness readiness_of(const Context& context, Duration timeout) {
+  if (is_shutting_down(context)) return {.status = 503, .body = "[+]node not ok: shutting down"};
+  const node::NodeStatus status = context.node.status();
   if (!status.out_of_service.empty())
     return {.status = 503, .body = "[+]node not ok: " + status.out_of_service};
   std::string lines = "[+]node ok";
@@ -89,9 +95,9 @@ namespace {
 // `waits`: there was a leader when the request came, and the node had not caught up.
 void answer_readyz(Context& context, ExchangePtr exchange, bool waits) {
   const auto status = context.node.status();
-  Readiness readiness = readiness_of(status, exchange->params.timeout);
-  const bool catches_up =
-      (waits || status.leader) && status.out_of_service.empty() && !status.ready;
+  Readiness readiness = readiness_of(context, exchange->params.timeout);
+  const bool catches_up = (waits || status.leader) && status.out_of_service.empty() &&
+                          !status.ready && !is_shutting_down(context);
   if (catches_up && context.options.turns != nullptr && !exchange->client_left() &&
       context.clock.now() - exchange->started < kCatchUpWait) {
     context.options.turns->at(
