@@ -51,6 +51,9 @@ int close_connection(sqlite3* db);
 
 // Whether an extension provides this virtual table module. `name` is in lower case.
 bool is_extension_module(std::string_view name);
+// Whether a function with this name, in lower case, can only come from an extension, or has been
+// replaced by one.
+bool is_extension_function(std::string_view name);
 // Whether any entry point uses the database, and whether one uses this table (in lower case).
 bool extensions_use_database();
 bool is_extension_table(std::string_view name);

@@ -39,6 +39,7 @@ struct Registry {
   ExtensionList list;
   std::vector<Registered> all;
   NameSet modules;
+  NameSet sqlite_functions;  // Those that no extension has replaced.
 };
 
 Registry& registry() {
@@ -153,6 +154,7 @@ Status register_extensions(std::vector<Extension> extensions, std::string source
   Registry made;
   made.list.source = std::move(source);
   const NameSet built_in = modules_of(trial.get());
+  const auto functions_before = rows_of_pragma(trial.get(), "PRAGMA function_list");
   for (Extension& extension : extensions) {
     Registered& each = made.all.emplace_back(std::move(extension));
     const bool was_replaced = replaces_like(trial.get());
@@ -166,6 +168,9 @@ Status register_extensions(std::vector<Extension> extensions, std::string source
   made.modules = modules_of(trial.get());
   std::erase_if(made.modules,
                 [&built_in](const std::string& name) { return built_in.contains(name); });
+  for (const auto& row : functions_before) made.sqlite_functions.insert(row.first);
+  for (const auto& row : rows_of_pragma(trial.get(), "PRAGMA function_list"))
+    if (std::ranges::count(functions_before, row) == 0) made.sqlite_functions.erase(row.first);
   registry() = std::move(made);
   return {};
 }
@@ -216,6 +221,10 @@ bool lacks_extension_tables(sqlite3* db) {
 bool is_extension_table(std::string_view name) {
   return std::ranges::any_of(registry().all,
                              [name](const Registered& each) { return each.tables.contains(name); });
+}
+
+bool is_extension_function(std::string_view name) {
+  return !registry().all.empty() && !registry().sqlite_functions.contains(name);
 }
 
 bool is_extension_module(std::string_view name) {

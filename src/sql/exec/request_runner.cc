@@ -223,8 +223,10 @@ int RequestRunner::step(Statement& statement, std::optional<Rows>& rows, std::st
   connection_.authorizer().set_vacuuming(statement.word() == "vacuum");
   connection_.budget().arm(true);
   const ArmedScope metered(connection_.meter(), true);
+  const std::uint32_t steps_before = stream_mode_.trace == nullptr ? 0 : statement.steps();
   std::size_t bytes = result_bytes_;
-  int code = statement.step();
+  const bool is_plain = !is_for_stream_ && (reserved_keys_ == nullptr || reserved_keys_->empty());
+  int code = is_plain ? statement.step() : first_step(statement);
   if (rows && (code == SQLITE_ROW || code == SQLITE_DONE)) rows = statement.no_rows();
   // rqlite steps a read among writes once, and drops its rows.
   for (; code == SQLITE_ROW && (rows || !statement.is_read_only()); code = statement.step()) {
@@ -235,6 +237,7 @@ int RequestRunner::step(Statement& statement, std::optional<Rows>& rows, std::st
     error = row_bytes ? kResultTooLarge : sqlite3_errstr(SQLITE_NOMEM);
     break;
   }
+  if (stream_mode_.trace != nullptr) stream_mode_.trace->cost = statement.steps() - steps_before;
   connection_.budget().arm(false);
   connection_.authorizer().set_vacuuming(false);
   if (is_timeout(code))

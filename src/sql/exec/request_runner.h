@@ -8,11 +8,13 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 
 #include "sql/exec/connection.h"
 #include "sql/exec/statement.h"
+#include "sql/generated_key.h"
 #include "sql/result.h"
 #include "sql/stream.h"
 #include "wire/command.h"
@@ -53,10 +55,19 @@ class RequestRunner {
   struct StreamMode {
     bool only_describes = false;
     bool is_read_only = false;
+    // For a statement that is repeated: the rowids of its earlier run, and whether other writes
+    // have had to skip them since (sql/stream/generated_keys.h).
+    std::span<const GeneratedKey> keys = {};
+    bool keys_were_reserved = false;
+    // If not null, it is overwritten with the trace of this run. `keys` must not refer to it.
+    StatementTrace* trace = nullptr;
   };
   // Runs a statement of a stream (sql/stream.h), which may begin or end a transaction.
   Result<StatementOutcome> run_for_stream(const wire::Command& command, StreamMode mode,
                                           StreamState& state);
+  // From now on every statement generates rowids above these, which are sorted by table. Null means
+  // none. `highest` must stay valid until the next call.
+  void reserve_keys(const GeneratedKeys* highest) { reserved_keys_ = highest; }
   // Whether anything may have been rolled back since the last call.
   bool take_rolled_back() { return std::exchange(rolled_back_, false); }
   // Whether a user's table mentions the table of idempotency keys or of changes.
@@ -80,6 +91,8 @@ class RequestRunner {
   Result<StatementResult> run_text(const wire::Command& command, const wire::Statement& text,
                                    StatementCache* cache);
   Result<StatementResult> run_statement(const wire::Command& command, Statement statement);
+  Result<StatementOutcome> run_single(const wire::Command& command, StreamState& state);
+  int first_step(Statement& statement);
   int step(Statement& statement, std::optional<Rows>& rows, std::string& error);
   Status undo(Statement& statement, bool has_savepoint);
   Result<CommandResult> end_transaction(const wire::Command& command, CommandResult result);
@@ -90,7 +103,9 @@ class RequestRunner {
   StatementCache cache_;
   std::optional<SchemaFacts> schema_facts_;  // nullopt: not known.
   bool rolled_back_ = false;
+  const GeneratedKeys* reserved_keys_ = nullptr;
   // Of the running request.
+  StreamMode stream_mode_;
   bool is_shared_ = false;
   bool is_for_stream_ = false;
   bool needs_alone_ = false;

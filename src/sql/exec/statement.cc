@@ -1,6 +1,7 @@
 #include "sql/exec/statement.h"
 
 #include <sqlite3.h>
+#include <sqlite3_shim.h>
 
 #include <utility>
 
@@ -122,10 +123,16 @@ bool Statement::is_explain() const {
   return sqlite3_stmt_isexplain(prepared_.statement) != 0;
 }
 
-int Statement::step() {
+int Statement::step(lockstep_sqlite3_rowid_hook* hook) {
   const RunningScope running(*authorizer_, prepared_.statement);
   const RunningSql text(sqlite3_sql(prepared_.statement));
-  return sqlite3_step(prepared_.statement);
+  return hook == nullptr ? sqlite3_step(prepared_.statement)
+                         : lockstep_sqlite3_step(prepared_.statement, hook);
+}
+
+std::uint32_t Statement::steps() const {
+  return static_cast<std::uint32_t>(
+      sqlite3_stmt_status(prepared_.statement, SQLITE_STMTSTATUS_VM_STEP, /*reset*/ 0));
 }
 
 // They change only where SQLite prepares it anew.

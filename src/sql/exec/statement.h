@@ -15,6 +15,7 @@
 #include "sql/result.h"
 #include "wire/command.h"
 
+struct lockstep_sqlite3_rowid_hook;
 struct sqlite3_stmt;
 
 namespace lockstep::sql {
@@ -62,8 +63,10 @@ class Statement {
   [[nodiscard]] std::string_view word() const { return word_; }
   [[nodiscard]] bool is_read_only() const;
   [[nodiscard]] bool is_explain() const;
-  // One step: SQLite's code.
-  int step();
+  // One step: SQLite's code. `hook`, if any, chooses the generated rowids.
+  int step(lockstep_sqlite3_rowid_hook* hook = nullptr);
+  // The steps of the virtual machine in all its runs so far, modulo 2^32.
+  [[nodiscard]] std::uint32_t steps() const;
   // An answer without rows so far. Precondition: it was stepped once (before, what is known of its
   // columns may be out of date).
   [[nodiscard]] Rows no_rows();

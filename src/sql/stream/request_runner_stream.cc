@@ -1,14 +1,61 @@
 // RequestRunner: a single statement of a stream, in whatever transaction the stream has open.
 #include <sqlite3.h>
+#include <sqlite3_shim.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "sql/exec/counters.h"
 #include "sql/exec/request_runner.h"
+#include "sql/extensions.h"
+#include "sql/stream/generated_keys.h"
 #include "sql/stream/stream_statement.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
+namespace {
+
+// Whether the error depends on memory, time or space, and so may not recur.
+bool is_resource_error(const SqlError& error) {
+  const int code = error.code & 0xff;
+  return code == SQLITE_NOMEM || code == SQLITE_INTERRUPT || code == SQLITE_FULL ||
+         code == SQLITE_IOERR || code == SQLITE_TOOBIG;
+}
+
+bool calls_nondeterministic_extension(const Statement& statement) {
+  // ANALYZE and ALTER call functions that SQLite does not list.
+  if (registered_extensions().names.empty() || !is_row_word(statement.word())) return false;
+  const auto matches = [](const char* name) {
+    return is_extension_function(to_lower(name)) ? 1 : 0;
+  };
+  return lockstep_sqlite3_calls_nondeterministic(statement.get(), matches) != 0;
+}
+
+Repeatable repeatability_of(const Statement& statement, const KeyChooser& chooser) {
+  if (calls_nondeterministic_extension(statement)) return Repeatable::never;
+  // SQLite counts BEGIN IMMEDIATE as a write.
+  if (statement.is_read_only() || statement.is_explain() || statement.word() == "begin")
+    return Repeatable::freely;
+  // Any write can generate rowids through a trigger.
+  const bool has_all_keys = lockstep_sqlite3_has_internals != 0 && !chooser.virtual_table_chose();
+  return is_row_word(statement.word()) && has_all_keys ? Repeatable::freely
+                                                       : Repeatable::after_fault;
+}
+
+}  // namespace
+
+// SQLite makes all of a statement's changes in its first step.
+int RequestRunner::first_step(Statement& statement) {
+  StatementTrace* const trace = stream_mode_.trace;
+  KeyChooser chooser(
+      {.reserved = reserved_keys_ == nullptr ? std::span<const GeneratedKey>() : *reserved_keys_,
+       .supplied = stream_mode_.keys,
+       .supplied_were_reserved = stream_mode_.keys_were_reserved,
+       .chosen = trace == nullptr ? nullptr : &trace->keys});
+  const int code = statement.step(chooser.hook());
+  if (trace != nullptr) trace->repeatable = repeatability_of(statement, chooser);
+  return code;
+}
 
 Result<StatementOutcome> RequestRunner::run_for_stream(const wire::Command& command,
                                                        StreamMode mode, StreamState& state) {
@@ -17,6 +64,28 @@ Result<StatementOutcome> RequestRunner::run_for_stream(const wire::Command& comm
   begin_request(command, state.total_changes);
   is_shared_ = false;
   is_for_stream_ = true;
+  if (mode.trace != nullptr) *mode.trace = {};
+  const StepBudget& budget = connection_.budget();
+  const std::uint64_t budget_before = budget.left();
+  stream_mode_ = mode;
+  Result<StatementOutcome> outcome = run_single(command, state);
+  stream_mode_ = {};
+  if (!outcome || mode.trace == nullptr) return outcome;
+  // Only the budget sees the work of modules and functions. It is charged in whole units, so a
+  // short statement may pay for one.
+  const std::uint64_t charged = budget_before - budget.left();
+  const auto unit = static_cast<std::uint64_t>(budget.granularity());
+  mode.trace->cost = std::max(mode.trace->cost, charged - std::min(charged, unit));
+  const auto* error = std::get_if<SqlError>(&outcome->result.outcome);
+  if (error != nullptr &&
+      (is_resource_error(*error) || connection_.was_interrupted() || budget.is_late()))
+    mode.trace->repeatable = Repeatable::never;
+  return outcome;
+}
+
+Result<StatementOutcome> RequestRunner::run_single(const wire::Command& command,
+                                                   StreamState& state) {
+  const StreamMode& mode = stream_mode_;
   SingleStatement single(connection_, &cache_, command.statements.front());
   const int code = single.prepare();
   if (connection_.is_fatal(code)) return std::unexpected(connection_.failure());

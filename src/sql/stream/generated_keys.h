@@ -1,0 +1,48 @@
+// Chooses the rowids that SQLite generates for one statement: the recorded ones if the statement is
+// being repeated, and otherwise ones above those that suspended transactions have reserved.
+#pragma once
+
+#include <sqlite3_shim.h>
+
+#include <cstdint>
+#include <span>
+
+#include "sql/generated_key.h"
+
+namespace lockstep::sql {
+
+// What the spans and the pointer refer to must outlive the KeyChooser.
+struct KeyRules {
+  // The highest reserved rowid of each table, sorted by table.
+  std::span<const GeneratedKey> reserved;
+  // The Nth generated rowid is the Nth of these, if it is for the same table and is free.
+  std::span<const GeneratedKey> supplied;
+  // AUTOINCREMENT promises never to reuse a rowid. A supplied one that the sequence has passed may
+  // belong to a deleted row, unless other writes had to skip it.
+  bool supplied_were_reserved = false;
+  // Receives every rowid that is chosen. It may be null.
+  GeneratedKeys* chosen = nullptr;
+};
+
+class KeyChooser {
+ public:
+  explicit KeyChooser(const KeyRules& rules);
+  ~KeyChooser() = default;
+  KeyChooser(const KeyChooser&) = delete;
+  KeyChooser& operator=(const KeyChooser&) = delete;
+
+  // The hook for Statement::step(), or null if SQLite can be left to itself.
+  [[nodiscard]] lockstep_sqlite3_rowid_hook* hook();
+  // Whether a virtual table has generated a key, which can be neither reserved nor supplied.
+  [[nodiscard]] bool virtual_table_chose() const { return hook_.virtual_table_chose != 0; }
+
+ private:
+  static sqlite3_int64 on_new_rowid(void* self, lockstep_sqlite3_new_rowid* request);
+  std::int64_t choose(lockstep_sqlite3_new_rowid& request);
+  bool can_use(const GeneratedKey& key, lockstep_sqlite3_new_rowid& request) const;
+
+  KeyRules rules_;  // `supplied` loses its first key with each choice.
+  lockstep_sqlite3_rowid_hook hook_;
+};
+
+}  // namespace lockstep::sql
