@@ -23,11 +23,16 @@ CommitWatch::CommitWatch(World& world, Journal& journal, std::vector<SqlInvarian
     : world_(world), journal_(journal), checker_(std::move(invariants)) {
   world.on_start = [this](std::size_t /*machine*/, node::NodeOptions& options) {
     options.write_observer = [this](raft::Position at, std::string_view command,
-                                    const sql::CommandResult& result) {
+                                    const sql::CommandResult& result,
+                                    const sql::GeneratedKeys& /*reserved*/) {
       if (wire::is_of_kind(command, wire::CommandKind::strong_read)) return;
       proposed(at, {std::string(command)}, false, result.first_done == LogIndex{});
     };
-    options.streams.observer = [this](raft::Position at, const std::vector<std::string>& commands) {
+    options.streams.observer = [this](raft::Position at,
+                                      const std::vector<sql::ObservedStatement>& statements) {
+      std::vector<std::string> commands;
+      commands.reserve(statements.size());
+      for (const sql::ObservedStatement& each : statements) commands.push_back(each.command);
       proposed(at, commands, true, true);
     };
   };

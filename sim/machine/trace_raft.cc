@@ -70,6 +70,15 @@ struct FrameText {
   MessageText operator()(const wire::ForwardDrop& m) const {
     return {"ForwardCancel", {{"request", m.id}}};
   }
+  MessageText operator()(const wire::SettleRequest& m) const {
+    return {"Settle", {{"request", m.id}}};
+  }
+  MessageText operator()(const wire::SettleReply& m) const {
+    return {"SettleReply", {{"request", m.id}, {"last", m.last.value}}};
+  }
+  MessageText operator()(const wire::OpenStreams& m) const {
+    return {"OpenStreams", {{"term", m.term.value}, {"streams", std::uint64_t{m.streams.size()}}}};
+  }
   MessageText operator()(const wire::JoinAsk& m) const {
     return {"Join", {{"voter", m.member.voter}, {"empty", m.fresh}}};
   }

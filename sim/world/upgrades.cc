@@ -25,17 +25,28 @@ std::map<std::string, std::string> all_files(SimDisk& disk) {
 
 }  // namespace
 
+void draw_versions(Rng rng, Swarm& swarm) {
+  unsigned& swaps = swarm.faults[static_cast<std::size_t>(Fault::replace_binary)];
+  unsigned& raises = swarm.faults[static_cast<std::size_t>(Fault::raise_version)];
+  const auto others = std::ranges::count_if(swarm.faults, [](unsigned each) { return each > 0; }) -
+                      (swaps > 0 ? 1 : 0) - (raises > 0 ? 1 : 0);
+  // An upgrade seed spends most of its time at version 1, and most swarms draw one of these faults.
+  if (others > 0 && !rng.chance(1, 4)) swaps = raises = 0;
+  if (swaps + raises == 0 && rng.chance(1, 10)) swarm.node.versions = kPreviousRelease;
+}
+
 Upgrades::Upgrades(World& world)
     : world_(world),
       rng_(world.rng().derive("upgrades")),
       operates_(world.swarm().draws(Fault::replace_binary) ||
                 world.swarm().draws(Fault::raise_version)),
       oracle_(world.violations(), world.swarm().machines()),
-      binaries_(world.swarm().machines(), kThisRelease),
+      binaries_(world.swarm().machines(),
+                operates_ ? kPreviousRelease : world.swarm().node.versions),
       started_(world.swarm().machines(), {0, 0}) {
   if (!operates_ || !rng_.chance(1, 3)) return;
   for (wire::VersionRange& binary : binaries_)
-    if (rng_.chance(1, 2)) binary = kNextRelease;
+    if (rng_.chance(1, 2)) binary = kThisRelease;
 }
 
 Duration Upgrades::draw_delay(Duration most) {
@@ -54,13 +65,13 @@ void Upgrades::restart_on(std::size_t machine, wire::VersionRange binary) {
 void Upgrades::correct_later(std::size_t machine) {
   if (!operates_ || binaries_[machine].contains(logged_)) return;
   world_.queue().after(draw_delay(kCorrectionMax), [this, machine] {
-    if (binaries_[machine] != kNextRelease) restart_on(machine, kNextRelease);
+    if (binaries_[machine] != kThisRelease) restart_on(machine, kThisRelease);
   });
 }
 
 void Upgrades::swap_binary() {
   const std::size_t machine = rng_.below(binaries_.size());
-  restart_on(machine, binaries_[machine] == kThisRelease ? kNextRelease : kThisRelease);
+  restart_on(machine, binaries_[machine] == kPreviousRelease ? kThisRelease : kPreviousRelease);
 }
 
 void Upgrades::attempt_raise(TimePoint until) {
@@ -69,15 +80,15 @@ void Upgrades::attempt_raise(TimePoint until) {
 
 void Upgrades::upgrade_next(TimePoint until) {
   if (world_.now() >= until) return;
-  const auto outdated = std::ranges::find(binaries_, kThisRelease);
+  const auto outdated = std::ranges::find(binaries_, kPreviousRelease);
   if (outdated == binaries_.end()) {
     raise_at_leader();
     if (rng_.chance(1, 3)) world_.queue().after(draw_delay(kRaceWindow), [this] { swap_binary(); });
     return;
   }
-  restart_on(static_cast<std::size_t>(outdated - binaries_.begin()), kNextRelease);
+  restart_on(static_cast<std::size_t>(outdated - binaries_.begin()), kThisRelease);
   // An impatient operator does not wait for the last node to come back.
-  if (std::ranges::count(binaries_, kThisRelease) == 0 && rng_.chance(1, 3)) raise_at_leader();
+  if (std::ranges::count(binaries_, kPreviousRelease) == 0 && rng_.chance(1, 3)) raise_at_leader();
   const Swarm& swarm = world_.swarm();
   world_.queue().after(swarm.restart_max + draw_delay(4 * swarm.node.raft.election_timeout),
                        [this, until] { upgrade_next(until); });
@@ -86,7 +97,7 @@ void Upgrades::upgrade_next(TimePoint until) {
 void Upgrades::raise_at_leader() {
   const auto leader = world_.leader();
   if (!leader) return;
-  raise(*leader, kNextRelease.max, [&trace = world_.trace()](const Status& status) {
+  raise(*leader, kThisRelease.max, [&trace = world_.trace()](const Status& status) {
     trace.add("version raised", status.has_value());
     trace.emit(EventKind::admin, "raise_version", Trace::kCluster,
                {{"text", status ? "done" : status.error().text}});

@@ -1,10 +1,10 @@
 // Upgrades: which binary each machine of a World runs, and the operator who replaces binaries and
-// raises the cluster version. A binary is this release or a simulated next one, whose frames this
-// release cannot read (wire/cluster_version.h).
+// raises the cluster version. A binary is this release or the previous one, which is played by this
+// code limited to cluster version 1 (wire/cluster_version.h).
 //
 // The operator is careless: it also raises the version of a mixed cluster, and downgrades a node
-// during or after a raise. Once the next version is in any log, it upgrades every node that runs
-// this release within kCorrectionMax, because such a node cannot take part any more.
+// during or after a raise. Once version 2 is in any log, it upgrades every node that runs the
+// previous release within kCorrectionMax, because such a node cannot take part any more.
 #pragma once
 
 #include <cstddef>
@@ -19,13 +19,18 @@
 namespace lockstep::sim {
 
 class World;
+struct Swarm;
 
+inline constexpr wire::VersionRange kPreviousRelease{.min = 1, .max = 1};
 inline constexpr wire::VersionRange kThisRelease = wire::kReleaseVersions;
-inline constexpr wire::VersionRange kNextRelease{kThisRelease.min, wire::kNewestVersion};
+
+// Decides which cluster versions a seed exercises, once the rest of its swarm is drawn. Most seeds
+// run this release only, some the previous one only, and some keep their upgrade faults.
+void draw_versions(Rng rng, Swarm& swarm);
 
 class Upgrades {
  public:
-  // Draws the first binaries if the swarm has upgrade faults; otherwise all run this release.
+  // Draws the first binaries if the swarm has upgrade faults; otherwise all are Swarm::node's.
   // `world` owns this object, and has its swarm, random generator and violations by now.
   explicit Upgrades(World& world);
 

@@ -36,7 +36,7 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink events)
           [this](std::size_t number) {
             auto options = node_options(number, 0);
             // The power loss may bring back a version raise that was truncated before a downgrade.
-            options.versions = kNextRelease;
+            options.versions = kThisRelease;
             if (const auto& file = machines_[number]->peers_file())
               options.recover_members = api::parse_recovery_members(*file).value();
             return options;

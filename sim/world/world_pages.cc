@@ -18,24 +18,27 @@ node::NodeOptions World::observed(std::size_t number, node::NodeOptions options)
   if (users_) users_->configure(number, options);
   if (!swarm_.keeps_history) return options;
   options.streams.observer = [this, number](raft::Position at,
-                                            const std::vector<std::string>& commands) {
+                                            const std::vector<sql::ObservedStatement>& observed) {
     const Machine& machine = *machines_[number];
     if (machine.running() && is_of_this_cluster(machine))
       TurnWatch::unwatched([&] {
         std::vector<StreamStatement> statements;
-        for (const std::string& command : commands) statements.push_back({command});
+        statements.reserve(observed.size());
+        for (const sql::ObservedStatement& each : observed)
+          statements.push_back({each.command, each.keys});
         write_oracle_.proposed_by_stream(at, std::move(statements));
       });
     if (!trace_.enabled()) return;
     std::string text;
-    for (const std::string& command : commands)
-      text.append(text.empty() ? "" : "; ").append(wire::first_sql_of(command));
+    for (const sql::ObservedStatement& each : observed)
+      text.append(text.empty() ? "" : "; ").append(wire::first_sql_of(each.command));
     trace_.emit(EventKind::sql, "execute", number,
                 {{"index", at.index.value}, {"term", at.term.value}, {"text", text}});
   };
   options.write_observer = [this, number, next = std::move(options.write_observer)](
                                raft::Position at, std::string_view command,
-                               const sql::CommandResult& result) {
+                               const sql::CommandResult& result,
+                               const sql::GeneratedKeys& reserved) {
     const Machine& machine = *machines_[number];
     if (trace_.enabled()) {
       TraceFields fields{{"index", at.index.value}, {"term", at.term.value}};
@@ -44,9 +47,10 @@ node::NodeOptions World::observed(std::size_t number, node::NodeOptions options)
     }
     if (machine.running() && is_of_this_cluster(machine))
       TurnWatch::unwatched([&] {
-        write_oracle_.proposed(now(), at, {.command = std::string(command), .result = result});
+        write_oracle_.proposed(
+            now(), at, {.command = std::string(command), .result = result, .reserved = reserved});
       });
-    if (next) next(at, command, result);
+    if (next) next(at, command, result, reserved);
   };
   archive_.configure(number, options);
   backups_.configure(number, options);

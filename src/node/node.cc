@@ -174,9 +174,10 @@ bool Node::receive(std::string_view frame) {
   return state_->receive(wire::decode_frame(frame, state_->options.versions.max));
 }
 
-void Node::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client) {
+void Node::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client,
+                 std::optional<wire::AttemptId> attempt) {
   if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
-  state_->proposer.write(std::move(command), std::move(done), std::move(client));
+  state_->proposer.write(std::move(command), std::move(done), std::move(client), attempt);
 }
 
 Streams& Node::streams() {
@@ -225,6 +226,27 @@ void Node::forward(wire::Forward request, Duration timeout, ForwardFn done,
                    std::shared_ptr<sql::Demand> demand, ForwardLimit limit) {
   if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
   state_->forwarder.forward(std::move(request), timeout, limit, std::move(demand), std::move(done));
+}
+
+void Node::attempt(wire::Forward request, AttemptTerms terms, AttemptFn done) {
+  if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
+  request.kind = wire::ForwardKind::attempt;
+  state_->forwarder.attempt(std::move(request), std::move(terms), std::move(done));
+}
+
+void Node::forward_to(const NodeId& owner, wire::Forward request, Duration timeout, ForwardFn done,
+                      std::shared_ptr<sql::Demand> demand) {
+  if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
+  state_->forwarder.forward_to(owner, std::move(request), timeout, std::move(demand),
+                               std::move(done));
+}
+
+wire::ClusterVersion Node::cluster_version() const {
+  return state_->consensus.cluster_version();
+}
+
+std::optional<Duration> Node::leaderless_for() const {
+  return state_->forwarder.leaderless_for();
 }
 
 void Node::change_membership(NodeId id, std::optional<raft::Member> member,

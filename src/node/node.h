@@ -44,8 +44,10 @@ class Node {
   // Proposes a command (kind execute or request). not_leader, no_leader, busy, refused: certainly
   // not executed. unknown, timeout: may or may not take effect. Only the leader proposes; see
   // forward(). invalid: it was rolled back, because `client` ended (null: it never does), or by
-  // cancel_write() or NodeOptions::write_timeout.
-  void write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client = nullptr);
+  // cancel_write() or NodeOptions::write_timeout. The entry that commits an `attempt` holds its
+  // receipt, with sql::encode_answer() of the result if that is short.
+  void write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client = nullptr,
+             std::optional<wire::AttemptId> attempt = {});
   // Interactive transactions (node/stream/streams.h).
   [[nodiscard]] Streams& streams();
   // The writes that this leader is executing, and the first of those that wait for it.
@@ -78,6 +80,18 @@ class Node {
   void forward(wire::Forward request, Duration timeout, ForwardFn done,
                std::shared_ptr<sql::Demand> demand = nullptr,
                ForwardLimit limit = ForwardLimit::total);
+  // The rest of these need cluster version 2. This is like forward(), but a lost reply or a change
+  // of leader is settled through the log (node/write/forwarder.h). refused, not_leader, no_leader,
+  // busy: it has had no effect and never will. unknown: no leader was known for kLeaderWait.
+  void attempt(wire::Forward request, AttemptTerms terms, AttemptFn done);
+  // Sends a request to the member that owns its stream. not_found: it was not sent. timeout: the
+  // member has been silent about it for `timeout`.
+  void forward_to(const NodeId& owner, wire::Forward request, Duration timeout, ForwardFn done,
+                  std::shared_ptr<sql::Demand> demand = nullptr);
+  // The newest cluster version that this node knows to be committed.
+  [[nodiscard]] wire::ClusterVersion cluster_version() const;
+  // For how long no leader has been known: nullopt if one is, Duration::max() if none ever was.
+  [[nodiscard]] std::optional<Duration> leaderless_for() const;
   // Leader only: adds, changes or (member empty) removes a member, whatever becomes of the
   // cluster. Since when it is one (raft::Member::since) is the leader's to say, and a new one is a
   // learner, who asks to be a voter once it is there. Done once the change is committed.
@@ -92,6 +106,8 @@ class Node {
   // Leader only: whether foreign keys are enforced, from an entry on; done once it is committed.
   // Failures as change_membership().
   void enforce_foreign_keys(bool on, std::move_only_function<void(Status)> done);
+  // The same for the settings of streams. invalid: the cluster version is too low.
+  void change_settings(SettingsChange change, std::move_only_function<void(Status)> done);
   // Leader only: sets ClusterSettings::restore_failed, and the enforcement of foreign keys if it is
   // given. It completes and fails like enforce_foreign_keys().
   void record_restore(bool failed, std::optional<bool> foreign_keys,

@@ -126,11 +126,14 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
                       [this] { return is_in_touch() && !fetcher.busy() && !installer.busy(); }),
       reads(env, {options.secure_random, rng.derive("reads")}, run_number(rng), consensus, proposer,
             applier, read_pool),
-      streams(
-          env, options.streams, {options.secure_random, rng.derive("streams")},
-          {consensus, proposer, applier, reads, read_pool, [this] { return out_of_service(); }}),
-      readiness(env, reads, applier, consensus),
       forwarder(env, options.self, run_number(rng), storage.recovered.hard.term, consensus),
+      step_server(env, options.streams, options.raft, nonce(rng, "owner"), consensus, proposer,
+                  std::bind_front(&Streams::on_aborted, &streams)),
+      streams(env, options.streams, {options.secure_random, rng.derive("streams")},
+              {options.self, nonce(rng, "owner"), consensus, applier, reads, read_pool, forwarder,
+               step_server, step_link, [this] { return out_of_service(); },
+               [this] { return is_lagging(); }}),
+      readiness(env, reads, applier, consensus),
       membership(env, options, consensus, proposer),
       joiner(env, options, is_new, nonce(rng, "joiner"), consensus,
              {.change_self = [this](raft::Member member) { change_self(std::move(member)); },
@@ -225,6 +228,7 @@ Consensus::Listener Node::State::consensus_listener() {
 
 Applier::Listener Node::State::applier_listener() {
   return {.applied = [this](raft::Position at) { proposer.applied(at); },
+          .applying = std::bind_front(&Forwarder::committed, &forwarder),
           .stands = [this](LogIndex at, std::uint64_t hash) { comparison.applied(at, hash); },
           .job_done =
               [this] {
@@ -254,16 +258,15 @@ std::function<void(Error)> Node::State::on_failure() {
 
 void Node::State::status_changed() {
   const bool leads = consensus.core().role() == raft::Role::leader;
-  if (was_leader && !leads) {
-    proposer.leadership_lost();
-    streams.leadership_lost();
-  }
+  if (was_leader && !leads) proposer.leadership_lost();
   was_leader = leads;
   if (leads) joiner.elected();
   membership.status_changed();
   agreement.status_changed();
   readiness.poke();
   forwarder.status_changed();
+  step_server.status_changed();
+  streams.status_changed();
   reads.status_changed();
   handover.status_changed();
 }
@@ -382,16 +385,14 @@ void Node::State::change_self(raft::Member member) {
 }
 
 void Node::State::accepted(const raft::Accepted& a) {
-  if (handover.owns(a.id)) return;  // What becomes of it, status_changed() sees.
-  if (membership.owns(a.id)) return membership.accepted(a);
-  proposer.accepted(a);
+  // What becomes of a handover, status_changed() sees.
+  if (membership.owns(a.id)) membership.accepted(a);
 }
 
 void Node::State::refused(const raft::Refused& r) {
   if (handover.owns(r.id)) return handover.refused(r);
   if (membership.owns(r.id)) return membership.refused(r);
-  if (reads.owns(r.id)) return reads.refused(r);
-  proposer.refused(r);
+  if (reads.owns(r.id)) reads.refused(r);
 }
 
 }  // namespace lockstep::node

@@ -35,6 +35,8 @@
 #include "node/snapshot/installer.h"
 #include "node/snapshot/snapshotter.h"
 #include "node/snapshot/staging_cleaner.h"
+#include "node/stream/step_link.h"
+#include "node/stream/step_server.h"
 #include "node/stream/streams.h"
 #include "node/transport/doorkeeper.h"
 #include "node/write/applier.h"
@@ -83,6 +85,8 @@ struct Node::State {
   [[nodiscard]] std::vector<PeerStatus> members() const;
   [[nodiscard]] std::string waits_for() const;
   [[nodiscard]] bool is_in_touch() const;
+  // A linearizable read here would wait much longer than at the leader.
+  [[nodiscard]] bool is_lagging() const;
   // This node serves nothing; the error to answer with.
   [[nodiscard]] std::optional<Error> out_of_service() const;
   // Nor has it a place in consensus, and what it holds is nobody's.
@@ -112,9 +116,11 @@ struct Node::State {
   Installer installer;
   StagingCleaner staging_cleaner;
   ReadGate reads;
+  Forwarder forwarder;
+  StepServer step_server;
+  StepLink step_link{consensus, forwarder, compute_pool, step_server};
   Streams streams;
   Readiness readiness;
-  Forwarder forwarder;
   MembershipDesk membership;
   Joiner joiner;
   Claims claims;

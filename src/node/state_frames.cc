@@ -39,14 +39,18 @@ struct Node::State::FrameVisitor {
     if (!node.consensus.receive(std::move(message)))
       return node.doorkeeper.turn_away_lie(from, address);
     const raft::Core& core = node.consensus.core();
-    if (commit && core.term() == term && core.leader() == from)
-      node.lag.told(node.env.clock.now(), std::max(*commit, core.commit()), node.applier.applied());
+    if (!commit || core.term() != term || core.leader() != from) return;
+    node.lag.told(node.env.clock.now(), std::max(*commit, core.commit()), node.applier.applied());
+    node.step_server.heard_leader(from);
   }
   void operator()(wire::Forward& request) {
     if (!node.out_of_service()) node.forwarder.on_request(from, std::move(request), node.serve);
   }
-  void operator()(wire::ForwardReply& reply) { node.forwarder.on_reply(std::move(reply)); }
+  void operator()(wire::ForwardReply& reply) { node.forwarder.on_reply(from, std::move(reply)); }
   void operator()(wire::ForwardDrop& drop) { node.forwarder.on_drop(from, drop); }
+  void operator()(wire::SettleRequest& request) { node.forwarder.on_settle_request(from, request); }
+  void operator()(wire::SettleReply& reply) { node.forwarder.on_settle_reply(reply); }
+  void operator()(wire::OpenStreams& list) { node.step_server.on_list(from, list); }
   void operator()(wire::JoinAsk& ask) {
     if (!node.is_cast_out()) node.membership.on_join_ask(cluster, ask);
   }

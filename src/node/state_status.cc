@@ -70,6 +70,14 @@ NodeStatus Node::State::status() const {
 }
 
 // It leads or hears who leads, and its disk takes what it is told.
+bool Node::State::is_lagging() const {
+  constexpr Duration kLagMax = seconds(1);
+  const auto contact = consensus.core().leader_contact();
+  if (!contact) return false;
+  const auto current = lag.current_at(applier.applied());
+  return !current || *contact - *current > kLagMax;
+}
+
 bool Node::State::is_in_touch() const {
   const auto& core = consensus.core();
   if (!core.leader() || consensus.disk_waits() >= kTouchLost) return false;

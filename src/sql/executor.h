@@ -51,7 +51,9 @@ class Executor {
  public:
   virtual ~Executor() = default;
 
-  // These seven, and destruction, belong to the execute worker.
+  // These eight, and destruction, belong to the execute worker.
+  // Later batches generate rowids above these, which are sorted by table.
+  virtual void reserve_keys(GeneratedKeys highest) = 0;
   // Executes a prefix of `requests`. An empty batch rebuilds the indexes that another version of
   // SQLite has left stale (sql/exec/computed_indexes.h). `at` is the index that the next entry is
   // expected to get, and `room` is the disk quota. A user's SQL error is a result. A failure that

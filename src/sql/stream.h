@@ -6,6 +6,7 @@
 // parameters are bound in order. A name is bound with or without its prefix, and takes precedence.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -13,6 +14,8 @@
 #include <string>
 #include <vector>
 
+#include "base/blob.h"
+#include "sql/generated_key.h"
 #include "sql/result.h"
 
 namespace lockstep::sql {
@@ -20,6 +23,11 @@ namespace lockstep::sql {
 using StreamId = std::uint64_t;
 
 inline constexpr char kWriteInReadOnly[] = "attempt to write in a read-only transaction";
+
+inline bool is_constraint_error(const SqlError& error) {
+  constexpr unsigned kSqliteConstraint = 19;
+  return (static_cast<unsigned>(error.code) & 0xffU) == kSqliteConstraint;
+}
 
 // What a stream carries from one statement to the next.
 struct StreamState {
@@ -77,44 +85,97 @@ struct StreamRead {
   std::uint64_t digest = 0;   // Of the outcome, if there is a snapshot.
 };
 
-// A statement that a transaction ran on its snapshot, stamped, and the digest of its outcome.
-struct RecordedRead {
-  std::string command;
+// A statement that has run, with all that is needed to run it again and to compare the outcomes.
+struct RecordedStatement {
+  Blob command;
+  wire::Stamp stamp = {};
   std::uint64_t digest = 0;
+  GeneratedKeys keys = {};
+  bool is_read = false;  // It ran on a snapshot, before the transaction's first write.
+};
+
+// A transaction as a value. If every statement has the same outcome when it is repeated, the
+// transaction is the same as one that began then.
+struct TransactionRecord {
+  StreamState start = {};  // The stream's state at the first write.
+  bool begins = false;     // The BEGIN is not among the statements.
+  std::vector<RecordedStatement> statements = {};
+};
+
+// A statement for the writer. The executor stamps a copy of the command.
+struct StreamStatement {
+  Blob command;
+  wire::Stamp stamp = {};
+};
+
+// A job suspends its open transaction if its statements stay within these bounds.
+struct Suspension {
+  std::uint64_t cost_max = 0;
+  Repeatable worst = Repeatable::freely;
 };
 
 // One job of the stream that holds the executor. Its parts are done in this order.
 struct StreamWork {
   StreamId stream = 0;
   StreamState state = {};
-  // A stamped command with an idempotency key and no statement, and the digest of its request.
+  wire::Stamp stamp = {};       // For what is not a statement.
+  GeneratedKeys reserved = {};  // See Executor::reserve_keys().
+  // Stamped commands with an idempotency key and no statement. If either key is known, everything
+  // that the stream has done with the executor is undone. Empty: there is none.
   std::string key_command = {};
   std::uint64_t key_digest = 0;
-  // If the key is known, everything that the stream has done with the executor is undone.
-  bool looks_up_key = false;
-  // Begins a transaction, and runs these again. Each must have the same outcome as before.
-  std::optional<std::vector<RecordedRead>> upgrade = {};
-  std::string command = {};  // Stamped. Empty: there is no statement.
+  std::string fence_command = {};
+  // Only in the first job. It replaces `state`.
+  std::optional<TransactionRecord> repeat = {};
+  bool keys_were_reserved = false;  // See RequestRunner::StreamMode.
+  // The job ends after one that fails, returns many rows, or leaves the stream in another state
+  // than `expects_transaction` says.
+  std::vector<StreamStatement> statements = {};
+  bool expects_transaction = false;
   bool only_describes = false;
   bool is_read_only = false;  // The transaction refuses statements that write.
   // The stream keeps the executor even outside a transaction, so that more joins the same entry.
   bool keeps_writer = false;
+  std::optional<Suspension> suspension = {};
   std::optional<CommandResult> remember = {};  // Is stored with the key, in the same entry.
+  bool stores_fence = false;                   // The fence's key is stored, and not looked for.
+  bool is_observed = false;                    // See StreamProgress::observed.
+};
+
+struct ExecutedStatement {
+  StatementOutcome outcome = {};
+  std::uint64_t digest = 0;
+  GeneratedKeys keys = {};
+};
+
+// For the simulator's oracles: a stamped command that has run, and the rowids that it generated.
+struct ObservedStatement {
+  std::string command;
+  GeneratedKeys keys = {};
 };
 
 struct StreamProgress {
   enum class Writer : std::uint8_t {
-    held,      // The stream must send more work, or abandon the executor.
-    released,  // Its transaction was rolled back, and there is nothing to seal.
-    sealing,   // Seal entries as after a batch. The outcome is confirmed when they are applied.
+    held,       // The stream must send more work, or abandon the executor.
+    released,   // Its transaction was rolled back, and there is nothing to seal.
+    suspended,  // Likewise, but the transaction is still open for its client.
+    sealing,    // Seal entries as after a batch. The outcome is confirmed when they are applied.
   };
   Writer writer = Writer::held;
   StreamState state = {};
-  StatementOutcome outcome = {};
+  std::vector<ExecutedStatement> executed = {};  // The first of StreamWork::statements.
   bool in_transaction = false;
-  bool has_conflict = false;                // A read of `upgrade` had another outcome.
+  // Of all statements of the job, including the repeated ones.
+  std::uint64_t cost = 0;
+  Repeatable repeatable = Repeatable::freely;
+  // The statement of StreamWork::repeat that had another outcome.
+  std::optional<std::size_t> conflict = {};
   std::optional<CommandResult> known = {};  // What the lookup of the key found.
-  std::vector<std::string> warnings = {};   // For the node's log.
+  bool is_fenced = false;
+  // Without the reads from a snapshot. A failed statement is listed only for a constraint error,
+  // because OR FAIL keeps changes.
+  std::vector<ObservedStatement> observed = {};
+  std::vector<std::string> warnings = {};  // For the node's log.
 };
 
 }  // namespace lockstep::sql

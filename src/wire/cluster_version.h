@@ -6,7 +6,7 @@
 // | version | introduces                                                                   |
 // |---------|------------------------------------------------------------------------------|
 // | 1       | page replication, frame format 8                                             |
-// | 2       | simulation builds only: frame format 9, which tests mixed versions (frames.h) |
+// | 2       | frame format 9, receipts in page entries, streams on every node              |
 //
 // To change a format: add a version, raise kReleaseVersions.max, keep the old encoder and decoder,
 // and choose the encoder by Consensus::cluster_version().
@@ -21,6 +21,8 @@ using ClusterVersion = std::uint32_t;
 
 // Also the version of a cluster whose log was written before versions existed.
 inline constexpr ClusterVersion kFirstVersion = 1;
+// From this version on, forwarded requests and transactions survive a change of leader.
+inline constexpr ClusterVersion kAttemptsVersion = 2;
 
 // The cluster versions at which a binary can be a member, both ends included.
 struct VersionRange {
@@ -33,15 +35,7 @@ struct VersionRange {
   friend bool operator==(const VersionRange&, const VersionRange&) = default;
 };
 
-inline constexpr VersionRange kReleaseVersions{.min = 1, .max = 1};
-
-// The highest version whose formats this build contains. A simulated node plays either this release
-// or the next one (NodeOptions::versions).
-#ifdef LOCKSTEP_SIMULATION
-inline constexpr ClusterVersion kNewestVersion = kReleaseVersions.max + 1;
-#else
-inline constexpr ClusterVersion kNewestVersion = kReleaseVersions.max;
-#endif
+inline constexpr VersionRange kReleaseVersions{.min = 1, .max = 2};
 
 // "version 1" or "versions 1 to 2", for messages.
 inline std::string describe(VersionRange range) {

@@ -8,6 +8,7 @@
 //   16 HashAsk  17 HashReply (wire/comparison.h)
 //   18 Piece  19 PieceReply (wire/freight.h)
 //   20 ForwardDrop (wire/forward.h)
+//   21 SettleRequest  22 SettleReply  23 OpenStreams (wire/attempt.h)
 #include "wire/frames.h"
 
 #include "base/check.h"
@@ -18,7 +19,6 @@ namespace lockstep::wire {
 namespace {
 
 constexpr std::uint8_t kLastUnversionedFormat = 7;  // release 0.1.0
-constexpr std::uint32_t kSimulatedFormatMarker = 0x7478'656e;
 
 enum class Type : std::uint8_t {
   raft = 1,
@@ -41,6 +41,9 @@ enum class Type : std::uint8_t {
   piece = 18,
   piece_reply = 19,
   forward_drop = 20,
+  settle_request = 21,
+  settle_reply = 22,
+  open_streams = 23,
 };
 
 constexpr std::size_t kOwnPartBytesMin = 16u << 10;
@@ -48,7 +51,14 @@ constexpr std::size_t kOwnPartBytesMin = 16u << 10;
 Type type_of(const FrameBody& body) {
   return static_cast<Type>(body.index() + 1);
 }
-static_assert(std::variant_size_v<FrameBody> == static_cast<std::size_t>(Type::forward_drop));
+static_assert(std::variant_size_v<FrameBody> == static_cast<std::size_t>(Type::open_streams));
+
+ClusterVersion version_needed_by(const FrameBody& body) {
+  const auto* const forward = std::get_if<Forward>(&body);
+  const bool is_new = type_of(body) > Type::forward_drop ||
+                      (forward != nullptr && forward->kind != ForwardKind::once);
+  return is_new ? kAttemptsVersion : kFirstVersion;
+}
 
 void encode_range(Encoder& out, VersionRange range) {
   out.u32(range.min);
@@ -61,9 +71,13 @@ VersionRange decode_range(Decoder& in) {
 
 struct BodyEncoder {
   Encoder& out;
+  ClusterVersion version;
 
   void operator()(const raft::Message& m) { encode_message(out, m); }
-  void operator()(const Forward& m) { encode(out, m); }
+  void operator()(const Forward& m) {
+    if (version >= kAttemptsVersion) out.u8(static_cast<std::uint8_t>(m.kind));
+    encode(out, m);
+  }
   void operator()(const ForwardReply& m) { encode(out, m); }
   void operator()(const JoinAsk& m) {
     out.u64(m.id);
@@ -121,6 +135,9 @@ struct BodyEncoder {
   void operator()(const Piece& m) { encode(out, m); }
   void operator()(const PieceReply& m) { encode(out, m); }
   void operator()(const ForwardDrop& m) { encode(out, m); }
+  void operator()(const SettleRequest& m) { encode(out, m); }
+  void operator()(const SettleReply& m) { encode(out, m); }
+  void operator()(const OpenStreams& m) { encode(out, m); }
 };
 
 bool decode(Decoder& in, JoinAsk& m) {
@@ -212,12 +229,18 @@ bool decode_raft(Decoder& in, Frame& frame) {
   return decode_message(in, message);
 }
 
+bool decode_forward(Decoder& in, Frame& frame) {
+  auto& forward = frame.body.emplace<Forward>();
+  if (frame.version >= kAttemptsVersion) forward.kind = static_cast<ForwardKind>(in.u8());
+  return forward.kind <= ForwardKind::to_owner && decode(in, forward);
+}
+
 bool decode_body(Decoder& in, Type type, Frame& frame) {
   switch (type) {
     case Type::raft:
       return decode_raft(in, frame);
     case Type::forward:
-      return decode(in, frame.body.emplace<Forward>());
+      return decode_forward(in, frame);
     case Type::forward_reply:
       return decode(in, frame.body.emplace<ForwardReply>());
     case Type::join_ask:
@@ -254,6 +277,12 @@ bool decode_body(Decoder& in, Type type, Frame& frame) {
       return decode(in, frame.body.emplace<PieceReply>());
     case Type::forward_drop:
       return decode(in, frame.body.emplace<ForwardDrop>());
+    case Type::settle_request:
+      return decode(in, frame.body.emplace<SettleRequest>());
+    case Type::settle_reply:
+      return decode(in, frame.body.emplace<SettleReply>());
+    case Type::open_streams:
+      return decode(in, frame.body.emplace<OpenStreams>());
   }
   return false;
 }
@@ -301,8 +330,6 @@ Result<Frame> frame_from(Decoder in, ClusterVersion newest) {
         is_named ? "node " + std::string(from) + " at " + std::string(reply_to) : "a peer", format);
   }
   frame.version = format - kLastUnversionedFormat;
-  if (frame.version > kReleaseVersions.max && in.u32() != kSimulatedFormatMarker)
-    return fail(Errc::corrupt, "frame: bad header");
   if (!in.ok()) return fail(Errc::corrupt, "frame: bad header");
   // Looked at before anything is copied.
   if (!are_names(from, to, reply_to))
@@ -314,7 +341,8 @@ Result<Frame> frame_from(Decoder in, ClusterVersion newest) {
   if (frame.to.value.empty() && needs_receiver(type)) {
     return fail(Errc::corrupt, "frame: no receiver");
   }
-  if (!decode_body(in, type, frame)) return fail(Errc::corrupt, "frame: bad body");
+  if (!decode_body(in, type, frame) || frame.version < version_needed_by(frame.body))
+    return fail(Errc::corrupt, "frame: bad body");
   if (!in.complete()) return fail(Errc::corrupt, "frame: trailing bytes");
   return frame;
 }
@@ -328,7 +356,7 @@ bool is_handshake(const FrameBody& body) {
 }
 
 std::string encode_frame(const Frame& frame) {
-  CHECK(frame.version >= kFirstVersion && frame.version <= kNewestVersion);
+  CHECK(frame.version >= version_needed_by(frame.body) && frame.version <= kReleaseVersions.max);
   constexpr std::size_t kUsualBytes = 200;
   Encoder out;
   out.reserve(kUsualBytes);
@@ -341,8 +369,7 @@ std::string encode_frame(const Frame& frame) {
   out.string(frame.reply_to);
   raft::encode(out, frame.since);
   raft::encode(out, frame.to_since);
-  if (frame.version > kReleaseVersions.max) out.u32(kSimulatedFormatMarker);
-  std::visit(BodyEncoder{out}, frame.body);
+  std::visit(BodyEncoder{out, frame.version}, frame.body);
   return out.take();
 }
 

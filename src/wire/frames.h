@@ -9,8 +9,8 @@
 //
 // The first byte is the cluster version plus 7 (wire/cluster_version.h). Formats up to 7 are those
 // of release 0.1.0 and earlier, and are refused. Later formats keep this header, so that a node can
-// name the sender of a frame that it cannot read. Format 9 exists in simulation builds only: it has
-// a u32 marker between header and body.
+// name the sender of a frame that it cannot read. Format 9 (cluster version 2) adds the frames of
+// wire/attempt.h, and a u8 ForwardKind before the body of a Forward.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +26,7 @@
 #include "base/time.h"
 #include "raft/membership.h"
 #include "raft/messages.h"
+#include "wire/attempt.h"
 #include "wire/bulk.h"
 #include "wire/cluster_version.h"
 #include "wire/command.h"
@@ -125,10 +126,10 @@ struct FoundReply {
   VersionRange versions = {};  // that the sender supports
 };
 
-using FrameBody =
-    std::variant<raft::Message, Forward, ForwardReply, JoinAsk, JoinReply, ProbeAsk, ProbeReply,
-                 ReadAsk, ReadReply, ImageAsk, ImageReply, LogAsk, LogReply, FoundAsk, FoundReply,
-                 HashAsk, HashReply, Piece, PieceReply, ForwardDrop>;
+using FrameBody = std::variant<raft::Message, Forward, ForwardReply, JoinAsk, JoinReply, ProbeAsk,
+                               ProbeReply, ReadAsk, ReadReply, ImageAsk, ImageReply, LogAsk,
+                               LogReply, FoundAsk, FoundReply, HashAsk, HashReply, Piece,
+                               PieceReply, ForwardDrop, SettleRequest, SettleReply, OpenStreams>;
 
 struct Frame {
   NodeId from;
@@ -143,7 +144,7 @@ struct Frame {
   raft::Position since{};
   // The same of the receiver, as the sender's log has it: who was let in before that is not meant.
   raft::Position to_since{};
-  // The cluster version whose format the frame has, at most kNewestVersion.
+  // The cluster version whose format the frame has, at most kReleaseVersions.max.
   ClusterVersion version = kFirstVersion;
 };
 
@@ -158,8 +159,8 @@ std::vector<Blob> encode_frame_in_parts(Frame frame);
 // Errc::corrupt unless `bytes` is exactly one well-formed frame, with ids and addresses that may be
 // such (raft::is_name()). For a raft::Message from/to are set from the frame. Errc::invalid: its
 // format is of release 0.1.0 or earlier, or of a cluster version above `newest`.
-Result<Frame> decode_frame(std::string_view bytes, ClusterVersion newest = kNewestVersion);
+Result<Frame> decode_frame(std::string_view bytes, ClusterVersion newest = kReleaseVersions.max);
 // Likewise; an entry that is nearly all of the frame shares its bytes.
-Result<Frame> decode_frame(const Blob& bytes, ClusterVersion newest = kNewestVersion);
+Result<Frame> decode_frame(const Blob& bytes, ClusterVersion newest = kReleaseVersions.max);
 
 }  // namespace lockstep::wire

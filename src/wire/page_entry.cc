@@ -12,6 +12,7 @@ namespace {
 constexpr std::uint8_t kPageEntryVersion = 1;
 constexpr std::size_t kPageEntryFlagsAt = 1;
 constexpr std::size_t kPageEntryHeaderBytes = 42;
+constexpr std::size_t kReceiptsAt = kPageEntryHeaderBytes - sizeof(std::uint32_t);
 constexpr unsigned kBeginsFlag = 1;
 constexpr unsigned kCommitsFlag = 2;
 constexpr unsigned kFromScratchFlag = 4;
@@ -84,6 +85,19 @@ bool begins_run(std::string_view entry) {
   if (entry.size() <= kPageEntryFlagsAt) return false;
   const auto flags = static_cast<unsigned char>(entry[kPageEntryFlagsAt]);
   return (flags & (kBeginsFlag | kCommitsFlag)) == kBeginsFlag;
+}
+
+void add_receipts(std::string& entry, std::string_view receipts) {
+  CHECK(entry.size() >= kPageEntryHeaderBytes && receipts_in(entry).empty());
+  Encoder field;
+  field.string(receipts);
+  entry.replace(kReceiptsAt, sizeof(std::uint32_t), field.view());
+}
+
+std::string_view receipts_in(std::string_view entry) {
+  Decoder in(entry);
+  in.bytes(kReceiptsAt);
+  return in.string();
 }
 
 void clear_commit_flag(std::string& entry) {

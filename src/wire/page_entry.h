@@ -13,7 +13,7 @@
 //   14     8     hash of all pages after it
 //   22     8     last_insert_rowid() after the transaction
 //   30     8     changes() after the transaction
-//   38     4     length of the row events, which follow; reserved for change data capture
+//   38     4     length of the receipts (wire/attempt.h), which follow; release 0.2.0 skips them
 //   ..     ..    up to the end, in ascending order of pages: u32 page number, u16 length, and a
 //                diff of that length (wire/page_diff.h)
 // If the database shrinks, it does so before the diffs are applied. If it grows, every new page
@@ -76,6 +76,11 @@ Result<PageEntry> decode_page_entry(std::string_view bytes);
 
 // Whether the bytes begin a transaction that they do not commit. Reads only the flags.
 bool begins_run(std::string_view entry);
+
+// Adds encoded receipts to an entry that has none.
+void add_receipts(std::string& entry, std::string_view receipts);
+// The encoded receipts of an entry. Reads only the header.
+std::string_view receipts_in(std::string_view entry);
 
 // Makes an encoded entry that commits its transaction leave it open instead.
 void clear_commit_flag(std::string& entry);

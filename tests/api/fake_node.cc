@@ -145,7 +145,8 @@ Result<std::unique_ptr<Node>> Node::open(env::Env env, NodeOptions) {
       new State{*api::pending.script, *api::pending.clock, std::move(core)})));
 }
 
-void Node::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand>) {
+void Node::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand>,
+                 std::optional<wire::AttemptId>) {
   record(state_->script, "write", std::move(command));
   give(state_->script, std::move(done));
 }

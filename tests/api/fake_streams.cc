@@ -11,7 +11,8 @@ namespace lockstep::node {
 Streams& Node::streams() {
   std::abort();
 }
-Result<StreamId> Streams::open(Owner /*owner*/) {
+Result<StreamId> Streams::open(Owner /*owner*/, sql::StreamState /*state*/,
+                               std::optional<StreamError> /*lost*/) {
   std::abort();
 }
 void Streams::close(StreamId /*id*/, std::string /*reason*/) {
@@ -26,7 +27,8 @@ bool Streams::is_autocommit(StreamId /*id*/) const {
 void Streams::begin_request(StreamId /*id*/, StreamRequest /*request*/) {
   std::abort();
 }
-void Streams::execute(StreamId /*id*/, std::string /*command*/, StatementFn /*done*/) {
+void Streams::execute(StreamId /*id*/, std::string /*command*/, StatementFn /*done*/,
+                      LookAheadFn /*look_ahead*/) {
   std::abort();
 }
 void Streams::describe(StreamId /*id*/, std::string /*command*/, StatementFn /*done*/) {
@@ -35,7 +37,8 @@ void Streams::describe(StreamId /*id*/, std::string /*command*/, StatementFn /*d
 void Streams::end_request(StreamId /*id*/, std::string /*response*/, RequestEndFn /*done*/) {
   std::abort();
 }
-void Streams::find_key(IdempotencyKey /*key*/, RequestEndFn /*done*/) {
+void Streams::find_key(StreamRequest /*request*/, std::optional<StreamId> /*fenced*/,
+                       RequestEndFn /*done*/) {
   std::abort();
 }
 StreamsStatus Streams::status() const {

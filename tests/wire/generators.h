@@ -285,7 +285,7 @@ inline Frame any_frame() {
   Frame frame{.from = any_node(), .to = any_node(), .body = {}};
   frame.since = any_position();
   frame.to_since = any_position();
-  frame.version = *rc::gen::inRange(kFirstVersion, kNewestVersion + 1);
+  frame.version = *rc::gen::inRange(kFirstVersion, kReleaseVersions.max + 1);
   frame.body = any_body(frame.from, frame.to);
   return frame;
 }

@@ -82,7 +82,8 @@ void answer_by_key(Context& context, ExchangePtr exchange, node::IdempotencyKey 
                               "the stream has expired, and nothing was committed with this "
                               "Idempotency-Key; run the transaction again"));
   };
-  context.node.streams().find_key(std::move(key), context.life.guard(std::move(done)));
+  context.node.streams().find_key({.key = std::move(key)}, std::nullopt,
+                                  context.life.guard(std::move(done)));
 }
 
 void start(Context& context, ExchangePtr exchange, node::StreamId stream, Pipeline pipeline) {

@@ -67,8 +67,10 @@ struct Exchange {
   bool sent_again = false;  // only with the bug forward_retried
   std::string user = {};    // whose password this node has checked; "": nobody's
   std::optional<ReadAt> read_at = {};
-  std::shared_ptr<JsonStream> stream = {};  // of the read under way
-  std::shared_ptr<void> memory = {};        // see HandlerOptions::take_memory
+  std::shared_ptr<JsonStream> stream = {};       // of the read under way
+  std::shared_ptr<void> memory = {};             // see HandlerOptions::take_memory
+  std::optional<wire::AttemptId> attempt = {};   // If another node has forwarded it as one.
+  std::optional<TimePoint> retrying_since = {};  // When it first had to wait for a leader.
 
   // Nobody wants the answer any more.
   [[nodiscard]] bool client_left() const {

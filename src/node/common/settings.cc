@@ -11,16 +11,23 @@ namespace {
 
 constexpr std::uint8_t kFormatWithVersion = 2;
 constexpr std::uint8_t kFormatWithRestore = 3;
+constexpr std::uint8_t kFormatWithStreams = 4;
 
 }  // namespace
 
 std::string encode(const ClusterSettings& settings) {
   Encoder out;
-  out.u8(settings.restore_failed ? kFormatWithRestore : kFormatWithVersion);
+  std::uint8_t format = settings.restore_failed ? kFormatWithRestore : kFormatWithVersion;
+  if (settings.concurrent_transactions || settings.stream_foreign_keys) format = kFormatWithStreams;
+  out.u8(format);
   out.u64(0);
   out.boolean(settings.foreign_keys);
   out.u32(settings.version);
-  if (settings.restore_failed) out.boolean(true);
+  if (format >= kFormatWithRestore) out.boolean(settings.restore_failed);
+  if (format >= kFormatWithStreams) {
+    out.boolean(settings.concurrent_transactions);
+    out.boolean(settings.stream_foreign_keys);
+  }
   return out.take();
 }
 
@@ -32,6 +39,10 @@ std::optional<ClusterSettings> settings_of(const raft::Membership& membership) {
   settings.foreign_keys = in.boolean();
   if (format >= kFormatWithVersion) settings.version = in.u32();
   if (format >= kFormatWithRestore) settings.restore_failed = in.boolean();
+  if (format >= kFormatWithStreams) {
+    settings.concurrent_transactions = in.boolean();
+    settings.stream_foreign_keys = in.boolean();
+  }
   if (!in.ok() || format == 0 || settings.version < wire::kFirstVersion) return std::nullopt;
   return settings;
 }

@@ -5,7 +5,8 @@
 // release 0.1.0, has an SQL engine fingerprint in the unused field and ends before the cluster
 // version. Later formats add to the end and are read as far as they are known, so every binary can
 // tell which version a log requires. Format 3 adds a bool, restore failed, and is written only if
-// that is true.
+// that is true. Format 4 adds two more, concurrent transactions and foreign keys for streams, and
+// is written only if one of them is true.
 #pragma once
 
 #include <optional>
@@ -23,7 +24,17 @@ struct ClusterSettings {
   // The cluster started empty because -auto-restore could not read the backup, so it must not
   // upload over that backup.
   bool restore_failed = false;
+  // These two need cluster version 2 (docs/guide/transactions.md).
+  bool concurrent_transactions = false;
+  bool stream_foreign_keys = false;
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
+};
+
+// The settings to change. The others keep their values.
+struct SettingsChange {
+  std::optional<bool> foreign_keys = {};
+  std::optional<bool> concurrent_transactions = {};
+  std::optional<bool> stream_foreign_keys = {};
 };
 
 std::string encode(const ClusterSettings& settings);

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "base/result.h"
@@ -15,6 +16,7 @@
 #include "node/common/settings.h"
 #include "raft/core.h"
 #include "sql/database.h"
+#include "sql/generated_key.h"
 #include "wire/frames.h"
 
 namespace lockstep::node {
@@ -41,6 +43,25 @@ enum class ForwardLimit : std::uint8_t {
   silence,  // The time since the leader last reported that it is still serving the request.
 };
 
+// A request waits for a new leader until none has been known for this long.
+inline constexpr Duration kLeaderWait = seconds(5);
+
+// See Node::attempt().
+struct AttemptTerms {
+  Duration timeout{};
+  ForwardLimit limit = ForwardLimit::silence;
+  // If not, it counts as having had no effect as soon as the leader changes.
+  bool may_commit = true;
+  std::shared_ptr<sql::Demand> demand = nullptr;
+};
+// An attempt has taken effect, but its reply was lost.
+struct Committed {
+  LogIndex index;
+  std::optional<std::string> result;  // wire::Receipt::result.
+};
+using AttemptOutcome = Result<std::variant<wire::ForwardReply, Committed>>;
+using AttemptFn = std::move_only_function<void(AttemptOutcome)>;
+
 // A write that the leader is executing or that waits for the executor, or a slow read.
 struct RequestStatus {
   static constexpr std::size_t kSqlBytesMax = 1024;
@@ -51,9 +72,10 @@ struct RequestStatus {
 };
 
 // Is told of each write that a proposed entry commits, in the order of execution. The entry may
-// never be committed. The command is stamped.
-using WriteObserver = std::function<void(raft::Position entry, std::string_view command,
-                                         const sql::CommandResult& result)>;
+// never be committed. The command is stamped. Its new rowids are above those in `reserved`.
+using WriteObserver =
+    std::function<void(raft::Position entry, std::string_view command,
+                       const sql::CommandResult& result, const sql::GeneratedKeys& reserved)>;
 
 struct PeerStatus {
   raft::Member member;

@@ -103,8 +103,19 @@ void Consensus::alive(const NodeId& from, Term term) {
   step([&](TimePoint now, raft::Effects& out) { core_.alive(now, from, term, out); });
 }
 
-void Consensus::propose(std::vector<raft::Proposal> proposals) {
-  step([&](TimePoint now, raft::Effects& out) { core_.propose(now, std::move(proposals), out); });
+std::expected<raft::Position, raft::Refusal> Consensus::propose(raft::EntryKind kind,
+                                                                Blob payload) {
+  std::expected<raft::Position, raft::Refusal> outcome;
+  step([&](TimePoint now, raft::Effects& out) {
+    core_.propose(now, {{.id = 0, .payload = std::move(payload), .kind = kind}}, out);
+    CHECK(out.accepted.size() + out.refused.size() == 1);
+    if (out.accepted.empty()) {
+      outcome = std::unexpected(std::exchange(out.refused, {}).front().reason);
+    } else {
+      outcome = std::exchange(out.accepted, {}).front().at;
+    }
+  });
+  return outcome;
 }
 
 void Consensus::read(raft::RequestId id) {

@@ -4,6 +4,7 @@
 // consensus_posts.cc: what goes to other nodes.
 #pragma once
 
+#include <expected>
 #include <functional>
 #include <map>
 #include <set>
@@ -80,7 +81,8 @@ class Consensus {
   void bootstrap(const raft::Membership& membership);
   // A core's message arrived from the network. False: see raft::Effects::disbelieved.
   bool receive(raft::Message message);
-  void propose(std::vector<raft::Proposal> proposals);
+  // Appends an entry to the leader's log.
+  std::expected<raft::Position, raft::Refusal> propose(raft::EntryKind kind, Blob payload = {});
   void read(raft::RequestId id);
   void change_membership(raft::RequestId id, const NodeId& node,
                          std::optional<raft::Member> member);

@@ -27,9 +27,9 @@ std::uint64_t bytes_of(const std::vector<raft::Entry>& entries) {
 
 std::optional<Load> load_of(const wire::FrameBody& body) {
   if (const auto* forward = std::get_if<wire::Forward>(&body))
-    return Load{.track = wire::Track::requests, .bytes = forward->body.size()};
+    return Load{wire::Track::requests, forward->id, forward->body.size()};
   if (const auto* reply = std::get_if<wire::ForwardReply>(&body))
-    return Load{.track = wire::Track::requests, .bytes = reply->body.size()};
+    return Load{wire::Track::requests, reply->id, reply->body.size()};
   if (const auto* reply = std::get_if<wire::LogReply>(&body))
     return Load{wire::Track::requests, reply->first.value, bytes_of(reply->entries)};
   const auto* message = std::get_if<raft::Message>(&body);

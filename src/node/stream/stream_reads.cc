@@ -5,12 +5,14 @@
 
 #include "base/bugs.h"
 #include "node/read/reader.h"
+#include "node/stream/step_server.h"
 #include "node/stream/stream_state.h"
 
 namespace lockstep::node {
 namespace {
 
 constexpr Duration kStreamReadWait = seconds(10);  // For the read index to be applied.
+constexpr Duration kReadIndexWait = seconds(1);    // For one response of the leader.
 constexpr Duration kHeldTimeMax = seconds(3);      // Longer than a drain of the WAL.
 constexpr std::size_t kSpareSnapshotsMax = 16;
 constexpr int kSqliteGenericError = 1;
@@ -19,7 +21,12 @@ constexpr int kSqliteGenericError = 1;
 
 // A stream is not destroyed while it has a request, so the callbacks may refer to it.
 void Streams::read(Stream& s) {
-  if (LOCKSTEP_BUG(stream_dirty_read) && read_through_holder(s)) return;
+  if (LOCKSTEP_BUG(stream_dirty_read) &&
+      parts_.server.read_through_holder(s.statement->command,
+                                        life_.guard([this, &s](sql::StatementOutcome outcome) {
+                                          reply(s, reply_of(std::move(outcome)));
+                                        })))
+    return;
   if (!holds_snapshots_ || s.mode != Stream::Mode::reading || s.snapshot) return start_read(s);
   s.read = std::make_shared<sql::Demand>();
   held_.push_back(s.id);
@@ -72,9 +79,20 @@ void Streams::start_read(Stream& s) {
   s.read = std::make_shared<sql::Demand>();
   if (LOCKSTEP_BUG(snapshot_moves) && s.is_read_only && s.snapshot) s.snapshot->connection->end();
   if (s.snapshot && s.snapshot->is_open) return query(s);
-  parts_.gate.ask_index(kStreamReadWait, life_.guard([this, &s](Result<LogIndex> index) {
-    if (!index) return fail_read(s, index.error());
-    read_at(s, *index);
+  parts_.applier.expect_readers();
+  if (LOCKSTEP_BUG(owner_reads_unconfirmed) && parts_.consensus.core().role() != raft::Role::leader)
+    return read_at(s, parts_.applier.applied());
+  ask_index(s);
+}
+
+void Streams::ask_index(Stream& s) {
+  parts_.gate.ask_index(kReadIndexWait, life_.guard([this, &s](Result<LogIndex> index) {
+    if (index) return read_at(s, *index);
+    const TimePoint now = env_.clock.now();
+    if (s.read->has_ended() || !may_wait_for_leader() || index.error().code == Errc::busy ||
+        now - s.statement->started >= kStreamRetryTime)
+      return fail_read(s, index.error());
+    env_.turns.at(now + kStreamRetryPause, life_.guard([this, &s] { ask_index(s); }));
   }));
 }
 
@@ -82,7 +100,7 @@ void Streams::read_at(Stream& s, LogIndex index) {
   parts_.applier.when_applied(
       index, env_.clock.now() + kStreamReadWait, life_.guard([this, &s](bool is_applied) {
         if (!is_applied || s.read->has_ended())
-          return fail_read(s, {Errc::timeout, "the leader has not applied its log in time"});
+          return fail_read(s, {Errc::timeout, "this node has not applied its log in time"});
         // A read that has failed may already have opened the snapshot, so the first floor stays.
         if (s.snapshot && !s.snapshot->is_in_use()) {
           s.snapshot->floor = parts_.applier.applied();
@@ -94,13 +112,14 @@ void Streams::read_at(Stream& s, LogIndex index) {
 
 void Streams::query(Stream& s) {
   std::string& command = s.statement->command;
-  wire::stamp_command(command,
-                      {env_.clock.wall(), seeds_.next(), parts_.consensus.foreign_keys(), {}});
+  const wire::Stamp stamp{env_.clock.wall(), seeds_.next(), parts_.consensus.foreign_keys(), {}};
+  wire::stamp_command(command, stamp);
   const auto read = std::make_shared<sql::StreamRead>(
       s.state, s.snapshot ? s.snapshot->connection.get() : nullptr, s.statement->only_describes);
-  parts_.pool.query(
-      command, {.demand = s.read, .stream_read = read}, {},
-      life_.guard([this, &s, read](const Result<Answer>& answer) { on_read(s, answer, *read); }));
+  parts_.pool.query(command, {.demand = s.read, .stream_read = read}, {},
+                    life_.guard([this, &s, read, stamp](const Result<Answer>& answer) {
+                      on_read(s, answer, *read, stamp);
+                    }));
 }
 
 void Streams::fail_read(Stream& s, const Error& error) {
@@ -108,10 +127,13 @@ void Streams::fail_read(Stream& s, const Error& error) {
   if (was_ended) release_snapshot(s);
   if (s.closed) return reply(s, std::unexpected(*s.closed));
   if (was_ended) return reply(s, std::unexpected(*s.failure));
-  reply(s, std::unexpected(StreamError{StreamError::Kind::busy, error.text}));
+  const bool lacks_leader = error.code == Errc::no_leader || error.code == Errc::not_leader;
+  reply(s, std::unexpected(StreamError{
+               .kind = StreamError::Kind::busy, .text = error.text, .is_transient = lacks_leader}));
 }
 
-void Streams::on_read(Stream& s, const Result<Answer>& answer, sql::StreamRead& read) {
+void Streams::on_read(Stream& s, const Result<Answer>& answer, sql::StreamRead& read,
+                      const wire::Stamp& stamp) {
   if (!answer) return fail_read(s, answer.error());
   if (!read.outcome || s.read->has_ended()) return fail_read(s, {Errc::busy, answer->result.error});
   s.read = nullptr;
@@ -119,13 +141,13 @@ void Streams::on_read(Stream& s, const Result<Answer>& answer, sql::StreamRead& 
   if (read.needs_writer && s.is_read_only && !s.statement->only_describes)
     return reply(s, std::unexpected(write_in_read_only()));
   if (read.needs_writer) return write(s);
-  if (s.snapshot && !s.statement->only_describes) record(s, read);
+  if (s.snapshot && !s.statement->only_describes) record(s, read, stamp);
   s.state = std::move(read.state);
-  reply_with(s, std::move(*read.outcome));
+  reply(s, reply_of(std::move(*read.outcome)));
 }
 
 // Only rows, and errors such as "no such table", tell the client something about the database.
-void Streams::record(Stream& s, const sql::StreamRead& read) {
+void Streams::record(Stream& s, const sql::StreamRead& read, const wire::Stamp& stamp) {
   const auto& outcome = read.outcome->result.outcome;
   const auto* const error = std::get_if<sql::SqlError>(&outcome);
   if (!std::holds_alternative<sql::Rows>(outcome) &&
@@ -134,14 +156,20 @@ void Streams::record(Stream& s, const sql::StreamRead& read) {
   if (LOCKSTEP_BUG(absent_row_not_validated) && error == nullptr &&
       std::get<sql::Rows>(outcome).cells.empty())
     return;
-  if (!s.reads) s.reads.emplace(s.snapshot->floor);
-  s.reads->bytes += s.statement->command.size();
-  if (s.reads->bytes <= options_.recorded_bytes_max) {
-    s.reads->recorded.push_back({std::move(s.statement->command), read.digest});
+  if (!s.record) s.record = Stream::Record{.seen = s.snapshot->floor};
+  Stream::Record& record = *s.record;
+  Blob command(std::move(s.statement->command));
+  recorded_bytes_ -= record.bytes;
+  record.bytes += recorded_bytes(command);
+  record.is_complete = record.is_complete && record.bytes <= options_.recorded_bytes_max;
+  if (record.is_complete) {
+    record.transaction.statements.push_back(
+        {.command = std::move(command), .stamp = stamp, .digest = read.digest, .is_read = true});
   } else {
-    s.reads->is_complete = false;
-    s.reads->recorded = {};
+    record.bytes = 0;
+    record.transaction.statements = {};
   }
+  recorded_bytes_ += record.bytes;
 }
 
 void Streams::release_snapshot(Stream& s) {

@@ -7,6 +7,8 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "base/time.h"
 #include "sql/stream.h"
@@ -15,6 +17,8 @@
 namespace lockstep::node {
 
 using sql::StreamId;
+
+inline constexpr int kSqliteBusySnapshot = 517;
 
 struct StreamError {
   enum class Kind : std::uint8_t {
@@ -32,7 +36,7 @@ struct StreamError {
     repeated,
   };
   Kind kind = Kind::sql;
-  std::string text;
+  std::string text = {};
   int sqlite_code = 0;        // Extended. 0 if there is none.
   bool is_transient = false;  // The cause, such as a leadership transfer, is about to pass.
 };
@@ -40,6 +44,18 @@ struct StreamError {
 // The result of an outcome is never an sql::SqlError.
 using StatementReply = std::expected<sql::StatementOutcome, StreamError>;
 using StatementFn = std::move_only_function<void(StatementReply)>;
+
+// Returns the first of the commands that the caller would execute after the current one, if each of
+// them succeeded and left the stream in the given state. It may return fewer, or none.
+struct LookAhead {
+  bool is_autocommit = false;
+  std::size_t statements_max = 0;
+  std::size_t bytes_max = 0;
+};
+using LookAheadFn = std::move_only_function<std::vector<std::string>(const LookAhead&)>;
+
+// The HTTP headers from which another node can tell the user.
+using Credentials = std::vector<std::pair<std::string, std::string>>;
 
 struct IdempotencyKey {
   std::string key;           // 1 to wire::kKeyBytesMax bytes.
@@ -49,7 +65,10 @@ struct IdempotencyKey {
 struct StreamRequest {
   std::shared_ptr<sql::Demand> client = nullptr;  // If it ends, the stream is closed.
   std::optional<IdempotencyKey> key = {};
-  bool may_write = true;  // If not, a statement that would take the writer fails.
+  // If not, a statement that needs the writer fails. This counts only while this node leads.
+  // Another leader decides from the credentials.
+  bool may_write = true;
+  Credentials credentials = {};
 };
 
 // The response that the key's request had the first time, or nullopt if it was not carried out
@@ -65,13 +84,42 @@ struct StreamsStatus {
     std::string user;
     std::string client;
     Duration age{};
-    Duration idle{};  // Zero during a request.
-    std::string sql;  // The beginning of its last statement.
+    Duration idle{};             // Zero during a statement.
+    std::string sql;             // The beginning of its last statement.
+    bool is_repeatable = false;  // It would survive a change of leader.
   };
-  std::optional<Writer> writer;
+  // A statement whose outcome differed when its transaction was repeated.
+  struct Conflict {
+    std::string sql;  // Its beginning.
+    std::uint64_t count = 0;
+    Duration age{};  // Of the last conflict.
+    bool keeps_writer = false;
+  };
+  // By their cause.
+  struct Suspensions {
+    std::uint64_t other_write = 0;
+    std::uint64_t idle = 0;
+    std::uint64_t silent_owner = 0;
+  };
+  // A stream that is in a transaction or has a request.
+  struct Active {
+    Duration age{};   // Of the transaction if there is one, and otherwise of the request.
+    Duration idle{};  // Zero during a request.
+  };
+
+  // Of this node as the leader, for the streams of all nodes. Counters begin when it is opened.
+  std::optional<Writer> writer = {};
+  std::size_t waiting_for_writer = 0;
+  std::size_t suspended = 0;
+  Suspensions suspensions = {};
+  std::uint64_t repeats = 0;
+  std::vector<Conflict> conflicts = {};  // At most 100, the most frequent first.
+
+  // Of the streams that this node owns.
   std::size_t open = 0;
   std::size_t read_transactions = 0;
-  std::size_t waiting_for_writer = 0;
+  std::size_t in_transaction = 0;
+  std::vector<Active> active = {};
   // Explicit transactions since the node was opened, by how they ended.
   struct Ended {
     std::uint64_t committed = 0;
@@ -80,7 +128,7 @@ struct StreamsStatus {
     std::uint64_t timed_out = 0;
     std::uint64_t aborted = 0;
     std::uint64_t unknown = 0;
-  } ended;
+  } ended = {};
 };
 
 }  // namespace lockstep::node

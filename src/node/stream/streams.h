@@ -1,9 +1,10 @@
-// Streams are client sessions with interactive transactions (docs/internals/transactions.md). They
-// live on the leader, and end with its leadership.
+// Streams are client sessions with interactive transactions (docs/internals/transactions.md). The
+// node that a client talks to owns its stream. Below cluster version 2 only the leader has streams,
+// and they end with its leadership.
 //
 // A statement outside a transaction is a linearizable read or a write of its own. A transaction
-// reads from one linearizable snapshot until its first write. It then queues for the executor,
-// repeats its reads there if the database has changed, and holds the executor until it ends. A
+// reads from one linearizable snapshot of this node until its first write. From then on its
+// statements are steps (step.h) for whichever node leads, and the owner keeps their record. A
 // transaction that the server rolls back refuses every statement until the client ends it.
 //
 // A stream serves one request at a time: begin_request(), any number of execute() calls one after
@@ -18,6 +19,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,19 +36,28 @@ namespace lockstep::node {
 
 class Applier;
 class Consensus;
-class Proposer;
+class Forwarder;
 class ReadGate;
 class ReadPool;
+class StepLink;
+class StepServer;
+struct Step;
+struct StepReply;
 
 class Streams {
  public:
   struct Parts {
+    NodeId self;
+    std::uint64_t run = 0;  // Step::owner. Stream ids count up from it.
     Consensus& consensus;
-    Proposer& proposer;
     Applier& applier;
     ReadGate& gate;
     ReadPool& pool;
+    Forwarder& forwarder;
+    StepServer& server;
+    StepLink& link;
     std::function<std::optional<Error>()> out_of_service;
+    std::function<bool()> is_lagging;
   };
   struct Owner {
     std::string user = {};    // For status().
@@ -61,28 +72,52 @@ class Streams {
   Streams(const Streams&) = delete;
   Streams& operator=(const Streams&) = delete;
 
-  // At the limit, closes the stream that has been idle longest outside a transaction. Errors:
-  // not_leader, out_of_service, and busy if there is no such stream.
-  Result<StreamId> open(Owner owner);
+  // Whether this node should serve a new stream itself, and not leave it to the leader.
+  [[nodiscard]] bool can_own() const;
+  // From now on can_own() is true only while this node leads.
+  void set_stopping() { is_stopping_ = true; }
+  // The stream continues from `state`, which has no connection. With `lost` it begins like one
+  // whose transaction has been rolled back for that reason. At the limit, this closes the stream
+  // that has been idle longest outside a transaction. Errors: not_leader below cluster version 2,
+  // out_of_service, and busy if there is no such stream.
+  Result<StreamId> open(Owner owner, sql::StreamState state = {},
+                        std::optional<StreamError> lost = {});
   // Rolls back what the stream has not committed, including all writes of a request with a key
   // that has not ended. The id may be unknown.
   void close(StreamId id, std::string reason);
   [[nodiscard]] bool is_open(StreamId id) const;
   // Whether the stream is outside a transaction, as far as its client has been told.
   [[nodiscard]] bool is_autocommit(StreamId id) const;
+  // Precondition: is_open(), or the stream has a request.
+  [[nodiscard]] const sql::StreamState& state(StreamId id) const;
 
   // Precondition: is_open(), and the stream has no request.
   void begin_request(StreamId id, StreamRequest request);
-  // `command` is a statement as sql/stream.h describes it, without a key.
-  void execute(StreamId id, std::string command, StatementFn done);
+  // `command` is a statement as sql/stream.h describes it, without a key. `look_ahead` may be
+  // empty. It is called at most once, before `done`.
+  void execute(StreamId id, std::string command, StatementFn done,
+               LookAheadFn look_ahead = nullptr);
+  // Whether the statement after the last reply has already run. That reply is then a short success,
+  // and the caller must pass exactly the next command from its LookAheadFn to execute().
+  [[nodiscard]] bool has_run_ahead(StreamId id) const;
   void describe(StreamId id, std::string command, StatementFn done);
   // `response` is stored with the key if the request has one and has committed something.
   void end_request(StreamId id, std::string response, RequestEndFn done);
-  // Looks up the key of a request whose stream is gone. Without an error, the result is final.
-  void find_key(IdempotencyKey key, RequestEndFn done);
+  // Looks up the key of a request whose stream is gone or out of reach. Without an error the result
+  // is final: the stream `fenced` can no longer commit with a key. Precondition: there is a key.
+  void find_key(StreamRequest request, std::optional<StreamId> fenced, RequestEndFn done);
+
+  // Serves a forwarded request of kind `step`, whose headers are its StreamRequest::credentials.
+  // The owner sends it again after any response that the caller gives instead, unless that has
+  // status 200 or wire::kUndecided.
+  void serve_step(wire::Forward request, bool may_write, std::shared_ptr<sql::Demand> demand,
+                  std::move_only_function<void(wire::ForwardReply)> done);
 
   [[nodiscard]] StreamsStatus status() const;
-  void leadership_lost();
+  // The core's role, term or leader has changed.
+  void status_changed();
+  // See StepServer::AbortedFn. The id may be unknown.
+  void on_aborted(StreamId id, const StreamError& why);
   // Rolls back the read transactions that are at least this old, because they keep the WAL full.
   void end_snapshots(Duration age);
   // While held, a transaction waits before its first read, so that the WAL can restart
@@ -97,16 +132,21 @@ class Streams {
   // streams.cc
   Stream& stream(StreamId id);
   Stream* longest_idle(bool with_connection);
-  void submit(Stream& stream, std::string command, bool only_describes, StatementFn done);
+  [[nodiscard]] bool can_reach_writer() const;
+  [[nodiscard]] bool may_wait_for_leader() const;
+  void submit(Stream& stream, std::string command, bool only_describes, StatementFn done,
+              LookAheadFn look_ahead);
+  void dispatch(Stream& stream);
   bool handle_control(Stream& stream);
   void reply(Stream& stream, StatementReply reply);
-  void reply_with(Stream& stream, sql::StatementOutcome outcome);
+  void continue_ending(Stream& stream);
   void finish_request(Stream& stream);
   void close(Stream& stream, StreamError why);
   void abort(Stream& stream, StreamError why);
   void fail_transaction(Stream& stream, const StreamError& why);
-  void count(const StreamError& why);
   void erase_if_done(Stream& stream);
+
+  // stream_limits.cc
   void sweep();
   void check_limits(Stream& stream, TimePoint now);
 
@@ -114,24 +154,38 @@ class Streams {
   void read(Stream& stream);
   void start_read(Stream& stream);
   void resume_held();
+  void ask_index(Stream& stream);
   void read_at(Stream& stream, LogIndex index);
   void query(Stream& stream);
-  void on_read(Stream& stream, const Result<Answer>& answer, sql::StreamRead& read);
+  void on_read(Stream& stream, const Result<Answer>& answer, sql::StreamRead& read,
+               const wire::Stamp& stamp);
   void fail_read(Stream& stream, const Error& error);
-  void record(Stream& stream, const sql::StreamRead& read);
+  void record(Stream& stream, const sql::StreamRead& read, const wire::Stamp& stamp);
   void release_snapshot(Stream& stream);
 
-  // stream_writes.cc
+  // stream_steps.cc
+  [[nodiscard]] Step step_for(const Stream& stream) const;
   void write(Stream& stream);
-  void on_granted(Stream& stream);
-  void run_on_writer(Stream& stream, std::shared_ptr<sql::StreamWork> work);
-  [[nodiscard]] std::shared_ptr<sql::StreamWork> work_of(Stream& stream);
-  void on_progress(Stream& stream, sql::StreamProgress progress);
-  void on_writer_ended(Stream& stream, const Result<Answer>& answer);
-  void on_writer_lost(Stream& stream, const Error& error);
-  void apply_progress(Stream& stream, sql::StreamProgress progress);
-  void apply_known(Stream& stream, sql::CommandResult known);
-  bool read_through_holder(Stream& stream);
+  void look_ahead(Stream& stream, Step& step);
+  void begin_step(Stream& stream, Step step, bool may_commit);
+  void send_step(Stream& stream);
+  void on_step_reply(Stream& stream, StepReply reply);
+  void retry_step(Stream& stream, const StepReply& reply);
+  void end_step(Stream& stream, StepReply reply);
+  void hand_over();
+  void update_listing(const Stream& stream);
+  // Tells the leader at once if the stream no longer needs it.
+  void release_leader(const Stream& stream);
+  void report();
+
+  // stream_replies.cc
+  void apply_done(Stream& stream, const Step& step, StepReply reply);
+  void apply_last(Stream& stream, sql::TransactionControl control, bool in_transaction,
+                  const StatementReply& last);
+  void apply_known(Stream& stream, StepReply reply);
+  void apply_failure(Stream& stream, const Step& step, StreamError why, bool has_lost_connection);
+  void update_record(Stream& stream, const Step& step, const StepReply& reply);
+  void drop_record(Stream& stream);
 
   env::Env env_;
   const StreamOptions options_;
@@ -142,9 +196,18 @@ class Streams {
   std::size_t snapshots_ = 0;  // That streams have.
   bool holds_snapshots_ = false;
   std::vector<StreamId> held_;  // They wait to take a snapshot, in order of arrival.
-  StreamId last_id_ = 0;
+  StreamId last_id_;
+  std::uint64_t last_step_ = 0;
+  std::size_t recorded_bytes_ = 0;  // Of all streams.
+  bool is_stopping_ = false;
+  Term leader_term_;  // The last term whose leader was known.
+  // The streams that need the leader. It is told of them regularly, and a few more times after each
+  // change that it must not miss.
+  std::set<StreamId> listed_;
+  unsigned reports_due_ = 0;
+  TimePoint next_report_ = {};
   StreamsStatus::Ended ended_;
-  Ticker sweeper_;  // While there are streams.
+  Ticker sweeper_;  // While there are streams, or reports are due.
   Lifeline life_;
 };
 

@@ -103,6 +103,7 @@ void Applier::apply(std::vector<raft::Entry> entries) {
   entries.erase(std::find_if(entries.begin() + 1, entries.end(), begins_run), entries.end());
   const bool is_all = entries.back().index >= consensus_.core().apply_limit();
   gather_until_ = is_all ? env_.clock.now() + options_.gather : TimePoint{};
+  listener_.applying(entries);
   std::vector<Term> terms;
   terms.reserve(entries.size());
   for (const auto& entry : entries) terms.push_back(entry.term);

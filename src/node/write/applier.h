@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <map>
+#include <span>
 #include <vector>
 
 #include "env/env.h"
@@ -28,6 +29,8 @@ class Applier {
 
   struct Listener {
     AppliedFn applied;
+    // These committed entries are about to be applied. After a full disk they come again.
+    std::function<void(std::span<const raft::Entry>)> applying;
     // A batch ended here, and the database has this hash.
     std::function<void(LogIndex at, std::uint64_t hash)> stands;
     std::function<void()> job_done;     // after everybody was told

@@ -7,6 +7,8 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/duration.h"
+#include "sql/answer_codec.h"
+#include "sql/long_result.h"
 #include "wire/page_entry.h"
 
 namespace lockstep::node {
@@ -21,6 +23,8 @@ constexpr Duration kSlowWriteTime = milliseconds(100);
 // those of the entries, of their pages in the overlay, and of their results.
 constexpr std::uint64_t kUnappliedBytesMax = std::uint64_t{16} << 20U;
 constexpr std::size_t kUnappliedEntriesMax = 32;
+// Of the results in the receipts of one entry.
+constexpr std::size_t kReceiptBytesMax = 4 * wire::kReceiptResultBytesMax;
 
 }  // namespace
 
@@ -54,12 +58,22 @@ Execution::Execution(env::Env env, Duration time_limit, Consensus& consensus,
         poke();
       }) {}
 
+void Execution::become(State next) {
+  const bool is_allowed = next == State::shut_down ||
+                          (next == State::opening && state_ == State::closed) ||
+                          (next == State::open && state_ == State::opening) ||
+                          (next == State::closed && state_ == State::discarded) ||
+                          (next == State::discarded && state_ != State::closed && !is_discarded());
+  CHECK(is_allowed);
+  state_ = next;
+}
+
 bool Execution::has_room() const {
   return unapplied_bytes_ < kUnappliedBytesMax && unapplied_.size() < kUnappliedEntriesMax;
 }
 
 bool Execution::is_ready() const {
-  return is_open_ && !is_discarded_ && !is_busy_ && !batch_ && has_room();
+  return state_ == State::open && !is_busy_ && !batch_ && has_room();
 }
 
 // Once an entry of its own term is applied, a leader has applied everything that came before.
@@ -70,9 +84,10 @@ bool Execution::may_open() const {
 }
 
 void Execution::poke() {
-  if (is_busy_ || is_shut_down_) return;
-  if (is_discarded_) {
-    is_open_ = is_discarded_ = owes_entry_ = holds_run_ = false;
+  if (is_busy_ || state_ == State::shut_down) return;
+  if (state_ == State::discarded) {
+    become(State::closed);
+    owes_entry_ = holds_run_ = false;
     upload_ager_.stop();
     batch_.reset();
     closed_streams_.clear();
@@ -81,7 +96,7 @@ void Execution::poke() {
       return true;
     };
     start_job(close, [](bool) {});
-  } else if (!is_open_) {
+  } else if (state_ == State::closed) {
     if (may_open()) open();
   } else if (is_held()) {
     continue_hold();
@@ -114,26 +129,29 @@ void Execution::age_uploads() {
 }
 
 bool Execution::is_refreshing() const {
-  const bool is_pending = !is_open_ || owes_entry_ || !unapplied_.empty();
+  const bool is_pending = state_ != State::open || owes_entry_ || !unapplied_.empty();
   return consensus_.core().role() == raft::Role::leader && is_pending &&
          database_.status().is_of_other_sqlite;
 }
 
 void Execution::open() {
   const Term term = consensus_.core().term();
+  become(State::opening);
   start_job(
       [this, term] {
         executor_ = database_.new_executor(term);
         return database_.status();
       },
       [this](const sql::DatabaseStatus& status) {
-        is_open_ = true;
+        if (is_discarded()) return;
+        become(State::open);
         owes_entry_ = status.needs_all_pages || status.is_of_other_sqlite ||
                       status.settled != status.applied || executor_->captures_changes();
       });
 }
 
-void Execution::run(std::vector<Write> writes, const wire::Room& room) {
+void Execution::run(std::vector<Write> writes, const wire::Room& room,
+                    sql::GeneratedKeys reserved) {
   CHECK(is_ready());
   Batch& batch = batch_.emplace(Batch{.writes = std::move(writes)});
   batch.first = consensus_.core().last_index().next();
@@ -145,7 +163,9 @@ void Execution::run(std::vector<Write> writes, const wire::Room& room) {
     if (batch.writes[i].is_abandoned(batch.started)) stop(i, client_disconnected());
   watcher_.start();
   start_job(
-      [this, requests = std::span(batch.requests), at = batch.first, room] {
+      [this, requests = std::span(batch.requests), at = batch.first, room,
+       reserved = std::move(reserved)]() mutable {
+        executor_->reserve_keys(std::move(reserved));
         Step step{.executed = executor_->execute(requests, at, room)};
         if (step.executed) step.sealed = executor_->seal(at);
         return step;
@@ -158,7 +178,7 @@ void Execution::on_executed(Step step) {
     shut_down();
     return listener_.failed(std::move(step.executed).error());
   }
-  if (!step.executed && is_discarded_) return;
+  if (!step.executed && is_discarded()) return;
   if (!step.executed) {
     // An interrupted write that nobody has stopped runs again.
     Error& error = step.executed.error();
@@ -168,7 +188,7 @@ void Execution::on_executed(Step step) {
     batch_.reset();
     return;
   }
-  if (!is_discarded_) give_back(step.executed->results.size(), std::nullopt);
+  if (!is_discarded()) give_back(step.executed->results.size(), std::nullopt);
   for (const std::string& warning : step.executed->warnings)
     env_.log.write(LogLevel::warning, "sql", warning);
   if (step.executed->holds_uploads) upload_ager_.start();
@@ -181,7 +201,7 @@ void Execution::on_sealed(Result<sql::SealedEntry> sealed, LogIndex expected) {
     shut_down();
     return listener_.failed(std::move(sealed).error());
   }
-  if (is_discarded_) return;
+  if (is_discarded()) return;
   if (!sealed) return discard(as_execution_failure(sealed.error()));
   // A slow write is alone in its batch, and can be stopped until its last entry is proposed.
   if (batch_->writes.size() == 1 && batch_->writes.front().stop)
@@ -192,24 +212,39 @@ void Execution::on_sealed(Result<sql::SealedEntry> sealed, LogIndex expected) {
   }
   const std::uint64_t bytes = sealed->payload.size() + sealed->diffs * wire::kPageSize +
                               (sealed->commits ? batch_->executed->result_bytes : 0);
-  raft::Proposal proposal{.id = kProposalId,
-                          .payload = Blob(std::move(sealed->payload)),
-                          .kind = raft::EntryKind::pages};
-  if (LOCKSTEP_BUG(statements_replicated) && sealed->commits && batch_->writes.size() == 1)
-    proposal = {.id = kProposalId,
-                .payload = Blob(std::string(batch_->writes.front().command)),
-                .kind = raft::EntryKind::command};
-  outcome_.reset();
-  consensus_.propose({std::move(proposal)});
-  CHECK(outcome_ && !is_discarded_);
-  const Result<raft::Position> at = *outcome_;
-  if (!at) return discard(at.error());
+  if (sealed->commits) add_receipts(sealed->payload);
+  const auto at =
+      LOCKSTEP_BUG(statements_replicated) && sealed->commits && batch_->writes.size() == 1
+          ? consensus_.propose(raft::EntryKind::command,
+                               Blob(std::string(batch_->writes.front().command)))
+          : consensus_.propose(raft::EntryKind::pages, Blob(std::move(sealed->payload)));
+  CHECK(state_ == State::open);
+  if (!at) return discard(refusal_error(at.error()));
   unapplied_.push_back({.index = at->index, .bytes = bytes, .pages = sealed->diffs});
   unapplied_bytes_ += bytes;
   unapplied_pages_ += sealed->diffs;
   // A write that spilled can still fit into one entry, if it rolled back or changed few bytes.
   if (!sealed->commits || database_.status().temp_bytes > 0) holds_run_ = true;
   if (sealed->commits) hand_over(*at);
+}
+
+void Execution::add_receipts(std::string& entry) const {
+  std::vector<wire::Receipt> receipts;
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < batch_->writes.size(); ++i) {
+    const Write& write = batch_->writes[i];
+    if (write.hold && write.hold->receipt) receipts.push_back(std::move(*write.hold->receipt));
+    if (!write.attempt) continue;
+    const sql::CommandResult& result = batch_->executed->results[i];
+    // Such a write has changed nothing, and gets the same result when it is sent again.
+    if (result.key_taken || result.first_done != LogIndex{}) continue;
+    wire::Receipt& receipt = receipts.emplace_back(write.attempt->sender, write.attempt->request);
+    if (bytes >= kReceiptBytesMax || sql::is_long(result)) continue;
+    std::string encoded = sql::encode_answer(result);
+    bytes += encoded.size();
+    if (encoded.size() <= wire::kReceiptResultBytesMax) receipt.result = std::move(encoded);
+  }
+  if (!receipts.empty()) wire::add_receipts(entry, wire::encode_receipts(receipts));
 }
 
 void Execution::hand_over(raft::Position at) {
@@ -238,7 +273,8 @@ void Execution::give_back(std::size_t first, const std::optional<Error>& error) 
                     .bytes = write.bytes,
                     .arrived = write.arrived,
                     .stop = write.stop ? write.stop : error,
-                    .hold = std::move(write.hold)});
+                    .hold = std::move(write.hold),
+                    .attempt = write.attempt});
   }
   if (!is_busy_) writes.erase(writes.begin() + static_cast<std::ptrdiff_t>(first), writes.end());
   listener_.returned(std::move(back));
@@ -246,8 +282,9 @@ void Execution::give_back(std::size_t first, const std::optional<Error>& error) 
 
 // The executor's pages no longer match the log, so none of its later entries may be proposed.
 void Execution::discard(const Error& error) {
-  if (std::exchange(is_discarded_, true)) return;
-  if (is_open_) executor_->retire();
+  if (state_ == State::closed || is_discarded()) return;
+  if (state_ == State::open) executor_->retire();
+  become(State::discarded);
   if (!batch_) return;
   batch_->stopped_at = env_.clock.now();
   give_back(0, Error(error));
@@ -257,13 +294,13 @@ void Execution::leadership_lost() {
   unapplied_.clear();
   unapplied_bytes_ = unapplied_pages_ = 0;
   if (LOCKSTEP_BUG(executor_outlives_term) && !batch_) return;
-  if (is_open_ || is_busy_) discard({Errc::not_leader, "not leader"});
+  discard({Errc::not_leader, "not leader"});
   poke();
 }
 
 void Execution::shut_down() {
-  is_shut_down_ = true;
   discard({Errc::out_of_service, "the node is shutting down; the write was not applied"});
+  become(State::shut_down);
 }
 
 void Execution::applied(raft::Position at) {
@@ -283,7 +320,7 @@ void Execution::stop(std::size_t position, Error why) {
 }
 
 void Execution::watch() {
-  if (!batch_ || is_discarded_) return watcher_.stop();
+  if (!batch_ || is_discarded()) return watcher_.stop();
   Batch& batch = *batch_;
   const TimePoint now = env_.clock.now();
   if (batch.held && !is_busy_) return;
@@ -309,14 +346,14 @@ void Execution::watch() {
 }
 
 void Execution::list(std::vector<RequestStatus>& out) const {
-  if (!batch_ || is_discarded_) return;
+  if (!batch_ || is_discarded()) return;
   const TimePoint now = env_.clock.now();
   for (std::size_t i = 0; i < batch_->writes.size(); ++i)
     out.push_back(status_of(batch_->writes[i], now, batch_->executed || i <= batch_->position));
 }
 
 bool Execution::cancel(std::uint64_t id, Error why) {
-  if (!batch_ || is_discarded_) return false;
+  if (!batch_ || is_discarded()) return false;
   const auto found = std::ranges::find(batch_->writes, id, &Write::id);
   if (found == batch_->writes.end()) return false;
   stop(static_cast<std::size_t>(found - batch_->writes.begin()), std::move(why));

@@ -36,16 +36,15 @@ class Execution {
     // Whether a step of an upload has been queued for at least this long.
     std::function<bool(Duration)> upload_waits;
   };
-  // The id of its proposals in raft::Core.
-  static constexpr raft::RequestId kProposalId = 1;
 
   // A write that runs for longer than `time_limit` is rolled back; zero: never.
   Execution(env::Env env, Duration time_limit, Consensus& consensus, sql::Database& database,
             Listener listener);
 
   [[nodiscard]] bool is_ready() const;
-  // Precondition: is_ready(), and the commands are stamped. `writes` may be empty.
-  void run(std::vector<Write> writes, const wire::Room& room);
+  // Precondition: is_ready(), and the commands are stamped. `writes` may be empty. See
+  // sql::Executor::reserve_keys().
+  void run(std::vector<Write> writes, const wire::Room& room, sql::GeneratedKeys reserved);
   // Gives the executor to the stream that `write` stands for. Precondition: is_ready().
   void hold(Write write, const wire::Room& room);
   // Runs a job of that stream, whose Write has this id. If the hold is lost, `done` is dropped and
@@ -54,7 +53,9 @@ class Execution {
   void run_held(std::uint64_t id, std::shared_ptr<sql::StreamWork> work, ProgressFn done);
   // See sql::Executor::close_stream().
   void close_stream(sql::StreamId stream);
-  [[nodiscard]] bool is_held() const { return batch_ && batch_->held && !is_discarded_; }
+  [[nodiscard]] bool is_held() const { return state_ == State::open && batch_ && batch_->held; }
+  // The Write of the stream that holds the executor. Precondition: is_held().
+  [[nodiscard]] const Write& holder() const { return batch_->writes.front(); }
   // The log needs an entry even if no write comes: to end an abandoned run, to convert a
   // database of release 0.1.0, to rebuild indexes that another version of SQLite has written, or to
   // start the change log.
@@ -65,8 +66,6 @@ class Execution {
   // The number of pages that proposed entries will still write.
   [[nodiscard]] std::uint64_t unapplied_pages() const { return unapplied_pages_; }
 
-  void accepted(raft::Position at) { outcome_ = at; }
-  void refused(Error error) { outcome_ = std::unexpected(std::move(error)); }
   void applied(raft::Position at);
   // Does what has become possible, as after an apply job.
   void poke();
@@ -81,6 +80,13 @@ class Execution {
   [[nodiscard]] Duration stuck_for() const;
 
  private:
+  enum class State : std::uint8_t {
+    closed,
+    opening,
+    open,
+    discarded,  // The executor is to be destroyed.
+    shut_down,
+  };
   struct HeldJob {
     std::shared_ptr<sql::StreamWork> work;
     ProgressFn done;
@@ -114,11 +120,14 @@ class Execution {
 
   template <class Work, class Done>
   void start_job(Work work, Done done);
+  void become(State next);
+  [[nodiscard]] bool is_discarded() const { return state_ >= State::discarded; }
   [[nodiscard]] bool has_room() const;
   [[nodiscard]] bool may_open() const;
   void open();
   void on_executed(Step step);
   void on_sealed(Result<sql::SealedEntry> sealed, LogIndex expected);
+  void add_receipts(std::string& entry) const;
   void hand_over(raft::Position at);
   void give_back(std::size_t first, const std::optional<Error>& error);
   void discard(const Error& error);
@@ -136,18 +145,15 @@ class Execution {
   Consensus& consensus_;
   sql::Database& database_;
   Listener listener_;
-  // The worker sets and resets the pointer, in jobs during which `is_open_` is false.
+  // The worker sets and resets the pointer, in jobs during which the state is not `open`.
   std::unique_ptr<sql::Executor> executor_;
-  bool is_open_ = false;
-  bool is_busy_ = false;       // A job is on the worker.
-  bool is_discarded_ = false;  // The executor is to be destroyed.
-  bool is_shut_down_ = false;
+  State state_ = State::closed;
+  bool is_busy_ = false;  // A job is on the worker.
   bool owes_entry_ = false;
   bool holds_run_ = false;   // The executor may keep a large temporary file.
   bool owes_aging_ = false;  // See sql::Executor::age_uploads().
   Term applied_term_;
   std::optional<Batch> batch_;
-  std::optional<Result<raft::Position>> outcome_;  // Of the proposal being made.
   std::deque<Unapplied> unapplied_;
   std::uint64_t unapplied_bytes_ = 0;
   std::uint64_t unapplied_pages_ = 0;

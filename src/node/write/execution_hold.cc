@@ -20,13 +20,13 @@ void Execution::hold(Write write, const wire::Room& room) {
 }
 
 void Execution::run_held(std::uint64_t id, std::shared_ptr<sql::StreamWork> work, ProgressFn done) {
-  if (!is_held() || batch_->writes.front().id != id) return;
+  if (!is_held() || holder().id != id) return;
   batch_->held->jobs.push_back({.work = std::move(work), .done = std::move(done)});
   poke();
 }
 
 void Execution::close_stream(sql::StreamId stream) {
-  if (!is_open_) return;
+  if (state_ != State::open) return;
   closed_streams_.push_back(stream);
   poke();
 }
@@ -72,7 +72,7 @@ void Execution::on_held_step(HeldStep step, ProgressFn done) {
     shut_down();
     return listener_.failed(std::move(step.progress).error());
   }
-  if (is_discarded_) return;
+  if (is_discarded()) return;
   Write& write = batch_->writes.front();
   if (!step.progress) {
     if (!write.stop) write.stop = {Errc::invalid, std::move(step.progress).error().text};
@@ -88,7 +88,7 @@ void Execution::on_held_step(HeldStep step, ProgressFn done) {
   done(std::move(*step.progress));
   if (writer == sql::StreamProgress::Writer::sealing) {
     on_sealed(std::move(step.sealed), batch_->first);
-  } else if (writer == sql::StreamProgress::Writer::released) {
+  } else if (writer != sql::StreamProgress::Writer::held) {
     Write released = std::move(write);
     batch_.reset();
     listener_.released(std::move(released));
@@ -97,7 +97,7 @@ void Execution::on_held_step(HeldStep step, ProgressFn done) {
 
 // The executor has undone the stream's work, and the Write has a `stop`.
 void Execution::end_hold() {
-  if (is_discarded_) return;
+  if (is_discarded()) return;
   give_back(0, std::nullopt);
   batch_.reset();
 }

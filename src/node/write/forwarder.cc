@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/hash.h"
 #include "node/common/fail_all.h"
 
 namespace lockstep::node {
@@ -14,6 +15,15 @@ constexpr Duration kReportInterval = seconds(1);
 // A request is cancelled if the node that forwarded it has not answered the leader for this long.
 constexpr Duration kSenderGoneAfter = seconds(5);
 constexpr std::size_t kPendingMax = 65'536;
+// An attempt without a reply for this long may have been lost.
+constexpr Duration kAttemptPatience = milliseconds(250);
+
+AttemptFn expecting_reply(ForwardFn done) {
+  return [done = std::move(done)](AttemptOutcome outcome) mutable {
+    if (!outcome) return done(std::unexpected(std::move(outcome).error()));
+    done(std::get<wire::ForwardReply>(std::move(*outcome)));
+  };
+}
 
 }  // namespace
 
@@ -31,52 +41,99 @@ Forwarder::Forwarder(env::Env env, NodeId self, std::uint32_t run, Term started_
 
 void Forwarder::forward(wire::Forward request, Duration timeout, ForwardLimit limit,
                         std::shared_ptr<sql::Demand> demand, ForwardFn done) {
+  request.kind = wire::ForwardKind::once;
+  send_to_leader(std::move(request),
+                 {.timeout = timeout, .limit = limit, .demand = std::move(demand)},
+                 expecting_reply(std::move(done)));
+}
+
+void Forwarder::forward_to(const NodeId& owner, wire::Forward request, Duration timeout,
+                           std::shared_ptr<sql::Demand> demand, ForwardFn done) {
+  if (owner == self_ || consensus_.core().membership().find(owner) == nullptr ||
+      consensus_.cluster_version() < wire::kAttemptsVersion)
+    return done(fail(Errc::not_found, "the node that has the stream cannot be reached"));
+  request.kind = wire::ForwardKind::to_owner;
+  send(owner, std::move(request), {.timeout = timeout, .demand = std::move(demand)},
+       expecting_reply(std::move(done)));
+}
+
+void Forwarder::attempt(wire::Forward request, AttemptTerms terms, AttemptFn done) {
+  if (consensus_.cluster_version() < wire::kAttemptsVersion)
+    return done(fail(Errc::not_leader, "not leader"));
+  send_to_leader(std::move(request), std::move(terms), std::move(done));
+}
+
+void Forwarder::send_to_leader(wire::Forward request, AttemptTerms terms, AttemptFn done) {
   const auto leader = consensus_.core().leader();
   if (!leader || consensus_.address_of(*leader).empty())
     return done(fail(Errc::no_leader, "leader not found"));
   if (*leader == self_) return done(fail(Errc::not_leader, "this node is the leader"));
+  send(*leader, std::move(request), std::move(terms), std::move(done));
+}
+
+void Forwarder::send(const NodeId& to, wire::Forward request, AttemptTerms terms, AttemptFn done) {
   if (pending_.size() >= kPendingMax) return done(fail(Errc::busy, "too many forwarded requests"));
-  const bool is_long =
-      consensus_.freight().takes(*leader, wire::Track::requests, request.body.size());
+  const bool is_long = consensus_.freight().takes(to, wire::Track::requests, request.body.size());
   request.id = ++(is_long ? last_long_id_ : last_id_);
   request.term = consensus_.core().term();
-  pending_.emplace(request.id,
-                   Pending{.term = request.term,
-                           .deadline = env_.clock.now() + timeout,
-                           .extension = limit == ForwardLimit::silence ? timeout : Duration::zero(),
-                           .demand = std::move(demand),
-                           .done = std::move(done)});
-  consensus_.post(*leader, std::move(request));
+  const TimePoint now = env_.clock.now();
+  Pending pending{
+      .to = to,
+      .kind = request.kind,
+      .term = request.term,
+      .deadline = now + terms.timeout,
+      .extension = terms.limit == ForwardLimit::silence ? terms.timeout : Duration::zero(),
+      .demand = std::move(terms.demand),
+      .done = std::move(done)};
+  if (request.attempt())
+    pending.settlement =
+        Settlement{.may_commit = terms.may_commit, .ask_at = now + kAttemptPatience};
+  pending_.emplace(request.id, std::move(pending));
+  consensus_.post(to, std::move(request));
   sweeper_.start();
 }
 
-void Forwarder::on_reply(wire::ForwardReply reply) {
+void Forwarder::on_reply(const NodeId& from, wire::ForwardReply reply) {
+  const auto found = pending_.find(reply.id);
+  if (found == pending_.end()) {
+    // This node has restarted or given up on the request, or the reply is doubled.
+    if (reply.status == wire::kStillRunning) consensus_.post(from, wire::ForwardDrop{reply.id});
+    return;
+  }
+  Pending& pending = found->second;
   if (reply.status == wire::kStillRunning) {
-    const auto found = pending_.find(reply.id);
-    if (found == pending_.end()) {
-      // This node has restarted, or has given up on the request.
-      const auto& leader = consensus_.core().leader();
-      if (leader && *leader != self_) consensus_.post(*leader, wire::ForwardDrop{reply.id});
-      return;
-    }
-    Pending& pending = found->second;
     if (pending.extension > Duration::zero())
       pending.deadline = env_.clock.now() + pending.extension;
     pending.is_dropped = false;  // If a ForwardDrop was sent, it may have been lost.
     return;
   }
-  auto node = pending_.extract(reply.id);
-  if (node.empty()) return;  // Legal: doubled, or answered "unknown" meanwhile.
-  auto& done = node.mapped().done;
+  if (reply.status == wire::kUndecided && pending.settlement) {
+    pending.settlement->has_no_reply = true;
+    return;
+  }
+  AttemptFn done = std::move(pending.done);
+  pending_.erase(found);
   if (reply.not_leader) return done(fail(Errc::not_leader, "not leader"));
   done(std::move(reply));
 }
 
+bool Forwarder::leads_in(Term term) const {
+  return consensus_.core().role() == raft::Role::leader && consensus_.core().term() == term;
+}
+
 void Forwarder::on_request(const NodeId& from, wire::Forward request, const ServeForwardFn& serve) {
   const std::uint64_t id = request.id;
-  // A copy from a term that this run did not witness whole may have been executed before a restart.
   const bool again = !seen_.first_time(from, id) && !LOCKSTEP_BUG(doubled_forward_served);
-  if (request.term <= started_in_ || again) return;
+  // A copy from a term that this run did not witness whole may have been executed before a restart.
+  // A stream does not outlive a restart, so that cannot harm a request for its owner.
+  if (again || (request.term <= started_in_ && request.kind != wire::ForwardKind::to_owner)) return;
+  if (request.attempt() && !leads_in(request.term) && !LOCKSTEP_BUG(attempt_term_ignored)) {
+    wire::ForwardReply refusal;
+    refusal.id = id;
+    refusal.not_leader = true;
+    return consensus_.post(from, std::move(refusal));
+  }
+  request.sender = hash64(from.value);
   const auto demand = std::make_shared<sql::Demand>();
   served_.emplace(std::pair(from, id), Served{.demand = demand});
   reporter_.start();
@@ -98,41 +155,60 @@ void Forwarder::report_served() {
     if (!std::exchange(served.is_slow, true)) continue;
     const auto contact = consensus_.core().last_contact(key.first);
     if (contact && env_.clock.now() - *contact >= kSenderGoneAfter) served.demand->end();
-    wire::ForwardReply report;
-    report.id = key.second;
-    report.status = wire::kStillRunning;
-    consensus_.post(key.first, std::move(report));
+    report_running(key.first, key.second);
   }
 }
 
+void Forwarder::report_running(const NodeId& to, std::uint64_t id) {
+  wire::ForwardReply report;
+  report.id = id;
+  report.status = wire::kStillRunning;
+  consensus_.post(to, std::move(report));
+}
+
+std::optional<Duration> Forwarder::leaderless_for() const {
+  if (consensus_.core().leader()) return std::nullopt;
+  if (!has_known_leader_) return Duration::max();
+  return leader_lost_at_ ? env_.clock.now() - *leader_lost_at_ : Duration::zero();
+}
+
 void Forwarder::status_changed() {
-  if (!consensus_.core().leader()) return;
+  if (!consensus_.core().leader()) {
+    if (!leader_lost_at_) leader_lost_at_ = env_.clock.now();
+    return;
+  }
+  has_known_leader_ = true;
+  leader_lost_at_.reset();
   const Term term = consensus_.core().term();
-  std::vector<ForwardFn> undecided;
+  std::vector<AttemptFn> undecided;
   for (auto it = pending_.begin(); it != pending_.end();) {
-    if (it->second.term == term) {
+    if (it->second.term == term || it->second.kind != wire::ForwardKind::once) {
       ++it;
       continue;
     }
     undecided.push_back(std::move(it->second.done));
     it = pending_.erase(it);
   }
+  if (!pending_.empty()) sweeper_.poke();
   fail_all(env_.turns, life_, std::move(undecided),
            {Errc::unknown, "leadership lost while committing log"});
 }
 
 void Forwarder::sweep() {
+  settle_attempts();
   const TimePoint now = env_.clock.now();
-  std::vector<ForwardFn> late;
+  const raft::Core& core = consensus_.core();
+  std::vector<AttemptFn> late;
   for (auto it = pending_.begin(); it != pending_.end();) {
     Pending& each = it->second;
     const bool is_unwanted = each.demand && each.demand->has_ended();
-    const auto& leader = consensus_.core().leader();
-    const bool is_served = leader && each.term == consensus_.core().term();
+    const bool is_served =
+        each.kind == wire::ForwardKind::to_owner || (core.leader() && each.term == core.term());
     if (is_unwanted && is_served && !std::exchange(each.is_dropped, true))
-      consensus_.post(*leader, wire::ForwardDrop{it->first});
+      consensus_.post(each.to, wire::ForwardDrop{it->first});
     // Without a leader it would keep its client's connection for as long as that has asked to wait.
-    if (each.deadline > now && (is_served || !is_unwanted)) {
+    if (each.deadline > now &&
+        (is_served || !is_unwanted || each.kind == wire::ForwardKind::step)) {
       ++it;
       continue;
     }

@@ -20,24 +20,10 @@ constexpr Duration kProposalSweepInterval = milliseconds(50);
 constexpr unsigned kGatherTurnsMax = 16;
 // This many writes are executed while the log is still syncing the previous batch.
 constexpr std::size_t kWritesWorthABatch = 16;
-constexpr raft::RequestId kPaddingId = Execution::kProposalId + 1;
-constexpr raft::RequestId kReadEntryId = kPaddingId + 1;
 constexpr std::size_t kListedWritesMax = 1000;
 
-Error refusal_error(raft::Refusal reason) {
-  switch (reason) {
-    case raft::Refusal::not_leader:
-    case raft::Refusal::leadership_lost:
-      return {Errc::not_leader, "not leader"};
-    case raft::Refusal::transferring:
-      return {Errc::refused, "leadership is being transferred"};
-    case raft::Refusal::change_in_progress:
-      return {Errc::refused, "another membership change is in progress"};
-    case raft::Refusal::invalid_change:
-    case raft::Refusal::too_long:
-      return {Errc::refused, "invalid membership change"};
-  }
-  return {Errc::refused, "refused"};
+bool is_hold(const Write& write) {
+  return write.hold != nullptr;
 }
 
 bool changed_no_row(const sql::CommandResult& result) {
@@ -77,18 +63,25 @@ Execution::Listener Proposer::execution_listener() {
           .upload_waits = std::bind_front(&Proposer::upload_waits, this)};
 }
 
-void Proposer::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client) {
-  enqueue({.command = std::move(command), .done = std::move(done), .client = std::move(client)});
+void Proposer::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client,
+                     std::optional<wire::AttemptId> attempt) {
+  if (attempt && attempt->term != consensus_.core().term() && !LOCKSTEP_BUG(attempt_term_ignored))
+    return done(fail(Errc::not_leader, "not leader"));
+  enqueue({.command = std::move(command),
+           .done = std::move(done),
+           .client = std::move(client),
+           .attempt = attempt});
 }
 
-std::uint64_t Proposer::acquire(std::string label, std::shared_ptr<WriterHold> hold,
-                                AnswerFn done) {
+std::uint64_t Proposer::acquire(std::string label, std::shared_ptr<WriterHold> hold, AnswerFn done,
+                                bool goes_first) {
   const std::uint64_t id = last_id_ + 1;
-  enqueue({.command = std::move(label), .done = std::move(done), .hold = std::move(hold)});
+  enqueue({.command = std::move(label), .done = std::move(done), .hold = std::move(hold)},
+          goes_first);
   return id;
 }
 
-void Proposer::enqueue(Write write) {
+void Proposer::enqueue(Write write, bool goes_first) {
   write.id = ++last_id_;
   // A hold bypasses the backlog, where stop() would not find it. The number of streams bounds them.
   write.bytes = write.hold ? 0 : write.command.size();
@@ -101,9 +94,10 @@ void Proposer::enqueue(Write write) {
   if (!backlog_.has_room_for(write.bytes))
     return write.done(fail(Errc::busy, "too many writes are waiting; try again later"));
   auto admitted = write.hold ? std::optional(std::move(write)) : backlog_.add(std::move(write));
-  if (admitted) queue_.push_back(std::move(*admitted));
+  if (admitted) queue_.insert(goes_first ? queue_.begin() : queue_.end(), std::move(*admitted));
   sweeper_.start();
   if (can_start()) schedule_flush();
+  if (execution_.is_held()) execution_.holder().hold->wanted();
 }
 
 void Proposer::advance_stamp() {
@@ -112,21 +106,25 @@ void Proposer::advance_stamp() {
       LOCKSTEP_BUG(stamps_go_back) ? env_.clock.wall() : std::max(last_stamp_, env_.clock.wall());
 }
 
-void Proposer::stamp(std::string& command) {
+wire::Stamp Proposer::next_stamp() {
   advance_stamp();
-  wire::stamp_command(command, {last_stamp_, seeds_.next(), consensus_.foreign_keys(), held_room_});
+  return {last_stamp_, seeds_.next(), consensus_.foreign_keys(), held_room_};
 }
 
 void Proposer::order_read(AnswerFn done) {
-  const auto is_hold = [](const Write& write) { return write.hold != nullptr; };
   if (closed_ || (!execution_.is_held() && std::ranges::none_of(queue_, is_hold)))
     return write(wire::CommandWriter(wire::CommandKind::strong_read, false, false, {}).take(),
                  std::move(done));
-  read_entry_.reset();
-  consensus_.propose({{.id = kReadEntryId, .payload = {}, .kind = raft::EntryKind::noop}});
-  CHECK(read_entry_);
-  const Result<raft::Position> at = *read_entry_;
-  at ? follow(*at, std::move(done)) : done(std::unexpected(at.error()));
+  append_empty(std::move(done));
+}
+
+void Proposer::append_empty(AnswerFn done) {
+  const auto at = consensus_.propose(raft::EntryKind::noop);
+  at ? follow(*at, std::move(done)) : done(std::unexpected(refusal_error(at.error())));
+}
+
+void Proposer::await_takeover(bool awaits) {
+  if (std::exchange(awaits_takeover_, awaits) && !awaits) schedule_flush();
 }
 
 void Proposer::close(std::optional<Error> reason) {
@@ -139,9 +137,7 @@ void Proposer::pause(bool is_paused) {
 }
 
 void Proposer::pad_log(std::uint64_t entries) {
-  if (entries > 0)
-    consensus_.propose(std::vector(
-        entries, raft::Proposal{.id = kPaddingId, .payload = {}, .kind = raft::EntryKind::noop}));
+  while (entries > 0 && consensus_.propose(raft::EntryKind::noop)) --entries;
 }
 
 void Proposer::ended(std::uint64_t bytes) {
@@ -188,9 +184,9 @@ void Proposer::gather(unsigned turns_left) {
 }
 
 bool Proposer::can_start() const {
-  return !is_paused_ && execution_.is_ready() &&
+  return !is_paused_ && !awaits_takeover_ && execution_.is_ready() &&
          (consensus_.disk_idle() || queue_.size() >= kWritesWorthABatch ||
-          (!queue_.empty() && queue_.front().hold));
+          std::ranges::any_of(queue_, is_hold));
 }
 
 void Proposer::flush() {
@@ -235,7 +231,9 @@ void Proposer::start_batch() {
     wire::stamp_command(write.command, {last_stamp_, seeds_.next(), foreign_keys, room});
     wire::stamp_cluster(write.command, consensus_.identity().cluster());
   }
-  execution_.run(std::move(batch), room);
+  sql::GeneratedKeys reserved = reservations_.highest();
+  if (options_.observer) batch_reserved_ = reserved;
+  execution_.run(std::move(batch), room, std::move(reserved));
 }
 
 void Proposer::on_proposed(raft::Position at, std::vector<Write> writes,
@@ -245,7 +243,8 @@ void Proposer::on_proposed(raft::Position at, std::vector<Write> writes,
   for (std::size_t i = 0; i < writes.size(); ++i) {
     Write& write = writes[i];
     if (write.hold && write.hold->proposed) write.hold->proposed(at);
-    if (!write.hold && options_.observer) options_.observer(at, write.command, results[i]);
+    if (!write.hold && options_.observer)
+      options_.observer(at, write.command, results[i], batch_reserved_);
     if (LOCKSTEP_BUG(ack_before_commit)) {
       ended(write.bytes);
       write.done(Answer{std::move(results[i]), at.index});
@@ -296,16 +295,6 @@ void Proposer::fail_waiting(const Error& error) {
   if (!waiting.empty()) fail_all(env_.turns, life_, std::move(waiting), error);
 }
 
-void Proposer::accepted(const raft::Accepted& accepted) {
-  if (accepted.id == Execution::kProposalId) execution_.accepted(accepted.at);
-  if (accepted.id == kReadEntryId) read_entry_ = accepted.at;
-}
-
-void Proposer::refused(const raft::Refused& refused) {
-  if (refused.id == Execution::kProposalId) execution_.refused(refusal_error(refused.reason));
-  if (refused.id == kReadEntryId) read_entry_ = std::unexpected(refusal_error(refused.reason));
-}
-
 void Proposer::leadership_lost() {
   last_stamp_ = {};
   const TimePoint deadline = env_.clock.now() + options_.settle_timeout;
@@ -321,23 +310,31 @@ void Proposer::leadership_lost() {
 
 void Proposer::applied(raft::Position at) {
   execution_.applied(at);
+  // An entry of an earlier term cannot be committed behind this one either.
+  const bool is_new_term = std::exchange(applied_term_, at.term) != at.term;
   while (true) {
-    const auto found = std::ranges::lower_bound(pending_, at.index, {}, &Pending::index);
-    if (found == pending_.end() || found->index != at.index) break;
+    auto found = std::ranges::lower_bound(pending_, at.index, {}, &Pending::index);
+    if (found != pending_.end() && found->index != at.index) {
+      const auto is_earlier = [at](const Pending& each) { return each.term < at.term; };
+      found = is_new_term ? std::find_if(found, pending_.end(), is_earlier) : pending_.end();
+    }
+    if (found == pending_.end()) break;
     Pending pending = std::move(*found);
     pending_.erase(found);
-    ended(pending.bytes);
-    if (pending.term == at.term || LOCKSTEP_BUG(answer_of_another_entry)) {
-      const bool is_known = pending.result.first_done != LogIndex{};
-      const LogIndex index = is_known ? pending.result.first_done : at.index;
-      pending.done(Answer{std::move(pending.result), index});
-    } else {
-      // Another entry is committed at its index, so this one never will be.
-      if (sql::is_long(pending.result)) discard(std::move(pending.result));
-      pending.done(fail(Errc::refused,
-                        "leadership lost before the write was committed; it was not applied"));
-    }
+    settle(std::move(pending), at);
   }
+}
+
+void Proposer::settle(Pending pending, raft::Position applied) {
+  ended(pending.bytes);
+  if (pending.term == applied.term || LOCKSTEP_BUG(answer_of_another_entry)) {
+    const bool is_known = pending.result.first_done != LogIndex{};
+    const LogIndex index = is_known ? pending.result.first_done : applied.index;
+    return pending.done(Answer{std::move(pending.result), index});
+  }
+  if (sql::is_long(pending.result)) discard(std::move(pending.result));
+  pending.done(
+      fail(Errc::refused, "leadership lost before the write was committed; it was not applied"));
 }
 
 std::vector<RequestStatus> Proposer::writes() const {
@@ -364,7 +361,7 @@ void Proposer::discard(sql::CommandResult result) {
 // A write waits behind a slow one for as long as its client does, but not for a stalled leader.
 void Proposer::sweep_queue() {
   const TimePoint now = env_.clock.now();
-  if (execution_.is_running() || is_paused_) moved_at_ = now;
+  if (execution_.is_running() || is_paused_ || awaits_takeover_) moved_at_ = now;
   bool any_stopped = false;
   for (Write& write : queue_) {
     if (write.is_abandoned(now))

@@ -22,6 +22,7 @@
 #include "node/consensus/consensus.h"
 #include "node/write/backlog.h"
 #include "node/write/execution.h"
+#include "node/write/key_reservations.h"
 #include "wire/command.h"
 
 namespace lockstep::node {
@@ -50,15 +51,24 @@ class Proposer {
            sql::Database& database, Listener listener);
 
   // `command` is a writer's command; it is stamped here. See Node::write.
-  void write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client = nullptr);
+  void write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client = nullptr,
+             std::optional<wire::AttemptId> attempt = {});
   // Queues a stream for the executor, in order with the writes, and returns the id of its Write.
   // `label` is a command that shows what it is doing. `done` gets the outcome of its commit, or
-  // success after its rollback, or why it has lost the executor.
-  std::uint64_t acquire(std::string label, std::shared_ptr<WriterHold> hold, AnswerFn done);
-  // Stamps a statement of the stream that holds the executor.
-  void stamp(std::string& command);
+  // success after its rollback, or why it has lost the executor. If it `goes_first`, it passes
+  // everything that waits.
+  std::uint64_t acquire(std::string label, std::shared_ptr<WriterHold> hold, AnswerFn done,
+                        bool goes_first);
+  // The stamp for a statement of the stream that holds the executor.
+  wire::Stamp next_stamp();
   // Has an empty entry applied, without waiting for a stream. Errors as for write().
   void order_read(AnswerFn done);
+  // Likewise, but without waiting for anything.
+  void append_empty(AnswerFn done);
+  // While a new leader collects the open transactions, writes are taken and wait.
+  void await_takeover(bool awaits);
+  [[nodiscard]] bool has_waiting() const { return !queue_.empty(); }
+  [[nodiscard]] KeyReservations& reservations() { return reservations_; }
   // Why no write is taken for now (Errc::no_space or busy); nullopt: they are taken again. Those
   // that have been executed go on.
   void close(std::optional<Error> reason);
@@ -69,8 +79,6 @@ class Proposer {
   // Appends entries that do nothing.
   void pad_log(std::uint64_t entries);
 
-  void accepted(const raft::Accepted& accepted);
-  void refused(const raft::Refused& refused);
   void disk_idle() { flush(); }
   void leadership_lost();
   // The entry at `at` was applied.
@@ -104,7 +112,7 @@ class Proposer {
   };
 
   Execution::Listener execution_listener();
-  void enqueue(Write write);
+  void enqueue(Write write, bool goes_first = false);
   [[nodiscard]] bool upload_waits(Duration at_least) const {
     const auto matches = [since = env_.clock.now() - at_least](const Write& write) {
       return write.arrived <= since && wire::is_of_kind(write.command, wire::CommandKind::stage);
@@ -125,6 +133,7 @@ class Proposer {
   void fail_stopped();
   void fail_waiting(const Error& error);
   void add(Pending pending);
+  void settle(Pending pending, raft::Position applied);
   void sweep();
   void sweep_queue();
 
@@ -136,6 +145,7 @@ class Proposer {
   const Listener listener_;
   std::optional<Error> closed_;
   bool is_paused_ = false;
+  bool awaits_takeover_ = false;
   std::deque<Write> queue_;
   std::deque<Pending> pending_;  // by index
   Backlog backlog_;
@@ -143,8 +153,9 @@ class Proposer {
   std::uint64_t last_id_ = 0;
   WallTime last_stamp_;
   wire::Room held_room_;  // Of the stream that holds the executor.
-  std::optional<Result<raft::Position>>
-      read_entry_;        // Of the proposal that order_read() is making.
+  KeyReservations reservations_;
+  sql::GeneratedKeys batch_reserved_;  // For the observer: what was reserved for the last batch.
+  Term applied_term_;
   TimePoint moved_at_{};  // the queue last had a good reason to wait
   bool flush_scheduled_ = false;
   Ticker sweeper_;  // while something is queued, pending or owed

@@ -12,10 +12,12 @@
 
 namespace lockstep::node {
 
-// Makes a Write a stream's claim on the executor (node/stream/streams.h).
+// Makes a Write a stream's claim on the executor (node/stream/step_server.h).
 struct WriterHold {
   std::function<void()> granted;                 // Execution::run_held() may be called from now on.
   std::function<void(raft::Position)> proposed;  // The entry that commits it. May be empty.
+  std::function<void()> wanted;                  // Another write has begun to wait for it.
+  std::optional<wire::Receipt> receipt;          // For the entry that commits it.
 };
 
 struct Write {
@@ -27,12 +29,19 @@ struct Write {
   TimePoint arrived = {};
   std::optional<Error> stop = {};         // Why it must not take effect any more.
   std::shared_ptr<WriterHold> hold = {};  // If set, `command` only shows what the stream is doing.
+  std::optional<wire::AttemptId> attempt = {};
 
   // A client that only closes its half of the connection still gets the result of a short write.
   [[nodiscard]] bool is_abandoned(TimePoint now) const {
     return client != nullptr && client->has_ended() && now - arrived >= milliseconds(100);
   }
 };
+
+inline Error refusal_error(raft::Refusal reason) {
+  if (reason == raft::Refusal::transferring)
+    return {Errc::refused, "leadership is being transferred"};
+  return {Errc::not_leader, "not leader"};
+}
 
 // The errors of a write that is stopped. It has had no effect.
 inline Error client_disconnected() {

@@ -81,7 +81,7 @@ void BatchExecutor::begin_sealing() {
 Status BatchExecutor::open_session() {
   if (session_ != nullptr) return {};
   TRY_ASSIGN(session_, WriteSession::open({files_, options_, overlay_, interruption_, uploads_,
-                                           key_index_, changes_},
+                                           key_index_, changes_, reserved_keys_},
                                           counters_));
   return {};
 }

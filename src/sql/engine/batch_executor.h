@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "sql/engine/shared.h"
 #include "sql/engine/write_session.h"
@@ -19,6 +20,7 @@ class BatchExecutor final : public Executor {
   BatchExecutor(DatabaseFiles& files, Shared& shared, AppliedPages& applied,
                 const DatabaseOptions& options, Term term);
 
+  void reserve_keys(GeneratedKeys highest) override { reserved_keys_ = std::move(highest); }
   Result<ExecutedBatch> execute(std::span<const WriteRequest> requests, LogIndex at,
                                 const wire::Room& room) override;
   Result<StreamProgress> execute_stream(const StreamWork& work, Demand* demand, LogIndex at,
@@ -47,9 +49,12 @@ class BatchExecutor final : public Executor {
   void undo_batch();
   void begin_sealing();
   // batch_executor_stream.cc
-  enum class StreamEnd : std::uint8_t { commit, undo, undo_and_confirm };
+  enum class StreamEnd : std::uint8_t { commit, undo, undo_and_confirm, suspend };
   Status enter_stream(const StreamWork& work, const wire::Room& room);
   Result<StreamProgress> run_stream(const StreamWork& work, LogIndex at, const wire::Room& room);
+  Result<bool> look_up_keys(const StreamWork& work, StreamProgress& progress);
+  Result<bool> run_statements(const StreamWork& work, StreamProgress& progress);
+  Status store_key(const std::string& command, std::uint64_t digest, const CommandResult& result);
   Result<StreamProgress> end_stream(StreamProgress progress, StreamEnd end);
   Result<SealedEntry> seal_next(LogIndex at);
   template <class Value>
@@ -65,9 +70,10 @@ class BatchExecutor final : public Executor {
   Uploads uploads_;
   std::optional<KeyIndex> key_index_;
   ChangeBuffer changes_;
+  GeneratedKeys reserved_keys_;
   std::unique_ptr<WriteSession> session_;  // Null: to be opened.
   std::optional<StreamId> holder_;         // The stream that is using `session_`.
-  std::map<StreamId, std::unique_ptr<WriteSession>> suspended_;  // Of streams with TEMP objects.
+  std::map<StreamId, std::unique_ptr<WriteSession>> set_aside_;  // Of streams with TEMP objects.
   // After the last sealed entry. The digest has no pages if the database has no hash yet.
   PageDigest digest_;
   CounterState counters_;

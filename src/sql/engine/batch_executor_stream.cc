@@ -9,6 +9,26 @@
 #include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
+namespace {
+
+// No further statement of a job runs once the results take this much.
+constexpr std::size_t kAheadResultBytesMax = std::size_t{32} << 10U;
+
+// Stops counting soon after the limit.
+std::size_t bytes_up_to_limit(const StatementResult& result) {
+  const auto* const rows = std::get_if<Rows>(&result.outcome);
+  if (rows == nullptr) return 0;
+  std::size_t bytes = rows->columns.bytes();
+  for (const Cell& cell : rows->cells) {
+    bytes += sizeof(Cell);
+    if (const auto* text = std::get_if<std::string>(&cell)) bytes += text->size();
+    if (const auto* blob = std::get_if<Bytes>(&cell)) bytes += blob->value.size();
+    if (bytes >= kAheadResultBytesMax) break;
+  }
+  return bytes;
+}
+
+}  // namespace
 
 Result<StreamProgress> BatchExecutor::execute_stream(const StreamWork& work, Demand* demand,
                                                      LogIndex at, const wire::Room& room) {
@@ -36,13 +56,13 @@ Result<StreamProgress> BatchExecutor::execute_stream(const StreamWork& work, Dem
 
 void BatchExecutor::abandon_stream() {
   if (!holder_) return;
-  suspended_.erase(*std::exchange(holder_, std::nullopt));
+  set_aside_.erase(*std::exchange(holder_, std::nullopt));
   undo_batch();
   overlay_.limit_pages_written(0);
 }
 
 void BatchExecutor::close_stream(StreamId stream) {
-  suspended_.erase(stream);
+  set_aside_.erase(stream);
 }
 
 Status BatchExecutor::enter_stream(const StreamWork& work, const wire::Room& room) {
@@ -51,69 +71,104 @@ Status BatchExecutor::enter_stream(const StreamWork& work, const wire::Room& roo
   batch_ = {.at = {}, .room = room};
   holder_ = work.stream;
   if (work.state.has_connection) {
-    auto own = suspended_.extract(work.stream);
+    auto own = set_aside_.extract(work.stream);
     if (own.empty()) return fail(Errc::not_found, "the TEMP objects of the stream were lost");
     session_ = std::move(own.mapped());
-    TRY(session_->resume());
+    TRY(session_->take_back());
   }
   TRY(open_session());
-  TRY_ASSIGN(const wire::Command first,
-             wire::decode_command(work.command.empty() ? work.key_command : work.command));
-  return session_->enter_stream(first, work, room);
+  return session_->enter_stream(work, room);
+}
+
+// Returns whether the fence is stored already.
+Result<bool> BatchExecutor::look_up_keys(const StreamWork& work, StreamProgress& progress) {
+  if (work.key_command.empty()) return false;
+  TRY_ASSIGN(progress.known, session_->find_stream_key(work.key_command, work.key_digest));
+  if (progress.known || work.fence_command.empty()) return false;
+  TRY_ASSIGN(const auto fence, session_->find_stream_key(work.fence_command, 0));
+  progress.is_fenced = fence && !work.stores_fence;
+  return fence.has_value();
+}
+
+// Returns whether the last statement has rolled the transaction back.
+Result<bool> BatchExecutor::run_statements(const StreamWork& work, StreamProgress& progress) {
+  std::size_t result_bytes = 0;
+  for (const StreamStatement& statement : work.statements) {
+    const std::string_view sql = wire::first_sql_of(statement.command.view());
+    const bool was_open = session_->in_transaction();
+    if (LOCKSTEP_BUG(rollback_commits) && was_open &&
+        transaction_control_of(sql) == TransactionControl::rollback) {
+      TRY(session_->commit());
+      progress.executed.emplace_back();
+      break;
+    }
+    TRY(session_->run_for_stream(statement, work, progress, batch_));
+    const StatementResult& result = progress.executed.back().outcome.result;
+    const bool is_open = session_->in_transaction();
+    if (was_open && !is_open) return failed(result) || begins_with_word(sql, "rollback");
+    result_bytes += bytes_up_to_limit(result);
+    if (failed(result) || is_open != work.expects_transaction || (!is_open && !work.keeps_writer) ||
+        result_bytes >= kAheadResultBytesMax)
+      break;
+  }
+  return false;
 }
 
 Result<StreamProgress> BatchExecutor::run_stream(const StreamWork& work, LogIndex at,
                                                  const wire::Room& room) {
+  CHECK(!holder_ || !work.repeat);
+  reserved_keys_ = work.reserved;
   if (!holder_) TRY(enter_stream(work, room));
   CHECK(holder_ == work.stream);
   batch_.at = at;
   StreamProgress progress{.state = work.state};
-  if (work.looks_up_key) {
-    TRY_ASSIGN(const wire::Command key, wire::decode_command(work.key_command));
-    TRY_ASSIGN(progress.known, session_->find_stream_key(key, work.key_digest));
-    // The key may belong to an entry that is not committed yet, so an empty one confirms it.
-    if (progress.known) return end_stream(std::move(progress), StreamEnd::undo_and_confirm);
-  }
-  if (work.upgrade) {
-    TRY_ASSIGN(const bool is_valid, session_->repeat_reads(*work.upgrade, work.state));
-    progress.has_conflict = !is_valid;
-    if (!is_valid) return end_stream(std::move(progress), StreamEnd::undo);
-  }
-  bool is_rolled_back = false;
-  if (!work.command.empty()) {
-    TRY_ASSIGN(const wire::Command command, wire::decode_command(work.command));
-    const bool was_open = session_->in_transaction();
-    const bool rolls_back = begins_with_word(command.statements.front().sql, "rollback");
-    if (LOCKSTEP_BUG(rollback_commits) && was_open &&
-        transaction_control_of(command.statements.front().sql) == TransactionControl::rollback) {
-      TRY(session_->commit());
-    } else {
-      TRY_ASSIGN(progress.outcome, session_->run_for_stream(command, work, progress.state, batch_));
-      is_rolled_back = was_open && (rolls_back || failed(progress.outcome.result));
-    }
-  }
+  TRY_ASSIGN(const bool has_fence, look_up_keys(work, progress));
+  // The key may belong to an entry that is not committed yet, so an empty one confirms it.
+  if (progress.known || progress.is_fenced)
+    return end_stream(std::move(progress), StreamEnd::undo_and_confirm);
+  if (work.repeat) TRY(session_->repeat(work, progress, batch_));
+  if (progress.conflict) return end_stream(std::move(progress), StreamEnd::undo);
+  TRY_ASSIGN(const bool is_rolled_back, run_statements(work, progress));
   progress.in_transaction = session_->in_transaction();
-  if (progress.in_transaction || work.keeps_writer) return progress;
+  if (progress.in_transaction || work.keeps_writer) {
+    if (!work.suspension || progress.cost >= work.suspension->cost_max ||
+        progress.repeatable > work.suspension->worst)
+      return progress;
+    return end_stream(std::move(progress), StreamEnd::suspend);
+  }
   TRY_ASSIGN(progress,
              end_stream(std::move(progress), is_rolled_back ? StreamEnd::undo : StreamEnd::commit));
-  if (work.remember) {
-    TRY_ASSIGN(const wire::Command key, wire::decode_command(work.key_command));
-    TRY(open_session());
-    TRY(session_->remember(key, work.key_digest, *work.remember, batch_));
-  }
+  if (work.remember) TRY(store_key(work.key_command, work.key_digest, *work.remember));
+  if (work.stores_fence && !has_fence) TRY(store_key(work.fence_command, 0, {}));
   return progress;
+}
+
+Status BatchExecutor::store_key(const std::string& command, std::uint64_t digest,
+                                const CommandResult& result) {
+  TRY_ASSIGN(const wire::Command key, wire::decode_command(command));
+  TRY(open_session());
+  return session_->remember(key, digest, result, batch_);
 }
 
 // Takes the connection back from the stream, and keeps or drops the top layer.
 Result<StreamProgress> BatchExecutor::end_stream(StreamProgress progress, StreamEnd end) {
+  if (LOCKSTEP_BUG(suspended_changes_kept) && end == StreamEnd::suspend) {
+    TRY(session_->commit());
+    progress.writer = StreamProgress::Writer::suspended;
+    return progress;
+  }
   if (end != StreamEnd::commit) TRY(session_->roll_back());
   const bool has_new_statistics = session_->take_changed_statistics();
   TRY_ASSIGN(progress.state.has_connection, session_->has_private_objects());
-  if (LOCKSTEP_BUG(stream_state_leaks) && progress.state.has_connection) {
+  if (end == StreamEnd::suspend && progress.state.has_connection) {
+    // Repeating the record creates its TEMP objects again.
+    progress.state.has_connection = false;
+    undo_batch();
+  } else if (LOCKSTEP_BUG(stream_state_leaks) && progress.state.has_connection) {
     progress.state.has_connection = false;
   } else if (progress.state.has_connection) {
-    TRY(session_->suspend());
-    suspended_.insert_or_assign(*holder_, std::move(session_));
+    TRY(session_->set_aside());
+    set_aside_.insert_or_assign(*holder_, std::move(session_));
   } else {
     TRY(session_->leave_stream(counters_));
   }
@@ -128,8 +183,9 @@ Result<StreamProgress> BatchExecutor::end_stream(StreamProgress progress, Stream
   } else if (overlay_.pages_written() > 0 || changes_.bytes() + changes_.rows_skipped() > 0) {
     undo_batch();
   }
-  progress.writer =
-      end == StreamEnd::undo ? StreamProgress::Writer::released : StreamProgress::Writer::sealing;
+  progress.writer = end == StreamEnd::undo      ? StreamProgress::Writer::released
+                    : end == StreamEnd::suspend ? StreamProgress::Writer::suspended
+                                                : StreamProgress::Writer::sealing;
   return progress;
 }
 

@@ -47,6 +47,7 @@ Status WriteSession::connect(CounterState counters) {
   if (capture != nullptr) TRY(capture_.emplace(*connection_, *capture, context_.changes).install());
   change_log_.emplace(*connection_, capture);
   runner_.emplace(*connection_, context_.options.limits, capture_ ? &*capture_ : nullptr);
+  runner_->reserve_keys(&context_.reserved_keys);
   keys_.emplace(*connection_, context_.key_index, context_.options.keys);
   return {};
 }

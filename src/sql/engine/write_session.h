@@ -34,6 +34,7 @@ class WriteSession {
     Uploads& uploads;
     std::optional<KeyIndex>& key_index;
     ChangeBuffer& changes;
+    const GeneratedKeys& reserved_keys;
   };
   // What a request needs to know of its batch, and adds to it.
   struct Batch {
@@ -72,14 +73,15 @@ class WriteSession {
   Status announce_statistics();
 
   // For streams (write_session_stream.cc).
-  // Gives the connection the stream's settings, and begins its transaction if `work` upgrades one.
-  Status enter_stream(const wire::Command& command, const StreamWork& work, const wire::Room& room);
-  Result<std::optional<CommandResult>> find_stream_key(const wire::Command& command,
+  // Gives the connection the stream's settings, and begins its transaction if its record does.
+  Status enter_stream(const StreamWork& work, const wire::Room& room);
+  Result<std::optional<CommandResult>> find_stream_key(const std::string& command,
                                                        std::uint64_t digest);
-  // Returns whether each read has the same outcome again.
-  Result<bool> repeat_reads(std::span<const RecordedRead> reads, StreamState state);
-  Result<StatementOutcome> run_for_stream(const wire::Command& command, const StreamWork& work,
-                                          StreamState& state, Batch& batch);
+  // Runs the statements of `work.repeat`, up to the first that has another outcome.
+  Status repeat(const StreamWork& work, StreamProgress& progress, Batch& batch);
+  // Runs a statement of `work`, and appends it to `progress.executed`.
+  Status run_for_stream(const StreamStatement& statement, const StreamWork& work,
+                        StreamProgress& progress, Batch& batch);
   Status roll_back();
   // The rest needs a connection that is in no transaction.
   bool take_changed_statistics() { return connection_->authorizer().take_changed_statistics(); }
@@ -88,8 +90,8 @@ class WriteSession {
   // Removes the stream's settings, and restores the counters of rqlite's endpoints.
   Status leave_stream(CounterState counters);
   // Between these two, other sessions may change the overlay.
-  Status suspend();
-  Status resume();
+  Status set_aside();
+  Status take_back();
   // Stores `result` with the command's idempotency key.
   Status remember(const wire::Command& command, std::uint64_t digest, const CommandResult& result,
                   Batch& batch);
@@ -104,6 +106,9 @@ class WriteSession {
   Result<std::optional<CommandResult>> carry_out(const wire::Command& command, ClusterId cluster,
                                                  bool shares, const Batch& batch);
   Result<CommandResult> upload(const wire::Command& command, ClusterId cluster, const Batch& batch);
+  Result<ExecutedStatement> run_traced(const Blob& command, const wire::Stamp& stamp,
+                                       RequestRunner::StreamMode mode, bool is_observed,
+                                       StreamProgress& progress, Batch& batch);
   Status reset_connection();
   Status ignore_references_to_keys();
 

@@ -2,61 +2,132 @@
 // first statement until its transaction ends, and keeps it if it leaves TEMP objects there.
 #include <sqlite3.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/bugs.h"
 #include "sql/engine/write_session.h"
 #include "sql/exec/own_tables.h"
 #include "sql/stream/stream_statement.h"
+#include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
 namespace {
 
 constexpr char kTouchDatabase[] = "SELECT 1 FROM main.sqlite_schema LIMIT 1";
+// What a statement costs besides its steps in SQLite's virtual machine, in the same unit.
+constexpr std::uint64_t kStatementCost = 200;
+
+ObservedStatement as_observed(std::string_view sql) {
+  wire::CommandWriter writer(wire::CommandKind::request, false, false, {});
+  writer.statement(sql);
+  return {.command = writer.take()};
+}
+
+// Covers everything that the client can learn from a statement on the writer.
+std::uint64_t digest_on_writer(const StatementOutcome& outcome, bool in_transaction) {
+  RunningHash hash;
+  hash.add(digest_of(outcome.result));
+  hash.add(std::uint64_t{in_transaction ? 1U : 0U});
+  if (failed(outcome.result)) return hash.value();
+  hash.add(static_cast<std::uint64_t>(outcome.counters.last_insert_id));
+  hash.add(static_cast<std::uint64_t>(outcome.counters.rows_affected));
+  return hash.value();
+}
 
 }  // namespace
 
-Status WriteSession::enter_stream(const wire::Command& command, const StreamWork& work,
-                                  const wire::Room& room) {
+Status WriteSession::enter_stream(const StreamWork& work, const wire::Room& room) {
+  const StreamState& state = work.repeat ? work.repeat->start : work.state;
   wire::Command settings;
-  settings.stamp = command.stamp;
-  settings.foreign_keys = work.state.foreign_keys ? work.state.foreign_keys : command.foreign_keys;
+  settings.stamp = work.stamp.now;
+  settings.foreign_keys = state.foreign_keys ? state.foreign_keys : work.stamp.foreign_keys;
   TRY(prepare_for(settings, false, room));
   if (!LOCKSTEP_BUG(stream_counters_shared))
-    set_counters(connection_->handle(), {.last_insert_id = work.state.counters.last_insert_id,
-                                         .rows_affected = work.state.counters.rows_affected});
+    set_counters(connection_->handle(), {.last_insert_id = state.counters.last_insert_id,
+                                         .rows_affected = state.counters.rows_affected});
   // The transaction takes its lock at its first write, so this works after PRAGMA query_only too.
-  if (work.upgrade) TRY(connection_->run(HostSql::begin_read));
+  if (work.repeat && work.repeat->begins) TRY(connection_->run(HostSql::begin_read));
   const TrustScope trust(connection_->authorizer(), Trust::alone);
-  return apply_pragmas(*connection_, work.state);
+  return apply_pragmas(*connection_, state);
 }
 
-Result<std::optional<CommandResult>> WriteSession::find_stream_key(const wire::Command& command,
+Result<std::optional<CommandResult>> WriteSession::find_stream_key(const std::string& command,
                                                                    std::uint64_t digest) {
-  return keys_->find(command, digest, context_.overlay.pages());
+  TRY_ASSIGN(const wire::Command decoded, wire::decode_command(command));
+  return keys_->find(decoded, digest, context_.overlay.pages());
 }
 
-Result<bool> WriteSession::repeat_reads(std::span<const RecordedRead> reads, StreamState state) {
-  for (const RecordedRead& read : reads) {
-    TRY_ASSIGN(const wire::Command command, wire::decode_command(read.command));
-    TRY_ASSIGN(const StatementOutcome outcome,
-               runner_->run_for_stream(command, {.is_read_only = true}, state));
-    if (digest_of(outcome.result) != read.digest && !LOCKSTEP_BUG(upgrade_not_validated))
-      return false;
+Status WriteSession::repeat(const StreamWork& work, StreamProgress& progress, Batch& batch) {
+  const TransactionRecord& record = work.repeat.value();
+  if (work.is_observed && record.begins) progress.observed.push_back(as_observed("BEGIN"));
+  progress.state = record.start;
+  for (std::size_t i = 0; i < record.statements.size(); ++i) {
+    const RecordedStatement& statement = record.statements[i];
+    wire::Stamp stamp = work.stamp;
+    stamp.now = statement.stamp.now;
+    stamp.seed = statement.stamp.seed;
+    RequestRunner::StreamMode mode{.is_read_only = statement.is_read,
+                                   .keys_were_reserved = work.keys_were_reserved};
+    if (!LOCKSTEP_BUG(repeat_draws_new_rowids)) mode.keys = statement.keys;
+    TRY_ASSIGN(const ExecutedStatement executed,
+               run_traced(statement.command, stamp, mode, work.is_observed && !statement.is_read,
+                          progress, batch));
+    const bool differs =
+        statement.is_read
+            ? digest_of(executed.outcome.result) != statement.digest &&
+                  !LOCKSTEP_BUG(upgrade_not_validated)
+            : executed.digest != statement.digest && !LOCKSTEP_BUG(repeat_ignores_digests);
+    // Otherwise the next statement would commit by itself.
+    if (differs || (statement.is_read && !in_transaction())) {
+      progress.conflict = i;
+      break;
+    }
   }
-  return true;
+  return {};
 }
 
-Result<StatementOutcome> WriteSession::run_for_stream(const wire::Command& command,
-                                                      const StreamWork& work, StreamState& state,
-                                                      Batch& batch) {
-  batch.stamp = command.stamp;
-  const RequestRunner::StreamMode mode{.only_describes = work.only_describes,
-                                       .is_read_only = work.is_read_only};
-  TRY_ASSIGN(StatementOutcome outcome, runner_->run_for_stream(command, mode, state));
+Status WriteSession::run_for_stream(const StreamStatement& statement, const StreamWork& work,
+                                    StreamProgress& progress, Batch& batch) {
+  TRY_ASSIGN(ExecutedStatement executed,
+             run_traced(statement.command, statement.stamp,
+                        {.only_describes = work.only_describes, .is_read_only = work.is_read_only},
+                        work.is_observed && !work.only_describes, progress, batch));
+  progress.executed.push_back(std::move(executed));
+  return {};
+}
+
+Result<ExecutedStatement> WriteSession::run_traced(const Blob& command, const wire::Stamp& stamp,
+                                                   RequestRunner::StreamMode mode, bool is_observed,
+                                                   StreamProgress& progress, Batch& batch) {
+  constexpr std::size_t kStampBytes = 8;
+  std::string stamped;
+  stamped.reserve(command.size() + kStampBytes);
+  stamped = command.view();
+  wire::stamp_command(stamped, stamp);
+  TRY_ASSIGN(const wire::Command decoded, wire::decode_command(stamped));
+  batch.stamp = decoded.stamp;
+  const bool was_open = in_transaction();
+  StatementTrace trace;
+  mode.trace = &trace;
+  TRY_ASSIGN(StatementOutcome outcome, runner_->run_for_stream(decoded, mode, progress.state));
   batch.rolled_back = runner_->take_rolled_back() || batch.rolled_back;
   if (!in_transaction()) TRY(connection_->check_rolled_back());
-  return outcome;
+  progress.cost += trace.cost + kStatementCost;
+  // A rollback does not undo these two.
+  const std::string_view sql = decoded.statements.front().sql;
+  const bool attaches = begins_with_word(sql, "attach") || begins_with_word(sql, "detach");
+  progress.repeatable =
+      std::max(progress.repeatable, attaches ? Repeatable::never : trace.repeatable);
+  const auto* const error = std::get_if<SqlError>(&outcome.result.outcome);
+  if (is_observed && (error == nullptr || is_constraint_error(*error))) {
+    progress.observed.push_back({.command = std::move(stamped), .keys = trace.keys});
+  } else if (is_observed && was_open && !in_transaction()) {
+    progress.observed.push_back(as_observed("ROLLBACK"));
+  }
+  const std::uint64_t digest = digest_on_writer(outcome, in_transaction());
+  return ExecutedStatement{
+      .outcome = std::move(outcome), .digest = digest, .keys = std::move(trace.keys)};
 }
 
 Status WriteSession::roll_back() {
@@ -81,7 +152,7 @@ Status WriteSession::leave_stream(CounterState counters) {
 }
 
 // Without its exclusive lock, SQLite reads the size of the file and the schema cookie again.
-Status WriteSession::suspend() {
+Status WriteSession::set_aside() {
   keys_->begin();
   runner_->forget_schema();
   TRY(connection_->exec("PRAGMA main.locking_mode=NORMAL"));
@@ -92,7 +163,7 @@ Status WriteSession::suspend() {
   return {};
 }
 
-Status WriteSession::resume() {
+Status WriteSession::take_back() {
   pages_max_.reset();
   TRY(connection_->exec("PRAGMA main.locking_mode=EXCLUSIVE"));
   return connection_->exec(kTouchDatabase);

@@ -9,6 +9,24 @@
 #include "sql/util/tokens.h"
 
 namespace lockstep::sql {
+namespace {
+
+// The tokens in lower case, joined by spaces. Empty if the text cannot be a plain form.
+std::string control_words(std::string_view sql) {
+  constexpr std::size_t kLongestForm = 32;
+  if (!is_transaction_word(first_word(sql))) return {};
+  std::string words;
+  Tokens tokens(sql);
+  for (auto token = tokens.next(); !token.empty(); token = tokens.next()) {
+    if (token == ";" && words.empty()) continue;
+    if (token == ";" && is_blank(sql.substr(tokens.end()))) break;
+    if (words.size() + token.size() > kLongestForm) return {};
+    words += (words.empty() ? "" : " ") + to_lower(token);
+  }
+  return words;
+}
+
+}  // namespace
 
 TransactionControl transaction_control_of(std::string_view sql) {
   using enum TransactionControl;
@@ -26,18 +44,18 @@ TransactionControl transaction_control_of(std::string_view sql) {
        {"end transaction", commit},
        {"rollback", rollback},
        {"rollback transaction", rollback}});
-  constexpr std::size_t kLongestForm = 32;
-  if (!is_transaction_word(first_word(sql))) return none;
-  std::string words;
-  Tokens tokens(sql);
-  for (auto token = tokens.next(); !token.empty(); token = tokens.next()) {
-    if (token == ";" && words.empty()) continue;
-    if (token == ";" && is_blank(sql.substr(tokens.end()))) break;
-    if (words.size() + token.size() > kLongestForm) return none;
-    words += (words.empty() ? "" : " ") + to_lower(token);
-  }
+  const std::string words = control_words(sql);
   const auto* const form = std::ranges::find(kForms, words, &decltype(kForms)::value_type::first);
   return form == kForms.end() ? none : form->second;
+}
+
+WriteLock write_lock_of(std::string_view sql) {
+  const std::string words = control_words(sql);
+  if (words == "begin immediate" || words == "begin immediate transaction")
+    return WriteLock::immediate;
+  if (words == "begin exclusive" || words == "begin exclusive transaction")
+    return WriteLock::exclusive;
+  return WriteLock::none;
 }
 
 bool is_transaction_word(std::string_view word) {

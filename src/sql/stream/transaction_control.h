@@ -17,6 +17,10 @@ enum class TransactionControl : std::uint8_t {
 
 TransactionControl transaction_control_of(std::string_view sql);
 
+// The lock that a plain form of BEGIN takes at once.
+enum class WriteLock : std::uint8_t { none, immediate, exclusive };
+WriteLock write_lock_of(std::string_view sql);
+
 // Whether a statement with this first word begins or ends a transaction or a savepoint.
 bool is_transaction_word(std::string_view word);
 // Whether a statement with this first word can run only on the executor.

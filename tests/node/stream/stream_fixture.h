@@ -68,7 +68,7 @@ class StreamScenario : public WriteDrama {
     Pending pending = std::make_shared<Pending::element_type>();
     with_streams([&](node::Streams& all) {
       all.find_key(
-          {.key = key, .digest = hash64(last_statement)},
+          {.key = {{.key = key, .digest = hash64(last_statement)}}}, std::nullopt,
           [pending](const node::RequestEnd& end) { *pending = text_of(end, "not found"); });
     });
     return wait(pending);

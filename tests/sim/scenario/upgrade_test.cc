@@ -23,11 +23,11 @@ class UpgradeScenario : public MemberDrama {
     world->upgrades().install(machine, binary);
     world->run_for(milliseconds(20));
   }
-  // Three nodes of the next release at the first version, led by n1.
+  // Three nodes of this release at the first version, led by n1.
   void start_upgraded() {
-    start_with({kThisRelease, kNextRelease, kNextRelease});
+    start_with({kPreviousRelease, kThisRelease, kThisRelease});
     settle();
-    replace(0, kNextRelease);
+    replace(0, kThisRelease);
     settle();
     hand_over_to(0);
   }
@@ -52,9 +52,9 @@ class UpgradeScenario : public MemberDrama {
 };
 
 TEST_F(UpgradeScenario, binaries_go_up_and_down_until_the_version_is_raised) {
-  start_with({kThisRelease, kThisRelease, kThisRelease});
+  start_with({kPreviousRelease, kPreviousRelease, kPreviousRelease});
   settle();
-  for (const wire::VersionRange binary : {kNextRelease, kThisRelease, kNextRelease}) {
+  for (const wire::VersionRange binary : {kThisRelease, kPreviousRelease, kThisRelease}) {
     for (std::size_t i = 0; i < 3; ++i) {
       replace(i, binary);
       ASSERT_TRUE(set_up(*world, seconds(10))) << violation();
@@ -78,10 +78,10 @@ TEST_F(UpgradeScenario, binaries_go_up_and_down_until_the_version_is_raised) {
 
 TEST_F(UpgradeScenario, a_raise_needs_the_confirmation_of_every_member) {
   start_upgraded();
-  replace(2, kThisRelease);
+  replace(2, kPreviousRelease);
   settle();
   EXPECT_TRUE(raise(2).contains("node n3 supports only version 1.")) << *raised_;
-  replace(2, kNextRelease);
+  replace(2, kThisRelease);
   settle();
   EXPECT_TRUE(raise(3).contains("node n1 supports only versions 1 to 2")) << *raised_;
   world->crash(2, {}, std::nullopt);
@@ -93,16 +93,16 @@ TEST_F(UpgradeScenario, an_old_binary_refuses_a_directory_of_a_raised_version) {
   start_upgraded();
   ASSERT_EQ(raise(2), "");
   settle();
-  replace(2, kThisRelease);
+  replace(2, kPreviousRelease);
   EXPECT_FALSE(runs(2));
   EXPECT_TRUE(log_.contains("is at cluster version 2, but this binary supports only version 1"));
   EXPECT_EQ(violation(), "");
-  replace(2, kNextRelease);
+  replace(2, kThisRelease);
   settle();
 }
 
 TEST_F(UpgradeScenario, a_binary_that_dropped_the_version_refuses_the_directory) {
-  start_with({kThisRelease});
+  start_with({kPreviousRelease});
   settle();
   replace(0, {2, 2});
   EXPECT_FALSE(runs(0));
@@ -116,13 +116,13 @@ TEST_F(UpgradeScenario, a_node_downgraded_during_a_raise_does_not_store_it) {
   ASSERT_TRUE(until([this] { return version(0) == 2; }));
   // Without n2 the raise stays uncommitted, so the leader sends it in frames that n3 can read.
   world->crash(1, {}, milliseconds(200));
-  replace(2, kThisRelease);
+  replace(2, kPreviousRelease);
   world->run_for(seconds(3));
   EXPECT_EQ(raised_, "");
   EXPECT_EQ(version(2), 1u);
   EXPECT_TRUE(log_.contains("they raise the cluster version to 2"));
   EXPECT_TRUE(log_.contains("uses cluster version 2, which this binary does not support"));
-  replace(2, kNextRelease);
+  replace(2, kThisRelease);
   settle();
 }
 
@@ -139,23 +139,23 @@ TEST_F(UpgradeScenario, a_concurrent_change_of_foreign_keys_keeps_the_raise) {
 }
 
 TEST_F(UpgradeScenario, a_node_that_lacks_the_version_cannot_join) {
-  start_with({kNextRelease, kThisRelease});
+  start_with({kThisRelease, kPreviousRelease});
   ASSERT_TRUE(until([this] {
     return status(1).waits_for.contains("is at version 2, but node n2 supports only version 1");
   })) << status(1).waits_for;
   EXPECT_EQ(core(0).membership().members.size(), 1u);
-  replace(1, kNextRelease);
+  replace(1, kThisRelease);
   settle();
 }
 
 TEST_F(UpgradeScenario, a_new_cluster_starts_at_the_highest_common_version) {
-  start_with({kNextRelease, kThisRelease, kNextRelease}, true);
+  start_with({kThisRelease, kPreviousRelease, kThisRelease}, true);
   settle();
   EXPECT_EQ(version(0), 1u);
-  start_with({kNextRelease, {2, 2}, kNextRelease}, true);
+  start_with({kThisRelease, {2, 2}, kThisRelease}, true);
   settle();
   EXPECT_EQ(version(0), 2u);
-  start_with({kThisRelease, {2, 2}}, true);
+  start_with({kPreviousRelease, {2, 2}}, true);
   world->run_for(seconds(3));
   EXPECT_TRUE(status(0).waits_for.contains("supports only cluster version 2"))
       << status(0).waits_for;
@@ -163,7 +163,7 @@ TEST_F(UpgradeScenario, a_new_cluster_starts_at_the_highest_common_version) {
 
 TEST_F(UpgradeScenario, bug_version_ignored_at_join_is_found) {
   const BugOn bug(Bug::version_ignored_at_join);
-  start_with({kNextRelease, kThisRelease});
+  start_with({kThisRelease, kPreviousRelease});
   world->run_for(seconds(5));
   EXPECT_TRUE(violation().contains("unsupported cluster version")) << violation();
 }
@@ -171,7 +171,7 @@ TEST_F(UpgradeScenario, bug_version_ignored_at_join_is_found) {
 TEST_F(UpgradeScenario, bug_version_raised_unconfirmed_is_found) {
   const BugOn bug(Bug::version_raised_unconfirmed);
   start_upgraded();
-  replace(2, kThisRelease);
+  replace(2, kPreviousRelease);
   world->crash(2, {}, std::nullopt);
   raise(2);
   EXPECT_TRUE(violation().contains("invalid cluster version change")) << violation();

@@ -1,0 +1,94 @@
+// A step is the work that the owner of a stream (streams.h) asks the leader (step_server.h) to do
+// on the writer: a statement, and perhaps those that follow it in the same request.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/blob.h"
+#include "node/stream/stream_types.h"
+#include "sql/stream.h"
+
+namespace lockstep::node {
+
+struct Step {
+  std::uint64_t owner = 0;  // Drawn at each start of a node.
+  StreamId stream = 0;
+  std::uint64_t number = 0;  // Grows with each step that the owner sends, or sends again.
+  // The number of the last step of this transaction whose reply the owner has. Zero: there is none.
+  std::uint64_t continues = 0;
+  // For the first step, the snapshot of the reads before it, or zero if there were none. For later
+  // ones, the end of the log at the previous step.
+  LogIndex seen = {};
+  // The transaction so far. It is left out if the leader should have it.
+  std::optional<sql::TransactionRecord> record = {};
+  bool is_recorded = true;    // If not, the record is incomplete or must not grow.
+  bool holds_writer = false;  // As far as the owner knows.
+  std::string user = {};
+  std::string client = {};
+  sql::StreamState state = {};
+
+  std::vector<Blob> commands = {};  // See sql::StreamWork for these.
+  bool only_describes = false;
+  bool is_read_only = false;
+  bool expects_transaction = false;
+
+  // Without commands, a step does one of three things. With `response` it ends a request that has a
+  // key. With only a key it looks that up. Otherwise it hands its record to a new leader.
+  std::optional<IdempotencyKey> key = {};
+  std::optional<std::string> response = {};
+  StreamId fenced = 0;  // If the lookup finds nothing, this stream can never commit with a key.
+
+  [[nodiscard]] bool is_handover() const { return commands.empty() && !key; }
+  [[nodiscard]] bool is_lookup() const { return commands.empty() && key && !response; }
+};
+
+struct StepReply {
+  enum class Status : std::uint8_t {
+    done,
+    known,         // The key was known: see `error` and `response`. The transaction is rolled back.
+    refused,       // The first statement fails with `error`. The transaction is unchanged.
+    failed,        // The transaction is rolled back because of `error`.
+    retry,         // The step has had no effect, for the reason in `error`. Send it again.
+    needs_record,  // Send it again with the record.
+    undecided,     // Its commit may or may not take effect.
+  };
+  // What a statement has besides its result.
+  struct Details {
+    sql::Counters counters = {};
+    std::optional<sql::StatementDescription> description = {};
+    // These three are for the record, and are sent only if the reply has `is_recorded`.
+    wire::Stamp stamp = {};
+    std::uint64_t digest = 0;
+    sql::GeneratedKeys keys = {};
+  };
+  Status status = Status::done;
+  StreamError error = {};
+  std::optional<std::string> response = {};
+  bool has_lost_connection = false;  // If the stream had TEMP objects, they are gone.
+
+  // The rest is for Status::done. The first commands have run, and all but the last succeeded.
+  sql::CommandResult results = {};
+  std::vector<Details> details = {};
+  sql::StreamState state = {};
+  bool in_transaction = false;
+  bool is_open = false;  // In a transaction, or with a commit that waits for its key's response.
+  bool is_recorded = false;
+  bool holds_writer = false;
+  LogIndex seen = {};
+};
+using StepFn = std::move_only_function<void(StepReply)>;
+
+// About how much memory a statement takes in a record.
+[[nodiscard]] std::size_t recorded_bytes(const Blob& command, std::size_t keys = 0);
+// Appends the statements of a step that is done, and returns their recorded_bytes().
+std::size_t add_to_record(sql::TransactionRecord& record, const Step& step, const StepReply& reply);
+
+[[nodiscard]] std::string command_for(std::string_view sql);
+[[nodiscard]] std::string_view sql_of(const Blob& command);
+
+}  // namespace lockstep::node

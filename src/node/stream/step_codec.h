@@ -1,0 +1,19 @@
+// Steps and their replies as bytes, for the body of a wire::Forward and of its reply or receipt.
+// The members follow in the order of their structs. The format belongs to cluster version 2. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "node/stream/step.h"
+
+namespace lockstep::node {
+
+std::string encode_step(const Step& step);
+std::string encode_step_reply(const StepReply& reply);
+// Errc::corrupt unless the bytes are exactly one well-formed value.
+Result<Step> decode_step(std::string_view bytes);
+Result<StepReply> decode_step_reply(std::string_view bytes);
+
+}  // namespace lockstep::node

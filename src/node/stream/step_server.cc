@@ -1,0 +1,326 @@
+// The path of a step through the StepServer: its admission, its claim on the writer, and its reply.
+#include "node/stream/step_server.h"
+
+#include <utility>
+
+#include "base/bugs.h"
+#include "base/check.h"
+#include "base/hash.h"
+#include "node/stream/step_server_guest.h"
+#include "sql/stream/transaction_control.h"
+
+namespace lockstep::node {
+namespace {
+
+constexpr Duration kGuestSweepInterval = milliseconds(25);
+constexpr int kSqliteAuth = 23;
+
+sql::CommandResult as_stored(std::string response) {
+  sql::Rows rows{.columns = {{.name = "response"}}};
+  rows.cells.emplace_back(sql::Bytes{std::move(response)});
+  sql::CommandResult result;
+  result.statements.push_back({.outcome = std::move(rows)});
+  return result;
+}
+
+std::string key_command(std::string_view key, const wire::Stamp& stamp) {
+  wire::CommandWriter writer(wire::CommandKind::request, false, false, {});
+  writer.key(key);
+  std::string command = writer.take();
+  wire::stamp_command(command, stamp);
+  return command;
+}
+
+// A client's key comes from an HTTP header, so it has no line break.
+std::string fence_key(StreamId stream) {
+  return "stream\n" + hex_of(stream);
+}
+
+}  // namespace
+
+StepServer::StepServer(env::Env env, StreamOptions options, const raft::Options& raft,
+                       std::uint64_t self, Consensus& consensus, Proposer& proposer,
+                       AbortedFn aborted)
+    : env_(env),
+      options_(std::move(options)),
+      self_(self),
+      consensus_(consensus),
+      proposer_(proposer),
+      aborted_(std::move(aborted)),
+      takeover_(raft),
+      sweeper_(env, kGuestSweepInterval, [this] { sweep(); }) {}
+
+StepServer::~StepServer() = default;
+
+void StepServer::serve(Step step, Terms terms, StepFn done) {
+  const auto turn_away = [&](StepReply reply) {
+    env_.turns.post(life_.guard(
+        [done = std::move(done), reply = std::move(reply)]() mutable { done(std::move(reply)); }));
+  };
+  const bool is_outdated =
+      terms.attempt && terms.attempt->term != term_ && !LOCKSTEP_BUG(attempt_term_ignored);
+  if (!term_ || is_outdated) return turn_away(step_to_retry("the leader has changed"));
+  heard_.insert_or_assign(step.owner, env_.clock.now());
+  std::unique_ptr<Guest>& slot = guests_[step.stream];
+  if (slot == nullptr) slot = std::make_unique<Guest>(step.stream, step.owner);
+  Guest& guest = *slot;
+  sweeper_.start();
+  if (auto refusal = admit(guest, step, terms.may_write)) {
+    turn_away(std::move(*refusal));
+    return erase_if_done(guest);
+  }
+  if (!step.commands.empty())
+    guest.sql = sql_of(step.commands.front()).substr(0, RequestStatus::kSqlBytesMax);
+  guest.user = std::move(step.user);
+  guest.client = std::move(step.client);
+  guest.is_suspect = false;
+  const Step& admitted =
+      guest.running.emplace(Guest::Running{std::move(step), std::move(terms), std::move(done)})
+          .step;
+  if (admitted.is_handover() && !admitted.holds_writer) {
+    guest.recorded_step = admitted.number;
+    reply(guest, {.state = admitted.state,
+                  .in_transaction = true,
+                  .is_open = true,
+                  .is_recorded = true,
+                  .seen = admitted.seen});
+  } else if (guest.holds_writer()) {
+    run_step(guest);
+  } else if (takeover_.is_active() && admitted.continues != 0) {
+    collected_.push_back(guest.id);
+  } else if (!guest.hold) {
+    acquire(guest, false);
+  }
+  check_takeover();
+}
+
+// Returns the reply if the step cannot run. Otherwise the guest has the step's transaction.
+std::optional<StepReply> StepServer::admit(Guest& guest, Step& step, bool may_write) {
+  if (step.number <= guest.last_step) return step_to_retry("a later step has overtaken it");
+  guest.last_step = step.number;
+  if (guest.running) {
+    // The owner has given up waiting for that step.
+    give_up_writer(guest);
+    return step_to_retry("the stream's previous statement is still running");
+  }
+  if (!may_write) step.fenced = 0;
+  if (!may_write && !step.commands.empty())
+    return StepReply{
+        .status = StepReply::Status::refused,
+        .error = {StreamError::Kind::sql,
+                  "not authorized: writing and taking the write lock need the execute permission",
+                  kSqliteAuth}};
+  if (step.continues != 0 && guest.failure) {
+    return StepReply{
+        .status = StepReply::Status::failed, .error = *guest.failure, .has_lost_connection = true};
+  }
+  if (step.continues != 0 && step.continues == guest.recorded_step && guest.transaction)
+    return std::nullopt;
+  if (!step.record) return StepReply{.status = StepReply::Status::needs_record};
+  adopt(guest, step);
+  return std::nullopt;
+}
+
+// Replaces what the guest has, which is an earlier transaction or the result of a lost reply.
+void StepServer::adopt(Guest& guest, Step& step) {
+  const bool keys_were_reserved = step.continues == 0 || takeover_.is_active() ||
+                                  (guest.transaction && guest.transaction->keys_were_reserved);
+  give_up_writer(guest);
+  drop_transaction(guest);
+  guest.failure.reset();
+  guest.has_connection = guest.has_connection || step.state.has_connection;
+  guest.has_lost_connection = false;
+  guest.recorded_step = step.continues;
+  Transaction& transaction =
+      guest.transaction.emplace(Transaction{.record = *std::exchange(step.record, std::nullopt),
+                                            .keys_were_reserved = keys_were_reserved});
+  if (step.continues != 0) transaction.cause = is_concurrent() ? Cause::other_write : Cause::fault;
+  for (const sql::RecordedStatement& statement : transaction.record.statements) {
+    transaction.bytes += recorded_bytes(statement.command, statement.keys.size());
+    transaction.add_keys(statement.keys);
+  }
+  reserve(transaction, true);
+}
+
+// A guest is not destroyed while it has a hold or a step, so the callbacks may refer to it.
+void StepServer::acquire(Guest& guest, bool goes_first) {
+  auto claim = std::make_shared<WriterHold>();
+  claim->granted = life_.guard([this, &guest] { on_granted(guest); });
+  claim->wanted = life_.guard([this, &guest] { yield_if_wanted(guest); });
+  if (options_.observer)
+    claim->proposed = life_.guard(
+        [this, &guest](raft::Position at) { options_.observer(at, guest.hold->observed); });
+  auto ended = [this, &guest](Result<Answer> answer) {
+    env_.turns.post(
+        life_.guard([this, &guest, answer = std::move(answer)] { on_hold_ended(guest, answer); }));
+  };
+  guest.hold = Guest::Hold{.claim = claim};
+  guest.hold->write_id = proposer_.acquire(command_for(guest.sql), std::move(claim),
+                                           life_.guard(std::move(ended)), goes_first);
+}
+
+void StepServer::on_granted(Guest& guest) {
+  CHECK(guest.running && guest.transaction && !guest.hold->is_given_up);
+  guest.hold->phase = Guest::Hold::Phase::holding;
+  if (!guest.transaction->since) guest.transaction->since = env_.clock.now();
+  const Step& step = guest.running->step;
+  const bool has_unchecked_reads = step.continues == 0 && !step.is_recorded &&
+                                   step.seen != LogIndex{} &&
+                                   step.seen != consensus_.core().last_index();
+  if (has_unchecked_reads) return abort(guest, first_write_conflict(false));
+  run_step(guest);
+}
+
+void StepServer::run_step(Guest& guest) {
+  const Execution& execution = proposer_.execution();
+  // The hold may have been lost a moment ago. The step then shares its error.
+  if (!execution.is_held() || execution.holder().id != guest.hold->write_id) return;
+  CHECK(execution.holder().hold == guest.hold->claim);
+  guest.running->has_started = true;
+  proposer_.execution().run_held(guest.hold->write_id, work_for(guest),
+                                 life_.guard([this, &guest](sql::StreamProgress progress) {
+                                   on_progress(guest, std::move(progress));
+                                 }));
+}
+
+std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
+  Guest::Running& running = *guest.running;
+  Step& step = running.step;
+  Transaction& transaction = *guest.transaction;
+  auto work = std::make_shared<sql::StreamWork>(guest.id, step.state);
+  for (const Blob& command : step.commands)
+    work->statements.push_back({command, running.stamps.emplace_back(proposer_.next_stamp())});
+  work->stamp = running.stamps.empty() ? proposer_.next_stamp() : running.stamps.front();
+  if (!std::exchange(guest.hold->has_entered, true)) {
+    work->repeat = transaction.record;
+    if (step.continues == 0 && step.seen == consensus_.core().last_index())
+      work->repeat->statements.clear();
+    if (step.continues != 0) ++repeats_;
+    transaction.cost = 0;
+  }
+  reserve(transaction, false);
+  work->reserved = proposer_.reservations().highest();
+  reserve(transaction, true);
+  work->keys_were_reserved = transaction.keys_were_reserved;
+  work->only_describes = step.only_describes;
+  work->is_read_only = step.is_read_only;
+  work->expects_transaction = step.expects_transaction;
+  work->keeps_writer = step.is_handover() || (step.key && !step.commands.empty());
+  work->is_observed = options_.observer != nullptr;
+  if (!step.is_recorded || step.state.has_connection)
+    transaction.repeatable = sql::Repeatable::never;
+  if (proposer_.has_waiting()) work->suspension = suspension_for(guest);
+  if (!step.key) return work;
+  work->key_command = key_command(step.key->key, work->stamp);
+  work->key_digest = step.key->digest;
+  const StreamId fenced = step.is_lookup() ? step.fenced : guest.id;
+  if (fenced != 0) work->fence_command = key_command(fence_key(fenced), work->stamp);
+  work->stores_fence = step.is_lookup() && fenced != 0;
+  if (step.response) work->remember = as_stored(std::move(*step.response));
+  return work;
+}
+
+void StepServer::on_hold_ended(Guest& guest, const Result<Answer>& answer) {
+  const Guest::Hold hold = *std::exchange(guest.hold, std::nullopt);
+  const bool has_step = guest.running && !guest.running->is_confirming;
+  const bool is_confirmed = answer || (LOCKSTEP_BUG(commit_after_step_down) && hold.commits);
+  if (is_confirmed && has_step && guest.running->reply) {
+    if (hold.commits && guest.transaction && !conflicts_.is_empty())
+      for (const sql::RecordedStatement& statement : guest.transaction->record.statements)
+        conflicts_.committed(sql_of(statement.command));
+    if (hold.commits) drop_transaction(guest);
+    return finish(guest);
+  }
+  const bool was_granted = hold.phase != Guest::Hold::Phase::waiting;
+  // The executor has dropped the stream's connection, or holds one that may be ahead of the log.
+  if (!answer && was_granted && std::exchange(guest.has_connection, false)) {
+    guest.has_lost_connection = true;
+    proposer_.execution().close_stream(guest.id);
+  }
+  if (!answer && !hold.is_given_up) on_hold_lost(guest, answer.error(), was_granted);
+  if (!guest.running || guest.running->is_confirming) return erase_if_done(guest);
+  if (guest.failure) return reply(guest, failed_step(*guest.failure));
+  if (hold.is_given_up && !guest.running->has_started && guest.transaction && term_)
+    return acquire(guest, false);
+  reply(guest, step_to_retry(answer ? "the leader has changed" : answer.error().text));
+}
+
+// The hold has ended against the server's will. It stays possible to repeat the transaction only if
+// the cause is a change of leader.
+void StepServer::on_hold_lost(Guest& guest, const Error& error, bool was_granted) {
+  if (error.code == Errc::unknown || error.code == Errc::timeout) {
+    CHECK(guest.running);
+    drop_transaction(guest);
+    guest.running->reply = {.status = StepReply::Status::undecided,
+                            .error = {StreamError::Kind::unknown, error.text}};
+    guest.running->is_confirming = true;
+    return env_.turns.post(life_.guard([this, &guest] { finish(guest); }));
+  }
+  const bool is_passing = error.code == Errc::refused || error.code == Errc::not_leader;
+  if (!is_passing || proposer_.awaits_restore())
+    return abort(guest, {.kind = StreamError::Kind::aborted,
+                         .text = "the transaction had no effect: " + error.text,
+                         .is_transient = is_passing});
+  if (!guest.transaction) return;
+  if (!guest.transaction->can_repeat()) return drop_transaction(guest);
+  if (was_granted) guest.transaction->cause = Cause::fault;
+  reserve(*guest.transaction, true);
+}
+
+// Sends the step's prepared reply. A constraint error waits for an empty entry, which confirms both
+// the rows that caused it and this leadership.
+void StepServer::finish(Guest& guest) {
+  Guest::Running& running = *guest.running;
+  if (!std::exchange(running.needs_confirmation, false))
+    return reply(guest, std::move(*running.reply));
+  if (!term_) return reply(guest, step_to_retry("the leader has changed"));
+  running.is_confirming = true;
+  proposer_.append_empty(life_.guard([this, &guest](const Result<Answer>& answer) {
+    env_.turns.post(life_.guard([this, &guest, answer] {
+      if (!answer) return reply(guest, step_to_retry(answer.error().text));
+      if (guest.hold) guest.hold->is_confirmed = true;
+      finish(guest);
+    }));
+  }));
+}
+
+void StepServer::reply(Guest& guest, StepReply reply) {
+  reply.has_lost_connection = guest.has_lost_connection;
+  env_.turns.post(life_.guard([done = std::move(guest.running->done),
+                               reply = std::move(reply)]() mutable { done(std::move(reply)); }));
+  guest.running.reset();
+  guest.idle_since = env_.clock.now();
+  // The owner sends the first step of a transaction again as a whole.
+  if (guest.recorded_step == 0) {
+    drop_transaction(guest);
+    guest.failure.reset();
+  }
+  yield_if_wanted(guest);
+  erase_if_done(guest);
+}
+
+void StepServer::erase_if_done(Guest& guest) {
+  const bool is_needed = term_ && (guest.transaction || guest.failure || guest.has_connection);
+  if (is_needed || guest.running || guest.hold) return;
+  drop_transaction(guest);
+  guests_.erase(guest.id);
+}
+
+bool StepServer::read_through_holder(const std::string& command,
+                                     std::function<void(sql::StatementOutcome)> done) {
+  if (!wire::first_sql_of(command).contains("FROM")) return false;
+  for (const auto& [id, guest] : guests_) {
+    if (!guest->holds_writer() || guest->running || !proposer_.execution().is_held()) continue;
+    auto work = std::make_shared<sql::StreamWork>(id);
+    work->statements.push_back({Blob(command), proposer_.next_stamp()});
+    work->is_read_only = work->keeps_writer = true;
+    proposer_.execution().run_held(guest->hold->write_id, std::move(work),
+                                   [done = std::move(done)](sql::StreamProgress progress) {
+                                     done(std::move(progress.executed.front().outcome));
+                                   });
+    return true;
+  }
+  return false;
+}
+
+}  // namespace lockstep::node

@@ -1,0 +1,115 @@
+// The leader's side of streams (docs/internals/transactions.md): it runs their steps on the writer.
+//
+// What it has of a transaction is only a cache of the owner's record. So it can suspend one, which
+// rolls it back and reserves its rowids, and repeat the record at the next step. It does that when
+// the client is idle, when the owner is silent, and in concurrent mode whenever another write
+// waits.
+//
+// Event-loop thread only. Each `done` is called once, in a later task, unless the node is
+// destroyed.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "env/env.h"
+#include "node/common/lifeline.h"
+#include "node/common/stream_options.h"
+#include "node/common/ticker.h"
+#include "node/stream/conflict_log.h"
+#include "node/stream/step.h"
+#include "node/stream/takeover.h"
+#include "node/write/proposer.h"
+
+namespace lockstep::node {
+
+class StepServer {
+ public:
+  struct Terms {
+    bool may_write = true;
+    std::shared_ptr<sql::Demand> demand = nullptr;  // If it ends, the transaction is rolled back.
+    std::optional<wire::AttemptId> attempt = {};    // Absent if this node is the owner.
+  };
+  // Is told when a transaction is rolled back between two of its steps.
+  using AbortedFn = std::function<void(StreamId stream, const StreamError& why)>;
+
+  // `self` is this node's Step::owner.
+  StepServer(env::Env env, StreamOptions options, const raft::Options& raft, std::uint64_t self,
+             Consensus& consensus, Proposer& proposer, AbortedFn aborted);
+  ~StepServer();
+  StepServer(const StepServer&) = delete;
+  StepServer& operator=(const StepServer&) = delete;
+
+  void serve(Step step, Terms terms, StepFn done);
+  // Forgets the owner's streams that are not listed.
+  void on_list(const NodeId& from, const wire::OpenStreams& list);
+  void heard_leader(const NodeId& leader) { takeover_.heard_leader(leader, env_.clock.now()); }
+  // The core's role or term has changed.
+  void status_changed();
+  // Fills in what only the leader knows.
+  void add_to(StreamsStatus& status) const;
+  // Only for the injected bug stream_dirty_read.
+  bool read_through_holder(const std::string& command,
+                           std::function<void(sql::StatementOutcome)> done);
+
+ private:
+  struct Guest;
+  struct Transaction;
+  // Why a transaction must be repeated.
+  enum class Cause : std::uint8_t { first_write, other_write, idle, fault };
+
+  // step_server.cc
+  std::optional<StepReply> admit(Guest& guest, Step& step, bool may_write);
+  void adopt(Guest& guest, Step& step);
+  void acquire(Guest& guest, bool goes_first);
+  void on_granted(Guest& guest);
+  void run_step(Guest& guest);
+  [[nodiscard]] std::shared_ptr<sql::StreamWork> work_for(Guest& guest);
+  void on_hold_ended(Guest& guest, const Result<Answer>& answer);
+  void on_hold_lost(Guest& guest, const Error& error, bool was_granted);
+  void finish(Guest& guest);
+  void reply(Guest& guest, StepReply reply);
+  void erase_if_done(Guest& guest);
+  // step_server_progress.cc
+  void on_progress(Guest& guest, sql::StreamProgress progress);
+  void record(Guest& guest, const sql::StreamProgress& progress, StepReply& reply);
+  [[nodiscard]] StepReply conflict_reply(Guest& guest, std::size_t statement);
+  void reserve(Transaction& transaction, bool is_reserved);
+  void drop_transaction(Guest& guest);
+  // step_server_suspension.cc
+  [[nodiscard]] bool is_concurrent() const;
+  [[nodiscard]] std::optional<sql::Suspension> suspension_for(const Guest& guest) const;
+  void yield_if_wanted(Guest& guest);
+  void suspend(Guest& guest, Cause cause);
+  void note_suspension(Guest& guest, Cause cause);
+  void give_up_writer(Guest& guest);
+  void abort(Guest& guest, StreamError why);
+  void forget(Guest& guest);
+  void sweep();
+  void check_limits(Guest& guest, TimePoint now);
+  void on_idle_holder(Guest& guest);
+  void check_takeover();
+
+  env::Env env_;
+  const StreamOptions options_;
+  const std::uint64_t self_;
+  Consensus& consensus_;
+  Proposer& proposer_;
+  const AbortedFn aborted_;
+  std::optional<Term> term_;  // Absent unless this node leads.
+  std::map<StreamId, std::unique_ptr<Guest>> guests_;
+  std::map<std::uint64_t, TimePoint> heard_;  // When each owner last sent anything.
+  Takeover takeover_;
+  std::vector<StreamId> collected_;  // Their steps wait for the end of the takeover.
+  ConflictLog conflicts_;
+  StreamsStatus::Suspensions suspensions_;
+  std::uint64_t repeats_ = 0;
+  Ticker sweeper_;  // While there are guests, and during a takeover.
+  Lifeline life_;
+};
+
+}  // namespace lockstep::node

@@ -1,0 +1,94 @@
+// What the leader keeps of one stream. Only the implementation of StepServer includes this.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/stream/step_server.h"
+
+namespace lockstep::node {
+
+struct StepServer::Transaction {
+  sql::TransactionRecord record;  // Without statements once it can never be repeated.
+  sql::Repeatable repeatable = sql::Repeatable::freely;
+  std::size_t bytes = 0;                // Of the record.
+  std::uint64_t cost = 0;               // Of repeating it, as far as that is known.
+  sql::GeneratedKeys highest = {};      // Its highest generated rowid in each table.
+  bool is_reserved = false;             // `highest` is among the reservations.
+  bool keys_were_reserved = true;       // No write has run since without regard for them.
+  bool in_transaction = true;           // If not, its commit waits for the response of its key.
+  std::optional<TimePoint> since = {};  // When it first had the writer.
+  Cause cause = Cause::first_write;
+
+  [[nodiscard]] bool can_repeat() const { return repeatable != sql::Repeatable::never; }
+  void add_keys(const sql::GeneratedKeys& keys);
+};
+
+struct StepServer::Guest {
+  struct Hold {
+    enum class Phase : std::uint8_t { waiting, holding, ending };
+    std::shared_ptr<WriterHold> claim;
+    std::uint64_t write_id = 0;
+    Phase phase = Phase::waiting;
+    bool has_entered = false;   // The writer has the transaction.
+    bool is_given_up = false;   // The server has suspended or stopped it.
+    bool commits = false;       // Its entry is being sealed or replicated.
+    bool is_confirmed = false;  // Everything that it can see of other writes is committed.
+    std::vector<sql::ObservedStatement> observed = {};
+  };
+  struct Running {
+    Step step;
+    Terms terms;
+    StepFn done;
+    bool has_started = false;
+    std::vector<wire::Stamp> stamps = {};  // Of its commands.
+    std::optional<StepReply> reply = {};   // It is sent once the log has confirmed what it must.
+    bool needs_confirmation = false;
+    bool is_confirming = false;
+  };
+
+  StreamId id = 0;
+  std::uint64_t owner = 0;
+  std::string user = {};
+  std::string client = {};
+  std::string sql = {};             // The beginning of its last statement.
+  std::uint64_t last_step = 0;      // The newest that has arrived.
+  std::uint64_t recorded_step = 0;  // `transaction` and `failure` are those after this step.
+  TimePoint idle_since = {};
+  bool has_connection = false;
+  bool has_lost_connection = false;
+  // It waited for the writer when another transaction was idle for too long. Its client may be the
+  // same, and has shown no sign of life since.
+  bool is_suspect = false;
+  std::optional<Transaction> transaction = {};
+  std::optional<StreamError> failure = {};  // Why the server has rolled the transaction back.
+  std::optional<Hold> hold = {};
+  std::optional<Running> running = {};
+
+  [[nodiscard]] bool holds_writer() const {
+    return hold && hold->phase == Hold::Phase::holding && !hold->is_given_up;
+  }
+};
+
+inline StepReply failed_step(StreamError why) {
+  return {.status = StepReply::Status::failed, .error = std::move(why)};
+}
+
+inline StepReply step_to_retry(std::string cause) {
+  return {.status = StepReply::Status::retry,
+          .error = {StreamError::Kind::aborted, std::move(cause)}};
+}
+
+// `is_known`: the reads were repeated, and differ.
+inline StreamError first_write_conflict(bool is_known) {
+  return {StreamError::Kind::conflict,
+          std::string("the transaction was rolled back at its first write, because ") +
+              (is_known ? "another transaction has changed what it had read"
+                        : "the database has changed and it had read too much to check") +
+              "; run it again, or start it with BEGIN IMMEDIATE",
+          kSqliteBusySnapshot};
+}
+
+}  // namespace lockstep::node

@@ -1,0 +1,258 @@
+// When the StepServer suspends, aborts or forgets a transaction, and how a new leader begins.
+#include <algorithm>
+#include <limits>
+#include <tuple>
+#include <utility>
+
+#include "base/bugs.h"
+#include "base/check.h"
+#include "base/duration.h"
+#include "node/stream/step_server_guest.h"
+#include "sql/stream/transaction_control.h"
+
+namespace lockstep::node {
+namespace {
+
+// Repeating at every step takes quadratic time, so in concurrent mode a transaction that costs more
+// keeps the writer. The unit is a step of SQLite's virtual machine.
+constexpr std::uint64_t kConcurrentCostMax = 50'000;
+constexpr sql::Suspension kAlways{.cost_max = std::numeric_limits<std::uint64_t>::max(),
+                                  .worst = sql::Repeatable::after_fault};
+// An owner reports several times in this time (streams.h).
+constexpr Duration kOwnerSilenceMax = milliseconds(750);
+constexpr Duration kOwnerForgottenAfter = seconds(60);
+
+bool has_reached(TimePoint since, Duration limit, TimePoint now) {
+  return limit > Duration::zero() && now - since >= limit;
+}
+
+StreamError time_out_error(const std::string& what, Duration limit, const std::string& flag) {
+  return {StreamError::Kind::timed_out, "the transaction was rolled back because it " + what + " " +
+                                            to_string(limit) + " (" + flag + ")"};
+}
+
+}  // namespace
+
+bool StepServer::is_concurrent() const {
+  const auto settings = settings_of(consensus_.core().membership());
+  return (settings && settings->concurrent_transactions &&
+          !LOCKSTEP_BUG(concurrent_keeps_writer)) ||
+         LOCKSTEP_BUG(default_mode_suspends);
+}
+
+// What the guest's step, if it has one, may still do without the transaction keeping the writer.
+std::optional<sql::Suspension> StepServer::suspension_for(const Guest& guest) const {
+  const Transaction& transaction = *guest.transaction;
+  if (!transaction.can_repeat() || !transaction.in_transaction) return std::nullopt;
+  std::span<const Blob> commands;
+  if (guest.running) {
+    if (guest.running->step.key) return std::nullopt;
+    commands = guest.running->step.commands;
+  }
+  std::size_t bytes = transaction.bytes;
+  for (const Blob& command : commands) bytes += recorded_bytes(command);
+  if (bytes > options_.recorded_bytes_max) return std::nullopt;
+  if (guest.is_suspect) return kAlways;
+  if (!is_concurrent() || transaction.repeatable != sql::Repeatable::freely ||
+      transaction.cost >= kConcurrentCostMax)
+    return std::nullopt;
+  const auto& recorded = transaction.record.statements;
+  if (!recorded.empty() || !commands.empty()) {
+    const Blob& first = recorded.empty() ? commands.front() : recorded.front().command;
+    if (sql::write_lock_of(sql_of(first)) == sql::WriteLock::exclusive) return std::nullopt;
+  }
+  const TimePoint now = env_.clock.now();
+  const auto is_hot = [&](const Blob& command) { return conflicts_.is_hot(sql_of(command), now); };
+  if (conflicts_.is_any_hot(now) &&
+      (std::ranges::any_of(commands, is_hot) ||
+       std::ranges::any_of(recorded, is_hot, &sql::RecordedStatement::command)))
+    return std::nullopt;
+  return sql::Suspension{.cost_max = kConcurrentCostMax - transaction.cost,
+                         .worst = sql::Repeatable::freely};
+}
+
+void StepServer::yield_if_wanted(Guest& guest) {
+  if (guest.holds_writer() && !guest.running && guest.transaction && proposer_.has_waiting() &&
+      suspension_for(guest))
+    suspend(guest, Cause::other_write);
+}
+
+void StepServer::suspend(Guest& guest, Cause cause) {
+  note_suspension(guest, cause);
+  give_up_writer(guest);
+}
+
+void StepServer::note_suspension(Guest& guest, Cause cause) {
+  CHECK(guest.transaction->can_repeat());
+  guest.transaction->cause = cause;
+  ++(cause == Cause::idle    ? suspensions_.idle
+     : cause == Cause::fault ? suspensions_.silent_owner
+                             : suspensions_.other_write);
+}
+
+// Undoes the guest's work on the writer, unless its commit is already in the log.
+void StepServer::give_up_writer(Guest& guest) {
+  if (!guest.hold || guest.hold->phase == Guest::Hold::Phase::ending) return;
+  if (std::exchange(guest.hold->is_given_up, true)) return;
+  const bool is_at_rest = guest.hold->phase == Guest::Hold::Phase::holding && !guest.running;
+  if (!is_at_rest || guest.has_connection) {
+    proposer_.stop(guest.hold->write_id, {Errc::invalid, "the statement was interrupted"});
+    return;
+  }
+  // This is much cheaper than stopping the hold, which makes the executor reconnect.
+  auto work = std::make_shared<sql::StreamWork>(guest.id);
+  work->keeps_writer = true;
+  work->suspension = kAlways;
+  proposer_.execution().run_held(guest.hold->write_id, std::move(work),
+                                 [](const sql::StreamProgress&) {});
+}
+
+void StepServer::abort(Guest& guest, StreamError why) {
+  if (guest.failure || (guest.hold && guest.hold->commits)) return;
+  if (!guest.running && guest.owner == self_)
+    env_.turns.post(life_.guard([this, id = guest.id, why] { aborted_(id, why); }));
+  guest.failure = std::move(why);
+  give_up_writer(guest);
+  drop_transaction(guest);
+}
+
+// The owner has no more use for the guest. This may destroy it.
+void StepServer::forget(Guest& guest) {
+  give_up_writer(guest);
+  if (guest.running) return;
+  drop_transaction(guest);
+  guest.failure.reset();
+  if (std::exchange(guest.has_connection, false)) proposer_.execution().close_stream(guest.id);
+  erase_if_done(guest);
+}
+
+void StepServer::on_list(const NodeId& from, const wire::OpenStreams& list) {
+  if (list.term != term_) return;
+  if (const auto heard = heard_.find(list.owner); heard != heard_.end())
+    heard->second = env_.clock.now();
+  for (auto next = guests_.begin(); next != guests_.end();) {
+    Guest& guest = *(next++)->second;
+    if (guest.owner != list.owner || guest.last_step > list.last_step ||
+        std::ranges::binary_search(list.streams, guest.id))
+      continue;
+    if (guest.running) abort(guest, {StreamError::Kind::closed, "its node has given it up"});
+    forget(guest);
+  }
+  takeover_.listed(from, list.streams);
+  check_takeover();
+}
+
+void StepServer::sweep() {
+  check_takeover();
+  if (guests_.empty() && !takeover_.is_active()) {
+    heard_.clear();
+    return sweeper_.stop();
+  }
+  const TimePoint now = env_.clock.now();
+  for (auto next = guests_.begin(); next != guests_.end();) check_limits(*(next++)->second, now);
+}
+
+void StepServer::check_limits(Guest& guest, TimePoint now) {
+  const Duration silence = guest.owner == self_ ? Duration::zero() : now - heard_.at(guest.owner);
+  if (silence >= kOwnerForgottenAfter && !guest.running) return forget(guest);
+  if (!guest.transaction) return;
+  const Transaction& transaction = *guest.transaction;
+  if (guest.running && guest.running->terms.demand && guest.running->terms.demand->has_ended())
+    return abort(guest, {StreamError::Kind::aborted, "its client has disconnected"});
+  const bool is_open = guest.recorded_step != 0 || transaction.record.begins ||
+                       (guest.running && guest.running->step.expects_transaction);
+  if (is_open && transaction.in_transaction && transaction.since &&
+      has_reached(*transaction.since, options_.total_timeout, now))
+    return abort(guest,
+                 time_out_error(guest.holds_writer() ? "blocked other writes for" : "was open for",
+                                options_.total_timeout, "-transaction-timeout"));
+  if (!guest.holds_writer()) return;
+  if (silence >= kOwnerSilenceMax && proposer_.has_waiting() &&
+      !LOCKSTEP_BUG(dead_owner_keeps_writer)) {
+    if (transaction.can_repeat()) return suspend(guest, Cause::fault);
+    return abort(guest, {StreamError::Kind::aborted,
+                         "the transaction was rolled back because its node was out of contact "
+                         "with the leader for " +
+                             to_string(kOwnerSilenceMax) + " while other writes waited"});
+  }
+  if (!guest.running && has_reached(guest.idle_since, options_.idle_timeout, now) &&
+      !LOCKSTEP_BUG(idle_transaction_kept))
+    return on_idle_holder(guest);
+  yield_if_wanted(guest);
+}
+
+void StepServer::on_idle_holder(Guest& guest) {
+  if (!LOCKSTEP_BUG(waiters_each_time_out))
+    for (const auto& [id, other] : guests_)
+      if (other->running) other->is_suspect = true;
+  if (guest.transaction->can_repeat()) return suspend(guest, Cause::idle);
+  abort(guest, time_out_error("was idle for", options_.idle_timeout, "-transaction-idle-timeout"));
+}
+
+void StepServer::status_changed() {
+  const raft::Core& core = consensus_.core();
+  const auto term = core.role() == raft::Role::leader ? std::optional(core.term()) : std::nullopt;
+  if (std::exchange(term_, term) == term) return;
+  takeover_.end();
+  for (const StreamId id : std::exchange(collected_, {}))
+    reply(*guests_.at(id), step_to_retry("the leader has changed"));
+  // The proposer ends the holds.
+  for (auto next = guests_.begin(); next != guests_.end();) {
+    Guest& guest = *(next++)->second;
+    drop_transaction(guest);
+    guest.failure.reset();
+    if (!guest.hold) guest.has_connection = false;
+    erase_if_done(guest);
+  }
+  if (term && version_of(core.membership()) >= wire::kAttemptsVersion &&
+      !LOCKSTEP_BUG(takeover_admits_early)) {
+    takeover_.begin(env_.clock.now());
+    sweeper_.start();
+  }
+  proposer_.await_takeover(takeover_.is_active());
+}
+
+// The transactions that had the writer get it back in their old order, before all other writes.
+void StepServer::check_takeover() {
+  if (!takeover_.is_active() ||
+      !takeover_.is_complete(consensus_.core(), env_.clock.now(),
+                             [this](StreamId id) { return guests_.contains(id); }))
+    return;
+  takeover_.end();
+  std::vector<StreamId> collected = std::exchange(collected_, {});
+  std::ranges::sort(collected, std::ranges::greater(), [this](StreamId id) {
+    const Step& step = guests_.at(id)->running->step;
+    return std::tuple(!step.holds_writer, step.seen.value, id);
+  });
+  for (const StreamId id : collected) {
+    Guest& guest = *guests_.at(id);
+    guest.failure ? reply(guest, failed_step(*guest.failure)) : acquire(guest, true);
+  }
+  proposer_.await_takeover(false);
+}
+
+void StepServer::add_to(StreamsStatus& status) const {
+  const TimePoint now = env_.clock.now();
+  status.suspensions = suspensions_;
+  status.repeats = repeats_;
+  status.conflicts = conflicts_.list(now);
+  for (const auto& [id, guest] : guests_) {
+    const bool is_waiting = guest->running && !guest->running->has_started;
+    if (is_waiting && !guest->holds_writer()) ++status.waiting_for_writer;
+    if (!guest->transaction) continue;
+    if (!guest->holds_writer()) {
+      if (guest->recorded_step != 0 && !(guest->hold && guest->hold->commits)) ++status.suspended;
+      continue;
+    }
+    status.writer = {.stream = id,
+                     .write_id = guest->hold->write_id,
+                     .user = guest->user,
+                     .client = guest->client,
+                     .age = now - guest->transaction->since.value_or(now),
+                     .idle = guest->running ? Duration::zero() : now - guest->idle_since,
+                     .sql = guest->sql,
+                     .is_repeatable = guest->transaction->can_repeat()};
+  }
+}
+
+}  // namespace lockstep::node

@@ -1,0 +1,41 @@
+#include "node/stream/takeover.h"
+
+#include <algorithm>
+
+namespace lockstep::node {
+namespace {
+
+// A member that has responded to none of this many heartbeats is not waited for.
+constexpr int kHeartbeatsForContact = 3;
+
+}  // namespace
+
+void Takeover::heard_leader(const NodeId& leader, TimePoint now) {
+  if (last_leader_ != leader) last_leader_ = leader;
+  last_leader_heard_ = now;
+}
+
+void Takeover::end() {
+  began_.reset();
+  lists_.clear();
+}
+
+void Takeover::listed(const NodeId& member, const std::vector<std::uint64_t>& streams) {
+  if (is_active()) lists_.insert_or_assign(member, streams);
+}
+
+bool Takeover::is_complete(const raft::Core& core, TimePoint now,
+                           const std::function<bool(std::uint64_t)>& has_arrived) const {
+  const TimePoint began = began_.value();
+  if (now - began >= election_timeout_) return true;
+  const bool awaits_contact = now - began < kHeartbeatsForContact * heartbeat_interval_;
+  const bool has_leader_failed = began - last_leader_heard_ >= election_timeout_;
+  return std::ranges::all_of(core.membership().members, [&](const raft::Member& member) {
+    const auto list = lists_.find(member.id);
+    if (list != lists_.end()) return std::ranges::all_of(list->second, has_arrived);
+    if (member.id == self_ || core.last_contact(member.id)) return false;
+    return !awaits_contact || (has_leader_failed && member.id == last_leader_);
+  });
+}
+
+}  // namespace lockstep::node
