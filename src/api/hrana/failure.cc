@@ -42,7 +42,7 @@ Failure failure_of_response(const Response& response) {
       return failure({kUnauthorized.name, 403}, text);
     case 404:
       return failure(kLeaderTooOld,
-                     "the leader runs a version of Lockstep without interactive transactions; "
+                     "the leader runs a version of Lockstep without this endpoint; "
                      "finish the upgrade or transfer the leadership");
     case 405:
       return failure({kInvalidRequest.name, 405}, "this endpoint does not accept the method");

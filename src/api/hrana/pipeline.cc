@@ -16,6 +16,8 @@
 #include "base/bugs.h"
 #include "base/hash.h"
 #include "sql/util/nesting.h"
+#include "sql/util/schema_text.h"
+#include "sql/util/sql_text.h"
 #include "wire/command.h"
 
 namespace lockstep::api::hrana {
@@ -39,6 +41,14 @@ wire::CommandWriter writer_of(std::string_view sql) {
   wire::CommandWriter writer(wire::CommandKind::request, false, false, {});
   writer.statement(sql);
   return writer;
+}
+
+bool is_update_or_delete(std::string_view sql) {
+  const std::string word = sql::first_word(sql);
+  if (word != "with") return word == "update" || word == "delete";
+  // Only INSERT and REPLACE have the keyword INTO, and an upsert has UPDATE as well.
+  return !sql::has_word(sql, "into") &&
+         (sql::has_word(sql, "update") || sql::has_word(sql, "delete"));
 }
 
 // An error's text is the path from the value being read, a colon, and the complaint. Each caller
@@ -144,12 +154,19 @@ class PipelineReader {
   }
 
   Result<Pipeline> read(Json body) {
-    TRY_ASSIGN(const std::optional<Json> baton, optional_member(body, "baton", JsonType::string));
-    if (baton && !baton->text().empty()) pipeline_.baton = baton->text();
-    if (pipeline_.endpoint == Endpoint::cursor) {
-      TRY(read_batch(body, pipeline_.operations.emplace_back(Operation::Kind::batch)));
-    } else {
+    if (pipeline_.endpoint == Endpoint::pipeline) {
       TRY(for_each_in(body, "requests", true, [this](Json each) { return read_operation(each); }));
+    } else if (pipeline_.endpoint == Endpoint::v1_execute) {
+      Operation& operation = pipeline_.operations.emplace_back(Operation::Kind::execute);
+      TRY(read_statement(body, operation.steps.emplace_back()));
+    } else {
+      TRY(read_batch(body, pipeline_.operations.emplace_back(Operation::Kind::batch)));
+    }
+    if (is_version_1(pipeline_.endpoint)) {
+      pipeline_.operations.emplace_back(Operation::Kind::close);
+    } else {
+      TRY_ASSIGN(const std::optional<Json> baton, optional_member(body, "baton", JsonType::string));
+      if (baton && !baton->text().empty()) pipeline_.baton = baton->text();
     }
     pipeline_.digest = digest_.value();
     return std::move(pipeline_);
@@ -235,6 +252,7 @@ class PipelineReader {
                optional_member(statement, "want_rows", JsonType::boolean));
     step.wants_rows = !wants_rows || wants_rows->text() == "true";
     step.command = writer.take();
+    step.has_update_or_delete = is_update_or_delete(text);
     digest_.add(wire::digest_of(step.command));
     digest_.add(step.wants_rows ? 1U : 0U);
     return within(step.command.size(), kCommandBytesMax, "bytes of SQL and arguments");
@@ -306,6 +324,16 @@ bool Condition::holds(const std::vector<StepOutcome>& earlier, bool is_autocommi
       return is_autocommit;
   }
   std::unreachable();
+}
+
+bool Step::updates_or_deletes() const {
+  return stored.text == nullptr ? has_update_or_delete : is_update_or_delete(*stored.text);
+}
+
+Endpoint endpoint_at(std::string_view path) {
+  if (path == "/v1/execute") return Endpoint::v1_execute;
+  if (path == "/v1/batch") return Endpoint::v1_batch;
+  return path == "/v3/cursor" ? Endpoint::cursor : Endpoint::pipeline;
 }
 
 std::string_view name_of(Operation::Kind kind) {

@@ -1,5 +1,6 @@
-// The body of a request to /v2/pipeline, /v3/pipeline or /v3/cursor, parsed and validated as a
-// whole. Members that the protocol does not define are ignored. Pure; any thread.
+// The body of a request to /v2/pipeline, /v3/pipeline, /v3/cursor, /v1/execute or /v1/batch, parsed
+// and validated as a whole. Members that the protocol does not define are ignored. Pure; any
+// thread.
 #pragma once
 
 #include <cstddef>
@@ -21,7 +22,14 @@ inline constexpr std::size_t kStepsMax = 250'000;
 inline constexpr std::size_t kConditionsMax = 1'000'000;
 inline constexpr std::size_t kConditionDepthMax = 64;
 
-enum class Endpoint : std::uint8_t { pipeline, cursor };
+// A request of version 1 has no baton. It becomes its one operation, followed by `close`.
+enum class Endpoint : std::uint8_t { pipeline, cursor, v1_execute, v1_batch };
+// Precondition: `path` is that of one of these routes.
+Endpoint endpoint_at(std::string_view path);
+constexpr bool is_version_1(Endpoint endpoint) {
+  return endpoint == Endpoint::v1_execute || endpoint == Endpoint::v1_batch;
+}
+
 enum class StepOutcome : std::uint8_t { skipped, ok, error };
 
 struct Condition {
@@ -45,6 +53,10 @@ struct Step {
   SqlText stored = {};
   bool wants_rows = true;
   Condition condition = {};
+  bool has_update_or_delete = false;  // Describes the text in `command`.
+
+  // Whether the statement is an UPDATE or a DELETE. Precondition: stored SQL is resolved.
+  [[nodiscard]] bool updates_or_deletes() const;
 };
 
 // What the protocol calls a stream request.

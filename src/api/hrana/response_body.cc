@@ -2,10 +2,16 @@
 
 #include <utility>
 
+#include "api/text/go_format.h"
+
 namespace lockstep::api::hrana {
 namespace {
 
 constexpr std::size_t kPieceBytes = 64U << 10U;
+// Version 1 reports a failed statement with an HTTP status. That status is the first member of the
+// body, because only the body is stored with an idempotency key.
+constexpr std::string_view kStatusMember = R"({"status":)";
+constexpr std::size_t kStatusDigits = 3;
 
 std::string error_json(const Failure& failure) {
   std::string out;
@@ -20,8 +26,16 @@ std::string ok_prefix(Operation::Kind kind) {
 }  // namespace
 
 std::string response_head(Endpoint endpoint, const std::optional<std::string>& baton) {
+  if (is_version_1(endpoint)) return "{";
   return R"({"baton":)" + (baton ? '"' + *baton + '"' : "null") + R"(,"base_url":null)" +
          (endpoint == Endpoint::cursor ? "}\n" : ",");
+}
+
+Response finished_response(std::string body) {
+  std::int64_t status = 200;
+  if (body.starts_with(kStatusMember))
+    status = parse_integer(body.substr(kStatusMember.size(), kStatusDigits)).value_or(500);
+  return json_response(static_cast<unsigned>(status), std::move(body));
 }
 
 void ResponseBody::Pieces::append(std::string text) {
@@ -41,7 +55,22 @@ void ResponseBody::begin_result(std::string_view text) {
   results_.append(std::string(text));
 }
 
+// The opening brace is the response's head.
+void ResponseBody::add_only_result(Rendered result) {
+  if (!result)
+    return results_.append(std::string(kStatusMember.substr(1)) +
+                           std::to_string(result.error().code.status) + "," +
+                           error_json(result.error()).substr(1));
+  results_.append(R"("result":)");
+  results_.append(std::move(*result));
+  results_.append("}");
+}
+
 void ResponseBody::add(Operation::Kind kind, Rendered result) {
+  if (is_version_1(endpoint_)) {
+    if (kind == Operation::Kind::execute) add_only_result(std::move(result));
+    return;
+  }
   if (!result)
     return begin_result(R"({"type":"error","error":)" + error_json(result.error()) + "}");
   begin_result(ok_prefix(kind));
@@ -58,8 +87,8 @@ void ResponseBody::add_autocommit(bool is_autocommit) {
 void ResponseBody::begin_batch() {
   steps_ = 0;
   if (endpoint_ == Endpoint::cursor) return;
-  begin_result(ok_prefix(Operation::Kind::batch));
-  results_.append(R"(,"result":{"step_results":[)");
+  if (endpoint_ == Endpoint::pipeline) begin_result(ok_prefix(Operation::Kind::batch) + ",");
+  results_.append(R"("result":{"step_results":[)");
 }
 
 void ResponseBody::add_step(std::optional<Rendered> result) {
@@ -86,7 +115,7 @@ void ResponseBody::end_batch() {
   results_.append(R"(],"step_errors":[)");
   for (std::string& piece : step_errors_.all) results_.append(std::move(piece));
   step_errors_ = {};
-  results_.append("]}}}");
+  results_.append(endpoint_ == Endpoint::pipeline ? "]}}}" : "]}}");
 }
 
 std::string ResponseBody::take(std::string head) {

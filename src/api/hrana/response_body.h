@@ -1,5 +1,5 @@
-// Assembles the body of a pipeline's or a cursor's response while its statements run. The body is
-// kept in pieces, so that adding a long result copies nothing. Not thread-safe.
+// Assembles the body of a Hrana response while its statements run. The body is kept in pieces, so
+// that adding a long result copies nothing. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -19,6 +19,9 @@ using Rendered = std::expected<std::string, Failure>;
 
 // A response is the head followed by the results. Only the results are stored with a key.
 std::string response_head(Endpoint endpoint, const std::optional<std::string>& baton);
+// The response with this head and results. Its status is 200, unless the statement of /v1/execute
+// has failed.
+Response finished_response(std::string body);
 
 class ResponseBody {
  public:
@@ -45,6 +48,7 @@ class ResponseBody {
   };
 
   void begin_result(std::string_view text);
+  void add_only_result(Rendered result);
 
   Endpoint endpoint_;
   Pieces results_;

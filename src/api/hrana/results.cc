@@ -85,11 +85,15 @@ bool append_rows(std::string& out, const sql::Rows& rows, const ResultFormat& fo
   return true;
 }
 
-void append_counters(std::string& out, const sql::Counters& counters) {
+// libSQL's native client remembers the last rowid that is not null, and uses a new stream for each
+// write outside a transaction. The 0 of a stream that has inserted nothing must not overwrite it.
+void append_counters(std::string& out, const sql::Counters& counters, const ResultFormat& format) {
+  const bool has_rowid =
+      counters.rows_affected != 0 && (counters.last_insert_id != 0 || !format.updates_or_deletes);
   out += R"("affected_row_count":)";
   out += std::to_string(counters.rows_affected);
   out += R"(,"last_insert_rowid":)";
-  out += counters.rows_affected == 0 ? "null" : '"' + std::to_string(counters.last_insert_id) + '"';
+  out += has_rowid ? '"' + std::to_string(counters.last_insert_id) + '"' : "null";
 }
 
 void append_description(std::string& out, const sql::StatementDescription& description) {
@@ -124,7 +128,7 @@ std::optional<std::string> render_result(const sql::StatementOutcome& outcome,
     if (rows != nullptr && format.wants_rows && !append_rows(out, *rows, format))
       return std::nullopt;
     out += step ? R"({"type":"step_end",)" : "],";
-    append_counters(out, outcome.counters);
+    append_counters(out, outcome.counters, format);
     out += step ? "}\n" : "}";
   }
   if (out.size() > format.bytes_max) return std::nullopt;

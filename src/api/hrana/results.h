@@ -17,6 +17,7 @@ struct ResultFormat {
   bool wants_rows = true;
   std::optional<std::size_t> cursor_step = {};  // If set, the result is a cursor's entries.
   std::size_t bytes_max = SIZE_MAX;
+  bool updates_or_deletes = false;  // The statement is an UPDATE or a DELETE.
 };
 
 // Returns a StmtResult, a DescribeResult if the outcome has a description, or the lines of a
