@@ -90,6 +90,7 @@ std::optional<std::string> SingleStatement::bind() {
   }
   for (int position = 1; position <= count; ++position) {
     const wire::Value* const value = values[static_cast<std::size_t>(position - 1)];
+    if (value == nullptr && statement_.is_explain()) continue;  // As in libSQL; it stays NULL.
     if (value == nullptr) {
       const char* const name = sqlite3_bind_parameter_name(statement, position);
       return "no argument was given for parameter " +
