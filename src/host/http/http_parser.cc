@@ -8,6 +8,7 @@
 #include <boost/beast/core/string.hpp>
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/error.hpp>
+#include <boost/beast/http/rfc7230.hpp>
 #include <fstream>
 #include <optional>
 
@@ -101,6 +102,10 @@ class RequestParser final : public http::basic_parser<true> {
       origin_ = std_view(value);
     } else if (iequals(name, "sec-fetch-site")) {
       fetch_site_ = std_view(value);
+    } else if (field == http::field::upgrade) {
+      // libSQL's clients try this for ws: and libsql: URLs. Other upgrades are optional offers.
+      if (http::token_list(value).exists("websocket"))
+        refuse(400, "WebSocket is not supported; connect with an http: or https: URL", error);
     } else if (field == http::field::expect) {
       if (!iequals(value, "100-continue")) refuse(417, "unsupported expectation", error);
       expects_continue = http_version >= 11;

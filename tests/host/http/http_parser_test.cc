@@ -128,6 +128,13 @@ TEST(HttpParser, trailers_are_no_headers) {
   EXPECT_TRUE(parser.request().headers.empty());
 }
 
+TEST(HttpParser, an_upgrade_to_websocket_is_refused_and_any_other_is_ignored) {
+  EXPECT_EQ(refusal_of(post("Connection: Upgrade\r\nUpgrade: websocket\r\n", "")), 400u);
+  EXPECT_EQ(refusal_of(post("Upgrade: h2c, WebSocket\r\n", "")), 400u);
+  EXPECT_EQ(refusal_of(post("Connection: Upgrade\r\nUpgrade: h2c\r\n", "")), 0u);
+  EXPECT_EQ(refusal_of(post("Connection: Upgrade\r\nUpgrade:\r\n", "")), 0u);
+}
+
 TEST(HttpParser, many_short_headers_take_no_more_memory_than_their_bytes) {
   std::string unknown;
   std::string heeded;
