@@ -109,6 +109,8 @@ void judge(Context& context, const Route& route, ExchangePtr exchange) {
         if (verdict != Access::Verdict::busy)
           note_client(context.options.audit, route, exchange->request, let_in);
         if (let_in) return enter(context, route, std::move(exchange));
+        if (route.serve == serve_dump && verdict != Access::Verdict::busy)
+          return exchange->responder.answer(dump_refusal());
         exchange->responder.answer(
             in_event_source_form(exchange->request, refusal(verdict, route.json)));
       }));

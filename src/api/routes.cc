@@ -26,6 +26,18 @@ void serve_root(Context&, ExchangePtr exchange) {
   exchange->responder.answer(std::move(response));
 }
 
+// Deployments of libSQL use this both as a liveness probe and in load balancers. So it must not
+// fail for lack of a leader, but it must fail while the node stops.
+void serve_health(Context& context, ExchangePtr exchange) {
+  const bool is_stopping = context.options.is_stopping && context.options.is_stopping();
+  exchange->responder.answer(is_stopping ? text_response(503, "shutting down")
+                                         : empty_response(200));
+}
+
+void serve_release(Context& context, ExchangePtr exchange) {
+  exchange->responder.answer(text_response(200, "lockstepd " + context.options.version));
+}
+
 using enum Permission;
 
 // Whoever may join gets all data, and a new node finds the cluster by /status.
@@ -56,6 +68,9 @@ constexpr Route kRoutes[] = {
     hrana_route("/v2/pipeline"),
     hrana_route("/v3/pipeline"),
     hrana_route("/v3/cursor"),
+    {"/dump", true, "GET", false, backup, serve_dump},
+    {"/health", true, "GET HEAD", false, {}, serve_health},
+    {"/version", true, "GET", false, {}, serve_release},
     {"/boot", true, "POST", false, load, serve_boot, "boot"},
     {"/snapshot", true, "POST", false, snapshot, serve_snapshot, "user_snapshots"},
     {"/reap", true, "POST", true, snapshot, serve_reap, "user_reaps"},

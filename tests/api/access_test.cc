@@ -80,6 +80,14 @@ TEST_F(AccessTest, strangers_are_refused_before_anything_is_done) {
   EXPECT_EQ(counters_->turned_away(), 3 * std::size(kGuarded) + 1);
 }
 
+TEST_F(AccessTest, a_refused_dump_is_not_empty) {
+  guard(Standing::leader);
+  const Response refused = get("/dump");
+  EXPECT_EQ(refused.status, 401u);
+  EXPECT_TRUE(refused.body.starts_with("error: this is not a dump")) << refused.body;
+  EXPECT_TRUE(script_.calls.empty());
+}
+
 TEST_F(AccessTest, checks_come_in_rqlite_s_order) {
   guard(Standing::leader);
   EXPECT_EQ(send("OPTIONS", "/db/execute")->status, 200u);

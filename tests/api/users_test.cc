@@ -45,6 +45,7 @@ const std::vector<Place> kPlaces{
     {"POST", "/db/query", {"query"}},
     {"GET", "/db/sql", {"query"}},
     {"GET", "/db/backup?noleader", {"backup"}},
+    {"GET", "/dump", {"backup"}},
     {"POST", "/db/load", {"load"}},
     {"POST", "/boot", {"load"}},
     {"POST", "/snapshot", {"snapshot"}},
@@ -110,9 +111,10 @@ TEST(Users, mixed_requests_need_both_permissions) {
 }
 
 TEST(Users, every_endpoint_has_a_rule) {
-  // These routes only redirect, or tell a libSQL client that its protocol version is supported.
+  // These routes only redirect, or tell a libSQL client that the node is there and what it speaks.
   for (const Route& route : all_routes()) {
-    const bool is_public = route.path == "/" || route.path == "/v2" || route.path == "/v3";
+    const bool is_public = route.path == "/" || route.path == "/v2" || route.path == "/v3" ||
+                           route.path == "/health" || route.path == "/version";
     EXPECT_EQ(route.needs == Permissions{}, is_public) << route.path;
   }
 }

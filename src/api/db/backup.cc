@@ -63,6 +63,7 @@ class BackupStream final : public sql::ResultStream {
     if (outlet_) outlet_->close();
   }
 
+  [[nodiscard]] const Params& params() const { return params_; }
   [[nodiscard]] bool has_sent() const { return has_sent_; }
   // An error that came with a piece, and so is not in the result of the read.
   [[nodiscard]] const std::optional<std::string>& failure() const { return failure_; }
@@ -95,11 +96,12 @@ class BackupStream final : public sql::ResultStream {
 };
 
 // As wire::CommandKind::backup has it (sql/backup/backup.h).
-std::string command_for(const Params& params) {
+std::string command_for(const Params& params, bool keeps_rowids) {
   const bool is_text = params.format == "sql";
   const bool is_plain = params.format == "delete";
   wire::CommandWriter writer(wire::CommandKind::backup, !params.vacuum, false, params.db_timeout);
-  writer.statement(params.vacuum ? "vacuum" : is_text ? "sql" : is_plain ? "delete" : "wal");
+  const char* const text_form = keeps_rowids ? "rowids" : "sql";
+  writer.statement(params.vacuum ? "vacuum" : is_text ? text_form : is_plain ? "delete" : "wal");
   if (is_text)
     for (const std::string& table : params.tables) writer.parameter("", std::string_view(table));
   return writer.take();
@@ -131,16 +133,13 @@ void answer_backup(Context& context, ExchangePtr exchange, Result<node::Answer> 
     response.is_broken = stream.has_sent();
     return exchange->responder.answer(std::move(response));
   }
-  Response response = backup_head(context, exchange->params);
+  Response response = backup_head(context, stream.params());
   response.body = stream.finish(answer->result);
   context.last_backup = context.clock.wall();
   exchange->responder.answer(std::move(response));
 }
 
-}  // namespace
-
-void serve_backup(Context& context, ExchangePtr exchange) {
-  const Params& params = exchange->params;
+void start_backup(Context& context, ExchangePtr exchange, const Params& params, bool keeps_rowids) {
   const bool is_file = params.format != "sql" && params.format != "delete";
   if (params.vacuum && !is_file)
     return exchange->responder.answer(text_response(500, "invalid backup format"));
@@ -151,13 +150,38 @@ void serve_backup(Context& context, ExchangePtr exchange) {
   const bool is_local = params.no_leader || LOCKSTEP_BUG(backup_is_stale);
   const auto level = is_local ? node::ReadLevel::none : node::ReadLevel::linearizable;
   const Duration wait = params.timeout;
-  std::string command = command_for(params);
+  std::string command = command_for(params, keeps_rowids);
   auto done = [&context, exchange = std::move(exchange),
                stream](Result<node::Answer> answer) mutable {
     answer_backup(context, std::move(exchange), std::move(answer), *stream);
   };
   context.node.read(level, std::move(command), wait, context.life.guard(std::move(done)),
                     std::move(terms));
+}
+
+}  // namespace
+
+void serve_backup(Context& context, ExchangePtr exchange) {
+  const Params& params = exchange->params;
+  start_backup(context, std::move(exchange), params, false);
+}
+
+void serve_dump(Context& context, ExchangePtr exchange) {
+  // The target has already been parsed once, to find the route.
+  const QueryValues query =
+      parse_query(parse_target(exchange->request.target).value().raw_query).value();
+  const std::string* const rowids = query.find("preserve_row_ids");
+  if (rowids != nullptr && *rowids != "true" && *rowids != "false")
+    return exchange->responder.answer(text_response(400, "preserve_row_ids must be true or false"));
+  Params params = exchange->params;
+  params.format = "sql";
+  start_backup(context, std::move(exchange), params, rowids != nullptr && *rowids == "true");
+}
+
+Response dump_refusal() {
+  return text_response(401,
+                       "error: this is not a dump. The credentials are missing or wrong, or the "
+                       "user lacks the backup permission");
 }
 
 }  // namespace lockstep::api

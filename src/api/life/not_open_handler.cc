@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/changes/feed.h"
+#include "api/db/backup.h"
 #include "api/hrana/failure.h"
 #include "api/json/json_object.h"
 #include "api/request/access.h"
@@ -14,6 +15,7 @@ namespace {
 
 // A node that waits to join or to bootstrap is alive: restarting it would only make it wait again.
 bool is_liveness_probe(const Request& request) {
+  if (request.target == "/health") return request.method == "GET" || request.method == "HEAD";
   return request.method == "GET" && request.target.starts_with("/readyz?") &&
          request.target.contains("noleader");
 }
@@ -52,6 +54,7 @@ void NotOpenHandler::handle(Request request, Responder responder, std::string da
     Response response = verdict == Access::Verdict::allowed
                             ? not_open_response(request, raft_addr, damage)
                             : refusal(verdict, false);
+    if (response.status == 401 && request.target.starts_with("/dump")) response = dump_refusal();
     if (is_hrana(request.target)) response = hrana::in_protocol_form(std::move(response));
     response = in_event_source_form(request, std::move(response));
     response.common = std::move(common);

@@ -15,8 +15,9 @@ constexpr std::size_t kTextBytesMax = 256;
 
 // "": nobody will ask.
 std::string_view kind_of(std::string_view path, std::string_view method) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kAlways{
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kAlways{
       {{"/db/backup", "backup"},
+       {"/dump", "backup"},
        {"/db/load", "load"},
        {"/boot", "load"},
        {"/remove", "membership"}}};

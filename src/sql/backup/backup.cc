@@ -112,7 +112,7 @@ BackupEnd write_backup(Connection& connection, const wire::Statement& form, cons
   CHECK(connection.in_transaction());
   if (form.sql == "wal" || form.sql == "delete")
     return write_file(connection, form.sql == "delete", put_stamped);
-  CHECK(form.sql == "sql");
+  CHECK(form.sql == "sql" || form.sql == "rowids");
   std::vector<std::string> tables;
   for (const wire::Parameter& table : form.parameters)
     tables.emplace_back(std::get<std::string_view>(table.value));
@@ -120,7 +120,7 @@ BackupEnd write_backup(Connection& connection, const wire::Statement& form, cons
       .db = connection.handle(),
       .budget = connection.budget(),
       .error_of = [&connection](int code) { return own_error(connection, code); }};
-  return write_dump(source, tables, put);
+  return write_dump(source, tables, put, form.sql == "rowids");
 }
 
 }  // namespace lockstep::sql

@@ -7,6 +7,7 @@
 //   delete    the same with a rollback journal, which any program may open in place
 //   vacuum    a database file without unused pages, likewise; it is made in a temporary file first
 //   sql       SQL text that makes it anew, or the tables that are named
+//   rowids    the same, and every row keeps its rowid
 #pragma once
 
 #include <functional>

@@ -52,8 +52,9 @@ std::string row_id_beside(const std::vector<std::string>& columns) {
 
 class Dump {
  public:
-  Dump(const DumpSource& source, const std::vector<std::string>& tables, const PutPiece& put)
-      : queries_(source), put_(put) {
+  Dump(const DumpSource& source, const std::vector<std::string>& tables, const PutPiece& put,
+       bool keeps_rowids)
+      : queries_(source), put_(put), keeps_rowids_(keeps_rowids) {
     for (const std::string& table : tables) wanted_.insert(to_lower(table));
   }
 
@@ -161,7 +162,7 @@ class Dump {
 
   // Rows of virtual tables keep their ids, and are commonly joined to others' by them.
   bool keeps_ids(const Object& table, const std::string& id, bool has_key) {
-    if (!has_virtual_ || id.empty()) return false;
+    if ((!has_virtual_ && !keeps_rowids_) || id.empty()) return false;
     const std::string name = name_in_quotes(table.name);
     // A primary key without an index is the id, and is written anyway.
     bool is_key = has_key;
@@ -276,6 +277,7 @@ class Dump {
 
   DumpQueries queries_;
   const PutPiece& put_;
+  const bool keeps_rowids_;
   // Names in lower case.
   std::set<std::string> wanted_;
   std::set<std::string> tables_;
@@ -289,8 +291,8 @@ class Dump {
 }  // namespace
 
 BackupEnd write_dump(const DumpSource& source, const std::vector<std::string>& tables,
-                     const PutPiece& put) {
-  return Dump(source, tables, put).run();
+                     const PutPiece& put, bool keeps_rowids) {
+  return Dump(source, tables, put, keeps_rowids).run();
 }
 
 }  // namespace lockstep::sql

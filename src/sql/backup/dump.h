@@ -11,7 +11,8 @@
 namespace lockstep::sql {
 
 // Only `tables`, with their indexes and triggers, if there are any. As write_backup().
+// `keeps_rowids`: the rows of tables without an INTEGER PRIMARY KEY keep their rowids too.
 BackupEnd write_dump(const DumpSource& source, const std::vector<std::string>& tables,
-                     const PutPiece& put);
+                     const PutPiece& put, bool keeps_rowids = false);
 
 }  // namespace lockstep::sql

@@ -59,6 +59,8 @@ TEST_F(NotOpenHandlerTest, strangers_learn_nothing) {
     EXPECT_EQ(answer.body, "store not open\n") << method << ' ' << target;
   }
   EXPECT_EQ(ask("GET", "/readyz?noleader").status, 200u);
+  EXPECT_EQ(ask("GET", "/health").status, 200u);
+  EXPECT_TRUE(ask("GET", "/dump").body.starts_with("error: this is not a dump"));
 }
 
 TEST_F(NotOpenHandlerTest, who_may_is_told) {

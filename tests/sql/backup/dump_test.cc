@@ -13,15 +13,15 @@
 namespace lockstep::sql {
 namespace THIS_FILE {
 
-std::string dump_command(const std::vector<std::string>& tables) {
+std::string dump_command(const std::vector<std::string>& tables, const char* form = "sql") {
   std::vector<Param> names;
   for (const std::string& table : tables) names.push_back({"", std::string_view(table)});
-  return command({Text("sql", names)}, {.kind = wire::CommandKind::backup, .transaction = true});
+  return command({Text(form, names)}, {.kind = wire::CommandKind::backup, .transaction = true});
 }
 
 // Or the error.
-std::string dump(Rig& rig, const std::vector<std::string>& tables = {}) {
-  const auto result = rig.reader->query(dump_command(tables));
+std::string dump(Rig& rig, const std::vector<std::string>& tables = {}, const char* form = "sql") {
+  const auto result = rig.reader->query(dump_command(tables, form));
   if (!result) return result.error().text;
   std::string text;
   for (const StatementResult& each : result->statements) {
@@ -193,6 +193,16 @@ TEST(Dump, names_ids_only_where_no_column_is_the_id) {
   const std::string text = dump(rig);
   EXPECT_TRUE(text.contains("INSERT INTO \"a\" VALUES(7);")) << text;
   EXPECT_TRUE(text.contains("INSERT INTO \"b\"(rowid,\"k\") VALUES(1,'x');")) << text;
+}
+
+TEST(Dump, keeps_rowids_on_request) {
+  Rig rig;
+  rig.run({"CREATE TABLE a(v)", "CREATE TABLE w(k PRIMARY KEY) WITHOUT ROWID",
+           "INSERT INTO a(rowid, v) VALUES(7, 'x')", "INSERT INTO w VALUES(1)"});
+  EXPECT_TRUE(dump(rig).contains("INSERT INTO \"a\" VALUES('x');"));
+  const std::string text = dump(rig, {}, "rowids");
+  EXPECT_TRUE(text.contains("INSERT INTO \"a\"(rowid,\"v\") VALUES(7,'x');")) << text;
+  EXPECT_TRUE(text.contains("INSERT INTO \"w\" VALUES(1);")) << text;
 }
 
 TEST(Dump, has_the_widest_table_and_says_which_are_nobodys) {
