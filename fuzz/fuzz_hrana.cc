@@ -1,5 +1,7 @@
 // Hrana request bodies: any bytes give a valid pipeline or an error in valid JSON. The arguments of
-// each statement are echoed as a row, and the response must be valid JSON too.
+// each statement are echoed as a row, and the response must be valid JSON too. The same bytes
+// also serve as the fields of a baton, whose stream is then lost.
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <ranges>
@@ -7,13 +9,19 @@
 #include <string_view>
 #include <vector>
 
+#include "api/hrana/baton.h"
 #include "api/hrana/commit_analysis.h"
 #include "api/hrana/json_tree.h"
+#include "api/hrana/look_ahead.h"
+#include "api/hrana/lost_stream.h"
 #include "api/hrana/pipeline.h"
 #include "api/hrana/response_body.h"
 #include "api/hrana/results.h"
 #include "api/hrana/sessions.h"
+#include "base/base64.h"
 #include "base/check.h"
+#include "base/codec.h"
+#include "base/hash.h"
 
 namespace hrana = lockstep::api::hrana;
 namespace sql = lockstep::sql;
@@ -58,14 +66,53 @@ void echo_batch(const hrana::Operation& batch, hrana::Endpoint endpoint,
   body.end_batch();
 }
 
+void check_lines(const std::string& response) {
+  for (const auto line : std::views::split(response, '\n'))
+    CHECK(line.empty() || hrana::JsonTree::parse(std::string_view(line)).has_value());
+}
+
+void check_refusal(const hrana::Pipeline& pipeline, const hrana::Baton& baton) {
+  hrana::RefusedPipeline refused = hrana::refuse_pipeline(pipeline, baton, {.cause = "of a test"});
+  CHECK(!refused.next || hrana::decode_baton(hrana::encode_baton(*refused.next, ""), ""));
+  check_lines(refused.body.take(hrana::response_head(pipeline.endpoint, std::nullopt)));
+}
+
+// A fuzzer cannot guess the checksum, so it is added here.
+void check_baton(char mark, std::string_view fields) {
+  std::string text(1, mark);
+  lockstep::Encoder bytes;
+  bytes.bytes(fields);
+  bytes.u64(lockstep::hash64(fields, lockstep::hash64("", lockstep::hash64(text))));
+  lockstep::append_base64(text, bytes.view());
+  std::ranges::replace(text, '+', '-');
+  std::ranges::replace(text, '/', '_');
+  std::erase(text, '=');
+  const auto baton = hrana::decode_baton(text, "");
+  if (!baton) return;
+  CHECK(!baton->state.has_connection && !hrana::decode_baton(text, "another user"));
+  check_refusal({}, *baton);
+}
+
+void check_look_ahead(const hrana::Pipeline& pipeline) {
+  if (pipeline.operations.empty()) return;
+  std::vector<hrana::StepOutcome> outcomes;
+  for (const std::string& command : hrana::Predictor().predict(
+           pipeline, {.outcomes = outcomes}, {.statements_max = 64, .bytes_max = 4096}))
+    CHECK(wire::decode_command(command).has_value());
+  CHECK(outcomes.empty());
+}
+
 std::string response_to(std::string_view request, hrana::Endpoint endpoint) {
   auto pipeline = hrana::parse_pipeline(request, endpoint);
   if (!pipeline) return hrana::error_response(pipeline.error()).body;
   CHECK(hrana::may_commit(*pipeline, false) || !hrana::may_commit(*pipeline, true));
+  const auto baton = hrana::decode_baton(pipeline->baton.value_or(""), "");
+  check_refusal(*pipeline, baton.value_or(hrana::Baton{.in_transaction = true}));
   hrana::Sessions sessions([] { return 0; });
   sessions.add(1, "");
   if (const auto resolved = sessions.resolve_stored_sql(1, *pipeline); !resolved)
     return hrana::error_response(resolved.error()).body;
+  check_look_ahead(*pipeline);
   hrana::ResponseBody body(endpoint);
   for (const hrana::Operation& operation : pipeline->operations) {
     if (operation.kind == hrana::Operation::Kind::batch)
@@ -73,17 +120,15 @@ std::string response_to(std::string_view request, hrana::Endpoint endpoint) {
     else
       body.add(operation.kind, operation.steps.empty() ? "" : echo(operation.steps.front(), {}));
   }
-  return body.take(hrana::response_head(endpoint, sessions.issue_baton(1, false)));
+  return body.take(hrana::response_head(endpoint, sessions.issue({}, "")));
 }
 
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view request(reinterpret_cast<const char*>(data), size);
-  for (const hrana::Endpoint endpoint : {hrana::Endpoint::pipeline, hrana::Endpoint::cursor}) {
-    const std::string response = response_to(request, endpoint);
-    for (const auto line : std::views::split(response, '\n'))
-      CHECK(line.empty() || hrana::JsonTree::parse(std::string_view(line)).has_value());
-  }
+  for (const hrana::Endpoint endpoint : {hrana::Endpoint::pipeline, hrana::Endpoint::cursor})
+    check_lines(response_to(request, endpoint));
+  for (const char mark : {'a', 't'}) check_baton(mark, request);
   return 0;
 }

@@ -10,6 +10,7 @@
 #include "api/db/load.h"
 #include "api/db/queued_writes.h"
 #include "api/db/statements.h"
+#include "api/hrana/between_nodes.h"
 #include "api/hrana/endpoints.h"
 #include "api/http/cross_site.h"
 #include "api/json/json_weight.h"
@@ -336,6 +337,10 @@ void Handler::handle(Request&& request, Responder&& responder) {
 
 void Handler::serve_forwarded(wire::Forward request, std::shared_ptr<sql::Demand> demand,
                               std::move_only_function<void(wire::ForwardReply)> done) {
+  if (request.kind == wire::ForwardKind::step)
+    return hrana::serve_step(state_->context, std::move(request), std::move(demand),
+                             std::move(done));
+  hrana::mark_kind(request);
   Responder responder([id = request.id, done = std::move(done)](Response response) mutable {
     done(reply_of(id, std::move(response)));
   });

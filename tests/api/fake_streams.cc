@@ -8,7 +8,19 @@
 namespace lockstep::node {
 
 // NOLINTBEGIN(performance-unnecessary-value-param): the signatures are those of the real class.
+// These two apply unless fake_node.cc scripts them.
+[[gnu::weak]] wire::ClusterVersion Node::cluster_version() const {
+  return wire::kFirstVersion;
+}
+[[gnu::weak]] void Node::forward_to(const NodeId& /*owner*/, wire::Forward /*request*/,
+                                    Duration /*timeout*/, ForwardFn /*done*/,
+                                    std::shared_ptr<sql::Demand> /*demand*/) {
+  std::abort();
+}
 Streams& Node::streams() {
+  std::abort();
+}
+bool Streams::can_own() const {
   std::abort();
 }
 Result<StreamId> Streams::open(Owner /*owner*/, sql::StreamState /*state*/,
@@ -22,6 +34,12 @@ bool Streams::is_open(StreamId /*id*/) const {
   std::abort();
 }
 bool Streams::is_autocommit(StreamId /*id*/) const {
+  std::abort();
+}
+const sql::StreamState& Streams::state(StreamId /*id*/) const {
+  std::abort();
+}
+bool Streams::has_run_ahead(StreamId /*id*/) const {
   std::abort();
 }
 void Streams::begin_request(StreamId /*id*/, StreamRequest /*request*/) {
@@ -39,6 +57,11 @@ void Streams::end_request(StreamId /*id*/, std::string /*response*/, RequestEndF
 }
 void Streams::find_key(StreamRequest /*request*/, std::optional<StreamId> /*fenced*/,
                        RequestEndFn /*done*/) {
+  std::abort();
+}
+void Streams::serve_step(wire::Forward /*request*/, bool /*may_write*/,
+                         std::shared_ptr<sql::Demand> /*demand*/,
+                         std::move_only_function<void(wire::ForwardReply)> /*done*/) {
   std::abort();
 }
 StreamsStatus Streams::status() const {

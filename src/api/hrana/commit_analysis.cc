@@ -1,5 +1,6 @@
 #include "api/hrana/commit_analysis.h"
 
+#include <ranges>
 #include <string>
 #include <utility>
 
@@ -23,6 +24,24 @@ bool may_commit(const Pipeline& pipeline, bool in_transaction) {
     }
   }
   return false;
+}
+
+bool ends_transaction(const Pipeline& pipeline) {
+  if (pipeline.closes()) return true;
+  for (const Operation& operation : std::views::reverse(pipeline.operations)) {
+    if (operation.kind == Operation::Kind::sequence)
+      return operation.sql.text != nullptr &&
+             is_commit_or_rollback(sql::transaction_control_of(*operation.sql.text));
+    if (operation.kind != Operation::Kind::describe && !operation.steps.empty())
+      return is_commit_or_rollback(control_of(operation.steps.back()));
+  }
+  return false;
+}
+
+sql::TransactionControl control_of(const Step& step) {
+  return sql::transaction_control_of(step.stored.text != nullptr
+                                         ? std::string_view(*step.stored.text)
+                                         : wire::first_sql_of(step.command));
 }
 
 }  // namespace lockstep::api::hrana

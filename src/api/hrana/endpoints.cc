@@ -2,7 +2,10 @@
 
 #include <utility>
 
+#include "api/hrana/baton.h"
+#include "api/hrana/between_nodes.h"
 #include "api/hrana/commit_analysis.h"
+#include "api/hrana/lost_stream.h"
 #include "api/hrana/pipeline.h"
 #include "api/hrana/pipeline_run.h"
 #include "api/hrana/sessions.h"
@@ -20,8 +23,6 @@ namespace lockstep::api::hrana {
 namespace {
 
 using Parsed = std::expected<Pipeline, Failure>;
-
-constexpr Rule kWriteRule{.all = {Permission::query, Permission::execute}};
 
 void refuse(Exchange& exchange, const Failure& why) {
   exchange.responder.answer(error_response(why));
@@ -43,10 +44,9 @@ Sessions& sessions_of(Context& context) {
   if (context.sessions != nullptr) return *context.sessions;
   auto random = context.options.secure_random;
   if (!random) {
-    // A node leads in a later term after each restart, so it does not repeat its batons.
-    random = [rng = Rng(hash64(context.self.value, context.node.core().term().value))]() mutable {
-      return rng.next();
-    };
+    // The time keeps a node from repeating its batons after a restart.
+    const auto now = static_cast<std::uint64_t>(context.clock.wall().unix_ms);
+    random = [rng = Rng(hash64(context.self.value, now))]() mutable { return rng.next(); };
   }
   context.sessions = std::make_shared<Sessions>(std::move(random));
   return *context.sessions;
@@ -59,22 +59,27 @@ std::optional<node::IdempotencyKey> key_for(const Exchange& exchange, const Pipe
   return node::IdempotencyKey{std::move(key), hash64(exchange.user, pipeline.digest)};
 }
 
-Failure failure_of_baton(const Sessions::Lookup& lookup) {
-  if (lookup.is_used)
-    return failure(kBatonReused,
-                   "the baton was already used by a request that may have taken effect; the "
-                   "stream is closed, and an open transaction was rolled back");
-  return failure(
-      kStreamExpired,
-      "the stream has expired: " +
-          (lookup.reason.empty() ? "the leader does not know the baton" : lookup.reason) +
-          "; the request was not executed, and an open transaction was rolled back");
+bool has_key(const Exchange& exchange) {
+  return !key_of(exchange.request).value().empty();
 }
 
-// The stream is closed, so a request with this key that has not committed by now never will.
-void answer_by_key(Context& context, ExchangePtr exchange, node::IdempotencyKey key) {
-  auto done = [&context, exchange = std::move(exchange)](node::RequestEnd end) mutable {
-    if (!end && end.error().kind == node::StreamError::Kind::busy && !context.leads())
+// This node's users file counts only while it leads. The leader judges every step it is sent.
+node::StreamRequest request_of(const Exchange& exchange, const Pipeline& pipeline) {
+  const Access* const access = exchange.context.options.access;
+  return {.client = exchange.request.demand,
+          .key = key_for(exchange, pipeline),
+          .may_write = access == nullptr || access->may(kWriteRule, exchange.user),
+          .credentials = credentials_of(exchange)};
+}
+
+// The lookup fences `stream`, so a request with this key that has not committed by now never will.
+void answer_by_key(Context& context, ExchangePtr exchange, const Pipeline& pipeline,
+                   std::optional<node::StreamId> stream) {
+  node::Streams& streams = context.node.streams();
+  if (!streams.can_own()) return pass_on(context, std::move(exchange));
+  node::StreamRequest request = request_of(*exchange, pipeline);
+  auto done = [&context, &streams, exchange = std::move(exchange)](node::RequestEnd end) mutable {
+    if (!end && end.error().kind == node::StreamError::Kind::busy && !streams.can_own())
       return serve_later(context, std::move(exchange), std::move(end.error().text));
     if (!end) return refuse(*exchange, failure_of(end.error()));
     if (*end) return exchange->responder.answer(repeated_response(endpoint_of(*exchange), **end));
@@ -82,48 +87,134 @@ void answer_by_key(Context& context, ExchangePtr exchange, node::IdempotencyKey 
                               "the stream has expired, and nothing was committed with this "
                               "Idempotency-Key; run the transaction again"));
   };
-  context.node.streams().find_key({.key = std::move(key)}, std::nullopt,
-                                  context.life.guard(std::move(done)));
+  streams.find_key(std::move(request), stream, context.life.guard(std::move(done)));
 }
 
-void start(Context& context, ExchangePtr exchange, node::StreamId stream, Pipeline pipeline) {
+void answer_lost_stream(Context& context, ExchangePtr exchange, Pipeline pipeline, Baton baton,
+                        LostStream lost) {
+  if (is_for_owner(*exchange)) return exchange->responder.answer(stream_missing(lost));
+  if (has_key(*exchange))
+    return answer_by_key(context, std::move(exchange), pipeline, baton.owner->stream);
+  const bool is_long = exchange->request.body.size() >= kLongBody;
+  auto render = [pipeline = std::move(pipeline), baton = std::move(baton), lost = std::move(lost),
+                 nonce = sessions_of(context).draw_nonce(), user = exchange->user] {
+    RefusedPipeline refused = refuse_pipeline(pipeline, baton, lost);
+    std::optional<std::string> next;
+    if (refused.next) {
+      refused.next->nonce = nonce;
+      next = encode_baton(*refused.next, user);
+    }
+    return refused.body.take(response_head(pipeline.endpoint, next));
+  };
+  work_then(context, is_long, std::move(render),
+            [exchange = std::move(exchange)](std::string body) {
+              exchange->responder.answer(json_response(200, std::move(body)));
+            });
+}
+
+// Returns false if the pipeline was refused. Its baton then stays valid.
+bool start(Context& context, ExchangePtr exchange, node::StreamId stream, Pipeline pipeline,
+           std::optional<Baton> baton) {
   if (auto resolved = context.sessions->resolve_stored_sql(stream, pipeline); !resolved) {
-    if (!pipeline.baton) context.node.streams().close(stream, "its first request was refused");
-    return refuse(*exchange, resolved.error());
+    refuse(*exchange, resolved.error());
+    return false;
   }
-  context.sessions->use_baton(stream);
-  const Access* const access = context.options.access;
-  node::StreamRequest request{
-      .client = exchange->request.demand,
-      .key = key_for(*exchange, pipeline),
-      .may_write = access == nullptr || access->may(kWriteRule, exchange->user)};
-  run_pipeline(std::move(exchange), stream, std::move(pipeline), std::move(request));
+  if (baton) context.sessions->use_baton(stream, *baton, ends_transaction(pipeline));
+  node::StreamRequest request = request_of(*exchange, pipeline);
+  run_pipeline(std::move(exchange), stream, std::move(pipeline), std::move(baton),
+               std::move(request));
+  return true;
 }
 
-void open_stream(Context& context, ExchangePtr exchange, Pipeline pipeline) {
+// `baton` is portable, if there is one.
+void open_stream(Context& context, ExchangePtr exchange, Pipeline pipeline,
+                 std::optional<Baton> baton) {
+  node::Streams& streams = context.node.streams();
+  if (!streams.can_own()) return pass_on(context, std::move(exchange));
   Sessions& sessions = sessions_of(context);
   const auto id = std::make_shared<node::StreamId>();
-  const Result<node::StreamId> stream = context.node.streams().open(
+  const Result<node::StreamId> stream = streams.open(
       {.user = exchange->user,
        .client = exchange->request.client ? *exchange->request.client : "",
        .on_closed = context.life.guard(
-           [&sessions, id](const std::string& reason) { sessions.remove(*id, reason); })});
+           [&sessions, id](const std::string& reason) { sessions.remove(*id, reason); })},
+      baton ? baton->state : sql::StreamState{}, error_of_loss(baton ? baton->loss : Loss::none));
   if (!stream) return refuse(*exchange, failure(kUnavailable, stream.error().text));
   *id = *stream;
   sessions.add(*stream, exchange->user);
-  start(context, std::move(exchange), *stream, std::move(pipeline));
+  if (!start(context, std::move(exchange), *stream, std::move(pipeline), std::move(baton)))
+    streams.close(*stream, "its first request was refused");
+}
+
+Failure failure_of_spent(const Sessions::Spent& spent) {
+  if (spent.was_used)
+    return failure(kBatonReused,
+                   "the baton was already used by a request that may have taken effect; a "
+                   "transaction that this request left open was rolled back");
+  return failure(kStreamExpired,
+                 "the stream has expired: " + spent.reason +
+                     "; the request was not executed, and an open transaction was rolled back");
+}
+
+// Continues a stream that its baton holds, or that this node owns or has owned.
+void continue_here(Context& context, ExchangePtr exchange, Pipeline pipeline, Baton baton) {
+  node::Streams& streams = context.node.streams();
+  Sessions& sessions = sessions_of(context);
+  if (const auto stream = sessions.stream_of(baton, exchange->user)) {
+    if (streams.is_open(*stream)) {
+      start(context, std::move(exchange), *stream, std::move(pipeline), std::move(baton));
+      return;
+    }
+    sessions.expire(*stream, "the server is closing it");
+  }
+  LostStream lost{.cause = "node " + context.self.value + " no longer has it"};
+  if (Sessions::Spent* const found = sessions.find_spent(baton, exchange->user)) {
+    // With a key, the outcome of the earlier request can be told instead.
+    const bool reports = !has_key(*exchange) && !std::exchange(found->is_reported, true);
+    const Sessions::Spent spent = *found;
+    found->is_ended = found->is_ended || ends_transaction(pipeline);
+    // The client has lost a response, so it can never learn the stream's next baton.
+    if (sessions.was_last_used(spent.stream, baton))
+      streams.close(spent.stream, "one of its batons was used twice");
+    if (reports) return refuse(*exchange, failure_of_spent(spent));
+    lost = {.cause = spent.was_used ? "one of its batons was used twice" : spent.reason,
+            .is_unused = !spent.was_used,
+            .is_ended = spent.is_ended};
+  }
+  if (!baton.owner)
+    return open_stream(context, std::move(exchange), std::move(pipeline), std::move(baton));
+  answer_lost_stream(context, std::move(exchange), std::move(pipeline), std::move(baton),
+                     std::move(lost));
 }
 
 void continue_stream(Context& context, ExchangePtr exchange, Pipeline pipeline) {
-  node::Streams& streams = context.node.streams();
-  const Sessions::Lookup lookup = sessions_of(context).find(*pipeline.baton, exchange->user);
-  if (lookup.stream && !lookup.is_used && streams.is_open(*lookup.stream))
-    return start(context, std::move(exchange), *lookup.stream, std::move(pipeline));
-  // The client has lost a response, so it can never learn the stream's next baton.
-  if (lookup.stream) streams.close(*lookup.stream, "one of its batons was used twice");
-  if (auto key = key_for(*exchange, pipeline))
-    return answer_by_key(context, std::move(exchange), std::move(*key));
-  refuse(*exchange, failure_of_baton(lookup));
+  std::optional<Baton> baton = decode_baton(*pipeline.baton, exchange->user);
+  if (!baton) {
+    // A leader of release 0.2.0 has batons of its own, and only the leader can tell.
+    if (!is_for_owner(*exchange) && !context.node.streams().can_own())
+      return pass_on(context, std::move(exchange));
+    if (has_key(*exchange))
+      return answer_by_key(context, std::move(exchange), pipeline, std::nullopt);
+    return refuse(*exchange, failure(kStreamExpired,
+                                     "the stream has expired: the baton is malformed, another "
+                                     "user's, or from an older release; the request was not "
+                                     "executed, so open a new stream"));
+  }
+  if (!baton->owner || baton->owner->node == context.self || is_for_owner(*exchange))
+    return continue_here(context, std::move(exchange), std::move(pipeline), std::move(*baton));
+  NodeId owner = baton->owner->node;
+  ask_owner(context, std::move(exchange), std::move(owner),
+            [&context, pipeline = std::move(pipeline), baton = std::move(*baton)](
+                ExchangePtr asked, LostStream lost) mutable {
+              answer_lost_stream(context, std::move(asked), std::move(pipeline), std::move(baton),
+                                 std::move(lost));
+            });
+}
+
+// Below cluster version 2, all streams are the leader's.
+bool belongs_to_leader(const Context& context, const Exchange& exchange) {
+  if (context.leads() || is_for_owner(exchange)) return false;
+  return exchange.params.redirect || context.node.cluster_version() < wire::kAttemptsVersion;
 }
 
 void parse_and_run(Context& context, ExchangePtr exchange) {
@@ -132,10 +223,10 @@ void parse_and_run(Context& context, ExchangePtr exchange) {
   };
   with_body(context, std::move(exchange), parse, [&context](ExchangePtr asked, Parsed pipeline) {
     if (!pipeline) return refuse(*asked, pipeline.error());
-    if (!context.leads()) return pass_on(context, std::move(asked));
+    if (belongs_to_leader(context, *asked)) return pass_on(context, std::move(asked));
     asked->await_write();
     if (pipeline->baton) return continue_stream(context, std::move(asked), std::move(*pipeline));
-    open_stream(context, std::move(asked), std::move(*pipeline));
+    open_stream(context, std::move(asked), std::move(*pipeline), std::nullopt);
   });
 }
 
@@ -177,18 +268,29 @@ void serve_pipeline(Context& context, ExchangePtr exchange) {
   if (const auto key = key_of(exchange->request); !key)
     return refuse(*exchange, failure(kInvalidRequest, key.error().text));
   exchange->is_write = true;
-  if (!context.leads()) return pass_on(context, std::move(exchange));
+  if (belongs_to_leader(context, *exchange)) return pass_on(context, std::move(exchange));
   identify_writer(context, std::move(exchange));
 }
 
 void answer_lost_reply(Context& context, ExchangePtr exchange, const Error& error) {
-  auto judge = [endpoint = endpoint_of(*exchange),
-                cause = error.code == Errc::unknown ? "the leader changed before it responded"
-                                                    : error.text](const std::string& body) {
-    return failure_of_lost_reply(parse_if_there_is_memory(body, endpoint), cause);
+  auto parse = [endpoint = endpoint_of(*exchange)](const std::string& body) {
+    return parse_if_there_is_memory(body, endpoint);
   };
-  with_body(context, std::move(exchange), std::move(judge),
-            [](ExchangePtr asked, const Failure& why) { refuse(*asked, why); });
+  auto answer = [&context, cause = error.code == Errc::unknown
+                                       ? "the leader changed before it responded"
+                                       : error.text](ExchangePtr asked, Parsed pipeline) {
+    const bool has_baton = pipeline && pipeline->baton && !has_key(*asked);
+    auto baton = has_baton ? decode_baton(*pipeline->baton, asked->user) : std::nullopt;
+    if (baton && baton->in_transaction)
+      return answer_lost_stream(context, std::move(asked), std::move(*pipeline), std::move(*baton),
+                                {.cause = cause});
+    const bool is_long = asked->request.body.size() >= kLongBody;
+    work_then(
+        context, is_long,
+        [pipeline = std::move(pipeline), cause] { return failure_of_lost_reply(pipeline, cause); },
+        [asked = std::move(asked)](const Failure& why) { refuse(*asked, why); });
+  };
+  with_body(context, std::move(exchange), parse, std::move(answer));
 }
 
 Responder with_protocol_errors(Responder responder) {

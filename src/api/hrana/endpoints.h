@@ -1,6 +1,7 @@
 // The routes of Hrana over HTTP, libSQL's protocol for interactive transactions
-// (docs/guide/transactions.md). Streams live on the leader, and other nodes forward every request.
-// Event-loop thread only.
+// (docs/guide/transactions.md). A node serves a new stream, or one that its baton holds, itself if
+// it can own streams, and otherwise passes the request to the leader. A stream in a transaction, or
+// with TEMP objects or stored SQL, stays on its owner. Event-loop thread only.
 #pragma once
 
 #include "api/request/context.h"

@@ -1,13 +1,14 @@
 #include "api/hrana/pipeline_run.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <memory>
 #include <utility>
 #include <vector>
 
+#include "api/hrana/commit_analysis.h"
+#include "api/hrana/look_ahead.h"
 #include "api/hrana/response_body.h"
+#include "api/hrana/response_budget.h"
 #include "api/hrana/results.h"
 #include "api/hrana/sessions.h"
 #include "api/request/aside.h"
@@ -17,29 +18,14 @@
 #include "base/no_memory.h"
 #include "node/stream/streams.h"
 #include "sql/util/script.h"
+#include "sql/util/sql_text.h"
+#include "wire/command.h"
 
 namespace lockstep::api::hrana {
 namespace {
 
-// A response counts towards the memory budget in steps of at least this size.
-constexpr std::size_t kMemoryStepBytes = 256U << 10U;
-// A result or an error this short is never refused, so the outcome of a COMMIT is always told.
-constexpr std::size_t kShortResultBytes = 256;
 // A client that only closes its half of the connection still gets the response to a short request.
 constexpr Duration kHalfCloseGrace = milliseconds(100);
-
-Failure result_too_large() {
-  return failure(kResponseTooLarge,
-                 fmt::format("the statement was executed, but its result would make the response "
-                             "longer than {} MiB; select fewer rows at a time",
-                             kResponseBytesMax >> 20U));
-}
-
-Failure no_memory_for_result() {
-  return failure(kResponseTooLarge,
-                 "the statement was executed, but its result does not fit in the memory budget "
-                 "(-max-memory); select fewer rows at a time");
-}
 
 // The statements of a `sequence`.
 struct SequenceReader {
@@ -53,6 +39,10 @@ struct SequenceReader {
     return command_of(statement->text);
   }
 
+  [[nodiscard]] std::string_view rest() const {
+    return std::string_view(*text).substr(text->size() - bytes_left);
+  }
+
   std::shared_ptr<const std::string> text;
   sql::Script script;
   std::size_t bytes_left;
@@ -60,13 +50,16 @@ struct SequenceReader {
 
 class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
  public:
-  PipelineRun(ExchangePtr exchange, node::StreamId stream, Pipeline pipeline, bool has_key)
+  PipelineRun(ExchangePtr exchange, node::StreamId stream, Pipeline pipeline,
+              std::optional<Baton> baton, bool has_key)
       : context_(exchange->context),
         streams_(context_.node.streams()),
         exchange_(std::move(exchange)),
         stream_(stream),
         pipeline_(std::move(pipeline)),
+        baton_(std::move(baton)),
         has_key_(has_key),
+        loss_(baton_ ? baton_->loss : Loss::none),
         body_(pipeline_.endpoint) {}
 
   // Goes on until an operation has to wait, or all are done.
@@ -87,7 +80,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
         body_.end_batch();
         steps_.clear();
       } else if (kind == get_autocommit) {
-        body_.add_autocommit(streams_.is_autocommit(stream_));
+        body_.add_autocommit(is_autocommit());
       } else {
         body_.add(kind, "");
       }
@@ -104,6 +97,10 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   Operation& operation() { return pipeline_.operations[next_]; }
   Step& step() { return operation().steps[steps_.size()]; }
 
+  [[nodiscard]] bool is_autocommit() const {
+    return ended_while_closed_ || streams_.is_autocommit(stream_);
+  }
+
   // A callback that keeps this object alive, and does nothing once the handler is gone.
   template <class Argument>
   auto then(void (PipelineRun::*method)(Argument)) {
@@ -114,9 +111,9 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
 
   // Returns false at the end of the batch.
   bool skip_to_next_step() {
-    const bool is_autocommit = streams_.is_autocommit(stream_);
     while (steps_.size() < operation().steps.size()) {
-      if (step().condition.holds(steps_, is_autocommit)) return true;
+      if (step().condition.holds(steps_, is_autocommit())) return true;
+      predictor_.passed(step());
       body_.add_step(std::nullopt);
       steps_.push_back(StepOutcome::skipped);
     }
@@ -124,6 +121,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   }
 
   void run_step() {
+    predictor_.passed(step());
     std::string command = std::move(step().command);
     const std::shared_ptr<const std::string> text = step().stored.text;
     if (text == nullptr) return submit(std::move(command));
@@ -150,15 +148,47 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   }
 
   void submit(std::string command) {
-    if (exchange_->client_left() && context_.clock.now() - exchange_->started >= kHalfCloseGrace)
+    if (exchange_->client_left() && !has_run_ahead_ &&
+        context_.clock.now() - exchange_->started >= kHalfCloseGrace)
       streams_.close(stream_, "its client disconnected during a request");
     if (operation().kind == Operation::Kind::describe)
       return streams_.describe(stream_, std::move(command), then(&PipelineRun::on_reply));
-    streams_.execute(stream_, std::move(command), then(&PipelineRun::on_reply));
+    if (sequence_ != nullptr) predictor_.passed(command.size());
+    const std::string_view text = wire::first_sql_of(command);
+    ends_transaction_ = is_commit_or_rollback(sql::transaction_control_of(text));
+    if (!std::exchange(has_executed_, true) && loss_ != Loss::none &&
+        sql::first_word(text) == "begin")
+      return begin_after_loss(std::move(command));
+    // The stream drops the function with the statement, and the reply's callback keeps this alive.
+    streams_.execute(stream_, std::move(command), then(&PipelineRun::on_reply),
+                     [this](const node::LookAhead& wanted) { return predict(wanted); });
+  }
+
+  // An earlier response has told the client that its transaction is lost, and it begins another
+  // one. Go's database/sql sends no ROLLBACK after a COMMIT that did not arrive.
+  void begin_after_loss(std::string command) {
+    loss_ = Loss::none;
+    streams_.execute(stream_, command_of("ROLLBACK"),
+                     context_.life.guard([self = shared_from_this(), command = std::move(command)](
+                                             const node::StatementReply&) mutable {
+                       self->submit(std::move(command));
+                     }));
+  }
+
+  std::vector<std::string> predict(const node::LookAhead& wanted) {
+    if (!budget_.may_look_ahead(body_.size())) return {};
+    return predictor_.predict(
+        pipeline_,
+        {.operation = next_, .outcomes = steps_, .script = sequence_ ? sequence_->rest() : ""},
+        wanted);
   }
 
   void on_reply(node::StatementReply reply) {
     using Kind = node::StreamError::Kind;
+    has_run_ahead_ = streams_.has_run_ahead(stream_);
+    if (std::exchange(ends_transaction_, false) && !streams_.is_open(stream_))
+      ended_while_closed_ = true;
+    if (is_autocommit()) loss_ = Loss::none;
     // Some statements, such as INSERT OR FAIL, keep a part of their changes when they fail.
     const Kind kind = reply ? Kind::sql : reply.error().kind;
     if (kind == Kind::sql || kind == Kind::unknown) may_have_effect_ = true;
@@ -168,16 +198,18 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
       if (weight >= kLongBody) discard(std::move(*reply));
       return continue_sequence();
     }
-    std::shared_ptr<void> memory;
-    if (step().wants_rows && !take_memory(std::min(weight, 2 * kResponseBytesMax), memory)) {
+    if (step().wants_rows && !budget_.begin_rendering(weight) && !has_run_ahead_) {
       discard(std::move(*reply));
       return record(std::unexpected(no_memory_for_result()));
     }
-    rendering_memory_ = std::move(memory);
-    ResultFormat format{.wants_rows = step().wants_rows,
-                        .bytes_max = std::max(bytes_left(), kShortResultBytes)};
+    ResultFormat format{
+        .wants_rows = step().wants_rows,
+        .bytes_max = std::max(ResponseBudget::bytes_left(body_.size()), kShortResultBytes)};
+    if (has_run_ahead_) format.bytes_max = SIZE_MAX;
     if (pipeline_.endpoint == Endpoint::cursor) format.cursor_step = steps_.size();
-    auto render = [outcome = std::move(*reply), format]() -> Rendered {
+    auto render = [outcome = std::move(*reply), format,
+                   must_succeed = has_run_ahead_]() -> Rendered {
+      if (must_succeed) return render_result(outcome, format).value();
       std::optional<std::string> json;
       if (!if_there_is_memory([&] { json = render_result(outcome, format); }))
         return std::unexpected(no_memory_for_result());
@@ -199,34 +231,11 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     context_.node.aside([rows = std::move(outcome)] {}, [] {});
   }
 
-  [[nodiscard]] std::size_t bytes_left() const {
-    return kResponseBytesMax - std::min(body_.size(), kResponseBytesMax);
-  }
-
-  // Returns false if the budget has no room. Less than kMemoryStepBytes is not counted.
-  bool take_memory(std::uint64_t bytes, std::shared_ptr<void>& memory) const {
-    if (bytes < kMemoryStepBytes || !context_.options.take_memory) return true;
-    memory = context_.options.take_memory(bytes, MemoryFor::answer);
-    return memory != nullptr;
-  }
-
-  // Returns false if the response cannot grow by `bytes`.
-  bool reserve(std::size_t bytes) {
-    if (bytes <= kShortResultBytes) return true;
-    if (bytes > bytes_left()) return false;
-    std::shared_ptr<void> memory;
-    if (!take_memory(body_.size() + bytes - counted_bytes_, memory)) return false;
-    if (memory == nullptr) return true;
-    body_memory_.push_back(std::move(memory));
-    counted_bytes_ = body_.size() + bytes;
-    return true;
-  }
-
   // Adds the outcome of the current step or operation to the response, and goes on.
   void record(Rendered result) {
-    rendering_memory_ = nullptr;
-    if (result && !reserve(result->size())) result = std::unexpected(no_memory_for_result());
-    if (!result && !reserve(result.error().message.size()))
+    if (result && !budget_.grow(body_.size(), result->size()) && !has_run_ahead_)
+      result = std::unexpected(no_memory_for_result());
+    if (!result && !budget_.grow(body_.size(), result.error().message.size()))
       result.error().message.resize(kShortResultBytes);
     if (operation().kind == Operation::Kind::batch) {
       steps_.push_back(result ? StepOutcome::ok : StepOutcome::error);
@@ -241,11 +250,18 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
 
   // A stream that the server has closed gets a baton too. Given null, some clients would send the
   // rest of their transaction to a new stream, where each statement commits by itself.
+  std::string issue_baton() {
+    Baton next{.in_transaction = !is_autocommit(), .loss = loss_, .state = streams_.state(stream_)};
+    const bool has_objects =
+        next.state.has_connection || context_.sessions->has_stored_sql(stream_);
+    keeps_stream_ = has_objects || (next.in_transaction && loss_ == Loss::none);
+    if (keeps_stream_) next.owner = Baton::Owner{context_.self, stream_, has_objects};
+    return context_.sessions->issue(std::move(next), exchange_->user);
+  }
+
   void finish() {
     std::optional<std::string> baton;
-    if (!pipeline_.closes())
-      baton = context_.sessions->issue_baton(stream_, !streams_.is_autocommit(stream_));
-    closes_ = !baton;
+    if (!pipeline_.closes()) baton = issue_baton();
     const bool is_long = body_.size() >= kLongBody || exchange_->request.body.size() >= kLongBody;
     // The operations are destroyed with this function, on a worker if they are many.
     auto join = [body = std::move(body_), head = response_head(pipeline_.endpoint, baton),
@@ -267,15 +283,19 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     const bool is_repeated = end && end->has_value();
     const bool had_no_effect =
         end ? !is_repeated && !may_have_effect_
-            : end.error().kind == Kind::aborted || end.error().kind == Kind::closed;
-    const bool starts_again =
-        !pipeline_.baton && had_no_effect && (transient_cause_ || !context_.leads());
-    if (closes_ || !end || is_repeated || starts_again)
-      streams_.close(stream_, closes_ ? "its client closed it" : "its last request failed");
-    if (starts_again)
+            : (end.error().kind == Kind::aborted || end.error().kind == Kind::closed) &&
+                  (has_key_ || !may_have_effect_);
+    // Without a key, earlier statements of the request may have committed by themselves.
+    if (!end && !has_key_ && !had_no_effect) end.error().kind = Kind::unknown;
+    const bool starts_again = (!baton_ || !baton_->owner) && had_no_effect && !streams_.can_own();
+    if (!keeps_stream_ || !end || is_repeated || starts_again)
+      streams_.close(stream_, keeps_stream_ ? "its last request failed" : "its client closed it");
+    if (starts_again) {
+      if (baton_) context_.sessions->give_back(*baton_, exchange_->user);
       return serve_later(context_, std::move(exchange_),
                          transient_cause_.value_or("the leader has changed"));
-    body_memory_.clear();  // From here on the connection counts the response.
+    }
+    budget_.release();
     exchange_->responder.answer(!end          ? error_response(note_error(end.error()))
                                 : is_repeated ? repeated_response(pipeline_.endpoint, **end)
                                               : json_response(200, std::move(response_)));
@@ -286,29 +306,36 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   ExchangePtr exchange_;
   const node::StreamId stream_;
   Pipeline pipeline_;
+  const std::optional<Baton> baton_;  // That the request came with.
   const bool has_key_;
-  bool closes_ = false;
+  Loss loss_;                  // Until the client ends its lost transaction.
+  bool keeps_stream_ = false;  // The response's baton names this node as the owner.
+  bool has_executed_ = false;
+  bool ends_transaction_ = false;  // The current statement is COMMIT or ROLLBACK.
+  // Such a statement has met a closed stream. The client may send no other, so it counts.
+  bool ended_while_closed_ = false;
   bool may_have_effect_ = false;
   std::optional<std::string> transient_cause_;
 
   std::size_t next_ = 0;            // The index of the current operation.
   std::vector<StepOutcome> steps_;  // Those of the current batch that are done.
   std::shared_ptr<SequenceReader> sequence_;
+  Predictor predictor_;
+  bool has_run_ahead_ = false;  // The next statement has run, because the last one succeeded.
 
   ResponseBody body_;
   std::string response_;
-  std::vector<std::shared_ptr<void>> body_memory_;
-  std::size_t counted_bytes_ = 0;  // That body_memory_ stands for.
-  std::shared_ptr<void> rendering_memory_;
+  ResponseBudget budget_{context_.options};
 };
 
 }  // namespace
 
 void run_pipeline(ExchangePtr exchange, node::StreamId stream, Pipeline pipeline,
-                  node::StreamRequest request) {
+                  std::optional<Baton> baton, node::StreamRequest request) {
   const bool has_key = request.key.has_value();
   exchange->context.node.streams().begin_request(stream, std::move(request));
-  std::make_shared<PipelineRun>(std::move(exchange), stream, std::move(pipeline), has_key)
+  std::make_shared<PipelineRun>(std::move(exchange), stream, std::move(pipeline), std::move(baton),
+                                has_key)
       ->advance();
 }
 

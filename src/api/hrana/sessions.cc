@@ -10,62 +10,85 @@
 namespace lockstep::api::hrana {
 namespace {
 
-constexpr char kInTransactionMark = 't';
-constexpr char kAutocommitMark = 'a';
 // What a stored text takes besides its own bytes.
 constexpr std::size_t kStoredTextOverhead = 128;
 
 }  // namespace
-
-bool was_issued_in_transaction(std::string_view baton) {
-  return baton.starts_with(kInTransactionMark);
-}
 
 void Sessions::add(node::StreamId stream, std::string user) {
   sessions_.emplace(stream, Session{.user = std::move(user)});
 }
 
 void Sessions::remove(node::StreamId stream, const std::string& reason) {
+  expire(stream, reason);
+  stored_bytes_ -= sessions_.extract(stream).mapped().stored.bytes;
+}
+
+void Sessions::expire(node::StreamId stream, const std::string& reason) {
   Session& session = sessions_.at(stream);
-  stored_bytes_ -= std::exchange(session.stored, {}).bytes;
-  if (session.baton.empty() && session.used_baton.empty()) return forget(stream);
-  session.closed_because = reason;
-  closed_.push_back(stream);
-  if (closed_.size() <= kRememberedClosedStreamsMax) return;
-  forget(closed_.front());
-  closed_.pop_front();
+  if (const auto valid = std::exchange(session.valid, std::nullopt))
+    remember({*valid, hash64(session.user)}, {.stream = stream, .reason = reason});
 }
 
-void Sessions::forget(node::StreamId stream) {
-  const auto gone = sessions_.extract(stream);
-  by_baton_.erase(gone.mapped().baton);
-  by_baton_.erase(gone.mapped().used_baton);
+void Sessions::remember(const SpentKey& key, Spent spent) {
+  if (!spent_.insert_or_assign(key, std::move(spent)).second) return;
+  spent_order_.push_back(key);
+  if (spent_order_.size() <= kSpentBatonsMax) return;
+  spent_.erase(spent_order_.front());
+  spent_order_.pop_front();
 }
 
-Sessions::Lookup Sessions::find(std::string_view baton, std::string_view user) const {
-  const auto found = by_baton_.find(baton);
-  if (found == by_baton_.end()) return {};
-  const Session& session = sessions_.at(found->second);
-  if (session.user != user) return {};
-  const bool is_used = baton != session.baton &&
-                       !(LOCKSTEP_BUG(baton_reusable) && was_issued_in_transaction(session.baton));
-  if (session.closed_because) return {.is_used = is_used, .reason = *session.closed_because};
-  return {.stream = found->second, .is_used = is_used};
+std::optional<node::StreamId> Sessions::stream_of(const Baton& baton, std::string_view user) const {
+  if (LOCKSTEP_BUG(baton_reusable)) {
+    for (const auto& [stream, session] : sessions_)
+      if (session.last_used == baton.nonce && session.valid && session.in_transaction)
+        return stream;
+  }
+  const auto found = baton.owner ? sessions_.find(baton.owner->stream) : sessions_.end();
+  if (found == sessions_.end() || found->second.valid != baton.nonce || found->second.user != user)
+    return std::nullopt;
+  return found->first;
 }
 
-void Sessions::use_baton(node::StreamId stream) {
+Sessions::Spent* Sessions::find_spent(const Baton& baton, std::string_view user) {
+  const auto found = spent_.find({baton.nonce, hash64(user)});
+  return found == spent_.end() ? nullptr : &found->second;
+}
+
+bool Sessions::was_last_used(node::StreamId stream, const Baton& baton) const {
+  const auto found = sessions_.find(stream);
+  return found != sessions_.end() && found->second.last_used == baton.nonce;
+}
+
+void Sessions::use_baton(node::StreamId stream, const Baton& baton, bool ends_transaction) {
   Session& session = sessions_.at(stream);
-  by_baton_.erase(session.used_baton);
-  session.used_baton = std::exchange(session.baton, {});
+  session.valid.reset();
+  session.last_used = baton.nonce;
+  remember({baton.nonce, hash64(session.user)},
+           {.stream = stream, .was_used = true, .is_ended = ends_transaction});
 }
 
-std::string Sessions::issue_baton(node::StreamId stream, bool in_transaction) {
-  std::string baton(1, in_transaction ? kInTransactionMark : kAutocommitMark);
-  baton += hex_of(random_());
-  baton += hex_of(random_());
-  sessions_.at(stream).baton = baton;
-  by_baton_.emplace(baton, stream);
-  return baton;
+void Sessions::give_back(const Baton& baton, std::string_view user) {
+  if (Spent* const spent = find_spent(baton, user)) spent->is_reported = true;
+}
+
+std::string Sessions::issue(Baton baton, std::string_view user) {
+  baton.nonce = draw_nonce();
+  if (baton.owner) {
+    Session& session = sessions_.at(baton.owner->stream);
+    session.valid = baton.nonce;
+    session.in_transaction = baton.in_transaction;
+  }
+  return encode_baton(baton, user);
+}
+
+Nonce Sessions::draw_nonce() {
+  const std::uint64_t high = random_();
+  return {.high = high, .low = random_()};
+}
+
+bool Sessions::has_stored_sql(node::StreamId stream) const {
+  return !sessions_.at(stream).stored.texts.empty();
 }
 
 std::expected<void, Failure> Sessions::StoredSql::resolve(SqlText& sql) const {

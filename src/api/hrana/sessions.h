@@ -1,7 +1,5 @@
-// What Hrana adds to the node's streams: batons, and stored SQL. Event-loop thread only.
-//
-// A baton has 128 random bits, belongs to one user and is valid for one request. Its first
-// character says whether the stream was in a transaction when the baton was issued.
+// What a node remembers about Hrana's streams: the baton and the stored SQL of each stream that it
+// owns, and the batons that it knows to be spent. Event-loop thread only.
 #pragma once
 
 #include <cstddef>
@@ -14,39 +12,60 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "api/hrana/baton.h"
 #include "api/hrana/failure.h"
 #include "api/hrana/pipeline.h"
 #include "node/stream/stream_types.h"
 
 namespace lockstep::api::hrana {
 
-inline constexpr std::size_t kStoredTextsMax = 1'000;              // Of one stream.
-inline constexpr std::size_t kStoredBytesMax = 16U << 20U;         // Of one stream.
-inline constexpr std::size_t kAllStoredBytesMax = 128U << 20U;     // Of all streams.
-inline constexpr std::size_t kRememberedClosedStreamsMax = 4'096;  // Older ones are forgotten.
-
-[[nodiscard]] bool was_issued_in_transaction(std::string_view baton);
+inline constexpr std::size_t kStoredTextsMax = 1'000;           // Of one stream.
+inline constexpr std::size_t kStoredBytesMax = 16U << 20U;      // Of one stream.
+inline constexpr std::size_t kAllStoredBytesMax = 128U << 20U;  // Of all streams.
+inline constexpr std::size_t kSpentBatonsMax = 32'768;          // Older ones are forgotten.
 
 class Sessions {
  public:
+  // A baton that was used here, or whose stream was closed here before it was used.
+  struct Spent {
+    node::StreamId stream = 0;  // That it was used on, or issued for.
+    bool was_used = false;
+    // A client was told so with status 400. libSQL's native client keeps its baton after that
+    // status, so it is reported only once.
+    bool is_reported = false;
+    bool is_ended = false;    // A request with this baton has tried to end its transaction.
+    std::string reason = {};  // Why the stream was closed, if the baton was not used.
+  };
+
   // `random` returns 64 unpredictable bits.
   explicit Sessions(std::function<std::uint64_t()> random) : random_(std::move(random)) {}
 
   void add(node::StreamId stream, std::string user);
-  // Forgets the stream, but remembers for a while why its batons no longer work.
+  // Forgets the stream, after expire().
   void remove(node::StreamId stream, const std::string& reason);
+  // Turns the stream's valid baton, if it has one, into a spent one.
+  void expire(node::StreamId stream, const std::string& reason);
 
-  struct Lookup {
-    std::optional<node::StreamId> stream = {};  // nullopt: it is closed, unknown or another user's.
-    bool is_used = false;                       // The baton is that of the stream's last request.
-    std::string reason = {};                    // Why the stream was closed, if that is known.
-  };
-  [[nodiscard]] Lookup find(std::string_view baton, std::string_view user) const;
-  // Marks the stream's baton as used. The stream has no valid baton until issue_baton().
-  void use_baton(node::StreamId stream);
-  std::string issue_baton(node::StreamId stream, bool in_transaction);
+  // The stream that this baton continues, if it is the valid baton of a stream on this node.
+  [[nodiscard]] std::optional<node::StreamId> stream_of(const Baton& baton,
+                                                        std::string_view user) const;
+  // Returns null if the baton is not known to be spent. Any other call may end the pointer's life.
+  [[nodiscard]] Spent* find_spent(const Baton& baton, std::string_view user);
+  // Whether the stream is still there, and its latest request had this baton.
+  [[nodiscard]] bool was_last_used(node::StreamId stream, const Baton& baton) const;
 
+  // Notes that a request with this baton runs on the stream, which has no valid baton meanwhile.
+  void use_baton(node::StreamId stream, const Baton& baton, bool ends_transaction);
+  // Makes a portable baton valid again, because its request had no effect and will start again.
+  void give_back(const Baton& baton, std::string_view user);
+  // Gives the baton a new nonce and returns its text. If it has an owner, that is this node, and it
+  // becomes the valid baton of its stream.
+  std::string issue(Baton baton, std::string_view user);
+  Nonce draw_nonce();
+
+  [[nodiscard]] bool has_stored_sql(node::StreamId stream) const;
   // Carries out the pipeline's `store_sql` and `close_sql`, and gives each of its ids the text that
   // the id has at that point. After a failure, the stream's stored SQL is unchanged.
   std::expected<void, Failure> resolve_stored_sql(node::StreamId stream, Pipeline& pipeline);
@@ -61,18 +80,19 @@ class Sessions {
   };
   struct Session {
     std::string user;
-    std::string baton = {};  // Empty while a request runs.
-    std::string used_baton = {};
+    std::optional<Nonce> valid = {};  // Not while a request runs.
+    std::optional<Nonce> last_used = {};
+    bool in_transaction = false;  // When the valid baton was issued.
     StoredSql stored = {};
-    std::optional<std::string> closed_because = {};
   };
+  using SpentKey = std::pair<Nonce, std::uint64_t>;  // With a hash of the user's name.
 
-  void forget(node::StreamId stream);
+  void remember(const SpentKey& key, Spent spent);
 
   std::function<std::uint64_t()> random_;
   std::map<node::StreamId, Session> sessions_;
-  std::map<std::string, node::StreamId, std::less<>> by_baton_;
-  std::deque<node::StreamId> closed_;  // Oldest first.
+  std::map<SpentKey, Spent> spent_;
+  std::deque<SpentKey> spent_order_;  // Oldest first.
   std::size_t stored_bytes_ = 0;
 };
 

@@ -9,9 +9,13 @@ namespace THIS_FILE {
 
 class HranaSessions : public testing::Test {
  protected:
-  std::string open(node::StreamId stream) {
+  Baton issue(node::StreamId stream) {
+    const Baton baton{.owner = Baton::Owner{NodeId{"n1"}, stream, true}};
+    return decode_baton(sessions_.issue(baton, "ann"), "ann").value();
+  }
+  Baton open(node::StreamId stream) {
     sessions_.add(stream, "ann");
-    return sessions_.issue_baton(stream, false);
+    return issue(stream);
   }
   // Returns the code of the failure, or "".
   std::string_view resolve(node::StreamId stream, std::vector<Operation> operations) {
@@ -33,31 +37,47 @@ class HranaSessions : public testing::Test {
 };
 
 TEST_F(HranaSessions, a_baton_is_valid_once_and_for_its_user) {
-  const std::string first = open(7);
-  EXPECT_EQ(sessions_.find(first, "ann").stream, 7U);
-  EXPECT_FALSE(sessions_.find(first, "ann").is_used);
-  EXPECT_FALSE(sessions_.find(first, "bob").stream);
-  sessions_.use_baton(7);
-  EXPECT_TRUE(sessions_.find(first, "ann").is_used);
-  EXPECT_FALSE(sessions_.find("", "ann").stream);
-  const std::string second = sessions_.issue_baton(7, true);
-  EXPECT_TRUE(was_issued_in_transaction(second));
-  EXPECT_FALSE(was_issued_in_transaction(first));
-  sessions_.use_baton(7);
-  EXPECT_FALSE(sessions_.find(first, "ann").stream);
+  const Baton first = open(7);
+  EXPECT_EQ(sessions_.stream_of(first, "ann"), 7U);
+  EXPECT_EQ(sessions_.find_spent(first, "ann"), nullptr);
+  EXPECT_FALSE(sessions_.stream_of(first, "bob"));
+  EXPECT_FALSE(sessions_.stream_of({.owner = first.owner}, "ann"));
+  sessions_.use_baton(7, first, false);
+  EXPECT_FALSE(sessions_.stream_of(first, "ann"));
+  EXPECT_TRUE(sessions_.was_last_used(7, first));
+  sessions_.use_baton(7, issue(7), true);
+  EXPECT_FALSE(sessions_.was_last_used(7, first));
+  ASSERT_NE(sessions_.find_spent(first, "ann"), nullptr);
+  EXPECT_TRUE(sessions_.find_spent(first, "ann")->was_used);
+  EXPECT_FALSE(sessions_.find_spent(first, "ann")->is_ended);
 }
 
-TEST_F(HranaSessions, only_the_newest_reasons_are_kept_and_only_for_their_user) {
-  const std::string baton = open(1);
-  sessions_.remove(1, "idle");
-  EXPECT_FALSE(sessions_.find(baton, "ann").stream);
-  EXPECT_EQ(sessions_.find(baton, "bob").reason, "");
-  for (node::StreamId stream = 2; stream <= kRememberedClosedStreamsMax + 1; ++stream) {
-    ASSERT_EQ(sessions_.find(baton, "ann").reason, "idle");
-    open(stream);
-    sessions_.remove(stream, "other");
+TEST_F(HranaSessions, a_portable_baton_is_reported_again_after_each_use) {
+  const Baton baton{.nonce = sessions_.draw_nonce()};
+  for (node::StreamId stream = 1; stream <= 2; ++stream) {
+    sessions_.add(stream, "ann");
+    sessions_.use_baton(stream, baton, false);
+    sessions_.remove(stream, "done");
+    ASSERT_NE(sessions_.find_spent(baton, "ann"), nullptr);
+    EXPECT_FALSE(sessions_.find_spent(baton, "ann")->is_reported);
+    sessions_.give_back(baton, "ann");
+    EXPECT_TRUE(sessions_.find_spent(baton, "ann")->is_reported);
   }
-  EXPECT_EQ(sessions_.find(baton, "ann").reason, "");
+}
+
+TEST_F(HranaSessions, only_the_newest_spent_batons_are_kept_and_only_for_their_user) {
+  const Baton baton = open(1);
+  sessions_.remove(1, "idle");
+  EXPECT_FALSE(sessions_.stream_of(baton, "ann"));
+  EXPECT_EQ(sessions_.find_spent(baton, "bob"), nullptr);
+  sessions_.add(2, "ann");
+  for (std::size_t i = 1; i < kSpentBatonsMax; ++i)
+    sessions_.use_baton(2, {.nonce = sessions_.draw_nonce()}, false);
+  ASSERT_NE(sessions_.find_spent(baton, "ann"), nullptr);
+  EXPECT_EQ(sessions_.find_spent(baton, "ann")->reason, "idle");
+  EXPECT_FALSE(sessions_.find_spent(baton, "ann")->was_used);
+  sessions_.use_baton(2, {.nonce = sessions_.draw_nonce()}, false);
+  EXPECT_EQ(sessions_.find_spent(baton, "ann"), nullptr);
 }
 
 TEST_F(HranaSessions, an_id_has_the_text_of_its_place_in_the_pipeline) {
