@@ -4,6 +4,8 @@
 #include <initializer_list>
 #include <iterator>
 
+#include "sim/world/upgrades.h"
+
 namespace lockstep::sim {
 namespace {
 
@@ -81,7 +83,9 @@ Swarm draw_seed_swarm(std::uint64_t seed) {
   Swarm swarm = draw_swarm(Rng(seed).derive("swarm"));
   Rng rng = Rng(seed).derive("availability");
   const bool is_taken = swarm.any_fault() ? rng.chance(1, 12) : rng.chance(2, 3);
-  return is_taken ? draw_availability_swarm(rng) : swarm;
+  if (is_taken) return draw_availability_swarm(rng);
+  draw_versions(Rng(seed).derive("versions"), swarm);
+  return swarm;
 }
 
 std::string describe_availability(const Swarm& swarm) {

@@ -151,11 +151,13 @@ TEST_F(ClusterTest, nodes_in_both_shapes) {
 
 TEST_F(ClusterTest, settings) {
   start(Standing::leader);
-  script_.status.settings = node::ClusterSettings{.version = 2, .foreign_keys = true};
+  script_.status.settings =
+      node::ClusterSettings{.version = 2, .foreign_keys = true, .concurrent_transactions = true};
   script_.status.versions = {1, 3};
   EXPECT_EQ(send("GET", "/settings").body,
-            R"({"agrees":true,"cluster_version":2,"differs":"","fingerprint":"0000000000000000",)"
-            R"("foreign_keys":true,"max_cluster_version":3,"min_cluster_version":1})");
+            R"({"agrees":true,"cluster_version":2,"concurrent_transactions":true,"differs":"",)"
+            R"("fingerprint":"0000000000000000","foreign_keys":true,"max_cluster_version":3,)"
+            R"("min_cluster_version":1,"stream_foreign_keys":false})");
   script_.status.settings.reset();
   script_.status.differs = "why";
   EXPECT_EQ(send("GET", "/settings").body,
@@ -171,6 +173,17 @@ TEST_F(ClusterTest, settings) {
   const auto refused = send("POST", "/settings", R"({"foreign_keys":true})");
   EXPECT_EQ(refused.status, 503u);
   EXPECT_EQ(refused.body, "not now\n");
+}
+
+TEST_F(ClusterTest, settings_of_streams_change_one_at_a_time) {
+  start(Standing::leader);
+  for (const char* body : {R"({"concurrent_transactions":1})", R"({"stream_foreign_keys":"on"})",
+                           R"({"concurrent_transactions":true,"stream_foreign_keys":true})"})
+    EXPECT_EQ(send("POST", "/settings", body).status, 400U) << body;
+  EXPECT_EQ(send("POST", "/settings", R"({"concurrent_transactions":true})").status, 200U);
+  EXPECT_EQ(send("POST", "/settings", R"({"stream_foreign_keys":false})").status, 200U);
+  EXPECT_EQ(script_.calls,
+            (std::vector<std::string>{"concurrent transactions on", "stream foreign keys off"}));
 }
 
 TEST_F(ClusterTest, settings_raise_the_cluster_version) {

@@ -214,8 +214,13 @@ void Node::remove_member(const NodeId& id, bool force, std::move_only_function<v
   done(state_->script.membership_result);
 }
 
-void Node::enforce_foreign_keys(bool on, std::move_only_function<void(Status)> done) {
-  state_->script.calls.push_back(on ? "foreign keys on" : "foreign keys off");
+void Node::change_settings(SettingsChange change, std::move_only_function<void(Status)> done) {
+  const auto note = [this](const std::string& name, std::optional<bool> on) {
+    if (on) state_->script.calls.push_back(name + (*on ? " on" : " off"));
+  };
+  note("foreign keys", change.foreign_keys);
+  note("concurrent transactions", change.concurrent_transactions);
+  note("stream foreign keys", change.stream_foreign_keys);
   done(state_->script.membership_result);
 }
 

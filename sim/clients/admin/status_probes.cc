@@ -145,7 +145,10 @@ void check_settings(const ProbeOutcome& seen, JsonCheck& page) {
   page.expect("/max_cluster_version", status.versions.max);
   page.expect("/foreign_keys",
               status.settings ? json_bool(status.settings->foreign_keys) : "absent");
-  if (status.settings) page.expect("/cluster_version", status.settings->version);
+  if (!status.settings) return;
+  page.expect("/cluster_version", status.settings->version);
+  page.expect("/concurrent_transactions", json_bool(status.settings->concurrent_transactions));
+  page.expect("/stream_foreign_keys", json_bool(status.settings->stream_foreign_keys));
 }
 
 Probe hash_probe(Rng& rng, const World& world) {

@@ -109,6 +109,7 @@ class Settings {
     weight("full_disks", fault(Fault::full_disk));
     weight("upgrades/binary_swaps", fault(Fault::replace_binary));
     weight("upgrades/version_raises", fault(Fault::raise_version));
+    number("max_cluster_version", s.node.versions.max, 1, wire::kReleaseVersions.max);
     time("upgrade_restart_max", s.restart_max);
     time("snapshot_interval", s.life.snapshot_interval);
     time("reap/reap_timeout", s.life.reap.voters);

@@ -36,10 +36,10 @@ Result<std::optional<NodeId>> transfer_target(const Request& request);
 std::optional<Response> observed_stepdown(const Context& context, const Exchange& exchange,
                                           const std::optional<NodeId>& asked);
 
-// A POST /settings body: an object with either a boolean "foreign_keys" or a positive integer
+// A POST /settings body: an object with either one boolean setting or a positive integer
 // "cluster_version", and nothing else. Errc::invalid with the text of a 400 answer.
 struct SettingsChange {
-  std::optional<bool> foreign_keys = {};
+  node::SettingsChange switches = {};
   std::optional<wire::ClusterVersion> version = {};
 };
 Result<SettingsChange> parse_settings(std::string_view body);

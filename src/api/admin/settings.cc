@@ -37,13 +37,18 @@ Result<SettingsChange> parse_settings(std::string_view body) {
     const auto key = object->begin()->key();
     const auto& value = object->begin()->value();
     if (key == "foreign_keys" && value.is_bool())
-      return SettingsChange{.foreign_keys = value.get_bool()};
+      return SettingsChange{.switches = {.foreign_keys = value.get_bool()}};
+    if (key == "concurrent_transactions" && value.is_bool())
+      return SettingsChange{.switches = {.concurrent_transactions = value.get_bool()}};
+    if (key == "stream_foreign_keys" && value.is_bool())
+      return SettingsChange{.switches = {.stream_foreign_keys = value.get_bool()}};
     const std::int64_t number = value.is_int64() ? value.get_int64() : 0;
     if (key == "cluster_version" && number >= wire::kFirstVersion &&
         number <= std::numeric_limits<wire::ClusterVersion>::max())
       return SettingsChange{.version = static_cast<wire::ClusterVersion>(number)};
   }
   return fail(Errc::invalid, R"(the body must be {"foreign_keys": true} or {"foreign_keys": false})"
+                             R"(, the same for "concurrent_transactions" or "stream_foreign_keys")"
                              R"(, or {"cluster_version": N} with a positive integer N)");
 }
 
@@ -58,7 +63,7 @@ void serve_settings(Context& context, ExchangePtr exchange) {
     on_changed(context, std::move(exchange), status);
   });
   if (change->version) return context.node.raise_version(*change->version, std::move(done));
-  context.node.enforce_foreign_keys(change->foreign_keys == true, std::move(done));
+  context.node.change_settings(change->switches, std::move(done));
 }
 
 }  // namespace lockstep::api

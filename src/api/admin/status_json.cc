@@ -274,6 +274,8 @@ std::string settings_json(const node::NodeStatus& status) {
   // The fingerprint has no meaning any more; clients of release 0.1.0 expect the key.
   if (status.settings)
     settings.boolean("foreign_keys", status.settings->foreign_keys)
+        .boolean("concurrent_transactions", status.settings->concurrent_transactions)
+        .boolean("stream_foreign_keys", status.settings->stream_foreign_keys)
         .number("cluster_version", status.settings->version)
         .text("fingerprint", "0000000000000000");
   return settings.print_sorted();

@@ -52,14 +52,26 @@ void Agreement::status_changed() {
                         life_.guard([this](const Status&) { initializing_ = false; }));
 }
 
-void Agreement::enforce_foreign_keys(bool on, Done done) {
-  desk_.change_settings(
-      [this, on] {
-        ClusterSettings settings = in_force();
-        settings.foreign_keys = on;
-        return settings;
-      },
-      std::move(done));
+void Agreement::change_settings(SettingsChange change, Done done) {
+  desk_.change_settings([this, change] { return changed_by(change); }, std::move(done));
+}
+
+Result<ClusterSettings> Agreement::changed_by(const SettingsChange& change) const {
+  ClusterSettings settings = in_force();
+  if ((change.concurrent_transactions || change.stream_foreign_keys) &&
+      settings.version < wire::kAttemptsVersion)
+    return fail(Errc::invalid,
+                fmt::format("{0} needs cluster version {1}, but the cluster is at version {2}. "
+                            "Upgrade every member, then send {{\"cluster_version\": {1}}} to "
+                            "POST /settings",
+                            change.concurrent_transactions ? "concurrent_transactions"
+                                                           : "stream_foreign_keys",
+                            wire::kAttemptsVersion, settings.version));
+  settings.foreign_keys = change.foreign_keys.value_or(settings.foreign_keys);
+  settings.concurrent_transactions =
+      change.concurrent_transactions.value_or(settings.concurrent_transactions);
+  settings.stream_foreign_keys = change.stream_foreign_keys.value_or(settings.stream_foreign_keys);
+  return settings;
 }
 
 void Agreement::record_restore(bool failed, std::optional<bool> foreign_keys, Done done) {

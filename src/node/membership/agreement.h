@@ -35,8 +35,8 @@ class Agreement {
   void start();
   // The core's role or membership changed.
   void status_changed();
-  // See Node::enforce_foreign_keys(), Node::record_restore() and Node::raise_version().
-  void enforce_foreign_keys(bool on, Done done);
+  // See Node::change_settings(), Node::record_restore() and Node::raise_version().
+  void change_settings(SettingsChange change, Done done);
   void record_restore(bool failed, std::optional<bool> foreign_keys, Done done);
   void raise_version(wire::ClusterVersion version, Done done);
   // Which flag of this node the cluster's settings override, and which members lack an extension;
@@ -47,6 +47,7 @@ class Agreement {
   // The settings in the log, or those that this node initializes them to as the leader.
   [[nodiscard]] ClusterSettings in_force() const;
   void look();
+  [[nodiscard]] Result<ClusterSettings> changed_by(const SettingsChange& change) const;
   // `probed`: the members when the request came. `support`: what they have answered since.
   [[nodiscard]] Result<ClusterSettings> raised_to(wire::ClusterVersion version,
                                                   const std::vector<raft::Member>& probed,

@@ -43,6 +43,13 @@ class UpgradeScenario : public MemberDrama {
     until([this] { return raised_.has_value(); });
     return raised_.value_or("no answer");
   }
+  // Sends a change to a follower, and returns the status and the body of the response.
+  std::string post_settings(std::string body) {
+    const auto response = world->ask(
+        (world->leader().value_or(0) + 1) % world->size(),
+        {.method = "POST", .target = "/settings", .headers = {}, .body = std::move(body)});
+    return response ? std::to_string(response->status) + " " + response->body : "no response";
+  }
   wire::ClusterVersion version(std::size_t machine) {
     return node::version_of(core(machine).membership());
   }
@@ -138,6 +145,38 @@ TEST_F(UpgradeScenario, a_concurrent_change_of_foreign_keys_keeps_the_raise) {
   EXPECT_EQ(status(1).settings, (node::ClusterSettings{.version = 2, .foreign_keys = true}));
 }
 
+TEST_F(UpgradeScenario, the_settings_of_streams_need_version_2) {
+  start_upgraded();
+  for (const std::string name : {"concurrent_transactions", "stream_foreign_keys"})
+    EXPECT_EQ(post_settings("{\"" + name + "\":true}"),
+              "409 " + name +
+                  " needs cluster version 2, but the cluster is at version 1. Upgrade every "
+                  "member, then send {\"cluster_version\": 2} to POST /settings\n");
+  EXPECT_EQ(status(0).settings, node::ClusterSettings{});
+  ASSERT_EQ(raise(2), "");
+  EXPECT_EQ(post_settings(R"({"concurrent_transactions":true})"), "200 ");
+  EXPECT_EQ(status(0).settings,
+            (node::ClusterSettings{.version = 2, .concurrent_transactions = true}));
+}
+
+TEST_F(UpgradeScenario, other_changes_and_a_forced_recovery_keep_the_version_and_the_settings) {
+  start_with({kThisRelease, kThisRelease, kThisRelease});
+  settle();
+  for (const std::string name : {"concurrent_transactions", "stream_foreign_keys", "foreign_keys"})
+    EXPECT_EQ(post_settings("{\"" + name + "\":true}"), "200 ");
+  settle();
+  const ClusterId before = status(0).cluster;
+  world->recover_all({milliseconds(10), milliseconds(10), milliseconds(10)});
+  world->run_for(milliseconds(20));
+  settle();
+  EXPECT_NE(status(0).cluster, before);
+  for (std::size_t i = 0; i < 3; ++i)
+    EXPECT_EQ(status(i).settings, (node::ClusterSettings{.version = 2,
+                                                         .foreign_keys = true,
+                                                         .concurrent_transactions = true,
+                                                         .stream_foreign_keys = true}));
+}
+
 TEST_F(UpgradeScenario, a_node_that_lacks_the_version_cannot_join) {
   start_with({kThisRelease, kPreviousRelease});
   ASSERT_TRUE(until([this] {
@@ -203,7 +242,10 @@ TEST(ClusterSettings, have_a_fixed_encoding_that_later_formats_extend) {
   settings.restore_failed = true;
   membership.settings = encode(settings);
   EXPECT_EQ(membership.settings, std::string("\x03\0\0\0\0\0\0\0\0\x01\x07\0\0\0\x01", 15));
-  membership.settings[0] = 4;
+  settings.stream_foreign_keys = true;
+  membership.settings = encode(settings);
+  EXPECT_EQ(membership.settings, std::string("\x04\0\0\0\0\0\0\0\0\x01\x07\0\0\0\x01\0\x01", 17));
+  membership.settings[0] = 5;
   membership.settings += "more";
   EXPECT_EQ(node::settings_of(membership), settings);
 }
