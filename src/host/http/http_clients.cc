@@ -23,6 +23,8 @@ constexpr Duration kWatchInterval = milliseconds(25);
 constexpr Duration kTimeForBody = seconds(1);
 // So many are looked at for one that may go: that is done for each new connection.
 constexpr std::ptrdiff_t kLookedAtMax = 256;
+// A connection that was accepted just before a drain has this long to begin its request.
+constexpr Duration kDrainGrace = milliseconds(50);
 
 }  // namespace
 
@@ -59,7 +61,8 @@ void HttpClients::lists_changed() {
   idle_count_.store(list(Doing::idle).size(), std::memory_order_relaxed);
   if (!list(Doing::waiting).empty())
     watch_waiting();
-  else if (drained_ && list(Doing::taking).empty())
+  else if (drained_ && list(Doing::idle).empty() && list(Doing::sending).empty() &&
+           list(Doing::taking).empty())
     loop.post(std::exchange(drained_, nullptr));
 }
 
@@ -217,7 +220,10 @@ void HttpClients::close_silent() {
 
 void HttpClients::drain(std::function<void()> drained) {
   stopping = true;
-  for (const auto& session : all({Doing::idle, Doing::sending})) session->close();
+  loop.at(loop.now() + kDrainGrace, [weak = weak_from_this()] {
+    if (const auto self = weak.lock())
+      for (const auto& session : self->all({Doing::idle})) session->close();
+  });
   drained_ = std::move(drained);
   lists_changed();
 }

@@ -79,8 +79,8 @@ class HttpClients : public std::enable_shared_from_this<HttpClients> {
 
   void close_silent();
   void close_all();
-  // Closes the connections without a request in work, and calls `drained` as a turn of its own when
-  // the others have their responses.
+  // Closes the connections that are idle after a short grace period, and calls `drained` as a turn
+  // of its own when the others have their responses.
   void drain(std::function<void()> drained);
 
   const std::unique_ptr<Loop> own_loop;

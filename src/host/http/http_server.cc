@@ -267,7 +267,15 @@ void HttpServer::set_handler(Handle handle) {
   state_->threads->handle = std::move(handle);
 }
 
+void HttpServer::end_keep_alive() {
+  state_->threads->keeps_alive = false;
+}
+
 void HttpServer::drain(std::function<void()> drained) {
+  // Closing a listening socket resets the connections in its queue.
+  for (Door& door : state_->doors)
+    if (!state_->clients->stopping) state_->accept(door);
+  end_keep_alive();
   state_->stop_accepting();
   state_->threads->drain(std::move(drained));
 }

@@ -42,8 +42,12 @@ class HttpServer {
 
   // Who connects before then waits.
   void open_at(TimePoint time);
-  // Accepts nothing more, closes idle connections; requests in work are finished. `drained` is
-  // called once none is left (never inside this call).
+  // Every later response has "Connection: close". Closing a connection in this way cannot fail a
+  // request, whereas a client may send one at the moment when its idle connection is closed.
+  void end_keep_alive();
+  // Accepts the connections that are queued and then no more. Requests that have begun to arrive
+  // are served, and connections that are idle 50 ms later are closed. `drained` is called once none
+  // is left (never inside this call).
   void drain(std::function<void()> drained);
   // Closes everything at once; later answers go nowhere.
   void close_all();

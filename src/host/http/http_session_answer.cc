@@ -34,7 +34,7 @@ void HttpSession::send_pieces() {
   if (std::exchange(streams_, true)) {
     connection_->out.set_piece(std::move(load->bytes), end, false);
   } else {
-    keep_alive_ = keep_alive_ && !http_1_0_ && !clients_->stopping;
+    keep_alive_ = keep_alive_ && !http_1_0_ && clients_->threads->keeps_alive;
     if (http_1_0_) reset_at_close(true);
     connection_->out.set_first_piece(
         *load->head, {.keep_alive = keep_alive_, .body_end = end, .date = clients_->date.now()},
@@ -73,7 +73,7 @@ void HttpSession::answer(api::Response&& response) {
     return send_pieces();
   }
   if (doing_ != Doing::taking) change(Doing::taking);
-  keep_alive_ = keep_alive_ && !clients_->stopping;
+  keep_alive_ = keep_alive_ && clients_->threads->keeps_alive;
   const HeadOptions head{.keep_alive = keep_alive_,
                          .http_1_0 = http_1_0_,
                          .date = clients_->date.now(),

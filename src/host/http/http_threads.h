@@ -48,6 +48,7 @@ class HttpThreads {
 
   HttpClients::Handle handle;
   std::atomic<std::size_t> connections = 0;  // Open sockets. Any thread.
+  std::atomic<bool> keeps_alive = true;      // See HttpServer::end_keep_alive(). Any thread.
   const std::shared_ptr<SpoolSpace> spool;   // Any thread.
 
  private:

@@ -265,6 +265,7 @@ void Server::State::node_closing() {
 }
 
 void Server::State::stop_began() {
+  http->api().end_keep_alive();
   notifier.stopping();
   if (housekeeper) housekeeper->cancel_announcement();
 }
