@@ -14,7 +14,7 @@ x-node: &node
   pull_policy: never
   command: ["-bootstrap-expect=3", "-join=n1:4002,n2:4002,n3:4002"]
   restart: unless-stopped
-  stop_grace_period: 15s
+  stop_grace_period: 35s
   healthcheck: {test: ["CMD", "/bin/lockstepd", "probe", "/readyz"], interval: 2s, timeout: 3s, retries: 15, start_period: 10s}
   logging: {driver: json-file, options: {max-size: 10m, max-file: "3"}}
 

@@ -48,7 +48,7 @@ spec:
     metadata:
       labels: {app: lockstep}
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 35
       securityContext: {runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000}
       # A preference only, so that the manifest also runs on a single machine.
       affinity:

@@ -10,6 +10,7 @@ namespace {
 
 // The limits of "Stop a node" in docs/operations/cluster.md.
 constexpr Duration kStopQuietLimit = milliseconds(500);
+constexpr Duration kStopTransactionsLimit = seconds(10);
 constexpr Duration kStopTransferLimit = seconds(2);
 constexpr Duration kStopQueueLimit = seconds(5);
 constexpr Duration kStopLeaveLimit = seconds(10);
@@ -147,8 +148,9 @@ void LifeOracle::watch_duration(const Machine& machine) {
 
 void LifeOracle::check_duration(const Machine& machine) {
   const Process& process = processes_[machine.number()];
-  Duration limit = kStopQuietLimit + kStopTransferLimit + kStopQueueLimit + kStopRequestsLimit +
-                   kStopSnapshotLimit + kLateTimers;
+  Duration limit = options_.shutdown_delay + kStopQuietLimit + kStopTransactionsLimit +
+                   kStopTransferLimit + kStopQueueLimit + kStopRequestsLimit + kStopSnapshotLimit +
+                   kLateTimers;
   if (process.on_left) limit += kStopLeaveLimit;
   if (process.stop->check_archive) limit += kStopArchiveLimit;
   const Duration took = machine.active_time() - process.stop->began_active;

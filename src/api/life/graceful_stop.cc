@@ -7,6 +7,7 @@
 #include "api/request/access.h"
 #include "base/bugs.h"
 #include "node/archive/target.h"
+#include "node/stream/streams.h"
 
 namespace lockstep::api {
 
@@ -14,6 +15,7 @@ namespace {
 
 constexpr Duration kQuietPeriod = milliseconds(100);
 constexpr Duration kLeaderPoll = milliseconds(10);
+constexpr Duration kConditionPoll = milliseconds(10);
 constexpr Duration kTransferPause = milliseconds(50);
 constexpr unsigned kLeaveAttempts = 5;
 constexpr Duration kLeavePause = milliseconds(250);
@@ -59,15 +61,28 @@ GracefulStop::GracefulStop(Parts parts, Options options)
       log_(parts.log),
       node_(std::move(parts.node)),
       drain_requests_(std::move(parts.drain_requests)),
+      serves_peers_(std::move(parts.serves_peers)),
       options_(std::move(options)) {}
 
 void GracefulStop::begin(std::function<void(Status)> done) {
   done_ = std::move(done);
   node::Node* node = node_();
+  if (node != nullptr) node->streams().set_stopping();
+  if (node == nullptr || options_.delay <= Duration::zero()) return flush_queue();
+  log_.write(LogLevel::info, "node",
+             "not ready any more; serving for another " +
+                 std::to_string(options_.delay / milliseconds(1)) + " ms (-shutdown-delay)");
+  is_delaying_ = true;
+  turns_.at(clock_.now() + options_.delay, life_.guard([this] { flush_queue(); }));
+}
+
+void GracefulStop::flush_queue() {
+  is_delaying_ = false;
+  node::Node* node = node_();
   if (node == nullptr || options_.write_queue == nullptr || !has_other_voters(node->status()))
-    return step_down();
+    return prepare_step_down();
   options_.write_queue->hurry();
-  go_on_ = next(options_.quiet_limit, &GracefulStop::step_down);
+  go_on_ = next(options_.quiet_limit, &GracefulStop::prepare_step_down);
   await_quiet(node->status().last_index);
 }
 
@@ -83,7 +98,7 @@ void GracefulStop::await_quiet(LogIndex last) {
 
 // Returns the callback that ends the present step and begins `step`. A timer does the same after
 // `limit`, and only the first of the two has an effect.
-std::function<void()> GracefulStop::next(Duration limit, void (GracefulStop::*step)()) {
+std::function<void()> GracefulStop::next(Duration limit, Step step) {
   const std::uint64_t current = ++step_;
   std::function<void()> go = life_.guard([this, current, step] {
     if (over(current)) return;
@@ -95,13 +110,80 @@ std::function<void()> GracefulStop::next(Duration limit, void (GracefulStop::*st
   return [this, go] { turns_.post(go); };
 }
 
+void GracefulStop::go_on_when(std::function<bool()> condition) {
+  if (condition()) return go_on_();
+  turns_.at(clock_.now() + kConditionPoll,
+            life_.guard([this, step = step_, condition = std::move(condition)]() mutable {
+              if (!over(step)) go_on_when(std::move(condition));
+            }));
+}
+
+void GracefulStop::prepare_step_down() {
+  await_transactions(&GracefulStop::lost_by_step_down, &GracefulStop::step_down);
+}
+
+void GracefulStop::finish_own_transactions() {
+  await_transactions(&GracefulStop::lost_by_exit, &GracefulStop::empty_queue);
+}
+
+void GracefulStop::await_transactions(Count count, Step then) {
+  wait_ = {.began = clock_.now(), .count = count, .then = then};
+  const Duration limit = options_.transactions_limit - waited_for_transactions_;
+  const std::size_t open = count_with(count);
+  if (open == 0 || LOCKSTEP_BUG(stop_ends_transactions)) return (this->*then)();
+  if (limit <= Duration::zero()) return end_transaction_wait();
+  log_.write(LogLevel::info, "node",
+             "waiting up to " + std::to_string(limit / milliseconds(1)) + " ms for " +
+                 std::to_string(open) + " open transaction(s) before shutdown");
+  go_on_ = next(limit, &GracefulStop::end_transaction_wait);
+  go_on_when([this, count] { return count_with(count) == 0; });
+}
+
+void GracefulStop::end_transaction_wait() {
+  waited_for_transactions_ += clock_.now() - wait_.began;
+  const std::size_t open = count_with(wait_.count);
+  if (open > 0 && waited_for_transactions_ >= options_.transactions_limit)
+    log_.write(LogLevel::warning, "node",
+               std::to_string(open) + " transaction(s) did not finish within " +
+                   std::to_string(options_.transactions_limit / seconds(1)) +
+                   " s and may be rolled back by the shutdown; their clients must run them again");
+  (this->*wait_.then)();
+}
+
+std::size_t GracefulStop::count_with(Count count) const {
+  node::Node* node = node_();
+  return node == nullptr ? 0 : (this->*count)(*node);
+}
+
+std::size_t GracefulStop::lost_by_step_down(node::Node& node) const {
+  if (!options_.step_down || !can_hand_over(node.status())) return 0;
+  // In this version all streams live on the leader, and end with its leadership.
+  if (node.cluster_version() == wire::kFirstVersion) return lost_by_exit(node);
+  const auto writer = node.streams().status().writer;
+  return writer && !writer->is_repeatable && is_worth_waiting(node, writer->age, writer->idle) ? 1
+                                                                                               : 0;
+}
+
+std::size_t GracefulStop::lost_by_exit(node::Node& node) const {
+  const node::StreamsStatus status = node.streams().status();
+  return static_cast<std::size_t>(std::ranges::count_if(status.active, [&](const auto& each) {
+    return is_worth_waiting(node, each.age, each.idle);
+  }));
+}
+
+// Transactions keep beginning on a leader, so under load a wait for all of them would never end.
+bool GracefulStop::is_worth_waiting(const node::Node& node, Duration age, Duration idle) const {
+  const bool is_new = age < clock_.now() - wait_.began;
+  return idle < options_.idle_limit && !(is_new && node.core().role() == raft::Role::leader);
+}
+
 void GracefulStop::step_down() {
   node::Node* node = node_();
-  if (LOCKSTEP_BUG(stop_keeps_leadership)) return empty_queue();
+  if (LOCKSTEP_BUG(stop_keeps_leadership)) return finish_own_transactions();
   if (!options_.step_down || node == nullptr || !can_hand_over(node->status()))
-    return empty_queue();
+    return finish_own_transactions();
   log_.write(LogLevel::info, "node", "transferring leadership before shutdown");
-  go_on_ = next(options_.step_down_limit, &GracefulStop::empty_queue);
+  go_on_ = next(options_.step_down_limit, &GracefulStop::finish_own_transactions);
   try_to_step_down();
 }
 
@@ -196,7 +278,9 @@ void GracefulStop::left(const Status& status) {
 void GracefulStop::drain() {
   go_on_ = next(options_.drain_limit, &GracefulStop::drain_archive);
   if (LOCKSTEP_BUG(stop_cuts_requests)) return go_on_();
-  drain_requests_(go_on_);
+  drain_requests_(life_.guard([this, step = step_] {
+    if (!over(step)) go_on_when([this] { return !serves_peers_(); });
+  }));
 }
 
 // The archiver ends the wait itself. The limit here is for a node that is closed meanwhile.

@@ -1,16 +1,22 @@
 // GracefulStop is what a node does between SIGTERM and its exit. Each step has a time limit.
-//   1. If there are other voters, it flushes its write queue and waits until writes pause. The
+// The node reports that it is not ready from the beginning, and serves requests until step 8.
+//   1. It waits for `delay`, so that load balancers notice.
+//   2. If there are other voters, it flushes its write queue and waits until writes pause. The
 //      others may be stopping too, and their queues need a quorum.
-//   2. If it leads, it transfers leadership and waits for the new leader.
-//   3. It closes its write queue and waits until that is empty.
-//   4. It leaves the cluster, if that is asked for.
-//   5. It accepts no more requests and finishes those in progress.
-//   6. It uploads what the archive lacks, unless another node will.
-//   7. It takes a snapshot, so that the next start has little to replay.
+//   3. If it leads, it waits for the transactions that a change of leader would abort.
+//   4. If it leads, it transfers leadership and waits for the new leader.
+//   5. It waits for the transactions of its own streams, which its exit would end. This follows the
+//      transfer, because a leader cannot leave new streams to another node.
+//   6. It closes its write queue and waits until that is empty.
+//   7. It leaves the cluster, if that is asked for.
+//   8. It accepts no more clients, and finishes their requests and those that peers have forwarded.
+//   9. It uploads what the archive lacks, unless another node will.
+//  10. It takes a snapshot, so that the next start has little to replay.
 // Steps that need a node are skipped while none is open, except that queued writes wait for it to
 // reopen. Event-loop thread only.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -36,12 +42,18 @@ class GracefulStop {
     LogSink& log;
     std::function<node::Node*()> node;  // Returns the node that serves at the moment, or null.
     std::function<void(std::function<void()> drained)> drain_requests;
+    // Whether the node is serving a request that a peer has forwarded.
+    std::function<bool()> serves_peers = [] { return false; };
   };
   struct Options {
     bool step_down = true;
     bool leave_cluster = false;
     std::string user = {};  // The user who asks for the removal. May be empty.
+    Duration delay{};
     Duration quiet_limit = milliseconds(500);
+    Duration transactions_limit = seconds(10);  // For steps 3 and 5 together.
+    // The stop does not wait for a transaction whose client has been silent for this long.
+    Duration idle_limit = seconds(2);
     Duration step_down_limit = seconds(2);
     Duration drain_limit = seconds(1);
     Duration snapshot_limit = seconds(5);
@@ -54,11 +66,25 @@ class GracefulStop {
   // Call it once. `done` runs once, in a later task, with an error if the node should have left the
   // cluster and has not.
   void begin(std::function<void(Status)> done);
-  // Whether queued writes remain that the stop will still wait for.
-  [[nodiscard]] bool awaits_queued_writes() const;
+  // Whether a node that has closed should reopen: during the delay, and for queued writes.
+  [[nodiscard]] bool needs_node() const { return is_delaying_ || awaits_queued_writes(); }
 
  private:
+  using Step = void (GracefulStop::*)();
+  // Counts the transactions that a step waits for.
+  using Count = std::size_t (GracefulStop::*)(node::Node&) const;
+
+  void flush_queue();
   void await_quiet(LogIndex last);
+  void prepare_step_down();
+  void finish_own_transactions();
+  void await_transactions(Count count, Step then);
+  void end_transaction_wait();
+  [[nodiscard]] std::size_t count_with(Count count) const;
+  [[nodiscard]] std::size_t lost_by_step_down(node::Node& node) const;
+  [[nodiscard]] std::size_t lost_by_exit(node::Node& node) const;
+  [[nodiscard]] bool is_worth_waiting(const node::Node& node, Duration age, Duration idle) const;
+  [[nodiscard]] bool awaits_queued_writes() const;
   void step_down();
   void try_to_step_down();
   void await_leader();
@@ -70,7 +96,8 @@ class GracefulStop {
   void drain_archive();
   void snapshot();
   void finish();
-  std::function<void()> next(Duration limit, void (GracefulStop::*step)());
+  std::function<void()> next(Duration limit, Step step);
+  void go_on_when(std::function<bool()> condition);
   [[nodiscard]] bool over(std::uint64_t step) const { return step != step_; }
 
   const env::Clock& clock_;
@@ -78,12 +105,20 @@ class GracefulStop {
   LogSink& log_;
   std::function<node::Node*()> node_;
   std::function<void(std::function<void()>)> drain_requests_;
+  std::function<bool()> serves_peers_;
   Options options_;
   std::function<void(Status)> done_;
   std::function<void()> go_on_;  // Begins the next step.
   std::uint64_t step_ = 0;
   unsigned attempts_ = 0;  // To leave the cluster.
+  bool is_delaying_ = false;
   bool is_past_queue_ = false;
+  struct TransactionWait {
+    TimePoint began{};
+    Count count = nullptr;
+    Step then = nullptr;
+  } wait_;
+  Duration waited_for_transactions_{};
   Status outcome_;
   node::Lifeline life_;
 };

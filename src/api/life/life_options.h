@@ -16,6 +16,7 @@ struct LifeOptions {
   ReapTimeouts reap = {};
   bool stop_when_removed = false;  // -raft-remove-shutdown
   bool step_down = true;           // -raft-shutdown-stepdown
+  Duration shutdown_delay{};       // -shutdown-delay
 };
 
 }  // namespace lockstep::api

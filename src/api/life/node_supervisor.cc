@@ -40,7 +40,7 @@ std::string repair_advice(env::Disk& disk, const Error& damage) {
 
 // `stop` is null unless the process is stopping.
 bool needs_node(const GracefulStop* stop) {
-  return stop == nullptr || stop->awaits_queued_writes();
+  return stop == nullptr || stop->needs_node();
 }
 
 }  // namespace
@@ -81,10 +81,12 @@ void NodeSupervisor::stop(std::string_view reason, bool leave_cluster) {
           .turns = process_.turns,
           .log = process_.log,
           .node = [this] { return node(); },
-          .drain_requests = std::bind_front(&SupervisorHost::drain_requests, &process_.host)},
+          .drain_requests = std::bind_front(&SupervisorHost::drain_requests, &process_.host),
+          .serves_peers = [this] { return forwarded_.use_count() > 1; }},
       GracefulStop::Options{.step_down = options_.life.step_down,
                             .leave_cluster = leave_cluster,
                             .user = user,
+                            .delay = options_.life.shutdown_delay,
                             .write_queue = write_queue_,
                             .archive = node_options_.archive});
   process_.host.stop_began();
@@ -312,13 +314,24 @@ void NodeSupervisor::start_node() {
   if (options_.life.stop_when_removed)
     care.removed = [this] { stop("stopping: this node was removed from the cluster", false); };
   handler_ = std::make_unique<Handler>(*node_, process_.clock, std::move(options));
-  node_->start(std::bind_front(&Handler::serve_forwarded, handler_.get()),
+  if (is_stopping()) node_->streams().set_stopping();
+  node_->start(std::bind_front(&NodeSupervisor::serve_forwarded, this),
                incarnation_->guard([this](const node::End& end) {
                  process_.turns.post(incarnation_->guard([this, end] { node_ended(end); }));
                }));
   caretaker_ = std::make_unique<Caretaker>(node_env(), *node_, std::move(care));
   process_.host.node_started(*node_);
   finish_recovery();
+}
+
+void NodeSupervisor::serve_forwarded(wire::Forward request, std::shared_ptr<sql::Demand> demand,
+                                     std::move_only_function<void(wire::ForwardReply)> done) {
+  handler_->serve_forwarded(
+      std::move(request), std::move(demand),
+      [token = forwarded_, done = std::move(done)](wire::ForwardReply reply) mutable {
+        token.reset();
+        done(std::move(reply));
+      });
 }
 
 void NodeSupervisor::node_ended(const node::End& end) {

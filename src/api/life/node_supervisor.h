@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -65,7 +66,7 @@ class NodeSupervisor {
   // Begins the first incarnation, unless a stop has begun. It blocks while the storage is read.
   void start();
   // Begins the graceful stop (api/life/graceful_stop.h), unless it has begun, and logs `reason`.
-  // From then on the node is reopened only to write its queue.
+  // From then on the node is reopened only during the delay, or to write its queue.
   void stop(std::string_view reason, bool leave_cluster);
   // Waits for running jobs and destroys the node. The host is not called afterwards.
   void shut_down();
@@ -105,6 +106,8 @@ class NodeSupervisor {
   void repair_finished(const Status& status, bool was_migration);
   void start_soon();
   void start_node();
+  void serve_forwarded(wire::Forward request, std::shared_ptr<sql::Demand> demand,
+                       std::move_only_function<void(wire::ForwardReply)> done);
   void node_ended(const node::End& end);
   void finish_recovery();
   void exit_with(const Error& error);
@@ -125,6 +128,8 @@ class NodeSupervisor {
   std::uint64_t repairs_begun_ = 0;
   std::unique_ptr<NotOpenHandler> not_open_;  // It is created on demand.
   std::unique_ptr<GracefulStop> stop_;
+  // Each request that a peer has forwarded holds a copy until it is answered or dropped.
+  std::shared_ptr<const void> forwarded_ = std::make_shared<char>();
 
   // These belong to the present incarnation, which has a node, a repair or neither.
   std::unique_ptr<NodeRuntime> runtime_;

@@ -148,6 +148,10 @@ std::vector<Flag> membership_flags() {
               &Config::non_voter),
       boolean("allow-mixed-sql", "Has no effect: members may always use different SQLite versions.",
               &Config::allow_mixed_sql),
+      duration("shutdown-delay",
+               "Time for which a stopping node keeps serving while /readyz returns 503, so that "
+               "load balancers can drain it.",
+               &Config::shutdown_delay),
       boolean("raft-shutdown-stepdown", "Transfer leadership before shutting down.",
               &Config::raft_shutdown_stepdown),
       boolean("raft-remove-shutdown", "Shut down when this node is removed from the cluster.",

@@ -64,8 +64,8 @@ spec:
       {{- end }}
       automountServiceAccountToken: {{ ($values.serviceAccount).automountToken | default false }}
       enableServiceLinks: false
-      # A graceful stop takes at most 19 seconds{{ if hasKey $config "archive" }}, and 11 more to upload what the archive lacks{{ end }}.
-      terminationGracePeriodSeconds: {{ add $pod.preStopSeconds (hasKey $config "archive" | ternary 40 25) }}
+      # A graceful stop takes at most 29 seconds{{ if hasKey $config "archive" }}, and 11 more to upload what the archive lacks{{ end }}.
+      terminationGracePeriodSeconds: {{ add $pod.preStopSeconds (hasKey $config "archive" | ternary 50 35) }}
       {{- range $field, $value := dict "securityContext" $pod.podSecurityContext "nodeSelector" $pod.nodeSelector "tolerations" $pod.tolerations "priorityClassName" $pod.priorityClassName }}
       {{- with $value }}
       {{- dict $field . | toYaml | nindent 6 }}
