@@ -1,6 +1,7 @@
 // Streams need a real node, so tests of the handler must not reach them. These definitions keep the
 // linker from taking the real ones, which would bring the real Node along with the fake.
 #include <cstdlib>
+#include <utility>
 
 #include "node/node.h"
 #include "node/stream/streams.h"
@@ -8,14 +9,15 @@
 namespace lockstep::node {
 
 // NOLINTBEGIN(performance-unnecessary-value-param): the signatures are those of the real class.
-// These two apply unless fake_node.cc scripts them.
+// This applies unless fake_node.cc scripts it.
 [[gnu::weak]] wire::ClusterVersion Node::cluster_version() const {
   return wire::kFirstVersion;
 }
-[[gnu::weak]] void Node::forward_to(const NodeId& /*owner*/, wire::Forward /*request*/,
-                                    Duration /*timeout*/, ForwardFn /*done*/,
-                                    std::shared_ptr<sql::Demand> /*demand*/) {
-  std::abort();
+// The script sees a forwarded request with the owner in front of its target.
+void Node::forward_to(const NodeId& owner, wire::Forward request, Duration timeout, ForwardFn done,
+                      std::shared_ptr<sql::Demand> demand) {
+  request.target.insert(0, owner.value);
+  forward(std::move(request), timeout, std::move(done), std::move(demand), ForwardLimit::silence);
 }
 Streams& Node::streams() {
   std::abort();
