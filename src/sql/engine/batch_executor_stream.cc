@@ -138,6 +138,8 @@ Result<StreamProgress> BatchExecutor::run_stream(const StreamWork& work, LogInde
   }
   TRY_ASSIGN(progress,
              end_stream(std::move(progress), is_rolled_back ? StreamEnd::undo : StreamEnd::commit));
+  // Nothing is sealed after a rollback, so a key would end up in another write's entry.
+  if (is_rolled_back) return progress;
   if (work.remember) TRY(store_key(work.key_command, work.key_digest, *work.remember));
   if (work.stores_fence && !has_fence) TRY(store_key(work.fence_command, 0, {}));
   return progress;
@@ -159,9 +161,11 @@ Result<StreamProgress> BatchExecutor::end_stream(StreamProgress progress, Stream
   }
   if (end != StreamEnd::commit) TRY(session_->roll_back());
   const bool has_new_statistics = session_->take_changed_statistics();
+  const bool is_record_undone =
+      end == StreamEnd::suspend || (progress.conflict && !progress.state.has_connection);
   TRY_ASSIGN(progress.state.has_connection, session_->has_private_objects());
-  if (end == StreamEnd::suspend && progress.state.has_connection) {
-    // Repeating the record creates its TEMP objects again.
+  if (is_record_undone && progress.state.has_connection) {
+    // The TEMP objects come from the record, and repeating it creates them again.
     progress.state.has_connection = false;
     undo_batch();
   } else if (LOCKSTEP_BUG(stream_state_leaks) && progress.state.has_connection) {
