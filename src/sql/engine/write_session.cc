@@ -38,6 +38,8 @@ Status WriteSession::connect(CounterState counters) {
   connection_.reset();
   pages_max_.reset();
   has_set_up_extensions_ = false;
+  kept_pragmas_.clear();
+  undo_kept_pragmas_.clear();
   TRY_ASSIGN(connection_, Connection::open_executor(context_.files, context_.options, file_));
   connection_->budget().watch(&context_.interruption);
   connection_->budget().offer_processor(context_.options.yield_in_write);
@@ -90,7 +92,13 @@ Result<bool> WriteSession::can_share(const wire::Command& command) {
 
 Status WriteSession::prepare_for(const wire::Command& command, bool shares,
                                  const wire::Room& room) {
+  return prepare_for(command, shares, room, {});
+}
+
+Status WriteSession::prepare_for(const wire::Command& command, bool shares, const wire::Room& room,
+                                 const PragmaValues& pragmas) {
   TRY(set_up_extensions(command));
+  if (pragmas != kept_pragmas_) TRY(keep_pragmas(pragmas));
   const bool foreign_keys = command.foreign_keys.value_or(context_.options.foreign_keys);
   if (!shares || foreign_keys != connection_->foreign_keys()) TRY(commit());
   TRY(connection_->use_foreign_keys(foreign_keys));
@@ -203,6 +211,7 @@ Result<CommandResult> WriteSession::upload(const wire::Command& command, Cluster
 }
 
 Status WriteSession::refresh_indexes(std::vector<std::string>& warnings) {
+  TRY(keep_pragmas({}));
   const CountersKept counters(connection_->handle());
   const TrustScope trust(connection_->authorizer(), Trust::host);
   connection_->limit_write(Duration::zero());

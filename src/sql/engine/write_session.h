@@ -4,6 +4,7 @@
 // Executor's worker only.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -87,7 +88,8 @@ class WriteSession {
   bool take_changed_statistics() { return connection_->authorizer().take_changed_statistics(); }
   // Whether the connection has TEMP objects or attached databases.
   Result<bool> has_private_objects();
-  // Removes the stream's settings, and restores the counters of rqlite's endpoints.
+  // Removes the stream's settings, except those that the next prepare_for() or enter_stream()
+  // replaces, and restores the counters of rqlite's endpoints.
   Status leave_stream(CounterState counters);
   // Between these two, other sessions may change the overlay.
   Status set_aside();
@@ -100,6 +102,11 @@ class WriteSession {
   explicit WriteSession(const Context& context)
       : context_(context), file_{.file = context.overlay, .interruption = context.interruption} {}
   Status connect(CounterState counters);
+  using PragmaValues = std::map<std::string, std::string>;
+  Status prepare_for(const wire::Command& command, bool shares, const wire::Room& room,
+                     const PragmaValues& pragmas);
+  // Replaces the PRAGMAs that stay on the connection between the jobs of streams.
+  Status keep_pragmas(const PragmaValues& pragmas);
   Status set_up_extensions(const wire::Command& command);
   Status begin();
   Result<std::optional<CommandResult>> find_key(const wire::Command& command, std::uint64_t digest);
@@ -121,7 +128,9 @@ class WriteSession {
   std::optional<KeyedAnswers> keys_;
   std::optional<std::uint32_t> pages_max_;  // As last set on the connection.
   bool has_set_up_extensions_ = false;      // On this connection.
-  CounterState counters_at_begin_;          // Of the shared transaction.
+  PragmaValues kept_pragmas_;
+  std::string undo_kept_pragmas_;   // SQL.
+  CounterState counters_at_begin_;  // Of the shared transaction.
 };
 
 // Whether the command replaces the whole database.

@@ -3,12 +3,15 @@
 #include <sqlite3.h>
 
 #include <algorithm>
+#include <array>
+#include <ranges>
 #include <utility>
 
 #include "base/bugs.h"
 #include "sql/engine/write_session.h"
 #include "sql/exec/own_tables.h"
 #include "sql/stream/stream_statement.h"
+#include "sql/util/schema_text.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
@@ -17,6 +20,15 @@ namespace {
 constexpr char kTouchDatabase[] = "SELECT 1 FROM main.sqlite_schema LIMIT 1";
 // What a statement costs besides its steps in SQLite's virtual machine, in the same unit.
 constexpr std::uint64_t kStatementCost = 200;
+
+// Setting a PRAGMA makes SQLite prepare every statement again. These can stay set after a job: they
+// do not affect the node's own statements or the loading of the schema, and they can be undone.
+bool can_be_kept(const std::string& pragma) {
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"automatic_index", "full_column_names", "ignore_check_constraints", "legacy_alter_table",
+       "recursive_triggers", "short_column_names"});
+  return std::ranges::find(kNames, pragma) != kNames.end();
+}
 
 ObservedStatement as_observed(std::string_view sql) {
   wire::CommandWriter writer(wire::CommandKind::request, false, false, {});
@@ -37,17 +49,34 @@ std::uint64_t digest_on_writer(const StatementOutcome& outcome, bool in_transact
 
 }  // namespace
 
+Status WriteSession::keep_pragmas(const PragmaValues& pragmas) {
+  TRY(connection_->exec(std::exchange(undo_kept_pragmas_, {}).c_str()));
+  for (const auto& [name, value] : pragmas) {
+    std::string pragma = "PRAGMA " + name;
+    // An extension may have changed the default.
+    TRY_ASSIGN(const std::string before, connection_->value_of(pragma.c_str()));
+    pragma += '=';
+    undo_kept_pragmas_.append(pragma).append(before).append(";");
+    TRY(connection_->exec(pragma.append(name_in_quotes(value)).c_str()));
+  }
+  kept_pragmas_ = pragmas;
+  return {};
+}
+
 Status WriteSession::enter_stream(const StreamWork& work, const wire::Room& room) {
   const StreamState& state = work.repeat ? work.repeat->start : work.state;
   wire::Command settings;
   settings.stamp = work.stamp.now;
   settings.foreign_keys = state.foreign_keys ? state.foreign_keys : work.stamp.foreign_keys;
-  TRY(prepare_for(settings, false, room));
+  const bool keeps_pragmas = std::ranges::all_of(std::views::keys(state.pragmas), can_be_kept);
+  TRY(keeps_pragmas ? prepare_for(settings, false, room, state.pragmas)
+                    : prepare_for(settings, false, room));
   if (!LOCKSTEP_BUG(stream_counters_shared))
     set_counters(connection_->handle(), {.last_insert_id = state.counters.last_insert_id,
                                          .rows_affected = state.counters.rows_affected});
   // The transaction takes its lock at its first write, so this works after PRAGMA query_only too.
   if (work.repeat && work.repeat->begins) TRY(connection_->run(HostSql::begin_read));
+  if (keeps_pragmas) return {};
   const TrustScope trust(connection_->authorizer(), Trust::alone);
   return apply_pragmas(*connection_, state);
 }
@@ -132,7 +161,7 @@ Result<ExecutedStatement> WriteSession::run_traced(const Blob& command, const wi
 
 Status WriteSession::roll_back() {
   if (in_transaction()) TRY(connection_->run(HostSql::rollback));
-  runner_->forget_schema();
+  runner_->forget_undone_schema();
   return connection_->check_rolled_back();
 }
 

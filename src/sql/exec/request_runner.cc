@@ -9,6 +9,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "sql/exec/counters.h"
+#include "sql/extensions.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
@@ -66,6 +67,12 @@ void RequestRunner::forget_schema() {
   cache_.clear();
   schema_facts_.reset();
   if (observer_ != nullptr) observer_->forget_schema();
+}
+
+// A function of an extension can change the schema in any statement.
+void RequestRunner::forget_undone_schema() {
+  if (has_uncommitted_schema_ || !registered_extensions().names.empty()) forget_schema();
+  if (!connection_.in_transaction()) has_uncommitted_schema_ = false;
 }
 
 Result<bool> RequestRunner::can_share(const wire::Command& command, bool foreign_keys) {
@@ -291,7 +298,7 @@ Result<StatementResult> RequestRunner::run_statement(const wire::Command& comman
     if (error.empty()) error = refusal.value_or("");
   }
   if (observer_ != nullptr) TRY(observer_->after_statement());
-  if (!is_row_word(statement.word())) forget_schema();
+  update_schema_after(statement.word(), !error.empty());
   if (!error.empty() || statement.word() == "rollback") rolled_back_ = true;
   if (!error.empty()) {
     // Inside a transaction, SQLite undoes just the statement only for a failed constraint.

@@ -74,6 +74,9 @@ class RequestRunner {
   Result<bool> schema_names_keys();
   // The caller has changed the schema.
   void forget_schema();
+  // The transaction may have been rolled back. Prepared statements are kept unless it could have
+  // changed the schema.
+  void forget_undone_schema();
 
  private:
   struct SchemaFacts {
@@ -92,6 +95,7 @@ class RequestRunner {
                                    StatementCache* cache);
   Result<StatementResult> run_statement(const wire::Command& command, Statement statement);
   Result<StatementOutcome> run_single(const wire::Command& command, StreamState& state);
+  void update_schema_after(std::string_view word, bool has_failed);
   int first_step(Statement& statement);
   int step(Statement& statement, std::optional<Rows>& rows, std::string& error);
   Status undo(Statement& statement, bool has_savepoint);
@@ -103,6 +107,7 @@ class RequestRunner {
   StatementCache cache_;
   std::optional<SchemaFacts> schema_facts_;  // nullopt: not known.
   bool rolled_back_ = false;
+  bool has_uncommitted_schema_ = false;  // The open transaction may have changed the schema.
   const GeneratedKeys* reserved_keys_ = nullptr;
   // Of the running request.
   StreamMode stream_mode_;

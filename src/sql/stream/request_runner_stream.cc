@@ -10,6 +10,7 @@
 #include "sql/extensions.h"
 #include "sql/stream/generated_keys.h"
 #include "sql/stream/stream_statement.h"
+#include "sql/stream/transaction_control.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
@@ -43,6 +44,19 @@ Repeatable repeatability_of(const Statement& statement, const KeyChooser& choose
 }
 
 }  // namespace
+
+// Transaction control keeps the prepared statements, so that a stream's next transaction has them.
+void RequestRunner::update_schema_after(std::string_view word, bool has_failed) {
+  if (is_row_word(word)) {
+    if (has_failed && has_uncommitted_schema_ && !connection_.in_transaction())
+      forget_undone_schema();
+  } else if (is_transaction_word(word)) {
+    forget_undone_schema();
+  } else {
+    forget_schema();
+    has_uncommitted_schema_ = connection_.in_transaction();
+  }
+}
 
 // SQLite makes all of a statement's changes in its first step.
 int RequestRunner::first_step(Statement& statement) {
