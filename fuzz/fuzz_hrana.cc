@@ -127,7 +127,8 @@ std::string response_to(std::string_view request, hrana::Endpoint endpoint) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view request(reinterpret_cast<const char*>(data), size);
-  for (const hrana::Endpoint endpoint : {hrana::Endpoint::pipeline, hrana::Endpoint::cursor})
+  for (const hrana::Endpoint endpoint : {hrana::Endpoint::pipeline, hrana::Endpoint::cursor,
+                                         hrana::Endpoint::v1_execute, hrana::Endpoint::v1_batch})
     check_lines(response_to(request, endpoint));
   for (const char mark : {'a', 't'}) check_baton(mark, request);
   return 0;

@@ -65,6 +65,8 @@ constexpr Route kRoutes[] = {
     {"/db/sql", false, "GET POST", true, query, serve_sql},
     {"/v2", true, "GET", false, {}, hrana::serve_version},
     {"/v3", true, "GET", false, {}, hrana::serve_version},
+    hrana_route("/v1/execute"),
+    hrana_route("/v1/batch"),
     hrana_route("/v2/pipeline"),
     hrana_route("/v3/pipeline"),
     hrana_route("/v3/cursor"),

@@ -29,8 +29,7 @@ void refuse(Exchange& exchange, const Failure& why) {
 }
 
 Endpoint endpoint_of(const Exchange& exchange) {
-  const bool is_cursor = exchange.destination->route->path.ends_with("/cursor");
-  return is_cursor ? Endpoint::cursor : Endpoint::pipeline;
+  return endpoint_at(exchange.destination->route->path);
 }
 
 Parsed parse_if_there_is_memory(const std::string& body, Endpoint endpoint) {

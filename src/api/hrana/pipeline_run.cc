@@ -298,7 +298,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     budget_.release();
     exchange_->responder.answer(!end          ? error_response(note_error(end.error()))
                                 : is_repeated ? repeated_response(pipeline_.endpoint, **end)
-                                              : json_response(200, std::move(response_)));
+                                              : finished_response(std::move(response_)));
   }
 
   Context& context_;
@@ -340,7 +340,7 @@ void run_pipeline(ExchangePtr exchange, node::StreamId stream, Pipeline pipeline
 }
 
 Response repeated_response(Endpoint endpoint, const std::string& results) {
-  return json_response(200, response_head(endpoint, std::nullopt) + results);
+  return finished_response(response_head(endpoint, std::nullopt) + results);
 }
 
 }  // namespace lockstep::api::hrana
