@@ -1,5 +1,6 @@
 // The fixture for scenarios about streams: a calm simulated cluster with the table t(k, v), and
-// functions that send one request on a stream of its leader and return the reply as text.
+// functions that send one request on a stream and return the reply as text. The leader owns the
+// streams, unless a test sets `owner_`.
 #pragma once
 
 #include <memory>
@@ -24,6 +25,18 @@ class StreamScenario : public WriteDrama {
   }
   void TearDown() override { EXPECT_EQ(violation(), ""); }
 
+  void set_concurrent() {
+    const auto response = world->ask(leader_, {.method = "POST",
+                                               .target = "/settings",
+                                               .headers = {},
+                                               .body = R"({"concurrent_transactions":true})"});
+    ASSERT_TRUE(response && response->status == 200) << (response ? response->body : "no response");
+  }
+  node::StreamsStatus status_of(std::size_t machine) {
+    node::StreamsStatus status;
+    world->machine(machine).as_step([&](node::Node& node) { status = node.streams().status(); });
+    return status;
+  }
   const node::Streams& streams() {
     const node::Streams* found = nullptr;
     with_streams([&](node::Streams& all) { found = &all; });
@@ -31,7 +44,9 @@ class StreamScenario : public WriteDrama {
   }
   template <class Step>
   void with_streams(Step step) {
-    world->machine(leader_).as_step([&](node::Node& node) { step(node.streams()); });
+    world->machine(owner_.value_or(leader_)).as_step([&](node::Node& node) {
+      step(node.streams());
+    });
   }
   node::StreamId open() {
     node::StreamId id = 0;
@@ -64,11 +79,12 @@ class StreamScenario : public WriteDrama {
   }
   std::string values() { return run(open(), "SELECT v FROM t ORDER BY k"); }
 
-  std::string find_key(const std::string& key, const std::string& last_statement) {
+  std::string find_key(const std::string& key, const std::string& last_statement,
+                       std::optional<node::StreamId> fenced = {}) {
     Pending pending = std::make_shared<Pending::element_type>();
     with_streams([&](node::Streams& all) {
       all.find_key(
-          {.key = {{.key = key, .digest = hash64(last_statement)}}}, std::nullopt,
+          {.key = {{.key = key, .digest = hash64(last_statement)}}}, fenced,
           [pending](const node::RequestEnd& end) { *pending = text_of(end, "not found"); });
     });
     return wait(pending);
@@ -79,6 +95,8 @@ class StreamScenario : public WriteDrama {
     writer.statement(sql);
     return writer.take();
   }
+
+  std::optional<std::size_t> owner_;
 
  private:
   static std::string text_of(const node::StreamError& error) {
@@ -110,9 +128,17 @@ class StreamScenario : public WriteDrama {
           id, replies, [=](const node::RequestEnd& end) { *pending = text_of(end, replies); });
     const std::string command = command_of(rest.front());
     rest.erase(rest.begin());
-    all.execute(id, command, [=, &all](const node::StatementReply& reply) {
-      next(all, id, rest, replies + (replies.empty() ? "" : " | ") + text_of(reply), pending);
-    });
+    all.execute(
+        id, command,
+        [=, &all](const node::StatementReply& reply) {
+          next(all, id, rest, replies + (replies.empty() ? "" : " | ") + text_of(reply), pending);
+        },
+        [rest](const node::LookAhead& wanted) {
+          std::vector<std::string> commands;
+          for (const std::string& sql : rest)
+            if (commands.size() < wanted.statements_max) commands.push_back(command_of(sql));
+          return commands;
+        });
   }
 };
 

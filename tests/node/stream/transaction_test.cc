@@ -14,6 +14,9 @@ TEST(TransactionControl, recognises_only_the_plain_forms) {
   EXPECT_EQ(sql::transaction_control_of("BEGIN TRANSACTION READONLY"), begin_read_only);
   EXPECT_EQ(sql::transaction_control_of(";end;;"), commit);
   EXPECT_EQ(sql::transaction_control_of("rollback"), rollback);
+  EXPECT_EQ(sql::write_lock_of("begin Immediate transaction;"), sql::WriteLock::immediate);
+  EXPECT_EQ(sql::write_lock_of("BEGIN EXCLUSIVE"), sql::WriteLock::exclusive);
+  EXPECT_EQ(sql::write_lock_of("BEGIN"), sql::WriteLock::none);
   for (const char* other : {"BEGIN IMMEDIATE", "ROLLBACK TO a", "COMMIT; SELECT 1", "BEGIN x", ""})
     EXPECT_EQ(sql::transaction_control_of(other), none) << other;
 }
@@ -153,8 +156,8 @@ TEST_F(Transaction, writers_wait_in_order_and_reads_of_every_level_do_not) {
   EXPECT_EQ(values(), "a123");
 }
 
-TEST_F(Transaction, an_idle_writer_is_rolled_back_and_refuses_statements_until_it_is_ended) {
-  begin_streams();
+TEST_F(Transaction, an_idle_writer_that_cannot_be_recorded_is_rolled_back_and_refuses_statements) {
+  begin_streams({.recorded_bytes_max = 10});
   const auto id = open();
   ASSERT_EQ(run_all(id, {"BEGIN", "DELETE FROM t"}), "ok | ok");
   const Reply waiting = send(leader_, kSmall);
@@ -169,7 +172,7 @@ TEST_F(Transaction, the_total_limit_ends_a_running_statement) {
   begin_streams({.total_timeout = milliseconds(300)});
   const auto id = open();
   EXPECT_EQ(run_all(id, {"BEGIN", "DELETE FROM t", kEndless, "COMMIT", kSmall}),
-            "ok | ok | timed_out | timed_out | ok");
+            "ok | timed_out | timed_out | timed_out | ok");
   EXPECT_EQ(values(), "a,b");
   expect_rows_everywhere(1);
 }
@@ -185,19 +188,19 @@ TEST_F(Transaction, an_operator_or_a_disconnect_rolls_it_back) {
   const Pending endless = start(id, {"BEGIN", "DELETE FROM t", kEndless, "COMMIT"}, "", client);
   world->run_for(milliseconds(100));
   client->end();
-  EXPECT_EQ(wait(endless), "ok | ok | closed | closed");
+  EXPECT_EQ(wait(endless), "ok | closed | closed | closed");
   EXPECT_EQ(streams().status().open, 0u);
   EXPECT_EQ(values(), "a,b");
 }
 
-TEST_F(Transaction, a_change_of_leader_closes_it_without_effect) {
+TEST_F(Transaction, it_has_no_effect_if_its_node_finds_no_leader) {
   begin_streams();
   const auto id = open();
   ASSERT_EQ(run_all(id, {"BEGIN", kSmall}), "ok | ok");
   const Pending waiting = start(open(), {kSmall});
   isolate(leader_);
-  EXPECT_EQ(wait(waiting), "closed");
-  EXPECT_EQ(run(id, "COMMIT"), "no stream");
+  EXPECT_EQ(wait(waiting), "aborted");
+  EXPECT_EQ(run(id, "COMMIT"), "aborted");
   world->network().heal(false);
   expect_rows_everywhere(0);
 }

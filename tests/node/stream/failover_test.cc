@@ -1,0 +1,209 @@
+// Transactions of a follower's streams, while the leader changes and messages are lost.
+#include "tests/node/stream/stream_fixture.h"
+
+namespace lockstep::sim {
+namespace THIS_FILE {
+
+class Failover : public StreamScenario {
+ protected:
+  static constexpr const char* kInsert = "INSERT INTO t(v) VALUES('new') RETURNING k";
+
+  void begin_at_follower(const node::StreamOptions& options = {}) {
+    begin_streams(options);
+    owner_ = (leader_ + 1) % 3;
+    other_ = (leader_ + 2) % 3;
+    ASSERT_TRUE(converge(*world, seconds(10)));
+  }
+  void replace_leader() {
+    isolate(leader_);
+    leader_ = new_leader(leader_).value();
+  }
+  // Returns when the other follower has the entry that the leader appends next.
+  void await_replication() {
+    const LogIndex before = core(leader_).last_index();
+    ASSERT_TRUE(until([&] { return core(other_).durable_index() > before; }));
+  }
+
+  std::size_t other_ = 0;
+};
+
+TEST_F(Failover, a_follower_reads_without_the_leaders_writer) {
+  begin_at_follower();
+  const LogIndex before = core(leader_).last_index();
+  EXPECT_EQ(run_all(open(), {"BEGIN", "SELECT v FROM t", "COMMIT"}), "ok | a,b | ok");
+  EXPECT_EQ(core(leader_).last_index(), before);
+  ASSERT_EQ(outcome(send(leader_, "UPDATE t SET v='c'")), "ok");
+  EXPECT_EQ(values(), "c,c");
+}
+
+TEST_F(Failover, an_open_transaction_gets_the_writer_back_before_other_writes) {
+  begin_at_follower();
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN", "SELECT count(*) FROM t", kInsert}), "ok | 2 | 3");
+  const std::string random = run(id, "UPDATE t SET v=hex(randomblob(8)) WHERE k=3 RETURNING v");
+  EXPECT_EQ(run(id, "INSERT OR FAIL INTO t VALUES(7,'kept'),(1,'x')").substr(0, 11), "sql: UNIQUE");
+  const Pending waiting = start(open(), {kInsert});
+  replace_leader();
+  world->run_for(seconds(2));
+  EXPECT_FALSE(waiting->has_value());
+  EXPECT_EQ(run_all(id, {"SELECT count(*) FROM t", "COMMIT"}), "4 | ok");
+  EXPECT_EQ(wait(waiting), "8");
+  EXPECT_EQ(values(), "a,b," + random + ",kept,new");
+}
+
+TEST_F(Failover, a_commit_whose_reply_is_lost_takes_effect_once) {
+  begin_at_follower();
+  world->network().set_cut(leader_, *owner_, true);
+  const Pending commit = start(open(), {"BEGIN IMMEDIATE", kInsert, "COMMIT"});
+  await_replication();
+  replace_leader();
+  EXPECT_EQ(wait(commit), "ok | 3 | ok");
+  EXPECT_EQ(values(), "a,b,new");
+}
+
+TEST_F(Failover, a_commit_that_is_lost_with_its_leader_is_sent_again) {
+  begin_at_follower();
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN", kInsert}), "ok | 3");
+  world->network().set_cut(leader_, *owner_, true);
+  world->network().set_cut(leader_, other_, true);
+  const LogIndex before = core(leader_).last_index();
+  const Pending commit = start(id, {"COMMIT"});
+  ASSERT_TRUE(until([&] { return core(leader_).last_index() > before; }));
+  EXPECT_EQ(wait(commit), "ok");
+  EXPECT_EQ(values(), "a,b,new");
+}
+
+TEST_F(Failover, lost_requests_and_replies_are_settled_without_an_election) {
+  begin_at_follower();
+  const Term term = core(leader_).term();
+  const auto id = open();
+  for (const bool loses_reply : {false, true}) {
+    const std::size_t from = loses_reply ? leader_ : *owner_;
+    const std::size_t to = loses_reply ? *owner_ : leader_;
+    for (const char* sql : {"BEGIN IMMEDIATE", kSmall, "COMMIT", kSmall}) {
+      world->network().set_cut(from, to, true);
+      const Pending pending = start(id, {sql});
+      world->run_for(milliseconds(60));
+      world->network().set_cut(from, to, false);
+      EXPECT_EQ(wait(pending), "ok") << sql;
+    }
+  }
+  EXPECT_EQ(core(leader_).term(), term);
+  expect_rows_everywhere(4);
+}
+
+TEST_F(Failover, a_large_result_whose_reply_is_lost_has_an_unknown_outcome) {
+  begin_at_follower();
+  world->network().set_cut(leader_, *owner_, true);
+  const Pending insert =
+      start(open(), {"INSERT INTO t(v) VALUES('new') RETURNING hex(zeroblob(100000))"});
+  await_replication();
+  replace_leader();
+  EXPECT_EQ(wait(insert), "unknown");
+  EXPECT_EQ(values(), "a,b,new");
+}
+
+TEST_F(Failover, a_transaction_that_saw_a_lost_commit_is_aborted) {
+  begin_streams();
+  owner_ = leader_;
+  const auto id = open();
+  isolate(leader_);
+  const Reply lost = send(leader_, "UPDATE t SET v='lost'");
+  ASSERT_EQ(run_all(id, {"BEGIN IMMEDIATE", "SELECT v FROM t"}), "ok | lost,lost");
+  replace_leader();
+  world->network().heal(false);
+  EXPECT_EQ(run_all(id, {kInsert, "ROLLBACK", "SELECT v FROM t"}), "aborted | ok | a,b");
+}
+
+TEST_F(Failover, a_constraint_error_is_not_reported_for_a_row_that_never_commits) {
+  begin_streams();
+  owner_ = leader_;
+  isolate(leader_);
+  const Reply lost = send(leader_, "INSERT INTO t VALUES(3,'lost')");
+  const Pending insert = start(open(), {"BEGIN", "INSERT INTO t VALUES(3,'c')", "COMMIT"});
+  replace_leader();
+  world->network().heal(false);
+  EXPECT_EQ(wait(insert), "ok | ok | ok");
+  EXPECT_EQ(values(), "a,b,c");
+}
+
+TEST_F(Failover, a_transaction_that_cannot_be_recorded_is_aborted) {
+  begin_at_follower({.recorded_bytes_max = 10});
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN", kInsert}), "ok | 3");
+  replace_leader();
+  EXPECT_EQ(run_all(id, {kInsert, "COMMIT", "SELECT v FROM t"}), "aborted | aborted | a,b");
+}
+
+TEST_F(Failover, temp_objects_work_through_a_follower_and_end_with_the_leader) {
+  begin_at_follower();
+  const auto id = open();
+  ASSERT_EQ(run(id, "CREATE TEMP TABLE t(v)"), "ok");
+  world->run_for(seconds(90));
+  EXPECT_EQ(run(id, "SELECT count(*) FROM t"), "0");
+  replace_leader();
+  world->run_for(seconds(1));
+  EXPECT_EQ(run(id, "SELECT count(*) FROM t"), "no stream");
+}
+
+TEST_F(Failover, the_leaders_own_transaction_survives_a_transfer) {
+  begin_streams();
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN", kInsert}), "ok | 3");
+  owner_ = leader_;
+  hand_over_to(follower());
+  EXPECT_EQ(run_all(id, {kInsert, "COMMIT"}, "key"), "4 | ok");
+  EXPECT_EQ(values(), "a,b,new,new");
+}
+
+TEST_F(Failover, a_silent_owner_delays_other_writes_by_less_than_a_second) {
+  begin_at_follower();
+  const auto first = open();
+  ASSERT_EQ(run_all(first, {"BEGIN", kInsert}), "ok | 3");
+  const Pending second = start(open(), {"BEGIN IMMEDIATE"});
+  world->run_for(milliseconds(50));
+  world->pause(*owner_, seconds(3));
+  EXPECT_EQ(outcome(send(leader_, "INSERT INTO t(v) VALUES('plain')"), milliseconds(950)), "ok");
+  world->run_for(seconds(3));
+  const Pending commit = start(first, {"COMMIT"});
+  EXPECT_EQ(wait(second), "ok");
+  EXPECT_EQ(wait(commit), "ok");
+  EXPECT_EQ(values(), "a,b,new,plain");
+}
+
+TEST_F(Failover, a_key_that_another_node_did_not_find_can_never_commit) {
+  begin_at_follower();
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN", kInsert}), "ok | 3");
+  const std::size_t owner = *owner_;
+  owner_ = other_;
+  EXPECT_EQ(find_key("key", "COMMIT", id), "not found");
+  owner_ = owner;
+  hand_over_to(other_);
+  EXPECT_EQ(run_all(id, {"COMMIT"}, "key"), "request closed");
+  EXPECT_EQ(run_all(open(), {"BEGIN", kInsert, "COMMIT"}, "key"), "ok | 3 | ok");
+}
+
+TEST_F(Failover, a_long_batch_takes_few_round_trips) {
+  begin_at_follower();
+  std::vector<std::string> batch(300, kSmall);
+  batch.front() = "BEGIN";
+  batch.back() = "COMMIT";
+  unsigned steps = 0;
+  const auto deliver = std::make_shared<SimNetwork::Deliver>();
+  *deliver = world->network().on_deliver(
+      [&steps, deliver = deliver.get()](std::size_t from, std::size_t to, std::string frame,
+                                        auto... rest) {
+        const auto decoded = wire::decode_frame(frame);
+        if (decoded && std::holds_alternative<wire::Forward>(decoded->body)) ++steps;
+        (*deliver)(from, to, std::move(frame), rest...);
+      });
+  EXPECT_TRUE(run_all(open(), batch).ends_with("ok | ok"));
+  world->network().on_deliver(*deliver);
+  EXPECT_EQ(steps, 2u);
+  expect_rows_everywhere(298);
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::sim
