@@ -69,8 +69,7 @@ void StepServer::serve(Step step, Terms terms, StepFn done) {
     turn_away(std::move(*refusal));
     return erase_if_done(guest);
   }
-  if (!step.commands.empty())
-    guest.sql = sql_of(step.commands.front()).substr(0, RequestStatus::kSqlBytesMax);
+  if (!step.commands.empty()) guest.show(step.commands.front());
   guest.user = std::move(step.user);
   guest.client = std::move(step.client);
   guest.is_suspect = false;
@@ -162,7 +161,8 @@ void StepServer::acquire(Guest& guest, bool goes_first) {
 void StepServer::on_granted(Guest& guest) {
   CHECK(guest.running && guest.transaction && !guest.hold->is_given_up);
   guest.hold->phase = Guest::Hold::Phase::holding;
-  if (!guest.transaction->since) guest.transaction->since = env_.clock.now();
+  guest.hold->since = env_.clock.now();
+  if (!guest.transaction->since) guest.transaction->since = guest.hold->since;
   const Step& step = guest.running->step;
   const bool has_unchecked_reads = step.continues == 0 && !step.is_recorded &&
                                    step.seen != LogIndex{} &&

@@ -32,6 +32,7 @@ struct StepServer::Guest {
     std::shared_ptr<WriterHold> claim;
     std::uint64_t write_id = 0;
     Phase phase = Phase::waiting;
+    TimePoint since = {};
     bool has_entered = false;   // The writer has the transaction.
     bool is_given_up = false;   // The server has suspended or stopped it.
     bool commits = false;       // Its entry is being sealed or replicated.
@@ -67,6 +68,7 @@ struct StepServer::Guest {
   std::optional<Hold> hold = {};
   std::optional<Running> running = {};
 
+  void show(const Blob& command) { sql = sql_of(command).substr(0, RequestStatus::kSqlBytesMax); }
   [[nodiscard]] bool holds_writer() const {
     return hold && hold->phase == Hold::Phase::holding && !hold->is_given_up;
   }

@@ -103,6 +103,7 @@ void StepServer::record(Guest& guest, const sql::StreamProgress& progress, StepR
   const Step& step = guest.running->step;
   Transaction& transaction = *guest.transaction;
   guest.recorded_step = step.number;
+  if (reply.details.size() > 1) guest.show(step.commands[reply.details.size() - 1]);
   transaction.in_transaction = progress.in_transaction;
   transaction.cost += progress.cost;
   transaction.repeatable = std::max(transaction.repeatable, progress.repeatable);

@@ -248,7 +248,7 @@ void StepServer::add_to(StreamsStatus& status) const {
                      .write_id = guest->hold->write_id,
                      .user = guest->user,
                      .client = guest->client,
-                     .age = now - guest->transaction->since.value_or(now),
+                     .age = now - guest->hold->since,
                      .idle = guest->running ? Duration::zero() : now - guest->idle_since,
                      .sql = guest->sql,
                      .is_repeatable = guest->transaction->can_repeat()};
