@@ -298,6 +298,31 @@ TEST_F(HttpServerTest, drain_finishes_what_is_in_work_and_closes_the_rest) {
   EXPECT_TRUE(in_work.received().ends_with("Connection: close\r\n\r\nlast"));
 }
 
+TEST_F(HttpServerTest, drain_serves_a_request_that_has_begun_to_arrive) {
+  serve();
+  TcpClient slow(port_);
+  TcpClient idle(port_);
+  slow.send(loop_, "GET /slow HTTP/1.1\r\n");
+  bool drained = false;
+  server_->drain([&] { drained = true; });
+  ASSERT_TRUE(until([&] { return idle.closed(); }));
+  EXPECT_FALSE(drained);
+  slow.send(loop_, "Host: a\r\n\r\n");
+  EXPECT_TRUE(until([&] { return drained && slow.closed(); }));
+  EXPECT_TRUE(slow.received().starts_with("HTTP/1.1 200"));
+}
+
+TEST_F(HttpServerTest, without_keep_alive_a_connection_ends_after_its_next_response) {
+  serve();
+  TcpClient client(port_);
+  ASSERT_TRUE(until([&] { return server_->connections() == 1; }));
+  server_->end_keep_alive();
+  client.send(loop_, "GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+  EXPECT_TRUE(until([&] { return client.closed(); }));
+  EXPECT_TRUE(client.received().starts_with("HTTP/1.1 200"));
+  EXPECT_TRUE(client.received().contains("Connection: close\r\n"));
+}
+
 TEST_F(HttpServerTest, answers_after_the_end_go_nowhere) {
   hold_ = true;
   serve();

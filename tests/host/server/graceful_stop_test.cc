@@ -16,7 +16,8 @@ class GracefulStopTest : public testing::Test {
   void begin(GracefulStop::Options options) {
     stop_ = std::make_unique<GracefulStop>(
         GracefulStop::Parts{loop_, loop_, log_, [] { return nullptr; },
-                            [this](std::function<void()> done) { server_.drain(std::move(done)); }},
+                            [this](std::function<void()> done) { server_.drain(std::move(done)); },
+                            [this] { return serves_peers_; }},
         options);
     stop_->begin([this](const Status& status) {
       EXPECT_FALSE(outcome_) << "told twice";
@@ -33,6 +34,7 @@ class GracefulStopTest : public testing::Test {
       [this](api::Request, api::Responder responder) { waiting_.push_back(std::move(responder)); }};
   std::unique_ptr<GracefulStop> stop_;
   std::optional<Status> outcome_;
+  bool serves_peers_ = false;
 };
 
 TEST_F(GracefulStopTest, an_idle_server_stops_at_once) {
@@ -52,6 +54,15 @@ TEST_F(GracefulStopTest, requests_in_work_are_finished) {
   waiting_.front().answer({.status = 200, .headers = {}, .body = "late"});
   EXPECT_TRUE(run_until(loop_, [&] { return outcome_ && client.closed(); }));
   EXPECT_TRUE(client.received().ends_with("late"));
+}
+
+TEST_F(GracefulStopTest, requests_that_peers_have_forwarded_are_finished) {
+  serves_peers_ = true;
+  begin({.drain_limit = std::chrono::hours(1)});
+  run_for(loop_, milliseconds(50));
+  EXPECT_FALSE(outcome_);
+  serves_peers_ = false;
+  EXPECT_TRUE(run_until(loop_, [&] { return outcome_.has_value(); }));
 }
 
 TEST_F(GracefulStopTest, nobody_is_waited_for_longer_than_the_limit) {
