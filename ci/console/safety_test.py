@@ -10,7 +10,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e/backup"))
 from harness import ADMIN, PASSWORD, Cluster  # noqa: E402
-from hrana import Stream  # noqa: E402
+from hrana import Refused, Stream  # noqa: E402
 from mock_server import MockServer, Response  # noqa: E402
 from pages import HOSTILE, PageTest  # noqa: E402
 
@@ -111,6 +111,27 @@ class Safety(PageTest):
         self.assertNotRegex(self.tile("Writer", r"Held for \d.*By a transaction"), "admin|INSERT")
         stream.run("COMMIT")
         self.tile("Writer", "No transaction")
+
+    def test_conflicting_statements_are_shown_only_to_users_who_may_query(self):
+        card = "document.querySelector('[data-card=transactions]')"
+        self.start()
+        self.nodes.sql("CREATE TABLE t(a)", "INSERT INTO t VALUES(0)")
+        self.open("cluster")
+        self.tile("Writer", "Free")
+        self.assertFalse(self.js(f"{card}.offsetHeight"))
+        node = self.nodes[self.nodes.leader() % 3 + 1]
+        node.call("/settings", {"concurrent_transactions": True})
+        stream = Stream(node)
+        stream.run("BEGIN", f"UPDATE t SET a = a + 1 RETURNING a, '{HOSTILE}'")
+        node.execute("UPDATE t SET a = 10")
+        self.wait(f"/Suspended now\\s+1/i.test({card}.innerText)")
+        self.assertRaises(Refused, stream.run, "COMMIT")
+        self.wait(f"{card}.innerText.includes({json.dumps(HOSTILE)})")
+        self.pictures("conflicts")
+        self.browser.open_tab(self.downloads)
+        self.open("cluster", user="watcher")
+        self.wait(f"{card}?.innerText.includes('needs the permission')")
+        self.assertNotIn("UPDATE", self.js(f"{card}.innerText"))
 
     def test_states_that_take_long_to_bring_about_are_judged_from_the_status(self):
         self.start("-cdc-config=feed", size=1)

@@ -1,5 +1,6 @@
-// Streams need a real node, so tests of the handler must not reach them. These definitions keep the
-// linker from taking the real ones, which would bring the real Node along with the fake.
+// Streams need a real node, so tests of the handler must not reach them, except for an empty
+// status. These definitions keep the linker from taking the real ones, which would bring the real
+// Node along with the fake.
 #include <cstdlib>
 #include <utility>
 
@@ -19,8 +20,15 @@ void Node::forward_to(const NodeId& owner, wire::Forward request, Duration timeo
   request.target.insert(0, owner.value);
   forward(std::move(request), timeout, std::move(done), std::move(demand), ForwardLimit::silence);
 }
+// No function here reads a member, so the object is never constructed.
 Streams& Node::streams() {
-  std::abort();
+  static union Storage {
+    Storage() : none() {}
+    ~Storage() {}  // NOLINT(modernize-use-equals-default): that would be deleted.
+    char none;
+    Streams streams;
+  } storage;
+  return storage.streams;
 }
 bool Streams::can_own() const {
   std::abort();
@@ -67,7 +75,7 @@ void Streams::serve_step(wire::Forward /*request*/, bool /*may_write*/,
   std::abort();
 }
 StreamsStatus Streams::status() const {
-  std::abort();
+  return {};
 }
 // NOLINTEND(performance-unnecessary-value-param)
 

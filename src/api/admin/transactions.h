@@ -9,10 +9,10 @@
 
 namespace lockstep::api {
 
-// All zero on a node that has served no stream. Event-loop thread only.
+// Event-loop thread only.
 node::StreamsStatus streams_status(const Context& context);
 
-// Without `shows_details`, the writer's user, address and SQL are left out.
+// Without `shows_details`, all SQL and the writer's user and address are left out.
 std::string transactions_json(const node::StreamsStatus& status, bool shows_details);
 void write_transactions(MetricsText& out, const node::StreamsStatus& status);
 

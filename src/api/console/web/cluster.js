@@ -5,6 +5,7 @@ import {ask, badge, button, card, div, fill, h, notice, span, table, update, upd
 import {count, duration, oneLine, rounded, size} from './format.js';
 import {consoleOf, findings, monitor, readMembers, warnings} from './monitor.js';
 import {freeDiskSpace, toneOfDisk} from './safety.js';
+import {createTransactionsCard} from './transactions.js';
 
 /** @typedef {{id: string, match_index?: number, lag?: number, last_contact_ms?: number}} Progress */
 
@@ -34,6 +35,7 @@ export function clusterView() {
   const notices = h('div', {class: 'stack warnings', role: 'status'});
   const failure = h('div', {role: 'alert'});
   const members = h('tbody');
+  const transactions = createTransactionsCard();
   const raw = h('pre', {class: 'scroll'});
   const rawDetails = h('details', {class: 'card'}, h('summary', {}, 'Status as JSON'), raw);
   /** @param {number} value */
@@ -85,6 +87,7 @@ export function clusterView() {
     update(notices, ...warnings().map(({tone, text}) => notice(tone, text)));
     updateEach(tiles, findings().map(tileOf));
     updateRows(members, new Map(monitor.members.map(member => [member.id, cellsOf(member)])));
+    transactions.draw(monitor.leader);
     for (const chart of charts) chart.draw();
   }
 
@@ -94,6 +97,7 @@ export function clusterView() {
     card('Members',
       table(['Node', 'Role', 'State', 'Lag', 'Last contact', 'Free disk', 'Address', 'Version', ''], members,
         'members')),
+    transactions.element,
     div('columns', ...charts.map(chart => chart.element)), rawDetails);
   return {
     element,
