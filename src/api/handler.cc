@@ -193,7 +193,7 @@ Status check_namespace(const Request& request, const HandlerOptions& options) {
 }
 
 void serve_at(Context& context, std::shared_ptr<const Destination>&& destination, Request&& request,
-              Responder&& given, bool forwarded) {
+              Responder&& given, bool forwarded, std::optional<wire::AttemptId> attempt) {
   const auto& [route, params] = *destination;
   // The node that passed it on adds its own headers.
   Responder plain =
@@ -214,24 +214,27 @@ void serve_at(Context& context, std::shared_ptr<const Destination>&& destination
                                     .started = context.clock.now(),
                                     .serve = route->serve,
                                     .route = number_of(route),
-                                    .forwarded = forwarded});
+                                    .forwarded = forwarded,
+                                    .attempt = attempt});
   if (forwarded) return judge_forwarded(context, *route, std::move(exchange));
   if (context.options.access != nullptr) return judge(context, *route, std::move(exchange));
   note_client(context.options.audit, *route, exchange->request, true);
   enter(context, *route, std::move(exchange));
 }
 
-void serve(Context& context, Request&& request, Responder&& given, bool forwarded) {
+void serve(Context& context, Request&& request, Responder&& given, bool forwarded,
+           std::optional<wire::AttemptId> attempt = {}) {
   if (request.target.size() < kLongBody)
     return serve_at(context, context.destinations.of(request.target), std::move(request),
-                    std::move(given), forwarded);
+                    std::move(given), forwarded, attempt);
   const auto target = std::make_shared<std::string>(std::move(request.target));
   work_then(
       context, true, [target] { return destination_of(*target); },
-      [&context, target, request = std::move(request), given = std::move(given),
-       forwarded](std::shared_ptr<const Destination> destination) mutable {
+      [&context, target, request = std::move(request), given = std::move(given), forwarded,
+       attempt](std::shared_ptr<const Destination> destination) mutable {
         request.target = std::move(*target);
-        serve_at(context, std::move(destination), std::move(request), std::move(given), forwarded);
+        serve_at(context, std::move(destination), std::move(request), std::move(given), forwarded,
+                 attempt);
       });
 }
 
@@ -341,16 +344,21 @@ void Handler::serve_forwarded(wire::Forward request, std::shared_ptr<sql::Demand
     return hrana::serve_step(state_->context, std::move(request), std::move(demand),
                              std::move(done));
   hrana::mark_kind(request);
-  Responder responder([id = request.id, done = std::move(done)](Response response) mutable {
-    done(reply_of(id, std::move(response)));
-  });
+  const auto attempt = request.attempt();
+  Responder responder(
+      [id = request.id, attempt, done = std::move(done)](Response response) mutable {
+        // See Responder::abandon(). The sender of an attempt can learn the outcome from the log.
+        if (attempt && response.is_broken && response.status == 503)
+          response = empty_response(wire::kUndecided);
+        done(reply_of(id, std::move(response)));
+      });
   serve(state_->context,
         Request{.method = std::move(request.method),
                 .target = std::move(request.target),
                 .headers = std::move(request.headers),
                 .body = std::move(request.body),
                 .demand = std::move(demand)},
-        std::move(responder), true);
+        std::move(responder), true, attempt);
 }
 
 }  // namespace lockstep::api

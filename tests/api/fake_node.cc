@@ -209,6 +209,23 @@ void Node::forward(wire::Forward request, Duration, ForwardFn done, std::shared_
   done(std::move(reply));
 }
 
+void Node::attempt(wire::Forward request, AttemptTerms terms, AttemptFn done) {
+  auto& script = state_->script;
+  script.calls.push_back((terms.may_commit ? "attempt " : "read attempt ") + request.target);
+  CHECK(!script.outcomes.empty());
+  auto outcome = std::move(script.outcomes.front());
+  script.outcomes.pop_front();
+  done(std::move(outcome));
+}
+
+wire::ClusterVersion Node::cluster_version() const {
+  return state_->script.cluster_version;
+}
+
+std::optional<Duration> Node::leaderless_for() const {
+  return core().leader() ? std::nullopt : std::optional(Duration::max());
+}
+
 void Node::remove_member(const NodeId& id, bool force, std::move_only_function<void(Status)> done) {
   state_->script.calls.push_back("remove " + id.value + (force ? " by force" : ""));
   done(state_->script.membership_result);

@@ -30,6 +30,8 @@ struct Script {
   node::ForwardLimit forward_limit = node::ForwardLimit::total;  // of the last forwarded request
   std::vector<node::RequestStatus> writes;                       // cancelling one removes it
   std::vector<node::RequestStatus> slow_reads;
+  wire::ClusterVersion cluster_version = wire::kFirstVersion;
+  std::deque<node::AttemptOutcome> outcomes;  // of attempts
   bool read_only = true;
   bool applied_in_time = true;
   Status membership_result;

@@ -156,6 +156,64 @@ TEST_F(HandlerTest, the_leader_serves_forwarded_requests) {
   EXPECT_EQ(reply.headers, expected);
 }
 
+TEST_F(HandlerTest, at_version_2_only_the_sql_endpoints_send_attempts) {
+  script_.cluster_version = 2;
+  start(Standing::follower);
+  script_.outcomes.assign(3, done_elsewhere());
+  reply_once(done_elsewhere());
+  post("/db/execute", R"(["A"])");
+  post("/db/request", R"(["A"])");
+  post("/db/query", R"(["A"])");
+  post("/settings", R"({"foreign_keys":true})");
+  EXPECT_EQ(script_.calls, (Strings{"attempt /db/execute", "attempt /db/request",
+                                    "read attempt /db/query", "forward POST /settings"}));
+}
+
+TEST_F(HandlerTest, attempts_without_effect_are_sent_again_for_five_seconds) {
+  script_.cluster_version = 2;
+  start(Standing::follower);
+  script_.outcomes.assign(100, fail(Errc::refused, "no effect"));
+  const TimePoint before = clock_.now();
+  EXPECT_EQ(post("/db/execute", R"(["A"])").body, "leader not found\n");
+  EXPECT_EQ(clock_.now() - before, seconds(5));
+}
+
+TEST_F(HandlerTest, a_node_that_never_had_a_leader_does_not_wait_for_one) {
+  script_.cluster_version = 2;
+  start(Standing::leaderless);
+  const TimePoint before = clock_.now();
+  EXPECT_EQ(post("/db/execute", R"(["A"])").body, "leader not found\n");
+  EXPECT_EQ(clock_.now(), before);
+}
+
+TEST_F(HandlerTest, the_leader_leaves_an_undecided_attempt_to_its_sender) {
+  script_.cluster_version = 2;
+  start(Standing::leader);
+  std::vector<wire::ForwardReply> replies;
+  const auto attempt = [&] {
+    wire::Forward request;
+    request.kind = wire::ForwardKind::attempt;
+    request.method = "POST";
+    request.target = "/db/execute";
+    request.body = R"(["A"])";
+    handler_->serve_forwarded(std::move(request), nullptr, [&](wire::ForwardReply reply) {
+      replies.push_back(std::move(reply));
+    });
+  };
+  for (const Errc code : {Errc::unknown, Errc::timeout, Errc::out_of_service}) {
+    script_.answers.emplace_back(fail(code, "why"));
+    attempt();
+  }
+  script_.hold_answers = true;
+  attempt();
+  script_.held.clear();
+  ASSERT_EQ(replies.size(), 4U);
+  EXPECT_EQ(replies[0].status, wire::kUndecided);
+  EXPECT_EQ(replies[1].status, wire::kUndecided);
+  EXPECT_TRUE(replies[2].not_leader);
+  EXPECT_EQ(replies[3].status, wire::kUndecided) << "abandoned";
+}
+
 TEST_F(HandlerTest, bug_forward_retried_sends_an_undecided_write_twice) {
   start(Standing::follower);
   switch_bug_on(Bug::forward_retried);

@@ -12,6 +12,7 @@
 #include "api/json/json_response.h"
 #include "api/request/access.h"
 #include "api/request/aside.h"
+#include "api/request/forwarding.h"
 #include "api/request/replies.h"
 #include "api/request/write_queue.h"
 #include "api/text/go_format.h"
@@ -259,8 +260,7 @@ void queue_write(Context& context, ExchangePtr exchange, Result<std::string> com
   if (asks_nothing && exchange->params.wait) command = single_statement("", {});
   if (auto refusal = refusal_of(command)) return exchange->responder.answer(std::move(*refusal));
   const bool has_leader = context.leads() || context.node.core().leader();
-  if (!has_leader && !exchange->params.no_leader)
-    return exchange->responder.answer(text_response(503, kLeaderNotFound));
+  if (!has_leader && !exchange->params.no_leader) return await_leader(context, std::move(exchange));
   put(context, std::move(exchange), std::move(*command));
 }
 

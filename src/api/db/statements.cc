@@ -2,6 +2,8 @@
 // or read; what needs the leader elsewhere is passed on (forwarding.h).
 #include "api/db/statements.h"
 
+#include <algorithm>
+
 #include "api/db/queued_writes.h"
 #include "api/db/statements_admission.h"
 #include "api/json/json_request.h"
@@ -111,7 +113,11 @@ void answer_write(Context& context, ExchangePtr exchange, Result<node::Answer> a
   if (LOCKSTEP_BUG(failed_but_proposed) && (code == Errc::unknown || code == Errc::timeout)) {
     return exchange->responder.answer(text_response(503, kLeaderNotFound));
   }
+  if (exchange->attempt && (code == Errc::unknown || code == Errc::timeout))
+    return exchange->responder.answer(empty_response(wire::kUndecided));
   auto verdict = verdict_on_write(answer.error());
+  // A leader that is out of service steps down or stops, so the sender should ask the next one.
+  if (exchange->attempt && code == Errc::out_of_service) verdict.form = Verdict::Form::later;
   answer_error(context, std::move(exchange), code, std::move(verdict));
 }
 
@@ -121,11 +127,13 @@ void write(Context& context, ExchangePtr exchange, std::string command) {
   exchange->is_write = true;
   exchange->await_write();
   auto client = exchange->request.demand;
+  const auto attempt = exchange->attempt;
   auto done = [exchange = std::move(exchange)](Result<node::Answer>&& answer) mutable {
     Context& its_context = exchange->context;
     answer_write(its_context, std::move(exchange), std::move(answer));
   };
-  context.node.write(std::move(command), context.life.guard(std::move(done)), std::move(client));
+  context.node.write(std::move(command), context.life.guard(std::move(done)), std::move(client),
+                     attempt);
 }
 
 void answer_read(Context& context, ExchangePtr exchange, Result<node::Answer>&& answer) {
@@ -134,6 +142,8 @@ void answer_read(Context& context, ExchangePtr exchange, Result<node::Answer>&& 
     return answer_long_read(context, std::move(exchange), std::move(*answer), std::move(stream));
   if (answer) return answer_results(context, std::move(exchange), std::move(*answer));
   auto verdict = verdict_on_read(answer.error());
+  if (answer.error().code == Errc::unknown && survives_failover(context, *exchange))
+    verdict = {.form = Verdict::Form::later, .text = std::string(kLeaderNotFound)};
   answer_error(context, std::move(exchange), answer.error().code, std::move(verdict));
 }
 
@@ -192,11 +202,18 @@ void when_seen(Context& context, ExchangePtr exchange, Next next) {
                             }));
 }
 
+// How long a linearizable read of /db/request waits. kRequestWait is shorter than an election.
+Duration request_wait(const Context& context, const Exchange& exchange) {
+  if (!survives_failover(context, exchange)) return kRequestWait;
+  return std::clamp(exchange.params.timeout, kRequestWait, kQueryWait);
+}
+
 void read_or_write(Context& context, ExchangePtr exchange, node::ReadLevel level,
                    std::string command, bool read_only) {
   if (read_only) {
     wire::set_command_kind(command, wire::CommandKind::query);
-    return read(context, std::move(exchange), level, std::move(command), kRequestWait);
+    const Duration wait = request_wait(context, *exchange);
+    return read(context, std::move(exchange), level, std::move(command), wait);
   }
   exchange->is_write = true;
   if (!context.leads()) return pass_on(context, std::move(exchange));

@@ -1,6 +1,7 @@
 #include "api/request/forwarding.h"
 
 #include <algorithm>
+#include <variant>
 
 #include "api/request/access.h"
 #include "api/request/aside.h"
@@ -8,11 +9,13 @@
 #include "api/request/replies.h"
 #include "api/request/routes.h"
 #include "base/bugs.h"
+#include "sql/answer_codec.h"
 
 namespace lockstep::api {
 namespace {
 
-// A change of leader takes a few election timeouts; these waits add up to 1.6 seconds.
+// A change of leader takes a few election timeouts; these waits add up to 1.6 seconds. A request
+// that survives a failover goes on for node::kLeaderWait instead.
 constexpr unsigned kAttemptsMax = 8;
 constexpr Duration kRetryDelay = milliseconds(50);
 constexpr Duration kRetryDelayMax = milliseconds(250);
@@ -26,15 +29,40 @@ bool has_results(const Exchange& exchange) {
   return route.path.starts_with("/db/") || is_hrana(route);
 }
 
+// Only /db/query is known to be a read before the leader has seen it.
+bool may_commit(const Exchange& exchange) {
+  return exchange.destination->route->path != "/db/query";
+}
+
+// The pause before the next try, or nullopt if there is none. The time without a leader and the
+// time for which a leader refuses the request are limited separately.
+std::optional<Duration> next_pause(const Context& context, Exchange& exchange) {
+  const Duration backoff = std::min(kRetryDelay * exchange.attempts, kRetryDelayMax);
+  if (!survives_failover(context, exchange))
+    return exchange.attempts < kAttemptsMax ? std::optional(backoff) : std::nullopt;
+  if (const auto leaderless = context.node.leaderless_for()) {
+    exchange.attempts = 0;
+    exchange.retrying_since.reset();
+    if (*leaderless >= node::kLeaderWait || exchange.client_left()) return std::nullopt;
+    return kRetryDelay;
+  }
+  const TimePoint now = context.clock.now();
+  if (!exchange.retrying_since) exchange.retrying_since = now;
+  if (now - *exchange.retrying_since >= node::kLeaderWait) return std::nullopt;
+  return backoff;
+}
+
 // Serves the request from the start, after a pause: meanwhile this node may have become the leader
 // itself. Nothing was executed so far.
 void try_again(Context& context, ExchangePtr exchange, std::string_view why) {
-  const Duration pause = std::min(kRetryDelay * exchange->attempts, kRetryDelayMax);
-  const TimePoint due = context.clock.now() + pause;
-  if (exchange->attempts >= kAttemptsMax || due >= deadline_of(*exchange)) {
+  const std::optional<Duration> pause = next_pause(context, *exchange);
+  const TimePoint due = context.clock.now() + pause.value_or(Duration::zero());
+  if (!pause || due >= deadline_of(*exchange))
     return exchange->responder.answer(text_response(503, why));
-  }
   auto serve = [&context, exchange = std::move(exchange)]() mutable {
+    // Without a leader the request would only be parsed again.
+    if (survives_failover(context, *exchange) && context.node.leaderless_for())
+      return try_again(context, std::move(exchange), kLeaderNotFound);
     const Serve endpoint = exchange->serve;
     endpoint(context, std::move(exchange));
   };
@@ -96,6 +124,32 @@ void on_reply(Context& context, ExchangePtr exchange, const std::optional<NodeId
   }
 }
 
+// The leader has committed the request, but its reply was lost.
+void answer_from_log(Context& context, ExchangePtr exchange, const node::Committed& committed) {
+  if (LOCKSTEP_BUG(forwarded_write_doubled))
+    return try_again(context, std::move(exchange), kLeaderNotFound);
+  node::Answer answer{.result = {}, .raft_index = committed.index};
+  if (auto result = sql::decode_answer(committed.result.value_or(""))) {
+    answer.result = std::move(*result);
+  } else {
+    answer.result.error =
+        "the request was executed (some statements may have failed), but the leader's reply was "
+        "lost, and the results are too large for the log. It was committed by log entry " +
+        to_string(committed.index) + "; do not repeat it";
+  }
+  answer_results(context, std::move(exchange), std::move(answer));
+}
+
+void on_settled(Context& context, ExchangePtr exchange, node::AttemptOutcome outcome) {
+  if (!outcome && outcome.error().code == Errc::refused)
+    return try_again(context, std::move(exchange), kLeaderNotFound);
+  if (!outcome)
+    return on_reply(context, std::move(exchange), {}, std::unexpected(std::move(outcome).error()));
+  if (const auto* committed = std::get_if<node::Committed>(&*outcome))
+    return answer_from_log(context, std::move(exchange), *committed);
+  on_reply(context, std::move(exchange), {}, std::get<wire::ForwardReply>(std::move(*outcome)));
+}
+
 wire::Forward forward_of(const Exchange& exchange, std::string body) {
   const Request& request = exchange.request;
   wire::Forward forward;
@@ -122,14 +176,26 @@ void send(Context& context, ExchangePtr exchange, std::string body) {
   context.options.counters->passed_on(exchange->route);
   auto forward = forward_of(*exchange, std::move(body));
   auto demand = exchange->request.demand;
-  context.node.forward(
-      std::move(forward), left,
-      context.life.guard(
-          [&context, asked = context.node.core().leader(),
-           exchange = std::move(exchange)](Result<wire::ForwardReply> reply) mutable {
-            on_reply(context, std::move(exchange), asked, std::move(reply));
-          }),
-      std::move(demand), is_unlimited ? node::ForwardLimit::silence : node::ForwardLimit::total);
+  const auto limit = is_unlimited ? node::ForwardLimit::silence : node::ForwardLimit::total;
+  if (survives_failover(context, *exchange) && !is_hrana(*exchange->destination->route) &&
+      !LOCKSTEP_BUG(forward_retried)) {
+    node::AttemptTerms terms{.timeout = left,
+                             .limit = limit,
+                             .may_commit = may_commit(*exchange),
+                             .demand = std::move(demand)};
+    auto done = [&context, exchange = std::move(exchange)](node::AttemptOutcome outcome) mutable {
+      on_settled(context, std::move(exchange), std::move(outcome));
+    };
+    return context.node.attempt(std::move(forward), std::move(terms),
+                                context.life.guard(std::move(done)));
+  }
+  context.node.forward(std::move(forward), left,
+                       context.life.guard([&context, asked = context.node.core().leader(),
+                                           exchange = std::move(exchange)](
+                                              Result<wire::ForwardReply> reply) mutable {
+                         on_reply(context, std::move(exchange), asked, std::move(reply));
+                       }),
+                       std::move(demand), limit);
 }
 
 }  // namespace
@@ -142,7 +208,7 @@ void pass_on(Context& context, ExchangePtr exchange) {
   }
   const bool first = exchange->attempts++ == 0;
   if (!context.node.core().leader()) {
-    if (first) return exchange->responder.answer(text_response(503, kLeaderNotFound));
+    if (first) return await_leader(context, std::move(exchange));
     return try_again(context, std::move(exchange), kLeaderNotFound);
   }
   // A copy: a refusal by the other side leaves it to be sent elsewhere.
@@ -157,6 +223,18 @@ void serve_later(Context& context, ExchangePtr exchange, std::string why) {
   if (exchange->forwarded) return exchange->responder.answer(empty_response(kMisdirected));
   ++exchange->attempts;
   try_again(context, std::move(exchange), why);
+}
+
+void await_leader(Context& context, ExchangePtr exchange) {
+  if (!survives_failover(context, *exchange))
+    return exchange->responder.answer(text_response(503, kLeaderNotFound));
+  try_again(context, std::move(exchange), kLeaderNotFound);
+}
+
+// Waiting takes timers.
+bool survives_failover(const Context& context, const Exchange& exchange) {
+  return is_sql(*exchange.destination->route) && context.options.turns != nullptr &&
+         context.node.cluster_version() >= wire::kAttemptsVersion;
 }
 
 Response redirect_response(const std::string& leader_api_addr, const Target& target) {
