@@ -105,6 +105,7 @@ class Story {
     // It may also lie about where it is, and since when it, or the receiver, is a member.
     if ((who & 16) != 0) frame.since = kFarAhead;
     if ((who & 32) != 0) frame.to_since = kFarAhead;
+    if ((who & 64) != 0) frame.version = wire::kAttemptsVersion;
     std::string bytes = wire::encode_frame(frame);
     bytes.resize(Listening::header_bytes(frame));
     bytes[1] = static_cast<char>(type);

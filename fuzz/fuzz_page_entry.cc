@@ -18,6 +18,7 @@
 #include "sim/machine/disk/disk.h"
 #include "sql/checksum/page_hash.h"
 #include "sql/database.h"
+#include "wire/attempt.h"
 #include "wire/page_entry.h"
 
 namespace lockstep {
@@ -64,6 +65,8 @@ class Follower {
   }
 
   void receive(std::string payload, bool corrects_hashes) {
+    const std::string_view receipts = wire::receipts_in(payload);
+    CHECK(receipts.starts_with(wire::encode_receipts(wire::decode_receipts(receipts))));
     const bool fits = apply_to_model(payload, corrects_hashes);
     const sql::DatabaseStatus before = database_->status();
     const auto applied = apply(raft::EntryKind::pages, std::move(payload));

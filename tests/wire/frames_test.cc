@@ -172,13 +172,13 @@ TEST(Frames, a_frame_of_release_0_1_0_is_refused_and_its_sender_named) {
       << decoded.error().text;
 }
 
-TEST(Frames, a_frame_of_the_next_version_is_readable_only_by_the_next_release) {
+TEST(Frames, a_frame_of_version_2_is_refused_by_a_binary_that_supports_only_version_1) {
   Frame frame{{"a"}, {}, ProbeAsk{}, "h:1"};
   EXPECT_EQ(decode_frame(encode_frame(frame), kReleaseVersions.max).value().version, kFirstVersion);
   frame.version = kReleaseVersions.max;
   const std::string bytes = encode_frame(frame);
   EXPECT_EQ(decode_frame(bytes, kReleaseVersions.max).value().version, kReleaseVersions.max);
-  const auto decoded = decode_frame(bytes, kReleaseVersions.max);
+  const auto decoded = decode_frame(bytes, kFirstVersion);
   ASSERT_FALSE(decoded);
   EXPECT_TRUE(decoded.error().text.starts_with("node a at h:1 uses cluster version 2"))
       << decoded.error().text;

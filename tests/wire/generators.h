@@ -3,6 +3,8 @@
 
 #include <rapidcheck.h>
 
+#include <algorithm>
+
 #include "wire/frames.h"
 
 namespace lockstep::wire {
@@ -179,15 +181,27 @@ inline VersionRange any_versions() {
   return {*rc::gen::arbitrary<ClusterVersion>(), *rc::gen::arbitrary<ClusterVersion>()};
 }
 
-inline FrameBody any_body(const NodeId& from, const NodeId& to) {
+inline OpenStreams any_open_streams() {
+  OpenStreams m;
+  m.term = {any_u64()};
+  m.owner = any_u64();
+  m.last_step = any_u64();
+  m.streams = *rc::gen::arbitrary<std::vector<std::uint64_t>>();
+  std::ranges::sort(m.streams);
+  return m;
+}
+
+inline FrameBody any_body(const NodeId& from, const NodeId& to, ClusterVersion version) {
   const auto id = *rc::gen::arbitrary<std::uint64_t>();
-  switch (*rc::gen::inRange(0, 18)) {
+  const bool has_attempts = version >= kAttemptsVersion;
+  switch (*rc::gen::resize(rc::kNominalSize, rc::gen::inRange(0, has_attempts ? 21 : 18))) {
     case 0: {
       Forward m;
       m.id = id;
       m.term = {*rc::gen::arbitrary<std::uint64_t>()};
       m.method = any_bytes();
       m.target = any_bytes();
+      if (has_attempts) m.kind = static_cast<ForwardKind>(*rc::gen::inRange(0, 4));
       m.headers = any_headers();
       m.body = any_bytes();
       return m;
@@ -276,6 +290,12 @@ inline FrameBody any_body(const NodeId& from, const NodeId& to) {
     }
     case 15:
       return ForwardDrop{.id = id};
+    case 18:
+      return SettleRequest{.id = id, .term = {any_u64()}};
+    case 19:
+      return SettleReply{.id = id, .last = {any_u64()}};
+    case 20:
+      return any_open_streams();
     default:
       return any_message(from, to);
   }
@@ -286,7 +306,7 @@ inline Frame any_frame() {
   frame.since = any_position();
   frame.to_since = any_position();
   frame.version = *rc::gen::inRange(kFirstVersion, kReleaseVersions.max + 1);
-  frame.body = any_body(frame.from, frame.to);
+  frame.body = any_body(frame.from, frame.to, frame.version);
   return frame;
 }
 
