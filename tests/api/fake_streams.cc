@@ -10,10 +10,6 @@
 namespace lockstep::node {
 
 // NOLINTBEGIN(performance-unnecessary-value-param): the signatures are those of the real class.
-// This applies unless fake_node.cc scripts it.
-[[gnu::weak]] wire::ClusterVersion Node::cluster_version() const {
-  return wire::kFirstVersion;
-}
 // The script sees a forwarded request with the owner in front of its target.
 void Node::forward_to(const NodeId& owner, wire::Forward request, Duration timeout, ForwardFn done,
                       std::shared_ptr<sql::Demand> demand) {
