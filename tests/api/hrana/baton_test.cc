@@ -36,6 +36,13 @@ TEST(HranaBaton, carries_its_owner_and_the_state_of_its_stream) {
   EXPECT_EQ(baton.state.total_changes, 9);
 }
 
+// Clients keep batons across an upgrade.
+TEST(HranaBaton, format_1_does_not_change) {
+  EXPECT_EQ(encode_baton(owned(), "ann"),
+            "tAf_7__v_-__7AgAAAAAAAAAAAQIAAABuMk0AAAAAAAAAAQH7_________wMAAAAAAAAACQAAAAAAAAA"
+            "CCgAAAHF1ZXJ5X29ubHkBAAAAMRIAAAByZWN1cnNpdmVfdHJpZ2dlcnMCAAAAT048b4lzJY5ZvQ");
+}
+
 TEST(HranaBaton, is_safe_in_a_url_and_shows_whether_a_transaction_is_open) {
   const std::string text = encode_baton(owned(), "ann");
   EXPECT_EQ(text.find_first_of("+/="), std::string::npos);
