@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/siphash.h"
+#include "sim/machine/util/excluded.h"
 #include "sql/exec/float_text.h"
 
 namespace lockstep::sim {
@@ -135,12 +136,20 @@ struct PlainSqlite::State {
   void must(const char* text) const {
     CHECK(sqlite3_exec(db, text, nullptr, nullptr, nullptr) == SQLITE_OK);
   }
+  void must_keep_counters(const char* text) const {
+    const sqlite3_int64 row = sqlite3_last_insert_rowid(db);
+    const sqlite3_int64 changes = lockstep_sqlite3_changes(db);
+    must(text);
+    sqlite3_set_last_insert_rowid(db, row);
+    lockstep_sqlite3_set_changes(db, changes);
+  }
   [[nodiscard]] bool in_transaction() const { return sqlite3_get_autocommit(db) == 0; }
   static int watch(void* self, int action, const char* what, const char* value, const char*,
                    const char*);
   sql::StatementResult run_text(const wire::Command& command, const wire::Statement& text);
   sql::StatementResult read(const wire::Statement& select, int steps_max);
   sql::StatementResult step(const wire::Command& command, sqlite3_stmt* statement) const;
+  sql::StatementResult collect(sqlite3_stmt* statement, bool shows_rows) const;
   std::string end_transaction(const wire::Command& command, const sql::CommandResult& result) const;
 };
 
@@ -163,6 +172,18 @@ sql::StatementResult PlainSqlite::State::step(const wire::Command& command,
                        sqlite3_stmt_isexplain(statement) != 0;
   const bool shows_rows =
       (reads && command.kind == wire::CommandKind::request) || (returns && !command.no_parse);
+  // A node needs a savepoint here, in case the result is too large. Full-text tables flush at it.
+  const bool has_savepoint = shows_rows && !reads && !began && in_transaction() &&
+                             excluded("the counts of full-text flushes");
+  if (has_savepoint) must_keep_counters("SAVEPOINT returning_rows");
+  sql::StatementResult result = collect(statement, shows_rows);
+  sqlite3_reset(statement);
+  if (has_savepoint && in_transaction()) must_keep_counters("RELEASE returning_rows");
+  return result;
+}
+
+sql::StatementResult PlainSqlite::State::collect(sqlite3_stmt* statement, bool shows_rows) const {
+  const bool reads = sqlite3_stmt_readonly(statement) != 0;
   sql::Rows rows;
   int code = sqlite3_step(statement);
   const int columns = sqlite3_column_count(statement);

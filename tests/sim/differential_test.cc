@@ -92,6 +92,15 @@ TEST(Differential, foreign_keys_can_be_deferred_before_a_transaction_begins) {
   EXPECT_EQ(both.verdict(), "");
 }
 
+TEST(Differential, returning_flushes_a_full_text_table_before_the_release) {
+  Both both(false);
+  both.ask("execute", R"j(["CREATE TABLE t(x)", "CREATE VIRTUAL TABLE f USING fts5(w)",
+      "CREATE TRIGGER i AFTER INSERT ON t BEGIN INSERT INTO f VALUES(new.x); END"])j");
+  both.ask("execute", R"j(["SAVEPOINT s; INSERT INTO t VALUES('a'),('b') RETURNING x; RELEASE s",
+                           "SAVEPOINT s; INSERT INTO t VALUES('c'),('d'); RELEASE s"])j");
+  EXPECT_EQ(both.verdict(), "");
+}
+
 std::string verdict_with(Bug bug, std::string_view body) {
   Both both(false);
   both.ask("execute", R"j(["CREATE TABLE t(a NOT NULL)"])j");
