@@ -183,7 +183,8 @@ function check_include(   name, parts, other, reasoned) {
   }
   # The judge of what src/sql makes of a request must not go through src/sql. Fuzzers make files, as tests do.
   if (name == "sqlite3.h" && room != "sql" && top != "tests" && top != "fuzz" && file != "sim/judges/plain_sqlite.cc" &&
-      file != "sim/judges/hrana/plain_session.cc" && file !~ /^sim\/(clients|judges)\/admin\// &&
+      file != "sim/judges/hrana/plain_session.cc" && file != "sim/judges/rowids/plain_keys.cc" &&
+      file !~ /^sim\/(clients|judges)\/admin\// &&
       file != "sim/run/ageing/store_retention.cc")
     report("sqlite", "sqlite3.h may be included only in src/sql")
   if (other == "boost" && top != "tests") {

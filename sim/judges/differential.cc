@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -116,24 +117,46 @@ Differential::Differential(Violations& violations, TimePoint now,
 }
 
 Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWrite> writes) {
+  std::optional<ReplicaSchema> schema;
+  if (std::ranges::any_of(writes, [](const auto& each) { return !each.reserved.empty(); })) {
+    TRY_ASSIGN(const std::string before, file());
+    schema.emplace(before, PlainSqlite(before).root_pages());
+  }
   TRY(database_->apply({&entry, 1}));
+  if (schema) {
+    TRY_ASSIGN(const std::string after, file());
+    if (!schema->is_schema_of(after)) schema.reset();
+  }
   Unknown unknown = Unknown::nothing;
   for (const ExecutedWrite& write : writes) {
     TRY_ASSIGN(const wire::Command command, wire::decode_command(write.command));
     if (write.is_of_stream) {
       // A stream has counters of its own. Its client checks its results.
-      plain_->run(command);
-      unknown = Unknown::counters;
+      if (unknown != Unknown::all) follow_stream(write, entry.index);
+      unknown = std::max(unknown, Unknown::counters);
       continue;
     }
     judge_seed(command, entry.index);
     if (!is_executed(command, write.result)) continue;
     // The replica has no state between two requests of a batch that plain SQLite could go on from.
     unknown =
-        unknown == Unknown::nothing ? follow(command, write.result, entry.index) : Unknown::all;
+        unknown == Unknown::nothing ? follow(command, write, entry.index, schema) : Unknown::all;
   }
   if (unknown == Unknown::nothing) return {};
   return unknown == Unknown::all ? take_all() : take_counters();
+}
+
+void Differential::follow_stream(const ExecutedWrite& write, LogIndex index) {
+  for (const StreamStatement& each : write.statements) {
+    ReportedKeys keys(each.keys);
+    plain_->run_in_stream(wire::decode_command(each.command).value(), std::ref(keys));
+    violations_.judged("wrong generated key", each.keys.size());
+    if (const std::string objection = keys.objection(); !objection.empty())
+      violations_.report(now_, "wrong generated key",
+                         fmt::format("index {}: '{:.300}' {}", index.value,
+                                     wire::first_sql_of(each.command), objection));
+  }
+  plain_->end_stream();
 }
 
 void Differential::judge_seed(const wire::Command& command, LogIndex index) {
@@ -155,16 +178,22 @@ bool Differential::is_executed(const wire::Command& command, const sql::CommandR
   return true;
 }
 
-Differential::Unknown Differential::follow(const wire::Command& command,
-                                           const sql::CommandResult& result, LogIndex index) {
+Differential::Unknown Differential::follow(const wire::Command& command, const ExecutedWrite& write,
+                                           LogIndex index,
+                                           const std::optional<ReplicaSchema>& schema) {
   if (is_load(command)) return Unknown::all;
-  const std::string said = text_of(result);
+  const bool skips_keys = !write.reserved.empty();
+  if (skips_keys && !schema && excluded("reserved rowids during a schema change"))
+    return Unknown::all;
+  const std::string said = text_of(write.result);
   // That it has met a bound is not taken on the node's word alone.
   const bool is_bounded =
       has_few_steps_ || command.db_timeout > Duration::zero() || !is_plenty(command.room);
   if (is_bounded && met_a_bound(said) && excluded("writes that hit a resource limit"))
     return is_all_or_nothing(command) ? Unknown::counters : Unknown::all;
-  const std::string right = text_of(plain_->run(command));
+  const std::string right = text_of(
+      plain_->run(command, skips_keys ? schema->keys_above(write.reserved, plain_->root_pages())
+                                      : KeyChoice()));
   const auto optimizes = [](const wire::Statement& each) { return each.sql == "PRAGMA optimize"; };
   if (std::ranges::any_of(command.statements, optimizes) && excluded("query plans of writes"))
     return Unknown::all;

@@ -129,6 +129,7 @@ sql::Cell plain_cell(sqlite3_stmt* row, int column) {
 struct PlainSqlite::State {
   sqlite3* db = nullptr;
   RunningRequest request;
+  KeyChoice choice;
   bool began = false;             // the request is one transaction, and is in it
   bool plans_may_change = false;  // by the last statement
   std::string forbidden;          // why the last statement was not prepared
@@ -185,7 +186,7 @@ sql::StatementResult PlainSqlite::State::step(const wire::Command& command,
 sql::StatementResult PlainSqlite::State::collect(sqlite3_stmt* statement, bool shows_rows) const {
   const bool reads = sqlite3_stmt_readonly(statement) != 0;
   sql::Rows rows;
-  int code = sqlite3_step(statement);
+  int code = step_with_keys(statement, choice);
   const int columns = sqlite3_column_count(statement);
   for (; code == SQLITE_ROW && (shows_rows || !reads); code = sqlite3_step(statement))
     for (int i = 0; i < columns; ++i) rows.cells.push_back(plain_cell(statement, i));
@@ -292,8 +293,9 @@ PlainSqlite::~PlainSqlite() {
   CHECK(sqlite3_close(state_->db) == SQLITE_OK);
 }
 
-sql::CommandResult PlainSqlite::run(const wire::Command& command) {
+sql::CommandResult PlainSqlite::run(const wire::Command& command, KeyChoice choice) {
   State& s = *state_;
+  s.choice = std::move(choice);
   Clock::of_process().now = command.stamp;
   s.request = {.seed = command.seed, .changes_before = sqlite3_total_changes64(s.db)};
   sqlite3_db_config(s.db, SQLITE_DBCONFIG_ENABLE_FKEY, command.foreign_keys.value_or(false) ? 1 : 0,
@@ -309,12 +311,35 @@ sql::CommandResult PlainSqlite::run(const wire::Command& command) {
     if (command.transaction && sql::failed(result.statements.back())) break;
   }
   s.began = false;
+  s.choice = {};
   // What full text tables write as they commit is no statement of the client's.
   const sql::Counters counters{sqlite3_last_insert_rowid(s.db), lockstep_sqlite3_changes(s.db)};
   if (s.in_transaction()) result.error = s.end_transaction(command, result);
   set_counters(counters);
   if (!result.error.empty()) result.statements.clear();
   return result;
+}
+
+void PlainSqlite::run_in_stream(const wire::Command& command, KeyChoice choice) {
+  set_stamp(command.stamp, command.seed);
+  state_->choice = std::move(choice);
+  for (const wire::Statement& text : command.statements) state_->run_text(command, text);
+  state_->choice = {};
+}
+
+void PlainSqlite::end_stream() {
+  if (state_->in_transaction()) state_->must("ROLLBACK");
+}
+
+std::map<std::string, std::uint32_t> PlainSqlite::root_pages() {
+  const sql::StatementResult result =
+      read({"SELECT name, rootpage FROM sqlite_schema WHERE type = 'table'", {}});
+  const auto& cells = std::get<sql::Rows>(result.outcome).cells;
+  std::map<std::string, std::uint32_t> pages;
+  for (std::size_t i = 0; i < cells.size(); i += 2)
+    pages[std::get<std::string>(cells[i])] =
+        static_cast<std::uint32_t>(std::get<std::int64_t>(cells[i + 1]));
+  return pages;
 }
 
 sql::StatementResult PlainSqlite::read(const wire::Statement& select) {
@@ -330,7 +355,7 @@ bool PlainSqlite::is_long(const wire::Statement& select) {
          (failure->text == "interrupted" || failure->text.contains("too big"));
 }
 
-sqlite3* PlainSqlite::handle() {
+sqlite3* PlainSqlite::handle() const {
   return state_->db;
 }
 

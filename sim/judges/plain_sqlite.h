@@ -6,10 +6,12 @@
 // forbidden SQL.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
 
+#include "sim/judges/rowids/plain_keys.h"
 #include "sql/result.h"
 #include "wire/command.h"
 
@@ -32,7 +34,12 @@ class PlainSqlite {
   ~PlainSqlite();
 
   // Carries out a command of kind `execute` or `request`, however long that takes.
-  sql::CommandResult run(const wire::Command& command);
+  sql::CommandResult run(const wire::Command& command, KeyChoice choice = {});
+  // The same for a statement of a stream, whose transaction stays open until end_stream().
+  void run_in_stream(const wire::Command& command, KeyChoice choice);
+  void end_stream();
+  // The root page of each table, by name.
+  std::map<std::string, std::uint32_t> root_pages();
   // One SELECT, as by a connection that has never written. An endless one is an error.
   sql::StatementResult read(const wire::Statement& select);
   // It takes many steps, or handles long values: a node may have ended it for its cost.
@@ -43,7 +50,7 @@ class PlainSqlite {
   // leaves out the objects of the Hrana workload.
   std::map<std::string, sql::CommandResult> tables();
   // The connection, for a caller that runs statements itself, and their time and random numbers.
-  [[nodiscard]] sqlite3* handle();
+  [[nodiscard]] sqlite3* handle() const;
   void set_stamp(WallTime now, wire::Seed seed);
 
  private:

@@ -262,6 +262,12 @@ void draw_interactive(Rng rng, Swarm& swarm) {
   streams.snapshots_max = pick<std::size_t>(rng, {2, 256, 256});
   streams.connections_max = pick<std::size_t>(rng, {1, 64});
   streams.recorded_bytes_max = pick<std::size_t>(rng, {100, 1u << 20, 1u << 20});
+  Rng modes = rng.derive("modes");
+  swarm.concurrent_transactions = modes.chance(1, 2);
+  swarm.switches_transaction_mode = swarm.hrana_clients && modes.chance(1, 5);
+  swarm.stream_foreign_keys = swarm.hrana_clients && modes.chance(1, 3);
+  // The smallest limit lets no transaction be suspended, and this one only the short ones.
+  if (streams.recorded_bytes_max == 100 && modes.chance(2, 3)) streams.recorded_bytes_max = 1'000;
 }
 
 // The oracle's copy cannot follow all generated SQL, and large rows would make it slow.

@@ -139,7 +139,10 @@ std::string describe(const Swarm& swarm) {
       describe_availability(swarm) + describe_discovery(swarm) +
           (swarm.archives ? "\narchive: on" : "") +
           (swarm.backups ? "\nautomatic backup: on" : "") +
-          (swarm.hrana_clients ? "\nHrana clients: on" : ""));
+          (swarm.hrana_clients ? "\nHrana clients: on" : "") +
+          (swarm.concurrent_transactions ? "\nconcurrent transactions: on" : "") +
+          (swarm.switches_transaction_mode ? "\ntransaction mode: switched during the run" : "") +
+          (swarm.node.versions.max == wire::kFirstVersion ? "\ncluster version: 1" : ""));
 }
 
 }  // namespace lockstep::sim

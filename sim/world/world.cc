@@ -196,12 +196,6 @@ node::NodeOptions World::node_options(std::size_t number, std::uint64_t start) c
   return options;
 }
 
-void World::start() {
-  if (discovery_) discovery_->start();
-  for (std::size_t i = 0; i < machines_.size(); ++i) start_machine(i);
-  if (neighbours_) neighbours_->start();
-}
-
 // An empty machine in a member's place may found a cluster of its own, which is none of this one's
 // business. The cluster is the one of which something was committed first.
 bool World::is_of_this_cluster(const Machine& machine) {

@@ -21,17 +21,7 @@ const Draft& rollback_draft() {
 }
 
 bool has_role(const Call& call, Role role) {
-  return std::ranges::any_of(call.operations, [role](const Operation& operation) {
-    return operation.kind != Operation::Kind::describe &&
-           std::ranges::any_of(operation.steps,
-                               [role](const Step& step) { return step.statement.role == role; });
-  });
-}
-
-std::size_t count_statements(const Call& call) {
-  std::size_t count = 0;
-  for (const Operation& operation : call.operations) count += operation.steps.size();
-  return count;
+  return std::ranges::count(call.statements(), role, &Statement::role) > 0;
 }
 
 bool has_written(const Transaction& transaction) {
@@ -57,22 +47,8 @@ Shared::Shared(World& of)
               .disks_fill = of.swarm().draws(Fault::full_disk),
               .memory_is_scarce = of.swarm().scarcity.has_value(),
               .wal_is_small = of.swarm().node.wal_bytes_max < node::NodeOptions().wal_bytes_max},
+      watch(of),
       generator(of.rng().derive("Hrana statements"), !of.swarm().draws(Act::evolve)) {}
-
-Moment Shared::now() const {
-  Moment moment{.time = world.now(),
-                .committed = LogIndex{world.raft_oracle().committed().size()},
-                .proposals = world.write_oracle().stream_proposals().size()};
-  const auto& committed = world.raft_oracle().committed();
-  if (!committed.empty()) moment.oldest_term = committed.back().term;
-  for (std::size_t i = 0; i < world.size(); ++i) {
-    const Machine& machine = world.machine(i);
-    moment.clocks.push_back(machine.clock().now());
-    if (machine.running() && machine.node().core().role() == raft::Role::leader)
-      moment.oldest_term = std::min(moment.oldest_term, machine.node().core().term());
-  }
-  return moment;
-}
 
 Transcript& Shared::new_stream() {
   return streams.emplace_back(world.violations(), options, streams.size());
@@ -94,13 +70,17 @@ std::optional<Reply> Shared::record(Transcript& stream, const Exchange& exchange
 }
 
 Application::Application(Shared& shared, Rng rng)
-    : shared_(shared), rng_(rng), profile_(draw_profile(rng_)) {}
+    : shared_(shared),
+      rng_(rng),
+      profile_(draw_profile(rng_)),
+      route_(static_cast<Route>(rng_.below(3))),
+      node_(rng_.below(shared.world.size())) {}
 
 void Application::start_job() {
   is_idle_ = false;
   roams_ = often(25);
   const std::size_t any = rng_.below(shared_.world.size());
-  if (stream_ == nullptr || often(20))
+  if (route_ == Route::changing && (stream_ == nullptr || often(20)))
     node_ = often(50) ? shared_.world.deposed_leader().value_or(any) : any;
   creates_schema_ = !shared_.has_schema;
   if (creates_schema_) {
@@ -158,8 +138,9 @@ void Application::send_statements() {
 void Application::add_key(Call& call, bool has_random_conditions) {
   if (!profile_.is_custom || shared_.world.swarm().expires_keys || job_.form == Job::Form::sequence)
     return;
-  // Without a baton, each attempt runs on its own stream. They must not take different branches.
-  if (has_random_conditions && baton_.empty()) return;
+  // Outside a transaction, each attempt can have its own stream. They must not take different
+  // branches.
+  if (has_random_conditions && !stream_->is_open()) return;
   const bool commits =
       has_role(call, Role::commit) || has_role(call, Role::release) ||
       (has_role(call, Role::write) && (stream_->is_autocommit() || has_role(call, Role::rollback)));
@@ -168,6 +149,12 @@ void Application::add_key(Call& call, bool has_random_conditions) {
 
 void Application::on_results(const Driver::Request& request, const Reply& reply) {
   stored_ = request.stored;
+  if (stream_->needs_successor()) {
+    continue_on_successor();
+    stored_.clear();
+    has_session_objects_ = false;
+    rerun_.reset();
+  }
   const Outcome* const error = reply.first_error();
   if (creates_schema_ && error == nullptr) shared_.has_schema = true;
   if (!stream_->is_usable() || stream_->is_closed()) {
@@ -205,12 +192,18 @@ void Application::on_failure() {
     job_ = {.drafts = {profile_.begins.front(), shared_.generator.plain_write()}};
     return advance();
   }
-  job_.drafts.clear();
   rerun_.reset();
-  if (!profile_.keeps_baton || baton_.empty() || ++failures_ > kFailuresMax) {
+  const bool is_undecided = stream_->has_undecided_statements();
+  // A careless program goes on with its transaction, which must not commit piece by piece.
+  const bool goes_on = !is_undecided && !stream_->is_autocommit() && often(50);
+  if (!goes_on) job_.drafts.clear();
+  if (is_undecided && !baton_.empty()) continue_on_successor();
+  if (!stream_->is_usable() || !profile_.keeps_baton || baton_.empty() ||
+      ++failures_ > kFailuresMax) {
+    job_.drafts.clear();
     if (!baton_.empty() && often(50)) return close_stream();
     drop_stream();
-  } else if (!stream_->is_autocommit()) {
+  } else if (!goes_on && !stream_->is_autocommit()) {
     job_.drafts = {rollback_draft()};
   }
   advance();
@@ -232,7 +225,8 @@ void Application::make_mistake() {
   if (flaw == Flaw::unknown_baton)
     call.baton = often(50) ? "not a baton" : baton_.substr(0, baton_.size() - 1);
   send(std::move(call), [this, flaw](const std::optional<Reply>&) {
-    if (flaw == Flaw::taken_key) drop_stream();
+    if (flaw == Flaw::taken_key || !stream_->is_usable()) drop_stream();
+    if (stream_ == nullptr && flaw != Flaw::taken_key) job_.drafts.clear();
     advance();
   });
 }
@@ -258,6 +252,13 @@ void Application::close_stream() {
   send({.endpoint = profile_.endpoint, .operations = {{.kind = Operation::Kind::close}}}, done);
 }
 
+void Application::continue_on_successor() {
+  Transcript& successor = shared_.new_stream();
+  successor.take_over(*stream_);
+  stream_ = &successor;
+  used_baton_.clear();
+}
+
 void Application::drop_stream() {
   stream_ = nullptr;
   rerun_.reset();
@@ -272,7 +273,7 @@ void Application::send(Call call, Then then) {
   if (call.flaw != Flaw::old_baton && call.flaw != Flaw::unknown_baton) call.baton = baton_;
   api::Request request = encode_call(call);
   if (call.flaw == Flaw::invalid_body) damage_body(request, rng_.next());
-  const bool is_long = count_statements(call) > 2 && has_role(call, Role::write);
+  const bool is_long = call.statements().size() > 2 && has_role(call, Role::write);
   const bool can_hedge = !call.key.empty() && !call.baton.empty() && call.flaw == Flaw::none;
   World& world = shared_.world;
   if (shared_.has_schema && often(!is_long ? 1 : call.key.empty() ? 15 : 60))
@@ -280,7 +281,7 @@ void Application::send(Call call, Then then) {
   stream_->send(std::move(call), shared_.now());
   if (!can_hedge || !often(is_long ? 30 : 5)) return attempt(request, 1, std::move(then));
   // A proxy repeats the request while the first copy is under way, and drops that copy's response.
-  world.clients().send(node_, request, world.swarm().client_timeout, [](const Exchange&) {});
+  world.clients().send(next_node(1), request, world.swarm().client_timeout, [](const Exchange&) {});
   stream_->no_response();
   repeat_after(microseconds(rng_.below(1'000)), request, 1, std::move(then));
 }
@@ -293,10 +294,16 @@ void Application::repeat_after(Duration pause, const api::Request& request, unsi
   });
 }
 
+std::size_t Application::next_node(unsigned attempt) {
+  const std::size_t nodes = shared_.world.size();
+  if (route_ == Route::round_robin) return shared_.balanced_requests++ % nodes;
+  return route_ == Route::changing && (roams_ || attempt > 1) ? rng_.below(nodes) : node_;
+}
+
 void Application::attempt(const api::Request& request, unsigned number, Then then) {
   World& world = shared_.world;
   const Call& call = stream_->call();
-  const std::size_t node = roams_ || number > 1 ? rng_.below(world.size()) : node_;
+  const std::size_t node = next_node(number);
   // An impatient client disconnects. A lost response matters most if the request can commit.
   const bool may_commit = !call.key.empty() || has_role(call, Role::commit);
   const bool is_impatient = rng_.chance(1, may_commit ? 25 : 100);
@@ -307,18 +314,21 @@ void Application::attempt(const api::Request& request, unsigned number, Then the
       is_impatient ? microseconds(rng_.between(100, 8'000)) : world.swarm().client_timeout;
   auto done = [this, request, number, loses_response,
                then = std::move(then)](const Exchange& exchange) mutable {
+    const bool was_open = stream_->is_open();
     const std::optional<Reply> reply =
         shared_.record(*stream_, loses_response ? Exchange{} : exchange);
-    if (reply && reply->status == 200) {
-      used_baton_ = std::exchange(baton_, reply->baton);
+    const Call& sent = stream_->call();
+    if (reply && reply->status == 200 && sent.flaw == Flaw::none) {
+      used_baton_ = was_open ? baton_ : "";
+      baton_ = reply->baton;
       failures_ = 0;
       return then(reply);
     }
-    // Without a key or a baton, a second attempt could run the statements twice.
-    const Call& sent = stream_->call();
+    // Without a key, a second attempt outside a transaction could run the statements twice.
+    const bool is_repeatable = was_open || (!sent.baton.empty() && !has_role(sent, Role::write));
     const bool is_undecided = stream_->is_call_undecided() || !reply || reply->status == 503;
     const bool repeats = sent.flaw == Flaw::none && is_undecided &&
-                         (sent.key.empty() ? !sent.baton.empty() && number == 1 && often(30)
+                         (sent.key.empty() ? is_repeatable && number == 1 && often(50)
                                            : number < kKeyedAttemptsMax && often(80));
     const Duration pause = milliseconds(rng_.below(number == 1 ? 20 : 300));
     if (!repeats || shared_.world.now() + pause >= shared_.until) return then(reply);

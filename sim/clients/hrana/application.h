@@ -3,12 +3,14 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <optional>
 #include <string>
 
 #include "base/rng.h"
+#include "sim/clients/hrana/cluster_watch.h"
 #include "sim/clients/hrana/driver.h"
 #include "sim/clients/hrana/statements.h"
 #include "sim/judges/hrana/transcript.h"
@@ -19,19 +21,21 @@ namespace lockstep::sim::hrana {
 // What all clients of a run share.
 struct Shared {
   explicit Shared(World& of);
-  [[nodiscard]] Moment now() const;
+  [[nodiscard]] Moment now() const { return watch.now(); }
   Transcript& new_stream();
   // Gives the exchange to the transcript. Returns the reply if there is a well-formed one.
   std::optional<Reply> record(Transcript& stream, const Exchange& exchange) const;
 
   World& world;
   const Transcript::Options options;
+  ClusterWatch watch;
   SqlGenerator generator;
   std::deque<Transcript> streams;
   TimePoint until{};  // No request is sent from then on.
   bool has_schema = false;
-  std::size_t keys = 0;       // How many were used.
-  std::string committed_key;  // The newest one that is known to be stored.
+  std::size_t balanced_requests = 0;  // How many the load balancer has distributed.
+  std::size_t keys = 0;               // How many were used.
+  std::string committed_key;          // The newest one that is known to be stored.
 };
 
 class Application {
@@ -45,6 +49,11 @@ class Application {
 
  private:
   using Then = std::function<void(const std::optional<Reply>& reply)>;
+  enum class Route : std::uint8_t {
+    changing,  // It chooses a node for each job, and in some jobs for each request.
+    one_node,
+    round_robin,
+  };
 
   bool often(unsigned percent) { return rng_.chance(percent, 100); }
   void advance();
@@ -61,12 +70,15 @@ class Application {
   void attempt(const api::Request& request, unsigned number, Then then);
   void repeat_after(Duration pause, const api::Request& request, unsigned number, Then then);
   Duration draw_pause();
+  std::size_t next_node(unsigned attempt);
+  void continue_on_successor();
 
   Shared& shared_;
   Rng rng_;
   const Profile profile_;
   Driver driver_{profile_, shared_.generator, rng_};
-  std::size_t node_ = 0;
+  const Route route_;
+  std::size_t node_;
   bool is_idle_ = true;
 
   Job job_;
@@ -77,7 +89,7 @@ class Application {
 
   Transcript* stream_ = nullptr;
   std::string baton_;
-  std::string used_baton_;
+  std::string used_baton_;  // The previous one, if it was issued inside a transaction.
   StoredTexts stored_;
   bool has_session_objects_ = false;
   unsigned failures_ = 0;  // Of requests with baton_.

@@ -9,6 +9,7 @@
 #include "sim/clients/hrana/application.h"
 #include "sim/clients/hrana/codec.h"
 #include "sim/judges/hrana/session_oracle.h"
+#include "sim/world/life/transaction_settings.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -31,8 +32,8 @@ class HranaClients::Run {
     hrana::judge_sessions({.streams = shared_.streams,
                            .raft = world_.raft_oracle(),
                            .writes = world_.write_oracle(),
-                           .options = shared_.options,
-                           .foreign_keys = world_.swarm().node.database.foreign_keys},
+                           .foreign_keys = world_.swarm().node.database.foreign_keys ||
+                                           has_stream_foreign_keys(world_.swarm())},
                           world_.violations(), world_.now());
   }
 
@@ -44,12 +45,23 @@ class HranaClients::Run {
     const TimePoint next = world_.now() + milliseconds(rng_.below(kBurstPauseMaxMs) + 1);
     if (next >= shared_.until) return;
     world_.queue().at(next, [this] {
+      has_settings_ = has_settings_ || are_stream_foreign_keys_settled(world_);
+      if (!has_settings_) return schedule_burst();
+      if (world_.swarm().switches_transaction_mode && rng_.chance(1, 4)) switch_mode_soon();
       shared_.generator.change_focus();
       for (hrana::Application& each : applications_) {
         if (each.is_idle() && rng_.chance(3, 4)) each.start_job();
         if (!shared_.has_schema) break;
       }
       schedule_burst();
+    });
+  }
+
+  // The switch meets the open transactions of this burst.
+  void switch_mode_soon() {
+    world_.queue().after(microseconds(rng_.below(20'000)), [this] {
+      const std::size_t machine = rng_.below(world_.size());
+      request_concurrent_mode(world_, machine, rng_.chance(1, 2));
     });
   }
 
@@ -83,6 +95,7 @@ class HranaClients::Run {
   Rng rng_;
   hrana::Shared shared_;
   std::deque<hrana::Application> applications_;
+  bool has_settings_ = false;
 };
 
 HranaClients::HranaClients(World& world) : world_(world) {}

@@ -25,11 +25,11 @@ std::int64_t last_integer(const Outcome& outcome) {
   return to_integer(outcome.rows.front().back()).value_or(0);
 }
 
-Draft writing(std::string sql, std::vector<sql::Cell> values) {
+}  // namespace
+
+Draft SqlGenerator::writing(std::string sql, std::vector<sql::Cell> values) {
   return {.role = Role::write, .sql = std::move(sql), .values = std::move(values)};
 }
-
-}  // namespace
 
 // SQLite does not store a comment in this place with the schema.
 Draft SqlGenerator::ddl(const std::string& head, const std::string& rest) {
@@ -45,6 +45,7 @@ Drafts SqlGenerator::schema() {
         ("hr_lines(id INTEGER PRIMARY KEY, item INT REFERENCES hr_items ON DELETE CASCADE, "
          "account INT REFERENCES hr_accounts DEFERRABLE INITIALLY DEFERRED, op INT)"),
         "hr_tags(name TEXT PRIMARY KEY, uses Integer, op INT) WITHOUT ROWID",
+        "hr_claims(id INTEGER PRIMARY KEY, name INT UNIQUE, op INT)",
         "hr_events(id INTEGER PRIMARY KEY, what, at DATETIME, op INT)"})
     all.push_back(ddl("CREATE TABLE", std::string("IF NOT EXISTS ") + table));
   all.push_back(
@@ -52,6 +53,9 @@ Drafts SqlGenerator::schema() {
           "IF NOT EXISTS hr_removed AFTER DELETE ON hr_items BEGIN SELECT RAISE(ABORT, 'item is in "
           "use') "
           "WHERE old.value = 1; INSERT INTO hr_events(what, op) VALUES(old.code, old.op); END"));
+  all.push_back(ddl("CREATE TRIGGER",
+                    "IF NOT EXISTS hr_claimed AFTER INSERT ON hr_claims BEGIN INSERT INTO "
+                    "hr_events(what, op) VALUES(new.name, new.op); END"));
   all.push_back(writing(
       "INSERT OR IGNORE INTO hr_accounts VALUES(1, 20, ?), (2, 20, 0), (3, 20, 0)", {tag()}));
   return all;
@@ -60,7 +64,8 @@ Drafts SqlGenerator::schema() {
 Drafts SqlGenerator::dump() {
   Drafts all{
       {.sql = "SELECT type, name, sql FROM sqlite_schema WHERE name GLOB 'hr_*' ORDER BY name"}};
-  for (const char* table : {"accounts", "bookings", "items", "lines", "tags", "events", "extra"})
+  for (const char* table :
+       {"accounts", "bookings", "items", "lines", "tags", "claims", "events", "extra"})
     all.push_back({.sql = fmt::format("SELECT * FROM hr_{} ORDER BY 1", table)});
   return all;
 }
@@ -211,37 +216,8 @@ void SqlGenerator::change_focus() {
   focus_kind_ = rng_.below(kReadThenWriteKinds);
   focus_row_ = draw(1, kHotRows);
   is_race_ = rng_.chance(1, 3);
-}
-
-Draft SqlGenerator::write_item() {
-  constexpr std::array kClauses = {"",         " OR IGNORE", " OR REPLACE",
-                                   " OR FAIL", " OR ABORT",  " OR ROLLBACK"};
-  const std::string code = draw_code();
-  const std::string other = draw_code();
-  const sql::Cell value = draw_value();
-  const char* const clause = one_of(rng_, kClauses);
-  switch (rng_.below(7)) {
-    case 0:
-    case 1:
-      return writing(
-          fmt::format("INSERT{} INTO hr_items(code, value, op) VALUES(?, ?, ?), (?, 0, 0)", clause),
-          {code, value, tag(), other});
-    case 2:
-      return writing(fmt::format("UPDATE{} hr_items SET code = ?, op = ? WHERE code = ?", clause),
-                     {other, tag(), code});
-    case 3:
-      return writing(
-          "INSERT INTO `hr_items` (`code`,`value`,`op`) VALUES (?,?,?) ON CONFLICT (`code`) DO "
-          "UPDATE SET "
-          "`value`=`excluded`.`value` RETURNING `id`",
-          {code, value, tag()});
-    case 4:
-      return writing("REPLACE INTO hr_items(code, value, op) VALUES(?, ?, ?)",
-                     {code, value, tag()});
-    default:
-      return writing("DELETE FROM hr_items WHERE code = ? AND op < ? RETURNING id, value",
-                     {code, tag()});
-  }
+  is_insert_focus_ = rng_.chance(1, 3);
+  ++focus_claim_;
 }
 
 Draft SqlGenerator::plain_write() {
@@ -302,6 +278,7 @@ Drafts SqlGenerator::write() {
 }
 
 Drafts SqlGenerator::action(bool only_reads) {
+  if (!only_reads && is_insert_focus_ && (is_race_ || rng_.chance(1, 2))) return inserts();
   const std::uint64_t choice = is_race_ ? 50 : rng_.below(100);
   if (choice < 5) return {failing_statement()};
   // A few writes test that a read-only transaction refuses them.

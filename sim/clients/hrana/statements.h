@@ -64,7 +64,11 @@ class SqlGenerator {
   Draft read_then_write(std::uint64_t kind, std::int64_t row);
   Draft change_balance(std::int64_t account, std::int64_t by, bool is_transfer);
   Drafts write();
+  static Draft writing(std::string sql, std::vector<sql::Cell> values);
+  // These three are in inserts.cc.
   Draft write_item();
+  Drafts inserts();
+  Draft insert();
   Draft ddl(const std::string& head, const std::string& rest);
   std::int64_t draw(std::uint64_t low, std::uint64_t high) {
     return static_cast<std::int64_t>(rng_.between(low, high));
@@ -78,6 +82,8 @@ class SqlGenerator {
   std::uint64_t focus_kind_ = 0;
   std::int64_t focus_row_ = 1;
   bool is_race_ = false;
+  bool is_insert_focus_ = false;
+  std::int64_t focus_claim_ = 0;  // A name that no row of hr_claims had before this focus.
   std::int64_t next_tag_ = kFirstTag;
 };
 

@@ -95,6 +95,14 @@ bool Condition::holds(const std::vector<Outcome>& steps, bool is_autocommit) con
   std::unreachable();
 }
 
+std::vector<Statement> Call::statements() const {
+  std::vector<Statement> all;
+  for (const Operation& operation : operations)
+    for (const Step& step : operation.steps)
+      if (operation.kind != Operation::Kind::describe) all.push_back(step.statement);
+  return all;
+}
+
 const Outcome* Reply::first_error() const {
   for (const std::vector<Outcome>& outcomes : results)
     for (const Outcome& each : outcomes)

@@ -17,6 +17,13 @@ namespace lockstep::sim::hrana {
 inline constexpr std::int64_t kFirstTag = 7'000'000'000;
 // This table never exists.
 inline constexpr char kMissingTable[] = "hr_missing";
+// Triggers insert only into this table, and only its rows hold the time or random numbers.
+inline constexpr char kEventTable[] = "hr_events";
+// Clients insert both generated rowids and their own into these two. The second is also dropped.
+inline constexpr char kClaimTable[] = "hr_claims";
+inline constexpr char kChangingTable[] = "hr_extra";
+// The only table with AUTOINCREMENT.
+inline constexpr char kAutoincrementTable[] = "hr_bookings";
 
 enum class Role : std::uint8_t {
   read,
@@ -48,6 +55,15 @@ struct Statement {
   [[nodiscard]] bool uses_clock_or_random() const;
   [[nodiscard]] bool reads_counters() const { return sql.contains("changes()"); }
   [[nodiscard]] bool rolls_back_on_conflict() const { return sql.contains("OR ROLLBACK"); }
+  [[nodiscard]] bool inserts() const {
+    return sql.contains("INSERT") || sql.starts_with("REPLACE");
+  }
+  [[nodiscard]] bool begins() const {
+    return role == Role::begin || role == Role::begin_read_only || role == Role::begin_immediate;
+  }
+  [[nodiscard]] bool is_commit_or_rollback() const {
+    return role == Role::commit || role == Role::rollback;
+  }
   [[nodiscard]] bool may_commit() const { return role == Role::commit || role == Role::release; }
   [[nodiscard]] bool may_end_transaction() const {
     return may_commit() || role == Role::rollback || rolls_back_on_conflict();
@@ -132,6 +148,8 @@ struct Call {
   [[nodiscard]] bool closes() const {
     return !operations.empty() && operations.back().kind == Operation::Kind::close;
   }
+  // The statements that it can execute, in order. Those that it only describes are left out.
+  [[nodiscard]] std::vector<Statement> statements() const;
 };
 
 struct Reply {

@@ -83,9 +83,15 @@ bool is_insert_update_or_delete(sqlite3_stmt* statement, std::string_view sql) {
 }  // namespace
 
 // Small pages make the copies of the database cheap.
-PlainSession::PlainSession(bool foreign_keys) {
+PlainSession::PlainSession(bool foreign_keys) : foreign_keys_(foreign_keys) {
   CHECK(run({.sql = "PRAGMA page_size=1024"}).is_ok());
   sqlite3_db_config(sqlite_.handle(), SQLITE_DBCONFIG_ENABLE_FKEY, foreign_keys ? 1 : 0, nullptr);
+}
+
+void PlainSession::inherit(const PlainSession& other) {
+  for (const auto& [name, sql] : other.pragmas_)
+    CHECK(run({.role = Role::setting, .sql = sql}).is_ok());
+  set_last_rowid(other.last_rowid());
 }
 
 std::string PlainSession::file() {
@@ -109,7 +115,7 @@ void PlainSession::load(const std::string& file, PlainSession& staging) {
   CHECK(sqlite3_backup_finish(copy) == SQLITE_OK);
 }
 
-Outcome PlainSession::run(const Statement& statement) {
+Outcome PlainSession::run(const Statement& statement, const KeyChoice& choice) {
   sqlite3* const db = sqlite_.handle();
   const char* rest = statement.role == Role::begin_read_only ? "BEGIN" : statement.sql.c_str();
   sqlite3_stmt* prepared = nullptr;
@@ -121,16 +127,20 @@ Outcome PlainSession::run(const Statement& statement) {
     return failure_of(SQLITE_MISUSE);
   if (prepared == nullptr) return outcome;
   if (!bind_arguments(prepared, statement.arguments)) return failure_of(SQLITE_RANGE);
-  while ((code = sqlite3_step(prepared)) == SQLITE_ROW) {
+  while ((code = step_with_keys(prepared, choice)) == SQLITE_ROW) {
     std::vector<std::string>& row = outcome.rows.emplace_back();
     for (int i = 0; i < sqlite3_column_count(prepared); ++i)
       row.push_back(literal_of(plain_cell(prepared, i)));
   }
   if (code != SQLITE_DONE) return failure_of(code, sqlite3_errmsg(db));
+  // The settings that clients change inside a transaction end with it, or have no effect there.
+  if (statement.role == Role::setting && is_autocommit() && !statement.sql.contains("defer_"))
+    pragmas_[statement.sql.substr(0, statement.sql.find_first_of(" =", sizeof "PRAGMA"))] =
+        statement.sql;
   outcome.columns = columns_of(prepared);
   if (is_insert_update_or_delete(prepared, statement.sql) && sqlite3_changes64(db) > 0) {
     outcome.affected = std::to_string(sqlite3_changes64(db));
-    outcome.rowid = std::to_string(last_rowid());
+    if (statement.inserts() || last_rowid() != 0) outcome.rowid = std::to_string(last_rowid());
   }
   return outcome;
 }
@@ -158,12 +168,26 @@ void PlainSession::roll_back() {
   if (!is_autocommit()) CHECK(run({.sql = "ROLLBACK"}).is_ok());
 }
 
-std::int64_t PlainSession::last_rowid() {
+std::int64_t PlainSession::last_rowid() const {
   return sqlite3_last_insert_rowid(sqlite_.handle());
 }
 
 void PlainSession::set_last_rowid(std::int64_t rowid) {
   sqlite3_set_last_insert_rowid(sqlite_.handle(), rowid);
+}
+
+std::uint32_t PlainSession::root_page(const std::string& table) {
+  const Outcome found = run({.sql = "SELECT rootpage FROM main.sqlite_schema WHERE name = ?",
+                             .arguments = {{"", table}}});
+  return found.rows.empty() ? 0
+                            : static_cast<std::uint32_t>(std::stoul(found.rows.front().front()));
+}
+
+std::set<std::int64_t> PlainSession::rowids(const std::string& table) {
+  std::set<std::int64_t> all;
+  const Outcome found = run({.sql = "SELECT rowid FROM main." + table});
+  for (const auto& row : found.rows) all.insert(std::stoll(row.front()));
+  return all;
 }
 
 }  // namespace lockstep::sim::hrana

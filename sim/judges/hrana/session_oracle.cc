@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/judges/hrana/conflicts.h"
 #include "sim/judges/hrana/stream_replay.h"
 #include "sim/judges/hrana/workload_log.h"
 #include "sim/machine/trace.h"
@@ -22,9 +23,8 @@ namespace {
 
 constexpr Rule kResultRule{"transaction differs from plain SQLite"};
 constexpr Rule kOutcomeRule{"transaction outcome contradicts response"};
-constexpr Rule kConflictRule{"transaction error without a cause"};
-// More than the node needs to record a read, or an argument, besides its text.
-constexpr std::size_t kRecordOverheadBytes = 80;
+constexpr Rule kConflictRule{"needless conflict"};
+constexpr Rule kKeyRule{"wrong generated key"};
 
 // The first write that succeeded and is not among `tags`, or null.
 const Statement* write_outside(const Transaction& transaction, const std::set<std::int64_t>& tags) {
@@ -45,6 +45,7 @@ class SessionOracle {
     for (const Entry& entry : log_.entries())
       if (!violations_.any()) judge_entry(entry);
     for (std::size_t i = 0; i < streams_.size(); ++i) {
+      hand_over(i);
       judge_up_to(i, history_.streams[i].transactions().size());
       streams_[i].replay.reset();
     }
@@ -63,6 +64,7 @@ class SessionOracle {
     std::size_t judged = 0;                // Transactions.
     std::size_t floor = 0;                 // The state after its newest commit.
     const Undecided* undecided = nullptr;  // The undecided request that has turned out to have run.
+    bool has_handed_over = false;
   };
 
   void report(Rule rule, std::size_t stream, const std::string& text) {
@@ -71,7 +73,29 @@ class SessionOracle {
 
   StreamReplay& replay_of(std::size_t stream) {
     std::optional<StreamReplay>& replay = streams_[stream].replay;
+    if (const auto predecessor = history_.streams[stream].predecessor()) hand_over(*predecessor);
     return replay ? *replay : replay.emplace(states_, history_.foreign_keys);
+  }
+
+  // The successor starts from the state before the stream's undecided request.
+  void hand_over(std::size_t stream) {
+    const Transcript& transcript = history_.streams[stream];
+    const std::optional<std::size_t> successor = transcript.successor();
+    if (!successor || std::exchange(streams_[stream].has_handed_over, true)) return;
+    judge_up_to(stream, transcript.transactions().size() - (transcript.is_open() ? 1 : 0));
+    const StreamReplay& replay = replay_of(stream);
+    streams_[*successor]
+        .replay.emplace(states_, history_.foreign_keys)
+        .inherit(replay, transcript.is_open());
+  }
+
+  // A wrong rowid also makes results differ, so it is reported first.
+  void report_replay(std::size_t stream, const Entry& entry, const std::string& differs) {
+    if (const std::string objection = replay_of(stream).take_key_objection(); !objection.empty())
+      report(kKeyRule, stream, fmt::format("at index {}, {}", entry.index.value, objection));
+    if (!differs.empty())
+      report(kResultRule, stream,
+             fmt::format("in the transaction at index {}, {}", entry.index.value, differs));
   }
 
   void index_statements() {
@@ -111,6 +135,7 @@ class SessionOracle {
                                                         : "was reported to have had no effect"));
       committed_tags_.insert(tag);
       origins.push_back(origin.mapped());
+      violations_.judged(kKeyRule, each.keys.size());
       violations_.judged("random seed reused");
       if (!seeds_.emplace(each.seed.low, each.seed.high).second)
         report("random seed reused", origins.back().stream,
@@ -127,6 +152,7 @@ class SessionOracle {
     if (!replay_of(stream).end_entry())
       report(kOutcomeRule, stream,
              fmt::format("index {} commits a transaction that was still open", entry.index.value));
+    report_replay(stream, entry, "");
     streams_[stream].floor = states_.newest();
   }
 
@@ -168,9 +194,7 @@ class SessionOracle {
         return contradict("lacks " + missing->text());
       note_key(transaction.key, stream, entry);
       violations_.judged(kResultRule);
-      if (const std::string differs = replay.run(transaction, entry.statements); !differs.empty())
-        report(kResultRule, stream,
-               fmt::format("in the transaction at index {}, {}", entry.index.value, differs));
+      report_replay(stream, entry, replay.run(transaction, entry.statements));
     }
     streams_[stream].judged = last + 1;
   }
@@ -182,6 +206,7 @@ class SessionOracle {
     const Transcript& transcript = history_.streams[stream];
     const auto& transactions = transcript.transactions();
     Stream& progress = streams_[stream];
+    hand_over(stream);
     const auto contradict = [&](const std::string& why) {
       report(kOutcomeRule, stream,
              fmt::format("index {} commits {}, although {}", entry.index.value, entry.text(), why));
@@ -234,11 +259,9 @@ class SessionOracle {
 
   void judge_seen_part(const Entry& entry, std::size_t stream, const Transaction& open) {
     violations_.judged(kResultRule);
-    const std::string differs =
-        replay_of(stream).try_at(states_.newest(), open, open.events.size(), entry.statements);
-    if (!differs.empty())
-      report(kResultRule, stream,
-             fmt::format("in the transaction at index {}, {}", entry.index.value, differs));
+    report_replay(
+        stream, entry,
+        replay_of(stream).try_at(states_.newest(), open, open.events.size(), entry.statements));
   }
 
   // A request with a key has an entry even if it rolls back.
@@ -282,7 +305,9 @@ class SessionOracle {
     const auto snapshot =
         find_state(stream, transaction, is_committed ? all : on_snapshot, oldest,
                    std::max(oldest, state_at(transaction.ended.committed)), false);
-    if (!snapshot || is_committed || (on_snapshot == all && !transaction.has_conflict)) return;
+    const bool has_conflict = !transaction.conflict.empty();
+    if (!snapshot || is_committed || (on_snapshot == all && !has_conflict)) return;
+    judge_constraint_errors(stream, transaction, all, oldest);
 
     // The writer may be ahead of the committed log or, on a deposed leader, behind it. Only
     // the leader that has proposed a write can show it before it is committed.
@@ -292,8 +317,19 @@ class SessionOracle {
       return replay_of(stream).skip(transaction);
     const std::size_t newest =
         std::clamp(proposed.value_or(states_.newest()), floor, states_.newest());
-    if (transaction.has_conflict) judge_conflict(stream, transaction, *snapshot, newest);
-    if (on_snapshot < all) find_state(stream, transaction, all, floor, newest, true);
+    if (on_snapshot < all && !find_state(stream, transaction, all, floor, newest, true)) return;
+    if (has_conflict) judge_conflict(stream, transaction, floor, newest);
+  }
+
+  // What a transaction has seen up to a constraint error was committed when the error arrived.
+  void judge_constraint_errors(std::size_t stream, const Transaction& transaction,
+                               std::size_t count, std::size_t oldest) {
+    for (std::size_t i = 0; i < count; ++i) {
+      const Event& event = transaction.events[i];
+      if (event.outcome.code == "SQLITE_CONSTRAINT")
+        find_state(stream, transaction, i + 1, oldest, std::max(oldest, state_at(event.committed)),
+                   true);
+    }
   }
 
   // Returns a state on which the first `count` events have the results that the client saw.
@@ -320,28 +356,25 @@ class SessionOracle {
     return std::nullopt;
   }
 
-  void judge_conflict(std::size_t stream, const Transaction& transaction, std::size_t snapshot,
+  void judge_conflict(std::size_t stream, const Transaction& transaction, std::size_t floor,
                       std::size_t newest) {
-    std::size_t bytes = 0;
-    for (const Event& each : transaction.events) {
-      if (each.statement.role != Role::read) continue;
-      bytes += each.statement.sql.size() + kRecordOverheadBytes;
-      for (const Argument& argument : each.statement.arguments)
-        bytes += literal_of(argument.value).size() + kRecordOverheadBytes;
-    }
-    if (bytes > history_.options.limits.recorded_bytes_max) return;
-    violations_.judged(kConflictRule);
-    StreamReplay& replay = replay_of(stream);
-    const std::size_t count = transaction.events.size();
-    const std::string read = replay.results_at(snapshot, transaction, count);
-    for (std::size_t state = snapshot + 1; state <= newest; ++state)
-      if (replay.results_at(state, transaction, count) != read) return;
+    // Only a deposed leader can be behind the commits that preceded the transaction.
+    const std::size_t oldest =
+        may_change_leader(transaction.began, transaction.ended)
+            ? floor
+            : std::clamp(state_at(transaction.began.committed), floor, newest);
+    const auto matching =
+        find_state(stream, transaction, transaction.events.size(), oldest, newest, false);
+    if (!matching) return;
+    const Conflict conflict =
+        find_conflict(states_, replay_of(stream).session(), transaction, *matching, newest);
+    if (conflict != Conflict::unknown) violations_.judged(kConflictRule);
+    if (conflict != Conflict::needless) return;
     report(kConflictRule, stream,
-           fmt::format("a transaction failed with SQLITE_BUSY_SNAPSHOT at {} s, but its reads "
-                       "return the same on every "
-                       "state from index {} to {}",
-                       seconds_text(transaction.ended.time), log_.index_of(snapshot),
-                       log_.index_of(newest)));
+           fmt::format("a transaction failed at {} s with {}, but apart from generated rowids its "
+                       "statements return the same on every state from index {} to {}",
+                       seconds_text(transaction.ended.time), transaction.conflict,
+                       log_.index_of(*matching), log_.index_of(newest)));
   }
 
   const SessionHistory& history_;

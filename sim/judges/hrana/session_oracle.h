@@ -3,9 +3,12 @@
 // The committed transactions run in log order, with the leader's clock and random seeds. Any other
 // transaction runs on some state of the log that real time allows. A transaction that was reported
 // as committed has one log entry, and one that was reported as failed has none. If the outcome is
-// unknown, an entry holds the whole transaction. SQLITE_BUSY_SNAPSHOT needs reads that differ.
+// unknown, an entry holds the whole transaction. A conflict needs an outcome that differs on a
+// later state, and a constraint error a committed state.
 //
-// From the nodes, the oracle learns only which stamped statements each log entry commits.
+// From the nodes, the oracle learns only which stamped statements each log entry commits, and their
+// generated rowids. It uses those only if a transaction may have been suspended; otherwise SQLite
+// chooses.
 #pragma once
 
 #include <deque>
@@ -22,8 +25,7 @@ struct SessionHistory {
   const std::deque<Transcript>& streams;
   const RaftOracle& raft;
   const WriteOracle& writes;
-  const Transcript::Options& options;
-  bool foreign_keys = false;  // The cluster's setting.
+  bool foreign_keys = false;  // The default of streams.
 };
 
 // Reports the first difference to `violations`, as found at `now`.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 
 #include "base/check.h"
 #include "sim/judges/differential.h"
@@ -23,6 +24,12 @@ bool is_write_event(const Event& event) {
 States::States() {
   CHECK(staging.run({.sql = "PRAGMA user_version=0"}).is_ok());  // This creates the first page.
   files.push_back(staging.file());
+}
+
+void StreamReplay::inherit(const StreamReplay& other, bool forgets_rowid) {
+  session_.inherit(other.session_);
+  knows_counters_ = false;
+  if (forgets_rowid) forget_counters();
 }
 
 void StreamReplay::load(std::size_t state) {
@@ -48,14 +55,54 @@ std::string StreamReplay::compare(const Event& event, Outcome expected) const {
         (statement.uses_clock_or_random() || (statement.reads_counters() && !knows_counters_));
     if (is_unpredictable && seen.rows.size() == expected.rows.size()) seen.rows = expected.rows;
     if (expected.rowid == std::to_string(kUnknownRowid)) expected.rowid = seen.rowid;
+    if (expected.rowid.empty() && seen.rowid == "0") seen.rowid.clear();  // L6
   }
   const std::string got = seen.text();
   const std::string right = expected.text();
   return got == right ? "" : fmt::format("{}: {}", statement.text(), difference(got, right));
 }
 
+Outcome StreamReplay::run_stamped(const Statement& statement, const Stamped& stamped) {
+  session_.set_stamp(stamped.time, stamped.seed);
+  ReportedKeys keys(stamped.keys);
+  Outcome outcome = session_.run(statement, std::ref(keys));
+  if (const std::string objection = keys.objection(); key_objection_.empty() && !objection.empty())
+    key_objection_ = statement.text() + " " + objection;
+  return outcome;
+}
+
+Outcome StreamReplay::run_write(const Transaction& transaction, const Event& event,
+                                std::span<const Stamped> entry, SeenKeys& seen) {
+  const Statement& statement = event.statement;
+  const auto stamped = std::ranges::find(entry, statement.tag(),
+                                         [](const Stamped& each) { return each.statement.tag(); });
+  if (stamped != entry.end()) {
+    // The client has not seen the end of an open transaction, nor what was suspended by then.
+    if (transaction.may_skip_keys() || transaction.end == Transaction::End::open)
+      return run_stamped(statement, *stamped);
+    session_.set_stamp(stamped->time, stamped->seed);
+    return session_.run(statement);
+  }
+  Outcome outcome;
+  if (transaction.may_skip_keys() && entry.empty()) {
+    SeenKeys::Run run = seen.run(session_, event);
+    outcome = std::move(run.outcome);
+    if (run.is_rowid_unknown) forget_counters();
+    if (run.is_rowid_unknown && !outcome.rowid.empty())
+      outcome.rowid = std::to_string(kUnknownRowid);
+  } else {
+    outcome = session_.run(statement);
+  }
+  if (statement.uses_clock_or_random() && outcome.is_ok()) {
+    seen.forget_events();
+    if (outcome.rows.size() == event.outcome.rows.size()) outcome.rows = event.outcome.rows;
+  }
+  return outcome;
+}
+
 std::string StreamReplay::run_events(const Transaction& transaction, std::size_t count,
                                      std::span<const Stamped> entry) {
+  SeenKeys seen;
   for (reached_ = 0; reached_ < count; ++reached_) {
     const Event& event = transaction.events[reached_];
     const Statement& statement = event.statement;
@@ -70,16 +117,11 @@ std::string StreamReplay::run_events(const Transaction& transaction, std::size_t
       return fmt::format("{} returned {} in a read-only transaction; expected SQLITE_READONLY",
                          statement.text(), event.outcome.text());
     }
-    if (is_write_event(event) && statement.uses_clock_or_random()) {
-      const auto stamped = std::ranges::find(
-          entry, statement.tag(), [](const Stamped& each) { return each.statement.tag(); });
-      // Without an entry, what it wrote is unknown.
-      if (stamped == entry.end() && event.outcome.is_ok()) return "";
-      if (stamped != entry.end()) session_.set_stamp(stamped->time, stamped->seed);
-    }
+    if (!seen.can_replay(statement)) return "";
     std::string differs =
         compare(event, event.shown == Event::Shown::description ? session_.describe(statement.sql)
-                                                                : session_.run(statement));
+                       : is_write_event(event) ? run_write(transaction, event, entry, seen)
+                                               : session_.run(statement));
     if (!differs.empty()) return differs;
     const bool has_ended = &event == &transaction.events.back() &&
                            transaction.end != Transaction::End::open &&
@@ -105,20 +147,14 @@ std::string StreamReplay::try_at(std::size_t state, const Transaction& transacti
   return differs;
 }
 
-std::string StreamReplay::results_at(std::size_t state, const Transaction& transaction,
-                                     std::size_t count) {
-  load(state);
-  std::string results;
-  for (const Event& event : std::span(transaction.events).first(count))
-    if (event.statement.role == Role::read && !event.statement.uses_clock_or_random() &&
-        event.shown != Event::Shown::description && event.shown != Event::Shown::nothing)
-      results += session_.run(event.statement).text();
-  return results;
-}
-
 // Settings inside a transaction have no effect beyond it.
 void StreamReplay::skip(const Transaction& transaction) {
   if (std::ranges::any_of(transaction.events, is_write_event)) forget_counters();
+}
+
+void StreamReplay::begin_entry() {
+  load(states_.newest());
+  autoincrement_before_ = session_.rowids(kAutoincrementTable);
 }
 
 std::string StreamReplay::run(const Transaction& transaction, std::span<const Stamped> entry) {
@@ -126,12 +162,22 @@ std::string StreamReplay::run(const Transaction& transaction, std::span<const St
 }
 
 void StreamReplay::run_unseen(const Stamped& stamped) {
-  session_.set_stamp(stamped.time, stamped.seed);
-  session_.run(stamped.statement);
+  run_stamped(stamped.statement, stamped);
+}
+
+void StreamReplay::check_autoincrement() {
+  for (const std::int64_t rowid : session_.rowids(kAutoincrementTable)) {
+    const bool is_new = states_.autoincrement_keys.insert(rowid).second;
+    if (!is_new && !autoincrement_before_.contains(rowid) && key_objection_.empty())
+      key_objection_ = fmt::format(
+          "a new row of {} has the rowid {} of a deleted one, in spite of AUTOINCREMENT",
+          kAutoincrementTable, rowid);
+  }
 }
 
 bool StreamReplay::end_entry() {
   if (!session_.is_autocommit()) return false;
+  check_autoincrement();
   states_.files.push_back(session_.file());
   loaded_ = states_.newest();
   return true;

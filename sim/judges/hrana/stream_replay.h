@@ -3,13 +3,17 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
+#include <utility>
 
 #include "sim/judges/hrana/plain_session.h"
-#include "sim/judges/hrana/transcript.h"
+#include "sim/judges/hrana/seen_keys.h"
+#include "sim/judges/hrana/transaction.h"
 #include "sim/judges/hrana/workload_log.h"
 
 namespace lockstep::sim::hrana {
@@ -20,6 +24,8 @@ struct States {
 
   std::deque<std::string> files;
   PlainSession staging{false};
+  // The committed rowids of the table with AUTOINCREMENT, including those of deleted rows.
+  std::set<std::int64_t> autoincrement_keys;
 
   [[nodiscard]] std::size_t newest() const { return files.size() - 1; }
 };
@@ -29,6 +35,10 @@ class StreamReplay {
   // `states` outlives it.
   StreamReplay(States& states, bool foreign_keys) : states_(states), session_(foreign_keys) {}
 
+  // Continues with the PRAGMAs of another stream, and with its last rowid unless `forgets_rowid`.
+  void inherit(const StreamReplay& other, bool forgets_rowid);
+  [[nodiscard]] const PlainSession& session() const { return session_; }
+
   // The functions that return a string return the first difference, or "" if there is none.
 
   // Runs the first `count` events of a transaction that has no log entry. It leaves no change.
@@ -36,23 +46,27 @@ class StreamReplay {
                      std::span<const Stamped> entry = {});
   // How many events matched before the last difference.
   [[nodiscard]] std::size_t reached() const { return reached_; }
-  // All that the first `count` events return, including what the client did not see.
-  std::string results_at(std::size_t state, const Transaction& transaction, std::size_t count);
   // Applies the lasting effects of a transaction that could not be replayed.
   void skip(const Transaction& transaction);
 
   // An entry is begin_entry(), then its transactions or statements, then end_entry().
-  void begin_entry() { load(states_.newest()); }
+  void begin_entry();
   std::string run(const Transaction& transaction, std::span<const Stamped> entry);
   void run_unseen(const Stamped& stamped);
   // Adds the new state. Returns false if a transaction is still open.
   bool end_entry();
+  // What was wrong with a rowid that the leader has reported, or "".
+  std::string take_key_objection() { return std::exchange(key_objection_, {}); }
 
  private:
   void load(std::size_t state);
   void forget_counters();
   std::string run_events(const Transaction& transaction, std::size_t count,
                          std::span<const Stamped> entry);
+  Outcome run_write(const Transaction& transaction, const Event& event,
+                    std::span<const Stamped> entry, SeenKeys& seen);
+  Outcome run_stamped(const Statement& statement, const Stamped& stamped);
+  void check_autoincrement();
   [[nodiscard]] std::string compare(const Event& event, Outcome expected) const;
 
   States& states_;
@@ -62,6 +76,8 @@ class StreamReplay {
   // A transaction without an entry may have matched on another state than the one it really saw,
   // so after its writes changes() and total_changes() are unknown.
   bool knows_counters_ = true;
+  std::string key_objection_;
+  std::set<std::int64_t> autoincrement_before_;  // The rowids of that table before the entry.
 };
 
 }  // namespace lockstep::sim::hrana

@@ -7,9 +7,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/duration.h"
-#include "sim/machine/util/excluded.h"
-
 namespace lockstep::sim::hrana {
 namespace {
 
@@ -46,13 +43,6 @@ bool is_resource_error(const std::string& code) {
          code == "SQLITE_INTERRUPT" || code == "RESPONSE_TOO_LARGE";
 }
 
-Duration elapsed(const Moment& from, const Moment& to) {
-  Duration longest{};
-  for (std::size_t i = 0; i < from.clocks.size(); ++i)
-    longest = std::max(longest, to.clocks[i] - from.clocks[i]);
-  return longest;
-}
-
 Undecided statements_from(const Call& call, std::size_t first) {
   Undecided rest{.key = call.key};
   if (call.flaw != Flaw::none) return rest;
@@ -62,6 +52,10 @@ Undecided statements_from(const Call& call, std::size_t first) {
       if (number++ >= first && operation.kind != Operation::Kind::describe)
         rest.statements.push_back(step.statement);
   return rest;
+}
+
+bool has_written(const Event& event) {
+  return event.statement.role == Role::write && event.outcome.is_ok();
 }
 
 // Whether the statements can end an open transaction, but cannot commit a write.
@@ -81,6 +75,10 @@ void Transcript::report(Rule rule, const std::string& text) {
 }
 
 void Transcript::send(Call call, Moment now) {
+  if (baton_uses_ > 0 && call_.flaw == Flaw::none) {
+    const std::vector<Statement> earlier = call_.statements();
+    if (!earlier.empty() && earlier.back().is_commit_or_rollback()) has_baton_sent_end_ = true;
+  }
   call_ = std::move(call);
   sent_ = std::move(now);
   is_call_undecided_ = false;
@@ -109,6 +107,7 @@ void Transcript::receive(const Reply& reply, Moment now) {
     is_usable_ = false;  // The statement has failed before the key was looked up.
     return;
   }
+  if (on_lost_stream(reply)) return;
   if (call_.flaw != Flaw::none || was_baton_reused_)
     return report(kProtocolRule,
                   fmt::format("expected an error, got HTTP 200 for a request with {}",
@@ -119,29 +118,13 @@ void Transcript::receive(const Reply& reply, Moment now) {
   if (reply.baton.empty() ? !call_.closes() && !may_be_stored : call_.closes())
     return report(kProtocolRule,
                   "the baton must be null exactly after close, got '" + reply.baton + "'");
-  // Each attempt without a baton has its own stream. An earlier one may still do better.
-  if (call_.baton.empty() && is_call_undecided_ && reply.first_error() != nullptr) {
+  // Outside a transaction, each attempt can have its own stream. An earlier one may still do
+  // better.
+  if (!is_open() && is_call_undecided_ && reply.first_error() != nullptr) {
     is_usable_ = false;
     return;
   }
   on_results(reply);
-}
-
-bool Transcript::is_expected_request_error(const std::string& code) const {
-  const bool has_key = !call_.key.empty();
-  if (code == "UNAVAILABLE" || code == "OUTCOME_UNKNOWN") return true;
-  if (code == "INVALID_REQUEST" || code == "REQUEST_TOO_LARGE")
-    return call_.flaw == Flaw::invalid_body;
-  if (code == "IDEMPOTENCY_KEY_REUSED") return call_.flaw == Flaw::taken_key;
-  if (code == "BATON_REUSED")
-    return call_.flaw == Flaw::old_baton || (baton_uses_ > 1 && call_.flaw != Flaw::unknown_baton);
-  if (code == "STREAM_EXPIRED") return !call_.baton.empty();
-  if (code == "TRANSACTION_ABORTED")
-    return has_key || !is_autocommit() || may_be_closed_ || call_.flaw == Flaw::old_baton;
-  if (code == "SQLITE_FULL") return has_key && options_.disks_fill;
-  // The other errors replace the results of a request with a key. SQLITE_ERROR means that it has
-  // committed and then left another transaction open.
-  return has_key;
 }
 
 void Transcript::on_request_error(const Reply& reply) {
@@ -154,26 +137,28 @@ void Transcript::on_request_error(const Reply& reply) {
                                              reply.status, error.text()));
   if (!is_expected_request_error(error.code))
     return report(kCauseRule, "a request that gave no reason for it failed with " + error.text());
-  if (error.code == "BATON_REUSED") was_baton_reused_ = true;
+  if (error.code == "BATON_REUSED" && is_open()) was_baton_reused_ = true;
   if (error.code == "OUTCOME_UNKNOWN") return no_response();
   // A request with a key has an entry for that key even if its transaction has no effect.
   if (error.code == "TRANSACTION_ABORTED" && !call_.key.empty() && !is_autocommit() &&
       can_only_roll_back(statements_from(call_, 0).statements))
     return no_response();
-  // In reply to a key, this error is final for all attempts. Without a key, it should be too.
-  if (error.code == "STREAM_EXPIRED" &&
-      (!call_.key.empty() || !excluded("a COMMIT that is repeated without a key")))
-    is_call_undecided_ = false;
+  // This error is final for all attempts.
+  if (error.code == "STREAM_EXPIRED") is_call_undecided_ = false;
   if (!is_call_undecided_) undecided_.pop_back();
 }
 
 void Transcript::on_results(const Reply& reply) {
   // This request has used the baton, so the earlier ones with the same baton never ran.
   undecided_.clear();
-  is_call_undecided_ = has_call_committed_ = false;
+  is_call_undecided_ = has_call_committed_ = has_baton_sent_end_ = false;
   baton_uses_ = next_step_ = 0;
   if (!is_autocommit()) longest_pause_ = std::max(longest_pause_, elapsed(last_answered_, now_));
   last_answered_ = sent_;
+  // A driver sends no ROLLBACK after a COMMIT that never arrived.
+  const std::vector<Statement> statements = call_.statements();
+  if (is_failed() && is_lost_ && !statements.empty() && statements.front().begins())
+    state_ = State::autocommit;
   for (std::size_t i = 0; i < call_.operations.size(); ++i) {
     if (on_operation(call_.operations[i], reply.results[i])) continue;
     undecided_.push_back(statements_from(call_, next_step_));
@@ -182,7 +167,10 @@ void Transcript::on_results(const Reply& reply) {
   }
   if (!call_.key.empty() && has_call_committed_ && is_open())
     report(kProtocolRule, "a request with a key has committed and left another transaction open");
-  if (reply.baton.empty()) is_usable_ = false;
+  if (is_open() && std::ranges::any_of(current().events, has_written))
+    proposals_at_write_ = now_.proposals;
+  // The baton of a stream that the server has closed carries neither TEMP objects nor stored SQL.
+  if (reply.baton.empty() || (may_be_closed_ && has_objects())) is_usable_ = false;
 }
 
 bool Transcript::on_operation(const Operation& operation, const std::vector<Outcome>& outcomes) {
@@ -215,7 +203,14 @@ bool Transcript::on_operation(const Operation& operation, const std::vector<Outc
     report(kProtocolRule, fmt::format("get_autocommit returned {}; expected {}",
                                       outcomes.front().is_autocommit, is_autocommit()));
   if (operation.kind == close && is_open()) end_transaction(End::aborted);
+  track_stored_sql(operation);
   return true;
+}
+
+void Transcript::track_stored_sql(const Operation& operation) {
+  if (operation.kind == Operation::Kind::store_sql)
+    stored_ids_.insert(operation.sql_id.value_or(0));
+  if (operation.kind == Operation::Kind::close_sql) stored_ids_.erase(operation.sql_id.value_or(0));
 }
 
 // The response does not say which statement has failed, unless the message names its table.
@@ -233,7 +228,8 @@ bool Transcript::on_sequence(const Operation& operation, const Outcome& outcome)
 }
 
 bool Transcript::on_statement(const Statement& statement, const Outcome& outcome, Shown shown) {
-  if (outcome.has_failed() && is_rollback_error(outcome.code))
+  if (!is_failed()) is_lost_ = false;
+  if (is_rollback_error(outcome.code) || (is_lost_ && outcome.code == "OUTCOME_UNKNOWN"))
     return on_rollback_error(statement, outcome);
   if (is_failed() || is_closed()) {
     violations_.judged(kAbortedRule);
@@ -263,7 +259,6 @@ bool Transcript::on_rollback_error(const Statement& statement, const Outcome& ou
   if (is_failed()) violations_.judged(kAbortedRule);
   const bool was_open = is_open();
   if (was_open) {
-    current().has_conflict = outcome.code == "SQLITE_BUSY_SNAPSHOT";
     end_transaction(End::aborted);
     state_ = State::failed;
   }
@@ -274,49 +269,10 @@ bool Transcript::on_rollback_error(const Statement& statement, const Outcome& ou
   return !is_ambiguous;
 }
 
-void Transcript::check_cause(const Statement& statement, const Outcome& error) {
-  violations_.judged(kCauseRule);
-  const auto refute = [&](const std::string& why) {
-    report(kCauseRule,
-           fmt::format("{} failed with {}, but {}", statement.text(), error.text(), why));
-  };
-  if (error.code == "STREAM_EXPIRED") return;
-  if (error.code == "TRANSACTION_ABORTED") {
-    const bool needs_nothing =
-        statement.role == Role::rollback ||
-        (is_autocommit() && statement.role == Role::read && !has_own_connection_);
-    if (needs_nothing && call_.key.empty()) refute("the server had nothing to roll back for it");
-    return;
-  }
-  if (is_autocommit()) return refute("no transaction was open");
-  if (!is_open()) return;
-  if (error.code == "SQLITE_BUSY_SNAPSHOT") {
-    if (has_writer_ || statement.role == Role::read || statement.role == Role::commit)
-      refute("only the statement that takes the writer can have a conflict");
-    return;
-  }
-  const node::StreamOptions& limits = options_.limits;
-  const bool may_hold = has_writer_ || has_own_connection_ || statement.role != Role::read;
-  const Duration age = elapsed(current().began, now_);
-  const Duration idle_limit =
-      may_hold ? std::min(limits.idle_timeout, limits.read_idle_timeout) : limits.read_idle_timeout;
-  if (longest_pause_ < idle_limit && !(may_hold && age >= limits.total_timeout))
-    refute(fmt::format("the transaction was at most {} old and idle for at most {}", to_string(age),
-                       to_string(longest_pause_)));
-}
-
 bool Transcript::on_resource_error(const Statement& statement, const Outcome& outcome) {
-  violations_.judged(kCauseRule);
+  check_resource_error(statement, outcome);
   const std::string& code = outcome.code;
   if (code == "SQLITE_BUSY") return true;
-  const bool has_cause =
-      code == "SQLITE_FULL" ? options_.disks_fill
-      : code == "SQLITE_INTERRUPT"
-          ? options_.wal_is_small && excluded("reads interrupted to reset the WAL")
-          : options_.memory_is_scarce && excluded("reads refused under memory pressure");
-  if (!has_cause)
-    report(kCauseRule, fmt::format("{} failed with {}, but the run injects no such fault",
-                                   statement.text(), outcome.text()));
   current().events.push_back({.statement = statement,
                               .outcome = outcome,
                               .shown = Shown::nothing,
@@ -332,6 +288,8 @@ bool Transcript::on_resource_error(const Statement& statement, const Outcome& ou
 void Transcript::on_executed(Event event) {
   Transaction& transaction = current();
   const Statement statement = event.statement;
+  if (event.outcome.is_ok() && event.shown != Shown::description) check_suspension(statement);
+  event.committed = now_.committed;
   const Role role = statement.role;
   const bool is_ok = event.outcome.is_ok();
   const bool violates_constraint = event.outcome.code == "SQLITE_CONSTRAINT";
@@ -344,8 +302,7 @@ void Transcript::on_executed(Event event) {
   transaction.events.push_back(std::move(event));
 
   if (is_autocommit()) {
-    const bool begins = role == Role::begin || role == Role::begin_read_only ||
-                        role == Role::begin_immediate || role == Role::savepoint;
+    const bool begins = statement.begins() || role == Role::savepoint;
     if (!is_ok || !begins) return end_transaction(End::committed);
     state_ = State::open;
     transaction.is_read_only = role == Role::begin_read_only;
@@ -372,8 +329,9 @@ Transaction& Transcript::current() {
   if (transactions_.empty() || transactions_.back().end != End::open) {
     transactions_.push_back({.began = sent_});
     has_writer_ = false;
+    proposals_at_write_.reset();
     savepoints_.clear();
-    longest_pause_ = {};
+    longest_pause_ = elapsed(sent_, now_);
   }
   transactions_.back().ended = now_;
   return transactions_.back();
@@ -384,10 +342,7 @@ void Transcript::end_transaction(End end) {
   transaction.end = end;
   transaction.key = call_.key;
   transaction.is_rerun = call_.is_rerun;
-  const auto wrote = [](const Event& each) {
-    return each.statement.role == Role::write && each.outcome.is_ok();
-  };
-  if (end == End::committed && std::ranges::any_of(transaction.events, wrote))
+  if (end == End::committed && std::ranges::any_of(transaction.events, has_written))
     has_call_committed_ = true;
   state_ = State::autocommit;
 }

@@ -3,71 +3,26 @@
 // It checks each response against the rules that need no database: batons, batch conditions, the
 // autocommit state, and the table of errors in docs/guide/transactions.md. It also divides the
 // statements into transactions, which session_oracle.h compares with plain SQLite after the run.
+//
+// A client can go on with its baton after a request with an unknown outcome, or after its stream
+// was lost. The old stream may then still execute that request, so a second transcript, the
+// successor, takes over.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "base/ids.h"
 #include "base/time.h"
 #include "node/common/stream_options.h"
 #include "sim/judges/hrana/call.h"
+#include "sim/judges/hrana/transaction.h"
 #include "sim/judges/violation.h"
 
 namespace lockstep::sim::hrana {
-
-// The state of the cluster when a client sends a request or receives a response.
-struct Moment {
-  TimePoint time = {};
-  LogIndex committed = {};    // The highest commit index of any node.
-  std::size_t proposals = 0;  // The size of WriteOracle::stream_proposals().
-  // The term of the newest committed entry or, if it is lower, the term of a deposed leader.
-  Term oldest_term = {};
-  std::vector<TimePoint> clocks = {};  // The monotonic clock of each machine.
-};
-
-// A statement that SQLite has executed, with or without an SQL error.
-struct Event {
-  enum class Shown : std::uint8_t {
-    all,
-    no_rows,      // The client did not want them.
-    status,       // It was part of a sequence.
-    description,  // It was only described.
-    nothing,      // It failed for lack of a resource. Only the change counters may have changed.
-  };
-  Statement statement;
-  Outcome outcome;
-  Shown shown = Shown::all;
-  bool is_on_writer = false;  // It may have run on the writer, and not on a snapshot.
-};
-
-// An explicit transaction, or one statement outside of a transaction.
-struct Transaction {
-  enum class End : std::uint8_t {
-    open,
-    committed,    // Also if it is a single statement that failed with an SQL error.
-    rolled_back,  // By ROLLBACK or by a conflict clause.
-    aborted,      // By the server, or because the stream was closed.
-  };
-  std::vector<Event> events = {};
-  End end = End::open;
-  bool is_read_only = false;
-  bool has_conflict = false;  // It ended with SQLITE_BUSY_SNAPSHOT.
-  Moment began = {};          // When its first request was sent.
-  Moment ended = {};          // When the response to its last request arrived.
-  // These describe its last request.
-  std::string key = {};
-  bool is_rerun = false;
-};
-
-// Statements that may have run, with outcomes that the client does not know.
-struct Undecided {
-  std::vector<Statement> statements = {};
-  std::string key = {};
-};
 
 class Transcript {
  public:
@@ -90,6 +45,15 @@ class Transcript {
   void connection_refused();
   void no_response();
 
+  // Whether the client must continue on a successor.
+  [[nodiscard]] bool needs_successor() const { return state_after_loss_.has_value(); }
+  // Whether a request with the newest baton may have taken effect without the client knowing.
+  [[nodiscard]] bool has_undecided_statements() const;
+  // Makes a new transcript the successor of `earlier`, which gets no further request.
+  void take_over(Transcript& earlier);
+  [[nodiscard]] std::optional<std::size_t> predecessor() const { return predecessor_; }
+  [[nodiscard]] std::optional<std::size_t> successor() const { return successor_; }
+
   [[nodiscard]] const Call& call() const { return call_; }
   // Whether an attempt of call() may have taken effect although none has returned results.
   [[nodiscard]] bool is_call_undecided() const { return is_call_undecided_; }
@@ -111,7 +75,6 @@ class Transcript {
   enum class State : std::uint8_t { autocommit, open, failed, closed };
 
   void on_request_error(const Reply& reply);
-  [[nodiscard]] bool is_expected_request_error(const std::string& code) const;
   void on_results(const Reply& reply);
   // These return false if the state of the stream is no longer known.
   bool on_operation(const Operation& operation, const std::vector<Outcome>& outcomes);
@@ -119,18 +82,38 @@ class Transcript {
   bool on_statement(const Statement& statement, const Outcome& outcome, Event::Shown shown);
   bool on_rollback_error(const Statement& statement, const Outcome& outcome);
   bool on_resource_error(const Statement& statement, const Outcome& outcome);
+  void track_stored_sql(const Operation& operation);
   void on_executed(Event event);
   void track_savepoint(const Statement& statement);
-  void check_cause(const Statement& statement, const Outcome& error);
   Transaction& current();
   void end_transaction(Transaction::End end);
   void report(Rule rule, const std::string& text);
+
+  // transcript_causes.cc: what can justify an error or a suspension.
+  [[nodiscard]] bool is_expected_request_error(const std::string& code) const;
+  void check_cause(const Statement& statement, const Outcome& error);
+  void check_timeout(const Statement& statement, const Outcome& error);
+  void check_resource_error(const Statement& statement, const Outcome& error);
+  void check_suspension(const Statement& statement);
+  [[nodiscard]] bool may_yield_to_writes();
+  [[nodiscard]] bool is_recordable();
+
+  // transcript_loss.cc: batons that outlive their stream.
+  [[nodiscard]] bool has_objects() const { return has_own_connection_ || !stored_ids_.empty(); }
+  [[nodiscard]] bool is_baton_portable() const;
+  [[nodiscard]] bool may_be_lost() const;
+  // Returns false if the stream has executed the request.
+  bool on_lost_stream(const Reply& reply);
+  void check_refusals(const Reply& reply);
 
   Violations& violations_;
   const Options& options_;
   const std::size_t number_;
   std::vector<Transaction> transactions_;
   std::vector<Undecided> undecided_;
+  std::optional<std::size_t> predecessor_;
+  std::optional<std::size_t> successor_;
+  std::optional<State> state_after_loss_;
 
   Call call_;
   Moment sent_;  // Of the first attempt of call_.
@@ -140,14 +123,19 @@ class Transcript {
   bool has_call_committed_ = false;  // A write.
   std::size_t next_step_ = 0;        // Counted over all statements of call_.
   std::size_t baton_uses_ = 0;       // How often the newest baton was sent.
+  bool has_baton_sent_end_ = false;  // An earlier request with it ended with COMMIT or ROLLBACK.
 
   State state_ = State::autocommit;
   bool is_usable_ = true;
-  bool may_be_closed_ = false;  // An error may or may not have closed the stream.
-  bool was_baton_reused_ = false;
+  bool may_be_closed_ = false;     // An error may or may not have closed the stream.
+  bool was_baton_reused_ = false;  // Inside the open transaction, which must then be over.
+  bool is_lost_ = false;           // The transaction has failed because its stream was lost.
+  std::set<int> stored_ids_;
   bool has_own_connection_ = false;  // It has used TEMP objects or ATTACH.
   // These describe the open transaction.
   bool has_writer_ = false;
+  // Moment::proposals when a change of the transaction was last confirmed by a response.
+  std::optional<std::size_t> proposals_at_write_;
   bool began_with_savepoint_ = false;
   std::vector<std::string> savepoints_;
   Duration longest_pause_{};  // An upper bound, by the fastest clock.

@@ -11,11 +11,13 @@
 namespace lockstep::sim::hrana {
 namespace {
 
-Stamped stamped_of(const std::string& bytes) {
-  const wire::Command command = wire::decode_command(bytes).value();
+Stamped stamped_of(const StreamStatement& observed) {
+  const wire::Command command = wire::decode_command(observed.command).value();
   const wire::Statement& text = command.statements.front();
-  Stamped stamped{
-      .statement = {.sql = std::string(text.sql)}, .time = command.stamp, .seed = command.seed};
+  Stamped stamped{.statement = {.sql = std::string(text.sql)},
+                  .time = command.stamp,
+                  .seed = command.seed,
+                  .keys = observed.keys};
   const auto copy = []<class T>(const T& value) -> sql::Cell {
     if constexpr (std::is_same_v<T, std::string_view>)
       return std::string(value);
@@ -44,7 +46,7 @@ WorkloadLog::WorkloadLog(const RaftOracle& raft, const WriteOracle& writes) {
   for (const StreamProposal& proposal : writes.stream_proposals()) {
     Entry entry{.index = proposal.at.index};
     for (const StreamStatement& each : proposal.statements)
-      entry.tags.insert(entry.statements.emplace_back(stamped_of(each.command)).statement.tag());
+      entry.tags.insert(entry.statements.emplace_back(stamped_of(each)).statement.tag());
     entry.tags.erase(0);
     const bool is_committed = entry.index.value <= committed.size() &&
                               committed[entry.index.value - 1].term == proposal.at.term;

@@ -18,11 +18,13 @@
 
 namespace lockstep::sim::hrana {
 
-// A statement of a log entry, with the time and the random seed that the leader gave it.
+// A statement of a log entry, with the time, the random seed and the rowids that the leader gave
+// it.
 struct Stamped {
   Statement statement;
   WallTime time;
   wire::Seed seed;
+  sql::GeneratedKeys keys = {};
 };
 
 struct Entry {

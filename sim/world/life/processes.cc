@@ -8,9 +8,17 @@
 #include "sim/judges/committed_log.h"
 #include "sim/judges/life/life_oracle.h"
 #include "sim/machine/util/excluded.h"
+#include "sim/world/life/transaction_settings.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
+
+void World::start() {
+  if (discovery_) discovery_->start();
+  for (std::size_t i = 0; i < machines_.size(); ++i) start_machine(i);
+  if (neighbours_) neighbours_->start();
+  apply_transaction_settings(*this);
+}
 
 void World::start_machine(std::size_t number) {
   Life& life = lives_[number];

@@ -1,0 +1,68 @@
+#include "sim/world/life/transaction_settings.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <string_view>
+
+#include "node/common/settings.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr Duration kSettingsInterval = milliseconds(100);
+constexpr Duration kSettingsTimeout = seconds(1);
+
+void post_setting(World& world, std::size_t machine, std::string_view name, bool is_on) {
+  world.clients().send(machine,
+                       {.method = "POST",
+                        .target = "/settings",
+                        .headers = {{"content-type", "application/json"}},
+                        .body = fmt::format(R"({{"{}":{}}})", name, is_on)},
+                       kSettingsTimeout, [](const Exchange&) {});
+}
+
+// Nullopt while there is no leader, or its newest settings are not committed.
+std::optional<node::ClusterSettings> committed_settings(const World& world) {
+  const std::optional<std::size_t> leader = world.leader();
+  if (!leader) return std::nullopt;
+  const raft::Core& core = world.machine(*leader).node().core();
+  if (core.membership_index() > core.commit()) return std::nullopt;
+  return node::settings_of(core.membership());
+}
+
+}  // namespace
+
+void apply_transaction_settings(World& world) {
+  const bool wants_concurrent = world.swarm().concurrent_transactions;
+  const bool wants_foreign_keys = has_stream_foreign_keys(world.swarm());
+  if (!wants_concurrent && !wants_foreign_keys) return;
+  const std::optional<node::ClusterSettings> settings = committed_settings(world);
+  if (settings && settings->version > wire::kFirstVersion) {
+    if (wants_foreign_keys && !settings->stream_foreign_keys)
+      post_setting(world, *world.leader(), "stream_foreign_keys", true);
+    else if (wants_concurrent && !settings->concurrent_transactions)
+      request_concurrent_mode(world, *world.leader(), true);
+    else
+      return;
+  }
+  world.queue().after(kSettingsInterval, [&world] { apply_transaction_settings(world); });
+}
+
+void request_concurrent_mode(World& world, std::size_t machine, bool is_on) {
+  post_setting(world, machine, "concurrent_transactions", is_on);
+}
+
+bool has_stream_foreign_keys(const Swarm& swarm) {
+  return swarm.stream_foreign_keys && swarm.node.versions.max > wire::kFirstVersion &&
+         !swarm.draws(Fault::replace_binary) && !swarm.draws(Fault::raise_version);
+}
+
+bool are_stream_foreign_keys_settled(const World& world) {
+  if (!has_stream_foreign_keys(world.swarm())) return true;
+  const std::optional<node::ClusterSettings> settings = committed_settings(world);
+  return settings && settings->stream_foreign_keys;
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,24 @@
+// The operator who turns on the cluster settings for transactions that a swarm asks for. The
+// request is repeated until a leader has committed it, and waits for cluster version 2.
+#pragma once
+
+#include <cstddef>
+
+#include "sim/world/swarm.h"
+
+namespace lockstep::sim {
+
+class World;
+
+// Does nothing if the swarm has the default settings. `world` outlives its events.
+void apply_transaction_settings(World& world);
+// Sends POST /settings to the machine once, and ignores the response.
+void request_concurrent_mode(World& world, std::size_t machine, bool is_on);
+
+// Swarm::stream_foreign_keys counts only if the cluster is at version 2 from its start, because the
+// oracles must know the setting of every stream.
+[[nodiscard]] bool has_stream_foreign_keys(const Swarm& swarm);
+// Whether the leader has committed the value of has_stream_foreign_keys().
+[[nodiscard]] bool are_stream_foreign_keys_settled(const World& world);
+
+}  // namespace lockstep::sim

@@ -1,0 +1,97 @@
+// Generated rowids and conflicts, on states of plain SQLite that the tests build.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "sim/judges/hrana/conflicts.h"
+#include "sim/judges/hrana/stream_replay.h"
+#include "sim/machine/disk/disk.h"
+#include "sql/database.h"
+
+namespace lockstep::sim::hrana {
+namespace THIS_FILE {
+
+constexpr char kBook[] = "INSERT INTO hr_bookings(op) VALUES(7000000001)";
+
+Event booked(std::int64_t rowid) {
+  return {
+      .statement = {.role = Role::write, .sql = kBook},
+      .outcome = {.status = Outcome::Status::ok, .affected = "1", .rowid = std::to_string(rowid)}};
+}
+
+Transaction open_with(Event event) {
+  return {.events = {{.statement = {.role = Role::begin, .sql = "BEGIN"}}, std::move(event)},
+          .end = Transaction::End::aborted};
+}
+
+class HranaReplay : public testing::Test {
+ protected:
+  HranaReplay() { commit("CREATE TABLE hr_bookings(id INTEGER PRIMARY KEY AUTOINCREMENT, op)"); }
+
+  // These two add a state, and return the objection to its rowids and its results.
+  std::string commit(const std::string& sql, sql::GeneratedKeys keys = {}) {
+    replay.begin_entry();
+    replay.run_unseen({{.sql = sql}, {}, {}, std::move(keys)});
+    EXPECT_TRUE(replay.end_entry());
+    return replay.take_key_objection();
+  }
+  std::string commit_booking(std::int64_t rowid, bool was_any_suspended) {
+    Transaction transaction{.events = {booked(rowid)}, .end = Transaction::End::committed};
+    transaction.ended.suspended_steps = was_any_suspended ? 1 : 0;
+    const Stamped stamped{{.sql = kBook}, {}, {}, {{.rowid = rowid}}};
+    replay.begin_entry();
+    const std::string differs = replay.run(transaction, {&stamped, 1});
+    EXPECT_TRUE(replay.end_entry());
+    return replay.take_key_objection() + differs;
+  }
+  Conflict conflict_of(const Transaction& transaction) {
+    return find_conflict(states, replay.session(), transaction, 1, states.newest());
+  }
+
+  SimDisk disk{Rng(1)};
+  // Opening it sets SQLite up.
+  std::unique_ptr<sql::Database> database = sql::Database::open(disk, {}).value();
+  States states;
+  StreamReplay replay{states, false};
+};
+
+TEST_F(HranaReplay, keys_have_gaps_only_after_a_suspension) {
+  EXPECT_EQ(commit_booking(1, false), "");
+  EXPECT_EQ(commit_booking(5, true), "");
+  EXPECT_EQ(commit_booking(3, true), "");
+  EXPECT_NE(commit_booking(9, false), "");
+}
+
+TEST_F(HranaReplay, key_of_another_row_is_wrong) {
+  EXPECT_EQ(commit(kBook, {{.rowid = 4}}), "");
+  EXPECT_TRUE(commit(kBook, {{.rowid = 4}}).contains("which another row has"));
+}
+
+TEST_F(HranaReplay, autoincrement_key_of_a_deleted_row_is_wrong) {
+  EXPECT_EQ(commit(kBook, {{.rowid = 4}}), "");
+  EXPECT_EQ(commit("DELETE FROM hr_bookings"), "");
+  EXPECT_TRUE(commit(kBook, {{.rowid = 4}}).contains("AUTOINCREMENT"));
+}
+
+TEST_F(HranaReplay, conflict_needs_an_outcome_that_differs) {
+  const Transaction counts = open_with({.statement = {.sql = "SELECT count(*) FROM hr_bookings"}});
+  commit("CREATE TABLE hr_other(x)");
+  EXPECT_EQ(conflict_of(counts), Conflict::needless);
+  commit(kBook, {{.rowid = 2}});
+  EXPECT_EQ(conflict_of(counts), Conflict::real);
+  EXPECT_EQ(conflict_of(open_with(booked(1))), Conflict::needless);
+}
+
+TEST_F(HranaReplay, taken_key_is_a_conflict_only_after_a_change_of_leader) {
+  Transaction books = open_with(booked(1));
+  commit(kBook, {{.rowid = 1}});
+  EXPECT_EQ(conflict_of(books), Conflict::needless);
+  books.ended.newest_term = Term{2};
+  EXPECT_EQ(conflict_of(books), Conflict::real);
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::sim::hrana

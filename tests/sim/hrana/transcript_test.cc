@@ -1,0 +1,141 @@
+// The rules of a transcript, against responses that are written by hand.
+#include "sim/judges/hrana/transcript.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <utility>
+
+namespace lockstep::sim::hrana {
+namespace THIS_FILE {
+
+Outcome success() {
+  return {.status = Outcome::Status::ok};
+}
+
+Outcome failure(std::string code, std::string message = "") {
+  return {.status = Outcome::Status::error, .code = std::move(code), .message = std::move(message)};
+}
+
+Outcome loss(std::string code) {
+  return failure(std::move(code), "the stream was lost because its node is silent");
+}
+
+class TranscriptRules : public testing::Test {
+ protected:
+  void send(Role role) {
+    stream->send({.baton = baton, .operations = {{.steps = {{.statement = {.role = role}}}}}}, now);
+  }
+  void receive(const Outcome& outcome) {
+    baton = "t";
+    stream->receive({.baton = baton, .results = {{outcome}}}, now);
+  }
+  void run(Role role, const Outcome& outcome = success()) {
+    send(role);
+    receive(outcome);
+  }
+  void begin_and_write() {
+    run(Role::begin);
+    run(Role::write);
+  }
+  void lose_transaction() {
+    begin_and_write();
+    ++now.node_changes;
+    run(Role::write, loss("TRANSACTION_ABORTED"));
+    ASSERT_TRUE(first.needs_successor());
+    second.take_over(first);
+    stream = &second;
+  }
+  [[nodiscard]] std::string violated() const {
+    return violations.first().value_or(Violation{}).rule;
+  }
+
+  Violations violations;
+  Transcript::Options options;
+  Transcript first{violations, options, 0};
+  Transcript second{violations, options, 1};
+  Transcript* stream = &first;
+  Moment now{.clocks = {TimePoint{}}};
+  std::string baton;
+};
+
+TEST_F(TranscriptRules, lost_transaction_refuses_statements_until_it_is_ended) {
+  lose_transaction();
+  run(Role::write, failure("TRANSACTION_ABORTED"));
+  run(Role::rollback);
+  run(Role::write);
+  EXPECT_EQ(violated(), "");
+}
+
+TEST_F(TranscriptRules, begin_ends_a_lost_transaction) {
+  lose_transaction();
+  begin_and_write();
+  EXPECT_EQ(violated(), "");
+  EXPECT_TRUE(second.is_open());
+}
+
+TEST_F(TranscriptRules, statement_of_a_lost_transaction_must_not_succeed) {
+  lose_transaction();
+  run(Role::write);
+  EXPECT_EQ(violated(), "aborted transaction continued");
+}
+
+TEST_F(TranscriptRules, stream_is_not_lost_without_a_failure) {
+  begin_and_write();
+  run(Role::write, loss("TRANSACTION_ABORTED"));
+  EXPECT_EQ(violated(), "transaction error without a cause");
+}
+
+TEST_F(TranscriptRules, baton_outside_a_transaction_does_not_expire) {
+  run(Role::write);
+  ++now.node_changes;
+  send(Role::read);
+  stream->receive({.status = 400, .error = failure("STREAM_EXPIRED")}, now);
+  EXPECT_EQ(violated(), "transaction error without a cause");
+}
+
+TEST_F(TranscriptRules, repeated_commit_is_undecided_until_it_is_reported_as_aborted) {
+  begin_and_write();
+  send(Role::commit);
+  stream->no_response();
+  stream->send_again();
+  stream->receive({.status = 400, .error = failure("BATON_REUSED")}, now);
+  EXPECT_TRUE(stream->has_undecided_statements());
+  stream->send_again();
+  receive(loss("TRANSACTION_ABORTED"));
+  EXPECT_FALSE(stream->has_undecided_statements());
+  EXPECT_EQ(violated(), "");
+}
+
+TEST_F(TranscriptRules, conflict_after_a_write_needs_concurrent_mode) {
+  begin_and_write();
+  ++now.concurrent_steps;
+  run(Role::commit, failure("SQLITE_BUSY_SNAPSHOT"));
+  EXPECT_EQ(violated(), "");
+  begin_and_write();
+  run(Role::commit, failure("SQLITE_BUSY_SNAPSHOT"));
+  EXPECT_EQ(violated(), "transaction error without a cause");
+}
+
+TEST_F(TranscriptRules, commit_of_another_stream_inside_a_transaction_needs_a_cause) {
+  begin_and_write();
+  ++now.proposals;
+  now.oldest_term = now.newest_term = Term{2};
+  run(Role::commit);
+  EXPECT_EQ(violated(), "");
+  begin_and_write();
+  ++now.proposals;
+  run(Role::commit);
+  EXPECT_EQ(violated(), "transaction suspended without a cause");
+}
+
+TEST_F(TranscriptRules, idle_timeout_alone_does_not_justify_an_error) {
+  begin_and_write();
+  now.clocks.front() += options.limits.idle_timeout;
+  run(Role::commit, failure("TRANSACTION_TIMEOUT"));
+  EXPECT_EQ(violated(), "");
+  EXPECT_NE(stream->transactions().back().conflict, "");
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::sim::hrana
