@@ -131,6 +131,10 @@ Result<StreamProgress> BatchExecutor::run_stream(const StreamWork& work, LogInde
   TRY_ASSIGN(const bool is_rolled_back, run_statements(work, progress));
   progress.in_transaction = session_->in_transaction();
   if (progress.in_transaction || work.keeps_writer) {
+    // The response of a request with a key, and so its baton, is made before the stream ends.
+    if (!progress.in_transaction && !work.key_command.empty()) {
+      TRY_ASSIGN(progress.state.has_connection, session_->has_private_objects());
+    }
     if (!work.suspension || progress.cost >= work.suspension->cost_max ||
         progress.repeatable > work.suspension->worst)
       return progress;
