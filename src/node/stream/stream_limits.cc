@@ -49,6 +49,7 @@ void Streams::check_limits(Stream& s, TimePoint now) {
   const auto time_out = [&](Duration limit) {
     abort(s, {StreamError::Kind::timed_out,
               "the transaction was rolled back because it was idle for " + to_string(limit)});
+    erase_if_done(s);
   };
   if (s.statement && s.request->given.client != nullptr && s.request->given.client->has_ended() &&
       now - s.statement->started >= kDisconnectGrace)
