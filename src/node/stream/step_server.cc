@@ -150,6 +150,10 @@ void StepServer::acquire(Guest& guest, bool goes_first) {
     claim->proposed = life_.guard(
         [this, &guest](raft::Position at) { options_.observer(at, guest.hold->observed); });
   auto ended = [this, &guest](Result<Answer> answer) {
+    // The next write starts before on_hold_ended(), and must not skip a cancelled one's rowids.
+    if (!answer && answer.error().code == Errc::invalid && guest.transaction &&
+        !guest.hold->is_given_up)
+      reserve(*guest.transaction, false);
     env_.turns.post(
         life_.guard([this, &guest, answer = std::move(answer)] { on_hold_ended(guest, answer); }));
   };
