@@ -344,7 +344,7 @@ class SessionOracle {
       const std::size_t state = newest_first ? newest - i : oldest + i;
       const std::string found = replay_of(stream).try_at(state, transaction, count);
       if (found.empty()) return state;
-      if (replay_of(stream).reached() < furthest) continue;
+      if (i > 0 && replay_of(stream).reached() <= furthest) continue;
       furthest = replay_of(stream).reached();
       differs = fmt::format("at index {}, {}", log_.index_of(state), found);
     }

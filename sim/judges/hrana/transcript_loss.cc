@@ -68,7 +68,7 @@ bool Transcript::is_baton_portable() const {
 
 // Its owner has reported the stream's end to an earlier request, or may be out of reach.
 bool Transcript::may_be_lost() const {
-  if (call_.baton.empty() || is_baton_portable()) return false;
+  if (call_.baton.empty() || (is_baton_portable() && is_autocommit())) return false;
   return baton_uses_ > 1 || last_answered_.node_changes != now_.node_changes ||
          elapsed(sent_, now_) >= kOwnerSilenceMin || may_change_leader(last_answered_, now_) ||
          !last_answered_.is_version_2;
@@ -96,8 +96,9 @@ bool Transcript::on_lost_stream(const Reply& reply) {
   if (!may_be_lost())
     report("transaction error without a cause",
            fmt::format("a request failed with {}, but {}", error->text(),
-                       is_baton_portable() ? "its baton was issued outside a transaction"
-                                           : "no node has failed, and its baton was never used"));
+                       is_baton_portable() && is_autocommit()
+                           ? "its baton was issued outside a transaction"
+                           : "no node has failed, and its baton was never used"));
   check_refusals(reply);
   // TRANSACTION_ABORTED is final for all attempts.
   if (error->code != "OUTCOME_UNKNOWN") undecided_.pop_back();
@@ -119,11 +120,13 @@ void Transcript::check_refusals(const Reply& reply) {
       const Statement& statement = operation.steps[step].statement;
       const Outcome& outcome = reply.results[i][step];
       if (outcome.status == Outcome::Status::skipped) continue;
-      const bool must_succeed = is_inside && statement.role == Role::rollback;
+      // The stored SQL is lost too.
+      const bool is_known = !operation.steps[step].sql_id;
+      const bool must_succeed = is_inside && is_known && statement.role == Role::rollback;
       if (must_succeed ? !outcome.is_ok() : !reports_loss(&outcome))
         report("aborted transaction continued",
                fmt::format("{} returned {} on a lost stream", statement.text(), outcome.text()));
-      if (statement.is_commit_or_rollback()) is_inside = false;
+      if (is_known && statement.is_commit_or_rollback()) is_inside = false;
     }
   }
   if (reply.baton.empty() != call_.closes())
