@@ -206,6 +206,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
         .wants_rows = step().wants_rows,
         .bytes_max = std::max(ResponseBudget::bytes_left(body_.size()), kShortResultBytes)};
     if (has_run_ahead_) format.bytes_max = SIZE_MAX;
+    format.updates_or_deletes = step().updates_or_deletes();
     if (pipeline_.endpoint == Endpoint::cursor) format.cursor_step = steps_.size();
     auto render = [outcome = std::move(*reply), format,
                    must_succeed = has_run_ahead_]() -> Rendered {
