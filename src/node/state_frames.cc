@@ -50,7 +50,9 @@ struct Node::State::FrameVisitor {
   void operator()(wire::ForwardDrop& drop) { node.forwarder.on_drop(from, drop); }
   void operator()(wire::SettleRequest& request) { node.forwarder.on_settle_request(from, request); }
   void operator()(wire::SettleReply& reply) { node.forwarder.on_settle_reply(reply); }
-  void operator()(wire::OpenStreams& list) { node.step_server.on_list(from, list); }
+  void operator()(wire::OpenStreams& list) {
+    if (!node.streams.on_aborted_list(list)) node.step_server.on_list(from, list);
+  }
   void operator()(wire::JoinAsk& ask) {
     if (!node.is_cast_out()) node.membership.on_join_ask(cluster, ask);
   }

@@ -47,8 +47,8 @@ struct SettleReply {
   LogIndex last = {};  // If the attempt commits, it does so at or before this index.
 };
 
-// Tells the leader of `term` which of the sender's streams need it (node/stream/step.h). It is
-// repeated while there are any, and so also shows that the sender is alive.
+// Tells the leader of `term` which of the sender's streams need it (node/stream/step.h), and that
+// the sender is alive. If the leader has aborted some, it sends the list back with only those.
 struct OpenStreams {
   Term term = {};
   std::uint64_t owner = 0;                  // Step::owner.

@@ -26,8 +26,11 @@ struct Step {
   LogIndex seen = {};
   // The transaction so far. It is left out if the leader should have it.
   std::optional<sql::TransactionRecord> record = {};
-  bool is_recorded = true;    // If not, the record is incomplete or must not grow.
-  bool holds_writer = false;  // As far as the owner knows.
+  bool is_recorded = true;        // If not, the record is incomplete.
+  bool may_record = true;         // If not, the owner has no memory for a longer record.
+  std::uint64_t age_ms = 0;       // Since the transaction's first write.
+  std::uint64_t reserved_in = 0;  // The last term whose leader has reserved its rowids.
+  bool holds_writer = false;      // As far as the owner knows.
   std::string user = {};
   std::string client = {};
   sql::StreamState state = {};
@@ -79,6 +82,7 @@ struct StepReply {
   bool is_open = false;  // In a transaction, or with a commit that waits for its key's response.
   bool is_recorded = false;
   bool holds_writer = false;
+  bool keys_are_reserved = false;
   LogIndex seen = {};
 };
 using StepFn = std::move_only_function<void(StepReply)>;

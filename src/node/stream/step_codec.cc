@@ -54,14 +54,14 @@ void members(auto& io, Is<StreamError> auto& m) {
   io(m.text, m.sqlite_code, m.is_transient);
 }
 void members(auto& io, Is<Step> auto& m) {
-  io(m.owner, m.stream, m.number, m.continues, m.seen, m.record, m.is_recorded, m.holds_writer,
-     m.user, m.client, m.state, m.commands, m.only_describes, m.is_read_only, m.expects_transaction,
-     m.key, m.response, m.fenced);
+  io(m.owner, m.stream, m.number, m.continues, m.seen, m.record, m.is_recorded, m.may_record,
+     m.age_ms, m.reserved_in, m.holds_writer, m.user, m.client, m.state, m.commands,
+     m.only_describes, m.is_read_only, m.expects_transaction, m.key, m.response, m.fenced);
 }
 void members(auto& io, Is<StepReply> auto& m) {
   io.choice(m.status, StepReply::Status::undecided);
   io(m.error, m.response, m.has_lost_connection, m.results, m.state, m.in_transaction, m.is_open,
-     m.is_recorded, m.holds_writer, m.seen);
+     m.is_recorded, m.holds_writer, m.keys_are_reserved, m.seen);
   io.size_to(m.details, m.results.statements.size());
   for (auto& details : m.details) {
     io(details.counters, details.description);

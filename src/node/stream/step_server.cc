@@ -1,6 +1,7 @@
 // The path of a step through the StepServer: its admission, its claim on the writer, and its reply.
 #include "node/stream/step_server.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/bugs.h"
@@ -13,6 +14,7 @@ namespace lockstep::node {
 namespace {
 
 constexpr Duration kGuestSweepInterval = milliseconds(25);
+constexpr std::uint64_t kStepAgeMsMax = UINT32_MAX;
 constexpr int kSqliteAuth = 23;
 
 sql::CommandResult as_stored(std::string response) {
@@ -76,12 +78,13 @@ void StepServer::serve(Step step, Terms terms, StepFn done) {
   const Step& admitted =
       guest.running.emplace(Guest::Running{std::move(step), std::move(terms), std::move(done)})
           .step;
-  if (admitted.is_handover() && !admitted.holds_writer) {
+  if (admitted.is_handover() && !admitted.holds_writer && !guest.holds_writer()) {
     guest.recorded_step = admitted.number;
     reply(guest, {.state = admitted.state,
                   .in_transaction = true,
                   .is_open = true,
                   .is_recorded = true,
+                  .keys_are_reserved = guest.transaction->keys_were_reserved,
                   .seen = admitted.seen});
   } else if (guest.holds_writer()) {
     run_step(guest);
@@ -122,8 +125,9 @@ std::optional<StepReply> StepServer::admit(Guest& guest, Step& step, bool may_wr
 
 // Replaces what the guest has, which is an earlier transaction or the result of a lost reply.
 void StepServer::adopt(Guest& guest, Step& step) {
-  const bool keys_were_reserved = step.continues == 0 || takeover_.is_active() ||
-                                  (guest.transaction && guest.transaction->keys_were_reserved);
+  const bool keys_were_reserved =
+      step.continues == 0 || (takeover_.is_active() && step.reserved_in >= previous_term_.value) ||
+      (guest.transaction && guest.transaction->keys_were_reserved);
   give_up_writer(guest);
   drop_transaction(guest);
   guest.failure.reset();
@@ -133,7 +137,10 @@ void StepServer::adopt(Guest& guest, Step& step) {
   Transaction& transaction =
       guest.transaction.emplace(Transaction{.record = *std::exchange(step.record, std::nullopt),
                                             .keys_were_reserved = keys_were_reserved});
-  if (step.continues != 0) transaction.cause = is_concurrent() ? Cause::other_write : Cause::fault;
+  if (step.continues != 0) {
+    transaction.cause = is_concurrent() ? Cause::other_write : Cause::fault;
+    transaction.since = env_.clock.now() - milliseconds(std::min(step.age_ms, kStepAgeMsMax));
+  }
   for (const sql::RecordedStatement& statement : transaction.record.statements) {
     transaction.bytes += recorded_bytes(statement.command, statement.keys.size());
     transaction.add_keys(statement.keys);
@@ -211,7 +218,7 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
   work->expects_transaction = step.expects_transaction;
   work->keeps_writer = step.is_handover() || (step.key && !step.commands.empty());
   work->is_observed = options_.observer != nullptr;
-  if (!step.is_recorded || step.state.has_connection)
+  if (!step.is_recorded || !step.may_record || step.state.has_connection)
     transaction.repeatable = sql::Repeatable::never;
   if (proposer_.has_waiting()) work->suspension = suspension_for(guest);
   if (!step.key) return work;

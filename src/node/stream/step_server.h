@@ -45,7 +45,7 @@ class StepServer {
   StepServer& operator=(const StepServer&) = delete;
 
   void serve(Step step, Terms terms, StepFn done);
-  // Forgets the owner's streams that are not listed.
+  // Forgets the owner's streams that are not listed, and tells it which of the others have failed.
   void on_list(const NodeId& from, const wire::OpenStreams& list);
   void heard_leader(const NodeId& leader) { takeover_.heard_leader(leader, env_.clock.now()); }
   // The core's role or term has changed.
@@ -101,6 +101,7 @@ class StepServer {
   Proposer& proposer_;
   const AbortedFn aborted_;
   std::optional<Term> term_;  // Absent unless this node leads.
+  Term previous_term_;        // Of the last entry before this leader's first.
   std::map<StreamId, std::unique_ptr<Guest>> guests_;
   std::map<std::uint64_t, TimePoint> heard_;  // When each owner last sent anything.
   Takeover takeover_;

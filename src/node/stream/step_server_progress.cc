@@ -107,6 +107,7 @@ void StepServer::record(Guest& guest, const sql::StreamProgress& progress, StepR
   transaction.in_transaction = progress.in_transaction;
   transaction.cost += progress.cost;
   transaction.repeatable = std::max(transaction.repeatable, progress.repeatable);
+  transaction.keys_were_reserved = reply.keys_are_reserved = true;
   reply.is_open = true;
   reply.holds_writer = progress.writer == sql::StreamProgress::Writer::held;
   reply.seen = consensus_.core().last_index();

@@ -130,14 +130,21 @@ void StepServer::on_list(const NodeId& from, const wire::OpenStreams& list) {
   if (list.term != term_) return;
   if (const auto heard = heard_.find(list.owner); heard != heard_.end())
     heard->second = env_.clock.now();
+  wire::OpenStreams failed{.term = list.term, .owner = list.owner, .last_step = list.last_step};
   for (auto next = guests_.begin(); next != guests_.end();) {
     Guest& guest = *(next++)->second;
-    if (guest.owner != list.owner || guest.last_step > list.last_step ||
-        std::ranges::binary_search(list.streams, guest.id))
+    if (guest.owner != list.owner || guest.last_step > list.last_step) continue;
+    if (std::ranges::binary_search(list.streams, guest.id)) {
+      if (guest.failure && !guest.running) failed.streams.push_back(guest.id);
       continue;
+    }
     if (guest.running) abort(guest, {StreamError::Kind::closed, "its node has given it up"});
     forget(guest);
   }
+  // Otherwise the owner would hand a cancelled transaction to the next leader.
+  if (!failed.streams.empty() && list.owner != self_ &&
+      consensus_.cluster_version() >= wire::kAttemptsVersion)
+    consensus_.post(from, std::move(failed));
   takeover_.listed(from, list.streams);
   check_takeover();
 }
@@ -206,6 +213,10 @@ void StepServer::status_changed() {
   }
   if (term && version_of(core.membership()) >= wire::kAttemptsVersion &&
       !LOCKSTEP_BUG(takeover_admits_early)) {
+    LogIndex last = core.last_index();
+    while (last >= core.first_index() && core.term_at(last) == term)
+      last = LogIndex{last.value - 1};
+    previous_term_ = core.term_at(last).value_or(*term);
     takeover_.begin(env_.clock.now());
     sweeper_.start();
   }

@@ -16,6 +16,7 @@ constexpr Duration kReadIndexWait = seconds(1);    // For one response of the le
 constexpr Duration kHeldTimeMax = seconds(3);      // Longer than a drain of the WAL.
 constexpr std::size_t kSpareSnapshotsMax = 16;
 constexpr int kSqliteGenericError = 1;
+constexpr int kSqliteMismatch = 20;
 
 }  // namespace
 
@@ -151,7 +152,7 @@ void Streams::record(Stream& s, const sql::StreamRead& read, const wire::Stamp& 
   const auto& outcome = read.outcome->result.outcome;
   const auto* const error = std::get_if<sql::SqlError>(&outcome);
   if (!std::holds_alternative<sql::Rows>(outcome) &&
-      (error == nullptr || error->code != kSqliteGenericError))
+      (error == nullptr || (error->code != kSqliteGenericError && error->code != kSqliteMismatch)))
     return;
   if (LOCKSTEP_BUG(absent_row_not_validated) && error == nullptr &&
       std::get<sql::Rows>(outcome).cells.empty())

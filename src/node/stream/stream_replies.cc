@@ -23,6 +23,7 @@ void Streams::update_record(Stream& s, const Step& step, const StepReply& reply)
   if (!reply.is_open) return drop_record(s);
   Stream::Record& record = s.record ? *s.record : s.record.emplace();
   if (record.last_step == 0) {
+    record.first_write = env_.clock.now();
     record.transaction.start = step.state;
     record.transaction.begins = s.mode == Stream::Mode::reading;
   }
@@ -48,6 +49,7 @@ void Streams::drop_record(Stream& s) {
 void Streams::apply_done(Stream& s, const Step& step, StepReply reply) {
   update_record(s, step, reply);
   if (step.is_handover()) return;
+  release_snapshot(s);
   s.state = std::move(reply.state);
   if (step.commands.empty()) return;
   const std::size_t count = reply.details.size();
@@ -84,6 +86,17 @@ void Streams::apply_last(Stream& s, sql::TransactionControl control, bool in_tra
   const bool is_undone = !last || control == sql::TransactionControl::rollback;
   ++(is_undone ? ended_.rolled_back : ended_.committed);
   s.end_transaction();
+}
+
+// The leader does not let the user write.
+void Streams::apply_refusal(Stream& s, StreamError why) {
+  // This node would have let it, and has released the snapshot that later reads would need.
+  if (s.mode == Stream::Mode::reading && s.record && !s.snapshot) {
+    fail_transaction(s,
+                     {StreamError::Kind::aborted, "the transaction was rolled back: " + why.text});
+    drop_record(s);
+  }
+  reply(s, std::unexpected(std::move(why)));
 }
 
 void Streams::apply_known(Stream& s, StepReply reply) {

@@ -71,6 +71,8 @@ struct Streams::Stream {
     std::uint64_t last_step = 0;
     bool holds_writer = false;
     Term term = {};  // The leader of this term has a copy.
+    Term reserved_in = {};
+    TimePoint first_write = {};
   };
   // A step that is sent until its outcome is known.
   struct Sending {

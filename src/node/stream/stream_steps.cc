@@ -33,24 +33,30 @@ StreamError unrepeatable_error(const std::string& cause) {
 }  // namespace
 
 Step Streams::step_for(const Stream& s) const {
-  return {
-      .owner = parts_.run,
-      .stream = s.id,
-      .continues = s.record ? s.record->last_step : 0,
-      .seen = s.record ? s.record->seen : LogIndex{},
-      .is_recorded = (!s.record || s.record->is_complete) &&
-                     recorded_bytes_ < std::max(kAllRecordsBytesMax, options_.recorded_bytes_max),
-      .holds_writer = s.record && s.record->holds_writer &&
-                      (s.request || options_.idle_timeout == Duration::zero() ||
-                       env_.clock.now() - s.idle_since < options_.idle_timeout),
-      .user = s.owner.user,
-      .client = s.owner.client,
-      .state = s.state};
+  Step step{.owner = parts_.run,
+            .stream = s.id,
+            .may_record = recorded_bytes_ < kAllRecordsBytesMax,
+            .user = s.owner.user,
+            .client = s.owner.client,
+            .state = s.state,
+            .is_read_only = s.is_read_only};
+  if (!s.record) return step;
+  const TimePoint now = env_.clock.now();
+  step.continues = s.record->last_step;
+  step.seen = s.record->seen;
+  step.is_recorded = s.record->is_complete;
+  if (step.continues == 0) return step;
+  step.age_ms = static_cast<std::uint64_t>((now - s.record->first_write) / milliseconds(1));
+  step.reserved_in = s.record->reserved_in.value;
+  step.holds_writer =
+      s.record->holds_writer && (s.request || options_.idle_timeout == Duration::zero() ||
+                                 now - s.idle_since < options_.idle_timeout);
+  return step;
 }
 
 // Without a statement, the step ends a request with a key.
 void Streams::write(Stream& s) {
-  release_snapshot(s);
+  if (s.request->given.may_write) release_snapshot(s);
   Step step = step_for(s);
   step.key = s.request->given.key;
   if (!s.statement) {
@@ -170,12 +176,16 @@ void Streams::end_step(Stream& s, StepReply reply) {
   if (is_stopped) {
     apply_failure(s, step, *sending.stop, true);
   } else if (reply.status == done) {
+    const Term reserved_in = reply.keys_are_reserved ? sending.term : Term{};
     apply_done(s, step, std::move(reply));
-    if (s.record) s.record->term = sending.term;
+    if (s.record) {
+      s.record->term = sending.term;
+      s.record->reserved_in = reserved_in;
+    }
   } else if (reply.status == known) {
     apply_known(s, std::move(reply));
   } else if (reply.status == refused && s.statement && !step.commands.empty()) {
-    this->reply(s, std::unexpected(std::move(reply.error)));
+    apply_refusal(s, std::move(reply.error));
   } else {
     apply_failure(s, step, std::move(reply.error), reply.has_lost_connection);
   }
@@ -222,6 +232,18 @@ void Streams::hand_over() {
         s.record->term < leader_term_)
       begin_step(s, step_for(s), false);
   }
+}
+
+// An empty step fetches the reason.
+bool Streams::on_aborted_list(const wire::OpenStreams& list) {
+  if (list.owner != parts_.run) return false;
+  for (const StreamId id : list.streams) {
+    if (!listed_.contains(id)) continue;
+    Stream& s = stream(id);
+    if (!s.sending && !s.statement && s.has_written() && s.record->last_step <= list.last_step)
+      begin_step(s, step_for(s), false);
+  }
+  return true;
 }
 
 void Streams::update_listing(const Stream& s) {

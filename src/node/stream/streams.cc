@@ -148,7 +148,7 @@ void Streams::dispatch(Stream& s) {
   // Dropping the record undoes everything, unless the connection or a key has to be told.
   const bool rolls_back_here = s.statement->control == sql::TransactionControl::rollback &&
                                s.record && s.record->is_complete && !s.has_key();
-  if (s.has_written() && !rolls_back_here) return write(s);
+  if (s.has_written() && !rolls_back_here && s.mode != Stream::Mode::failed) return write(s);
   if (handle_control(s)) return;
   const std::string word = sql::first_word(wire::first_sql_of(s.statement->command));
   const bool writes = !s.statement->only_describes &&

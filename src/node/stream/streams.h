@@ -8,8 +8,8 @@
 // transaction that the server rolls back refuses every statement until the client ends it.
 //
 // A stream serves one request at a time: begin_request(), any number of execute() calls one after
-// another, and end_request(). A request with an idempotency key keeps the executor from its first
-// write to its end, and commits in one entry with the key and the response.
+// another, and end_request(). A request with an idempotency key commits all its writes at its
+// end, in one entry with the key and the response.
 //
 // Event-loop thread only. Each `done` is called once, in a later task, unless the node is
 // destroyed.
@@ -118,6 +118,9 @@ class Streams {
   void status_changed();
   // See StepServer::AbortedFn. The id may be unknown.
   void on_aborted(StreamId id, const StreamError& why);
+  // The same for a leader on another node, which lists the streams. Returns false if the list is
+  // another node's own.
+  bool on_aborted_list(const wire::OpenStreams& list);
   // Rolls back the read transactions that are at least this old, because they keep the WAL full.
   void end_snapshots(Duration age);
   // While held, a transaction waits before its first read, so that the WAL can restart
@@ -182,6 +185,7 @@ class Streams {
   void apply_done(Stream& stream, const Step& step, StepReply reply);
   void apply_last(Stream& stream, sql::TransactionControl control, bool in_transaction,
                   const StatementReply& last);
+  void apply_refusal(Stream& stream, StreamError why);
   void apply_known(Stream& stream, StepReply reply);
   void apply_failure(Stream& stream, const Step& step, StreamError why, bool has_lost_connection);
   void update_record(Stream& stream, const Step& step, const StepReply& reply);

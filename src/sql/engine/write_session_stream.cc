@@ -96,7 +96,7 @@ Status WriteSession::repeat(const StreamWork& work, StreamProgress& progress, Ba
     wire::Stamp stamp = work.stamp;
     stamp.now = statement.stamp.now;
     stamp.seed = statement.stamp.seed;
-    RequestRunner::StreamMode mode{.is_read_only = statement.is_read,
+    RequestRunner::StreamMode mode{.is_read_only = statement.is_read || work.is_read_only,
                                    .keys_were_reserved = work.keys_were_reserved};
     if (!LOCKSTEP_BUG(repeat_draws_new_rowids)) mode.keys = statement.keys;
     TRY_ASSIGN(const ExecutedStatement executed,

@@ -157,6 +157,35 @@ TEST_F(Failover, the_leaders_own_transaction_survives_a_transfer) {
   EXPECT_EQ(values(), "a,b,new,new");
 }
 
+TEST_F(Failover, a_cancelled_transaction_is_not_handed_to_the_next_leader) {
+  begin_at_follower();
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN", kInsert}), "ok | 3");
+  world->machine(leader_).as_step(
+      [&](node::Node& node) { EXPECT_TRUE(node.cancel_write(node.writes().at(0).id)); });
+  world->run_for(milliseconds(300));
+  replace_leader();
+  EXPECT_EQ(run_all(id, {"COMMIT", "SELECT v FROM t"}), "aborted | a,b");
+}
+
+TEST_F(Failover, the_total_limit_does_not_start_again_with_a_new_leader) {
+  begin_at_follower({.total_timeout = seconds(4)});
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN", kInsert}), "ok | 3");
+  world->run_for(seconds(2));
+  replace_leader();
+  world->run_for(milliseconds(2500));
+  EXPECT_EQ(run(id, "COMMIT"), "timed_out");
+}
+
+TEST_F(Failover, an_idle_transaction_with_temp_objects_leaves_nothing_behind) {
+  begin_at_follower();
+  ASSERT_EQ(run_all(open(), {"CREATE TEMP TABLE x(y)", "BEGIN"}), "ok | ok");
+  world->run_for(seconds(6));
+  EXPECT_EQ(status_of(*owner_).open, 0u);
+  EXPECT_FALSE(status_of(leader_).writer);
+}
+
 TEST_F(Failover, a_silent_owner_delays_other_writes_by_less_than_a_second) {
   begin_at_follower();
   const auto first = open();

@@ -63,7 +63,7 @@ class StreamScenario : public WriteDrama {
         *pending = "no stream";
         return;
       }
-      node::StreamRequest request{.client = client};
+      node::StreamRequest request{.client = client, .may_write = may_write_};
       if (!key.empty()) request.key = {.key = key, .digest = hash64(statements.back())};
       all.begin_request(id, std::move(request));
       next(all, id, statements, "", pending);
@@ -97,6 +97,7 @@ class StreamScenario : public WriteDrama {
   }
 
   std::optional<std::size_t> owner_;
+  bool may_write_ = true;
 
  private:
   static std::string text_of(const node::StreamError& error) {

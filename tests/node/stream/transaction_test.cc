@@ -137,6 +137,16 @@ TEST_F(Transaction, a_read_only_one_refuses_every_form_of_write) {
   EXPECT_EQ(values(), "b");
 }
 
+TEST_F(Transaction, a_write_without_permission_leaves_the_snapshot_as_it_is) {
+  begin_streams();
+  may_write_ = false;
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN", "SELECT v FROM t"}), "ok | a,b");
+  EXPECT_TRUE(run(id, "DELETE FROM t").starts_with("sql: not authorized"));
+  ASSERT_EQ(outcome(send(leader_, "DELETE FROM t")), "ok");
+  EXPECT_EQ(run_all(id, {"SELECT v FROM t", "COMMIT"}), "a,b | ok");
+}
+
 TEST_F(Transaction, writers_wait_in_order_and_reads_of_every_level_do_not) {
   begin_streams();
   const auto holder = open();
