@@ -30,7 +30,7 @@ REQUESTS = [
     ("GET", "/statements", None), ("GET", "/statements?noleader", None),
     ("DELETE", "/statements/1", None), ("GET", "/console/", None), ("GET", "/db/changes", None),
     ("GET", "/v2", None), ("GET", "/v3", None), ("POST", "/v2/pipeline", {"requests": []}),
-    ("POST", "/settings", {"cluster_version": 1}),
+    ("POST", "/settings", {"cluster_version": 2}),
     ("POST", "/db/load?replace", b"CREATE TABLE dumped(v);"), ("POST", "/db/load", DATABASE),
     ("POST", "/boot", DATABASE),
 ]

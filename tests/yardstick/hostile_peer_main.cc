@@ -134,8 +134,10 @@ std::vector<wire::FrameBody> lies(std::uint64_t term) {
     all.emplace_back(wire::LogAsk{.id = 1, .first = {1}, .count = i % 2 == 0 ? kLast : 1});
   for (int i = 0; i < 200; ++i) {
     const std::string name = "ghost" + std::to_string(i);
-    all.emplace_back(
-        wire::JoinAsk{.id = kLast, .member = {{name}, name + ":1", i % 2 == 0}, .fresh = true});
+    all.emplace_back(wire::JoinAsk{.id = kLast,
+                                   .member = {{name}, name + ":1", i % 2 == 0},
+                                   .fresh = true,
+                                   .versions = wire::kReleaseVersions});
   }
   wire::HashAsk votes;
   votes.judged = {1};

@@ -23,7 +23,8 @@ Event booked(std::int64_t rowid) {
 }
 
 Transaction open_with(Event event) {
-  return {.events = {{.statement = {.role = Role::begin, .sql = "BEGIN"}}, std::move(event)},
+  return {.events = {{.statement = {.role = Role::begin, .sql = "BEGIN"}, .outcome = {}},
+                     std::move(event)},
           .end = Transaction::End::aborted};
 }
 
@@ -77,7 +78,8 @@ TEST_F(HranaReplay, autoincrement_key_of_a_deleted_row_is_wrong) {
 }
 
 TEST_F(HranaReplay, conflict_needs_an_outcome_that_differs) {
-  const Transaction counts = open_with({.statement = {.sql = "SELECT count(*) FROM hr_bookings"}});
+  const Transaction counts =
+      open_with({.statement = {.sql = "SELECT count(*) FROM hr_bookings"}, .outcome = {}});
   commit("CREATE TABLE hr_other(x)");
   EXPECT_EQ(conflict_of(counts), Conflict::needless);
   commit(kBook, {{.rowid = 2}});

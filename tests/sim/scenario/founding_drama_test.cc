@@ -59,7 +59,7 @@ TEST_F(FoundingDrama, nodes_that_expect_each_other_form_one_cluster) {
       EXPECT_TRUE(write(i, 1, 7)) << violation();
     }
     // No change of members was needed for it: the founding entry names them all.
-    EXPECT_EQ(world->machine(0).node().core().membership_index(), LogIndex{1});
+    EXPECT_EQ(world->machine(0).node().core().membership_at(LogIndex{1}).voter_count(), nodes);
   }
 }
 

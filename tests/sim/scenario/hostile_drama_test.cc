@@ -196,14 +196,18 @@ TEST_F(HostileDrama, a_place_is_for_who_answers_from_it) {
   for (int each = 0; each < 200; ++each) {
     cluster_ = each % 2 == 0 ? own : ClusterId{};
     const std::string name = "ghost" + std::to_string(each) + std::string(100, 'x');
-    say_as_stranger(wire::JoinAsk{
-        .id = 99, .member = {NodeId{name}, name + ":4002", each % 3 == 0}, .fresh = true});
+    say_as_stranger(wire::JoinAsk{.id = 99,
+                                  .member = {NodeId{name}, name + ":4002", each % 3 == 0},
+                                  .fresh = true,
+                                  .versions = wire::kReleaseVersions});
     world->run_for(milliseconds(20));
   }
   EXPECT_EQ(core(leader_).membership().members.size(), 3u);
   // Nor is a member sought where somebody says that it is.
-  wire::JoinAsk moved{
-      .id = 99, .member = *core(leader_).membership().find(id(1)), .as_member = true};
+  wire::JoinAsk moved{.id = 99,
+                      .member = *core(leader_).membership().find(id(1)),
+                      .as_member = true,
+                      .versions = wire::kReleaseVersions};
   moved.member.address = "elsewhere:1";
   say_as_stranger(moved);
   world->run_for(seconds(5));

@@ -308,8 +308,10 @@ TEST_F(IdentityDrama, copy_of_a_member_is_not_heeded) {
       .from = id(1), .to = id(0), .term = Term{99}, .body = raft::VoteReply{}};
   for (int i = 0; i < 100; ++i) {
     speak(deposes);
-    speak(
-        wire::JoinAsk{.id = 1, .member = {id(1), "copy:4002", true, "", since}, .as_member = true});
+    speak(wire::JoinAsk{.id = 1,
+                        .member = {id(1), "copy:4002", true, "", since},
+                        .as_member = true,
+                        .versions = wire::kReleaseVersions});
   }
   EXPECT_EQ(status(0).role, raft::Role::leader);
   EXPECT_LT(core(0).term(), Term{99});

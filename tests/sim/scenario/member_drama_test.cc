@@ -304,7 +304,10 @@ TEST_F(MembersDrama, id_of_a_member_that_answers_is_taken) {
       if (reply != nullptr && !reply->reason.empty()) text = reply->reason;
     });
     hand_over_to(0);
-    const wire::JoinAsk ask{.id = 1, .member = {NodeId{"n2"}, "n9:4002", true}, .fresh = true};
+    const wire::JoinAsk ask{.id = 1,
+                            .member = {NodeId{"n2"}, "n9:4002", true},
+                            .fresh = true,
+                            .versions = wire::kReleaseVersions};
     world->machine(0).receive(
         wire::encode_frame({.from = {"n2"}, .to = {}, .body = ask, .reply_to = "n9:4002"}));
     until([&] { return !text.empty(); }, seconds(1));
