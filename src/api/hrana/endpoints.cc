@@ -68,7 +68,9 @@ node::StreamRequest request_of(const Exchange& exchange, const Pipeline& pipelin
   return {.client = exchange.request.demand,
           .key = key_for(exchange, pipeline),
           .may_write = access == nullptr || access->may(kWriteRule, exchange.user),
-          .credentials = credentials_of(exchange)};
+          .credentials = credentials_of(exchange),
+          .is_relayed = exchange.forwarded && !is_for_owner(exchange) &&
+                        exchange.context.node.cluster_version() >= wire::kAttemptsVersion};
 }
 
 // The lookup fences `stream`, so a request with this key that has not committed by now never will.

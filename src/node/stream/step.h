@@ -31,6 +31,7 @@ struct Step {
   std::uint64_t age_ms = 0;       // Since the transaction's first write.
   std::uint64_t reserved_in = 0;  // The last term whose leader has reserved its rowids.
   bool holds_writer = false;      // As far as the owner knows.
+  bool is_relayed = false;        // See StreamRequest. It is not sent to another node.
   std::string user = {};
   std::string client = {};
   sql::StreamState state = {};

@@ -63,6 +63,7 @@ struct StepServer::Guest {
   // It waited for the writer when another transaction was idle for too long. Its client may be the
   // same, and has shown no sign of life since.
   bool is_suspect = false;
+  bool is_relayed = false;  // Of its last step.
   std::optional<Transaction> transaction = {};
   std::optional<StreamError> failure = {};  // Why the server has rolled the transaction back.
   std::optional<Hold> hold = {};

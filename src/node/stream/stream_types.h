@@ -69,6 +69,7 @@ struct StreamRequest {
   // Another leader decides from the credentials.
   bool may_write = true;
   Credentials credentials = {};
+  bool is_relayed = false;  // A node that cannot own streams has passed it to this leader.
 };
 
 // The response that the key's request had the first time, or nullopt if it was not carried out

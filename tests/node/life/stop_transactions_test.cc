@@ -1,6 +1,7 @@
 // What a graceful stop does for open transactions, in a simulated cluster.
 #include <cstddef>
 #include <string>
+#include <utility>
 
 #include "base/bugs.h"
 #include "tests/sim/support/drama.h"
@@ -134,6 +135,21 @@ TEST_F(StopWithTransactions, a_stream_begins_no_further_transaction_on_a_stoppin
   EXPECT_EQ(status_of(follower_, "/readyz?noleader"), 200U);
   ASSERT_TRUE(run(follower_, "BEGIN") && run(follower_, "INSERT INTO t VALUES(1)")) << reply_;
   ASSERT_TRUE(exits_within(follower_, seconds(2))) << violation();
+  EXPECT_TRUE(run(other_, "COMMIT")) << reply_;
+}
+
+TEST_F(StopWithTransactions, a_transaction_that_a_stopped_node_has_relayed_gives_way_to_writes) {
+  Swarm swarm = calm_swarm();
+  swarm.life.shutdown_delay = milliseconds(200);
+  begin_with_table(swarm);
+  world->stop(follower_, false, std::nullopt);
+  world->run_for(milliseconds(50));
+  ASSERT_TRUE(run(follower_, "BEGIN") && run(follower_, "INSERT INTO t VALUES(1)")) << reply_;
+  const std::string relayed = std::exchange(baton_, "null");
+  const TimePoint began = world->now();
+  EXPECT_TRUE(run(other_, "INSERT INTO t VALUES(2)")) << reply_;
+  EXPECT_LT(world->now() - began, seconds(1));
+  baton_ = relayed;
   EXPECT_TRUE(run(other_, "COMMIT")) << reply_;
 }
 
