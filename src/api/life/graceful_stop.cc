@@ -276,11 +276,26 @@ void GracefulStop::left(const Status& status) {
 }
 
 void GracefulStop::drain() {
-  go_on_ = next(options_.drain_limit, &GracefulStop::drain_archive);
+  go_on_ = next(options_.drain_limit, &GracefulStop::await_forwarded);
   if (LOCKSTEP_BUG(stop_cuts_requests)) return go_on_();
   drain_requests_(life_.guard([this, step = step_] {
+    are_clients_drained_ = true;
     if (!over(step)) go_on_when([this] { return !serves_peers_(); });
   }));
+}
+
+// A forwarded write can wait for the leader's writer behind the transactions of other clients.
+void GracefulStop::await_forwarded() {
+  const auto has_leader = [this] { return node_() != nullptr && node_()->core().leader(); };
+  const Duration limit = options_.transactions_limit - waited_for_transactions_;
+  if (are_clients_drained_ || limit <= Duration::zero() || !has_leader() ||
+      node_()->streams().status().forwarded == 0)
+    return drain_archive();
+  log_.write(LogLevel::info, "node",
+             "waiting up to " + std::to_string(limit / milliseconds(1)) +
+                 " ms for requests that were forwarded to the leader before shutdown");
+  go_on_ = next(limit, &GracefulStop::drain_archive);
+  go_on_when([this, has_leader] { return are_clients_drained_ || !has_leader(); });
 }
 
 // The archiver ends the wait itself. The limit here is for a node that is closed meanwhile.

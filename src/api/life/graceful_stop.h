@@ -10,6 +10,7 @@
 //   6. It closes its write queue and waits until that is empty.
 //   7. It leaves the cluster, if that is asked for.
 //   8. It accepts no more clients, and finishes their requests and those that peers have forwarded.
+//      Requests that wait for the leader get the time that steps 3 and 5 have left.
 //   9. It uploads what the archive lacks, unless another node will.
 //  10. It takes a snapshot, so that the next start has little to replay.
 // Steps that need a node are skipped while none is open, except that queued writes wait for it to
@@ -51,7 +52,7 @@ class GracefulStop {
     std::string user = {};  // The user who asks for the removal. May be empty.
     Duration delay{};
     Duration quiet_limit = milliseconds(500);
-    Duration transactions_limit = seconds(10);  // For steps 3 and 5 together.
+    Duration transactions_limit = seconds(10);  // For steps 3, 5 and 8 together.
     // The stop does not wait for a transaction whose client has been silent for this long.
     Duration idle_limit = seconds(2);
     Duration step_down_limit = seconds(2);
@@ -93,6 +94,7 @@ class GracefulStop {
   void try_to_leave();
   void left(const Status& status);
   void drain();
+  void await_forwarded();
   void drain_archive();
   void snapshot();
   void finish();
@@ -113,6 +115,7 @@ class GracefulStop {
   unsigned attempts_ = 0;  // To leave the cluster.
   bool is_delaying_ = false;
   bool is_past_queue_ = false;
+  bool are_clients_drained_ = false;
   struct TransactionWait {
     TimePoint began{};
     Count count = nullptr;

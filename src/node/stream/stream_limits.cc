@@ -3,6 +3,7 @@
 #include "base/duration.h"
 #include "node/stream/step_server.h"
 #include "node/stream/stream_state.h"
+#include "node/write/forwarder.h"
 
 namespace lockstep::node {
 namespace {
@@ -78,6 +79,7 @@ StreamsStatus Streams::status() const {
         {.age = now - (s->in_live_transaction() ? s->began : s->request->started),
          .idle = s->request ? Duration::zero() : now - s->idle_since});
   }
+  status.forwarded = parts_.forwarder.pending();
   parts_.server.add_to(status);
   return status;
 }

@@ -121,6 +121,8 @@ struct StreamsStatus {
   std::size_t read_transactions = 0;
   std::size_t in_transaction = 0;
   std::vector<Active> active = {};
+  // Their steps, and all other requests, for which this node awaits another node's reply.
+  std::size_t forwarded = 0;
   // Explicit transactions since the node was opened, by how they ended.
   struct Ended {
     std::uint64_t committed = 0;

@@ -51,6 +51,8 @@ class Forwarder {
   void committed(std::span<const raft::Entry> entries);
   // The core's term or leader changed: requests that were sent to an earlier leader are undecided.
   void status_changed();
+  // The requests that have been sent and have no outcome yet.
+  [[nodiscard]] std::size_t pending() const { return pending_.size(); }
   // See Node::leaderless_for().
   [[nodiscard]] std::optional<Duration> leaderless_for() const;
 

@@ -1,5 +1,6 @@
 // What a graceful stop does for open transactions, in a simulated cluster.
 #include <cstddef>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -151,6 +152,27 @@ TEST_F(StopWithTransactions, a_transaction_that_a_stopped_node_has_relayed_gives
   EXPECT_LT(world->now() - began, seconds(1));
   baton_ = relayed;
   EXPECT_TRUE(run(other_, "COMMIT")) << reply_;
+}
+
+TEST_F(StopWithTransactions, a_follower_finishes_a_write_that_waits_behind_another_transaction) {
+  begin_with_table();
+  ASSERT_TRUE(run(leader_, "BEGIN IMMEDIATE")) << reply_;
+  const auto response =
+      std::make_shared<api::Response>(api::Response{.status = 0, .headers = {}, .body = ""});
+  world->clients().send(follower_,
+                        {.method = "POST",
+                         .target = "/db/execute",
+                         .headers = {},
+                         .body = R"j(["INSERT INTO t VALUES(1)"])j"},
+                        seconds(30),
+                        [response](const Exchange& exchange) { *response = exchange.response; });
+  world->run_for(milliseconds(100));
+  world->stop(follower_, false, std::nullopt);
+  EXPECT_FALSE(exits_within(follower_, seconds(4)));
+  ASSERT_TRUE(run(leader_, "COMMIT")) << reply_;
+  EXPECT_TRUE(exits_within(follower_, seconds(1))) << violation();
+  world->run_for(milliseconds(10));
+  EXPECT_TRUE(response->body.contains(R"("rows_affected":1)")) << response->body;
 }
 
 }  // namespace THIS_FILE
