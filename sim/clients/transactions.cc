@@ -59,11 +59,8 @@ Plan plan_of(std::int64_t value) {
 
 std::string sql_of(const Step& step) {
   const char* table = kListTables[step.table];
-  if (!step.appends) {
-    return fmt::format(R"(["SELECT x FROM {} WHERE k = ? ORDER BY id", {}])", table, step.list);
-  }
-  return fmt::format(R"j(["INSERT INTO {}(k, x) VALUES(?, ?)", {}, {}])j", table, step.list,
-                     step.element);
+  if (!step.appends) return fmt::format(R"(["{}", {}])", read_list_sql(table, "?"), step.list);
+  return fmt::format(R"(["{}", {}, {}])", append_sql(table, "?", "?"), step.list, step.element);
 }
 
 // What is wrong with the answer to a transaction that was carried out; and what it saw.
@@ -87,9 +84,20 @@ std::optional<std::string> read_results(const Plan& plan, const Answer& answer,
 
 }  // namespace
 
+std::string read_list_sql(std::string_view table, std::string_view list) {
+  return fmt::format("SELECT x FROM {} WHERE k = {} ORDER BY p", table, list);
+}
+
+// Generated keys are not in commit order once a transaction has been suspended. The position is
+// computed again when the statement is repeated, and the client never sees it.
+std::string append_sql(std::string_view table, std::string_view list, std::string_view element) {
+  return fmt::format("INSERT INTO {0}(k, x, p) VALUES({1}, {2}, (SELECT count(*) FROM {0}))", table,
+                     list, element);
+}
+
 std::string transactions_setup() {
-  return R"j(["CREATE TABLE IF NOT EXISTS la(id INTEGER PRIMARY KEY, k INTEGER NOT NULL, x INTEGER)",
-"CREATE TABLE IF NOT EXISTS lb(id INTEGER PRIMARY KEY, k INTEGER NOT NULL, x INTEGER)"])j";
+  return R"j(["CREATE TABLE IF NOT EXISTS la(id INTEGER PRIMARY KEY, k INTEGER NOT NULL, x INTEGER, p)",
+"CREATE TABLE IF NOT EXISTS lb(id INTEGER PRIMARY KEY, k INTEGER NOT NULL, x INTEGER, p)"])j";
 }
 
 api::Request transaction_request(const Task& task, Duration timeout, bool unified) {

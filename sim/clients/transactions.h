@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "sim/clients/workload.h"
 
@@ -16,6 +17,10 @@ inline constexpr std::array<const char*, 2> kListTables = {"la", "lb"};
 inline constexpr std::int64_t kListsEach = 3;
 // Step i of a transaction appends the element Task::value * kListStepsMax + i.
 inline constexpr std::int64_t kListStepsMax = 4;
+
+// `list` and `element` are SQL expressions.
+std::string read_list_sql(std::string_view table, std::string_view list);
+std::string append_sql(std::string_view table, std::string_view list, std::string_view element);
 
 // The statements that make its tables, as the body of one request. They may be repeated.
 std::string transactions_setup();

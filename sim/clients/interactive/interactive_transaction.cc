@@ -140,8 +140,8 @@ void InteractiveTransaction::on_reply(const HranaReply& reply, bool is_whole_req
   if (request_commits()) {
     // In reply to a key, this error is final for all attempts.
     if (is_whole_request_error && error.code == "STREAM_EXPIRED") may_have_committed_ = false;
-    const bool reached_commit = is_whole_request_error || failed.kind == Kind::commit;
-    return on_commit_failed(reached_commit && error.code == "OUTCOME_UNKNOWN");
+    // If the stream's owner is lost, this code is also given to the statements before COMMIT.
+    return on_commit_failed(error.code == "OUTCOME_UNKNOWN");
   }
   baton_ = reply.baton;
   phase_ = baton_.empty()                          ? Phase::over

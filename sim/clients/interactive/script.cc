@@ -49,7 +49,7 @@ void add_list_steps(Rng& rng, const Task& task, bool only_reads, Statements& out
     const std::string list = fmt::format("{}{}", table, key);
     if (only_reads || rng.chance(1, 2)) {
       out.push_back({.kind = StatementKind::read_list,
-                     .sql = fmt::format("SELECT x FROM {} WHERE k = {} ORDER BY id", table, key),
+                     .sql = read_list_sql(table, std::to_string(key)),
                      .list = list});
       continue;
     }
@@ -58,7 +58,7 @@ void add_list_steps(Rng& rng, const Task& task, bool only_reads, Statements& out
     const std::int64_t element = task.value * kListStepsMax + i;
     if (has_savepoint) out.push_back({.sql = "SAVEPOINT s", .takes_writer = true});
     out.push_back({.kind = is_undone ? StatementKind::undone_append : StatementKind::append,
-                   .sql = fmt::format("INSERT INTO {}(k, x) VALUES({}, {})", table, key, element),
+                   .sql = append_sql(table, std::to_string(key), std::to_string(element)),
                    .list = list,
                    .number = element,
                    .takes_writer = true});
