@@ -1,4 +1,4 @@
-// Decides which runs include interactive transactions.
+// Decides which runs include interactive transactions, and in which mode.
 #pragma once
 
 #include <cstdint>
@@ -13,5 +13,8 @@ namespace lockstep::chaos {
 // transactions. With the default of 5 s, vanishing clients would block writes for most of a run, so
 // only runs that start their own nodes have them.
 std::optional<Duration> idle_limit_for(const SwarmOptions& options, std::uint64_t seed);
+
+// Every other run with interactive transactions turns the setting concurrent_transactions on.
+bool uses_concurrent_transactions(const SwarmOptions& options, std::uint64_t seed);
 
 }  // namespace lockstep::chaos

@@ -125,7 +125,8 @@ class Run {
                        options.backend == Backend::agents || options.backend == Backend::docker,
                    .disks_fill = true,
                    .idle_limit = idle_limit_for(options, seed),
-                   .disconnects = !options.null_run}),
+                   .disconnects = !options.null_run,
+                   .concurrent_transactions = uses_concurrent_transactions(options, seed)}),
         journal_(folder + "/faults.jsonl", workload_.began()),
         nemesis_(cluster, workload_, journal_, {.seed = seed, .only = options.faults}) {}
 

@@ -96,6 +96,12 @@ bool Workload::set_up(Duration patience) {
       std::this_thread::sleep_for(milliseconds(20));
     }
   }
+  const api::Request setting =
+      json_request("POST", "/settings", R"({"concurrent_transactions":true})");
+  while (options_.concurrent_transactions && !order(places_.front(), setting, seconds(2))) {
+    if (std::chrono::steady_clock::now() > deadline) return false;
+    std::this_thread::sleep_for(milliseconds(20));
+  }
   return true;
 }
 

@@ -35,6 +35,7 @@ class Workload {
     // -transaction-idle-timeout of the nodes. Without it, no interactive transactions are sent.
     std::optional<Duration> idle_limit = {};
     bool disconnects = true;  // Some interactive clients do not wait for their response.
+    bool concurrent_transactions = false;  // set_up() turns this cluster setting on.
   };
 
   // `places` outlives it.
