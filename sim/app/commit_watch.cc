@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <utility>
 
 #include "base/check.h"
 #include "wire/command.h"
@@ -38,26 +39,30 @@ CommitWatch::CommitWatch(World& world, Journal& journal, std::vector<SqlInvarian
   };
 }
 
-// A command does not name its request. The best match is an open request with the same statements;
-// failing that, as for Hrana and SQL dumps, it is the newest open request of the right protocol.
+// A command does not name its request. The best match is an open request with the same statements,
+// which may have been proposed in an earlier term, because a node sends it again to the new leader.
+// Failing that, as for Hrana and SQL dumps, it is the newest open request of the right protocol.
 void CommitWatch::proposed(raft::Position at, const std::vector<std::string>& commands,
                            bool of_stream, bool may_change) {
   StatementsSummary summary = summarize_commands(commands);
   RequestRecord* best = nullptr;
   for (RequestRecord& each : journal_ | std::views::reverse | std::views::take(kCandidatesMax)) {
-    if (each.outcome || !each.place || each.is_proposed || (of_stream && !each.is_hrana)) continue;
+    const bool may_be_proposed =
+        !each.is_proposed || (each.proposed_in < at.term.value && each.committed_at == 0);
+    if (each.outcome || !each.place || !may_be_proposed || (of_stream && !each.is_hrana)) continue;
     if (best == nullptr && each.fingerprint == 0) best = &each;
     if (each.fingerprint != summary.fingerprint) continue;
     best = &each;
     break;
   }
   if (best == nullptr) return;
-  best->is_proposed = true;
+  const bool is_repeated = std::exchange(best->is_proposed, true);
+  best->proposed_in = at.term.value;
   best->fingerprint = summary.fingerprint;
   best->shape = summary.shape;
   if (best->sql.empty()) best->sql = std::move(summary.sql);
   if (may_change) proposals_.emplace(std::pair(at.index, at.term), best->id);
-  if (on_proposed) on_proposed(*best);
+  if (on_proposed && !is_repeated) on_proposed(*best);
 }
 
 void CommitWatch::poll() {

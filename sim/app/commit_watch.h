@@ -31,7 +31,7 @@ class CommitWatch {
   [[nodiscard]] const std::vector<std::string>& skipped() const { return checker_.skipped(); }
   [[nodiscard]] LogIndex committed() const { return committed_; }
 
-  // Called when a leader has executed a request as a write, inside the leader's step.
+  // Called when a request is first executed as a write, inside the leader's step.
   std::function<void(RequestRecord& request)> on_proposed;
 
  private:

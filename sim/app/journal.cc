@@ -115,7 +115,8 @@ RequestRecord describe_request(const api::Request& request) {
   for (const auto& [name, value] : request.headers)
     if (name == "idempotency-key") record.key = abbreviate(value, wire::kKeyBytesMax);
   record.is_hrana =
-      request.method == "POST" && (path.starts_with("/v2/") || path.starts_with("/v3/"));
+      request.method == "POST" &&
+      (path.starts_with("/v1/") || path.starts_with("/v2/") || path.starts_with("/v3/"));
   const bool has_statements = path.starts_with("/db/execute") || path.starts_with("/db/query") ||
                               path.starts_with("/db/request");
   if (has_statements || record.is_hrana || path.starts_with("/db/load")) record.place.emplace();

@@ -46,6 +46,7 @@ struct RequestRecord {
   std::optional<check::Outcome> outcome;  // Empty while the request is open.
   std::string result;                     // What the client saw.
   bool is_proposed = false;               // A leader has executed it as a write.
+  std::uint64_t proposed_in = 0;          // The newest term in which one has.
   std::uint64_t committed_at = 0;         // The log index, if it changed the database.
   std::uint64_t missed_commit = 0;        // A write that this local read came too early to see.
 };
