@@ -32,17 +32,17 @@ void check_scrubs(AgedCluster& cluster, std::size_t machine) {
                  host.name(), passes, uptime / std::chrono::hours(1), least, most);
 }
 
-// Returns the next baton, or an empty string if the stream is closed.
-std::string use_stream(AgedCluster& cluster, const std::string& baton) {
+// Returns the next baton, or an empty string if the request has failed.
+std::string use_stream(AgedCluster& cluster, const std::string& baton, std::string_view request) {
   const auto response = cluster.world.ask(
       cluster.leader(),
       json_post("/v2/pipeline", fmt::format(R"({{"baton":{},"requests":[{}]}})",
-                                            baton.empty() ? "null" : '"' + baton + '"',
-                                            R"({"type":"execute","stmt":{"sql":"SELECT 1"}})")));
+                                            baton.empty() ? "null" : '"' + baton + '"', request)));
   constexpr std::string_view kLabel = R"("baton":")";
   if (!cluster.expect("request never answered", response.has_value(),
                       "a Hrana request got no response") ||
-      response->status != 200 || !response->body.contains(kLabel))
+      response->status != 200 || response->body.contains("\"error\"") ||
+      !response->body.contains(kLabel))
     return "";
   const std::size_t begin = response->body.find(kLabel) + kLabel.size();
   return response->body.substr(begin, response->body.find('"', begin) - begin);
@@ -65,20 +65,29 @@ void check_maintenance(AgedCluster& cluster) {
     if (cluster.world.machine(i).running()) check_scrubs(cluster, i);
 }
 
+// Stored SQL exists only in a node's memory. The baton of the other stream holds its whole state.
 void check_stream_expiry(AgedCluster& cluster) {
   constexpr Duration kMargin = std::chrono::minutes(1);
-  std::string baton = use_stream(cluster, "");
-  if (!cluster.expect("unexpected response", !baton.empty(), "a Hrana stream could not be opened"))
+  constexpr std::string_view kStore = R"({"type":"store_sql","sql_id":1,"sql":"SELECT 1"})";
+  constexpr std::string_view kRunStored = R"({"type":"execute","stmt":{"sql_id":1}})";
+  constexpr std::string_view kRunText = R"({"type":"execute","stmt":{"sql":"SELECT 1"}})";
+  const std::string portable = use_stream(cluster, "", kRunText);
+  std::string baton = use_stream(cluster, "", kStore);
+  if (!cluster.expect("unexpected response", !baton.empty() && !portable.empty(),
+                      "a Hrana stream could not be opened"))
     return;
   cluster.idle(kDocumentedStreamIdle - kMargin);
-  baton = use_stream(cluster, baton);
+  baton = use_stream(cluster, baton, kRunStored);
   if (!cluster.expect("data deleted before its retention ended", !baton.empty(),
                       "a Hrana stream was closed after 9 idle minutes"))
     return;
   cluster.idle(kDocumentedStreamIdle + kMargin);
-  const bool is_closed = use_stream(cluster, baton).empty();
+  const bool is_closed = use_stream(cluster, baton, kRunStored).empty();
   cluster.expect("data kept beyond its retention", is_closed,
-                 "a Hrana stream is still open after 11 idle minutes");
+                 "a Hrana stream still has its stored SQL after 11 idle minutes");
+  const bool continues = !use_stream(cluster, portable, kRunText).empty();
+  cluster.expect("data deleted before its retention ended", continues,
+                 "a Hrana stream without stored SQL cannot continue after 20 idle minutes");
 }
 
 void check_probation(AgedCluster& cluster, Duration longest_uptime) {
