@@ -58,14 +58,23 @@ void draw_scaled_limits(Rng& rng, Swarm& swarm) {
   node.write_timeout = seconds(2);
 }
 
+// The short timeouts that a faulty client is given would end the applications' transactions.
+void draw_applications(Rng& rng, Swarm& swarm) {
+  swarm.concurrent_transactions = rng.chance(1, 2);
+  const bool has_them = changes_leader(swarm) || rng.chance(1, 2);
+  if (has_them && swarm.disturbed != Disturbed::client) swarm.applications = rng.between(3, 5);
+  if (swarm.disturbed == Disturbed::rolling_restart) swarm.life.shutdown_delay = kBalancerDelay;
+}
+
 // It starts from the defaults, so that no fault of an ordinary seed is left on.
 Swarm draw_availability_swarm(Rng& rng) {
   using enum Disturbed;
   Swarm swarm = calm_swarm();
   swarm.asks_for_grounds = true;
-  swarm.disturbed = any_of_these(rng, {nothing, nothing, nothing, follower, follower, follower,
-                                       client, client, client, leader});
-  const bool needs_quorum = swarm.disturbed == follower || swarm.disturbed == leader;
+  swarm.disturbed =
+      any_of_these(rng, {nothing, nothing, nothing, follower, follower, follower, client, client,
+                         client, leader, leader, leader, rolling_restart, rolling_restart});
+  const bool needs_quorum = swarm.disturbed == follower || changes_leader(swarm);
   swarm.nodes = any_of_these<std::size_t>(rng, {needs_quorum ? 3U : 1U, 3, 3, 3, 3, 5});
   swarm.learner = rng.chance(1, 6) && swarm.nodes == 3;
   swarm.safety = seconds(swarm.disturbed == nothing ? 8 : 14);
@@ -74,6 +83,7 @@ Swarm draw_availability_swarm(Rng& rng) {
   swarm.changes.enabled = rng.chance(1, swarm.disturbed == client ? 4 : 12);
   draw_healthy_machines(rng, swarm);
   draw_scaled_limits(rng, swarm);
+  draw_applications(rng, swarm);
   return swarm;
 }
 
@@ -89,10 +99,15 @@ Swarm draw_seed_swarm(std::uint64_t seed) {
 }
 
 std::string describe_availability(const Swarm& swarm) {
-  constexpr std::array kTexts = {
-      "", "\navailability: no fault", "\navailability: faults of one follower",
-      "\navailability: faults of one client", "\navailability: loss of the leader"};
-  return kTexts.at(static_cast<std::size_t>(swarm.disturbed));
+  constexpr std::array kTexts = {"",
+                                 "\navailability: no fault",
+                                 "\navailability: faults of one follower",
+                                 "\navailability: faults of one client",
+                                 "\navailability: loss of the leader",
+                                 "\navailability: rolling restart behind a balancer"};
+  const std::string text = kTexts.at(static_cast<std::size_t>(swarm.disturbed));
+  if (swarm.applications == 0) return text;
+  return text + ", " + std::to_string(swarm.applications) + " applications";
 }
 
 }  // namespace lockstep::sim

@@ -3,16 +3,18 @@
 #include <fmt/format.h>
 
 #include <memory>
-#include <string_view>
 #include <utility>
 
 #include "sim/clients/availability/limits.h"
+#include "sim/clients/availability/pipeline.h"
 #include "sim/world/availability.h"
 
 namespace lockstep::sim {
 namespace {
 
 constexpr Duration kStreamPatience = seconds(15);
+constexpr Duration kForwardedThinkMax = milliseconds(400);
+constexpr std::uint64_t kFrozenConnectionsMax = 6;
 constexpr char kFaultyUpdate[] = "UPDATE probe SET n = n + 1 WHERE id = 1 ";
 // Each row of `c` reads all of `bulk` from the disk, because the page cache is smaller.
 constexpr char kVeryLongRead[] =
@@ -34,32 +36,11 @@ class AbandonedBody final : public api::BodyRest {
   int chunks_ = 0;
 };
 
-std::string next_baton(const Exchange& exchange) {
-  constexpr std::string_view kKey = R"("baton":")";
-  const std::string& body = exchange.response.body;
-  const std::size_t key = body.find(kKey);
-  if (exchange.fate != Fate::answered || key == std::string::npos || body.contains("\"error\""))
-    return "";
-  const std::size_t begin = key + kKey.size();
-  return body.substr(begin, body.find('"', begin) - begin);
-}
-
 api::Request get_of(std::string target) {
   return {.method = "GET", .target = std::move(target), .headers = {}, .body = {}};
 }
 
 }  // namespace
-
-api::Request pipeline_of(const std::string& baton, std::initializer_list<std::string> sql,
-                         bool closes) {
-  std::string requests;
-  for (const std::string& text : sql)
-    requests += fmt::format(R"({}{{"type":"execute","stmt":{{"sql":"{}"}}}})",
-                            requests.empty() ? "" : ",", text);
-  return json_post("/v3/pipeline", fmt::format(R"({{"baton":{},"requests":[{}{}]}})",
-                                               baton.empty() ? "null" : '"' + baton + '"', requests,
-                                               closes ? R"(,{"type":"close"})" : ""));
-}
 
 FaultyClient::FaultyClient(World& world, ServiceOracle& oracle)
     : world_(world), oracle_(oracle), rng_(world.rng().derive("faulty client")) {}
@@ -67,7 +48,7 @@ FaultyClient::FaultyClient(World& world, ServiceOracle& oracle)
 void FaultyClient::start(TimePoint until) {
   until_ = until;
   const Disturbed disturbed = world_.swarm().disturbed;
-  if (disturbed == Disturbed::client || (disturbed == Disturbed::follower && rng_.chance(1, 2)))
+  if (disturbed == Disturbed::client || (disturbed == Disturbed::follower && rng_.chance(3, 4)))
     later();
 }
 
@@ -93,8 +74,10 @@ void FaultyClient::misbehave() {
                  [this](const std::string&) { later(); });
     case 4: {
       const Duration limit = world_.swarm().node.streams.total_timeout;
-      return run(machine, "", {"BEGIN", kFaultyUpdate + oracle_.allow_blocking(limit)},
-                 [this, machine](const std::string& baton) { keep_busy(machine, baton); });
+      const std::string update = kFaultyUpdate + oracle_.blockers().add_transaction(limit);
+      return run(machine, "", {"BEGIN", update}, [this, machine, update](const std::string& baton) {
+        keep_busy(machine, baton, update);
+      });
     }
     case 5:
       return abandon_uploads(machine);
@@ -119,21 +102,31 @@ void FaultyClient::stop_reading(std::size_t machine, api::Request request) {
   send(machine, std::move(request), milliseconds(rng_.between(500, 5'000)));
 }
 
+// All connections of the application begin to write at once, and share one allowance.
 void FaultyClient::freeze_writers(std::size_t machine) {
-  const Duration limit =
-      kIdleTimeoutsPerFrozenConnection * world_.swarm().node.streams.idle_timeout;
-  if (rng_.chance(1, 2))
-    run(machine, "", {"BEGIN IMMEDIATE " + oracle_.allow_blocking(limit)}, [](const auto&) {});
-  run(machine, "", {"BEGIN", kFaultyUpdate + oracle_.allow_blocking(limit)},
-      [this, limit](const std::string&) { world_.queue().after(limit, [this] { later(); }); });
+  const Duration idle_timeout = world_.swarm().node.streams.idle_timeout;
+  const char* const begin = draw_begin(rng_);
+  const std::string comment = oracle_.blockers().add_transaction(
+      holds_writer(world_.swarm(), begin) ? idle_timeout : Duration());
+  const bool is_balanced = rng_.chance(1, 2);
+  const std::uint64_t connections = rng_.between(1, kFrozenConnectionsMax);
+  for (std::uint64_t i = 1; i <= connections; ++i)
+    run(is_balanced ? (machine + i) % world_.size() : machine, "",
+        {begin + comment, kFaultyUpdate + comment},
+        [this, is_last = i == connections, idle_timeout](const std::string&) {
+          if (is_last) world_.queue().after(idle_timeout, [this] { later(); });
+        });
 }
 
-// The transaction is never idle, so only -transaction-timeout ends it.
-void FaultyClient::keep_busy(std::size_t machine, const std::string& baton) {
-  if (baton.empty()) return later();
-  world_.queue().after(world_.swarm().node.streams.idle_timeout / 2, [this, machine, baton] {
-    run(machine, baton, {kFaultyUpdate},
-        [this, machine](const std::string& next) { keep_busy(machine, next); });
+// The transaction is never idle, so only -transaction-timeout ends it. It may become too large to
+// be suspended in concurrent mode.
+void FaultyClient::keep_busy(std::size_t machine, const std::string& baton,
+                             const std::string& update) {
+  if (baton.empty() || world_.now() >= until_) return later();
+  const Duration pause = world_.swarm().node.streams.idle_timeout / 2;
+  world_.queue().after(pause, [this, machine, baton, update] {
+    run(machine, baton, {update},
+        [this, machine, update](const std::string& next) { keep_busy(machine, next, update); });
   });
 }
 
@@ -156,16 +149,18 @@ void FaultyClient::write_endlessly(std::size_t machine) {
   const std::string body = fmt::format(
       R"j(["UPDATE probe {} SET n = (WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 )j"
       R"j(FROM c) SELECT max(i) FROM c)"])j",
-      oracle_.allow_blocking(limit, /*is_transaction=*/false));
+      oracle_.blockers().add_write(limit));
   send(machine, json_post("/db/execute", body), patience);
 }
 
 void FaultyClient::forward_transaction() {
   const std::size_t machine = disturbed_follower(world_.swarm());
-  run(machine, "", {"BEGIN", kFaultyUpdate + oracle_.allow_blocking(kStoppedForwarderLimit)},
+  const char* const begin = draw_begin(rng_);
+  const std::string comment = oracle_.blockers().add_owned(machine, begin, kForwardedThinkMax);
+  run(machine, "", {begin + comment, kFaultyUpdate + comment},
       [this, machine](const std::string& baton) {
         if (baton.empty()) return later();
-        world_.queue().after(milliseconds(rng_.below(200)), [this, machine, baton] {
+        world_.queue().after(draw_pause(rng_, kForwardedThinkMax), [this, machine, baton] {
           run(machine, baton, {"COMMIT"}, [this](const std::string&) { later(); });
         });
       });
@@ -177,9 +172,11 @@ void FaultyClient::run(std::size_t machine, const std::string& baton,
   api::Request request = pipeline_of(baton, sql, false);
   // A node must give up on a lost forwarded request before the final checks expect its response.
   request.target += "?timeout=10s";
-  world_.clients().send(
-      machine, std::move(request), kStreamPatience,
-      [done = std::move(done)](const Exchange& exchange) { done(next_baton(exchange)); });
+  world_.clients().send(machine, std::move(request), kStreamPatience,
+                        [done = std::move(done)](const Exchange& exchange) {
+                          const bool has_failed = exchange.response.body.contains("\"error\"");
+                          done(has_failed ? "" : text_of_member(exchange.response.body, "baton"));
+                        });
 }
 
 }  // namespace lockstep::sim

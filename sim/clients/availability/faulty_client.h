@@ -1,7 +1,7 @@
 // FaultyClient is the one client of an availability seed that misbehaves. It stops reading a
 // result, a backup or the change feed, freezes in a transaction or never ends it, abandons uploads,
 // and sends very long statements. If a follower is disturbed instead, it runs ordinary transactions
-// through that follower. It tells the ServiceOracle how long the manual lets each of these block
+// through that follower. It tells the Blockers how long the manual lets each of these block
 // writes.
 #pragma once
 
@@ -29,7 +29,7 @@ class FaultyClient {
   void send(std::size_t machine, api::Request request, Duration patience);
   void stop_reading(std::size_t machine, api::Request request);
   void freeze_writers(std::size_t machine);
-  void keep_busy(std::size_t machine, const std::string& baton);
+  void keep_busy(std::size_t machine, const std::string& baton, const std::string& update);
   void abandon_uploads(std::size_t machine);
   void write_endlessly(std::size_t machine);
   void forward_transaction();
@@ -42,9 +42,5 @@ class FaultyClient {
   Rng rng_;
   TimePoint until_{};
 };
-
-// A Hrana pipeline. An empty baton opens a stream. Precondition: no text needs a JSON escape.
-api::Request pipeline_of(const std::string& baton, std::initializer_list<std::string> sql,
-                         bool closes);
 
 }  // namespace lockstep::sim

@@ -9,6 +9,8 @@
 #include <utility>
 
 #include "sim/clients/availability/limits.h"
+#include "sim/clients/availability/pipeline.h"
+#include "sim/world/availability.h"
 
 namespace lockstep::sim {
 namespace {
@@ -30,12 +32,12 @@ AvailabilityProbe::AvailabilityProbe(World& world)
     : world_(world),
       rng_(world.rng().derive("availability probe")),
       oracle_(world),
-      faulty_client_(world, oracle_) {}
+      faulty_client_(world, oracle_),
+      applications_(world, oracle_) {}
 
 void AvailabilityProbe::start(TimePoint until) {
   const Swarm& swarm = world_.swarm();
-  const bool loses_a_node =
-      swarm.disturbed == Disturbed::follower || swarm.disturbed == Disturbed::leader;
+  const bool loses_a_node = swarm.disturbed == Disturbed::follower || changes_leader(swarm);
   // A shrunk plan may have too few nodes to lose one.
   if (swarm.disturbed == Disturbed::anything || (loses_a_node && swarm.nodes < 3)) return;
   if (!world_.leader())
@@ -57,8 +59,9 @@ void AvailabilityProbe::create_tables() {
                {.name = "schema change",
                 .request = json_post("/db/execute?transaction", kProbeTables),
                 .writes = true},
-               [this](bool is_done) {
-                 if (is_done) return begin_when_applied({world_.raft_oracle().committed().size()});
+               [this](const ProbeResult& result) {
+                 if (result.has_succeeded)
+                   return begin_when_applied({world_.raft_oracle().committed().size()});
                  if (world_.now() < until_) create_tables();
                });
 }
@@ -73,9 +76,11 @@ void AvailabilityProbe::begin_when_applied(LogIndex index) {
     return;
   }
   for (const Kind kind : {Kind::short_write, Kind::short_read, Kind::large_write}) later(kind);
-  const bool overlap = world_.swarm().disturbed == Disturbed::nothing || rng_.chance(1, 3);
+  const bool overlap = world_.swarm().disturbed == Disturbed::nothing ||
+                       (rng_.chance(1, 3) && !oracle_.has_balancer());
   for (int i = 0; overlap && i < kLongReaders; ++i) later(Kind::long_read);
   faulty_client_.start(until_);
+  applications_.start(until_ - kEarlyEnd);
 }
 
 void AvailabilityProbe::later(Kind kind) {
@@ -93,22 +98,22 @@ void AvailabilityProbe::ask(Kind kind) {
   const std::size_t machine =
       kind == Kind::long_read ? reading_machine_ : oracle_.draw_healthy(rng_);
   ProbeRequest probe = (this->*kMakers.at(std::to_underlying(kind)))();
-  // A client gives up on a lost leader sooner than the oracle, which then ignores the request.
+  // Further requests arrive while this one waits for a failover.
   const auto has_moved_on = std::make_shared<bool>(false);
   const auto move_on = [this, kind, has_moved_on] {
     if (!std::exchange(*has_moved_on, true)) later(kind);
   };
   if (world_.swarm().disturbed == Disturbed::leader) world_.queue().after(seconds(1), move_on);
-  oracle_.send(machine, std::move(probe), [move_on](bool) { move_on(); });
+  oracle_.send(machine, std::move(probe), [move_on](const ProbeResult&) { move_on(); });
 }
 
 // The write queue and uploads retry by themselves, with pauses for which the manual has no limit,
-// so they are left out where the leader is lost.
+// so they are left out where the leader changes.
 ProbeRequest AvailabilityProbe::short_write() {
   const std::string body = fmt::format(R"(["{}"])", kProbeUpdate);
   ProbeRequest probe{
       .name = "short write", .request = json_post("/db/execute", body), .writes = true};
-  switch (rng_.below(world_.swarm().disturbed == Disturbed::leader ? 5 : 6)) {
+  switch (rng_.below(changes_leader(world_.swarm()) ? 5 : 6)) {
     case 0:
       probe.request.target = "/db/request?transaction";
       break;
@@ -118,6 +123,7 @@ ProbeRequest AvailabilityProbe::short_write() {
     case 2:
       probe.name = "Hrana transaction";
       probe.request = pipeline_of("", {"BEGIN IMMEDIATE", kProbeUpdate, "COMMIT"}, true);
+      probe.is_in_transaction = true;
       break;
     case 5:
       probe.name = "queued write";
@@ -148,7 +154,7 @@ ProbeRequest AvailabilityProbe::large_write() {
   const auto letter = static_cast<char>('a' + rng_.below(26));
   const std::string sql =
       fmt::format("REPLACE INTO bulk VALUES({}, '{}')", id, std::string(bytes, letter));
-  if (world_.swarm().disturbed == Disturbed::leader || rng_.chance(5, 6))
+  if (changes_leader(world_.swarm()) || rng_.chance(5, 6))
     return {.name = "large write",
             .request = json_post("/db/execute", fmt::format(R"(["{}"])", sql)),
             .writes = true};
@@ -164,7 +170,10 @@ ProbeRequest AvailabilityProbe::large_write() {
 
 ProbeRequest AvailabilityProbe::long_read() {
   const std::uint64_t pause_ms = rng_.between(kReaderPauseMaxMs / 2, kReaderPauseMaxMs);
-  ProbeRequest probe{.name = "long read", .request = {}, .own_time = milliseconds(pause_ms)};
+  ProbeRequest probe{.name = "long read",
+                     .request = {},
+                     .own_time = milliseconds(pause_ms),
+                     .has_large_result = true};
   if (rng_.chance(1, 12)) {
     probe.name = "backup";
     probe.request.method = "GET";

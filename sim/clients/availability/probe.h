@@ -8,6 +8,7 @@
 #include <cstdint>
 
 #include "base/rng.h"
+#include "sim/clients/availability/applications.h"
 #include "sim/clients/availability/faulty_client.h"
 #include "sim/clients/availability/service_oracle.h"
 #include "sim/world/world.h"
@@ -36,6 +37,7 @@ class AvailabilityProbe {
   Rng rng_;
   ServiceOracle oracle_;
   FaultyClient faulty_client_;
+  Applications applications_;
   TimePoint until_{};
   TimePoint quiet_from_{};
   TimePoint quiet_until_{};

@@ -3,9 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdlib>
-#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "sim/clients/availability/limits.h"
 #include "sim/world/availability.h"
@@ -15,13 +14,15 @@ namespace {
 
 constexpr Rule kNeedlessElection{"election without a cause"};
 constexpr Rule kRefused{"healthy request failed"};
+constexpr Rule kTransactionFailed{"transaction failed without a conflict"};
+constexpr Rule kStopFailedRequest{"planned stop failed a request"};
+constexpr Rule kBlocked{"transaction delayed other writes"};
 constexpr Rule kDelayed{"healthy request delayed"};
 constexpr Rule kSlowFailover{"failover too slow"};
 constexpr Rule kWalTooLarge{"WAL exceeds its limit"};
 constexpr Duration kLookInterval = milliseconds(20);
 constexpr Duration kProbeTimeout = seconds(120);
 constexpr std::uint64_t kWalFrameBytes = 4096 + 24;
-constexpr std::string_view kBlockerComment = "/* blocker ";
 
 }  // namespace
 
@@ -45,63 +46,101 @@ void ServiceOracle::start(TimePoint until) {
       may_drain_until_ = world_.now() + kWalDrainLimit;
   });
   tick();
+  if (has_balancer()) balancer_.start([this] { return is_ticking_; });
 }
 
-std::size_t ServiceOracle::draw_healthy(Rng& rng) const {
+std::size_t ServiceOracle::draw_healthy(Rng& rng) {
+  if (has_balancer()) return balancer_.next();
   const std::size_t machine = rng.below(world_.size() - (victim_ ? 1 : 0));
   return victim_ && machine >= *victim_ ? machine + 1 : machine;
 }
 
-std::string ServiceOracle::allow_blocking(Duration limit, bool is_transaction) {
-  blockers_.push_back({.limit = limit, .is_transaction = is_transaction});
-  return fmt::format("{}{} */", kBlockerComment, blockers_.size() - 1);
+void ServiceOracle::send(std::size_t machine, ProbeRequest probe, Done done) {
+  const std::uint64_t id = ++last_call_;
+  api::Request request = std::exchange(probe.request, {});
+  probe.is_judged = probe.is_judged && is_healthy(machine);
+  Call call{.machine = machine,
+            .start = world_.machine(machine).starts(),
+            .probe = std::move(probe),
+            .done = std::move(done),
+            .sent = world_.now()};
+  if (failover_) call.failover = failover_->limit;
+  // A transfer of leadership has no split votes, and may happen at any time of a rolling restart.
+  if (has_balancer()) call.failover = failover_limit(world_.swarm(), 0);
+  calls_.emplace(id, std::move(call));
+  world_.clients().send(machine, std::move(request), kProbeTimeout,
+                        [this, id](const Exchange& exchange) { finish(id, exchange); });
 }
 
-void ServiceOracle::send(std::size_t machine, ProbeRequest probe, std::function<void(bool)> done) {
-  const std::uint64_t id = ++last_call_;
-  calls_.emplace(id, Call{.machine = machine,
-                          .name = std::move(probe.name),
-                          .writes = probe.writes,
-                          .is_strong_read = probe.is_strong_read,
-                          .sent = world_.now(),
-                          .limit = undisturbed_limit(world_.swarm()) + probe.own_time,
-                          .is_judged = is_healthy(machine)});
-  if (failover_) calls_.at(id).failover = failover_->limit;
-  world_.clients().send(machine, std::move(probe.request), kProbeTimeout,
-                        [this, id, done = std::move(done)](const Exchange& exchange) {
-                          watch_leader();
-                          done(judge_response(calls_.extract(id).mapped(), exchange));
-                        });
+void ServiceOracle::finish(std::uint64_t id, const Exchange& exchange) {
+  if (!calls_.contains(id)) return;  // Its connection was reset.
+  watch_leader();
+  const Call call = std::move(calls_.extract(id).mapped());
+  const api::Response& response = exchange.response;
+  const bool has_error = response.body.starts_with('{') && response.body.contains("error\"");
+  const bool has_succeeded =
+      exchange.fate == Fate::answered && response.status == 200 && !has_error;
+  const bool may_fail = call.met_long_outage || (call.failover && call.probe.has_large_result);
+  const bool is_judged = call.probe.is_judged && !may_fail;
+  if (call.probe.is_judged) {
+    world_.violations().judged(blockers_.has_transaction(call.blockers) ? kBlocked : kDelayed);
+    judge_delay(call);
+  }
+  if (is_judged) {
+    const Rule rule = has_balancer()                 ? kStopFailedRequest
+                      : call.probe.is_in_transaction ? kTransactionFailed
+                                                     : kRefused;
+    world_.violations().judged(rule);
+    if (!has_succeeded) report_failure(rule, call, exchange);
+  }
+  call.done({.exchange = exchange, .has_succeeded = has_succeeded, .is_judged = is_judged});
+}
+
+// The simulated network does not tell a client that the process at the other end has died. A
+// response that was sent just before that has until the next look to arrive.
+void ServiceOracle::reset_lost_connections() {
+  std::vector<std::uint64_t> lost;
+  for (auto& [id, call] : calls_) {
+    const Machine& machine = world_.machine(call.machine);
+    if (call.has_lost_process) lost.push_back(id);
+    call.has_lost_process = !machine.alive() || machine.starts() != call.start;
+  }
+  for (const std::uint64_t id : lost) finish(id, {});
 }
 
 void ServiceOracle::tick() {
   look();
-  if (world_.now() < until_ || !calls_.empty() || failover_)
-    world_.queue().after(kLookInterval, [this] { tick(); });
+  is_ticking_ = world_.now() < until_ || !calls_.empty() || failover_ || open_operations_ > 0;
+  if (is_ticking_) world_.queue().after(kLookInterval, [this] { tick(); });
 }
 
 void ServiceOracle::look() {
   watch_leader();
-  if (failover_) watch_failover();
+  reset_lost_connections();
   watch_wal();
   const bool may_drain = world_.now() < may_drain_until_;
-  const std::set<std::size_t> blockers = running_blockers();
+  const Blockers::Ids running = blockers_.look(kLookInterval, victim_);
+  if (failover_) {
+    failover_->met_drain = failover_->met_drain || may_drain;
+    failover_->blockers.insert(running.begin(), running.end());
+    watch_failover();
+  }
   for (auto& [id, call] : calls_) {
     call.met_drain = call.met_drain || may_drain;
-    for (const std::size_t blocker : blockers)
-      if (call.writes || (call.is_strong_read && !blockers_[blocker].is_transaction))
+    for (const std::size_t blocker : running)
+      if (call.probe.writes || (call.probe.is_strong_read && !blockers_.has_transaction({blocker})))
         call.blockers.insert(blocker);
     judge_delay(call);
   }
 }
 
 void ServiceOracle::watch_leader() {
-  if (failover_) return;
+  if (failover_ || has_balancer()) return;
   const Machine& leader = world_.machine(leader_);
   std::size_t reached = 0;
   for (std::size_t i = 0; i < world_.size(); ++i)
     if (i != leader_ && !world_.network().is_cut(leader_, i)) ++reached;
-  const bool is_lost = !leader.running() || leader.paused() || reached == 0;
+  const bool is_lost = !leader.running() || leader.paused() || leader.stopping() || reached == 0;
   if (is_lost && world_.swarm().disturbed == Disturbed::leader) return begin_failover();
   world_.violations().judged(kNeedlessElection);
   for (std::size_t i = 0; i < world_.size(); ++i) {
@@ -121,9 +160,11 @@ void ServiceOracle::watch_leader() {
 void ServiceOracle::begin_failover() {
   victim_ = leader_;
   failover_ = {.since = world_.now(), .term = term_};
+  if (world_.machine(leader_).stopping()) failover_->stop_time = kStopQuietWait;
   for (std::size_t i = 0; i < world_.size(); ++i)
     if (is_healthy(i)) failover_->waiting.insert(i);
-  for (auto& [id, call] : calls_) call.is_judged = call.is_judged && is_healthy(call.machine);
+  for (auto& [id, call] : calls_)
+    if (!is_healthy(call.machine)) call.probe.is_judged = false;
   watch_failover();
 }
 
@@ -134,8 +175,7 @@ void ServiceOracle::watch_failover() {
       term_ = std::max(term_, world_.machine(i).node().core().term());
   const std::uint64_t elections = std::max<std::uint64_t>(term_.value - failover_->term.value, 1);
   const auto splits = static_cast<int>(std::min(elections - 1, kSplitVotesMax));
-  failover_->limit =
-      (kFailoverTimeouts + splits * kSplitVoteTimeouts) * world_.swarm().node.raft.election_timeout;
+  failover_->limit = failover_limit(world_.swarm(), splits);
   for (auto& [id, call] : calls_) call.failover = failover_->limit;
   world_.violations().judged(kSlowFailover);
   if (failover_->waiting.empty()) {
@@ -143,13 +183,13 @@ void ServiceOracle::watch_failover() {
     if (victim_ == leader_) victim_.reset();  // It was back before the votes were decided.
     return failover_.reset();
   }
-  const Duration limit = failover_->limit + undisturbed_limit(world_.swarm());
-  const bool may_drain =
-      std::ranges::any_of(calls_, [](auto& each) { return each.second.met_drain; });
   const auto leader = world_.leader();
   const bool is_elected = leader && world_.machine(*leader).node().core().term() > failover_->term;
-  if (world_.now() - failover_->since >
-      limit + (is_elected && may_drain ? kWalDrainLimit : Duration()))
+  Duration limit = failover_->stop_time + failover_->limit + undisturbed_limit(world_.swarm());
+  if (is_elected && failover_->met_drain) limit += kWalDrainLimit;
+  if (is_elected) limit += blockers_.allowance(failover_->blockers);
+  const Duration elapsed = world_.now() - failover_->since;
+  if (elapsed > limit)
     return world_.violations().report(
         world_.now(), kSlowFailover,
         fmt::format("{} has acknowledged no write since the leader {} was lost at {} s; the limit "
@@ -157,18 +197,23 @@ void ServiceOracle::watch_failover() {
                     world_.machine(*failover_->waiting.begin()).name(),
                     world_.machine(leader_).name(), seconds_text(failover_->since), splits,
                     limit / milliseconds(1)));
-  if (!is_elected) return;
+  if (is_elected) return send_failover_writes();
+  if (elapsed + kLookInterval < kLeaderlessLimit) return;
+  for (auto& [id, call] : calls_) call.met_long_outage = true;
+}
+
+void ServiceOracle::send_failover_writes() {
   for (const std::size_t machine : failover_->waiting) {
     const auto is_asked = [machine](const auto& each) {
-      return each.second.machine == machine && each.second.name == "failover write";
+      return each.second.machine == machine && each.second.probe.name == "failover write";
     };
     if (std::ranges::any_of(calls_, is_asked)) continue;
     send(machine,
          {.name = "failover write",
           .request = json_post("/db/execute", R"(["DELETE FROM noise WHERE 0"])"),
           .writes = true},
-         [this, machine](bool is_done) {
-           if (is_done && failover_) failover_->waiting.erase(machine);
+         [this, machine](const ProbeResult& result) {
+           if (result.has_succeeded && failover_) failover_->waiting.erase(machine);
          });
   }
 }
@@ -190,49 +235,33 @@ void ServiceOracle::watch_wal() {
   }
 }
 
-std::set<std::size_t> ServiceOracle::running_blockers() const {
-  std::set<std::size_t> blockers;
-  if (blockers_.empty() || !world_.machine(leader_).running()) return blockers;
-  for (const node::RequestStatus& write : world_.machine(leader_).node().writes()) {
-    const std::size_t at = write.sql.find(kBlockerComment);
-    if (write.is_running && at != std::string::npos)
-      blockers.insert(std::strtoull(&write.sql[at + kBlockerComment.size()], nullptr, 10));
-  }
-  return blockers;
-}
-
 void ServiceOracle::judge_delay(const Call& call) {
-  Duration limit = call.limit + call.failover.value_or(Duration());
+  Duration limit = undisturbed_limit(world_.swarm()) + call.probe.own_time +
+                   call.failover.value_or(Duration()) + blockers_.allowance(call.blockers);
   if (call.met_drain) limit += kWalDrainLimit;
-  for (const std::size_t blocker : call.blockers) limit += blockers_[blocker].limit;
-  if (!call.is_judged || world_.now() - call.sent <= limit) return;
+  if (!call.probe.is_judged || world_.now() - call.sent <= limit) return;
   world_.violations().report(
-      world_.now(), kDelayed,
+      world_.now(), blockers_.has_transaction(call.blockers) ? kBlocked : kDelayed,
       fmt::format("a {} sent to {} at {} s has had no response for more than {} ms. That limit "
-                  "allows for {} writes of faulty clients{}{}",
-                  call.name, world_.machine(call.machine).name(), seconds_text(call.sent),
-                  limit / milliseconds(1), call.blockers.size(),
-                  call.met_drain ? ", a WAL drain" : "", call.failover ? ", a failover" : ""));
+                  "allows {} ms for {} other clients that had the writer{}{}",
+                  call.probe.name, world_.machine(call.machine).name(), seconds_text(call.sent),
+                  limit / milliseconds(1), blockers_.allowance(call.blockers) / milliseconds(1),
+                  call.blockers.size(), call.met_drain ? ", a WAL drain" : "",
+                  call.failover ? ", a failover" : ""));
 }
 
-bool ServiceOracle::judge_response(const Call& call, const Exchange& exchange) {
+void ServiceOracle::report_failure(Rule rule, const Call& call, const Exchange& exchange) {
   const api::Response& response = exchange.response;
-  const bool has_error = response.body.starts_with('{') && response.body.contains("error\"");
-  const bool is_done = exchange.fate == Fate::answered && response.status == 200 && !has_error;
-  if (!call.is_judged) return is_done;
-  world_.violations().judged(kDelayed);
-  judge_delay(call);
-  if (call.failover) return is_done;
-  world_.violations().judged(kRefused);
-  if (is_done) return true;
+  // A baton comes first, and says nothing.
+  const std::size_t results = response.body.find("\"results\"");
+  const std::string body = response.body.substr(results == std::string::npos ? 0 : results);
   world_.violations().report(
-      world_.now(), kRefused,
-      fmt::format("a {} sent to {} at {} s got {}", call.name, world_.machine(call.machine).name(),
-                  seconds_text(call.sent),
+      world_.now(), rule,
+      fmt::format("a {} sent to {} at {} s got {}", call.probe.name,
+                  world_.machine(call.machine).name(), seconds_text(call.sent),
                   exchange.fate == Fate::answered
-                      ? fmt::format("HTTP {}: {:.300}", response.status, response.body)
+                      ? fmt::format("HTTP {}: {:.300}", response.status, body)
                       : "a refused or broken connection"));
-  return false;
 }
 
 }  // namespace lockstep::sim

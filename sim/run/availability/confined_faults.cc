@@ -10,8 +10,7 @@ namespace lockstep::sim {
 namespace {
 
 constexpr std::uint64_t kFollowerFaultMaxMs = 5'000;
-// The ordinary clients may all be idle this long before the end, and the run is then healed.
-constexpr Duration kEarlyEnd = seconds(3);
+constexpr Duration kCommitPoll = microseconds(200);
 
 }  // namespace
 
@@ -23,6 +22,10 @@ void ConfinedFaults::start(TimePoint until) {
   const Duration pause = milliseconds(rng_.between(200, 2'000));
   if (world_.swarm().disturbed == Disturbed::follower) after(pause, &ConfinedFaults::hit_follower);
   if (world_.swarm().disturbed == Disturbed::leader) after(pause, &ConfinedFaults::hit_leader);
+  if (world_.swarm().disturbed == Disturbed::rolling_restart) {
+    restarted_ = rng_.below(world_.size());
+    after(pause, &ConfinedFaults::restart_next);
+  }
 }
 
 void ConfinedFaults::after(Duration pause, void (ConfinedFaults::*next)()) {
@@ -71,16 +74,46 @@ void ConfinedFaults::hit_follower() {
         &ConfinedFaults::hit_follower);
 }
 
-// The leader stays away for longer than a failover may take without a split vote.
+// Every other fault waits for an entry that is not committed yet, whose outcome is then in doubt.
 void ConfinedFaults::hit_leader() {
   if (!world_.converged()) return after(milliseconds(10), &ConfinedFaults::hit_leader);
-  constexpr std::array kVerbs = {Verb::kill, Verb::power_loss, Verb::pause, Verb::partition};
-  const Duration length = (kFailoverTimeouts + 1) * world_.swarm().node.raft.election_timeout +
-                          undisturbed_limit(world_.swarm());
-  PlanStep step = step_on(kVerbs.at(rng_.below(kVerbs.size())), *world_.leader());
-  const bool restarts = step.verb == Verb::kill || step.verb == Verb::power_loss;
+  rng_.chance(1, 2) ? await_proposal() : lose_leader();
+}
+
+void ConfinedFaults::await_proposal() {
+  const auto leader = world_.leader();
+  if (!leader) return;  // The ServiceOracle reports that.
+  const raft::Core& core = world_.machine(*leader).node().core();
+  if (core.commit() == core.last_index())
+    return after(kCommitPoll, &ConfinedFaults::await_proposal);
+  after(Duration(rng_.below(static_cast<std::uint64_t>(world_.swarm().network.delay_max.count()))),
+        &ConfinedFaults::lose_leader);
+}
+
+// The leader stays away for longer than a failover may take without a split vote.
+void ConfinedFaults::lose_leader() {
+  using enum Verb;
+  const auto leader = world_.leader();
+  if (!leader) return;
+  constexpr std::array kVerbs = {kill, power_loss, pause, partition, stop};
+  const Duration length = failover_limit(world_.swarm(), 0) + undisturbed_limit(world_.swarm());
+  PlanStep step = step_on(kVerbs.at(rng_.below(kVerbs.size())), *leader);
+  const bool restarts = step.verb != pause && step.verb != partition;
   inject(step.set(restarts ? Param::restart : Param::length, length));
-  after(length + seconds(2), &ConfinedFaults::hit_leader);
+  after(length + seconds(1), &ConfinedFaults::hit_leader);
+}
+
+void ConfinedFaults::restart_next() {
+  restarted_ = (restarted_ + 1) % world_.size();
+  const Duration downtime = milliseconds(rng_.between(10, 500));
+  inject(step_on(Verb::stop, restarted_).set(Param::restart, downtime));
+  after(kBalancerDelay, &ConfinedFaults::await_restart);
+}
+
+// As the manual says, the operator waits until the node is back in the balancer.
+void ConfinedFaults::await_restart() {
+  if (!world_.converged()) return after(milliseconds(10), &ConfinedFaults::await_restart);
+  after(kBalancerDelay, &ConfinedFaults::restart_next);
 }
 
 }  // namespace lockstep::sim

@@ -23,18 +23,29 @@ constexpr Duration kReleaseBound = seconds(160);
 constexpr Duration kFirstPoll = milliseconds(20);
 constexpr Duration kPollMax = seconds(1);
 
-std::string left_in_streams(const Swarm& swarm, Machine& machine) {
+node::StreamsStatus streams_of(Machine& machine) {
   node::StreamsStatus streams;
   machine.as_step([&streams](node::Node& node) { streams = node.streams().status(); });
-  const bool may_stay_open = swarm.node.streams.stream_idle_timeout > kReleaseBound / 2;
-  if (streams.writer || streams.waiting_for_writer + streams.read_transactions > 0 ||
+  return streams;
+}
+
+// A suspended transaction holds its record on the leader, and the reservations of its rowids.
+std::string left_in_streams(World& world, Machine& machine) {
+  const node::StreamsStatus streams = streams_of(machine);
+  const bool may_stay_open = world.swarm().node.streams.stream_idle_timeout > kReleaseBound / 2;
+  const std::size_t writers = streams.waiting_for_writer + (streams.writer ? 1 : 0);
+  if (writers + streams.suspended + streams.read_transactions + streams.active.size() > 0 ||
       (streams.open > 0 && !may_stay_open))
-    return fmt::format("{} streams are open, with {} read transactions and {} writers",
-                       streams.open, streams.read_transactions,
-                       streams.waiting_for_writer + (streams.writer ? 1 : 0));
-  // An open stream keeps its TEMP tables.
+    return fmt::format(
+        "it owns {} streams, {} of them active and {} with a snapshot, and has {} writers and {} "
+        "suspended transactions",
+        streams.open, streams.active.size(), streams.read_transactions, writers, streams.suspended);
   const std::uint64_t temp_bytes = machine.running() ? machine.node().status().temp_bytes : 0;
   if (temp_bytes == 0 || streams.open > 0) return "";
+  // The leader keeps the TEMP tables of every node's open streams.
+  if (world.leader() == machine.number())
+    for (std::size_t i = 0; i < world.size(); ++i)
+      if (streams_of(world.machine(i)).open > 0) return "";
   return fmt::format("temporary files hold {} bytes", temp_bytes);
 }
 
@@ -59,7 +70,8 @@ std::string left_on_disk(Machine& machine, LogIndex first_index) {
   return "";
 }
 
-std::string left_without_snapshot(const Swarm& swarm, Machine& machine) {
+std::string left_without_snapshot(World& world, Machine& machine) {
+  const Swarm& swarm = world.swarm();
   const node::Node& node = machine.node();
   const node::NodeStatus status = node.status();
   if (const std::uint64_t bytes = machine.scarcity().used_bytes(); bytes > 0)
@@ -74,7 +86,7 @@ std::string left_without_snapshot(const Swarm& swarm, Machine& machine) {
     return fmt::format("index {} is applied, but the newest snapshot is at index {}",
                        status.applied.value, status.durable.value);
   const std::string on_disk = left_on_disk(machine, status.first_index);
-  return on_disk.empty() ? left_in_streams(swarm, machine) : on_disk;
+  return on_disk.empty() ? left_in_streams(world, machine) : on_disk;
 }
 
 // A reader that has leaked would keep the checkpoint from emptying the WAL.
@@ -116,7 +128,7 @@ void await_release(World& world, Machine& machine, const std::function<std::stri
 void judge_idle_cluster(World& world) {
   for (std::size_t i = 0; i < world.size(); ++i) {
     Machine& machine = world.machine(i);
-    await_release(world, machine, [&] { return left_without_snapshot(world.swarm(), machine); });
+    await_release(world, machine, [&] { return left_without_snapshot(world, machine); });
   }
   Rng rng = world.rng().derive("idle check");
   const std::size_t any = rng.below(world.size());

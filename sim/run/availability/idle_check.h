@@ -1,5 +1,5 @@
 // The check that an idle cluster has released what its clients and its faults made it take: memory,
-// temporary files, streams, waiting requests, the WAL and the Raft log.
+// temporary files, streams, suspended transactions, waiting requests, the WAL and the Raft log.
 #pragma once
 
 #include "sim/world/world.h"

@@ -83,7 +83,8 @@ class Settings {
     const auto fault = [&s](Fault which) -> unsigned& {
       return s.faults[static_cast<std::size_t>(which)];
     };
-    number("availability", s.disturbed, 0, 4);
+    number("availability", s.disturbed, 0, 5);
+    number("applications", s.applications, 0, 16);
     flag("archive", s.archives);
     flag("backup", s.backups);
     flag("users", s.admin.users);
@@ -116,6 +117,7 @@ class Settings {
     time("reap/reap_replica_timeout", s.life.reap.read_replicas);
     flag("stop_when_removed", s.life.stop_when_removed);
     flag("stop_transfers_leadership", s.life.step_down);
+    time("availability/shutdown_delay", s.life.shutdown_delay);
     flag("stop_drill", s.stop_drill);
     flag("check_reopening", s.reopens);
     flag("check_power_loss", s.tries_power_losses);

@@ -17,12 +17,28 @@
 namespace lockstep::sim {
 namespace THIS_FILE {
 
+using SeedFilter = bool (*)(const Swarm&);
+
+bool in_any_mode(const Swarm& /*swarm*/) {
+  return true;
+}
+
+bool in_default_mode(const Swarm& swarm) {
+  return !swarm.concurrent_transactions;
+}
+
+bool has_concurrent_applications(const Swarm& swarm) {
+  return swarm.concurrent_transactions && swarm.applications > 0;
+}
+
 // The first rule that `bug` violates in the first `seeds` seeds of this kind, or "".
-std::string first_violation(Disturbed disturbed, Bug bug, int seeds = 20) {
+std::string first_violation(Disturbed disturbed, Bug bug, SeedFilter accepts = in_any_mode,
+                            int seeds = 20) {
   std::string rule;
   switch_bug_on(bug);
   for (std::uint64_t seed = 1; seeds > 0 && rule.empty(); ++seed) {
-    if (draw_seed_swarm(seed).disturbed != disturbed) continue;
+    const Swarm swarm = draw_seed_swarm(seed);
+    if (swarm.disturbed != disturbed || !accepts(swarm)) continue;
     --seeds;
     if (const auto violation = run_seed(seed, {}).violation) rule = violation->rule;
   }
@@ -32,8 +48,11 @@ std::string first_violation(Disturbed disturbed, Bug bug, int seeds = 20) {
 
 TEST(Availability, seeds_of_every_kind_pass) {
   using enum Disturbed;
-  for (const Disturbed disturbed : {nothing, follower, client, leader})
-    EXPECT_EQ(first_violation(disturbed, Bug::none, 2), "");
+  for (const Disturbed disturbed : {nothing, follower, client, leader, rolling_restart}) {
+    EXPECT_EQ(first_violation(disturbed, Bug::none, in_default_mode, 1), "");
+    const SeedFilter is_concurrent = [](const Swarm& swarm) { return !in_default_mode(swarm); };
+    EXPECT_EQ(first_violation(disturbed, Bug::none, is_concurrent, 1), "");
+  }
 }
 
 TEST(Availability, healthy_seeds_find_needless_elections_and_unbounded_growth) {
@@ -47,10 +66,33 @@ TEST(Availability, healthy_seeds_find_needless_elections_and_unbounded_growth) {
 }
 
 TEST(Availability, one_faulty_client_or_follower_must_not_block_the_others) {
-  EXPECT_EQ(first_violation(Disturbed::client, Bug::idle_transaction_kept),
-            "healthy request delayed");
-  EXPECT_EQ(first_violation(Disturbed::follower, Bug::slow_follower_blocks),
-            "healthy request delayed");
+  EXPECT_EQ(first_violation(Disturbed::client, Bug::idle_transaction_kept, in_default_mode),
+            "transaction delayed other writes");
+  EXPECT_EQ(first_violation(Disturbed::client, Bug::waiters_each_time_out, in_default_mode),
+            "transaction delayed other writes");
+  EXPECT_EQ(first_violation(Disturbed::follower, Bug::dead_owner_keeps_writer, in_default_mode),
+            "transaction delayed other writes");
+  // Which of the two rules names the delay depends on who had the writer meanwhile.
+  EXPECT_TRUE(first_violation(Disturbed::follower, Bug::slow_follower_blocks).contains("delayed"));
+}
+
+TEST(Availability, a_failover_must_not_fail_a_transaction) {
+  for (const Bug bug : {Bug::takeover_admits_early, Bug::repeat_draws_new_rowids})
+    EXPECT_EQ(first_violation(Disturbed::leader, bug), "transaction failed without a conflict");
+}
+
+TEST(Availability, a_rolling_restart_must_not_fail_a_request) {
+  EXPECT_EQ(first_violation(Disturbed::rolling_restart, Bug::stop_ends_transactions),
+            "planned stop failed a request");
+}
+
+TEST(Availability, concurrent_transactions_must_neither_block_writes_nor_conflict_on_keys) {
+  EXPECT_EQ(first_violation(Disturbed::nothing, Bug::concurrent_keeps_writer,
+                            has_concurrent_applications),
+            "transaction delayed other writes");
+  EXPECT_EQ(
+      first_violation(Disturbed::nothing, Bug::keys_not_reserved, has_concurrent_applications),
+      "transaction failed without a conflict");
 }
 
 class IdleNode : public Drama {
