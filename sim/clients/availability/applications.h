@@ -67,7 +67,7 @@ class Applications {
   Duration think_max_{};
   std::deque<Application> applications_;
   std::int64_t last_counter_ = 0;
-  Ledger ledger_;
+  WriteLedger ledger_;
 };
 
 }  // namespace lockstep::sim

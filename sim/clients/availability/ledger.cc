@@ -7,7 +7,8 @@
 
 namespace lockstep::sim {
 
-std::optional<LedgerMismatch> compare_ledger(const Ledger& ledger, const StoredWrites& stored) {
+std::optional<LedgerMismatch> compare_ledger(const WriteLedger& ledger,
+                                             const StoredWrites& stored) {
   using check::Outcome;
   std::map<std::int64_t, std::int64_t> counters;
   for (std::size_t number = 0; number < ledger.size(); ++number) {

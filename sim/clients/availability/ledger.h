@@ -1,6 +1,6 @@
-// Ledger records what the applications of an availability seed were told about their writes, and
-// compares that with the database. Each write inserts events with generated keys, and may increment
-// its application's counter.
+// The ledger records what the applications of an availability seed were told about their writes,
+// and compares that with the database. Each write inserts events with generated keys, and may
+// increment its application's counter.
 #pragma once
 
 #include <cstddef>
@@ -33,10 +33,10 @@ struct LedgerMismatch {
 };
 
 // The number of a write is its index.
-using Ledger = std::vector<LedgerWrite>;
+using WriteLedger = std::vector<LedgerWrite>;
 
 // An acknowledged write is stored once with the keys that it was told, a failed one is absent, and
 // one with an unknown outcome is either.
-std::optional<LedgerMismatch> compare_ledger(const Ledger& ledger, const StoredWrites& stored);
+std::optional<LedgerMismatch> compare_ledger(const WriteLedger& ledger, const StoredWrites& stored);
 
 }  // namespace lockstep::sim
