@@ -185,7 +185,7 @@ void StepServer::check_limits(Guest& guest, TimePoint now) {
   if (!guest.running && has_reached(guest.idle_since, options_.idle_timeout, now) &&
       !LOCKSTEP_BUG(idle_transaction_kept))
     return on_idle_holder(guest);
-  // The node that relays a client's requests is lagging or stopping, and sends no reports for the
+  // The node that relayed its beginning was lagging or stopping, and sends no reports for the
   // stream. Its death looks like an idle client.
   if (guest.is_relayed && !guest.running && now - guest.idle_since >= kOwnerSilenceMax &&
       transaction.can_repeat() && proposer_.has_waiting())

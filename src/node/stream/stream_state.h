@@ -99,6 +99,7 @@ struct Streams::Stream {
   Mode mode = Mode::autocommit;
   TimePoint began = {};                     // The transaction.
   bool is_read_only = false;                // The transaction refuses writes.
+  bool is_relayed = false;                  // Of the request that began the transaction.
   std::optional<StreamError> failure = {};  // In Mode::failed.
   std::optional<StreamError> closed = {};
   std::optional<Request> request = {};

@@ -36,7 +36,7 @@ Step Streams::step_for(const Stream& s) const {
   Step step{.owner = parts_.run,
             .stream = s.id,
             .may_record = recorded_bytes_ < kAllRecordsBytesMax,
-            .is_relayed = s.request && s.request->given.is_relayed,
+            .is_relayed = s.is_relayed,
             .user = s.owner.user,
             .client = s.owner.client,
             .state = s.state,

@@ -114,6 +114,7 @@ bool Streams::has_run_ahead(StreamId id) const {
 void Streams::begin_request(StreamId id, StreamRequest request) {
   Stream& s = stream(id);
   CHECK(!s.request && !s.closed);
+  if (s.mode == Stream::Mode::autocommit) s.is_relayed = request.is_relayed;
   s.request.emplace(Stream::Request{.given = std::move(request), .started = env_.clock.now()});
 }
 
