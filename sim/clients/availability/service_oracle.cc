@@ -22,6 +22,7 @@ constexpr Rule kSlowFailover{"failover too slow"};
 constexpr Rule kWalTooLarge{"WAL exceeds its limit"};
 constexpr Duration kLookInterval = milliseconds(20);
 constexpr Duration kProbeTimeout = seconds(120);
+constexpr int kMissedHeartbeatsMax = 3;
 constexpr std::uint64_t kWalFrameBytes = 4096 + 24;
 
 }  // namespace
@@ -147,6 +148,17 @@ void ServiceOracle::watch_leader() {
     const Machine& machine = world_.machine(i);
     if (!is_healthy(i) || !machine.running()) continue;
     const raft::Core& core = machine.node().core();
+    // Late heartbeats cause an election only by chance, so they are reported before that.
+    const Duration silence =
+        i == leader_
+            ? Duration()
+            : machine.clock().now() - core.leader_contact().value_or(machine.clock().now());
+    if (silence > kMissedHeartbeatsMax * world_.swarm().node.raft.heartbeat_interval)
+      world_.violations().report(world_.now(), kNeedlessElection,
+                                 fmt::format("{} has not heard from the healthy leader {} for {} "
+                                             "ms, which is more than {} heartbeat intervals",
+                                             machine.name(), leader.name(),
+                                             silence / milliseconds(1), kMissedHeartbeatsMax));
     if (core.term() == term_ && core.leader() && core.leader()->value == leader.name()) continue;
     world_.violations().report(
         world_.now(), kNeedlessElection,
