@@ -62,6 +62,11 @@ bool has_key(const Exchange& exchange) {
   return !key_of(exchange.request).value().empty();
 }
 
+bool is_relayed(const Exchange& exchange) {
+  return exchange.forwarded && !is_for_owner(exchange) &&
+         exchange.context.node.cluster_version() >= wire::kAttemptsVersion;
+}
+
 // This node's users file counts only while it leads. The leader judges every step it is sent.
 node::StreamRequest request_of(const Exchange& exchange, const Pipeline& pipeline) {
   const Access* const access = exchange.context.options.access;
@@ -69,8 +74,7 @@ node::StreamRequest request_of(const Exchange& exchange, const Pipeline& pipelin
           .key = key_for(exchange, pipeline),
           .may_write = access == nullptr || access->may(kWriteRule, exchange.user),
           .credentials = credentials_of(exchange),
-          .is_relayed = exchange.forwarded && !is_for_owner(exchange) &&
-                        exchange.context.node.cluster_version() >= wire::kAttemptsVersion};
+          .is_relayed = is_relayed(exchange)};
 }
 
 // The lookup fences `stream`, so a request with this key that has not committed by now never will.
@@ -122,6 +126,8 @@ bool start(Context& context, ExchangePtr exchange, node::StreamId stream, Pipeli
   }
   if (baton) context.sessions->use_baton(stream, *baton, ends_transaction(pipeline));
   node::StreamRequest request = request_of(*exchange, pipeline);
+  // The node that relayed the first request sends the later ones to the owner that the baton names.
+  if (is_for_owner(*exchange)) request.is_relayed = context.sessions->is_relayed(stream);
   run_pipeline(std::move(exchange), stream, std::move(pipeline), std::move(baton),
                std::move(request));
   return true;
@@ -142,7 +148,7 @@ void open_stream(Context& context, ExchangePtr exchange, Pipeline pipeline,
       baton ? baton->state : sql::StreamState{}, error_of_loss(baton ? baton->loss : Loss::none));
   if (!stream) return refuse(*exchange, failure(kUnavailable, stream.error().text));
   *id = *stream;
-  sessions.add(*stream, exchange->user);
+  sessions.add(*stream, exchange->user, is_relayed(*exchange));
   if (!start(context, std::move(exchange), *stream, std::move(pipeline), std::move(baton)))
     streams.close(*stream, "its first request was refused");
 }

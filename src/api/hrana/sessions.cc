@@ -15,8 +15,8 @@ constexpr std::size_t kStoredTextOverhead = 128;
 
 }  // namespace
 
-void Sessions::add(node::StreamId stream, std::string user) {
-  sessions_.emplace(stream, Session{.user = std::move(user)});
+void Sessions::add(node::StreamId stream, std::string user, bool is_relayed) {
+  sessions_.emplace(stream, Session{.user = std::move(user), .is_relayed = is_relayed});
 }
 
 void Sessions::remove(node::StreamId stream, const std::string& reason) {

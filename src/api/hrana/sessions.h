@@ -42,7 +42,11 @@ class Sessions {
   // `random` returns 64 unpredictable bits.
   explicit Sessions(std::function<std::uint64_t()> random) : random_(std::move(random)) {}
 
-  void add(node::StreamId stream, std::string user);
+  // `is_relayed`: a node that cannot own streams has passed the stream's first request here.
+  void add(node::StreamId stream, std::string user, bool is_relayed = false);
+  [[nodiscard]] bool is_relayed(node::StreamId stream) const {
+    return sessions_.at(stream).is_relayed;
+  }
   // Forgets the stream, after expire().
   void remove(node::StreamId stream, const std::string& reason);
   // Turns the stream's valid baton, if it has one, into a spent one.
@@ -80,6 +84,7 @@ class Sessions {
   };
   struct Session {
     std::string user;
+    bool is_relayed = false;
     std::optional<Nonce> valid = {};  // Not while a request runs.
     std::optional<Nonce> last_used = {};
     bool in_transaction = false;  // When the valid baton was issued.

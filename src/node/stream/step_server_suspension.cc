@@ -188,8 +188,12 @@ void StepServer::check_limits(Guest& guest, TimePoint now) {
   // The node that relayed its beginning was lagging or stopping, and sends no reports for the
   // stream. Its death looks like an idle client.
   if (guest.is_relayed && !guest.running && now - guest.idle_since >= kOwnerSilenceMax &&
-      transaction.can_repeat() && proposer_.has_waiting())
+      transaction.can_repeat() && proposer_.has_waiting()) {
+    // The waiting transactions may have come the same way, and must not each add this delay.
+    for (const auto& [id, other] : guests_)
+      if (other->running && other->is_relayed) other->is_suspect = true;
     return suspend(guest, Cause::fault);
+  }
   yield_if_wanted(guest);
 }
 
