@@ -172,6 +172,12 @@ Job Driver::draw_job(bool is_new_stream, bool has_session_objects) {
   // Short deferred transactions on the same rows are the most likely to conflict.
   if (generator_.is_race()) {
     job.drafts = generator_.action(false);
+    // Writes that commit by themselves overtake the transactions of the other clients.
+    if (job.drafts.front().role == Role::write && often(35)) {
+      append(job.drafts, generator_.action(false));
+      append(job.drafts, generator_.action(false));
+      return job;
+    }
     job.drafts.push_front(*std::ranges::find(profile_.begins, Role::begin, &Draft::role));
     job.drafts.push_back({.role = Role::commit, .sql = "COMMIT"});
     return job;

@@ -43,7 +43,11 @@ Draft SqlGenerator::write_item() {
 // Most of these do not depend on each other, so their transactions must not conflict. Some fail,
 // which a repeat must reproduce.
 Draft SqlGenerator::insert() {
-  switch (rng_.below(10)) {
+  // In two of three bursts, all clients compete for the next rowid or for one name.
+  const std::uint64_t kind = focus_kind_ % 3 == 0   ? rng_.below(10)
+                             : focus_kind_ % 3 == 1 ? rng_.between(3, 4)
+                                                    : rng_.between(5, 9);
+  switch (kind) {
     case 0:
     case 1:
       return writing("INSERT INTO hr_bookings(seat, op) VALUES(?, ?) RETURNING id",
@@ -73,7 +77,8 @@ Draft SqlGenerator::insert() {
 
 Drafts SqlGenerator::inserts() {
   Drafts all;
-  for (std::uint64_t left = rng_.between(1, 3); left > 0; --left) all.push_back(insert());
+  for (std::uint64_t left = rng_.between(1, focus_kind_ % 3 == 0 ? 3 : 2); left > 0; --left)
+    all.push_back(insert());
   return all;
 }
 

@@ -55,7 +55,6 @@ std::string StreamReplay::compare(const Event& event, Outcome expected) const {
         (statement.uses_clock_or_random() || (statement.reads_counters() && !knows_counters_));
     if (is_unpredictable && seen.rows.size() == expected.rows.size()) seen.rows = expected.rows;
     if (expected.rowid == std::to_string(kUnknownRowid)) expected.rowid = seen.rowid;
-    if (expected.rowid.empty() && seen.rowid == "0") seen.rowid.clear();  // L6
   }
   const std::string got = seen.text();
   const std::string right = expected.text();

@@ -265,7 +265,8 @@ bool Transcript::on_rollback_error(const Statement& statement, const Outcome& ou
   if (outcome.code == "STREAM_EXPIRED") state_ = State::closed;
   // A RELEASE ends the failed transaction only if it has reached SQLite.
   const bool is_ambiguous = was_open && statement.role == Role::release && began_with_savepoint_;
-  if (is_failed() && (statement.role == Role::commit || is_ambiguous)) state_ = State::autocommit;
+  if (is_failed() && (statement.is_commit_or_rollback() || is_ambiguous))
+    state_ = State::autocommit;
   return !is_ambiguous;
 }
 

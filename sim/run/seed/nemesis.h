@@ -47,6 +47,7 @@ class Nemesis {
   void react_to_applying();
   void react_to_reopenings();
   void react_to_stream_commits();
+  void delay_steps_until_reelection(std::size_t leader);
   void crash_soon(Fault fault, const Cause& cause, Crash how, Duration within);
   Cause saw(Trigger trigger, std::size_t machine);
   void crash(std::size_t machine, Crash how, Duration restart, const Cause& cause = {});

@@ -176,6 +176,8 @@ void Nemesis::react_to_stream_commits() {
   world_.step_watchers.emplace_back([this](const Machine& machine) {
     const auto& proposals = world_.write_oracle().stream_proposals();
     if (std::exchange(stream_proposals_, proposals.size()) == proposals.size()) return;
+    if (wants(Fault::clog) && wants(Fault::hand_over) && reactions_.chance(1, 10))
+      return delay_steps_until_reelection(machine.number());
     const Fault fault = wants(Fault::kill) ? Fault::kill : Fault::power_loss;
     const bool is_autocommit = proposals.back().statements.size() == 1;
     if (!wants(fault) || !reactions_.chance(1, is_autocommit ? 4 : 40)) return;
@@ -186,6 +188,26 @@ void Nemesis::react_to_stream_commits() {
       crash(leader, {.power = fault == Fault::power_loss, .loss = Loss::all}, draw_restart());
     });
   });
+}
+
+// What a follower sends to the leader arrives only after that node has lost its leadership and won
+// it back. The follower has by then sent it again, to the leader in between.
+void Nemesis::delay_steps_until_reelection(std::size_t leader) {
+  const std::size_t voters = world_.swarm().nodes;
+  if (voters < 3) return;
+  const std::size_t follower = (leader + 1 + reactions_.below(voters - 1)) % voters;
+  std::size_t successor = (leader + 1) % voters;
+  if (successor == follower) successor = (leader + 2) % voters;
+  const Duration election = world_.swarm().node.raft.election_timeout;
+  count(Fault::clog);
+  injector_.inject(
+      step_on(Verb::clog, follower).set_index(Param::to, leader).set(Param::length, 3 * election));
+  for (const auto& [delay, to] : {std::pair(election, successor), {2 * election, leader}})
+    world_.queue().after(delay, [this, to] {
+      if (!active() || !world_.leader()) return;
+      count(Fault::hand_over);
+      injector_.inject(PlanStep{.verb = Verb::transfer_leadership}.set_index(Param::to, to));
+    });
 }
 
 void Nemesis::crash_soon(Fault fault, const Cause& cause, Crash how, Duration within) {

@@ -17,7 +17,7 @@ constexpr Duration kSettingsTimeout = seconds(1);
 void post_setting(World& world, std::size_t machine, std::string_view name, bool is_on) {
   world.clients().send(machine,
                        {.method = "POST",
-                        .target = "/settings",
+                        .target = "/settings?timeout=2s",
                         .headers = {{"content-type", "application/json"}},
                         .body = fmt::format(R"({{"{}":{}}})", name, is_on)},
                        kSettingsTimeout, [](const Exchange&) {});
