@@ -71,7 +71,10 @@ void StepServer::serve(Step step, Terms terms, StepFn done) {
     turn_away(std::move(*refusal));
     return erase_if_done(guest);
   }
-  if (!step.commands.empty()) guest.show(step.commands.front());
+  if (!step.commands.empty())
+    guest.show(step.commands.front());
+  else if (guest.transaction && !guest.transaction->record.statements.empty())
+    guest.show(guest.transaction->record.statements.back().command);
   guest.user = std::move(step.user);
   guest.client = std::move(step.client);
   guest.is_suspect = false;
