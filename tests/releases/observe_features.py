@@ -150,8 +150,8 @@ def observe_hrana_errors(node, lists):
 
 
 def observe_idle_timeout(node, lists):
-    holder = baton_after(node, "BEGIN IMMEDIATE", "CREATE TABLE t(held)")
-    node.execute("CREATE TABLE t(v)")  # This waits for the idle timeout, and takes the name.
+    holder = baton_after(node, "BEGIN IMMEDIATE")
+    node.execute("CREATE TABLE t(v)")  # This waits until the holder has been rolled back.
     note_failure(node, lists, "an idle transaction", "COMMIT", baton=holder)
 
 

@@ -157,8 +157,7 @@ void Transcript::on_results(const Reply& reply) {
   last_answered_ = sent_;
   // A driver sends no ROLLBACK after a COMMIT that never arrived.
   const std::vector<Statement> statements = call_.statements();
-  if (is_failed() && is_lost_ && !statements.empty() && statements.front().begins())
-    state_ = State::autocommit;
+  if (is_failed() && !statements.empty() && statements.front().begins()) state_ = State::autocommit;
   for (std::size_t i = 0; i < call_.operations.size(); ++i) {
     if (on_operation(call_.operations[i], reply.results[i])) continue;
     undecided_.push_back(statements_from(call_, next_step_));

@@ -105,7 +105,7 @@ void Transcript::check_cause(const Statement& statement, const Outcome& error) {
   if (error.code == "TRANSACTION_TIMEOUT") check_timeout(statement, error);
 }
 
-// The idle timeout only suspends a transaction that can be recorded.
+// The idle timeout only suspends a transaction that can be recorded and has more than the lock.
 void Transcript::check_timeout(const Statement& statement, const Outcome& error) {
   const node::StreamOptions& limits = options_.limits;
   const bool may_hold = has_writer_ || has_own_connection_ || statement.role != Role::read;
@@ -115,7 +115,12 @@ void Transcript::check_timeout(const Statement& statement, const Outcome& error)
       limits.read_idle_timeout + (proposals_at_write_ ? limits.idle_timeout : Duration()))
     return;
   const bool was_idle = may_hold && longest_pause_ >= limits.idle_timeout;
-  if (was_idle && !is_recordable()) return;
+  const bool has_only_lock =
+      !current().events.empty() && std::ranges::all_of(current().events, [](const Event& event) {
+        return event.shown == Event::Shown::description ||
+               (event.statement.role == Role::begin_immediate && event.outcome.is_ok());
+      });
+  if (was_idle && (!is_recordable() || has_only_lock)) return;
   if (was_idle || (has_writer_ && current().began.idle_timeouts != now_.idle_timeouts)) {
     current().conflict = error.text();
     return;

@@ -201,7 +201,12 @@ void StepServer::on_idle_holder(Guest& guest) {
   if (!LOCKSTEP_BUG(waiters_each_time_out))
     for (const auto& [id, other] : guests_)
       if (other->running) other->is_suspect = true;
-  if (guest.transaction->can_repeat()) return suspend(guest, Cause::idle);
+  // If taking the lock is all that it has done, no repeat could tell its client that it lost it.
+  const auto& recorded = guest.transaction->record.statements;
+  const bool is_only_lock =
+      recorded.size() == 1 &&
+      sql::write_lock_of(sql_of(recorded.front().command)) != sql::WriteLock::none;
+  if (guest.transaction->can_repeat() && !is_only_lock) return suspend(guest, Cause::idle);
   abort(guest, time_out_error("was idle for", options_.idle_timeout, "-transaction-idle-timeout"));
 }
 

@@ -46,6 +46,7 @@ struct Streams::Stream {
   struct Request {
     StreamRequest given;
     TimePoint started;
+    bool has_replied = false;          // To a statement.
     bool has_unsealed_commit = false;  // It waits for end_request() to join the key's entry.
     RequestEnd end = std::nullopt;
     RequestEndFn done = nullptr;  // Set by end_request().
@@ -101,6 +102,7 @@ struct Streams::Stream {
   bool is_read_only = false;                // The transaction refuses writes.
   bool is_relayed = false;                  // Of the request that began the transaction.
   std::optional<StreamError> failure = {};  // In Mode::failed.
+  bool is_failure_reported = false;
   std::optional<StreamError> closed = {};
   std::optional<Request> request = {};
   std::optional<Statement> statement = {};

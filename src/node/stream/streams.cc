@@ -146,6 +146,14 @@ void Streams::submit(Stream& s, std::string command, bool only_describes, Statem
 void Streams::dispatch(Stream& s) {
   if (auto error = parts_.out_of_service()) close(s, {Kind::closed, std::move(error->text)});
   if (s.closed) return reply(s, std::unexpected(*s.closed));
+  // The client knows that its transaction is gone, and begins another one. Go's database/sql sends
+  // no ROLLBACK after a COMMIT that did not arrive.
+  if (s.mode == Stream::Mode::failed && s.is_failure_reported && !s.request->has_replied &&
+      !s.statement->only_describes &&
+      sql::begins_with_word(wire::first_sql_of(s.statement->command), "begin")) {
+    s.mode = Stream::Mode::autocommit;
+    s.is_read_only = false;
+  }
   // Dropping the record undoes everything, unless the connection or a key has to be told.
   const bool rolls_back_here = s.statement->control == sql::TransactionControl::rollback &&
                                s.record && s.record->is_complete && !s.has_key();
@@ -195,6 +203,9 @@ bool Streams::handle_control(Stream& s) {
 
 void Streams::reply(Stream& s, StatementReply reply) {
   if (s.mode == Stream::Mode::autocommit) s.is_read_only = false;
+  if (s.mode == Stream::Mode::failed && !reply && reply.error().kind != Kind::sql)
+    s.is_failure_reported = true;
+  s.request->has_replied = true;
   env_.turns.post(life_.guard([done = std::move(s.statement->done),
                                reply = std::move(reply)]() mutable { done(std::move(reply)); }));
   s.statement.reset();
@@ -303,6 +314,7 @@ void Streams::fail_transaction(Stream& s, const StreamError& why) {
   s.end_transaction();
   if (!LOCKSTEP_BUG(aborted_transaction_continues)) s.mode = Stream::Mode::failed;
   s.failure = why;
+  s.is_failure_reported = false;
   if (s.read == nullptr) release_snapshot(s);
 }
 

@@ -30,6 +30,23 @@ TEST_F(Suspension, an_idle_transaction_continues_unless_what_it_saw_has_changed)
             "timed_out | timed_out | ok | 2,4");
 }
 
+TEST_F(Suspension, an_idle_transaction_that_has_only_taken_the_lock_is_rolled_back) {
+  begin_streams();
+  const auto id = open();
+  ASSERT_EQ(run(id, "BEGIN IMMEDIATE"), "ok");
+  EXPECT_EQ(outcome(send(leader_, kSmall)), "ok");
+  EXPECT_EQ(run(id, "COMMIT"), "timed_out");
+}
+
+TEST_F(Suspension, a_new_transaction_can_begin_only_after_the_timeout_was_reported) {
+  begin_streams({.total_timeout = seconds(1)});
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN", kInsert}), "ok | 3");
+  world->run_for(seconds(2));
+  EXPECT_EQ(run_all(id, {"BEGIN", "BEGIN", kInsert}), "timed_out | timed_out | timed_out");
+  EXPECT_EQ(run_all(id, {"BEGIN", kInsert, "COMMIT"}), "ok | 3 | ok");
+}
+
 TEST_F(Suspension, a_suspended_transaction_is_rolled_back_a_minute_later) {
   begin_streams();
   const auto id = open();
