@@ -13,6 +13,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "node/health/repair.h"
+#include "node/stream/streams.h"
 #include "storage/inventory.h"
 #include "storage/known_members.h"
 

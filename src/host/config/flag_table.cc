@@ -246,12 +246,12 @@ std::vector<Flag> timeout_flags() {
                "means no limit.",
                &Config::write_timeout),
       duration("transaction-idle-timeout",
-               "Time without a request after which the leader rolls back an interactive "
-               "transaction that blocks other writes. 0 means no limit.",
+               "Time without a request after which the leader suspends or rolls back an "
+               "interactive transaction that blocks other writes. 0 means no limit.",
                &Config::transaction_idle_timeout),
       duration("transaction-timeout",
-               "Longest time for which an interactive transaction may block other writes. 0 means "
-               "no limit.",
+               "Time after its first write at which an interactive transaction is rolled back. 0 "
+               "means no limit.",
                &Config::transaction_timeout),
       positive(
           duration("cluster-connect-timeout", "Timeout of one attempt to connect to another node.",

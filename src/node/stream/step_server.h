@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "env/env.h"
@@ -91,6 +92,7 @@ class StepServer {
   void forget(Guest& guest);
   void sweep();
   void check_limits(Guest& guest, TimePoint now);
+  void log_stall(const Guest& guest, const std::string& what);
   void on_idle_holder(Guest& guest);
   void check_takeover();
 

@@ -176,6 +176,8 @@ void StepServer::check_limits(Guest& guest, TimePoint now) {
   if (!guest.holds_writer()) return;
   if (silence >= kOwnerSilenceMax && proposer_.has_waiting() &&
       !LOCKSTEP_BUG(dead_owner_keeps_writer)) {
+    log_stall(guest, "its node has been silent for " + to_string(kOwnerSilenceMax) +
+                         " and other writes wait. Check the members with GET /nodes");
     if (transaction.can_repeat()) return suspend(guest, Cause::fault);
     return abort(guest, {StreamError::Kind::aborted,
                          "the transaction was rolled back because its node was out of contact "
@@ -197,7 +199,15 @@ void StepServer::check_limits(Guest& guest, TimePoint now) {
   yield_if_wanted(guest);
 }
 
+void StepServer::log_stall(const Guest& guest, const std::string& what) {
+  env_.log.write(LogLevel::warning, "transactions",
+                 "the transaction of stream " + std::to_string(guest.id) +
+                     " loses the writer because " + what);
+}
+
 void StepServer::on_idle_holder(Guest& guest) {
+  log_stall(guest, "its client sent nothing for " + to_string(options_.idle_timeout) +
+                       " (-transaction-idle-timeout). Do slow work before the first write");
   if (!LOCKSTEP_BUG(waiters_each_time_out))
     for (const auto& [id, other] : guests_)
       if (other->running) other->is_suspect = true;
@@ -265,8 +275,11 @@ void StepServer::add_to(StreamsStatus& status) const {
     const bool is_waiting = guest->running && !guest->running->has_started;
     if (is_waiting && !guest->holds_writer()) ++status.waiting_for_writer;
     if (!guest->transaction) continue;
-    if (!guest->holds_writer()) {
-      if (guest->recorded_step != 0 && !(guest->hold && guest->hold->commits)) ++status.suspended;
+    // A large commit keeps the writer until its last entry is proposed.
+    const bool commits = guest->hold && guest->hold->commits;
+    if (!guest->holds_writer() &&
+        !(commits && !guest->transaction->can_repeat() && !status.writer)) {
+      if (guest->recorded_step != 0 && !commits) ++status.suspended;
       continue;
     }
     status.writer = {.stream = id,

@@ -136,6 +136,15 @@ TEST_F(Failover, a_transaction_that_cannot_be_recorded_is_aborted) {
   EXPECT_EQ(run_all(id, {kInsert, "COMMIT", "SELECT v FROM t"}), "aborted | aborted | a,b");
 }
 
+TEST_F(Failover, a_stopping_leader_waits_for_the_commit_of_a_large_transaction) {
+  begin_at_follower({.recorded_bytes_max = 10});
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN", kLarge}), "ok | ok");
+  world->stop(leader_, false, std::nullopt);
+  world->run_for(seconds(1));
+  EXPECT_EQ(run_all(id, {"COMMIT", "SELECT count(*) FROM big"}), "ok | 2000");
+}
+
 TEST_F(Failover, temp_objects_work_through_a_follower_and_end_with_the_leader) {
   begin_at_follower();
   const auto id = open();
