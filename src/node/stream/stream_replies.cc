@@ -21,7 +21,7 @@ StatementReply take_reply(StepReply& reply, std::size_t statement) {
 
 void Streams::update_record(Stream& s, const Step& step, const StepReply& reply) {
   if (!reply.is_open) return drop_record(s);
-  Stream::Record& record = s.record ? *s.record : s.record.emplace();
+  Stream::Record& record = s.record ? *s.record : s.record.emplace(Stream::Record{});
   if (record.last_step == 0) {
     record.first_write = env_.clock.now();
     record.transaction.start = step.state;

@@ -174,6 +174,7 @@ void Streams::end_step(Stream& s, StepReply reply) {
   // A commit stands even if the stream no longer wanted it.
   const bool is_stopped = sending.stop && reply.status != undecided && reply.status != known &&
                           (reply.status != done || reply.is_open);
+  const bool is_left_open = is_stopped || reply.status == undecided || reply.status == failed;
   if (is_stopped) {
     apply_failure(s, step, *sending.stop, true);
   } else if (reply.status == done) {
@@ -190,7 +191,6 @@ void Streams::end_step(Stream& s, StepReply reply) {
   } else {
     apply_failure(s, step, std::move(reply.error), reply.has_lost_connection);
   }
-  const bool is_left_open = is_stopped || reply.status == undecided || reply.status == failed;
   if (is_left_open || sending.failures > 0) reports_due_ = kListCopies;
   update_listing(s);
   if (is_left_open || sending.term != leader_term_) report();
