@@ -44,7 +44,9 @@ void Forwarder::on_settle_request(const NodeId& from, const wire::SettleRequest&
   if (served_.contains({from, request.id}) ||
       consensus_.freight().carries(from, wire::Track::requests, request.id))
     return report_running(from, request.id);
-  if (!leads_in(request.term)) return;
+  // A restarted leader knows the cluster version only after its first commit. The sender asks
+  // again.
+  if (!leads_in(request.term) || consensus_.cluster_version() < wire::kAttemptsVersion) return;
   // A copy that is still under way will be taken for a duplicate.
   seen_.first_time(from, request.id);
   consensus_.post(from,
