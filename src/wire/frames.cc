@@ -4,8 +4,7 @@
 //   4 JoinAsk   5 JoinReply
 //   6 ProbeAsk   7 ProbeReply   8 ReadAsk   9 ReadReply
 //   10 ImageAsk  11 ImageReply  12 LogAsk  13 LogReply (wire/bulk.h)
-//   14 FoundAsk  15 FoundReply
-//   16 HashAsk  17 HashReply (wire/comparison.h)
+//   14 FoundAsk  15 FoundReply   16 HashAsk  17 HashReply (wire/comparison.h)
 //   18 Piece  19 PieceReply (wire/freight.h)
 //   20 ForwardDrop (wire/forward.h)
 //   21 SettleRequest  22 SettleReply  23 OpenStreams (wire/attempt.h)

@@ -77,7 +77,7 @@ void StepServer::serve(Step step, Terms terms, StepFn done) {
     guest.show(guest.transaction->record.statements.back().command);
   guest.user = std::move(step.user);
   guest.client = std::move(step.client);
-  guest.is_suspect = false;
+  guest.suspicion.reset();
   guest.is_relayed = step.is_relayed;
   const Step& admitted =
       guest.running.emplace(Guest::Running{std::move(step), std::move(terms), std::move(done)})

@@ -61,7 +61,7 @@ class StepServer {
   struct Guest;
   struct Transaction;
   // Why a transaction must be repeated.
-  enum class Cause : std::uint8_t { first_write, other_write, idle, fault };
+  enum class Cause : std::uint8_t { first_write, other_write, idle, other_idle, fault };
 
   // step_server.cc
   std::optional<StepReply> admit(Guest& guest, Step& step, bool may_write);

@@ -60,9 +60,9 @@ struct StepServer::Guest {
   TimePoint idle_since = {};
   bool has_connection = false;
   bool has_lost_connection = false;
-  // It waited for the writer when another transaction was idle for too long. Its client may be the
-  // same, and has shown no sign of life since.
-  bool is_suspect = false;
+  // It waited for the writer when another transaction stalled, for this cause. Its client may be
+  // the same, and has shown no sign of life since.
+  std::optional<Cause> suspicion = {};
   bool is_relayed = false;  // Of its last step.
   std::optional<Transaction> transaction = {};
   std::optional<StreamError> failure = {};  // Why the server has rolled the transaction back.

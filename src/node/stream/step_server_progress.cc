@@ -142,6 +142,11 @@ StepReply StepServer::conflict_reply(Guest& guest, std::size_t statement) {
                           "the transaction was rolled back because it was idle for " +
                               to_string(options_.idle_timeout) +
                               " (-transaction-idle-timeout), and " + changed});
+    case Cause::other_idle:
+      return failed_step({StreamError::Kind::timed_out,
+                          "the transaction was rolled back because it gave way when another one "
+                          "reached -transaction-idle-timeout, and " +
+                              changed + "; run it again"});
     case Cause::fault:
       return failed_step({StreamError::Kind::aborted,
                           "the transaction was rolled back because it lost contact with the "

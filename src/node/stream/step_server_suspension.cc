@@ -52,7 +52,7 @@ std::optional<sql::Suspension> StepServer::suspension_for(const Guest& guest) co
   std::size_t bytes = transaction.bytes;
   for (const Blob& command : commands) bytes += recorded_bytes(command);
   if (bytes > options_.recorded_bytes_max) return std::nullopt;
-  if (guest.is_suspect) return kAlways;
+  if (guest.suspicion) return kAlways;
   if (!is_concurrent() || transaction.repeatable != sql::Repeatable::freely ||
       transaction.cost >= kConcurrentCostMax)
     return std::nullopt;
@@ -84,7 +84,9 @@ void StepServer::suspend(Guest& guest, Cause cause) {
 
 void StepServer::note_suspension(Guest& guest, Cause cause) {
   CHECK(guest.transaction->can_repeat());
-  guest.transaction->cause = cause;
+  // Outside concurrent mode, BEGIN IMMEDIATE never ends in a plain conflict.
+  guest.transaction->cause =
+      cause == Cause::other_write && !is_concurrent() ? guest.suspicion.value_or(cause) : cause;
   ++(cause == Cause::idle    ? suspensions_.idle
      : cause == Cause::fault ? suspensions_.silent_owner
                              : suspensions_.other_write);
@@ -193,7 +195,7 @@ void StepServer::check_limits(Guest& guest, TimePoint now) {
       transaction.can_repeat() && proposer_.has_waiting()) {
     // The waiting transactions may have come the same way, and must not each add this delay.
     for (const auto& [id, other] : guests_)
-      if (other->running && other->is_relayed) other->is_suspect = true;
+      if (other->running && other->is_relayed) other->suspicion = Cause::fault;
     return suspend(guest, Cause::fault);
   }
   yield_if_wanted(guest);
@@ -210,7 +212,7 @@ void StepServer::on_idle_holder(Guest& guest) {
                        " (-transaction-idle-timeout). Do slow work before the first write");
   if (!LOCKSTEP_BUG(waiters_each_time_out))
     for (const auto& [id, other] : guests_)
-      if (other->running) other->is_suspect = true;
+      if (other->running) other->suspicion = Cause::other_idle;
   // If taking the lock is all that it has done, no repeat could tell its client that it lost it.
   const auto& recorded = guest.transaction->record.statements;
   const bool is_only_lock =

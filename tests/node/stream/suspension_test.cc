@@ -63,7 +63,12 @@ TEST_F(Suspension, a_frozen_application_delays_writes_by_one_idle_timeout) {
   owner_ = follower();
   for (int i = 0; i < 5; ++i) start(open(), {"BEGIN IMMEDIATE", kInsert});
   world->run_for(milliseconds(100));
-  EXPECT_EQ(outcome(send(leader_, kSmall), milliseconds(5200)), "ok");
+  const auto last = open();
+  const Pending read = start(last, {"BEGIN IMMEDIATE", "SELECT count(*) FROM big"});
+  world->run_for(milliseconds(100));
+  EXPECT_EQ(outcome(send(leader_, kSmall), milliseconds(5100)), "ok");
+  EXPECT_EQ(wait(read), "ok | 0");
+  EXPECT_EQ(run(last, "COMMIT"), "timed_out");
 }
 
 TEST_F(Suspension, concurrent_inserts_get_different_rowids_and_all_commit) {
