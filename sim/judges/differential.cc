@@ -278,11 +278,15 @@ std::string Differential::first_divergence(LogIndex end) const {
     const auto failed = std::ranges::find_if(writes, has_failed);
     const ExecutedWrite& shown = failed != writes.end() ? *failed : writes.front();
     const wire::Command command = wire::decode_command(shown.command).value();
+    // The error may follow results that are too long to show.
+    sql::CommandResult returned = shown.result;
+    if (std::ranges::any_of(returned.statements, &sql::failed))
+      std::erase_if(returned.statements, std::not_fn(&sql::failed));
     return fmt::format(
         "the tables first differ after index {}, which holds {}{:.260}.\nIt returned "
         "{:.200}{}.\nThen {}\n",
         at.value, writes.size() == 1 ? "" : fmt::format("{} requests, among them ", writes.size()),
-        text_of(command), text_of(shown.result),
+        text_of(command), text_of(returned),
         failed != writes.end() && is_all_or_nothing(command) ? ", so it should have had no effect"
                                                              : "",
         differs);

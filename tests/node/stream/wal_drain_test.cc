@@ -210,7 +210,7 @@ TEST_F(OverlappingReads, transactions_that_have_gathered_wait_for_a_free_snapsho
   EXPECT_EQ(broken_promise(), "");
 }
 
-TEST_F(OverlappingReads, a_waiting_transaction_ends_with_the_leadership) {
+TEST_F(OverlappingReads, a_waiting_transaction_outlasts_the_leadership) {
   begin_cluster();
   ASSERT_EQ(run_all(open(), {"BEGIN", kShortQuery}), "ok | 2");
   keep_writing(100'000, milliseconds(10));
@@ -221,7 +221,7 @@ TEST_F(OverlappingReads, a_waiting_transaction_ends_with_the_leadership) {
   world->run_for(milliseconds(100));
   ASSERT_FALSE(*reply);
   hand_over_to(follower());
-  EXPECT_EQ(wait(reply), "ok | closed");
+  EXPECT_EQ(wait(reply), "ok | 2");
 }
 
 TEST_F(OverlappingReads, an_old_transaction_delays_no_other_and_is_ended_at_the_limit) {
