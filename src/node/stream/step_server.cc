@@ -210,6 +210,7 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
     work->repeat = transaction.record;
     if (step.continues == 0 && step.seen == consensus_.core().last_index())
       work->repeat->statements.clear();
+    if (!transaction.keys_were_reserved) withhold_taken_keys(guest, *work->repeat);
     if (step.continues != 0) ++repeats_;
     transaction.cost = 0;
   }

@@ -80,6 +80,7 @@ class StepServer {
   void record(Guest& guest, const sql::StreamProgress& progress, StepReply& reply);
   [[nodiscard]] StepReply conflict_reply(Guest& guest, std::size_t statement);
   void reserve(Transaction& transaction, bool is_reserved);
+  void withhold_taken_keys(const Guest& guest, sql::TransactionRecord& record) const;
   void drop_transaction(Guest& guest);
   // step_server_suspension.cc
   [[nodiscard]] bool is_concurrent() const;

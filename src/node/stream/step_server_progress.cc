@@ -1,6 +1,7 @@
 // What the StepServer makes of the writer's work on a step: its reply, its record and its rowids.
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "base/bugs.h"
@@ -172,6 +173,22 @@ void StepServer::reserve(Transaction& transaction, bool is_reserved) {
   if (std::exchange(transaction.is_reserved, is_reserved) == is_reserved) return;
   KeyReservations& reservations = proposer_.reservations();
   is_reserved ? reservations.add(transaction.highest) : reservations.remove(transaction.highest);
+}
+
+// The guest has missed the takeover, so another transaction may have been told its rowids since.
+// That one keeps them.
+void StepServer::withhold_taken_keys(const Guest& guest, sql::TransactionRecord& record) const {
+  std::set<std::pair<std::uint32_t, std::int64_t>> taken;
+  for (const auto& [id, other] : guests_) {
+    if (id == guest.id || !other->transaction || !other->transaction->keys_were_reserved) continue;
+    for (const sql::RecordedStatement& statement : other->transaction->record.statements)
+      for (const sql::GeneratedKey& key : statement.keys) taken.emplace(key.table, key.rowid);
+  }
+  const auto is_taken = [&](const sql::GeneratedKey& key) {
+    return taken.contains({key.table, key.rowid});
+  };
+  for (sql::RecordedStatement& statement : record.statements)
+    if (std::ranges::any_of(statement.keys, is_taken)) statement.keys.clear();
 }
 
 void StepServer::drop_transaction(Guest& guest) {

@@ -158,5 +158,21 @@ TEST_F(Suspension, suspended_transactions_keep_their_rowids_through_a_failover) 
   EXPECT_EQ(run(open(), "SELECT k FROM t"), "1,2,3,4,5");
 }
 
+TEST_F(Suspension, a_transaction_that_missed_the_takeover_cannot_take_its_rowid_back) {
+  begin_concurrent();
+  const std::size_t old = leader_;
+  const auto late = open();
+  ASSERT_EQ(run_all(late, {"BEGIN", kInsert}), "ok | 3");
+  isolate(old);
+  leader_ = new_leader(old).value();
+  const auto healthy = open();
+  ASSERT_EQ(run_all(healthy, {"BEGIN", kInsert}), "ok | 3");
+  world->network().heal(false);
+  owner_ = old;
+  EXPECT_EQ(run(late, "COMMIT"), "conflict");
+  owner_ = leader_;
+  EXPECT_EQ(run(healthy, "COMMIT"), "ok");
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim
