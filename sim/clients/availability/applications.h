@@ -3,7 +3,7 @@
 // transactions with think times, in single Hrana statements, and on rqlite's endpoints. They never
 // touch the same row, so the manual allows no conflict between them, in either mode.
 //
-// The ServiceOracle judges each response. An application on a node with a fault may fail, and is
+// The ServiceOracle checks each response. An application on a node with a fault may fail, and is
 // then replaced by one with a new counter. At the end, the ledger is compared with the database.
 #pragma once
 

@@ -13,7 +13,7 @@ namespace lockstep::api::hrana {
 
 inline constexpr Rule kWriteRule{.all = {Permission::query, Permission::execute}};
 
-// The headers from which another node judges the request's user.
+// The headers from which another node identifies the request's user.
 Headers credentials_of(const Exchange& exchange);
 
 // Passes the request to `owner`, at most once, and its response to the client. Calls `on_lost`

@@ -67,7 +67,7 @@ bool is_relayed(const Exchange& exchange) {
          exchange.context.node.cluster_version() >= wire::kAttemptsVersion;
 }
 
-// This node's users file counts only while it leads. The leader judges every step it is sent.
+// This node's users file counts only while it leads. The leader checks every step it is sent.
 node::StreamRequest request_of(const Exchange& exchange, const Pipeline& pipeline) {
   const Access* const access = exchange.context.options.access;
   return {.client = exchange.request.demand,
