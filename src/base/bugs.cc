@@ -312,6 +312,7 @@ constexpr std::array kRows{
             "a forwarded write is sent to the next leader although it took effect"),
     BUG_ROW(concurrent_keeps_writer,
             "a transaction in concurrent mode holds the writer while other writes wait"),
+    BUG_ROW(borrowed_cache_kept, "a large statement keeps the page cache that it borrowed"),
     BUG_ROW(archive_never_pruned, "archive objects are kept beyond their retention"),
 };
 #undef BUG_ROW

@@ -225,6 +225,7 @@ enum class Bug {
   stop_ends_transactions,
   forwarded_write_doubled,
   concurrent_keeps_writer,
+  borrowed_cache_kept,
   archive_never_pruned,
 };
 
