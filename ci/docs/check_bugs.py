@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that ci/sim/bug_seeds.txt and the page on mutation tests list each injected bug alike.
+"""Checks that ci/sim/bug_seeds.txt and the table in the manual list each injected bug alike.
 
 A bug that has no seed must name a test that mentions it, and the page must name the same test.
 """
@@ -10,7 +10,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 SEEDS = "ci/sim/bug_seeds.txt"
-PAGE = "docs/testing/mutation-tests.md"
+PAGE = "docs/reference/injected-bugs.md"
 
 
 def problems() -> Iterator[str]:

@@ -95,8 +95,8 @@ plant sim/run/p57.cc boost "#include <boost/program_options.hpp>"
 # What the simulator leaves out.
 plant sim/run/p58.cc exclusions 'if (excluded("what nobody lists")) return;'
 plant sim/run/p59.cc exclusions 'if (excluded(' '"what nobody lists")) return;'
-expected[docs/testing/fault-model.md]=exclusions
-sed -i 's/^## What is not simulated.*/&\n- **what nobody excludes**: planted./' docs/testing/fault-model.md
+expected[docs/reference/simulator-exclusions.md]=exclusions
+sed -i 's/^## Not modelled.*/&\n- **what nobody excludes**: planted./' docs/reference/simulator-exclusions.md
 
 # Shape and texts.
 plant ci/p60.md path 'See /work/elsewhere/x.md.'
