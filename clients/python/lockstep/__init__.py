@@ -1,0 +1,52 @@
+"""A DB-API 2.0 client for Lockstep, which can replace the standard sqlite3 module.
+
+It moves to another node when one fails, and applies each commit exactly once.
+"""
+import datetime
+import time
+
+from ._connection import Connection, connect, is_retryable, retry, run_transaction
+from ._cursor import Cursor, Row
+from ._errors import (DatabaseError, DataError, Error, IntegrityError, InterfaceError,
+                      InternalError, NotSupportedError, OperationalError, OutcomeUnknownError,
+                      PositionLostError, ProgrammingError, RetryableError, Warning)
+from ._feed import Commit, Position, follow_changes
+from ._values import (PARSE_COLNAMES, PARSE_DECLTYPES, PrepareProtocol, register_adapter,
+                      register_converter)
+
+__all__ = [
+    "Binary", "Commit", "Connection", "Cursor", "DataError", "DatabaseError", "Date",
+    "DateFromTicks", "Error", "IntegrityError", "InterfaceError", "InternalError",
+    "NotSupportedError", "OperationalError", "OutcomeUnknownError", "PARSE_COLNAMES",
+    "PARSE_DECLTYPES", "Position", "PositionLostError", "PrepareProtocol", "ProgrammingError",
+    "RetryableError", "Row", "Time", "TimeFromTicks", "Timestamp", "TimestampFromTicks", "Warning",
+    "apilevel", "connect", "follow_changes", "is_retryable", "paramstyle", "register_adapter",
+    "register_converter", "retry", "run_transaction", "sqlite_version", "sqlite_version_info",
+    "threadsafety"]
+
+__version__ = "0.3.0.dev0"
+
+apilevel = "2.0"
+paramstyle = "qmark"
+threadsafety = 2
+
+# This is the oldest SQLite that a server can have. Connection.sqlite_version is the actual one.
+sqlite_version = "3.46.1"
+sqlite_version_info = (3, 46, 1)
+
+Binary = memoryview
+Date = datetime.date
+Time = datetime.time
+Timestamp = datetime.datetime
+
+
+def DateFromTicks(ticks: float) -> datetime.date:
+    return Date(*time.localtime(ticks)[:3])
+
+
+def TimeFromTicks(ticks: float) -> datetime.time:
+    return Time(*time.localtime(ticks)[3:6])
+
+
+def TimestampFromTicks(ticks: float) -> datetime.datetime:
+    return Timestamp(*time.localtime(ticks)[:6])

@@ -1,0 +1,197 @@
+"""The configured nodes, which of them to use, and how long to keep trying."""
+from __future__ import annotations
+
+import base64
+import functools
+import os
+import random
+import re
+import ssl
+import time
+from collections.abc import Sequence
+from typing import Union
+from urllib.parse import unquote, urlsplit
+
+from ._errors import InterfaceError
+from ._http import NetworkError, Node
+
+Hosts = Union[str, Sequence[str]]
+File = Union[str, "os.PathLike[str]", None]
+
+DEFAULT_PORT = 4001
+TIMEOUT = 30.0
+NODE_TIMEOUT = 3.0
+
+# The leader is looked up again after a number of requests, not of seconds, so that a run under the
+# simulator repeats. The interval starts low while the client uses a follower.
+_LOOKUP_INTERVAL_MIN = 16
+_LOOKUP_INTERVAL_MAX = 2048
+_LOOKUPS_WITHOUT_SILENT_NODE = 8
+_HOST = re.compile(r"[0-9A-Za-z_.:%-]+")
+_jitter = random.SystemRandom()
+
+
+class Backoff:
+    """Paces the attempts of one operation. Its time limit starts at the first failure."""
+
+    def __init__(self, timeout: float) -> None:
+        self.timeout = timeout
+        self._deadline: float | None = None
+        self._pause = 0.0
+
+    def wait(self) -> bool:
+        """Sleeps before the next attempt. Returns false if the time is up."""
+        now = time.monotonic()
+        if self._deadline is None:
+            self._deadline = now + self.timeout
+        if now >= self._deadline:
+            return False
+        time.sleep(min(self._pause * _jitter.uniform(0.5, 1), self._deadline - now))
+        self._pause = min(max(2 * self._pause, 0.01), 0.5)
+        return True
+
+
+class Cluster:
+    """Is shared by all connections of a process that have the same options.
+
+    It has no lock: threads that race can only cause a needless lookup.
+    """
+
+    def __init__(self, nodes: list[Node]) -> None:
+        self.nodes = nodes
+        self.sqlite_version = ""
+        self._preferred = nodes[0]
+        self._requests_left = 0
+        self._interval = _LOOKUP_INTERVAL_MIN
+        self._skips: dict[Node, int] = {}
+
+    def choose(self) -> Node:
+        """Returns the leader if it is a configured node that responds, or else another node."""
+        if self._requests_left <= 0 and len(self.nodes) > 1:
+            self._look_up()
+        self._requests_left -= 1
+        return self._preferred
+
+    def report_failure(self, node: Node, is_silence: bool = False) -> None:
+        if is_silence:
+            self._skips[node] = _LOOKUPS_WITHOUT_SILENT_NODE
+        if node is self._preferred:
+            self._preferred = self.nodes[(self.nodes.index(node) + 1) % len(self.nodes)]
+            self._requests_left, self._interval = 0, _LOOKUP_INTERVAL_MIN
+
+    def _look_up(self) -> None:
+        first = self.nodes.index(self._preferred)
+        statuses: dict[Node, int] = {}
+        for node in self.nodes[first:] + self.nodes[:first]:
+            if skips := self._skips.get(node):
+                self._skips[node] = skips - 1
+                continue
+            try:
+                statuses[node] = node.ask_role()
+            except NetworkError as error:
+                if error.is_silence:
+                    self._skips[node] = _LOOKUPS_WITHOUT_SILENT_NODE
+            if statuses.get(node) == 200:
+                self._interval = _LOOKUP_INTERVAL_MAX
+                break
+        if statuses:
+            self._preferred = min(statuses, key=statuses.__getitem__)
+        if 200 not in statuses.values() and 301 not in statuses.values():
+            self._skips.clear()
+        self._requests_left = self._interval
+        self._interval = min(2 * self._interval, _LOOKUP_INTERVAL_MAX)
+
+
+def find_cluster(hosts: Hosts, user: str | None, password: str | None, tls: bool | ssl.SSLContext,
+                 ca_file: File, cert_file: File, key_file: File, node_timeout: float) -> Cluster:
+    if not isinstance(hosts, str):
+        if not isinstance(hosts, Sequence) or not all(isinstance(each, str) for each in hosts):
+            raise InterfaceError("hosts must be a string such as 'db1:4001,db2:4001', or a list of "
+                                 f"addresses, not {type(hosts).__name__}")
+        hosts = ",".join(hosts)
+    if not isinstance(tls, (bool, ssl.SSLContext)):
+        raise InterfaceError(f"tls must be True, False or an ssl.SSLContext, not {tls!r}")
+    check_seconds("node_timeout", node_timeout, 0.001, 86400)
+    files = (ca_file or None, cert_file or None, key_file or None)
+    return _make_cluster(hosts, user or "", password or "", tls, files,
+                         tuple(_modified(file) for file in files if file), node_timeout)
+
+
+def check_seconds(name: str, value: object, low: float = 0, high: float = float("inf")) -> None:
+    if not isinstance(value, (int, float)) or not low <= value <= high:
+        raise InterfaceError(
+            f"{name} must be a number of seconds from {low:g} to {high:g}, not {value!r}")
+
+
+def _modified(file: str | os.PathLike[str]) -> int:
+    try:
+        return os.stat(file).st_mtime_ns
+    except OSError as error:
+        raise InterfaceError(f"cannot read {os.fspath(file)!r}: {error.strerror}") from None
+
+
+# `versions` only takes part in the cache's key, so that new connections use renewed certificates.
+@functools.lru_cache(maxsize=32)
+def _make_cluster(hosts: str, user: str, password: str, tls: bool | ssl.SSLContext,
+                  files: tuple[File, File, File], versions: tuple[int, ...],
+                  node_timeout: float) -> Cluster:
+    addresses = [each.strip() for each in hosts.split(",") if each.strip()]
+    if not addresses:
+        raise InterfaceError("no address was given; pass one such as 'db1:4001,db2:4001'")
+    wants_tls = bool(tls) or any(files)
+    context = tls if isinstance(tls, ssl.SSLContext) else None
+    if context and any(files):
+        raise InterfaceError("pass either an ssl.SSLContext or ca_file, cert_file and key_file")
+    parsed = []
+    for number, address in enumerate(addresses, 1):
+        try:
+            url = urlsplit(address if "://" in address else f"//{address}")
+            host = (url.hostname or "").encode("idna").decode()
+            port = {"http": 80, "https": 443, "": DEFAULT_PORT}[url.scheme]
+            port = port if url.port is None else url.port
+            is_valid = _HOST.fullmatch(host) and port and url.path in ("", "/") and not (
+                url.query or url.fragment)
+        except (ValueError, KeyError):
+            is_valid = False
+        if not is_valid:
+            shown = "" if "@" in hosts or "?" in hosts else f", {address!r},"
+            raise InterfaceError(f"address {number}{shown} is not HOST, HOST:PORT, or an http:// "
+                                 "or https:// URL without a path. Percent-encode a password in it")
+        if wants_tls and url.scheme == "http":
+            raise InterfaceError(f"address {number} starts with http://, but TLS options are set")
+        if url.username and not user:
+            user, password = unquote(url.username), password or unquote(url.password or "")
+        parsed.append((host, port, url.scheme))
+    # An address without a scheme must not get the password in clear text beside https:// ones.
+    wants_tls = wants_tls or any(scheme == "https" for _, _, scheme in parsed)
+    if wants_tls and not context:
+        context = _make_context(*files)
+    authorization = _authorization(user, password)
+    return Cluster([Node(host, port, None if scheme == "http" else context, authorization,
+                         node_timeout) for host, port, scheme in dict.fromkeys(parsed)])
+
+
+def _authorization(user: str, password: str) -> bytes:
+    if ":" in user:
+        raise InterfaceError("a user name cannot contain a colon; pass the password separately")
+    if password and not user:
+        raise InterfaceError("a password was given without a user")
+    login = f"{user}:{password}".encode(errors="surrogateescape")
+    return b"Authorization: Basic %b\r\n" % base64.b64encode(login) if user else b""
+
+
+def _make_context(ca_file: File, cert_file: File, key_file: File) -> ssl.SSLContext:
+    if key_file and not cert_file:
+        raise InterfaceError("key_file was given without cert_file")
+    try:
+        context = ssl.create_default_context(cafile=ca_file and os.fspath(ca_file))
+    except OSError as error:
+        raise InterfaceError(f"ca_file {str(ca_file)!r} is not a PEM certificate in ASCII or "
+                             f"UTF-8: {error}") from None
+    try:
+        if cert_file:
+            context.load_cert_chain(cert_file, key_file, password="")
+    except OSError as error:
+        raise InterfaceError(f"cert_file {str(cert_file)!r} and key_file are not a PEM certificate "
+                             f"and its key without a passphrase: {error}") from None
+    return context

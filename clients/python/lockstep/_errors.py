@@ -1,0 +1,101 @@
+"""The exceptions of DB-API 2.0, and how the server's error codes map to them."""
+from __future__ import annotations
+
+
+class Warning(Exception):
+    """Required by DB-API 2.0. It is never raised."""
+
+
+class Error(Exception):
+    """The base class of all errors.
+
+    `code` is the server's error code, if the error came from the server. `sqlite_errorname` and
+    `sqlite_errorcode` are set for the errors that SQLite has too.
+    """
+
+    code: str | None = None
+    sqlite_errorname: str | None = None
+    sqlite_errorcode: int | None = None
+
+
+class InterfaceError(Error):
+    """The client was given invalid options."""
+
+
+class DatabaseError(Error):
+    """The base class of errors that concern the database."""
+
+
+class DataError(DatabaseError):
+    """A value or request is too large."""
+
+
+class OperationalError(DatabaseError):
+    """A statement failed, or the cluster could not be used."""
+
+
+class IntegrityError(DatabaseError):
+    """A constraint failed."""
+
+
+class InternalError(DatabaseError):
+    """SQLite reported an internal error."""
+
+
+class ProgrammingError(DatabaseError):
+    """The API was misused, for example with the wrong number of parameters."""
+
+
+class NotSupportedError(DatabaseError):
+    """The feature needs a SQLite inside the application's process."""
+
+
+class RetryableError(OperationalError):
+    """The transaction had no effect. Roll back and run it again."""
+
+
+class OutcomeUnknownError(OperationalError):
+    """A commit may or may not take effect. Running it again could apply it twice."""
+
+
+class PositionLostError(OperationalError):
+    """The change feed cannot continue from this position. Read the tables again."""
+
+
+# After these codes, a transaction can succeed if it is run again.
+TRANSIENT_CODES = frozenset({
+    "SQLITE_BUSY", "SQLITE_BUSY_SNAPSHOT", "TRANSACTION_TIMEOUT", "TRANSACTION_ABORTED",
+    "STREAM_EXPIRED", "BATON_REUSED", "UNAVAILABLE", "OUTCOME_UNKNOWN"})
+
+_CLASSES: dict[str, type[Error]] = {
+    "SQLITE_CONSTRAINT": IntegrityError, "SQLITE_MISMATCH": IntegrityError,
+    "SQLITE_TOOBIG": DataError, "REQUEST_TOO_LARGE": DataError,
+    "SQLITE_INTERNAL": InternalError, "SQLITE_NOTFOUND": InternalError,
+    "SQLITE_MISUSE": ProgrammingError, "SQLITE_RANGE": ProgrammingError,
+    "INVALID_REQUEST": ProgrammingError,
+    "SQLITE_CORRUPT": DatabaseError, "SQLITE_NOTADB": DatabaseError, "SQLITE_AUTH": DatabaseError}
+
+_NUMBERS = {f"SQLITE_{name}": number for number, name in enumerate(
+    "ERROR INTERNAL PERM ABORT BUSY LOCKED NOMEM READONLY INTERRUPT IOERR CORRUPT NOTFOUND FULL "
+    "CANTOPEN PROTOCOL EMPTY SCHEMA TOOBIG CONSTRAINT MISMATCH MISUSE NOLFS AUTH FORMAT RANGE "
+    "NOTADB".split(), 1)} | {"SQLITE_BUSY_SNAPSHOT": 517}
+
+# The protocol carries only primary result codes, so the message tells the kind of constraint.
+_CONSTRAINTS = (("UNIQUE constraint failed", "SQLITE_CONSTRAINT_UNIQUE", 2067),
+                ("NOT NULL constraint failed", "SQLITE_CONSTRAINT_NOTNULL", 1299),
+                ("FOREIGN KEY constraint failed", "SQLITE_CONSTRAINT_FOREIGNKEY", 787),
+                ("CHECK constraint failed", "SQLITE_CONSTRAINT_CHECK", 275),
+                ("cannot store ", "SQLITE_CONSTRAINT_DATATYPE", 3091))
+
+
+def server_error(code: str, message: str, kind: type[Error] | None = None) -> Error:
+    """Returns the exception for an error of the server. `kind` overrides its class."""
+    error = (kind or _CLASSES.get(code, OperationalError))(message)
+    error.code = code
+    if code in _NUMBERS:
+        error.sqlite_errorname, error.sqlite_errorcode = code, _NUMBERS[code]
+    if code == "SQLITE_CONSTRAINT":
+        for start, name, number in _CONSTRAINTS:
+            if message.startswith(start):
+                error.sqlite_errorname, error.sqlite_errorcode = name, number
+    return error

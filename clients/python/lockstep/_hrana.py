@@ -1,0 +1,151 @@
+"""Sends one Hrana request, and repeats it on other nodes until its outcome is known."""
+from __future__ import annotations
+
+import json
+import os
+from typing import Any
+
+from ._cluster import Backoff, Cluster
+from ._errors import TRANSIENT_CODES, OutcomeUnknownError
+from ._http import NetworkError, Node, Response
+
+Result = dict[str, Any]
+
+# The server writes the REAL -0.0 as -0 and 1.0 as 1. An INTEGER is a string.
+_decode = json.JSONDecoder(parse_int=float).decode
+_EMPTY_TRANSACTION = [b'{"sql":"BEGIN IMMEDIATE"}', b'{"sql":"COMMIT"}']
+
+
+def format_request(baton: str | None, statements: list[bytes], closes: bool = False) -> bytes:
+    """Returns a request in which each statement runs only if the one before it succeeded."""
+    if len(statements) == 1:
+        request = b'{"type":"execute","stmt":%b}' % statements[0]
+    else:
+        request = b'{"type":"batch","batch":{"steps":[%b]}}' % b",".join([
+            b'{"condition":{"type":"ok","step":%d},"stmt":%b}' % (index - 1, statement) if index
+            else b'{"stmt":%b}' % statement for index, statement in enumerate(statements)])
+    return b'{"baton":%b,"requests":[%b,{"type":"get_autocommit"}%b]}' % (
+        json.dumps(baton).encode(), request, b',{"type":"close"}' if closes else b"")
+
+
+class Reply:
+    """The results of the statements that succeeded, and the error that stopped the rest."""
+
+    __slots__ = ("baton", "results", "code", "message", "has_run", "in_transaction")
+
+    def __init__(self, code: str = "", message: str = "") -> None:
+        self.baton: str | None = None
+        self.results: list[Result] = []
+        self.code, self.message = code, message
+        self.has_run = False  # If false, the request failed as a whole.
+        self.in_transaction = False
+
+
+def _parse(node: Node, response: Response) -> Reply:
+    reply = Reply()
+    try:
+        body = _decode(response.body.decode())
+        if response.status != 200:
+            return Reply(str(body["code"]), str(body["message"]))
+        first, state = body["results"][:2]
+        reply.baton, reply.has_run = body["baton"], True
+        reply.in_transaction = not state["response"]["is_autocommit"]
+        error = first.get("error")
+        if error is None and first["response"]["type"] == "execute":
+            reply.results.append(first["response"]["result"])
+        elif error is None:
+            batch = first["response"]["result"]
+            reply.results = [each for each in batch["step_results"] if each is not None]
+            error = next((each for each in batch["step_errors"] if each is not None), None)
+        if error is not None:
+            reply.code, reply.message = error["code"], error["message"]
+        return reply
+    except (ValueError, LookupError, TypeError, AttributeError):
+        # A proxy's error page does not tell whether the node got the request.
+        is_refusal = 300 <= response.status < 500 and response.status != 408
+        return Reply("NOT_LOCKSTEP" if is_refusal else "OUTCOME_UNKNOWN",
+                     f"{node.url} responded with status {response.status} and "
+                     f"{response.body[:200]!r}, which is not a response of Lockstep's protocol")
+
+
+class Call:
+    """The attempts to run one list of statements, which share one time limit."""
+
+    def __init__(self, cluster: Cluster, timeout: float, node: Node | None) -> None:
+        self.node = node  # Gets the next attempt. None lets the cluster choose.
+        self.backoff = Backoff(timeout)
+        self._cluster = cluster
+        self._tls_refusals: set[Node] = set()
+
+    def attempt(self, request: bytes, key: bytes = b"", may_be_slow: bool = True) -> Reply:
+        node = self.node = self.node or self._cluster.choose()
+        is_silence = False
+        try:
+            reply = _parse(node, node.post(b"/v3/pipeline", request, key, may_be_slow=may_be_slow))
+        except NetworkError as error:
+            is_silence = error.is_silence
+            reply = Reply("OUTCOME_UNKNOWN" if error.was_sent else "UNAVAILABLE", str(error))
+            if error.is_tls_refusal and (not error.was_sent or "ALERT" in str(error)):
+                self._tls_refusals.add(node)
+                is_final = len(self._tls_refusals) == len(self._cluster.nodes)
+                reply = Reply("TLS_REFUSED" if is_final else reply.code,
+                              f"{error}; check tls, ca_file, cert_file and key_file")
+        if reply.code in ("OUTCOME_UNKNOWN", "UNAVAILABLE", "TRANSACTION_ABORTED", "SQLITE_BUSY"):
+            self._cluster.report_failure(node, is_silence)
+            if not reply.has_run:
+                self.node = None
+        return reply
+
+    def send(self, request: bytes) -> Reply:
+        """Sends a request that cannot commit.
+
+        Repeating it is safe in a transaction too, because the server accepts a baton only once.
+        """
+        while True:
+            reply = self.attempt(request)
+            if reply.has_run or reply.code not in ("OUTCOME_UNKNOWN", "UNAVAILABLE", "SQLITE_BUSY"):
+                return reply
+            if not self.backoff.wait():
+                return reply
+
+    def commit(self, request: bytes, in_transaction: bool) -> Reply:
+        """Sends a request that can commit. An error in the reply is final for all attempts."""
+        key = os.urandom(16).hex().encode()
+        is_in_doubt = False
+        while True:
+            reply = self.attempt(request, key)
+            code = reply.code
+            if code == "OUTCOME_UNKNOWN":
+                is_in_doubt = True
+            elif not code or code == "STREAM_EXPIRED" or (reply.has_run and reply.baton is None):
+                return reply
+            elif code == "ALREADY_COMMITTED":
+                return reply
+            elif reply.has_run or code not in ("UNAVAILABLE", "SQLITE_BUSY"):
+                # Only one attempt can run on the stream of a transaction.
+                has_used_baton = in_transaction and reply.has_run and code not in TRANSIENT_CODES
+                if not is_in_doubt or has_used_baton or self._revoke(key, reply):
+                    return reply
+            if not self.backoff.wait():
+                if is_in_doubt:
+                    raise self._unknown(reply)
+                return reply
+            if reply.has_run:
+                self.node = None
+
+    def _revoke(self, key: bytes, failure: Reply) -> bool:
+        """Uses the key up, so that an earlier attempt that is still under way cannot commit.
+
+        Returns false if that is not certain, or if an attempt has committed.
+        """
+        reply = self.attempt(format_request(None, _EMPTY_TRANSACTION), key)
+        if reply.code and reply.code not in TRANSIENT_CODES | {"IDEMPOTENCY_KEY_REUSED"}:
+            raise self._unknown(failure)
+        return not reply.code
+
+    def _unknown(self, last: Reply) -> OutcomeUnknownError:
+        error = OutcomeUnknownError(
+            "the outcome of the commit is unknown: it may or may not take effect, so check the "
+            f"data before you repeat it. The last attempt failed with: {last.message}")
+        error.code = "OUTCOME_UNKNOWN"
+        return error

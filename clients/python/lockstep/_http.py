@@ -1,0 +1,249 @@
+"""A small HTTP/1.1 client for one node, with a pool of keep-alive sockets.
+
+http.client spends more CPU time on the headers of a response than the server spends on a small
+query. This client sends a request in one piece and reads only the headers that frame the body.
+"""
+from __future__ import annotations
+
+import os
+import re
+import select
+import socket
+import ssl
+from collections.abc import Iterator
+from typing import NamedTuple
+
+_IDLE_SOCKETS_MAX = 32
+_HEAD_BYTES_MAX = 1 << 20
+_RECEIVE_BYTES = 1 << 16
+_STATUS = re.compile(rb"http/1\.[01] ([2-5][0-9][0-9])[ \r]")
+_LENGTH = re.compile(rb"\r\ncontent-length:[ \t]*([0-9]{1,18})[ \t]*\r\n")
+_CHUNK_SIZE = re.compile(rb"[0-9a-fA-F]{1,15}(?=;|\Z)")
+# The kernel notices a connection that a firewall has dropped while the node itself is healthy.
+_TCP_OPTIONS = {"TCP_NODELAY": 1, "TCP_KEEPIDLE": 10, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 4,
+                "TCP_USER_TIMEOUT": 60_000}
+
+
+class NetworkError(Exception):
+    """No whole response arrived. Unless `was_sent` is false, the request may have been executed."""
+
+    def __init__(self, node: Node, cause: OSError, was_sent: bool) -> None:
+        super().__init__(f"{node.url}: {cause}")
+        self.was_sent = was_sent
+        self.is_refusal = isinstance(cause, ConnectionRefusedError)
+        self.is_silence = isinstance(cause, (socket.timeout, TimeoutError))
+        self.is_tls_refusal = isinstance(cause, ssl.SSLError) and not isinstance(
+            cause, (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError)) and (
+            "EOF" not in str(cause))
+
+
+class Response(NamedTuple):
+    status: int
+    head: bytes  # In lower case, with the last line's CRLF.
+    body: bytes
+
+    def header(self, name: str) -> str:
+        rest = self.head.partition(f"\r\n{name}:".encode())[2]
+        return rest.partition(b"\r\n")[0].strip().decode("latin-1")
+
+
+class Channel:
+    """One socket. Its methods raise OSError."""
+
+    def __init__(self, node: Node) -> None:
+        self._node = node
+        self._buffer = b""
+        self.is_reusable = True
+        self.may_be_slow = False  # Silence is accepted for as long as the node proves alive.
+        self.socket = socket.create_connection((node.host, node.port), node.timeout)
+        try:
+            self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            for name, value in _TCP_OPTIONS.items():
+                if hasattr(socket, name):
+                    self.socket.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
+            if node.tls:
+                self.socket = node.tls.wrap_socket(self.socket, server_hostname=node.host)
+        except BaseException:
+            self.socket.close()
+            raise
+
+    def is_closed_by_peer(self) -> bool:
+        """An idle socket has nothing to read unless the peer has closed it."""
+        if not hasattr(select, "poll"):
+            return bool(select.select([self.socket], [], [], 0)[0])
+        poller = select.poll()
+        poller.register(self.socket, select.POLLIN)
+        return bool(poller.poll(0))
+
+    def _on_silence(self, error: OSError) -> None:
+        if error.errno is not None or not is_network_error(error):
+            raise error
+        if not self.may_be_slow or not self._node.is_alive():
+            raise socket.timeout(f"no response within {self.socket.gettimeout():g} s")
+
+    def send(self, request: bytes) -> None:
+        rest = memoryview(request)
+        while rest:
+            try:
+                rest = rest[self.socket.send(rest[:1 << 18]):]
+            except socket.timeout as error:
+                self._on_silence(error)
+            except (ConnectionError, ssl.SSLError):
+                # A server that refuses a request early closes the socket, but it has said why.
+                self.is_reusable = False
+                return
+
+    def _receive(self, may_end: bool = False) -> bytes:
+        while True:
+            try:
+                data = self.socket.recv(_RECEIVE_BYTES)
+            except socket.timeout as error:
+                self._on_silence(error)
+                continue
+            if not data and not may_end:
+                raise ConnectionError("the connection was closed before the response was complete")
+            return data
+
+    def _read_until(self, end: bytes) -> bytes:
+        while (position := self._buffer.find(end)) < 0:
+            if len(self._buffer) > _HEAD_BYTES_MAX:
+                raise ConnectionError("the response is not HTTP/1.1")
+            self._buffer += self._receive()
+        found, self._buffer = self._buffer[:position], self._buffer[position + len(end):]
+        return found
+
+    def _read(self, size: int) -> bytes:
+        parts, missing = [self._buffer], size - len(self._buffer)
+        while missing > 0:
+            parts.append(self._receive())
+            missing -= len(parts[-1])
+        data = b"".join(parts)
+        self._buffer = data[size:]
+        return data[:size]
+
+    def read_head(self) -> tuple[int, bytes]:
+        head = self._read_until(b"\r\n\r\n").lower() + b"\r\n"
+        status = _STATUS.match(head)
+        if not status:
+            raise ConnectionError("the response is not HTTP/1.1")
+        if b"\r\nconnection: close" in head or head.startswith(b"http/1.0"):
+            self.is_reusable = False
+        return int(status[1]), head
+
+    def read_body(self, head: bytes) -> Iterator[bytes]:
+        if b"\r\ntransfer-encoding:" in head:
+            while size := self._read_chunk_size():
+                yield self._read(size + 2)[:-2]
+            while self._read_until(b"\r\n"):
+                pass
+        elif length := _LENGTH.search(head):
+            yield self._read(int(length[1]))
+        else:
+            self.is_reusable = False
+            yield self._read(len(self._buffer))
+            while data := self._receive(may_end=True):
+                yield data
+        if self._buffer:
+            self.is_reusable = False
+
+    def _read_chunk_size(self) -> int:
+        size = _CHUNK_SIZE.match(self._read_until(b"\r\n"))
+        if not size:
+            raise ConnectionError("the response has an invalid chunk")
+        return int(size[0], 16)
+
+
+class Node:
+    """One configured address. Any thread may use it, and so may a forked process."""
+
+    def __init__(self, host: str, port: int, tls: ssl.SSLContext | None, authorization: bytes,
+                 timeout: float) -> None:
+        self.host, self.port, self.tls, self.timeout = host, port, tls, timeout
+        authority = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+        self.url = f"{'https' if tls else 'http'}://{authority}"
+        self._headers = b"Host: %b\r\n%b" % (authority.encode(), authorization)
+        self._idle: list[Channel] = []
+        self._pid = os.getpid()
+
+    def __del__(self) -> None:
+        self._close_idle()
+
+    def _close_idle(self) -> None:
+        idle, self._idle = self._idle, []
+        for channel in idle:
+            channel.socket.close()
+
+    def _take(self) -> Channel:
+        if self._pid != os.getpid():
+            # Closing the child's descriptors sends nothing, so the parent's sockets stay usable.
+            self._close_idle()
+            self._pid = os.getpid()
+        while True:
+            try:
+                channel = self._idle.pop()
+            except IndexError:
+                return Channel(self)
+            if not channel.is_closed_by_peer():
+                return channel
+            channel.socket.close()
+
+    def format_get(self, path: bytes) -> bytes:
+        return b"GET %b HTTP/1.1\r\n%b\r\n" % (path, self._headers)
+
+    def get(self, path: bytes) -> Response:
+        return self._exchange(self.format_get(path), False)
+
+    def post(self, path: bytes, body: bytes, key: bytes = b"", *, may_be_slow: bool) -> Response:
+        return self._exchange(
+            b"POST %b HTTP/1.1\r\n%b%bContent-Type: application/json\r\nContent-Length: %d\r\n\r\n"
+            b"%b" % (path, self._headers, key and b"Idempotency-Key: %b\r\n" % key, len(body),
+                     body), may_be_slow)
+
+    def _exchange(self, request: bytes, may_be_slow: bool) -> Response:
+        try:
+            channel = self._take()
+        except OSError as error:
+            raise NetworkError(self, error, was_sent=False) from None
+        try:
+            channel.may_be_slow = may_be_slow
+            channel.send(request)
+            status, head = channel.read_head()
+            response = Response(status, head, b"".join(channel.read_body(head)))
+        except BaseException as error:
+            channel.socket.close()
+            if isinstance(error, OSError) and is_network_error(error):
+                raise NetworkError(self, error, was_sent=True) from None
+            raise
+        if channel.is_reusable and len(self._idle) < _IDLE_SOCKETS_MAX:
+            self._idle.append(channel)
+        else:
+            channel.socket.close()
+        return response
+
+    def ask_role(self) -> int:
+        """Returns status 200 for the leader, and 301 for a follower that knows a leader.
+
+        Unlike /leader and /status, this request needs only the query permission.
+        """
+        return self.post(b"/v3/pipeline?redirect", b'{"requests":[{"type":"close"}]}',
+                         may_be_slow=False).status
+
+    def is_alive(self) -> bool:
+        """Tells a node that runs a long statement from one that is frozen or out of reach."""
+        try:
+            self.get(b"/health")
+        except NetworkError as error:
+            # A stopping node refuses connections while it finishes its requests.
+            return error.is_refusal
+        return True
+
+
+def is_network_error(error: OSError) -> bool:
+    """Tells the socket's errors from the TimeoutError of an application's signal handler."""
+    trace = error.__traceback__
+    while trace and trace.tb_next:
+        trace = trace.tb_next
+    module = trace.tb_frame.f_globals.get("__name__", "") if trace else ""
+    # Libraries such as gevent replace the socket module.
+    return (error.errno is not None or module == __name__ or "socket" in module or "ssl" in module
+            or str(error) == "timed out")

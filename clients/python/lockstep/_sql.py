@@ -1,0 +1,145 @@
+"""Reads as much of SQL as the client needs: kinds of statements, parameters, and boundaries."""
+from __future__ import annotations
+
+import enum
+import functools
+import itertools
+import re
+from collections.abc import Iterator
+from json.encoder import encode_basestring  # type: ignore[attr-defined]
+
+from ._errors import ProgrammingError
+
+# SQLite treats a byte order mark as white space where a token could start.
+_TOKEN = re.compile(r"""
+    [ \t\n\f\r\ufeff]+ | --[^\n]* | /\*.*?(?:\*/|\Z)
+  | ( '[^']*'? | "[^"]*"? | `[^`]*`? | \[[^\]]*\]? | \?[0-9]*
+    | [:@]?[0-9A-Za-z_$\x80-\U0010ffff]+ | . )""", re.VERBOSE | re.DOTALL)
+
+_CHANGES_ROWS = frozenset({"insert", "update", "delete", "replace"})
+# These PRAGMAs belong to the connection, so a new stream must be given them again.
+_SETTINGS = frozenset({
+    "analysis_limit", "automatic_index", "case_sensitive_like", "count_changes", "foreign_keys",
+    "full_column_names", "ignore_check_constraints", "legacy_alter_table", "query_only",
+    "recursive_triggers", "reverse_unordered_selects", "short_column_names", "trusted_schema"})
+_SWITCHES = _SETTINGS - {"analysis_limit", "query_only"}
+_BOOLEANS = frozenset({"on", "off", "1", "0", "true", "false", "yes", "no"})
+_CACHED_LENGTH_MAX = 4096
+
+
+class Kind(enum.Enum):
+    READ = enum.auto()  # It changes nothing in the database, so it can be repeated.
+    WRITE = enum.auto()
+    SETTING = enum.auto()  # A PRAGMA that changes the connection.
+    SWITCH = enum.auto()  # A setting that cannot fail and returns no row.
+    BEGIN_DEFERRED = enum.auto()
+    BEGIN = enum.auto()
+    SAVEPOINT = enum.auto()
+    RELEASE = enum.auto()
+    ROLLBACK_TO = enum.auto()
+    ROLLBACK = enum.auto()
+    COMMIT = enum.auto()
+
+
+def _tokens(sql: str) -> Iterator[str]:
+    return (match[1] for match in _TOKEN.finditer(sql) if match[1])
+
+
+def _words(sql: str) -> Iterator[str]:
+    return itertools.dropwhile(";".__eq__, map(str.lower, _tokens(sql)))
+
+
+class Sql:
+    """An SQL text with one statement, and what the client knows about it."""
+
+    def __init__(self, text: str) -> None:
+        if "\0" in text:
+            raise ProgrammingError("the SQL contains a null character; pass it as a parameter")
+        self.text = text
+        self.json: bytes = b'{"sql":' + encode_basestring(text).encode()
+        self.setting = ""
+        self.creates_objects = False  # It may create a TEMP object or attach a database.
+        words = _words(text)
+        self.word = next(words, "")
+        self.changes_rows = self.word in _CHANGES_ROWS
+        self.kind = self._classify(words)
+
+    def _classify(self, words: Iterator[str]) -> Kind:
+        word = self.word
+        if word in ("select", "values", "explain", ""):
+            return Kind.READ
+        if word == "with":
+            return Kind.READ if _CHANGES_ROWS.isdisjoint(words) else Kind.WRITE
+        if word in ("attach", "create"):
+            head = [each.strip("\"'`[]") for each in itertools.islice(words, 7)]
+            self.creates_objects = word == "attach" or head[:1] in (["temp"], ["temporary"]) or (
+                ("temp", ".") in zip(head, head[1:]))
+        if word not in ("pragma", "begin", "commit", "end", "rollback", "savepoint", "release"):
+            return Kind.WRITE
+        rest = [each for each in words if each != ";"]
+        if word == "pragma":
+            return self._classify_pragma(rest[2:] if rest[1:2] == ["."] else rest)
+        if word == "begin":
+            is_plain = rest in ([], ["transaction"], ["deferred"], ["deferred", "transaction"])
+            return Kind.BEGIN_DEFERRED if is_plain else Kind.BEGIN
+        if word in ("savepoint", "release"):
+            return Kind.SAVEPOINT if word == "savepoint" else Kind.RELEASE
+        if word == "rollback" and "to" in rest:
+            return Kind.ROLLBACK_TO
+        if rest and (rest[0] != "transaction" or len(rest) > 2):
+            return Kind.WRITE  # The server reports the syntax error.
+        return Kind.ROLLBACK if word == "rollback" else Kind.COMMIT
+
+    def _classify_pragma(self, words: list[str]) -> Kind:
+        name = words[0].strip("\"'`[]") if words else ""
+        if name in _SETTINGS and len(words) > 1:
+            self.setting = name
+            is_switch = name in _SWITCHES and len(words) == 3 and words[1] == "=" and (
+                words[2] in _BOOLEANS)
+            return Kind.SWITCH if is_switch else Kind.SETTING
+        writes = name in ("optimize", "incremental_vacuum") or (
+            name in ("user_version", "application_id", "schema_version") and len(words) > 1)
+        return Kind.WRITE if writes else Kind.READ
+
+    @functools.cached_property
+    def parameters(self) -> tuple[str, ...]:
+        """The distinct placeholders, with their prefixes."""
+        return tuple(dict.fromkeys(token for token in _tokens(self.text) if token[0] in "?:@$"))
+
+    def calls(self, function: str) -> bool:
+        words = list(_words(self.text))
+        return (function, "(") in zip(words, words[1:])
+
+
+_cached = functools.lru_cache(maxsize=512)(Sql)
+
+
+def parse(text: str) -> Sql:
+    if not isinstance(text, str):
+        raise TypeError(f"the SQL must be a str, not {type(text).__name__}")
+    return _cached(text) if len(text) <= _CACHED_LENGTH_MAX else Sql(text)
+
+
+def split_script(script: str) -> Iterator[str]:
+    """Yields the statements of a script. A trigger's body ends only at `; END ;`."""
+    start = 0
+    head: list[str] = []
+    last_two = ("", "")
+    for match in _TOKEN.finditer(script):
+        if not match[1]:
+            continue
+        word = match[1].lower()
+        if word == ";" and (last_two == (";", "end") or not _starts_trigger(head)):
+            if head:
+                yield script[start:match.end()]
+            start, head = match.end(), []
+        elif len(head) < 6:
+            head.append(word)
+        last_two = (last_two[1], word)
+    if head:
+        yield script[start:]
+
+
+def _starts_trigger(head: list[str]) -> bool:
+    words = [word for word in head if word not in ("explain", "query", "plan", "temp", "temporary")]
+    return words[:2] == ["create", "trigger"]

@@ -1,0 +1,236 @@
+"""The state of one connection: its stream, its transaction and its PRAGMAs.
+
+A stream that is lost is replaced by a new one with the same PRAGMAs. A transaction that is lost
+refuses statements until it is ended, so that its rest never commits by itself.
+"""
+from __future__ import annotations
+
+import os
+
+from ._cluster import Cluster
+from ._errors import (TRANSIENT_CODES, Error, OperationalError, OutcomeUnknownError,
+                      RetryableError, server_error)
+from ._hrana import Call, Reply, Result, format_request
+from ._http import Node
+from ._sql import Kind, Sql
+
+_ROLLBACK = b'{"sql":"ROLLBACK"}'
+_OBJECTS_LOST = "the connection lost its TEMP objects and attached databases; create them again"
+
+
+class Stream:
+    """Is used by one thread at a time."""
+
+    def __init__(self, cluster: Cluster, timeout: float) -> None:
+        self.cluster, self.timeout = cluster, timeout
+        self.last_rowid = 0
+        self._pid = os.getpid()
+        self._baton: str | None = None
+        self._owner: Node | None = None  # The node that ran the last request.
+        self._settings: dict[str, bytes] = {}
+        self._unsent_settings: dict[str, bytes] = {}
+        self._unsent_begin: bytes | None = None
+        self._is_open = False  # The server may have a transaction for `_baton`.
+        self._began_with_savepoint = False
+        self._failure: tuple[type[Error], str, str] | None = None  # Class, code and message.
+        self._has_objects = False
+        self._has_lost_objects = False
+        self._lost_counters: tuple[str, ...] = ()
+
+    @property
+    def in_transaction(self) -> bool:
+        return self._is_open or self._unsent_begin is not None or self._failure is not None
+
+    def begin_with_next(self, sql: Sql) -> None:
+        self._unsent_begin = sql.json + b"}"
+
+    def execute(self, sql: Sql, statement: bytes, results: list[Result]) -> None:
+        """Runs a statement of any kind. Appends its result, unless it needed no request."""
+        kind = sql.kind
+        if kind is not Kind.READ and kind is not Kind.WRITE:
+            self._check_process()
+            if not self.in_transaction:
+                if kind is Kind.BEGIN_DEFERRED:
+                    return self.begin_with_next(sql)
+                if kind is Kind.SWITCH:
+                    self._settings[sql.setting] = self._unsent_settings[sql.setting] = statement
+                    return
+            elif kind is Kind.ROLLBACK:
+                return self.rollback()
+            elif kind is Kind.COMMIT and (self._failure or not self._is_open):
+                failure = self._failure
+                self.rollback()
+                if failure:
+                    raise server_error(failure[1], failure[2], failure[0])
+                return
+            elif kind is Kind.ROLLBACK_TO and self._failure:
+                return  # The error that is unwinding nested blocks stays the only one.
+        self.run([sql], [statement], results)
+        if sql.setting and not (sql.setting == "foreign_keys" and self._is_open):
+            self._settings[sql.setting] = statement
+
+    def run(self, texts: list[Sql], statements: list[bytes], results: list[Result]) -> None:
+        """Runs statements in one request until one fails, and appends the results of the others.
+
+        `texts` has the distinct SQL of `statements`. If there are several, all are reads or writes.
+        """
+        self._check_process()
+        if self._failure:
+            kind, code, message = self._failure
+            raise server_error(code, f"{message}. Statements are refused until rollback()", kind)
+        first, was_in_transaction = texts[0].kind, self.in_transaction
+        if self._is_open:
+            commits = first is Kind.COMMIT or (first is Kind.RELEASE and self._began_with_savepoint)
+        else:
+            self._began_with_savepoint = first is Kind.SAVEPOINT and not self._unsent_begin
+            commits = not self._unsent_begin and any(sql.kind is Kind.WRITE for sql in texts)
+        try:
+            reply = self._run(texts, statements, commits, results)
+        except Error as error:
+            if isinstance(error, OutcomeUnknownError):
+                self._replace()
+            raise
+        except BaseException:
+            self._interrupt(commits)
+            raise
+        if reply.code:
+            raise self._error_of(reply, was_in_transaction, first is Kind.COMMIT)
+
+    def _run(self, texts: list[Sql], statements: list[bytes], commits: bool,
+             results: list[Result]) -> Reply:
+        was_open = self._is_open
+        call = Call(self.cluster, self.timeout, None)
+        while True:
+            if self._has_lost_objects or self._lost_counters:
+                self._check_losses(texts)
+            call.node = self._owner if was_open or self._has_objects else None
+            prelude = list(self._unsent_settings.values())
+            if self._unsent_begin:
+                prelude.append(self._unsent_begin)
+            request = format_request(self._baton, prelude + statements)
+            reply = call.commit(request, was_open) if commits else call.send(request)
+            done = reply.results[len(prelude):]
+            is_transient = reply.code in TRANSIENT_CODES
+            self._note(reply, call.node, is_transient)
+            if was_open or not is_transient or commits:
+                self._note_results(texts, done, reply)
+                results += done
+                statements = statements[len(done):]
+            if was_open or not is_transient:
+                if reply.has_run:
+                    self._unsent_begin = None
+                return reply
+            # The application has seen nothing of this transaction, so it can start again.
+            self._end_on_server()
+            if not call.backoff.wait():
+                return reply
+
+    def _note(self, reply: Reply, node: Node | None, is_transient: bool) -> None:
+        if reply.has_run and reply.baton:
+            self._baton, self._owner, self._is_open = reply.baton, node, reply.in_transaction
+            if len(reply.results) >= len(self._unsent_settings):
+                self._unsent_settings.clear()
+            if self._has_objects and reply.code in ("TRANSACTION_ABORTED", "OUTCOME_UNKNOWN"):
+                self._end_on_server()
+                self._replace()
+        elif reply.has_run or reply.code in ("STREAM_EXPIRED", "ALREADY_COMMITTED"):
+            self._replace()
+        elif is_transient and self._has_objects and not self._is_open and (
+                reply.code != "UNAVAILABLE"):
+            self._replace()
+
+    def _note_results(self, texts: list[Sql], results: list[Result], reply: Reply) -> None:
+        for result in results:
+            if result["last_insert_rowid"] is not None:
+                rowid = int(result["last_insert_rowid"])
+                if rowid != self.last_rowid and reply.baton:
+                    self._lost_counters = ()
+                self.last_rowid = rowid
+        if results and reply.baton and self._lost_counters and texts[-1].changes_rows:
+            self._lost_counters = tuple(each for each in self._lost_counters if each != "changes")
+        if results and any(sql.creates_objects for sql in texts):
+            self._has_objects = reply.baton is not None
+            self._has_lost_objects = reply.baton is None
+
+    def _check_losses(self, texts: list[Sql]) -> None:
+        if self._has_lost_objects:
+            self._has_lost_objects = False
+            raise OperationalError(_OBJECTS_LOST)
+        for name in self._lost_counters:
+            if any(name in sql.text.lower() and sql.word != "create" and sql.calls(name)
+                   for sql in texts):
+                raise OperationalError(f"the value of {name}() was lost when a node failed; use "
+                                       "the cursor's lastrowid and rowcount, which are never lost")
+
+    def _error_of(self, reply: Reply, was_in_transaction: bool, ends_transaction: bool) -> Error:
+        code, message = reply.code, reply.message
+        if code == "ALREADY_COMMITTED":
+            message = f"the statement committed, but its result was lost: {message}"
+        if code not in TRANSIENT_CODES:
+            return server_error(code, message)
+        # The server's text allows for a commit, but the client knows that there was none.
+        if code == "BATON_REUSED" or (code == "OUTCOME_UNKNOWN" and reply.has_run):
+            code = "TRANSACTION_ABORTED"
+            message = "a response was lost, so the transaction was rolled back; run it again"
+        elif code in ("OUTCOME_UNKNOWN", "UNAVAILABLE"):
+            code = "UNAVAILABLE"
+            message = (f"no node could run the statement within {self.timeout:g} s, and it had no "
+                       f"effect. The last attempt failed with: {message}")
+        if ends_transaction:
+            self.rollback()
+        if self._has_lost_objects:
+            self._has_lost_objects = False
+            message += f". Also, {_OBJECTS_LOST}"
+        if was_in_transaction and not ends_transaction:
+            self._failure = (RetryableError, code, message)
+        return server_error(code, message, RetryableError)
+
+    def refuse_until_rollback(self, message: str) -> None:
+        self._failure = (OperationalError, "TRANSACTION_ABORTED", message)
+
+    def _interrupt(self, commits: bool) -> None:
+        """The application stopped waiting, for example with KeyboardInterrupt."""
+        if self.in_transaction and commits:
+            self._failure = (OutcomeUnknownError, "OUTCOME_UNKNOWN",
+                             "the commit was interrupted, and may or may not take effect")
+        elif self.in_transaction:
+            self.refuse_until_rollback("a statement was interrupted, which ended the transaction")
+        elif self._has_objects:
+            self._replace()
+
+    def _check_process(self) -> None:
+        """After a fork, the stream and its transaction stay the parent's."""
+        if self._pid != os.getpid():
+            self._pid = os.getpid()
+            if self._is_open:
+                self.refuse_until_rollback("the transaction belongs to the parent of this process")
+            self._replace()
+
+    def _replace(self) -> None:
+        self._baton, self._owner, self._is_open = None, None, False
+        self._unsent_settings = dict(self._settings)
+        self._has_lost_objects = self._has_lost_objects or self._has_objects
+        self._has_objects = False
+        self._lost_counters = ("last_insert_rowid", "changes")
+
+    def _end_on_server(self, closes: bool = False) -> None:
+        """Makes one attempt, because the server ends a transaction whose client is silent."""
+        if not self._is_open and not (closes and self._has_objects):
+            return
+        reply = Reply()
+        try:
+            request = format_request(self._baton, [_ROLLBACK], closes)
+            reply = Call(self.cluster, 0, self._owner).attempt(request, may_be_slow=False)
+        finally:
+            if reply.baton and not reply.in_transaction and reply.code not in TRANSIENT_CODES:
+                self._baton, self._is_open = reply.baton, False
+            else:
+                self._replace()
+
+    def rollback(self, closes: bool = False) -> None:
+        """Always ends the transaction, also if no node can be reached."""
+        self._check_process()
+        try:
+            self._end_on_server(closes)
+        finally:
+            self._unsent_begin = self._failure = None
