@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 FILES_PER_FOLDER = 30
-SOURCE_ROOTS = ["chaos", "ci", "fuzz", "sim", "src", "tests"]
+SOURCE_ROOTS = ["chaos", "ci", "clients", "fuzz", "sim", "src", "tests"]
 DATA_FOLDERS = ["fuzz/corpus", "tests/data"]
 INCLUDE = re.compile(r'\s*#\s*include\s+"([^"]+)"')
 

@@ -15,8 +15,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-SOURCE_ROOTS = [".ci", "chaos", "ci", "deps", "docs", "fuzz", "jepsen", "sim", "src", "tests"]
-DATA_FOLDERS = ["fuzz/corpus", "tests/data"]
+SOURCE_ROOTS = [".ci", "chaos", "ci", "clients", "deps", "docs", "fuzz", "jepsen", "sim", "src",
+                "tests"]
+DATA_FOLDERS = ["clients/python/build", "fuzz/corpus", "tests/data"]
+# This package is checked as a whole, with the settings in its pyproject.toml.
+PYTHON_CLIENT = Path("clients/python")
 # These scripts are joined into one page and share their globals, so they cannot be checked alone.
 JOINED_SCRIPTS = "sim/run/explain/page/*.js"
 # Scripts in other folders import modules from this one.
@@ -52,7 +55,7 @@ def new_files() -> list[Path]:
 
 
 def is_test(file: Path) -> bool:
-    return file.parts[0] == "tests" or file.stem.endswith("_test")
+    return "tests" in file.parts[:-1] or file.stem.endswith("_test")
 
 
 def batches(files: list[Path]) -> list[list[Path]]:
@@ -111,7 +114,11 @@ def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
         yield ["flake8", "--config=.flake8", *names]
         # Folders reuse module names, and runs in parallel can corrupt a shared cache.
         sources = [file for file in files if not is_test(file)]
-        for folder in sorted({file.parent for file in sources}):
+        if client := [file for file in sources if file.is_relative_to(PYTHON_CLIENT)]:
+            yield ["env", f"--chdir={PYTHON_CLIENT}", "mypy", "--strict",
+                   f"--cache-dir={os.devnull}",
+                   *(str(file.relative_to(PYTHON_CLIENT)) for file in client)]
+        for folder in sorted({file.parent for file in sources if file not in client}):
             yield ["env", f"MYPYPATH={SHARED_MODULES}", "mypy", "--strict", "--scripts-are-modules",
                    f"--cache-dir={os.devnull}",
                    *(str(file) for file in sources if file.parent == folder)]

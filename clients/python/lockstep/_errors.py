@@ -90,7 +90,8 @@ _CONSTRAINTS = (("UNIQUE constraint failed", "SQLITE_CONSTRAINT_UNIQUE", 2067),
 
 def server_error(code: str, message: str, kind: type[Error] | None = None) -> Error:
     """Returns the exception for an error of the server. `kind` overrides its class."""
-    error = (kind or _CLASSES.get(code, OperationalError))(message)
+    chosen: type[Error] = _CLASSES.get(code, OperationalError) if kind is None else kind
+    error = chosen(message)
     error.code = code
     if code in _NUMBERS:
         error.sqlite_errorname, error.sqlite_errorcode = code, _NUMBERS[code]
