@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-FOLDERS = ["chaos", "ci", "deps", "docs", "fuzz", "jepsen", "sim", "src", "tests"]
+FOLDERS = ["chaos", "ci", "clients", "deps", "docs", "fuzz", "jepsen", "sim", "src", "tests"]
 LINK = re.compile(r"\]\((?!\w+:)([^)\s]+)\)")
 NAMED_PAGE = re.compile(r"\bdocs/[\w/-]+\.md(?:#[\w-]+)?")
 URL = re.compile(r"\bhttps?://\S+")
