@@ -142,7 +142,7 @@ lockstep_room(raft BELOW base)
 lockstep_room(wire BELOW raft base LINK ${ZSTD})
 lockstep_room(storage BELOW raft env base)
 # sqlite3.h declares the pre-update hook only with this macro.
-lockstep_room(sql BELOW storage wire raft env base PRIVATE_LINK lockstep_sqlite3
+lockstep_room(sql BELOW storage wire raft env base PRIVATE_LINK lockstep_sqlite3 ${NETTLE} ${PCRE2}
               PRIVATE_DEFINE SQLITE_ENABLE_PREUPDATE_HOOK)
 lockstep_room(node BELOW sql storage wire raft env base)
 # The files of the web console have a library of their own, so editing one recompiles one small file.

@@ -35,6 +35,8 @@ lockstep_find_library(ZLIB z zlib.h zlib zlib1g-dev)
 lockstep_find_library(CRYPT crypt crypt.h libxcrypt libcrypt-dev)
 lockstep_find_library(ARCHIVE archive archive.h libarchive libarchive-dev)
 lockstep_find_library(EDIT edit histedit.h libedit libedit-dev)
+lockstep_find_library(NETTLE nettle nettle/nettle-meta.h Nettle nettle-dev)
+lockstep_find_library(PCRE2 pcre2-8 pcre2.h PCRE2 libpcre2-dev)
 # Only the headers: the server loads libcurl at run time (src/host/curl/curl_library.h).
 find_path(CURL_HEADERS curl/curl.h)
 lockstep_require(CURL_HEADERS "libcurl 7.68 or later" libcurl4-openssl-dev)

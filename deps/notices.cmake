@@ -52,13 +52,13 @@ if(LOCKSTEP_ARCHIVE_bz2)
   lockstep_notice(server_notices "bzip2 (bzip2 licence), https://sourceware.org/bzip2"
                   "doc/libbz2-1.0/copyright|licenses/bzip2/*")
 endif()
-if(LOCKSTEP_ARCHIVE_nettle)
-  lockstep_notice(server_notices "Nettle (LGPL 3 or later), https://www.lysator.liu.se/~nisse/nettle
+lockstep_notice(server_notices "Nettle (LGPL 3 or later), https://www.lysator.liu.se/~nisse/nettle
 
 To use a modified Nettle, install it and build Lockstep from its source."
-                  "doc/nettle-dev/copyright|licenses/nettle/*" "common-licenses/LGPL-3|licenses/nettle/*"
-                  "common-licenses/GPL-3|licenses/nettle/*")
-endif()
+                "doc/nettle-dev/copyright|licenses/nettle/*" "common-licenses/LGPL-3|licenses/nettle/*"
+                "common-licenses/GPL-3|licenses/nettle/*")
+lockstep_notice(server_notices "PCRE2 (BSD 3-Clause), https://pcre2project.github.io/pcre2"
+                "doc/libpcre2-dev/copyright|licenses/pcre2/*")
 
 set(other_notices "")
 lockstep_notice(other_notices "libedit (BSD 3-Clause), in the shell, https://thrysoee.dk/editline"

@@ -11,7 +11,7 @@ function(lockstep_use_archive variable)
   set(${variable} ${archive} PARENT_SCOPE)
 endfunction()
 
-foreach(variable XXHASH ZSTD ZLIB CRYPT ARCHIVE EDIT)
+foreach(variable XXHASH ZSTD ZLIB CRYPT ARCHIVE EDIT NETTLE PCRE2)
   lockstep_use_archive(${variable})
 endforeach()
 
@@ -37,13 +37,13 @@ foreach(name tinfo bsd md)
 endforeach()
 
 # The zip reader of libarchive refers to these.
-foreach(name lzma bz2 nettle)
+foreach(name lzma bz2)
   find_library(LOCKSTEP_ARCHIVE_${name} lib${name}.a)
   if(LOCKSTEP_ARCHIVE_${name})
     list(APPEND ARCHIVE ${LOCKSTEP_ARCHIVE_${name}})
   endif()
 endforeach()
-list(APPEND ARCHIVE ${ZSTD} ${ZLIB})
+list(APPEND ARCHIVE ${NETTLE} ${ZSTD} ${ZLIB})
 
 # Debian has no archive of fmt, but its headers hold all of the code.
 if(fmt_VERSION VERSION_LESS 11)

@@ -14,6 +14,7 @@
 #include "base/siphash.h"
 #include "sim/machine/util/excluded.h"
 #include "sql/exec/float_text.h"
+#include "sql/functions/library.h"
 
 namespace lockstep::sim {
 namespace {
@@ -62,6 +63,11 @@ std::uint64_t draw(sqlite3_context* call) {
 
 void drawn_number(sqlite3_context* call, int, sqlite3_value**) {
   sqlite3_result_int64(call, static_cast<sqlite3_int64>(draw(call)));
+}
+
+void drawn_fraction(sqlite3_context* call, int count, sqlite3_value**) {
+  if (sql::check_argument_count(call, "rand", count, 0))
+    sqlite3_result_double(call, static_cast<double>(draw(call) >> 11) / 0x1p53);
 }
 
 void drawn_blob(sqlite3_context* call, int, sqlite3_value** arguments) {
@@ -287,6 +293,9 @@ PlainSqlite::PlainSqlite(std::string file) : state_(std::make_unique<State>()) {
   define("random", 0, &drawn_number);
   define("randomblob", 1, &drawn_blob);
   define("total_changes", 0, &changes_of_request);
+  define("rand", -1, &drawn_fraction);
+  // These keep no state, so sharing their code hides no mistake of the replication.
+  CHECK(sql::install_library(db) == SQLITE_OK);
 }
 
 PlainSqlite::~PlainSqlite() {

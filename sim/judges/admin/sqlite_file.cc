@@ -13,6 +13,7 @@
 #include "base/hash.h"
 #include "sim/judges/differential.h"
 #include "sql/exec/float_text.h"
+#include "sql/functions/library.h"
 
 namespace lockstep::sim {
 namespace {
@@ -61,6 +62,7 @@ std::string contents_difference(const Contents& got, const Contents& expected) {
 SqliteFile::SqliteFile(std::string bytes) {
   CHECK(sqlite3_open_v2(":memory:", &db_, SQLITE_OPEN_READWRITE, nullptr) == SQLITE_OK);
   sql::set_float_digits(db_);
+  CHECK(sql::install_library(db_) == SQLITE_OK);
   if (bytes.empty()) return;
   // A database in memory has no WAL.
   if (bytes.size() >= 20) bytes.replace(18, 2, "\1\1");

@@ -168,6 +168,8 @@ Status register_extensions(std::vector<Extension> extensions, std::string source
   made.modules = modules_of(trial.get());
   std::erase_if(made.modules,
                 [&built_in](const std::string& name) { return built_in.contains(name); });
+  // The trial connection lacks rand(), which follows the request's seed as random() does.
+  made.sqlite_functions.insert("rand");
   for (const auto& row : functions_before) made.sqlite_functions.insert(row.first);
   for (const auto& row : rows_of_pragma(trial.get(), "PRAGMA function_list"))
     if (std::ranges::count(functions_before, row) == 0) made.sqlite_functions.erase(row.first);
