@@ -1,0 +1,99 @@
+"""The database wrapper: Django's for SQLite, on a connection to a cluster.
+
+Opening and closing a connection sends no request, so a view pays only for its statements.
+"""
+import sqlite3
+from typing import Any, Optional
+
+from django.db.backends.sqlite3 import base
+from django.utils.asyncio import async_unsafe
+
+import lockstep
+
+from . import options
+from .client import DatabaseClient
+from .cursor import FormatCursor
+from .features import DatabaseFeatures
+from .introspection import DatabaseIntrospection
+from .operations import DatabaseOperations
+from .schema import DatabaseSchemaEditor
+from .testing import guard, simulator
+from .testing.creation import DatabaseCreation, test_state
+
+# Importing Django's back end has registered its conversions of dates and decimals with sqlite3.
+for _name, _converter in sqlite3.converters.items():
+    lockstep.register_converter(_name, _converter)
+for (_type, _), _adapter in sqlite3.adapters.items():
+    lockstep.register_adapter(_type, _adapter)
+
+
+class DatabaseWrapper(base.DatabaseWrapper):
+    # `vendor` stays "sqlite", because expressions and applications choose their SQL by it.
+    display_name = "Lockstep"
+    Database = lockstep
+    SchemaEditorClass = DatabaseSchemaEditor
+    client_class = DatabaseClient
+    creation_class = DatabaseCreation
+    features_class = DatabaseFeatures
+    introspection_class = DatabaseIntrospection
+    ops_class = DatabaseOperations
+
+    transaction_mode: Optional[str] = None
+    _is_test_cluster = False
+    _is_simulated = False
+    _is_guarded = False
+    _has_paused_faults = False
+
+    def get_connection_params(self) -> dict[str, Any]:
+        self.transaction_mode = options.transaction_mode(self.settings_dict)
+        return {**options.connect_arguments(self.settings_dict),
+                "detect_types": lockstep.PARSE_DECLTYPES | lockstep.PARSE_COLNAMES,
+                "check_same_thread": False}  # Django has its own check.
+
+    @async_unsafe
+    def get_new_connection(self, conn_params: dict[str, Any]) -> lockstep.Connection:
+        state = test_state(self.settings_dict)
+        self._is_test_cluster = state is not None
+        self._is_simulated = state is not None and state["is_simulated"]
+        self._is_guarded = False
+        connection = lockstep.connect(**conn_params)
+        connection.execute("PRAGMA foreign_keys = ON")  # It travels with the first statement.
+        return connection
+
+    def init_connection_state(self) -> None:
+        """Omits Django's check of SQLite's version, because every server's is new enough."""
+        cursor = self.create_cursor()
+        for statement in options.init_statements(self.settings_dict):
+            cursor.execute(statement)
+
+    def get_database_version(self) -> tuple[int, ...]:
+        self.ensure_connection()
+        with self.wrap_database_errors:
+            return tuple(map(int, self.connection.sqlite_version.split(".")))
+
+    def is_in_memory_db(self) -> bool:
+        return False
+
+    def create_cursor(self, name: Optional[str] = None) -> Any:
+        is_guarded = not self._is_test_cluster and guard.are_tests_running()
+        if is_guarded != self._is_guarded:
+            self.connection.execute(f"PRAGMA query_only = {int(is_guarded)}")
+            self._is_guarded = is_guarded
+        return self.connection.cursor(guard.GuardedCursor if is_guarded else FormatCursor)
+
+    def prepare_database(self) -> None:
+        """`migrate` calls this. Outside tests, it makes a kept test cluster an ordinary one."""
+        if test_state(self.settings_dict) is None:
+            self.creation.unmark()
+
+    def _start_transaction_under_autocommit(self) -> None:
+        if self._is_simulated and simulator.is_called_by_runner():
+            simulator.allow_faults(False)
+            self._has_paused_faults = True
+        self.cursor().execute(f"BEGIN {self.transaction_mode or ''}".rstrip())
+
+    def _set_autocommit(self, autocommit: bool) -> None:
+        super()._set_autocommit(autocommit)
+        if autocommit and self._has_paused_faults:
+            self._has_paused_faults = False
+            simulator.allow_faults(True)

@@ -1,0 +1,100 @@
+"""Runs a function in an atomic block, and again if its transaction is lost."""
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable
+from typing import Any, TypeVar, cast, overload
+
+from django.db import OperationalError, transaction
+
+from .. import RetryableError
+from .._cluster import TIMEOUT, Backoff
+
+Function = TypeVar("Function", bound=Callable[..., Any])
+
+
+@overload
+def retry_atomic(function: Function, *, using: str | None = ..., timeout: float = ...) -> Function:
+    ...
+
+
+@overload
+def retry_atomic(*, using: str | None = ...,
+                 timeout: float = ...) -> Callable[[Function], Function]:
+    ...
+
+
+def retry_atomic(function: Callable[..., Any] | None = None, *, using: str | None = None,
+                 timeout: float = TIMEOUT) -> Any:
+    """Like the decorator `transaction.atomic`, but repeats a call after a conflict or a failover.
+
+    An attempt is repeated only if it certainly did not commit, for up to `timeout` seconds after
+    the first failure. Inside another transaction the function runs once, because only a whole
+    transaction can be repeated. With other database back ends this equals `transaction.atomic`.
+    """
+    if function is None:
+        return functools.partial(retry_atomic, using=using, timeout=timeout)
+    if not callable(function):
+        raise TypeError(f"retry_atomic() takes a function, not {function!r}. Name a database "
+                        "with using=.")
+    return _retrying(function, using, timeout)
+
+
+def _retrying(function: Function, using: str | None, timeout: float) -> Function:
+    @functools.wraps(function)
+    def wrapper(*args: Any, **kwargs: Any) -> Any:
+        if not transaction.get_autocommit(using):
+            with transaction.atomic(using):
+                return function(*args, **kwargs)
+        backoff = Backoff(timeout)
+        while True:
+            attempt = _Attempt(using)
+            try:
+                return attempt.run(functools.partial(function, *args, **kwargs))
+            except Exception:
+                if attempt.loss is None or not backoff.wait():
+                    raise
+
+    return cast(Function, wrapper)
+
+
+class _Attempt:
+    """One transaction. `loss` is the retryable error that it met, if any.
+
+    The error is noted where it arises. The function may catch it or raise another in its place,
+    and an error of another database or of an on_commit() hook must not repeat this transaction.
+    """
+
+    def __init__(self, using: str | None) -> None:
+        self.using = using
+        self.loss: Exception | None = None
+        self._is_committing = False
+
+    def run(self, function: Callable[[], Any]) -> Any:
+        try:
+            with transaction.atomic(self.using):
+                transaction.on_commit(self._committed, self.using)
+                with transaction.get_connection(self.using).execute_wrapper(self._execute):
+                    result = function()
+                if self.loss is not None:
+                    raise self.loss
+                self._is_committing = True
+        except OperationalError as error:
+            if self._is_committing:
+                self._note(error)
+            raise
+        return result
+
+    def _committed(self) -> None:
+        self._is_committing = False
+
+    def _execute(self, execute: Callable[..., Any], *statement: Any) -> Any:
+        try:
+            return execute(*statement)
+        except OperationalError as error:
+            self._note(error)
+            raise
+
+    def _note(self, error: Exception) -> None:
+        if self.loss is None and isinstance(error.__cause__, RetryableError):
+            self.loss = error

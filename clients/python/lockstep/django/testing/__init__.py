@@ -1,0 +1,1 @@
+"""Gives Django's test runner a cluster other than the configured one."""

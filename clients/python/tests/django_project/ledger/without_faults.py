@@ -1,0 +1,94 @@
+"""Tests that need a cluster without random faults. Test discovery does not find them."""
+import threading
+
+from django.db import IntegrityError, OperationalError, connection, transaction
+from django.db.models import F
+from django.test import TransactionTestCase
+
+from lockstep import RetryableError
+from lockstep.django import retry_atomic
+
+from .models import Account, Entry
+
+
+def add_elsewhere(amount):
+    """Changes the balance on another connection."""
+    thread = threading.Thread(target=lambda: Account.objects.update(balance=F("balance") + amount))
+    thread.start()
+    thread.join()
+
+
+class Retries(TransactionTestCase):
+    def setUp(self):
+        Account.objects.create(name="a")
+        self.calls = 0
+
+    def add_one(self, conflicts=1):
+        self.calls += 1
+        account = Account.objects.get()
+        if self.calls <= conflicts:
+            add_elsewhere(100)
+        account.balance += 1
+        account.save()
+        return account.balance
+
+    def test_a_conflict_is_retried_and_hooks_run_once(self):
+        hooks = []
+
+        @retry_atomic(using="default")
+        def add():
+            transaction.on_commit(lambda: hooks.append(self.calls))
+            return self.add_one(conflicts=2)
+
+        self.assertEqual((add(), hooks), (201, [3]))
+
+    def test_a_conflict_that_the_function_catches_is_retried(self):
+        @retry_atomic
+        def add():
+            try:
+                self.add_one()
+            except OperationalError:
+                pass
+
+        add()
+        self.assertEqual(Account.objects.get().balance, 101)
+
+    def test_a_conflict_in_a_hook_does_not_repeat_the_commit(self):
+        @retry_atomic
+        def add():
+            Account.objects.update(balance=F("balance") + 10)
+            transaction.on_commit(transaction.atomic(self.add_one))
+
+        self.assertRaises(OperationalError, add)
+        self.assertEqual(Account.objects.get().balance, 110)
+
+    def test_only_the_outermost_call_retries(self):
+        self.assertEqual(retry_atomic(retry_atomic(self.add_one))(), 101)
+        self.calls = 0
+        with self.assertRaises(OperationalError), transaction.atomic():
+            retry_atomic(self.add_one)()
+        self.assertEqual(self.calls, 1)
+
+    def test_retries_end_at_the_timeout(self):
+        with self.assertRaises(OperationalError) as caught:
+            retry_atomic(self.add_one, timeout=0.05)(conflicts=10 ** 6)
+        self.assertIsInstance(caught.exception.__cause__, RetryableError)
+        self.assertEqual(Account.objects.get().balance, 100 * self.calls)
+
+    def test_a_failed_commit_is_not_retried_and_frees_the_writer(self):
+        @retry_atomic
+        def add():
+            self.calls += 1
+            Entry.objects.create(account_id=404)
+
+        self.assertRaises(IntegrityError, add)
+        add_elsewhere(1)
+        self.assertEqual((self.calls, Account.objects.get().balance), (1, 1))
+
+
+class Schema(TransactionTestCase):
+    def test_a_migration_that_breaks_a_foreign_key_is_rolled_back(self):
+        with self.assertRaises(IntegrityError), connection.schema_editor():
+            Entry.objects.create(account_id=404)
+        self.assertFalse(connection.in_atomic_block or Entry.objects.exists())
+        self.assertRaises(IntegrityError, Entry.objects.create, account_id=404)

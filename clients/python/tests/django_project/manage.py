@@ -1,0 +1,9 @@
+"""A small Django project, which ci/e2e/clients/django_*_test run against Lockstep."""
+import os
+import sys
+
+from django.core.management import execute_from_command_line
+
+if __name__ == "__main__":
+    os.environ.setdefault("DJANGO_SETTINGS_MODULE", "settings")
+    execute_from_command_line(sys.argv)
