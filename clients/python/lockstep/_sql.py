@@ -58,6 +58,7 @@ class Sql:
         self.text = text
         self.json: bytes = b'{"sql":' + encode_basestring(text).encode()
         self.setting = ""
+        self.turns_on = False  # The value of the setting is true.
         self.creates_objects = False  # It may create a TEMP object or attach a database.
         words = _words(text)
         self.word = next(words, "")
@@ -94,6 +95,7 @@ class Sql:
         name = words[0].strip("\"'`[]") if words else ""
         if name in _SETTINGS and len(words) > 1:
             self.setting = name
+            self.turns_on = any(each.strip("\"'") in ("on", "1", "true", "yes") for each in words)
             is_switch = name in _SWITCHES and len(words) == 3 and words[1] == "=" and (
                 words[2] in _BOOLEANS)
             return Kind.SWITCH if is_switch else Kind.SETTING

@@ -32,6 +32,8 @@ class Stream:
         self._unsent_begin: bytes | None = None
         self._is_open = False  # The server may have a transaction for `_baton`.
         self._began_with_savepoint = False
+        self._has_written = False  # These two describe the current transaction.
+        self._has_locked = False
         self._failure: tuple[type[Error], str, str] | None = None  # Class, code and message.
         self._has_objects = False
         self._has_lost_objects = False
@@ -41,7 +43,13 @@ class Stream:
     def in_transaction(self) -> bool:
         return self._is_open or self._unsent_begin is not None or self._failure is not None
 
+    @property
+    def can_restart(self) -> bool:
+        """A rollback would undo nothing, and hide no error."""
+        return not self._has_written and not self._failure
+
     def begin_with_next(self, sql: Sql) -> None:
+        self._has_written, self._has_locked = False, sql.kind is not Kind.BEGIN_DEFERRED
         self._unsent_begin = sql.json + b"}"
 
     def execute(self, sql: Sql, statement: bytes, results: list[Result]) -> None:
@@ -79,8 +87,17 @@ class Stream:
             kind, code, message = self._failure
             raise server_error(code, f"{message}. Statements are refused until rollback()", kind)
         first, was_in_transaction = texts[0].kind, self.in_transaction
+        if not was_in_transaction:
+            self._has_written, self._has_locked = False, True
+        if first is not Kind.COMMIT and first is not Kind.BEGIN and not texts[0].setting:
+            self._has_written = self._has_written or any(
+                sql.kind is not Kind.READ for sql in texts)
+        # The reads of a snapshot are valid whatever becomes of the COMMIT.
+        ends_snapshot = first is Kind.COMMIT and was_in_transaction and not (
+            self._has_written or self._has_locked or self._has_objects)
         if self._is_open:
-            commits = first is Kind.COMMIT or (first is Kind.RELEASE and self._began_with_savepoint)
+            commits = (first is Kind.COMMIT and not ends_snapshot) or (
+                first is Kind.RELEASE and self._began_with_savepoint)
         else:
             self._began_with_savepoint = first is Kind.SAVEPOINT and not self._unsent_begin
             commits = not self._unsent_begin and any(sql.kind is Kind.WRITE for sql in texts)
@@ -93,7 +110,9 @@ class Stream:
         except BaseException:
             self._interrupt(commits)
             raise
-        if reply.code:
+        if ends_snapshot and reply.code in TRANSIENT_CODES:
+            self.rollback()
+        elif reply.code:
             raise self._error_of(reply, was_in_transaction, first is Kind.COMMIT)
 
     def _run(self, texts: list[Sql], statements: list[bytes], commits: bool,
