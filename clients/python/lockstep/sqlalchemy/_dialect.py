@@ -60,7 +60,7 @@ class LockstepDialect(SQLiteDialect_pysqlite):
 
     def on_connect(self) -> Callable[[Any], None] | None:
         # The server has REGEXP and floor(). Only SQLAlchemy 1.4 leaves the level to the dialect.
-        level = getattr(self, "isolation_level", None)
+        level: str = getattr(self, "isolation_level", None) or ""
         return (lambda connection: self.set_isolation_level(connection, level)) if level else None
 
     def _get_server_version_info(self, connection: Any) -> tuple[int, ...]:

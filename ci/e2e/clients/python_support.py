@@ -1,0 +1,77 @@
+"""Makes the Python client importable, and provides a proxy that disturbs chosen requests."""
+import http.client
+import importlib.util
+import os
+import sys
+import threading
+from collections.abc import Callable
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[3]
+CLIENT = ROOT / "clients/python"
+ENVIRONMENT = os.environ | {"PYTHONPATH": str(CLIENT), "PYTHONDONTWRITEBYTECODE": "1"}
+
+sys.path += [str(ROOT / "ci/lib"), str(CLIENT)]
+from requirements import skip  # noqa: E402
+
+Forward = Callable[[], tuple[int, bytes]]
+Fault = Callable[[Forward], object]
+
+
+def require_modules(*names: str) -> None:
+    for name in names:
+        if not importlib.util.find_spec(name):
+            skip(f"{sys.executable} has no module {name}; run ci/setup default-tests")
+
+
+class Proxy:
+    """Forwards POST requests to `address`, and responds in chunks."""
+
+    def __init__(self, address: str) -> None:
+        self.requests: list[bytes] = []
+        self._faults: list[tuple[bytes, Fault]] = []
+        proxy = self
+
+        class Handler(BaseHTTPRequestHandler):
+            protocol_version = "HTTP/1.1"
+            disable_nagle_algorithm = True
+
+            def do_POST(self) -> None:
+                body = self.rfile.read(int(self.headers["Content-Length"]))
+                path, headers = self.path, dict(self.headers)
+                proxy.requests.append(body)
+
+                def forward() -> tuple[int, bytes]:
+                    connection = http.client.HTTPConnection(address, timeout=90)
+                    connection.request("POST", path, body, headers)
+                    with connection.getresponse() as response:
+                        result = response.status, response.read()
+                    connection.close()
+                    return result
+                if proxy._faults and proxy._faults[0][0] in body:
+                    self.close_connection = True
+                    proxy._faults.pop(0)[1](forward)
+                    return
+                status, content = forward()
+                self.send_response(status)
+                self.send_header("Transfer-Encoding", "chunked")
+                self.end_headers()
+                for chunk in (content[:5], content[5:], b""):
+                    self.wfile.write(b"%x\r\n%b\r\n" % (len(chunk), chunk))
+
+            def log_message(self, *_: object) -> None:
+                pass
+
+        self._server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.http = f"127.0.0.1:{self._server.server_port}"
+        threading.Thread(target=self._server.serve_forever, args=[0.02], daemon=True).start()
+
+    def disturb(self, text: str, fault: Fault = lambda forward: forward()) -> None:
+        """The next request with `text` gets no response, and only `fault` can forward it."""
+        self._faults.append((text.encode(), fault))
+
+    def close(self) -> None:
+        self._server.shutdown()
+        self._server.server_close()
+        assert not self._faults, f"no request matched {self._faults[0][0]!r}"

@@ -1,0 +1,217 @@
+"""Compares the DB-API module with the standard sqlite3 module, and checks what it adds."""
+import collections
+import datetime
+import enum
+import sqlite3
+import threading
+
+import lockstep
+from support import ClusterTest
+
+TABLE = "CREATE TABLE t(id INTEGER PRIMARY KEY, v UNIQUE, n NOT NULL DEFAULT 1 CHECK (n > 0))"
+ALL = "SELECT * FROM t ORDER BY id"
+FAMILY = ("CREATE TABLE parent(id INTEGER PRIMARY KEY);"
+          "CREATE TABLE child(parent REFERENCES parent DEFERRABLE INITIALLY DEFERRED)")
+
+
+class Level(enum.IntEnum):
+    HIGH = 3
+
+
+class Point:
+    pass
+
+
+class Conforming:
+    def __conform__(self, protocol):
+        return "conforms"
+
+
+def observe(connection, step):
+    """A step is SQL, (SQL, parameters), or [method, arguments...]."""
+    method, *arguments = step if isinstance(step, list) else (
+        ["execute", step] if isinstance(step, str) else ["execute", *step])
+    try:
+        cursor = getattr(connection, method)(*arguments)
+        seen = cursor and (repr(cursor.fetchall()), cursor.description, cursor.rowcount,
+                           arguments[0].startswith("INSERT") and cursor.lastrowid)
+    except (lockstep.RetryableError, lockstep.OutcomeUnknownError):
+        raise
+    except Exception as error:
+        seen = type(error).__name__
+    return seen, connection.in_transaction
+
+
+class LikeSqlite(ClusterTest):
+    def compare(self, *steps, **options):
+        ours, theirs = self.connect(**options), sqlite3.connect(":memory:", **options)
+        self.closers.append(theirs.close)
+        for step in steps:
+            self.assertEqual(observe(ours, step), observe(theirs, step), repr(step)[:200])
+
+    def test_values_keep_their_types(self):
+        values = [None, 0, True, Level.HIGH, 2**63 - 1, -2**63, 2**63, 1.0, -0.0, 0.1, 5e-324,
+                  1e308, 2.0**63, float("inf"), float("-inf"), float("nan"), "", "a\0b", "\ud800",
+                  "é\u2028😀\"\\\n", b"", b"\0", b"ab", bytes(range(256)), bytearray(b"abc"),
+                  memoryview(b"abcd")[1:], "x" * 300_000, Point(), Conforming()]
+        self.compare(*(("SELECT ?1, typeof(?1)", (value,)) for value in values))
+
+    def test_parameters(self):
+        self.compare(("SELECT :a, @b, $c, :a, ':d' -- :e", {"a": 1, "b": 2, "c": 3, "unused": 4}),
+                     ("SELECT :a", {}), ("SELECT :é", collections.defaultdict(int)),
+                     ("SELECT ?", {"a": 1}), ("SELECT ?", ()), ("SELECT ?", (1, 2)),
+                     ("SELECT ?, ?", range(2)), ("SELECT ?", 1), ("SELECT ?2, ?1", [1, 2]),
+                     "SELECT 1; SELECT 2", "SELECT 1; -- end", "", "-- nothing", "SELECT '\0'",
+                     "\ufeffSELECT 1\r\n", "SELEC 1", "SELECT * FROM missing")
+
+    def test_implicit_transactions(self):
+        self.compare(TABLE, "INSERT INTO t(v) VALUES (1)", ["rollback"], ALL, ["commit"],
+                     "/* first */ insert INTO t(v) VALUES (2), (3) RETURNING id", ["commit"],
+                     "UPDATE t SET n = 2", "DELETE FROM t WHERE 0", "DROP TABLE t", ["rollback"],
+                     "WITH x(v) AS (VALUES (4)) INSERT INTO t(v) SELECT v FROM x", ALL,
+                     "INSERT INTO t(v) VALUES (2)", "INSERT INTO t(n) VALUES (0)",
+                     "INSERT INTO t(id) VALUES ('a')", "INSERT INTO t(v) VALUES (5)",
+                     "INSERT OR ROLLBACK INTO t(v) VALUES (5)", ALL)
+
+    def test_explicit_transactions(self):
+        self.compare(TABLE, "COMMIT", "ROLLBACK", "BEGIN", "COMMIT", "BEGIN", "BEGIN", "END",
+                     "BEGIN nonsense", "BEGIN IMMEDIATE", "INSERT INTO t(v) VALUES (1)",
+                     "SAVEPOINT a", "DELETE FROM t", "ROLLBACK TO a", "RELEASE a", "COMMIT now",
+                     "ROLLBACK now", "COMMIT", ALL, "SAVEPOINT a", "SAVEPOINT b",
+                     "INSERT INTO t(v) VALUES (2)", "RELEASE b", "RELEASE a", "ROLLBACK", ALL,
+                     "INSERT INTO t(v) VALUES (3)", isolation_level=None)
+
+    def test_pragmas(self):
+        self.compare(["executescript", FAMILY], "PRAGMA foreign_keys = ON", "BEGIN",
+                     "PRAGMA foreign_keys = OFF", "INSERT INTO child VALUES (1)", "COMMIT",
+                     "INSERT INTO parent VALUES (1)", "COMMIT", "PRAGMA foreign_keys",
+                     "PRAGMA main.case_sensitive_like('yes')", "SELECT 'a' LIKE 'A'",
+                     "PRAGMA user_version = 7", "PRAGMA user_version", isolation_level=None)
+
+    def test_executemany(self):
+        insert = "INSERT INTO t(v) VALUES (?)"
+        for level in ("", None):
+            self.compare(TABLE, ["executemany", insert, []],
+                         ["executemany", insert, [(1,), (2,), (1,), (3,)]],
+                         ["executemany", insert, [(4,), (Point(),), (5,)]],
+                         ["executemany", "UPDATE t SET n = :n", [{"n": 2}, {"n": 3}]],
+                         ["executemany", "SELECT ?", [(1,)]], ALL, ["rollback"], ALL,
+                         "DROP TABLE t", isolation_level=level)
+
+    def test_executemany_spans_requests(self):
+        self.compare(TABLE, ["executemany", "INSERT INTO t(v) VALUES (?)",
+                             [(number,) for number in range(2100)]],
+                     "SELECT count(*), sum(v) FROM t", ["rollback"], ALL)
+
+    def test_scripts(self):
+        self.compare(TABLE, "INSERT INTO t(v) VALUES (0)", ["executescript", """\ufeff
+            CREATE TABLE log("a;b", [c;]);;\r
+            CREATE TRIGGER copy AFTER INSERT ON t BEGIN -- ; END;
+              INSERT INTO log VALUES (CASE new.v WHEN 1 THEN ';' END, 'it''s; END;');
+              SELECT CASE WHEN 1 THEN 2 END;
+            END; /* ; */
+            INSERT INTO t(v) VALUES (1); VACUUM; BEGIN; INSERT INTO t(v) VALUES (2)"""],
+                     ["rollback"], "SELECT * FROM log",
+                     ["executescript", "INSERT INTO t(v) VALUES (3); nonsense; DELETE FROM t"],
+                     ["executescript", "SELECT 1;\0"], ALL)
+
+    def test_adapters_and_converters(self):
+        for module in (lockstep, sqlite3):
+            module.register_adapter(complex, lambda value: f"{value.real};{value.imag}")
+            module.register_converter("raw", lambda content: ("raw", content))
+        self.compare("CREATE TABLE d(a date, b timestamp, c RAW(3), e raw blob)",
+                     ("INSERT INTO d VALUES (?, ?, ?, ?)",
+                      (datetime.date(2020, 1, 2), datetime.datetime(2020, 1, 2, 3, 4, 5, 60), 1j,
+                       None)),
+                     "SELECT * FROM d",
+                     "SELECT 1 AS 'a [raw]', 2.0 AS 'b[raw]', 1e20 AS 'c [raw]', 3 AS 'd [none]', "
+                     "x'00' AS 'e [raw]', '' AS 'f [raw]', 0 AS 'g [raw]'",
+                     detect_types=lockstep.PARSE_DECLTYPES | lockstep.PARSE_COLNAMES)
+
+
+class Api(ClusterTest):
+    def test_cursor_and_factories(self):
+        connection = self.connect()
+        cursor = connection.execute("VALUES (1), (2), (3), (4), (5)")
+        self.assertEqual([cursor.fetchone(), cursor.fetchmany(), cursor.fetchmany(2), list(cursor),
+                          cursor.fetchone()], [(1,), [(2,)], [(3,), (4,)], [(5,)], None])
+        connection.row_factory, connection.text_factory = lockstep.Row, bytes
+        row = connection.execute("SELECT 1 AS One, 'é' AS two").fetchone()
+        self.assertEqual((row["one"], row[-1:], dict(row)["two"]), (1, (b"\xc3\xa9",), b"\xc3\xa9"))
+        cursor.close()
+        self.assertRaisesRegex(lockstep.ProgrammingError, "closed cursor", cursor.fetchall)
+        self.assertRaises(lockstep.NotSupportedError, connection.create_function, "f", 0, int)
+        connection.close()
+        self.assertRaisesRegex(lockstep.ProgrammingError, "closed database", connection.cursor)
+
+    def test_errors_name_the_constraint(self):
+        connection = self.connect(isolation_level=None)
+        connection.executescript(f"{TABLE}; {FAMILY}; PRAGMA foreign_keys = ON")
+        for sql, kind in [("t(v) VALUES (1), (1)", "UNIQUE"), ("t(n) VALUES (NULL)", "NOTNULL"),
+                          ("t(n) VALUES (0)", "CHECK"), ("child VALUES (1)", "FOREIGNKEY")]:
+            with self.assertRaises(lockstep.IntegrityError) as caught:
+                connection.execute(f"INSERT INTO {sql}")
+            name = f"SQLITE_CONSTRAINT_{kind}"
+            self.assertEqual((caught.exception.sqlite_errorname, caught.exception.sqlite_errorcode),
+                             (name, getattr(sqlite3, name)))
+
+    def test_failed_commit_frees_the_writer_and_commits_no_repair(self):
+        connection = self.connect()
+        connection.executescript(f"{FAMILY}; PRAGMA foreign_keys = ON")
+        connection.execute("INSERT INTO child VALUES (1)")
+        self.assertRaises(lockstep.IntegrityError, connection.commit)
+        self.assertFalse(connection._stream._is_open)
+        with self.assertRaisesRegex(lockstep.OperationalError, "until rollback"):
+            connection.execute("INSERT INTO parent VALUES (1)")
+        connection.rollback()
+        self.assertEqual(connection.execute("SELECT * FROM child, parent").fetchall(), [])
+
+    def test_run_transaction_repeats_a_conflict_but_no_other_error(self):
+        connection, other = self.connect(), self.connect(isolation_level=None)
+        other.executescript(f"{TABLE}; INSERT INTO t(v) VALUES (0)")
+        seen = []
+
+        def increment(connection):
+            seen.append(connection.execute("SELECT v FROM t").fetchone()[0])
+            if len(seen) == 1:
+                other.execute("UPDATE t SET v = 10")
+            return connection.execute("UPDATE t SET v = ? RETURNING v", [seen[-1] + 1]).fetchone()
+        self.assertEqual(lockstep.run_transaction(connection, increment), (11,))
+        self.assertEqual((seen[0], seen[-1]), (0, 10))
+        with self.assertRaises(ZeroDivisionError):
+            lockstep.run_transaction(connection, lambda c: (c.execute("DELETE FROM t"), 1 / 0))
+        self.assertEqual(other.execute("SELECT v FROM t").fetchall(), [(11,)])
+
+    def test_each_write_takes_effect_once(self):
+        connection = self.connect(isolation_level=None)
+        connection.execute("CREATE TABLE log(id INTEGER PRIMARY KEY, number)")
+        ids = []
+        for number in range(0, 30, 2):
+            insert = "INSERT INTO log(number) VALUES (?)"
+            ids.append(connection.execute(insert, [number]).lastrowid)
+            ids.append(lockstep.run_transaction(
+                connection, lambda c: c.execute(insert, [number + 1]).lastrowid))
+        self.assertEqual(connection.execute("SELECT * FROM log ORDER BY number").fetchall(),
+                         list(zip(ids, range(30))))
+
+    def test_other_threads_need_permission(self):
+        strict, shared, seen = self.connect(), self.connect(check_same_thread=False), []
+        thread = threading.Thread(target=lambda: seen.extend(
+            observe(connection, "SELECT 1")[0] for connection in (strict, shared)))
+        thread.start()
+        thread.join()
+        self.assertEqual((seen[0], seen[1][0]), ("ProgrammingError", "[(1,)]"))
+
+    def test_invalid_options_are_refused_without_showing_a_password(self):
+        for hosts, options in [
+                ("", {}), (None, {}), ("127.0.0.1:port", {}), ("127.0.0.1:0", {}), ("a b", {}),
+                ("ftp://127.0.0.1", {}), ("app.sqlite3/x", {}), ("http://u:se,cret@127.0.0.1", {}),
+                ("http://127.0.0.1", {"tls": True}), ("127.0.0.1", {"tls": "false"}),
+                ("127.0.0.1", {"ca_file": __file__}), ("127.0.0.1", {"ca_file": f"{__file__}.no"}),
+                ("127.0.0.1", {"password": "secret"}), ("127.0.0.1", {"timeout": "5"}),
+                ("127.0.0.1", {"user": "u:secret"}), ("127.0.0.1", {"node_timeout": 0})]:
+            with self.assertRaises(lockstep.InterfaceError, msg=(hosts, options)) as caught:
+                lockstep.connect(hosts, **options)
+            self.assertNotRegex(str(caught.exception), "u:se|cret")
+        self.assertEqual(repr(lockstep.connect("https://u:secret@[::1]:5, localhost")),
+                         "<lockstep.Connection https://[::1]:5,https://localhost:4001>")
