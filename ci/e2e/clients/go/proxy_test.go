@@ -1,0 +1,205 @@
+// Faults at exact requests, made by a proxy between the driver and the nodes.
+
+package drivertests
+
+import (
+	"bytes"
+	"context"
+	"database/sql"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"lockstep"
+)
+
+type fault int
+
+const (
+	none fault = iota
+	loseRequest
+	loseResponse
+	holdResponse // Until the client disconnects.
+	badGateway   // The request is executed, and a proxy's own error page replaces the response.
+)
+
+// proxy stands before every node.
+type proxy struct {
+	sync.Mutex
+	part     string // The next `times` requests with this text meet the fault.
+	fault    fault
+	times    int
+	held     chan struct{}
+	requests []string // The node's address and the body of each request.
+}
+
+func (p *proxy) arm(f fault, part string, times int) {
+	p.Lock()
+	defer p.Unlock()
+	p.fault, p.part, p.times, p.requests = f, part, times, nil
+}
+
+// seen returns the requests since the last call of arm that contain this text.
+func (p *proxy) seen(part string) (found []string) {
+	p.Lock()
+	defer p.Unlock()
+	for _, request := range p.requests {
+		if strings.Contains(request, part) {
+			found = append(found, request)
+		}
+	}
+	return found
+}
+
+func (p *proxy) forward(client *http.Transport, address string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		p.Lock()
+		hit := none
+		if p.requests = append(p.requests, address+" "+string(body)); p.times > 0 && bytes.Contains(body, []byte(p.part)) {
+			hit, p.times = p.fault, p.times-1
+		}
+		p.Unlock()
+		if hit == loseRequest {
+			panic(http.ErrAbortHandler)
+		}
+		request := must(http.NewRequest(r.Method, "https://"+address+r.RequestURI, bytes.NewReader(body)))
+		request.Header = r.Header
+		response, err := client.RoundTrip(request)
+		if err != nil {
+			panic(http.ErrAbortHandler)
+		}
+		defer response.Body.Close()
+		switch hit {
+		case holdResponse:
+			p.held <- struct{}{}
+			<-r.Context().Done()
+		case loseResponse:
+			panic(http.ErrAbortHandler)
+		case badGateway:
+			http.Error(w, "<h1>Bad Gateway</h1>", http.StatusBadGateway)
+		default:
+			w.WriteHeader(response.StatusCode)
+			w.(http.Flusher).Flush() // The body is then sent in chunks.
+			io.Copy(w, response.Body)
+		}
+	}
+}
+
+func openProxied(t *testing.T, options ...string) (*sql.DB, *proxy) {
+	p := &proxy{held: make(chan struct{}, 1)}
+	config := must(lockstep.ParseDSN(dsn(options...)))
+	client := &http.Transport{TLSClientConfig: config.TLS}
+	t.Cleanup(client.CloseIdleConnections)
+	for i, address := range config.Addresses {
+		server := httptest.NewServer(p.forward(client, address))
+		t.Cleanup(server.Close)
+		config.Addresses[i] = server.Listener.Addr().String()
+	}
+	config.TLS = nil
+	db := openConfig(t, config)
+	db.SetMaxOpenConns(1)
+	ok(t, db.Ping())
+	return db, p
+}
+
+func TestRequestsAreFewAndGoToTheLeader(t *testing.T) {
+	db, p := openProxied(t)
+	run(t, db, "CREATE TABLE few(n)")
+	for range 2 {
+		leader := control(t, "transfer")
+		ok(t, db.Ping())
+		p.arm(none, "", 0)
+		ok(t, must(db.Begin()).Commit())
+		tx := must(db.Begin())
+		run(t, tx, "INSERT INTO few VALUES(1)")
+		ok(t, tx.Commit())
+		ok(t, errorOf(lockstep.ExecMany(ctx, db, "INSERT INTO few VALUES(?)", [][]any{{2}, {3}})))
+		if got := p.seen(`"sql"`); len(got) != 3 || len(p.seen(leader+` {"baton"`)) != 3 {
+			t.Fatalf("want three requests to %s, got %q", leader, got)
+		}
+	}
+}
+
+func TestLostRequestsAndResponsesGoUnnoticed(t *testing.T) {
+	db, p := openProxied(t)
+	run(t, db, "CREATE TABLE unnoticed(step); PRAGMA foreign_keys=ON")
+	for _, f := range []fault{loseRequest, loseResponse, badGateway} {
+		for _, part := range []string{"'first'", "COMMIT", "'alone'", "RELEASE", "SELECT"} {
+			run(t, db, "DELETE FROM unnoticed")
+			p.arm(f, part, 1)
+			tx := must(db.Begin())
+			run(t, tx, "INSERT INTO unnoticed VALUES('first')")
+			ok(t, tx.Commit())
+			expect(t, db, "INSERT INTO unnoticed VALUES('alone') RETURNING rowid", "2")
+			run(t, db, "SAVEPOINT s; INSERT INTO unnoticed VALUES('saved'); RELEASE s")
+			expect(t, db, "SELECT step, foreign_keys FROM unnoticed, pragma_foreign_keys", "first|1 alone|1 saved|1")
+			if len(p.seen(part)) < 2 {
+				t.Fatalf("the request with %s was not sent again", part)
+			}
+		}
+	}
+}
+
+func TestLossInsideATransaction(t *testing.T) {
+	db, p := openProxied(t, "foreign_keys=on")
+	run(t, db, "CREATE TABLE inside(n)")
+	p.arm(loseRequest, "VALUES(2)", 3)
+	tx := must(db.Begin())
+	run(t, tx, "INSERT INTO inside VALUES(1)")
+	run(t, tx, "INSERT INTO inside VALUES(2)")
+	ok(t, tx.Commit())
+
+	p.arm(loseResponse, "VALUES(4)", 1)
+	tx = must(db.Begin())
+	run(t, tx, "INSERT INTO inside VALUES(3)")
+	is(t, errorOf(tx.Exec("INSERT INTO inside VALUES(4)")), lockstep.ErrRetryable)
+	writerIsFree(t)
+	is(t, errorOf(tx.Exec("INSERT INTO inside VALUES(5)")), lockstep.ErrRetryable)
+	is(t, tx.Commit(), lockstep.ErrRetryable)
+
+	p.arm(loseRequest, "ROLLBACK", 1)
+	tx = must(db.Begin())
+	run(t, tx, "INSERT INTO inside VALUES(6)")
+	ok(t, tx.Rollback())
+	writerIsFree(t)
+	expect(t, db, "SELECT n, foreign_keys FROM inside, pragma_foreign_keys", "1|1 2|1")
+}
+
+func TestCancellationAfterTheNodeHasResponded(t *testing.T) {
+	db, p := openProxied(t)
+	run(t, db, "CREATE TABLE responded(n)")
+	p.arm(holdResponse, "INSERT", 1)
+	cancelled, cancel := context.WithCancel(ctx)
+	go func() { <-p.held; cancel() }()
+	tx := must(db.Begin())
+	is(t, errorOf(tx.ExecContext(cancelled, "INSERT INTO responded VALUES(1)")), context.Canceled)
+	writerIsFree(t)
+	ok(t, tx.Commit()) // Its only statement has failed, so the transaction is still empty.
+	expect(t, db, "SELECT count(*) FROM responded", "0")
+}
+
+func TestUnknownOutcomeIsNotRetried(t *testing.T) {
+	run(t, open(t), "CREATE TABLE undecided(n)")
+	db, p := openProxied(t, "timeout=300ms")
+	p.arm(loseResponse, "COMMIT", 1000)
+	err := lockstep.RunTransaction(ctx, db, nil, func(tx *sql.Tx) error { return errorOf(tx.Exec("INSERT INTO undecided VALUES(1)")) })
+	if is(t, err, lockstep.ErrOutcomeUnknown); errors.Is(err, lockstep.ErrRetryable) {
+		t.Errorf("%q is retryable", err)
+	}
+	expect(t, open(t), "SELECT n FROM undecided", "1")
+}
+
+func TestUnreachableClusterIsReportedQuickly(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer server.Close()
+	limited, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	address := server.Listener.Addr().String()
+	says(t, openConfig(t, lockstep.Config{Addresses: []string{address}, Timeout: time.Hour}).PingContext(limited), address)
+}

@@ -1,0 +1,233 @@
+// The nodes of a connector: which one to use, whether one is alive, and how long to keep trying.
+
+package lockstep
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/base64"
+	"errors"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+const (
+	pipelinePath = "/v3/pipeline"
+	// Only the leader serves this target. A follower responds with 301 and executes nothing.
+	leaderOnlyPath = "/v3/pipeline?redirect"
+
+	// A lookup waits this long for one node before it also asks the next.
+	lookupStagger = 250 * time.Millisecond
+	// A follower is used for at most this many requests before the leader is looked up again.
+	followerUsesMax = 1024
+	// A cluster that has never responded gets this many attempts, so that a wrong DSN fails quickly.
+	firstContactAttempts = 6
+)
+
+type node struct {
+	address string
+	headers string // The end of the request line, and the headers that every request has.
+	tls     *tls.Config
+	timeout time.Duration
+
+	checking chan struct{} // Held during a health check. It guards the fields below.
+	checked  time.Time
+	wasAlive bool
+}
+
+// ask sends one request on a connection of its own.
+func (n *node) ask(ctx context.Context, target string, body ...[]byte) (status int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, n.timeout)
+	defer cancel()
+	h, err := n.dial(ctx, false)
+	if err == nil {
+		defer h.socket.Close()
+		status, _, _, err = h.exchange(ctx, target, "", body...)
+	}
+	if err != nil && ctx.Err() != nil {
+		return 0, ctx.Err()
+	}
+	return status, err
+}
+
+// isAlive checks the node's health. All connections that wait for the node share one check.
+func (n *node) isAlive(ctx context.Context) bool {
+	select {
+	case n.checking <- struct{}{}:
+		defer func() { <-n.checking }()
+	case <-ctx.Done():
+		return false
+	}
+	if time.Since(n.checked) < healthCheckAfter/2 {
+		return n.wasAlive
+	}
+	_, err := n.ask(ctx, "/v3")
+	if ctx.Err() != nil {
+		return false
+	}
+	// A host that refuses the check would also reset the waiting connection if the node had died.
+	var network net.Error
+	isSilent := (errors.As(err, &network) && network.Timeout()) ||
+		errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
+	n.checked, n.wasAlive = time.Now(), !isSilent
+	return n.wasAlive
+}
+
+// choice is the result of a lookup.
+type choice struct {
+	node     *node
+	isLeader bool
+	usesMax  int64 // For a follower.
+	uses     atomic.Int64
+	failed   atomic.Bool
+}
+
+type cluster struct {
+	config       Config
+	nodes        []*node
+	current      atomic.Pointer[choice]
+	lookingUp    chan struct{} // Held during a lookup.
+	hasResponded atomic.Bool
+	background   sync.RWMutex // Each background request holds it for reading.
+}
+
+func newCluster(config Config) *cluster {
+	c := &cluster{config: config, lookingUp: make(chan struct{}, 1)}
+	for _, address := range config.Addresses {
+		n := &node{address: address, timeout: config.NodeTimeout, checking: make(chan struct{}, 1)}
+		n.headers = " HTTP/1.1\r\nHost: " + address
+		if config.User != "" {
+			n.headers += "\r\nAuthorization: Basic " + base64.StdEncoding.EncodeToString([]byte(config.User+":"+config.Password))
+		}
+		if n.tls = config.TLS.Clone(); n.tls != nil {
+			n.tls.NextProtos = nil
+			if n.tls.ServerName == "" {
+				n.tls.ServerName, _, _ = net.SplitHostPort(address)
+			}
+		}
+		c.nodes = append(c.nodes, n)
+	}
+	c.config.Password = ""
+	first := &choice{node: c.nodes[len(c.nodes)-1]}
+	first.failed.Store(true)
+	c.current.Store(first)
+	return c
+}
+
+// choose returns the node for a new request: the leader if possible. Setting the choice's field
+// `failed` causes another lookup.
+func (c *cluster) choose(ctx context.Context) *choice {
+	known := c.current.Load()
+	if len(c.nodes) == 1 || (!known.failed.Load() && (known.isLeader || known.uses.Add(1) != known.usesMax)) {
+		return known
+	}
+	select {
+	case c.lookingUp <- struct{}{}:
+		defer func() { <-c.lookingUp }()
+	case <-ctx.Done():
+		return known
+	}
+	if c.current.Load() == known {
+		found := c.lookUp(ctx, known.node)
+		found.usesMax = 4
+		if !known.failed.Load() {
+			found.usesMax = min(2*known.usesMax, followerUsesMax)
+		}
+		if ctx.Err() != nil {
+			known.failed.Store(true)
+			return known
+		}
+		c.current.Store(found)
+	}
+	return c.current.Load()
+}
+
+// lookUp asks the nodes in turn, and the node `last` last. Without a leader it prefers a follower
+// that knows one, and then any node that responds.
+func (c *cluster) lookUp(ctx context.Context, last *node) *choice {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type answer struct {
+		node   *node
+		status int
+	}
+	after := slices.Index(c.nodes, last) + 1
+	order := slices.Concat(c.nodes[after:], c.nodes[:after])
+	answers := make(chan answer, len(order))
+	best := answer{node: order[0]}
+	for asked, answered := 0, 0; answered < len(order); {
+		if asked < len(order) {
+			go func(n *node) {
+				status, _ := n.ask(ctx, leaderOnlyPath, []byte(`{"requests":[{"type":"close"}]}`))
+				answers <- answer{n, status}
+			}(order[asked])
+			asked++
+		}
+		select {
+		case got := <-answers:
+			answered++
+			if got.status == 200 {
+				return &choice{node: got.node, isLeader: true}
+			}
+			if (best.status == 0 && got.status != 0) || (best.status != 301 && got.status == 301) {
+				best = got
+			}
+		case <-time.After(lookupStagger):
+			if asked == len(order) && best.status != 0 {
+				return &choice{node: best.node}
+			}
+		}
+	}
+	return &choice{node: best.node}
+}
+
+// closeStream rolls back the transaction of a stream, without making the caller wait. The baton may
+// have been used already: the node then closes the stream for that reason.
+func (c *cluster) closeStream(owner *node, baton string) {
+	body := append(appendBaton(nil, baton), `{"type":"close"}]}`...)
+	c.background.RLock()
+	go func() {
+		defer c.background.RUnlock()
+		for range 3 {
+			if _, err := owner.ask(context.Background(), pipelinePath, body); err == nil || errors.Is(err, context.DeadlineExceeded) {
+				return
+			}
+		}
+	}()
+}
+
+// backoff counts the failures of one operation.
+type backoff struct {
+	failures int
+	first    time.Time
+}
+
+// wait pauses before the next attempt, except after the first failure. It returns false if the
+// context has ended, or if `limit` has passed since the first failure.
+func (b *backoff) wait(ctx context.Context, limit time.Duration) bool {
+	if b.failures++; b.failures == 1 {
+		b.first = time.Now()
+		return ctx.Err() == nil
+	}
+	left := limit - time.Since(b.first)
+	if left <= 0 {
+		return false
+	}
+	longest := time.Millisecond << min(b.failures, 8)
+	select {
+	case <-time.After(min(longest/2+rand.N(longest/2), left)):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// mayRepeat waits before a request is sent again, and returns false if it is time to give up.
+func (c *cluster) mayRepeat(ctx context.Context, b *backoff) bool {
+	return (c.hasResponded.Load() || b.failures+1 < firstContactAttempts) && b.wait(ctx, c.config.Timeout)
+}

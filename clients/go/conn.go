@@ -1,0 +1,248 @@
+// A connection of database/sql. It groups statements into requests, and keeps the rest of a failed
+// transaction from committing by itself.
+
+package lockstep
+
+import (
+	"context"
+	"database/sql/driver"
+	"errors"
+)
+
+// A request has at most this many statements and about this many bytes. The response of such a
+// request is small enough to be stored with its key.
+const (
+	requestStatementsMax = 4096
+	requestBytesMax      = 2 << 20
+)
+
+type conn struct {
+	stream stream
+	rowid  int64 // As in SQLite, the last inserted rowid outlasts other statements.
+	tx     transaction
+}
+
+// transaction describes the open transaction. It is zero if there is none.
+type transaction struct {
+	ctx         context.Context // Set if BeginTx began it.
+	pending     string          // A BEGIN that will travel with the first statement.
+	bySavepoint bool            // SAVEPOINT began it, so a RELEASE may commit it.
+	hasWritten  bool
+	failure     error // Why it is gone. Every statement fails until the client ends it.
+}
+
+func (c *conn) inTransaction() bool {
+	return c.stream.inTransaction || c.tx.pending != "" || c.tx.failure != nil
+}
+
+// run executes the statements in order, up to the first that fails.
+func (c *conn) run(ctx context.Context, statements []statement, wantsRows bool) (last reply, err error) {
+	var allChanges int64
+	for len(statements) > 0 {
+		count := requestLength(statements)
+		if last, err = c.runRequest(ctx, statements[:count], wantsRows && count == len(statements)); err != nil {
+			return reply{}, err
+		}
+		allChanges += last.allChanges
+		statements = statements[last.succeeded:]
+	}
+	last.allChanges = allChanges
+	return last, nil
+}
+
+// requestLength returns how many statements go into the next request. Only its first statement can
+// open a transaction and only its last can end one, so it is known whether it may commit, and it
+// never commits and leaves another transaction open.
+func requestLength(statements []statement) int {
+	size := 0
+	for i := 1; i < len(statements); i++ {
+		size += statements[i-1].encodedSize()
+		if statements[i-1].verb.mayEnd() || statements[i].verb.mayOpen() || i == requestStatementsMax ||
+			size+statements[i].encodedSize() > requestBytesMax {
+			return i
+		}
+	}
+	return len(statements)
+}
+
+func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows bool) (reply, error) {
+	first, last := statements[0].verb, statements[len(statements)-1].verb
+	if failure := c.tx.failure; failure != nil {
+		if first == verbRollback || first == verbCommit {
+			c.rollBack()
+		}
+		if first == verbRollback {
+			return reply{succeeded: 1}, nil
+		}
+		return reply{}, failure
+	}
+	wasOpen, added := c.inTransaction(), 0
+	if c.tx.pending != "" {
+		statements, added = append([]statement{{sql: c.tx.pending, verb: verbBegin}}, statements...), 1
+	}
+	if !wasOpen {
+		c.tx = transaction{ctx: c.tx.ctx, bySavepoint: first == verbSavepoint}
+	}
+	writes := false
+	for i := added; i < len(statements); i++ {
+		writes = writes || statements[i].verb != verbRead
+	}
+	c.tx.hasWritten = c.tx.hasWritten || writes
+	isInside := wasOpen || first.mayOpen()
+	mayCommit := (writes && !isInside) || last == verbCommit || (last == verbRelease && c.tx.bySavepoint)
+
+	answer, err := c.stream.send(ctx, request{statements: statements, wantsRows: wantsRows, mayCommit: mayCommit})
+	for i := range answer.succeeded {
+		c.stream.remember(&statements[i], isInside)
+		c.tx.pending = ""
+	}
+	if answer.hasRowid {
+		c.rowid = answer.rowid
+	}
+	if err == nil && answer.err == nil {
+		answer.succeeded -= added
+		return answer, nil
+	}
+	if err == nil {
+		err = answer.err
+	}
+	if wasOpen {
+		c.noteFailure(err, answer.err != nil, first)
+	}
+	if first == verbRollback && wasOpen && !c.inTransaction() {
+		return reply{succeeded: 1}, nil
+	}
+	return reply{}, err
+}
+
+// noteFailure decides whether an error has ended the transaction.
+func (c *conn) noteFailure(err error, isOfStatement bool, first verb) {
+	var failure *Error
+	isFault := errors.As(err, &failure) && failure.isFault()
+	switch {
+	case isFault && (first == verbCommit || first == verbRollback):
+		c.rollBack()
+	case isFault:
+		c.tx.failure = err
+	case c.inTransaction(), first == verbCommit, first == verbRollback:
+	case isOfStatement && c.tx.ctx == nil:
+		// The client manages the transaction in SQL, and ON CONFLICT ROLLBACK is its own doing.
+	default:
+		c.tx.failure = &Error{Code: "SQLITE_ABORT", cause: err,
+			Message: "the transaction was rolled back after an earlier error: " + err.Error()}
+	}
+}
+
+// rollBack cannot fail: a transaction that the request does not reach can never commit.
+func (c *conn) rollBack() {
+	c.tx = transaction{ctx: c.tx.ctx}
+	if c.stream.inTransaction {
+		c.stream.send(context.Background(), request{statements: []statement{{sql: "ROLLBACK"}}, isOneShot: true})
+	}
+	if c.stream.inTransaction {
+		c.stream.abandon(true)
+	}
+}
+
+func (c *conn) runText(ctx context.Context, text string, args []driver.NamedValue, wantsRows bool) (reply, error) {
+	statements, err := splitStatements(text)
+	if err != nil {
+		return reply{}, err
+	}
+	if len(args) == 1 && !wantsRows {
+		if many, ok := args[0].Value.(bulkRows); ok {
+			return c.runMany(ctx, statements, many)
+		}
+	}
+	if err := bind(statements, args); err != nil {
+		return reply{}, err
+	}
+	return c.run(ctx, statements, wantsRows)
+}
+
+func (c *conn) ExecContext(ctx context.Context, text string, args []driver.NamedValue) (driver.Result, error) {
+	answer, err := c.runText(ctx, text, args, false)
+	if err != nil {
+		return nil, err
+	}
+	return result{c.rowid, answer.changes}, nil
+}
+
+// QueryContext runs all statements of the text, and returns the rows of the last.
+func (c *conn) QueryContext(ctx context.Context, text string, args []driver.NamedValue) (driver.Rows, error) {
+	answer, err := c.runText(ctx, text, args, true)
+	if err != nil {
+		return nil, err
+	}
+	return &rows{answer.last, c.stream.cluster.config.Location}, nil
+}
+
+// CheckNamedValue spares the most common types the reflection of the default converter.
+func (c *conn) CheckNamedValue(arg *driver.NamedValue) error {
+	switch value := arg.Value.(type) {
+	case int:
+		arg.Value = int64(value)
+	case int64, string, bulkRows:
+	default:
+		return driver.ErrSkip
+	}
+	return nil
+}
+
+// Ping checks that the node can serve a linearizable read.
+func (c *conn) Ping(ctx context.Context) error {
+	_, err := c.runText(ctx, "SELECT 1", nil, false)
+	return err
+}
+
+// IsValid keeps a connection with an open transaction out of the pool, where it would hold the
+// writer and swallow the statements of its next user.
+func (c *conn) IsValid() bool { return !c.inTransaction() }
+
+// ResetSession tells database/sql that it may keep a connection after a cancelled transaction.
+func (c *conn) ResetSession(context.Context) error { return nil }
+
+func (c *conn) Close() error {
+	c.stream.close()
+	return nil
+}
+
+// Prepare sends no request, so an error in the SQL text shows when the statement runs.
+func (c *conn) Prepare(text string) (driver.Stmt, error) { return prepared{c, text}, nil }
+
+type prepared struct {
+	conn *conn
+	text string
+}
+
+func (prepared) Close() error  { return nil }
+func (prepared) NumInput() int { return -1 }
+
+func (p prepared) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
+	return p.conn.ExecContext(ctx, p.text, args)
+}
+
+func (p prepared) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
+	return p.conn.QueryContext(ctx, p.text, args)
+}
+
+func (p prepared) Exec(values []driver.Value) (driver.Result, error) {
+	return p.ExecContext(context.Background(), numbered(values))
+}
+
+func (p prepared) Query(values []driver.Value) (driver.Rows, error) {
+	return p.QueryContext(context.Background(), numbered(values))
+}
+
+func numbered(values []driver.Value) []driver.NamedValue {
+	args := make([]driver.NamedValue, len(values))
+	for i, value := range values {
+		args[i] = driver.NamedValue{Ordinal: i + 1, Value: value}
+	}
+	return args
+}
+
+type result struct{ rowid, changes int64 }
+
+func (r result) LastInsertId() (int64, error) { return r.rowid, nil }
+func (r result) RowsAffected() (int64, error) { return r.changes, nil }

@@ -1,0 +1,235 @@
+// Reads the JSON of Hrana responses.
+
+package lockstep
+
+import (
+	"bytes"
+	"database/sql/driver"
+	"encoding/base64"
+	"errors"
+	"strconv"
+)
+
+// reply is the response to the requests that appendRequests writes.
+type reply struct {
+	baton        string
+	succeeded    int    // The number of statements that succeeded.
+	err          *Error // Of the statement after those.
+	isAutocommit bool
+
+	last       table // The result of the last statement that succeeded.
+	changes    int64 // The rows that it changed.
+	allChanges int64 // The rows that all statements changed.
+	rowid      int64 // The last one that any statement reported.
+	hasRowid   bool
+}
+
+type table struct {
+	names, types []string
+	cells        []driver.Value // Row after row.
+}
+
+type replyReader struct {
+	jsonReader
+	reply
+	hasAutocommit bool
+}
+
+func decodeReply(body []byte, statements int) (reply, error) {
+	r := replyReader{jsonReader: jsonReader{data: body}}
+	for key := range r.members {
+		switch string(key) {
+		case "baton":
+			if !r.null() {
+				r.baton = string(r.text())
+			}
+		case "results":
+			for range r.elements {
+				r.readOutcome()
+			}
+		default:
+			r.skip()
+		}
+	}
+	isComplete := r.hasAutocommit && r.succeeded <= statements && (r.succeeded == statements) == (r.reply.err == nil)
+	if r.peek(); r.at != len(body) || !isComplete {
+		r.fail()
+	}
+	return r.reply, r.jsonReader.err
+}
+
+func (r *replyReader) readOutcome() {
+	for key := range r.members {
+		switch string(key) {
+		case "response":
+			r.readResponse()
+		case "error":
+			r.readFailure()
+		default:
+			r.skip()
+		}
+	}
+}
+
+func (r *replyReader) readResponse() {
+	for key := range r.members {
+		switch string(key) {
+		case "result":
+			r.readResult(true)
+		case "is_autocommit":
+			r.isAutocommit, r.hasAutocommit = string(r.literal()) == "true", true
+		default:
+			r.skip()
+		}
+	}
+}
+
+func (r *replyReader) readFailure() {
+	if failure := readError(&r.jsonReader); r.reply.err == nil {
+		r.reply.err = failure
+	}
+}
+
+// readResult reads the result of a statement, or that of a batch.
+func (r *replyReader) readResult(mayBeBatch bool) {
+	var result table
+	var changes int64
+	for key := range r.members {
+		switch name := string(key); {
+		case name == "cols":
+			r.readColumns(&result)
+		case name == "rows":
+			for range r.elements {
+				for range r.elements {
+					result.cells = append(result.cells, r.readValue())
+				}
+			}
+		case name == "affected_row_count":
+			changes = r.integer(r.literal())
+		case name == "last_insert_rowid":
+			if !r.null() {
+				r.rowid, r.hasRowid = r.integer(r.text()), true
+			}
+		case name == "step_results" && mayBeBatch:
+			r.readSteps(false)
+			changes = -1
+		case name == "step_errors" && mayBeBatch:
+			r.readSteps(true)
+		default:
+			r.skip()
+		}
+	}
+	if changes < 0 {
+		return
+	}
+	if len(result.cells) > 0 && (len(result.names) == 0 || len(result.cells)%len(result.names) != 0) {
+		r.fail()
+	}
+	r.succeeded++
+	r.last, r.changes, r.allChanges = result, changes, r.allChanges+changes
+}
+
+func (r *replyReader) readSteps(areErrors bool) {
+	for range r.elements {
+		switch {
+		case r.null():
+		case areErrors:
+			r.readFailure()
+		default:
+			r.readResult(false)
+		}
+	}
+}
+
+func (r *replyReader) readColumns(result *table) {
+	for range r.elements {
+		var name, declared string
+		for key := range r.members {
+			switch {
+			case r.null():
+			case string(key) == "name":
+				name = string(r.text())
+			case string(key) == "decltype":
+				declared = string(r.text())
+			default:
+				r.skip()
+			}
+		}
+		result.names, result.types = append(result.names, name), append(result.types, declared)
+	}
+}
+
+func (r *replyReader) integer(digits []byte) int64 {
+	value, err := strconv.ParseInt(string(digits), 10, 64)
+	if err != nil {
+		r.fail()
+	}
+	return value
+}
+
+func (r *replyReader) readValue() driver.Value {
+	var kind, content []byte
+	for key := range r.members {
+		switch string(key) {
+		case "type":
+			kind = r.text()
+		case "value", "base64":
+			content = r.scalar()
+		default:
+			r.skip()
+		}
+	}
+	switch string(kind) {
+	case "null":
+		return nil
+	case "integer":
+		return r.integer(content)
+	case "text":
+		return string(content)
+	case "float": // Infinity is written as a number that is out of range.
+		if value, err := strconv.ParseFloat(string(content), 64); err == nil || errors.Is(err, strconv.ErrRange) {
+			return value
+		}
+	case "blob":
+		if value, err := base64.RawStdEncoding.AppendDecode([]byte{}, bytes.TrimRight(content, "=")); err == nil {
+			return value
+		}
+	}
+	r.fail()
+	return nil
+}
+
+func readError(r *jsonReader) *Error {
+	failure := new(Error)
+	for key := range r.members {
+		switch {
+		case r.null():
+		case string(key) == "message":
+			failure.Message = string(r.text())
+		case string(key) == "code":
+			failure.Code = string(r.text())
+		default:
+			r.skip()
+		}
+	}
+	return failure
+}
+
+// decodeFailure reads a response whose status is not 200. One without a code comes from a proxy or
+// from a release without Hrana.
+func decodeFailure(address string, status int, body []byte) *Error {
+	r := jsonReader{data: body}
+	if failure := readError(&r); r.err == nil && failure.Code != "" {
+		return failure
+	}
+	code := codeUnknown
+	switch status {
+	case 401, 403:
+		code = codeNoAccess
+	case 413:
+		code = codeTooLarge
+	case 301, 302, 307, 308, 400, 404, 405:
+		code = codeInvalid
+	}
+	return newError(code, "%s responded with status %d: %.200q", address, status, bytes.TrimSpace(body))
+}

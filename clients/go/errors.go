@@ -1,0 +1,134 @@
+// The errors of the driver, and what their codes mean for a retry.
+
+package lockstep
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// Use errors.Is to match an error of the driver with these.
+var (
+	// ErrRetryable matches a failure that had no effect, and that may not recur. Roll the
+	// transaction back and run it again.
+	ErrRetryable = errors.New("the transaction had no effect and can be run again")
+	// ErrOutcomeUnknown matches a commit that may or may not take effect, because the context or
+	// the timeout ended before the outcome was known. It never matches together with ErrRetryable.
+	ErrOutcomeUnknown = errors.New("the outcome of the commit is unknown")
+	// ErrChangesLost matches a position of the change feed that the cluster cannot continue from.
+	ErrChangesLost = errors.New("the changes after this position are not available")
+
+	ErrConstraint = errors.New("constraint failed")        // Any constraint, or a trigger's RAISE.
+	ErrUnique     = errors.New("UNIQUE constraint failed") // A primary key too.
+	ErrForeignKey = errors.New("FOREIGN KEY constraint failed")
+	ErrNotNull    = errors.New("NOT NULL constraint failed")
+	ErrCheck      = errors.New("CHECK constraint failed")
+)
+
+const (
+	codeAborted     = "TRANSACTION_ABORTED"
+	codeBatonReused = "BATON_REUSED"
+	codeBusy        = "SQLITE_BUSY"
+	codeChangesLost = "CHANGES_LOST"
+	codeConflict    = "SQLITE_BUSY_SNAPSHOT"
+	codeExpired     = "STREAM_EXPIRED"
+	codeInvalid     = "INVALID_REQUEST"
+	codeTimeout     = "TRANSACTION_TIMEOUT"
+	codeTooLarge    = "REQUEST_TOO_LARGE"
+	codeNoAccess    = "UNAUTHORIZED"
+	codeUnavailable = "UNAVAILABLE"
+	codeUnknown     = "OUTCOME_UNKNOWN"
+)
+
+// Error is a failure of a statement or of the cluster.
+type Error struct {
+	// Code is SQLite's primary result code, such as SQLITE_CONSTRAINT, or one of Lockstep's own,
+	// such as TRANSACTION_ABORTED.
+	Code string
+	// Message is SQLite's own text if the statement failed in SQLite.
+	Message string
+
+	cause    error
+	isUnsent bool // The request has not been executed by any node.
+}
+
+func newError(code, format string, arguments ...any) *Error {
+	return &Error{Code: code, Message: fmt.Sprintf(format, arguments...)}
+}
+
+func (e *Error) Error() string { return e.Message }
+
+// Unwrap returns the error of the network or of the context, if there is one.
+func (e *Error) Unwrap() error { return e.cause }
+
+// Is matches the errors that this package declares.
+func (e *Error) Is(target error) bool {
+	switch target {
+	case ErrRetryable:
+		return e.isRollback() || e.isOverload() || e.Code == codeExpired
+	case ErrOutcomeUnknown:
+		return e.Code == codeUnknown
+	case ErrChangesLost:
+		return e.Code == codeChangesLost
+	case ErrConstraint:
+		return e.Code == "SQLITE_CONSTRAINT"
+	case ErrUnique, ErrForeignKey, ErrNotNull, ErrCheck:
+		return e.Is(ErrConstraint) && strings.HasPrefix(e.Message, target.Error())
+	}
+	return false
+}
+
+// isRollback reports that the server has rolled the transaction back.
+func (e *Error) isRollback() bool {
+	return e.Code == codeConflict || e.Code == codeAborted || e.Code == codeTimeout
+}
+
+func (e *Error) isOverload() bool { return e.Code == codeBusy || e.Code == codeUnavailable }
+
+// isFault reports that the cause is the cluster, the network or another transaction, and not the
+// request itself.
+func (e *Error) isFault() bool {
+	return e.Is(ErrRetryable) || e.Code == codeUnknown || e.Code == codeBatonReused
+}
+
+// isDeliberate reports a rollback for a limit or by an operator, which the driver must not undo by
+// running the statement again.
+func (e *Error) isDeliberate() bool {
+	for _, reason := range []string{"by an operator", "disk is full", "execute timeout", "out of memory"} {
+		if e.Code == codeAborted && strings.Contains(e.Message, reason) {
+			return true
+		}
+	}
+	return e.Code == codeTimeout
+}
+
+// keepsBaton reports that the server refused the request before it looked at the stream.
+func (e *Error) keepsBaton() bool {
+	return e.Code == codeInvalid || e.Code == codeTooLarge || e.Code == codeNoAccess
+}
+
+// withoutEffect restates the failure of a request that cannot have committed. The server and the
+// network do not always know that, and then report an unknown outcome.
+func (e *Error) withoutEffect() *Error {
+	if e.Code != codeUnknown && e.Code != codeBatonReused {
+		return e
+	}
+	reason, _, _ := strings.Cut(e.Message, "; ")
+	if e.Code == codeBatonReused {
+		reason = "a response was lost"
+	}
+	restated := newError(codeAborted, "%s; the transaction had no effect, so run it again (%s)", reason, codeAborted)
+	restated.cause = e.cause
+	return restated
+}
+
+// outcomeUnknown does not wrap a failure of the driver, which might match ErrRetryable.
+func outcomeUnknown(last error) *Error {
+	unknown := newError(codeUnknown, "the outcome of the commit is unknown, so check the data before you repeat it: %v", last)
+	unknown.cause = last
+	if failure, ok := last.(*Error); ok {
+		unknown.cause = failure.cause
+	}
+	return unknown
+}

@@ -1,0 +1,90 @@
+package lockstep
+
+import (
+	"bufio"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func readResponse(text string) (string, error) {
+	head, err := readHead(bufio.NewReader(strings.NewReader(text)))
+	if err != nil {
+		return "", err
+	}
+	body, err := head.readAll(nil)
+	return string(body), err
+}
+
+func TestOnlyACompleteResponseIsAccepted(t *testing.T) {
+	const status = "HTTP/1.1 200 OK\r\n"
+	for _, whole := range []string{
+		status + "content-length: 5\r\n\r\nhello",
+		status + "Transfer-Encoding: chunked\r\n\r\n2;x=y\r\nhe\r\n3\r\nllo\r\n0\r\nA: b\r\n\r\n",
+	} {
+		if body, err := readResponse(whole); body != "hello" || err != nil {
+			t.Errorf("%q: got %q and the error %v", whole, body, err)
+		}
+		for length := range len(whole) {
+			if _, err := readResponse(whole[:length]); err == nil {
+				t.Errorf("accepted %q", whole[:length])
+			}
+		}
+	}
+	for _, bad := range []string{
+		"SSH-2.0-server\r\n", status + "Content-Length: -1\r\n\r\n", status + "Content-Length: 9000000000000000000\r\n\r\n",
+		status + "Content-Length: 0\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", status + "Transfer-Encoding: gzip\r\n\r\n",
+		status + "Transfer-Encoding: chunked\r\n\r\n1\r\nab\r\n0\r\n\r\n",
+	} {
+		if _, err := readResponse(bad); err == nil {
+			t.Errorf("accepted %q", bad)
+		}
+	}
+}
+
+const sampleReply = `{"results":[{"response":{"result":{"step_errors":[null,{"code":"C","message":"m"},null],"step_results":[
+	{"rows":[[{"value":"\u00e9\ud83d\ude00","type":"text"},{"type":"blob","base64":"AP8="}]],"cols":[{"name":"a"},{"name":null}],
+	"affected_row_count":2,"last_insert_rowid":"7","future":[{"x":1.5}]},null,null]}},"type":"ok"},
+	{"response":{"is_autocommit":true}}],"baton":"b"}`
+
+func TestReplyIsReadInAnyOrder(t *testing.T) {
+	r, err := decodeReply([]byte(sampleReply), 3)
+	got := fmt.Sprintln(r.baton, r.succeeded, r.err, r.isAutocommit, r.last.cells, r.changes, r.rowid, err)
+	if got != "b 1 m true [é😀 [0 255]] 2 7 <nil>\n" {
+		t.Errorf("got %s", got)
+	}
+	for length := range len(sampleReply) {
+		if _, err := decodeReply([]byte(sampleReply[:length]), 3); err == nil {
+			t.Errorf("accepted the first %d bytes", length)
+		}
+	}
+	if _, err := decodeReply([]byte(`{"results":[{"response":{"is_autocommit":true}}]}`), 1); err == nil {
+		t.Error("accepted a reply without the statement's result")
+	}
+}
+
+// A reply that is accepted must have whole rows, because rows.Next relies on that.
+func FuzzDecodeReply(f *testing.F) {
+	f.Add([]byte(sampleReply))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		if r, err := decodeReply(body, 3); err == nil {
+			result := rows{table: r.last}
+			for result.Next(r.last.cells) == nil {
+			}
+		}
+	})
+}
+
+func TestScriptIsGroupedIntoRequests(t *testing.T) {
+	statements, err := splitStatements(`a ';'; [;] b; BEGIN; c; ROLLBACK TO s; END; SAVEPOINT s;
+		CREATE TEMP TRIGGER t BEGIN SELECT CASE 1 END; END; RELEASE s; -- d;`)
+	var requests []string
+	for len(statements) > 0 {
+		count := requestLength(statements)
+		requests = append(requests, fmt.Sprint(count, " to ", statements[count-1].sql))
+		statements = statements[count:]
+	}
+	if got := strings.Join(requests, ", "); err != nil || got != "2 to [;] b, 4 to END, 3 to RELEASE s" {
+		t.Errorf("got %s and the error %v", got, err)
+	}
+}

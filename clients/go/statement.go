@@ -1,0 +1,197 @@
+// Splits SQL text into statements, classifies them, and assigns the arguments to their parameters.
+
+package lockstep
+
+import (
+	"database/sql/driver"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"lockstep/internal/sqltext"
+)
+
+const parametersMax = 32766
+
+// connectionPragmas are the PRAGMAs that the server keeps with a stream beyond a transaction.
+var connectionPragmas = []string{
+	"analysis_limit", "automatic_index", "case_sensitive_like", "count_changes", "foreign_keys",
+	"full_column_names", "ignore_check_constraints", "legacy_alter_table", "query_only",
+	"recursive_triggers", "reverse_unordered_selects", "short_column_names", "trusted_schema",
+}
+
+// setting is one of connectionPragmas. The assignment is the SQL after its name, such as "=on".
+type setting struct{ name, assignment string }
+
+type verb int
+
+const (
+	verbWrite verb = iota // Anything that is not known to be one of the others.
+	verbRead
+	verbBegin
+	verbSavepoint
+	verbCommit
+	verbRelease
+	verbRollback // Not ROLLBACK TO.
+)
+
+func (v verb) mayOpen() bool { return v == verbBegin || v == verbSavepoint }
+func (v verb) mayEnd() bool  { return v == verbCommit || v == verbRelease || v == verbRollback }
+
+type statement struct {
+	sql        string
+	verb       verb
+	parameters []string // By position: the name with its prefix, or "".
+	setting    setting  // What the statement sets, if anything.
+	mayAddTemp bool     // It may create a TEMP object or attach a database.
+	args       []driver.NamedValue
+}
+
+func splitStatements(text string) (statements []statement, err error) {
+	if !utf8.ValidString(text) || strings.Contains(text, "\x00") {
+		return nil, newError(codeInvalid, "the SQL text has a zero byte or is not valid UTF-8; "+
+			"convert a UTF-16 file to UTF-8, and pass binary data as a []byte argument")
+	}
+	scanner := sqltext.Scanner{Text: text}
+	for first := scanner.Next(); first.Kind != sqltext.End; first = scanner.Next() {
+		if !first.Is(";") {
+			statements = append(statements, scanStatement(&scanner, first))
+		}
+	}
+	return statements, nil
+}
+
+// scanStatement reads up to the semicolon. That of a trigger is the one after "; END".
+func scanStatement(scanner *sqltext.Scanner, first sqltext.Token) (s statement) {
+	var head [6]sqltext.Token
+	var previous, beforePrevious sqltext.Token
+	isWith, isCreate := first.Is("with"), first.Is("create")
+	s.verb, s.mayAddTemp = verbOf(first), first.Is("attach")
+	for count, token := 0, first; token.Kind != sqltext.End; count, token = count+1, scanner.Next() {
+		if token.Text == ";" && (!isTrigger(head[:]) || (previous.Is("end") && beforePrevious.Is(";"))) {
+			break
+		}
+		if count < len(head) {
+			head[count] = token
+		}
+		switch {
+		case token.Kind == sqltext.Parameter:
+			s.addParameter(token.Text)
+		case isWith && token.Is("into", "update", "delete"), s.verb == verbRollback && token.Is("to"):
+			s.verb = verbWrite
+		case isCreate && (token.Is("temporary") || sqltext.SameName(token.Name(), "temp")):
+			s.mayAddTemp = true
+		}
+		beforePrevious, previous = previous, token
+	}
+	s.sql = scanner.Text[first.Start:previous.End()]
+	if first.Is("pragma") {
+		name, next := head[1], head[2]
+		if next.Is(".") {
+			name, next = head[3], head[4]
+		}
+		if lower := strings.ToLower(name.Name()); slices.Contains(connectionPragmas, lower) {
+			s.verb = verbRead
+			if next.Is("=", "(") {
+				s.setting = setting{lower, scanner.Text[next.Start:previous.End()]}
+			}
+		}
+	}
+	return s
+}
+
+func verbOf(first sqltext.Token) verb {
+	switch {
+	case first.Is("select", "with", "values", "explain"):
+		return verbRead
+	case first.Is("begin"):
+		return verbBegin
+	case first.Is("savepoint"):
+		return verbSavepoint
+	case first.Is("commit", "end"):
+		return verbCommit
+	case first.Is("release"):
+		return verbRelease
+	case first.Is("rollback"):
+		return verbRollback
+	}
+	return verbWrite
+}
+
+func isTrigger(head []sqltext.Token) bool {
+	for _, token := range head {
+		if !token.Is("explain", "query", "plan", "create", "temp", "temporary") {
+			return token.Is("trigger")
+		}
+	}
+	return false
+}
+
+// addParameter numbers the parameters as SQLite does.
+func (s *statement) addParameter(text string) {
+	switch {
+	case text == "?":
+		s.parameters = append(s.parameters, "")
+	case text[0] == '?':
+		number, _ := strconv.Atoi(text[1:])
+		for len(s.parameters) < min(number, parametersMax) {
+			s.parameters = append(s.parameters, "")
+		}
+	case !slices.Contains(s.parameters, text):
+		s.parameters = append(s.parameters, text)
+	}
+}
+
+// bind gives each parameter the argument with its name, or else the next argument without a name.
+func bind(statements []statement, args []driver.NamedValue) error {
+	positional, named := args, map[string]driver.NamedValue(nil)
+	for _, arg := range args {
+		if err := checkValue(arg); err != nil {
+			return err
+		}
+		if arg.Name != "" && named == nil {
+			named = map[string]driver.NamedValue{}
+			positional = slices.DeleteFunc(slices.Clone(args), func(each driver.NamedValue) bool { return each.Name != "" })
+		}
+		if arg.Name != "" {
+			named[arg.Name] = arg
+		}
+	}
+	for i := range statements {
+		s := &statements[i]
+		if count := len(s.parameters); named == nil && count <= len(positional) {
+			s.args, positional = positional[:count], positional[count:]
+			continue
+		}
+		s.args = make([]driver.NamedValue, len(s.parameters))
+		for position, name := range s.parameters {
+			if arg, ok := named[strings.TrimLeft(name, ":@$")]; ok {
+				s.args[position] = arg
+			} else if len(positional) > 0 {
+				s.args[position], positional = positional[0], positional[1:]
+			} else {
+				return newError("SQLITE_RANGE", "no argument was given for parameter %s of statement %d",
+					strings.TrimSpace(strconv.Itoa(position+1)+" "+name), i+1)
+			}
+		}
+	}
+	if len(positional) > 0 {
+		return newError("SQLITE_RANGE", "the SQL text has no parameter for argument %d of %d", positional[0].Ordinal, len(args))
+	}
+	return nil
+}
+
+func checkValue(arg driver.NamedValue) error {
+	switch value := arg.Value.(type) {
+	case nil, int64, float64, bool, []byte, time.Time:
+	case string:
+		if !utf8.ValidString(value) {
+			return newError(codeInvalid, "argument %d is a string that is not valid UTF-8; pass it as []byte", arg.Ordinal)
+		}
+	default:
+		return newError(codeInvalid, "argument %d has the type %T, which the driver cannot store", arg.Ordinal, value)
+	}
+	return nil
+}

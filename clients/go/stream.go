@@ -1,0 +1,254 @@
+// A Hrana stream that survives failures. This file decides which requests are sent again, and where.
+//
+// Sending a request again is safe in each of these cases:
+//   - It has an idempotency key, so it commits at most once.
+//   - It is sent outside a transaction and has no key, so it commits nothing.
+//   - It continues a transaction. Its baton then works only once, and a second use rolls the
+//     transaction back, which also frees the writer.
+
+package lockstep
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"slices"
+)
+
+type request struct {
+	statements []statement
+	wantsRows  bool // Those of the last statement.
+	mayCommit  bool
+	isOneShot  bool // It is not worth repeating.
+}
+
+func (r *request) mayOpen() bool { return len(r.statements) > 0 && r.statements[0].verb.mayOpen() }
+
+type stream struct {
+	cluster *cluster
+	http    *httpConn // Nil while there is no connection.
+	choice  *choice   // Where the last request went.
+
+	baton         string // Empty if a new stream has to be opened.
+	inTransaction bool
+	mayHaveTemp   bool      // The server may keep TEMP objects for the stream.
+	settings      []setting // Applied to every new stream.
+
+	head, body []byte // Buffers for the two parts of a request.
+}
+
+func newKey() (string, error) {
+	var random [16]byte
+	_, err := rand.Read(random[:])
+	return base64.RawURLEncoding.EncodeToString(random[:]), err
+}
+
+// delivery is the state of one request across its attempts.
+type delivery struct {
+	request
+	backoff
+	key              string
+	continues        bool // The request belongs to a transaction that an earlier request began.
+	mayHaveCommitted bool
+	staysOnNode      bool
+}
+
+// send repeats a request until there is a final answer. The failure of a statement is in the reply.
+// A reply without an error may cover only the first statements, which have then committed. After
+// an error, an open transaction is gone unless the field inTransaction is still set.
+func (s *stream) send(ctx context.Context, r request) (reply, error) {
+	d := delivery{request: r, continues: s.inTransaction, staysOnNode: s.inTransaction}
+	if err := ctx.Err(); err != nil {
+		return reply{}, err
+	}
+	if r.mayCommit {
+		var err error
+		if d.key, err = newKey(); err != nil {
+			return reply{}, err
+		}
+	}
+	s.body = appendRequests(s.body[:0], r.statements, r.wantsRows)
+	defer func() { s.body = keepIfSmall(s.body) }()
+	for {
+		answer, failure := s.attempt(ctx, &d)
+		if failure == nil {
+			if s.settle(&d, &answer) {
+				return answer, nil
+			}
+			failure = answer.err
+		}
+		if !s.prepareRepeat(&d, failure) || !s.cluster.mayRepeat(ctx, &d.backoff) {
+			return reply{}, s.giveUp(ctx, &d, failure)
+		}
+	}
+}
+
+// settle takes over the stream's state from a reply, and returns false if the request must be repeated.
+func (s *stream) settle(d *delivery, answer *reply) bool {
+	failure := answer.err
+	isFault := failure != nil && failure.isFault()
+	if isFault && d.continues && d.mayCommit && (d.mayHaveCommitted || !failure.isRollback()) {
+		return false // Only the old baton makes the server look the key up and fence the stream.
+	}
+	s.baton, s.inTransaction = answer.baton, !answer.isAutocommit
+	switch {
+	case !isFault:
+	case d.continues:
+		answer.err = failure.withoutEffect()
+	case !d.mayOpen() && answer.succeeded > 0:
+		answer.err = nil
+	default:
+		if s.inTransaction {
+			s.abandon(true)
+		}
+		return false
+	}
+	return true
+}
+
+// prepareRepeat returns false if the failure is final.
+func (s *stream) prepareRepeat(d *delivery, failure *Error) bool {
+	// A node that passes a request on to the stream's owner may be unable to look up its key.
+	isPassedOn := d.continues || s.mayHaveTemp
+	if d.mayCommit && !failure.isUnsent && (failure.Code == codeUnknown || (failure.isOverload() && isPassedOn)) {
+		d.mayHaveCommitted = true
+	}
+	switch {
+	case !failure.isFault() || d.isOneShot:
+		return false
+	case d.continues && failure.Code == codeExpired:
+		d.mayHaveCommitted = false
+		return false
+	case d.continues && !d.mayHaveCommitted && (failure.isRollback() || failure.Code == codeBatonReused):
+		return false
+	case failure.isDeliberate() && !d.continues:
+		return false
+	case failure.Code == codeExpired:
+		s.abandon(false)
+	}
+	// After a broken connection the same node is asked once more. It may only have closed an idle
+	// connection, and otherwise it rolls back what the lost request has left open.
+	isBroken := failure.cause != nil && !failure.isUnsent && !errors.Is(failure.cause, errSilent)
+	d.staysOnNode = (isBroken && d.failures == 0) || failure.Code == codeBatonReused || failure.Code == codeConflict
+	if !d.staysOnNode {
+		s.choice.failed.Store(true)
+	}
+	return true
+}
+
+// giveUp makes sure that the request leaves no transaction behind, and returns the caller's error.
+func (s *stream) giveUp(ctx context.Context, d *delivery, failure *Error) error {
+	if failure.keepsBaton() && !d.mayHaveCommitted {
+		return failure
+	}
+	if errors.Is(failure, errSilent) && ctx.Err() == nil {
+		s.choice.failed.Store(true)
+	}
+	// A request that the server has failed with one of these codes has closed its stream.
+	s.abandon((d.continues || d.mayOpen() || s.mayHaveTemp) && !failure.isRollback() && failure.Code != codeExpired)
+	var last error = failure
+	if failure.isFault() && ctx.Err() != nil {
+		last = ctx.Err()
+	}
+	switch {
+	case d.mayHaveCommitted && failure.Code != "ALREADY_COMMITTED":
+		return outcomeUnknown(last)
+	case last == error(failure):
+		return failure.withoutEffect()
+	}
+	return last
+}
+
+// abandon makes the next request open a new stream.
+func (s *stream) abandon(mustClose bool) {
+	if mustClose && s.baton != "" {
+		s.cluster.closeStream(s.choice.node, s.baton)
+	}
+	s.baton, s.inTransaction, s.mayHaveTemp = "", false, false
+}
+
+func (s *stream) close() {
+	s.abandon(s.inTransaction || s.mayHaveTemp)
+	s.disconnect()
+}
+
+func (s *stream) disconnect() {
+	if s.http != nil {
+		s.http.socket.Close()
+		s.http = nil
+	}
+}
+
+// attempt sends the request once. A stream is opened first, because a transaction that began
+// without a baton could not be rolled back if its first response were lost.
+func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
+	target := pipelinePath
+	if !d.staysOnNode {
+		s.choice = s.cluster.choose(ctx)
+		if s.choice.isLeader && d.failures == 0 {
+			target = leaderOnlyPath // This notices a new leader without an extra request.
+		}
+	}
+	if s.baton == "" {
+		pragmas := make([]statement, len(s.settings))
+		for i, each := range s.settings {
+			pragmas[i].sql = "PRAGMA " + each.name + each.assignment
+		}
+		answer, failure := s.post(ctx, target, "", appendRequests(nil, pragmas, false), len(pragmas))
+		if failure == nil {
+			failure = answer.err
+		}
+		if failure != nil {
+			failure.isUnsent = true
+			return reply{}, failure
+		}
+		if s.baton = answer.baton; len(d.statements) == 0 {
+			return answer, nil
+		}
+	}
+	return s.post(ctx, target, d.key, s.body, len(d.statements))
+}
+
+func (s *stream) post(ctx context.Context, target, key string, requests []byte, statements int) (reply, *Error) {
+	node := s.choice.node
+	if s.http == nil || s.http.node != node {
+		s.disconnect()
+		var err error
+		if s.http, err = node.dial(ctx, true); err != nil {
+			return reply{}, networkError(node.address, err, true)
+		}
+	}
+	s.head = appendBaton(s.head[:0], s.baton)
+	status, body, isReusable, err := s.http.exchange(ctx, target, key, s.head, requests)
+	if !isReusable {
+		s.http = nil
+	}
+	if err != nil {
+		return reply{}, networkError(node.address, err, false)
+	}
+	if !s.cluster.hasResponded.Load() {
+		s.cluster.hasResponded.Store(true)
+	}
+	if status == 301 && target == leaderOnlyPath {
+		return reply{}, &Error{Code: codeUnavailable, Message: node.address + " is no longer the leader", isUnsent: true}
+	}
+	if status != 200 {
+		return reply{}, decodeFailure(node.address, status, body)
+	}
+	answer, err := decodeReply(body, statements)
+	if err != nil {
+		s.disconnect()
+		return reply{}, networkError(node.address, err, false)
+	}
+	return answer, nil
+}
+
+// remember records what a statement that succeeded has added to the stream.
+func (s *stream) remember(done *statement, inTransaction bool) {
+	s.mayHaveTemp = s.mayHaveTemp || done.mayAddTemp
+	// SQLite ignores PRAGMA foreign_keys inside a transaction.
+	if name := done.setting.name; name != "" && (name != "foreign_keys" || !inTransaction) {
+		s.settings = append(slices.DeleteFunc(s.settings, func(old setting) bool { return old.name == name }), done.setting)
+	}
+}
