@@ -14,17 +14,37 @@ import (
 	"lockstep/internal/sqltext"
 )
 
-// Migrator implements gorm.Migrator. Each call takes effect completely or not at all.
+// migrationPassesMax ends an AutoMigrate that changes the schema in every pass and then fails.
+const migrationPassesMax = 100
+
+// Migrator implements gorm.Migrator. Each change of a table takes effect completely or not at all.
 type Migrator struct{ migrator.Migrator }
 
-// AutoMigrate migrates all models in one transaction, so several processes may call it at once.
+// AutoMigrate may be called by several processes at once. One of them can then fail because another
+// has just made the same change, so it looks again after a failure unless the schema stood still.
 func (m Migrator) AutoMigrate(models ...any) error {
-	return m.atomically(func(m Migrator) error { return m.Migrator.AutoMigrate(models...) })
+	for pass := 1; ; pass++ {
+		before, err := queryColumn(m.DB, "PRAGMA schema_version")
+		if err != nil {
+			return err
+		}
+		if err = m.Migrator.AutoMigrate(models...); err == nil || inTransaction(m.DB) || pass == migrationPassesMax {
+			return err
+		}
+		if after, readErr := queryColumn(m.DB, "PRAGMA schema_version"); readErr != nil || slices.Equal(before, after) {
+			return err
+		}
+	}
 }
 
-// CreateTable creates the tables with their indexes.
+// CreateTable creates each table together with its indexes.
 func (m Migrator) CreateTable(models ...any) error {
-	return m.atomically(func(m Migrator) error { return m.Migrator.CreateTable(models...) })
+	for _, model := range m.ReorderModels(models, false) {
+		if err := m.atomically(func(m Migrator) error { return m.Migrator.CreateTable(model) }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // DropTable never changes the rows of other tables. Inside a transaction with foreign keys on, it
@@ -146,13 +166,17 @@ func (m Migrator) checkUnreferenced(table, column string) error {
 
 func (m Migrator) dropIndexesOn(table, column string) error {
 	indexes, err := query(m.DB, "SELECT name, sql FROM sqlite_schema WHERE type = 'index' AND tbl_name = ? COLLATE NOCASE AND sql NOT NULL", table)
+	if err != nil {
+		return err
+	}
+	var drops []string
 	for _, index := range indexes {
 		tokens := grouped(index[1])
-		if err == nil && mentions(span(index[1], tokens[slices.IndexFunc(tokens, isGroup):]), column) {
-			err = execute(m.DB, "DROP INDEX "+quote(index[0]))
+		if mentions(span(index[1], tokens[slices.IndexFunc(tokens, isGroup):]), column) {
+			drops = append(drops, "DROP INDEX "+quote(index[0]))
 		}
 	}
-	return err
+	return execute(m.DB, drops...)
 }
 
 // CreateConstraint adds a constraint of the model, or replaces the one with its name.

@@ -10,7 +10,9 @@ package lockstepgorm
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"gorm.io/gorm"
@@ -82,33 +84,60 @@ func rebuild(db *gorm.DB, changed *definition) error {
 
 // keepingKeys fails if the change adds violations of the foreign keys of these tables.
 func keepingKeys(db *gorm.DB, tables []string, change func() error) error {
-	const check = "SELECT count(*) FROM pragma_foreign_key_check(?)"
-	before := map[string]string{}
-	for _, table := range tables {
-		count, err := queryColumn(db, check, table)
-		if err == nil {
-			before[table] = count[0]
-		} else if !strings.Contains(err.Error(), "foreign key mismatch") { // SQLite cannot check such a key.
-			return err
-		}
+	before, err := countViolations(db, tables)
+	if isMismatch(err) {
+		// SQLite cannot check a table with a key whose parent columns are not unique.
+		tables = slices.DeleteFunc(tables, func(table string) bool {
+			_, err := countViolations(db, []string{table})
+			return isMismatch(err)
+		})
+		before, err = countViolations(db, tables)
+	}
+	if err != nil {
+		return err
 	}
 	if err := change(); err != nil {
 		return err
 	}
+	after, err := countViolations(db, tables)
 	for _, table := range tables {
-		if before[table] == "" {
-			continue
-		}
-		added, err := queryColumn(db, "SELECT count(*) - ? AS n FROM pragma_foreign_key_check(?) HAVING n > 0", before[table], table)
-		if err != nil {
-			return err
-		}
-		if len(added) > 0 {
+		if added := after[table] - before[table]; added > 0 {
 			return errors.Join(gorm.ErrForeignKeyViolated, &lockstep.Error{Code: "SQLITE_CONSTRAINT", Message: fmt.Sprintf(
-				"FOREIGN KEY constraint failed: %s rows of %q would refer to no row; correct them first", added[0], table)})
+				"FOREIGN KEY constraint failed: %d rows of %q would refer to no row; correct them first", added, table)})
 		}
 	}
-	return nil
+	return err
+}
+
+func isMismatch(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "foreign key mismatch")
+}
+
+func countViolations(db *gorm.DB, tables []string) (map[string]int, error) {
+	return countEach(db, tables, func(table string) string {
+		return "pragma_foreign_key_check('" + strings.ReplaceAll(table, "'", "''") + "')"
+	})
+}
+
+func countRows(db *gorm.DB, tables []string) (map[string]int, error) {
+	return countEach(db, tables, func(table string) string { return "main." + quote(table) })
+}
+
+// countEach counts the rows of each table's source, in one query.
+func countEach(db *gorm.DB, tables []string, source func(table string) string) (map[string]int, error) {
+	if len(tables) == 0 {
+		return nil, nil
+	}
+	var rows []string
+	for _, table := range tables {
+		rows = append(rows, "((SELECT count(*) FROM "+source(table)+"))")
+	}
+	column, err := queryColumn(db, "VALUES "+strings.Join(rows, ","))
+	counts := map[string]int{}
+	for i := 0; i < len(column) && err == nil; i++ {
+		counts[tables[i]], err = strconv.Atoi(column[i])
+	}
+	return counts, err
 }
 
 // replaceTable replaces the first of the tables, and preserves the rows of all.
@@ -121,31 +150,45 @@ func replaceTable(db *gorm.DB, changed *definition, tables []string) error {
 	if err != nil {
 		return err
 	}
-	triggers, err := dropTriggers(db, tables)
+	script, createTriggers, err := triggerStatements(db, tables)
+	if err != nil {
+		return err
+	}
+	before, err := countRows(db, tables)
 	if err != nil {
 		return err
 	}
 	copies := make([]tableCopy, len(tables))
 	for i, table := range tables {
-		copies[i] = tableCopy{table: table, holder: fmt.Sprint("lockstep_rebuild_", i)}
-		if err := copies[i].save(db); err != nil {
+		copies[i] = tableCopy{table: "main." + quote(table), holder: fmt.Sprint("main.lockstep_rebuild_", i)}
+		if copies[i].columns, err = storedColumns(db, table); err != nil {
 			return err
 		}
+		script = append(script, copies[i].save()...)
 	}
-	for _, table := range slices.Backward(tables[1:]) {
-		if err := execute(db, "DELETE FROM main."+quote(table)); err != nil {
-			return err
-		}
+	for _, each := range slices.Backward(copies[1:]) {
+		script = append(script, "DELETE FROM "+each.table)
 	}
-	if err := execute(db, slices.Concat([]string{"DROP TABLE main." + quote(changed.name), changed.statement()}, indexes, counter)...); err != nil {
+	if err := execute(db, slices.Concat(script, []string{"DROP TABLE " + copies[0].table, changed.statement()}, indexes, counter)...); err != nil {
 		return err
 	}
-	for _, each := range copies {
-		if err := each.restore(db); err != nil {
-			return err
-		}
+
+	newColumns, err := storedColumns(db, changed.name)
+	if err != nil {
+		return err
 	}
-	return execute(db, triggers...)
+	script = copies[0].restore(newColumns)
+	for _, each := range copies[1:] {
+		script = append(script, each.restore(each.columns)...)
+	}
+	if err := execute(db, append(script, createTriggers...)...); err != nil {
+		return err
+	}
+	after, err := countRows(db, tables)
+	if err == nil && !maps.Equal(before, after) {
+		return fmt.Errorf("the numbers of rows would change from %v to %v, so nothing was changed", before, after)
+	}
+	return err
 }
 
 // counterStatements restore the counter of AUTOINCREMENT, so that deleted keys are not used again.
@@ -159,25 +202,17 @@ func counterStatements(db *gorm.DB, changed *definition) ([]string, error) {
 		FROM main.sqlite_sequence WHERE name = ?`, changed.name)
 }
 
-// dropTriggers returns the statements that create the triggers again, in their old order.
-func dropTriggers(db *gorm.DB, tables []string) (statements []string, err error) {
+// triggerStatements drop the triggers of these tables, and create them again in their old order.
+func triggerStatements(db *gorm.DB, tables []string) (drop, create []string, err error) {
 	rows, err := query(db, `SELECT 'main', name, tbl_name, sql, rowid FROM sqlite_schema WHERE type = 'trigger'
 		UNION ALL SELECT 'temp', name, tbl_name, 'CREATE TEMP' || substr(sql, 7), rowid FROM sqlite_temp_schema WHERE type = 'trigger'
 		ORDER BY 1, 5`)
 	for _, row := range rows {
-		if err == nil && containsName(tables, row[2]) {
-			statements = append(statements, row[3])
-			err = execute(db, "DROP TRIGGER "+row[0]+"."+quote(row[1]))
+		if containsName(tables, row[2]) {
+			drop, create = append(drop, "DROP TRIGGER "+row[0]+"."+quote(row[1])), append(create, row[3])
 		}
 	}
-	return statements, err
-}
-
-// tableCopy keeps the rows of a table in a holder, whose columns have no type and so convert nothing.
-type tableCopy struct {
-	table, holder string
-	columns       []string
-	rows          string
+	return drop, create, err
 }
 
 // storedColumns returns the columns that an INSERT can set. They include the rowid, unless a column
@@ -191,66 +226,46 @@ func storedColumns(db *gorm.DB, table string) ([]string, error) {
 				OR EXISTS (SELECT 1 FROM pragma_index_list(?1, 'main') WHERE origin = 'pk')) LIMIT 1)`, table)
 }
 
-func (c *tableCopy) count(db *gorm.DB) (string, error) {
-	count, err := queryColumn(db, "SELECT count(*) FROM main."+quote(c.table))
-	return strings.Join(count, ""), err
+// tableCopy keeps the rows of a table in a holder, whose columns have no type and so convert nothing.
+type tableCopy struct {
+	table, holder string // As SQL.
+	columns       []string
 }
 
-func (c *tableCopy) save(db *gorm.DB) (err error) {
-	if c.columns, err = storedColumns(db, c.table); err != nil {
-		return err
-	}
-	if c.rows, err = c.count(db); err != nil {
-		return err
-	}
-	var names, slots []string
-	for i, name := range c.columns {
-		names, slots = append(names, quote(name)), append(slots, fmt.Sprint("c", i))
-	}
-	return execute(db, fmt.Sprintf("CREATE TABLE main.%s(%s)", c.holder, strings.Join(slots, ",")),
-		fmt.Sprintf("INSERT INTO main.%s SELECT %s FROM main.%s", c.holder, strings.Join(names, ","), quote(c.table)))
-}
-
-func (c *tableCopy) restore(db *gorm.DB) error {
-	wanted, err := storedColumns(db, c.table)
-	if err != nil {
-		return err
-	}
+// lists returns the wanted columns of the table, and their counterparts in the holder.
+func (c tableCopy) lists(wanted []string) (inTable, inHolder string) {
 	var names, slots []string
 	for i, name := range c.columns {
 		if containsName(wanted, name) {
 			names, slots = append(names, quote(name)), append(slots, fmt.Sprint("c", i))
 		}
 	}
-	// OR ABORT overrides an ON CONFLICT clause of the table, which could drop rows.
-	err = execute(db, fmt.Sprintf("INSERT OR ABORT INTO main.%s(%s) SELECT %s FROM main.%s", quote(c.table),
-		strings.Join(names, ","), strings.Join(slots, ","), c.holder), "DROP TABLE main."+c.holder)
-	if err != nil {
-		return err
-	}
-	rows, err := c.count(db)
-	if err == nil && rows != c.rows {
-		return fmt.Errorf("%q would have %s rows instead of %s, so nothing was changed", c.table, rows, c.rows)
-	}
-	return err
+	return strings.Join(names, ","), strings.Join(slots, ",")
+}
+
+func (c tableCopy) save() []string {
+	names, slots := c.lists(c.columns)
+	return []string{fmt.Sprintf("CREATE TABLE %s(%s)", c.holder, slots), fmt.Sprintf("INSERT INTO %s SELECT %s FROM %s", c.holder, names, c.table)}
+}
+
+// restore uses OR ABORT to override an ON CONFLICT clause of the table, which could drop rows.
+func (c tableCopy) restore(wanted []string) []string {
+	names, slots := c.lists(wanted)
+	return []string{fmt.Sprintf("INSERT OR ABORT INTO %s(%s) SELECT %s FROM %s", c.table, names, slots, c.holder), "DROP TABLE " + c.holder}
 }
 
 // dropTables drops tables without changing any other. It must run in a transaction.
 func dropTables(db *gorm.DB, tables []string) error {
-	drop := func() error {
-		for _, table := range tables {
-			if err := execute(db, "DROP TABLE IF EXISTS "+quote(table)); err != nil {
-				return err
-			}
-		}
-		return nil
+	var drops []string
+	for _, table := range tables {
+		drops = append(drops, "DROP TABLE IF EXISTS "+quote(table))
 	}
 	isEnforced, err := isOn(db, "foreign_keys")
 	if err != nil {
 		return err
 	}
 	if !isEnforced {
-		return drop()
+		return execute(db, drops...)
 	}
 	references, err := readReferences(db)
 	if err != nil {
@@ -269,8 +284,9 @@ func dropTables(db *gorm.DB, tables []string) error {
 				"drop both tables in one call, or drop it outside a transaction: %w", each.parent, each.child, gorm.ErrForeignKeyViolated)
 		}
 	}
-	if _, err := dropTriggers(db, tables); err != nil {
+	dropTriggers, _, err := triggerStatements(db, tables)
+	if err != nil {
 		return err
 	}
-	return withDeferredKeys(db, drop)
+	return withDeferredKeys(db, func() error { return execute(db, append(dropTriggers, drops...)...) })
 }

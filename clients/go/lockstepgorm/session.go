@@ -7,19 +7,25 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"errors"
+	"strings"
 
 	"gorm.io/gorm"
 	"gorm.io/gorm/clause"
+
+	"lockstep/internal/sqltext"
 )
 
-// execute runs texts as they are: GORM does not look for placeholders in them.
-func execute(db *gorm.DB, texts ...string) error {
-	for _, text := range texts {
-		if err := db.Session(&gorm.Session{NewDB: true}).Exec("?", clause.Expr{SQL: text}).Error; err != nil {
-			return err
-		}
+// execute runs statements in one request. GORM does not look for placeholders in them.
+func execute(db *gorm.DB, statements ...string) error {
+	var script []string
+	for _, text := range statements {
+		// The stored text of an index may end with a comment, which would hide the next statement.
+		script = append(script, span(text, sqltext.Tokens(text)))
 	}
-	return nil
+	if len(script) == 0 {
+		return nil
+	}
+	return db.Session(&gorm.Session{NewDB: true}).Exec("?", clause.Expr{SQL: strings.Join(script, ";\n")}).Error
 }
 
 // query returns all rows as text, with NULL as "". It reads in a dry run too.
@@ -74,7 +80,8 @@ type suspendedKeys struct{}
 
 // atomically runs a change in a savepoint of the caller's transaction, or else in a transaction
 // that is repeated after a fault. In the second case it turns foreign keys off if it can, which
-// makes a rebuild cheaper. No change relies on that: each asks the connection.
+// makes a rebuild cheaper. No change relies on that: each asks the connection. A change should take
+// few requests, because a fault at any of them can make it start again.
 func (m Migrator) atomically(change func(Migrator) error) error {
 	run := func(db *gorm.DB) error {
 		inner := m

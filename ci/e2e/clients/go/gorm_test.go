@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -75,6 +76,8 @@ const family = `
 	CREATE TABLE guards(parent REFERENCES parents ON DELETE RESTRICT, child REFERENCES children);
 	CREATE TABLE audit(what);
 	CREATE INDEX by_age ON parents(age DESC) WHERE age NOT NULL;
+	CREATE INDEX by_boss ON parents(boss) -- a stored comment
+;
 	CREATE INDEX by_spare ON parents(spare + 1);
 	CREATE VIEW names AS SELECT name FROM parents;
 	INSERT INTO parents(id, name, age, boss, favourite) VALUES (1, 'ada', '36', 2, 1), (2, 'bob', '40', NULL, NULL), (9, 'gone', NULL, NULL, NULL);
@@ -95,7 +98,7 @@ func familyState(t *testing.T, db *sql.DB) (state string) {
 	for _, text := range []string{
 		`SELECT id, name, age, "odd ""name", boss, favourite, twice FROM parents`, "SELECT * FROM children", "SELECT * FROM toys",
 		"SELECT rowid, * FROM pets", "SELECT * FROM guards", "SELECT * FROM audit", "SELECT * FROM names", "PRAGMA foreign_keys",
-		"SELECT seq FROM sqlite_sequence WHERE name = 'parents'", "SELECT count(*) FROM parents WHERE name = 'ADA'",
+		"SELECT count(*) FROM sqlite_schema WHERE name = 'by_boss'", "SELECT seq FROM sqlite_sequence WHERE name = 'parents'", "SELECT count(*) FROM parents WHERE name = 'ADA'",
 		`SELECT "table", "from", on_delete FROM pragma_foreign_key_list('parents') ORDER BY 2`,
 		"SELECT name, sql FROM sqlite_schema WHERE name IN ('by_age', 'parent_added', 'child_deleted') OR name LIKE 'lockstep%' ORDER BY 1",
 	} {
@@ -115,6 +118,11 @@ func migrateParents(orm *gorm.DB) error {
 	return m.DropConstraint(&Parent{}, "adult")
 }
 
+type Racer struct {
+	ID   uint
+	Name string `gorm:"index"`
+}
+
 // wrappedPool hides the *sql.DB, so the migrator cannot turn foreign keys off.
 type wrappedPool struct{ *sql.DB }
 
@@ -123,7 +131,11 @@ func TestSimMigrationsKeepEverything(t *testing.T) {
 	db.SetMaxOpenConns(1)
 	orm := openGorm(db)
 	checkMigration(t, db, "alone", func() error { return migrateParents(orm) })
-	checkMigration(t, db, "in a transaction", func() error { return lockstepgorm.RunTransaction(orm, migrateParents) })
+	// The simulator lets a transaction of up to 50 requests through, which is one rebuild.
+	checkMigration(t, db, "in a transaction", func() error {
+		err := lockstepgorm.RunTransaction(orm, func(tx *gorm.DB) error { return tx.Migrator().AlterColumn(&Parent{}, "Age") })
+		return errors.Join(err, migrateParents(orm))
+	})
 }
 
 func checkMigration(t *testing.T, db *sql.DB, name string, migrate func() error) {
@@ -146,6 +158,7 @@ func checkMigration(t *testing.T, db *sql.DB, name string, migrate func() error)
 func TestMigrationsThroughOtherPools(t *testing.T) {
 	db := open(t, "foreign_keys=on")
 	orm := openGorm(db)
+	checkMigration(t, db, "transaction", func() error { return orm.Transaction(migrateParents) })
 	checkMigration(t, db, "connection", func() error { return orm.Connection(migrateParents) })
 	checkMigration(t, db, "prepared", func() error { return migrateParents(orm.Session(&gorm.Session{PrepareStmt: true})) })
 	checkMigration(t, db, "wrapped", func() error { return migrateParents(openGorm(wrappedPool{db})) })
@@ -154,7 +167,7 @@ func TestMigrationsThroughOtherPools(t *testing.T) {
 		errs := make([]error, 3)
 		for i := range errs {
 			group.Add(1)
-			go func() { defer group.Done(); errs[i] = orm.AutoMigrate(&Parent{}) }()
+			go func() { defer group.Done(); errs[i] = orm.AutoMigrate(&Parent{}, &Racer{}) }()
 		}
 		group.Wait()
 		return errors.Join(append(errs, migrateParents(orm))...)
@@ -166,7 +179,7 @@ func TestMigrationThroughAFailover(t *testing.T) {
 	orm := openGorm(db)
 	kills := 0
 	ok(t, orm.Callback().Raw().After("gorm:raw").Register("kill", func(tx *gorm.DB) {
-		if kills == 0 && tx.Statement.SQL.String() == "DROP TABLE main.`parents`" {
+		if kills == 0 && strings.Contains(tx.Statement.SQL.String(), "DROP TABLE main.`parents`") {
 			kills++
 			control(t, "kill/leader")
 		}
@@ -189,11 +202,11 @@ func TestMigrationThatWouldDamageDataFails(t *testing.T) {
 	db := open(t, "foreign_keys=on")
 	orm := openGorm(db)
 	run(t, db, family)
-	run(t, db, "UPDATE parents SET age = 5 WHERE id = 2; CREATE TABLE strays(id INTEGER PRIMARY KEY, owner_id integer); INSERT INTO strays VALUES(1, 9)")
+	run(t, db, "UPDATE parents SET age = 10 WHERE id = 2; CREATE TABLE owners(id INTEGER PRIMARY KEY); CREATE TABLE strays(id INTEGER PRIMARY KEY, owner_id integer); INSERT INTO strays VALUES(1, 9)")
 	const schema = "SELECT sql FROM sqlite_schema ORDER BY name"
 	before := familyState(t, db) + read(t, db, schema)
 	fail := func(tx *gorm.DB) error {
-		is(t, tx.AutoMigrate(&Parent{}), gorm.ErrCheckConstraintViolated)
+		is(t, tx.Migrator().CreateConstraint(&Parent{}, "adult"), gorm.ErrCheckConstraintViolated)
 		is(t, tx.AutoMigrate(&Stray{}), gorm.ErrForeignKeyViolated)
 		says(t, tx.Migrator().DropColumn(&Parent{}, "name"), `foreign key of "pets"`)
 		says(t, tx.Migrator().DropColumn(&Parent{}, "id"), "foreign key")
