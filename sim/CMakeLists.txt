@@ -23,14 +23,19 @@ target_sources(lockstep_sim PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/page_text.cc)
 target_include_directories(lockstep_sim PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(lockstep_sim PUBLIC lockstep_check lockstep_api_sim PRIVATE lockstep_sqlite3)
 
-# Tests of the user's own SQL and application. serve/ has the sockets, and parses HTTP with the server's own code.
+# Tests of the user's own SQL and application. serve/ has the sockets. It parses HTTP, reads the files of its flags and
+# posts to the webhook with the server's own code.
 file(GLOB app_sources CONFIGURE_DEPENDS workload/*.cc app/*.cc serve/*.cc)
-foreach(file http_parser.cc http_message.cc)
-  list(APPEND app_sources ${CMAKE_SOURCE_DIR}/src/host/http/${file})
+foreach(file http/http_parser http/http_message auth/password_hash cdc/cdc_config cdc/webhook_client cli/import_source
+             config/byte_size config/flag_kinds config/json_settings config/json_variables curl/curl_client
+             curl/curl_library disk/file_claims disk/posix_disk extensions/extension_files extensions/extension_loader
+             os/descriptors os/hardware os/small_file)
+  list(APPEND app_sources ${CMAKE_SOURCE_DIR}/src/host/${file}.cc)
 endforeach()
 add_library(lockstep_sim_app STATIC ${app_sources})
 lockstep_batch_by_folder(lockstep_sim_app)
-target_link_libraries(lockstep_sim_app PUBLIC lockstep_sim)
+target_link_libraries(lockstep_sim_app PUBLIC lockstep_sim
+                      PRIVATE lockstep_migration_sim lockstep_sqlite3 Threads::Threads ${CRYPT} ${ARCHIVE} ${CMAKE_DL_LIBS})
 
 add_executable(lockstep-check check/check_main.cc)
 target_link_libraries(lockstep-check PRIVATE lockstep_check)

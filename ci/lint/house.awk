@@ -167,8 +167,10 @@ function check_include(   name, parts, other, reasoned) {
   if (name ~ /\.\.\//) report("floors", "includes a file by ../")
   if (top == "src" && other == "sim") report("floors", "src/ includes sim/: " name)
   # sim/serve/ borrows the server's HTTP parser and writer, which touch no socket.
+  # sim/serve/features/ reads the server's flags with the server's code.
   # The ageing mode reads the defaults of the server's flags, and calls nothing there.
   if (top == "sim" && other == "host" && !(room == "serve" && name ~ /^host\/http\/http_(parser|message)\.h$/) &&
+      file !~ /^sim\/serve\/features\// &&
       !(file == "sim/run/ageing/profile.cc" && name == "host/config/flags.h"))
     report("floors", "sim/ includes host/: " name)
   if (top == "sim" && $0 ~ /"/) {
@@ -185,7 +187,7 @@ function check_include(   name, parts, other, reasoned) {
   if (name == "sqlite3.h" && room != "sql" && top != "tests" && top != "fuzz" && file != "sim/judges/plain_sqlite.cc" &&
       file != "sim/judges/hrana/plain_session.cc" && file != "sim/judges/rowids/plain_keys.cc" &&
       file !~ /^sim\/(clients|judges)\/admin\// &&
-      file != "sim/run/ageing/store_retention.cc")
+      file != "sim/run/ageing/store_retention.cc" && file != "sim/workload/invariant_checker.cc")
     report("sqlite", "sqlite3.h may be included only in src/sql")
   if (other == "boost" && top != "tests") {
     # Sockets of the strand: only the few files that own one include these.

@@ -100,6 +100,10 @@ AppRun summarize_session(Session& session, const std::optional<Violation>& of_co
                   (session.violation() ? session.commits().violated_invariant() : of_command->text);
   Advice advice = advise(session.journal(), session.violation() ? Symptom::invariant_violated
                                                                 : Symptom::command_failed);
+  if (const auto& duplicate = session.features().duplicate()) {
+    advice.sentences.push_back(duplicate->advice);
+    advice.requests.insert(duplicate->request);
+  }
   if (session.is_broken())
     advice.sentences = {"This is one of Lockstep's own invariants. Please report it as a bug."};
   run.advice = std::move(advice.sentences);

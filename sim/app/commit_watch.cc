@@ -89,13 +89,20 @@ void CommitWatch::commit(const raft::Entry& entry) {
         changes_database(entry))
       request->committed_at = entry.index.value;
   }
-  if (violation_) return;
-  if (auto broken = checker_.apply(entry)) {
-    violated_invariant_ = std::move(broken->name);
-    violation_ = {.rule = std::string(Rule("SQL invariant violated").name()),
-                  .text = std::move(broken->text),
-                  .when = world_.now()};
-  }
+  if (!violation_) note(checker_.apply(entry));
+}
+
+void CommitWatch::start_from(LogIndex index, const std::function<std::string()>& file) {
+  committed_ = index;
+  if (checker_.has_invariants()) note(checker_.start_from(file()));
+}
+
+void CommitWatch::note(std::optional<BrokenInvariant> broken) {
+  if (!broken) return;
+  violated_invariant_ = std::move(broken->name);
+  violation_ = {.rule = std::string(Rule("SQL invariant violated").name()),
+                .text = std::move(broken->text),
+                .when = world_.now()};
 }
 
 }  // namespace lockstep::sim

@@ -21,6 +21,9 @@ class CommitWatch {
   // Precondition: the world has not started. It and `journal` outlive this object.
   CommitWatch(World& world, Journal& journal, std::vector<SqlInvariant> invariants);
 
+  // The cluster begins at `index`, with a database that must satisfy the invariants too. `file`
+  // returns its bytes, and is called only if there are invariants.
+  void start_from(LogIndex index, const std::function<std::string()>& file);
   // Call this after every event, before a node can drop an entry from its log.
   void poll();
 
@@ -38,6 +41,7 @@ class CommitWatch {
   void proposed(raft::Position at, const std::vector<std::string>& commands, bool of_stream,
                 bool may_change);
   void commit(const raft::Entry& entry);
+  void note(std::optional<BrokenInvariant> broken);
 
   World& world_;
   Journal& journal_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/app/features/start_database.h"
 
 namespace lockstep::sim {
 namespace {
@@ -36,6 +37,7 @@ Swarm session_swarm(const SessionOptions& options) {
   swarm.nodes = options.addresses.size();
   swarm.expect = swarm.nodes > 1;  // The seed then decides which node leads first.
   swarm.keeps_history = false;
+  swarm.admin.users = options.features.users != nullptr;
   swarm.http_addresses = options.addresses;
   swarm.node.hash_mark = node::NodeOptions{}.hash_mark;
   swarm.node.durable_point_entries = swarm.node.log_keep_entries = kLogEntriesKept;
@@ -55,9 +57,13 @@ Session::Session(SessionOptions options)
       world_(options_.seed, session_swarm(options_), options_.events),
       commits_(world_, journal_, options_.invariants) {
   commits_.on_proposed = [this](RequestRecord& record) { strike_write(record); };
+  features_.attach(world_);
+  if (const auto& database = options_.features.database)
+    commits_.start_from(database->index(), [&database] { return database->file(); });
   world_.start();
   run_until([this] { return world_.converged(); }, kRecoveryBound);
   CHECK(world_.converged());
+  features_.finish_setup();
   // The nodes learn each other's HTTP addresses after the cluster has formed.
   advance(seconds(1));
   if (options_.start_time) set_wall_clock(*options_.start_time);
@@ -74,6 +80,7 @@ void Session::run_until(const std::function<bool()>& enough, Duration bound) {
   const TimePoint end = world_.now() + bound;
   const auto after_event = [&] {
     commits_.poll();
+    features_.poll(commits_.committed());
     finish_calls();
     return enough();
   };
@@ -84,7 +91,8 @@ void Session::run_until(const std::function<bool()>& enough, Duration bound) {
 }
 
 void Session::step(Duration span) {
-  run_until([this, before = finished_] { return finished_ != before; }, span);
+  const auto progress = [this] { return finished_ + features_.outputs(); };
+  run_until([&, before = progress()] { return progress() != before; }, span);
 }
 
 void Session::advance(Duration span) {
@@ -109,6 +117,18 @@ bool Session::waits_for_client() const {
          open_transaction();
 }
 
+bool Session::paces_background() const {
+  const WebhookQueue& webhook = features_.webhook();
+  return webhook.is_in_flight() || webhook.is_failing() || open_transaction() ||
+         (keeps_faults_ && node_faults_.any());
+}
+
+void Session::finish_webhook(api::WebhookReply reply) {
+  while (journal_.size() >= kJournalRequestsMax && journal_.front().outcome) journal_.pop_front();
+  journal_.push_back(features_.finish_webhook(++last_id_, std::move(reply)));
+  if (options_.on_finished) options_.on_finished(journal_.back());
+}
+
 void Session::pause_before_request() {
   keeps_faults_ = keeps_faults_ && node_faults_.any();
   if (options_.follows_real_time || !calls_.empty() || open_transaction()) return;
@@ -122,6 +142,7 @@ std::uint64_t Session::submit(std::size_t node, api::Request request, Reply repl
   pause_before_request();
   while (journal_.size() >= kJournalRequestsMax && journal_.front().outcome) journal_.pop_front();
   RequestRecord& record = journal_.emplace_back(describe_request(request));
+  features_.describe(request, record);
   record.id = ++last_id_;
   record.node = node;
   if (record.place) {
@@ -147,12 +168,13 @@ std::uint64_t Session::submit(std::size_t node, api::Request request, Reply repl
       call->second.response = std::move(response);
   };
   if (has_fault(record, AppFaultKind::lose_request) ||
-      !machine.handle(std::move(request), take_response))
+      !features_.send(id, machine, std::move(request), take_response))
     finish(id);
   return id;
 }
 
 void Session::disconnect(std::uint64_t id) {
+  features_.feeds().close(id);
   const auto call = calls_.find(id);
   if (call == calls_.end()) return;
   call->second.demand->end();
@@ -182,6 +204,7 @@ void Session::note_fault(RequestRecord& record, AppFault fault, std::string effe
   record.fault = fault;
   record.fault_effect = std::move(effect);
   ++fault_count_;
+  if (fault.kind == AppFaultKind::lose_response) features_.webhook().lose_next_response();
   if (!has_length(fault.kind))
     world_.trace().emit(EventKind::fault, name_of(fault.kind), record.node);
 }
@@ -248,6 +271,7 @@ void Session::finish(std::uint64_t id) {
   RequestRecord& record = *call.record;
   if (has_fault(record, AppFaultKind::lose_response) || (call.response && call.response->is_broken))
     call.response.reset();
+  if (!call.response) features_.feeds().close(id);
   describe_response(call.response ? &*call.response : nullptr, record);
   if (!world_.machine(record.node).running() && !call.response)
     record.result = "no response, the node is down";

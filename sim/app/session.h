@@ -17,6 +17,7 @@
 #include "api/http/message.h"
 #include "sim/app/commit_watch.h"
 #include "sim/app/faults.h"
+#include "sim/app/features/features.h"
 #include "sim/app/journal.h"
 #include "sim/app/node_faults.h"
 #include "sim/world/world.h"
@@ -40,6 +41,7 @@ struct SessionOptions {
   FaultChoice faults = {};
   std::vector<SqlInvariant> invariants = {};
   bool foreign_keys = false;
+  FeatureOptions features = {};
   std::optional<WallTime> start_time = {};
   // The caller moves virtual time, so the session adds no pauses between requests.
   bool follows_real_time = false;
@@ -57,22 +59,27 @@ class Session {
   explicit Session(SessionOptions options);
 
   // Returns the request's ID. `reply` is called once, in this call or in a later one that lets time
-  // pass. If no other request is open, a pause in virtual time comes first.
+  // pass. If no other request is open, a pause in virtual time comes first. If the response begins
+  // a change feed, the rest of its body comes from features().feeds(), under this ID.
   std::uint64_t submit(std::size_t node, api::Request request, Reply reply);
-  // The client has closed the connection. Does nothing if the request is finished.
+  // The client has closed the connection. Does nothing if the request and its feed are finished.
   void disconnect(std::uint64_t id);
-  // Lets time pass until a request finishes, but for at most `span`.
+  // Lets time pass until a request finishes or Features::outputs() grows, but for at most `span`.
   void step(Duration span);
   // Lets all of `span` pass.
   void advance(Duration span);
   void set_wall_clock(WallTime now);
   // Ends all faults, and lets time pass until every node has caught up.
   void heal();
+  // The application has replied to the batch from WebhookQueue::begin().
+  void finish_webhook(api::WebhookReply reply);
 
   [[nodiscard]] bool has_open_requests() const { return !calls_.empty(); }
   // An open request is waiting behind another client's transaction. Virtual time should then pass
   // no faster than real time, or that transaction would time out at once.
   [[nodiscard]] bool waits_for_client() const;
+  // Likewise, the time that passes for Features::has_backlog() must not outrun the application.
+  [[nodiscard]] bool paces_background() const;
 
   // Injects a fault that involves no request. Errc::refused: there is no such node at present.
   Result<std::string> inject(AppFaultKind kind, Duration length);
@@ -102,6 +109,7 @@ class Session {
   [[nodiscard]] const SessionOptions& options() const { return options_; }
   [[nodiscard]] const CommitWatch& commits() const { return commits_; }
   [[nodiscard]] NodeFaults& node_faults() { return node_faults_; }
+  [[nodiscard]] Features& features() { return features_; }
   [[nodiscard]] World& world() { return world_; }
 
  private:
@@ -129,6 +137,7 @@ class Session {
   SessionOptions options_;
   Journal journal_;
   std::map<std::uint64_t, Call> calls_;
+  Features features_{options_.features};
   World world_;  // Destroying its nodes can still answer calls.
   CommitWatch commits_;
   NodeFaults node_faults_{world_};

@@ -14,6 +14,7 @@
 #include "base/siphash.h"
 #include "sim/machine/util/excluded.h"
 #include "sql/exec/float_text.h"
+#include "sql/extensions.h"
 #include "sql/functions/library.h"
 
 namespace lockstep::sim {
@@ -299,7 +300,7 @@ PlainSqlite::PlainSqlite(std::string file) : state_(std::make_unique<State>()) {
 }
 
 PlainSqlite::~PlainSqlite() {
-  CHECK(sqlite3_close(state_->db) == SQLITE_OK);
+  CHECK(sql::close_connection(state_->db) == SQLITE_OK);
 }
 
 sql::CommandResult PlainSqlite::run(const wire::Command& command, KeyChoice choice) {

@@ -4,12 +4,27 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "sim/machine/fiber.h"
 
 namespace lockstep::sim {
+namespace {
+
+SimOutlet::Capture* outlet_capture = nullptr;
+
+}  // namespace
+
+SimOutlet::Capture::Capture() {
+  CHECK(std::exchange(outlet_capture, this) == nullptr);
+}
+
+SimOutlet::Capture::~Capture() {
+  outlet_capture = nullptr;
+}
 
 SimOutlet::SimOutlet(const api::Request& request, std::weak_ptr<Gate> gate, std::size_t slow_pieces)
     : gate_(std::move(gate)), slow_pieces_(slow_pieces) {
+  if (outlet_capture != nullptr) outlet_capture->outlet_ = this;
   for (const auto& [name, value] : request.headers) {
     if (name == "x-stalls") stalled_ = request.demand;
     if (name == "x-pauses") pause_ = milliseconds(std::stoi(value));

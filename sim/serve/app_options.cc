@@ -18,6 +18,7 @@
 #include "sim/check/history/printable.h"
 #include "sim/run/options.h"
 #include "sim/serve/descriptor.h"
+#include "sim/serve/features/feature_flags.h"
 #include "sim/workload/invariant_checker.h"
 
 namespace lockstep::sim {
@@ -144,6 +145,9 @@ Status check_test_options(const AppOptions& options, bool has_seeds) {
   if (options.port != 0 && options.jobs > 1)
     return fail(Errc::invalid,
                 "--port cannot be combined with --jobs: each job needs its own ports");
+  if (!options.session.features.webhook_url.empty() && options.jobs > 1)
+    return fail(Errc::invalid,
+                "a webhook cannot be combined with --jobs: all jobs would send to the same URL");
   if (options.verbose && (options.first_seed != options.last_seed || options.json))
     return fail(Errc::invalid, "--verbose requires --seed, and cannot be combined with --json");
   return {};
@@ -201,6 +205,8 @@ Result<AppOptions> parse_app_options(const std::vector<std::string>& arguments) 
   bool has_seeds = false;
   std::vector<std::string_view> with_value(kValueFlags.begin(), kValueFlags.end());
   std::vector<std::string_view> switches = {"--verbose", "--foreign-keys"};
+  with_value.insert(with_value.end(), kFeatureValueFlags.begin(), kFeatureValueFlags.end());
+  switches.insert(switches.end(), kFeatureSwitches.begin(), kFeatureSwitches.end());
   const auto end = options.is_test ? std::ranges::find(arguments, "--") : arguments.end();
   if (end != arguments.end()) options.command.assign(end + 1, arguments.end());
   if (options.is_test) {
@@ -208,6 +214,8 @@ Result<AppOptions> parse_app_options(const std::vector<std::string>& arguments) 
     switches.insert(switches.end(), {"--json", "--fail-fast"});
   }
   TRY_ASSIGN(auto given, split_command_line({arguments.begin() + 1, end}, with_value, switches));
+  // These come first, because an invariant may need an extension.
+  TRY_ASSIGN(options.replay_flags, take_feature_flags(given, options.session));
   for (auto& [name, value] : given) {
     if (name.empty() && options.is_test)
       return fail(Errc::invalid, fmt::format("unexpected {}; put -- before the command", value));
@@ -241,13 +249,13 @@ against it. The seed injects faults, and so does a POST to the control endpoint:
 /partition, /stale_read, /lose_response and others. SIGINT or SIGTERM stops it and discards the data.
 
   --seed N               the seed (default 1)
-{}
+{}{}
 Exit status: 0 no violation; 1 an invariant was violated; 2 bad usage, a port is in use, or an
 invariant could never be checked.
 
 See docs/testing/applications.md.
 )",
-                       kClusterFlagsHelp);
+                       kFeatureFlagsHelp, kClusterFlagsHelp);
   return fmt::format(R"(usage: lockstep-sim test --seeds A..B [OPTIONS] -- COMMAND [ARGUMENT...]
 
 Runs COMMAND once for each seed, against a new simulated cluster with that seed's faults. COMMAND
@@ -264,13 +272,13 @@ The faults of the lowest failing seed are shrunk, and reported with advice and a
   --json                 print the results as one JSON document instead of text
   --junit FILE           write the results to FILE as JUnit XML, with one test case per seed
   --report FILE          write an HTML timeline of the shrunk failure, or else of the last seed
-{}
+{}{}
 Exit status: 0 every seed passed; 1 a seed failed; 2 bad usage, COMMAND cannot be run or sent no
 request, an invariant could never be checked, or an output file cannot be written.
 
 See docs/testing/applications.md.
 )",
-                     kClusterFlagsHelp);
+                     kFeatureFlagsHelp, kClusterFlagsHelp);
 }
 
 std::string app_replay_command(const AppOptions& options, std::uint64_t seed,

@@ -102,6 +102,30 @@ struct HttpFront::Connection {
     has_continued = false;
   }
 
+  // The rest of the body comes through continue_feed(). The connection closes after it.
+  void begin_feed(api::Response response) {
+    const host::HeadOptions head{.keep_alive = false,
+                                 .http_1_0 = parser.http_1_0(),
+                                 .body_end = feed_end(),
+                                 .date = date.now()};
+    host::ResponseBytes bytes;
+    bytes.set_first_piece(response, head, std::exchange(response.body, {}));
+    output += bytes.head + bytes.body;
+    is_feed = true;
+  }
+
+  void continue_feed(FeedPiece piece) {
+    host::ResponseBytes bytes;
+    bytes.set_piece(std::move(piece.bytes), feed_end(), piece.state == FeedPiece::State::ended);
+    output += bytes.head + bytes.body;
+    is_feed = piece.state == FeedPiece::State::open;
+    is_last = !is_feed;
+  }
+
+  [[nodiscard]] host::BodyEnd feed_end() const {
+    return parser.http_1_0() ? host::BodyEnd::end_of_connection : host::BodyEnd::last_chunk;
+  }
+
   void flush() {
     while (!is_closed && sent < output.size()) {
       const ssize_t count =
@@ -136,6 +160,7 @@ struct HttpFront::Connection {
   std::uint64_t request = 0;  // Its ID in the session, while `is_waiting`.
   bool has_new_input = false;
   bool is_waiting = false;
+  bool is_feed = false;  // It is sending a change feed, and `is_waiting` stays true.
   bool is_head = false;
   bool has_continued = false;  // "100 Continue" was sent for this request.
   bool is_last = false;        // The connection closes once `output` is sent.
@@ -157,7 +182,7 @@ std::chrono::milliseconds HttpFront::patience(std::chrono::milliseconds wait) co
   const bool is_busy = session_.has_open_requests();
   if (session_.options().follows_real_time)
     return std::min(wait, is_busy ? kRealTimeSlice : kTimeSlice);
-  if (!is_busy) return wait;
+  if (!is_busy || background_.holds_time()) return background_.patience(wait);
   return session_.waits_for_client() ? kTimeSlice : std::chrono::milliseconds();
 }
 
@@ -173,6 +198,7 @@ void HttpFront::serve_once(std::chrono::milliseconds wait, const std::vector<int
   const std::size_t first_port = fds.size();
   for (const Descriptor& socket : ports_.sockets)
     watch(socket.get(), connections_.size() < connections_max_ ? POLLIN : 0);
+  watch(background_.descriptor(), POLLIN);
   for (const int fd : also) watch(fd, POLLIN);
   ::poll(fds.data(), fds.size(), static_cast<int>(patience(wait).count()));
   // A request must not arrive in the past.
@@ -187,9 +213,16 @@ void HttpFront::serve_once(std::chrono::milliseconds wait, const std::vector<int
   }
   for (std::size_t port = 0; port < ports_.sockets.size(); ++port)
     if (fds[first_port + port].revents != 0) accept_on(port);
+  background_.exchange();
   pass_time();
+  background_.exchange();
   for (auto each = connections_.begin(); each != connections_.end();) {
     each->flush();
+    if (each->is_feed && each->has_input_ended) each->is_closed = true;
+    if (each->is_feed && each->output.empty()) {
+      each->continue_feed(session_.features().feeds().take(each->request));
+      each->flush();
+    }
     // A client that has only shut down its sending side still gets its responses.
     const bool is_idle = !each->is_waiting && each->output.empty() && !each->has_new_input;
     if (!each->is_closed && !(each->has_input_ended && is_idle)) {
@@ -252,10 +285,13 @@ void HttpFront::dispatch(Connection& connection) {
   api::Request request = std::move(connection.parser.request());
   if (connection.port == ports_.node_addresses.size())
     return connection.respond(handle_control(session_, request), keep_alive);
+  background_.note_request();
   connection.is_waiting = true;
   connection.request =
       session_.submit(connection.port, std::move(request),
-                      [&connection, keep_alive](std::optional<api::Response> response) {
+                      [this, &connection, keep_alive](std::optional<api::Response> response) {
+                        if (session_.features().feeds().contains(connection.request))
+                          return connection.begin_feed(std::move(*response));
                         connection.is_waiting = false;
                         if (!response) return connection.reset();
                         connection.respond(std::move(*response), keep_alive);
@@ -266,7 +302,8 @@ void HttpFront::pass_time() {
   const auto now = std::chrono::steady_clock::now();
   const Duration elapsed = now - std::exchange(time_passed_at_, now);
   if (session_.options().follows_real_time) return session_.advance(std::min(elapsed, kCatchUpMax));
-  if (!session_.has_open_requests()) return;
+  if (!session_.has_open_requests() || background_.holds_time())
+    return background_.pass_time(elapsed);
   // Other clients' traffic ends the wait in poll() early.
   session_.step(session_.waits_for_client() ? std::min<Duration>(elapsed, kTimeSlice) : kTimeSlice);
 }

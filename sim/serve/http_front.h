@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "sim/app/session.h"
 #include "sim/serve/descriptor.h"
+#include "sim/serve/features/background.h"
 
 namespace lockstep::sim {
 
@@ -49,6 +50,7 @@ class HttpFront {
 
   const Ports& ports_;
   Session& session_;
+  Background background_{session_};
   std::list<Connection> connections_;
   std::size_t connections_max_;
   std::chrono::steady_clock::time_point time_passed_at_ = std::chrono::steady_clock::now();

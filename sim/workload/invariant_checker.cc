@@ -1,6 +1,7 @@
 #include "sim/workload/invariant_checker.h"
 
 #include <fmt/format.h>
+#include <sqlite3.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -15,6 +16,7 @@
 #include "sim/run/explain/replica_query.h"
 #include "sim/workload/sql_text.h"
 #include "sql/database.h"
+#include "sql/extensions.h"
 #include "wire/page_entry.h"
 
 namespace lockstep::sim {
@@ -31,6 +33,38 @@ std::string new_database() {
   return checkpointed_database(disk.contents("db.sqlite").value_or(""),
                                disk.contents("db.sqlite-wal").value_or(""));
 }
+
+// Plain SQLite with this process's extensions, on a copy of a new database.
+class ScratchSqlite : public PlainSqlite {
+ public:
+  ScratchSqlite() : PlainSqlite(new_database()) {
+    CHECK(sql::add_extensions(handle(), nullptr).has_value());
+  }
+};
+
+// The same, but it reads `file` in place, so that a check costs only what its queries read.
+class BorrowingSqlite : public PlainSqlite {
+ public:
+  // `file` is marked as having no write-ahead log for as long as this object exists.
+  explicit BorrowingSqlite(std::string& file)
+      : file_(file), versions_(file.substr(kVersionsAt, kNoWal.size())) {
+    file_.replace(kVersionsAt, kNoWal.size(), kNoWal);
+    CHECK(sqlite3_deserialize(handle(), "main", reinterpret_cast<unsigned char*>(file.data()),
+                              std::ssize(file), std::ssize(file),
+                              SQLITE_DESERIALIZE_READONLY) == SQLITE_OK);
+    CHECK(sql::add_extensions(handle(), nullptr).has_value());
+  }
+  ~BorrowingSqlite() { file_.replace(kVersionsAt, kNoWal.size(), versions_); }
+  BorrowingSqlite(const BorrowingSqlite&) = delete;
+  BorrowingSqlite& operator=(const BorrowingSqlite&) = delete;
+
+ private:
+  static constexpr std::size_t kVersionsAt = 18;
+  static constexpr std::string_view kNoWal = "\1\1";
+
+  std::string& file_;
+  std::string versions_;
+};
 
 struct ShownCell {
   std::string operator()(wire::Null /*null*/) const { return "NULL"; }
@@ -95,7 +129,16 @@ bool InvariantChecker::apply_pages(const raft::Entry& entry) {
 
 std::optional<BrokenInvariant> InvariantChecker::apply(const raft::Entry& entry) {
   if (invariants_.empty() || !apply_pages(entry)) return std::nullopt;
-  PlainSqlite database(file_);
+  return check(fmt::format("after the commit at index {}", entry.index.value));
+}
+
+std::optional<BrokenInvariant> InvariantChecker::start_from(std::string file) {
+  file_ = std::move(file);
+  return check("in the database that the run starts from");
+}
+
+std::optional<BrokenInvariant> InvariantChecker::check(const std::string& when) {
+  BorrowingSqlite database(file_);
   skipped_.clear();
   for (std::size_t i = 0; i < invariants_.size(); ++i) {
     const SqlInvariant& invariant = invariants_[i];
@@ -114,9 +157,9 @@ std::optional<BrokenInvariant> InvariantChecker::apply(const raft::Entry& entry)
     const std::string found = rows != nullptr ? offending_rows(*rows)
                               : error.empty() ? "is not a query"
                                               : "fails: " + check::printable(error);
-    return BrokenInvariant{.name = invariant.name,
-                           .text = fmt::format("after the commit at index {}, the invariant {} {}",
-                                               entry.index.value, place_of(invariant), found)};
+    return BrokenInvariant{
+        .name = invariant.name,
+        .text = fmt::format("{}, the invariant {} {}", when, place_of(invariant), found)};
   }
   return std::nullopt;
 }
@@ -137,7 +180,7 @@ bool changes_database(const raft::Entry& entry) {
 }
 
 Status check_syntax(const SqlInvariant& invariant) {
-  PlainSqlite database(new_database());
+  ScratchSqlite database;
   const std::string error = error_text(database.read({.sql = invariant.sql, .parameters = {}}));
   if (error.empty() || error.starts_with("no such table")) return {};
   if (invariant.line > 0) return error_at(invariant.line, error);
@@ -145,7 +188,7 @@ Status check_syntax(const SqlInvariant& invariant) {
 }
 
 Status check_workload_sql(const WorkloadFile& workload) {
-  PlainSqlite database(new_database());
+  ScratchSqlite database;
   for (const UserStatement& statement : workload.setup) {
     const std::string error = error_text(database.read({.sql = statement.sql, .parameters = {}}));
     if (!error.empty()) return error_at(statement.line, error);

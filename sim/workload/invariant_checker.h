@@ -23,6 +23,9 @@ class InvariantChecker {
  public:
   explicit InvariantChecker(std::vector<SqlInvariant> invariants);
 
+  // Begins with the database that has this main file, instead of an empty one, and checks it.
+  std::optional<BrokenInvariant> start_from(std::string file);
+  [[nodiscard]] bool has_invariants() const { return !invariants_.empty(); }
   // Takes the next committed entry, from index 1 on. An invariant is skipped in a state that lacks
   // one of its tables or columns, and broken if its query fails for another reason.
   std::optional<BrokenInvariant> apply(const raft::Entry& entry);
@@ -34,6 +37,8 @@ class InvariantChecker {
  private:
   // Returns whether the entry commits a transaction.
   bool apply_pages(const raft::Entry& entry);
+  // `when` begins the text of a violation.
+  std::optional<BrokenInvariant> check(const std::string& when);
 
   std::vector<SqlInvariant> invariants_;
   std::vector<std::string> skipped_because_;  // Empty for an invariant that has been checked.

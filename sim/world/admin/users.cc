@@ -126,12 +126,14 @@ SimUsers::SimUsers(const std::vector<std::unique_ptr<Machine>>& machines, Rng rn
 SimUsers::~SimUsers() = default;
 
 void SimUsers::configure(std::size_t machine, node::NodeOptions& options) {
+  if (replacement_ != nullptr) return;
   options.join_as = [voter = options.voter] { return joining_login(voter); };
   options.judge_join = api::judge_of_joins(*nodes_[machine]);
 }
 
 void SimUsers::configure(std::size_t machine, api::HandlerOptions& options) {
-  options.access = nodes_[machine].get();
+  options.access = replacement_ != nullptr ? replacement_ : nodes_[machine].get();
+  if (replacement_ != nullptr) return;
   options.audit = nodes_[machine].get();
   options.http_allow_origin = allowed_origin_;
 }

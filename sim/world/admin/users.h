@@ -47,6 +47,9 @@ class SimUsers {
 
   void configure(std::size_t machine, node::NodeOptions& options);
   void configure(std::size_t machine, api::HandlerOptions& options);
+  // Nodes that start from now on ask `access`, which outlives them, instead of the drawn users. Any
+  // node may join.
+  void replace_by(api::Access& access) { replacement_ = &access; }
   static void sign(api::Request& request);
 
   // All users with their passwords, beginning with `app`.
@@ -66,6 +69,7 @@ class SimUsers {
   std::vector<std::map<std::string, Grants>> grants_;  // By machine, then by user.
   std::vector<std::unique_ptr<NodeUsers>> nodes_;
   std::string allowed_origin_;
+  api::Access* replacement_ = nullptr;
   std::map<std::string, std::vector<Audited>> audited_;
 };
 
