@@ -25,7 +25,7 @@ target_link_libraries(lockstep_sim PUBLIC lockstep_check lockstep_api_sim PRIVAT
 
 # Tests of the user's own SQL and application. serve/ has the sockets. It parses HTTP, reads the files of its flags and
 # posts to the webhook with the server's own code.
-file(GLOB app_sources CONFIGURE_DEPENDS workload/*.cc app/*.cc serve/*.cc)
+file(GLOB_RECURSE app_sources CONFIGURE_DEPENDS workload/*.cc app/*.cc serve/*.cc)
 foreach(file http/http_parser http/http_message auth/password_hash cdc/cdc_config cdc/webhook_client cli/import_source
              config/byte_size config/flag_kinds config/json_settings config/json_variables curl/curl_client
              curl/curl_library disk/file_claims disk/posix_disk extensions/extension_files extensions/extension_loader

@@ -19,6 +19,9 @@ namespace {
 // A feed reads a commit 10 ms after its node has applied it, and a new leader's webhook sender
 // starts within 100 ms.
 constexpr Duration kChangesSettle = milliseconds(150);
+// A follower learns of a commit with the next heartbeat. A poll of the feed waits for that, so that
+// only a fault makes it miss an acknowledged write.
+constexpr Duration kPollDelay = milliseconds(100);
 constexpr std::size_t kFeedQueryBytesShown = 70;
 
 // The query of a request for the change feed.
@@ -137,7 +140,14 @@ bool Features::send(std::uint64_t id, Machine& machine, api::Request request,
                     api::Responder::Sink answer) {
   if (options_.changes && follows_feed(request))
     return feeds_.open(id, machine, std::move(request), std::move(answer));
-  return machine.handle(std::move(request), std::move(answer));
+  const bool is_early_poll = options_.changes && feed_query(request) && machine.running() &&
+                             machine.node().applied() < committed_;
+  if (!is_early_poll) return machine.handle(std::move(request), std::move(answer));
+  world_->queue().after(
+      kPollDelay, [&machine, request = std::move(request), answer = std::move(answer)]() mutable {
+        machine.handle(std::move(request), std::move(answer));
+      });
+  return true;
 }
 
 RequestRecord Features::finish_webhook(std::uint64_t id, api::WebhookReply reply) {
