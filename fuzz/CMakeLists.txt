@@ -47,7 +47,7 @@ foreach(source ${sources})
   endif()
   if(name STREQUAL "fuzz_workload")
     target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/sim/workload/workload_file.cc
-                   ${CMAKE_SOURCE_DIR}/sim/workload/sql_text.cc)
+                   ${CMAKE_SOURCE_DIR}/sim/workload/sql_text.cc ${CMAKE_SOURCE_DIR}/sim/workload/stray_directives.cc)
   endif()
   if(name STREQUAL "fuzz_rqlite")
     target_link_libraries(${name} PRIVATE lockstep_migration_sim)

@@ -1,4 +1,4 @@
--- A workload for `lockstep-sim --workload`. docs/testing/applications.md describes the format.
+-- A workload for `lockstep-sim --workload`. docs/testing/workloads.md describes the format.
 
 -- @setup
 CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance INTEGER NOT NULL CHECK (balance >= 0));

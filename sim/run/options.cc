@@ -198,13 +198,12 @@ Status check_plan_combination(const SimOptions& options, bool seeds_given) {
                 "--write-scenario or --find-scenario");
   if (replays && has_scenario)
     return fail(Errc::invalid, "use only one of --replay and --scenario");
-  const bool needs_own_clients = has_other_mode || has_scenario || replays || options.shrink ||
-                                 options.causality || options.foreign || !options.histories.empty();
+  const bool needs_own_clients =
+      has_other_mode || has_scenario || options.foreign || !options.histories.empty();
   if (!options.workload_file.empty() && needs_own_clients)
-    return fail(
-        Errc::invalid,
-        "--workload cannot be combined with --shrink, --replay, --causality, --soak, --age, a "
-        "scenario or histories, which all use the built-in workloads");
+    return fail(Errc::invalid,
+                "--workload cannot be combined with --soak, --age, a scenario or histories, which "
+                "all use the built-in workloads");
   if (options.shrink && options.causality)
     return fail(Errc::invalid, "use --shrink first, and then --causality with --replay");
   if (!options.shrink &&
@@ -277,7 +276,7 @@ faults, and checks invariants. The same binary and seed always produce the same 
   --seed N               run one seed; print its configuration and trace hash, or a failure report
   --seeds A..B           run seeds A to B; print a summary and the report of the lowest failing seed
   --workload FILE        run the schema, transactions and SQL invariants in FILE instead of the
-                         built-in workloads
+                         built-in workloads; --replay needs it too
   --jobs N               use N processes (default: one per CPU)
   --shard I/N            split the seeds into N parts and run part I, counted from 0
   --twice                run each seed twice and fail if the trace hashes differ
@@ -340,7 +339,7 @@ output file cannot be written.
 With --knossos or --porcupine also: 1 the external checker disagrees, 2 it reached no verdict,
 3 it could not be run.
 
-See simulator.md, applications.md, debugging.md, plans.md and ci.md in docs/testing/.
+See simulator.md, applications.md, workloads.md, debugging.md, plans.md and ci.md in docs/testing/.
 )";
 }
 

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,6 +18,7 @@
 
 namespace lockstep::sim {
 
+class UserWorkload;
 class World;
 
 struct SimOptions {
@@ -49,6 +51,7 @@ struct SimOptions {
   std::string replay_file;    // --replay: to be read into `plan`.
   std::optional<Plan> plan;   // It runs in place of the seed; see use_plan().
   std::string workload_file;  // --workload: to be read, and run through `run_instead`.
+  std::shared_ptr<const UserWorkload> workload;  // That file, for plans.
   bool shrink = false;
   std::string plan_file;         // For the shrunk plan; empty: the default name.
   unsigned shrink_limit_s = 45;  // Of CPU time, in all workers together.

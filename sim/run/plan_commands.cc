@@ -58,13 +58,14 @@ Trials trials_for(const SimOptions& given, const SeedReport& failure) {
     batch.run_instead = job;
     sweep_in_order(batch, each);
   };
-  return {workers, given.bug, failure};
+  return {workers, given.bug, failure, given.workload.get()};
 }
 
 Trials::Job failing_run(const SimOptions& options, const SeedReport& failure) {
   return [&options, seed = failure.seed](std::uint64_t, const RunOptions& run) {
     if (options.run_instead) return options.run_instead(seed, run);
-    return options.plan ? run_plan(*options.plan, run) : run_seed(seed, run);
+    return options.plan ? run_plan(*options.plan, run, {}, options.workload.get())
+                        : run_seed(seed, run);
   };
 }
 

@@ -85,7 +85,7 @@ SeedReport SeedWorker::run(std::uint64_t seed) {
 
 SeedReport SeedWorker::run_once(const RunOptions& run) {
   if (options_.run_instead) return options_.run_instead(seed_, run);
-  if (options_.plan) return run_plan(*options_.plan, run);
+  if (options_.plan) return run_plan(*options_.plan, run, {}, options_.workload.get());
   if (options_.days > 0) return run_ageing(seed_, options_.days, run);
   if (options_.hours > 0) return run_marathon(seed_, options_.hours, run);
   return run_seed(seed_, run);

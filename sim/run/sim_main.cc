@@ -21,6 +21,7 @@
 #include "sim/run/plan/scenario.h"
 #include "sim/run/plan_commands.h"
 #include "sim/run/replay/plan_settings.h"
+#include "sim/run/replay/user_workload.h"
 #include "sim/run/scenario_search.h"
 #include "sim/run/seed/player.h"
 #include "sim/run/sweep_command.h"
@@ -104,11 +105,22 @@ int run_with_folder(sim::SimOptions options) {
   return status;
 }
 
+Result<sim::Plan> read_plan(const sim::SimOptions& options) {
+  TRY_ASSIGN(sim::Plan plan, parse_file(options.replay_file, sim::parse_plan_or_scenario));
+  TRY(sim::plan_swarm(plan));
+  if (options.workload) TRY(options.workload->check_plan(plan));
+  for (const sim::PlanStep& step : plan.steps)
+    if (!options.workload && sim::is_operation(step.verb) && !step.name.empty())
+      return fail(Errc::invalid, fmt::format("line {}: this transaction comes from a workload "
+                                             "file; add --workload FILE",
+                                             step.line));
+  return plan;
+}
+
 int read_and_replay(sim::SimOptions options) {
-  auto plan = parse_file(options.replay_file, sim::parse_plan_or_scenario);
-  const auto swarm = plan ? sim::plan_swarm(*plan) : std::unexpected(plan.error());
-  if (!swarm) {
-    fmt::print(stderr, "lockstep-sim: {}: {}\n", options.replay_file, swarm.error().text);
+  auto plan = read_plan(options);
+  if (!plan) {
+    fmt::print(stderr, "lockstep-sim: {}: {}\n", options.replay_file, plan.error().text);
     return 2;
   }
   sim::use_plan(options, std::move(*plan), options.replay_file);
@@ -117,7 +129,7 @@ int read_and_replay(sim::SimOptions options) {
 
 int read_and_run_workload(sim::SimOptions options) {
   const Status loaded = sim::use_workload_file(options);
-  if (loaded) return run(options);
+  if (loaded) return options.replay_file.empty() ? run(options) : read_and_replay(options);
   fmt::print(stderr, "lockstep-sim: {}\n", loaded.error().text);
   return 2;
 }
@@ -147,7 +159,7 @@ int main(int argc, char** argv) {
   }
   if (!options->found_story_file.empty()) return write_scenario(*options);
   if (!options->story_file.empty()) return read_and_run_scenario(*options);
-  if (!options->replay_file.empty()) return read_and_replay(*options);
   if (!options->workload_file.empty()) return read_and_run_workload(*options);
+  if (!options->replay_file.empty()) return read_and_replay(*options);
   return run_with_folder(*options);
 }

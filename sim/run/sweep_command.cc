@@ -80,7 +80,7 @@ class SweepCommand {
       print_warnings(fmt::format("these steps of {} did not take effect as written",
                                  check::printable(options_.replay_file)),
                      totals.warnings);
-    if (options_.workload_file.empty()) return {};
+    if (options_.plan || options_.workload_file.empty()) return {};
     const std::string file = check::printable(options_.workload_file);
     print_warnings(fmt::format("these transactions of {} never succeeded", file), totals.warnings);
     const bool any_succeeded = totals.counts[static_cast<std::size_t>(Act::transaction)].ok > 0;

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -100,8 +101,10 @@ Status use_workload_file(SimOptions& options) {
   if (!workload)
     return fail(Errc::invalid,
                 check::printable(options.workload_file) + ": " + workload.error().text);
-  options.run_instead = [file = std::move(*workload)](std::uint64_t seed, const RunOptions& run) {
-    return run_workload_seed(file, seed, run);
+  const auto file = std::make_shared<FileWorkload>(std::move(*workload));
+  options.workload = file;
+  options.run_instead = [file](std::uint64_t seed, const RunOptions& run) {
+    return file->run(seed, run);
   };
   return {};
 }

@@ -173,6 +173,10 @@ Status InvariantChecker::all_were_checked() const {
   return {};
 }
 
+bool is_violation_of(const SqlInvariant& invariant, std::string_view text) {
+  return text.substr(0, text.find('\n')).contains(", the invariant " + place_of(invariant) + " ");
+}
+
 bool changes_database(const raft::Entry& entry) {
   if (entry.kind != raft::EntryKind::pages) return false;
   const auto decoded = wire::decode_page_entry(entry.payload.view());

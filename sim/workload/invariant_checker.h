@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
@@ -46,6 +47,9 @@ class InvariantChecker {
   std::string file_;                       // The main file of the database.
   std::optional<std::string> before_run_;  // `file_` before a transaction of several entries.
 };
+
+// Whether `text` begins like the BrokenInvariant::text of this invariant.
+bool is_violation_of(const SqlInvariant& invariant, std::string_view text);
 
 // Whether the entry changes a page of the database.
 bool changes_database(const raft::Entry& entry);

@@ -58,6 +58,25 @@ std::string first_keyword(std::string_view sql) {
   return word;
 }
 
+std::vector<SqlComment> find_comments(std::string_view sql, std::size_t line) {
+  std::vector<SqlComment> comments;
+  std::size_t completed = 0;
+  bool follows_statement = false;
+  while (!sql.empty() && token_length(sql) != std::string_view::npos) {
+    const std::string_view token = sql.substr(0, token_length(sql));
+    if (token.starts_with("--") || token.starts_with("/*")) {
+      comments.push_back({.text = token, .line = line, .follows_statement = follows_statement});
+    } else if (!is_blank_token(token)) {
+      follows_statement = token == ";";
+      for (; completed < comments.size(); ++completed)
+        comments[completed].next_keyword = is_word_byte(token[0]) ? first_keyword(token) : token;
+    }
+    line += static_cast<std::size_t>(std::ranges::count(token, '\n'));
+    sql.remove_prefix(token.size());
+  }
+  return comments;
+}
+
 Result<std::vector<UserStatement>> split_statements(std::string_view sql, std::size_t line) {
   std::vector<UserStatement> statements;
   UserStatement current;
@@ -71,7 +90,9 @@ Result<std::vector<UserStatement>> split_statements(std::string_view sql, std::s
   while (!sql.empty()) {
     const std::size_t length = token_length(sql);
     if (length == std::string_view::npos)
-      return error_at(line, "the quote or comment that begins here is never closed");
+      return error_at(line,
+                      "the quote or comment that begins here is not closed before the next "
+                      "directive or the end of the file");
     const std::string_view token = sql.substr(0, length);
     if (std::string_view("?@$").contains(token[0]))
       return error_at(line, fmt::format("unexpected {}; write a parameter as :name, and a "

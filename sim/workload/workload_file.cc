@@ -10,10 +10,13 @@
 #include <charconv>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "base/text/json_string.h"
+#include "sim/check/history/printable.h"
 #include "sim/workload/sql_text.h"
+#include "sim/workload/stray_directives.h"
 
 namespace lockstep::sim {
 namespace {
@@ -160,7 +163,6 @@ class WorkloadParser {
     if (is_comment && text.starts_with('@')) {
       TRY(add_directive(text));
     } else {
-      if (is_comment) warn_if_directive(text);
       sql_ += line.substr(0, line.size() - (line.ends_with('\r') ? 1 : 0));
     }
     sql_ += '\n';
@@ -175,19 +177,6 @@ class WorkloadParser {
  private:
   enum class Section : std::uint8_t { none, setup, transaction, invariant };
 
-  // Without its "@", a directive is a comment, and its SQL silently joins the section before it.
-  void warn_if_directive(std::string_view comment) {
-    const std::string keyword = first_keyword(comment);
-    if (keyword != "SETUP" && keyword != "TRANSACTION" && keyword != "INVARIANT") return;
-    if (section_ == Section::none || !sql_.contains(';')) return;
-    std::string word = keyword;
-    for (char& c : word) c = static_cast<char>(c - 'A' + 'a');
-    file_.warnings.push_back(
-        fmt::format("line {}: this is a comment, so the SQL below it belongs to the section of "
-                    "line {}; to begin a new section, write \"-- @{}\"",
-                    line_, section_line_, word));
-  }
-
   Status add_directive(std::string_view text) {
     const std::string_view directive = take_word(text);
     if (directive == "@param") return add_parameter(text);
@@ -200,7 +189,9 @@ class WorkloadParser {
       file_.foreign_keys = file_.foreign_keys || !text.empty();
     } else if (directive == "@transaction") {
       section_ = Section::transaction;
-      TRY_ASSIGN(file_.transactions.emplace_back(), parse_transaction_head(text, line_));
+      TRY_ASSIGN(UserTransaction transaction, parse_transaction_head(text, line_));
+      transaction.step_name = unused_step_name(transaction.name);
+      file_.transactions.push_back(std::move(transaction));
     } else if (directive == "@invariant") {
       section_ = Section::invariant;
       invariant_name_ = text.empty() ? fmt::format("line {}", line_) : std::string(text);
@@ -210,6 +201,13 @@ class WorkloadParser {
                                          directive));
     }
     return {};
+  }
+
+  std::string unused_step_name(std::string_view name) {
+    std::string step_name = check::printable(name);
+    std::ranges::replace(step_name, '#', '_');
+    while (!step_names_.insert(step_name).second) step_name += fmt::format("@{}", line_);
+    return step_name;
   }
 
   Status add_parameter(std::string_view text) {
@@ -224,6 +222,7 @@ class WorkloadParser {
 
   Status end_section() {
     const std::string sql = std::exchange(sql_, {});
+    TRY(check_stray_directives(sql, section_line_, file_.warnings));
     TRY_ASSIGN(std::vector<UserStatement> statements, split_statements(sql, section_line_));
     if (section_ == Section::invariant) {
       TRY_ASSIGN(file_.invariants.emplace_back(),
@@ -250,6 +249,7 @@ class WorkloadParser {
   std::size_t line_ = 0;
   std::size_t section_line_ = 1;
   std::string invariant_name_;
+  std::set<std::string> step_names_;
   std::string sql_;  // Of the section so far, with an empty line for each directive.
 };
 
@@ -271,8 +271,9 @@ std::string draw_json(const UserParameter& parameter, Rng& rng, std::uint64_t se
 Result<WorkloadFile> parse_workload(std::string_view text) {
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
   WorkloadParser parser;
+  const char line_end = text.contains('\n') ? '\n' : '\r';
   while (!text.empty()) {
-    const std::string_view line = text.substr(0, text.find('\n'));
+    const std::string_view line = text.substr(0, text.find(line_end));
     TRY(parser.add_line(line));
     text.remove_prefix(std::min(text.size(), line.size() + 1));
   }
@@ -293,10 +294,16 @@ std::string setup_body(const std::vector<UserStatement>& statements) {
   return fmt::format("[{}]", fmt::join(texts, ","));
 }
 
-std::string transaction_body(const UserTransaction& transaction, Rng& rng, std::uint64_t serial) {
+std::map<std::string, std::string> draw_parameters(const UserTransaction& transaction, Rng& rng,
+                                                   std::uint64_t serial) {
   std::map<std::string, std::string> values;
   for (const UserParameter& parameter : transaction.parameters)
     values[parameter.name] = draw_json(parameter, rng, serial);
+  return values;
+}
+
+std::string transaction_body(const UserTransaction& transaction, Rng& rng, std::uint64_t serial) {
+  const auto values = draw_parameters(transaction, rng, serial);
   std::vector<std::string> texts;
   for (const UserStatement& statement : transaction.statements) {
     std::vector<std::string> members;

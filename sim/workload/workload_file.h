@@ -1,9 +1,10 @@
 // A workload file: the user's schema, weighted transactions and invariants. It is SQL, divided into
-// sections by comments that begin with "-- @". docs/testing/applications.md describes the format.
+// sections by comments that begin with "-- @". docs/testing/workloads.md describes the format.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,6 +36,7 @@ enum class Retry : std::uint8_t { never, blindly, with_key };
 
 struct UserTransaction {
   std::string name;
+  std::string step_name = {};  // The name in a plan, which is unique and has no "#".
   std::size_t line = 0;
   std::uint64_t weight = 1;
   Retry retry = Retry::never;
@@ -64,7 +66,10 @@ Result<SqlInvariant> parse_invariant(std::string_view sql);
 
 // The JSON body of a request with these statements.
 std::string setup_body(const std::vector<UserStatement>& statements);
-// Draws the parameters. Those of the kind `unique` get the value `serial`.
+// The JSON of each parameter, by its name. Those of the kind `unique` get the value `serial`.
+std::map<std::string, std::string> draw_parameters(const UserTransaction& transaction, Rng& rng,
+                                                   std::uint64_t serial);
+// The body of a request with the values of draw_parameters().
 std::string transaction_body(const UserTransaction& transaction, Rng& rng, std::uint64_t serial);
 
 }  // namespace lockstep::sim

@@ -1,17 +1,33 @@
-// One seed with the user's workload in place of the built-in clients. The cluster, the faults and
-// the oracles of consensus and storage are those of an ordinary seed.
+// Runs a workload file in place of the built-in clients, for a seed or for a plan. The cluster, the
+// faults and the oracles of consensus and storage are those of an ordinary seed.
 #pragma once
 
 #include <cstdint>
+#include <memory>
+#include <utility>
 
+#include "sim/run/replay/user_workload.h"
 #include "sim/run/seed/run.h"
 #include "sim/workload/workload_file.h"
 
 namespace lockstep::sim {
 
-// Deterministic, like run_seed(). Precondition: the workload has a transaction. The
-// report's warnings are the transactions that never succeeded.
-SeedReport run_workload_seed(const WorkloadFile& workload, std::uint64_t seed,
-                             const RunOptions& options);
+class FileWorkload final : public UserWorkload {
+ public:
+  // Precondition: the file has a transaction.
+  explicit FileWorkload(WorkloadFile file) : file_(std::move(file)) {}
+
+  // Deterministic, like run_seed(). The report's warnings are the transactions that never
+  // succeeded.
+  [[nodiscard]] SeedReport run(std::uint64_t seed, const RunOptions& options) const;
+
+  void adapt(Swarm& swarm) const override;
+  std::unique_ptr<UserClients> new_clients(World& world, PlanRecorder* recorder) const override;
+  [[nodiscard]] bool is_same_invariant(const Violation& one, const Violation& other) const override;
+  [[nodiscard]] Status check_plan(const Plan& plan) const override;
+
+ private:
+  WorkloadFile file_;
+};
 
 }  // namespace lockstep::sim

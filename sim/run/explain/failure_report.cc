@@ -20,6 +20,8 @@ constexpr std::size_t kEventColumnsMax = 170;
 constexpr std::size_t kActualLinesMax = 8;
 constexpr std::size_t kFindingLinesMax = 5;
 constexpr std::size_t kErrorLinesMax = 3;
+// It begins the last line of the violation of a workload file's invariant.
+constexpr std::string_view kAdviceLine = "\nadvice: ";
 
 using Lines = std::vector<std::string>;
 
@@ -68,6 +70,12 @@ void add_actual(const std::string& text, Lines& out) {
   }
   for (const std::string& line : lines)
     out.push_back((&line == lines.data() ? "actual:   " : "          ") + line);
+}
+
+void add_advice(const std::string& text, Lines& out) {
+  const Lines lines = wrapped(check::printable(text));
+  for (const std::string& line : lines)
+    out.push_back((&line == lines.data() ? "advice:   " : "          ") + line);
 }
 
 void add_events(std::string heading, std::vector<TraceEvent> events, Lines& out) {
@@ -121,7 +129,11 @@ std::string failure_report(const SeedReport& report, const Evidence* evidence,
   if (const Invariant* invariant = find_invariant(violation.rule))
     lines.push_back(fmt::format("expected: {}", invariant->expected));
   const bool repeats_table = evidence != nullptr && violation.rule == "no progress";
-  add_actual(repeats_table ? without_node_indexes(violation.text) : violation.text, lines);
+  const std::size_t advice_at = violation.text.rfind(kAdviceLine);
+  const std::string actual = violation.text.substr(0, advice_at);
+  add_actual(repeats_table ? without_node_indexes(actual) : actual, lines);
+  if (advice_at != std::string::npos)
+    add_advice(violation.text.substr(advice_at + kAdviceLine.size()), lines);
   if (evidence != nullptr) add_findings(evidence->findings, lines);
   if (!report.swarm.empty()) lines.push_back(report.swarm.substr(0, report.swarm.find('\n')));
   if (evidence != nullptr) add_evidence(*evidence, violation.when, lines);

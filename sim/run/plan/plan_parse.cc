@@ -242,6 +242,10 @@ class PlanParser {
     const std::string_view name = word.substr(0, word.find('='));
     const std::string_view value = word.substr(std::min(name.size() + 1, word.size()));
     if (!name.empty() && name == verb.delays) return read_delays(value, step);
+    if (name == "name" && step.verb == Verb::transaction) {
+      step.name = value;
+      return value.empty() ? expected("the name of a workload file's transaction", word) : Status();
+    }
     std::vector<Param> allowed = verb.params;
     if (is_fault(step.verb))
       allowed.insert(allowed.end(), kTriggerParams.begin(), kTriggerParams.end());

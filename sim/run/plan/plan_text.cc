@@ -84,6 +84,7 @@ std::string step_text(const PlanStep& step) {
   if (verb.targets == Targets::name) text += " " + step.name;
   if (verb.targets == Targets::set && nodes.empty()) text += " none";
   if (!nodes.empty()) text += fmt::format(" {}", fmt::join(nodes, ","));
+  if (is_operation(step.verb) && !step.name.empty()) text += " name=" + step.name;
   for (std::size_t i = 0; i < kParams; ++i)
     if (step.params[i] != 0) text += " " + param_text(step, static_cast<Param>(i));
   for (const NodeDelay& each : step.delays) {

@@ -16,6 +16,7 @@
 #include "sim/run/replay/operations.h"
 #include "sim/run/replay/plan_settings.h"
 #include "sim/run/replay/triggers.h"
+#include "sim/run/replay/user_workload.h"
 #include "sim/run/replay/workloads.h"
 #include "sim/run/seed/calm.h"
 #include "sim/run/seed/final_record.h"
@@ -49,12 +50,13 @@ void add_scenario_clients(Swarm& swarm) {
 
 class Player {
  public:
-  Player(const Plan& plan, World& world, PlanRecorder* recorder)
+  Player(const Plan& plan, World& world, PlanRecorder* recorder, const UserWorkload* workload)
       : plan_(plan),
         world_(world),
         recorder_(recorder),
         injector_(world, recorder),
         workloads_(world),
+        user_clients_(workload != nullptr ? workload->new_clients(world, recorder) : nullptr),
         names_(plan.nodes),
         triggers_(
             world, names_, injector_.messages(),
@@ -66,7 +68,7 @@ class Player {
     const std::size_t early = ready ? index_of(*ready) : plan_.steps.size();
     schedule(0, early);
     world_.start();
-    const bool is_set_up = form_cluster(world_);
+    const bool is_set_up = user_clients_ ? user_clients_->set_up() : form_cluster(world_);
     if (is_set_up && !world_.violations().any()) {
       if (recorder_ != nullptr) recorder_->add({.verb = Verb::ready});
       if (ready != nullptr) follow_ready(*ready);
@@ -82,7 +84,10 @@ class Player {
       world_.run_until([this] { return is_idle(); }, rest + kLastRequestsBound +
                                                          world_.swarm().client_timeout +
                                                          interactive_bound(world_.swarm()));
-      finish_run(world_, record_, is_set_up, report);
+      if (user_clients_)
+        user_clients_->finish();
+      else
+        finish_run(world_, record_, is_set_up, report);
     }
     report.counts = record_.counts;
     report.strikes = faults_;
@@ -101,7 +106,7 @@ class Player {
     return TimePoint(step.at + shift_);
   }
   [[nodiscard]] bool is_idle() const {
-    return operations_due_ == 0 &&
+    return operations_due_ == 0 && (!user_clients_ || user_clients_->is_idle()) &&
            std::ranges::all_of(clients_, [](const auto& client) { return client->is_idle(); });
   }
 
@@ -214,7 +219,7 @@ class Player {
       return;
     }
     names_.follow(step.leader, working_leader(world_));
-    if (is_operation(step.verb)) return invoke(operation_of(names_.on_nodes(step)));
+    if (is_operation(step.verb)) return invoke(names_.on_nodes(step));
     if (is_fault(step.verb)) {
       for (const PlanStep& each : names_.resolve_role(step, world_.leader()))
         inject(names_.on_nodes(each), {});
@@ -237,8 +242,10 @@ class Player {
     world_.reseed(static_cast<std::uint64_t>(step.get(Param::seed)));
   }
 
-  void invoke(Operation operation) {
+  void invoke(const PlanStep& step) {
     --operations_due_;
+    if (user_clients_) return user_clients_->perform(step);
+    Operation operation = operation_of(step);
     // A read must not wait for an entry that this run never writes.
     operation.task.min_index =
         std::min<std::uint64_t>(operation.task.min_index, world_.raft_oracle().committed().size());
@@ -292,6 +299,7 @@ class Player {
   PlanRecorder* recorder_;
   FaultInjector injector_;
   Workloads workloads_;
+  std::unique_ptr<UserClients> user_clients_;  // Null without a workload file.
   Record record_;
   std::vector<std::unique_ptr<Client>> clients_;
   NodeNames names_;
@@ -306,10 +314,11 @@ class Player {
 };
 
 SeedReport play_plan(const Plan& plan, const RunOptions& options, std::optional<Duration> give_up,
-                     std::string* missed) {
+                     const UserWorkload* workload, std::string* missed) {
   auto swarm = plan_swarm(plan);
   CHECK(swarm);
   if (plan.is_scenario) add_scenario_clients(*swarm);
+  if (workload != nullptr) workload->adapt(*swarm);
   SeedReport report;
   report.seed = plan.noise;
   report.is_replay = true;
@@ -317,7 +326,7 @@ SeedReport play_plan(const Plan& plan, const RunOptions& options, std::optional<
   World world(plan.noise, std::move(*swarm), options.events);
   if (plan.is_scenario) world.violations().hear_clients_only();
   if (options.recorder != nullptr) options.recorder->begin(world, plan);
-  Player player(plan, world, options.recorder);
+  Player player(plan, world, options.recorder, workload);
   const LiveRunScope live(options.live, world, [&player] { return player.record(); });
   if (options.watch) options.watch(world);
   player.play(give_up, report);
@@ -330,14 +339,15 @@ SeedReport play_plan(const Plan& plan, const RunOptions& options, std::optional<
 
 }  // namespace
 
-SeedReport run_plan(const Plan& plan, const RunOptions& options, std::optional<Duration> give_up) {
-  return play_plan(plan, options, give_up, nullptr);
+SeedReport run_plan(const Plan& plan, const RunOptions& options, std::optional<Duration> give_up,
+                    const UserWorkload* workload) {
+  return play_plan(plan, options, give_up, workload, nullptr);
 }
 
 SeedReport run_scenario(Plan scenario, std::uint64_t seed, const RunOptions& options) {
   scenario.noise = seed;
   std::string missed;
-  SeedReport report = play_plan(scenario, options, {}, &missed);
+  SeedReport report = play_plan(scenario, options, {}, nullptr, &missed);
   report.is_replay = false;
   report.swarm = std::move(missed);
   return report;

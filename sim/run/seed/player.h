@@ -14,10 +14,13 @@
 
 namespace lockstep::sim {
 
+class UserWorkload;
+
 // Deterministic, like run_seed(). With `give_up`, the run ends without a verdict that long after
-// the plan's `heal`. Precondition: plan_swarm(plan) succeeds.
+// the plan's `heal`. Precondition: plan_swarm(plan) succeeds. With `workload`, the operations are
+// its transactions, and its check_plan() must succeed.
 SeedReport run_plan(const Plan& plan, const RunOptions& options,
-                    std::optional<Duration> give_up = {});
+                    std::optional<Duration> give_up = {}, const UserWorkload* workload = nullptr);
 
 // Runs a scenario with `seed` as its noise. SeedReport::swarm is empty, or names the step whose
 // leader or event did not come.

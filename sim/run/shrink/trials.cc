@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "sim/run/explain/invariants.h"
+#include "sim/run/replay/user_workload.h"
 #include "sim/run/seed/player.h"
 
 namespace lockstep::sim {
@@ -15,8 +16,8 @@ constexpr std::uint64_t kOtherNoises = 50;
 
 }  // namespace
 
-Trials::Trials(Workers workers, Bug bug, SeedReport failure)
-    : workers_(std::move(workers)), bug_(bug), failure_(std::move(failure)) {}
+Trials::Trials(Workers workers, Bug bug, SeedReport failure, const UserWorkload* workload)
+    : workers_(std::move(workers)), bug_(bug), failure_(std::move(failure)), workload_(workload) {}
 
 void Trials::run(const std::vector<Trial>& trials,
                  const std::function<bool(std::size_t, const SeedReport&)>& each) {
@@ -24,7 +25,7 @@ void Trials::run(const std::vector<Trial>& trials,
   const auto job = [&](std::uint64_t index, const RunOptions& options) {
     const Trial& trial = trials[index];
     switch_bug_on(trial.without_bug ? Bug::none : bug_);
-    return run_plan(trial.plan, options, trial.give_up);
+    return run_plan(trial.plan, options, trial.give_up, workload_);
   };
   workers_(trials.size(), job, [&](const SeedReport& report) {
     ++runs_;
@@ -45,6 +46,8 @@ SeedReport Trials::run(Trial trial) {
 bool Trials::fails_alike(const SeedReport& report) const {
   const Violation& wanted = *failure_.violation;
   if (!report.violation || report.violation->rule != wanted.rule) return false;
+  if (workload_ != nullptr && !workload_->is_same_invariant(wanted, *report.violation))
+    return false;
   return wanted.rule != kCrashed || (report.interrupted && report.violation->text == wanted.text);
 }
 

@@ -15,6 +15,8 @@
 
 namespace lockstep::sim {
 
+class UserWorkload;
+
 struct Trial {
   Plan plan;
   std::optional<Duration> give_up = {};  // As for run_plan().
@@ -36,8 +38,9 @@ class Trials {
   using Workers = std::function<void(std::uint64_t count, const Job& job,
                                      const std::function<bool(const SeedReport&)>& each)>;
 
-  // `failure` has the violation to look for, and `bug` is the injected bug that it had.
-  Trials(Workers workers, Bug bug, SeedReport failure);
+  // `failure` has the violation to look for, and `bug` is the injected bug that it had. `workload`
+  // is null for the built-in workloads, and otherwise outlives this object.
+  Trials(Workers workers, Bug bug, SeedReport failure, const UserWorkload* workload = nullptr);
 
   // Calls `each` for the trials in their order, until it returns false.
   void run(const std::vector<Trial>& trials,
@@ -57,6 +60,7 @@ class Trials {
   Workers workers_;
   Bug bug_;
   SeedReport failure_;
+  const UserWorkload* workload_;
   std::size_t runs_ = 0;
   Duration cpu_time_{};
 };
