@@ -10,6 +10,7 @@
 #include "sql/exec/counters.h"
 #include "sql/exec/float_text.h"
 #include "sql/extensions.h"
+#include "sql/functions/library.h"
 #include "sql/limits/memory.h"
 #include "sql/pragmas.h"
 #include "sql/sandbox/bounded.h"
@@ -222,7 +223,8 @@ bool Connection::equip(sqlite3* db, FunctionState& functions, StepBudget& budget
   for (const Switch& entry : kSwitches)
     CHECK(sqlite3_db_config(db, entry.id, entry.on, nullptr) == SQLITE_OK);
   set_float_digits(db);
-  return install_functions(db, functions) == SQLITE_OK && bound_connection(db, budget) == SQLITE_OK;
+  return install_functions(db, functions) == SQLITE_OK && install_library(db) == SQLITE_OK &&
+         install_rand(db, functions) == SQLITE_OK && bound_connection(db, budget) == SQLITE_OK;
 }
 
 Status Connection::configure(const DatabaseOptions& options) {

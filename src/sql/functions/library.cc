@@ -9,6 +9,7 @@
 #include "sql/functions/call.h"
 #include "sql/functions/definitions.h"
 #include "sql/sandbox/bounded.h"
+#include "sql/sandbox/functions.h"
 
 namespace lockstep::sql {
 namespace {
@@ -38,6 +39,19 @@ void call_scalar(sqlite3_context* context, int count, sqlite3_value** arguments)
     functions::report_error(context, function.name, done.error().text);
 }
 
+// A multiple of 2^-53 from 0 up to 1, as Python's random() returns.
+void call_rand(sqlite3_context* context, int count, sqlite3_value** /*arguments*/) {
+  if (!check_argument_count(context, "rand", count, 0)) return;
+  auto& state = *static_cast<FunctionState*>(sqlite3_user_data(context));
+  sqlite3_result_double(context, static_cast<double>(state.next_random() >> 11) * 0x1p-53);
+}
+
+int define_fallback(sqlite3* db, const char* name, int flags, void* data,
+                    void (*function)(sqlite3_context*, int, sqlite3_value**)) {
+  return sqlite3_create_function_v2(db, name, kAnyArguments, kFallbackEncoding | flags, data,
+                                    function, nullptr, nullptr, nullptr);
+}
+
 }  // namespace
 
 int install_library(sqlite3* db) {
@@ -60,10 +74,8 @@ int install_library(sqlite3* db) {
   return SQLITE_OK;
 }
 
-int define_fallback(sqlite3* db, const char* name, int flags, void* data,
-                    void (*function)(sqlite3_context*, int, sqlite3_value**)) {
-  return sqlite3_create_function_v2(db, name, kAnyArguments, kFallbackEncoding | flags, data,
-                                    function, nullptr, nullptr, nullptr);
+int install_rand(sqlite3* db, FunctionState& state) {
+  return define_fallback(db, "rand", SQLITE_INNOCUOUS, &state, &call_rand);
 }
 
 bool check_argument_count(sqlite3_context* context, const char* name, int count, int expected) {

@@ -7,7 +7,6 @@
 #include <bit>
 
 #include "base/bugs.h"
-#include "sql/functions/library.h"
 #include "sql/sandbox/bounded.h"
 
 namespace lockstep::sql {
@@ -19,13 +18,6 @@ FunctionState& state_of(sqlite3_context* context) {
 
 void random(sqlite3_context* context, int, sqlite3_value**) {
   sqlite3_result_int64(context, static_cast<sqlite3_int64>(state_of(context).next_random()));
-}
-
-// A multiple of 2^-53 from 0 up to 1, as Python's random() returns.
-void random_fraction(sqlite3_context* context, int count, sqlite3_value**) {
-  if (!check_argument_count(context, "rand", count, 0)) return;
-  const std::uint64_t digits = state_of(context).next_random() >> 11;
-  sqlite3_result_double(context, static_cast<double>(digits) * 0x1p-53);
 }
 
 void randomblob(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -82,10 +74,6 @@ int install_functions(sqlite3* db, FunctionState& state) {
   };
   if (const int code = install("random", 0, &random); code != SQLITE_OK) return code;
   if (const int code = install("randomblob", 1, &randomblob); code != SQLITE_OK) return code;
-  if (const int code = define_fallback(db, "rand", SQLITE_INNOCUOUS, &state, &random_fraction);
-      code != SQLITE_OK)
-    return code;
-  if (const int code = install_library(db); code != SQLITE_OK) return code;
   return install("total_changes", 0, &total_changes);
 }
 
