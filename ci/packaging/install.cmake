@@ -17,6 +17,14 @@ function(lockstep_link_runtime target)
   if(LOCKSTEP_STATIC)
     target_link_options(${target} PRIVATE -static-libstdc++ -static-libgcc LINKER:--gc-sections)
   endif()
+  # Packed relocations make the server 680 kB smaller. A program that mold 1.10 packs does not load, so GNU ld links it.
+  if(LOCKSTEP_STATIC AND target STREQUAL "lockstepd")
+    set(packed -fuse-ld=bfd LINKER:-z,pack-relative-relocs)
+    check_linker_flag(CXX "${packed};LINKER:--fatal-warnings" LOCKSTEP_PACKS_RELOCATIONS)
+    if(LOCKSTEP_PACKS_RELOCATIONS)
+      target_link_options(${target} PRIVATE ${packed})
+    endif()
+  endif()
 endfunction()
 
 # Installs a program with its manual page and completions. Generating those runs the program, so cross builds and
