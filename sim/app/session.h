@@ -17,7 +17,7 @@
 #include "api/http/message.h"
 #include "sim/app/commit_watch.h"
 #include "sim/app/faults.h"
-#include "sim/app/features/features.h"
+#include "sim/app/features.h"
 #include "sim/app/journal.h"
 #include "sim/app/node_faults.h"
 #include "sim/world/world.h"

@@ -1,6 +1,7 @@
 #include "sim/serve/features/background.h"
 
 #include <sys/eventfd.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <utility>
@@ -29,19 +30,21 @@ Background::Background(Session& session) : session_(session) {
   config.endpoint = options.webhook_url;
   config.transmit_timeout = options.webhook_timeout;
   auto client = host::WebhookClient::open(config);
-  replied_ = Descriptor(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-  CHECK(client.has_value() && replied_.get() >= 0);  // The flag's check has loaded libcurl.
+  replied_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  CHECK(client.has_value() && replied_ >= 0);  // The flag's check has loaded libcurl.
   client_ = std::move(*client);
 }
 
 Background::~Background() {
-  if (!attempt_.valid()) return;
-  client_->cancel();
-  attempt_.wait();
+  if (attempt_.valid()) {
+    client_->cancel();
+    attempt_.wait();
+  }
+  if (replied_ >= 0) ::close(replied_);
 }
 
 void Background::exchange() {
-  if (eventfd_t count = 0; attempt_.valid() && ::eventfd_read(replied_.get(), &count) == 0) {
+  if (eventfd_t count = 0; attempt_.valid() && ::eventfd_read(replied_, &count) == 0) {
     attempt_.get();
     session_.finish_webhook(std::move(reply_));
     active_at_ = held_until_ = RealClock::now();
@@ -51,7 +54,7 @@ void Background::exchange() {
   held_until_ = RealClock::now() + kWebhookHoldMax;
   attempt_ = std::async(std::launch::async, [this, body = std::move(body)] {
     reply_ = client_->post(*body);
-    ::eventfd_write(replied_.get(), 1);
+    ::eventfd_write(replied_, 1);
   });
 }
 

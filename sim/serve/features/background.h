@@ -12,7 +12,6 @@
 
 #include "api/changes/change_service.h"
 #include "sim/app/session.h"
-#include "sim/serve/descriptor.h"
 
 namespace lockstep::host {
 class WebhookClient;
@@ -30,7 +29,7 @@ class Background {
   Background& operator=(const Background&) = delete;
 
   // Readable when the webhook has replied; -1 without a webhook.
-  [[nodiscard]] int descriptor() const { return replied_.get(); }
+  [[nodiscard]] int descriptor() const { return replied_; }
   // Passes the webhook's reply to the session, and posts the next batch. It does not block.
   void exchange();
   // The application has sent a request.
@@ -49,7 +48,7 @@ class Background {
   using RealClock = std::chrono::steady_clock;
 
   Session& session_;
-  Descriptor replied_;
+  int replied_ = -1;  // An eventfd.
   std::unique_ptr<host::WebhookClient> client_;
   std::future<void> attempt_;  // Its thread writes `reply_`, and then `replied_`.
   api::WebhookReply reply_;

@@ -1,4 +1,4 @@
-#include "sim/app/features/features.h"
+#include "sim/app/features.h"
 
 #include <fmt/format.h>
 
