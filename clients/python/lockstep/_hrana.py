@@ -6,13 +6,14 @@ import os
 from typing import Any
 
 from ._cluster import Backoff, Cluster
-from ._errors import TRANSIENT_CODES, Error, OutcomeUnknownError, server_error
+from ._errors import TRANSIENT_CODES, OutcomeUnknownError
 from ._http import NetworkError, Node, Response
 
 Result = dict[str, Any]
 
 # The server writes the REAL -0.0 as -0 and 1.0 as 1. An INTEGER is a string.
 _decode = json.JSONDecoder(parse_int=float).decode
+_EMPTY_TRANSACTION = [b'{"sql":"BEGIN IMMEDIATE"}', b'{"sql":"COMMIT"}']
 
 
 def format_request(baton: str | None, statements: list[bytes], closes: bool = False) -> bytes:
@@ -110,36 +111,42 @@ class Call:
     def commit(self, request: bytes, in_transaction: bool) -> Reply:
         """Sends a request that can commit. An error in the reply is final for all attempts."""
         key = os.urandom(16).hex().encode()
-        is_in_doubt = was_refused = False
+        is_in_doubt = False
         while True:
             reply = self.attempt(request, key)
             code = reply.code
-            is_stored = code == "ALREADY_COMMITTED" or (reply.has_run and reply.baton is None)
             if code == "OUTCOME_UNKNOWN":
                 is_in_doubt = True
-            elif not code or is_stored or code == "STREAM_EXPIRED":
+            elif not code or code == "STREAM_EXPIRED" or (reply.has_run and reply.baton is None):
                 return reply
-            elif code not in TRANSIENT_CODES:
+            elif code == "ALREADY_COMMITTED":
+                return reply
+            elif reply.has_run or code not in ("UNAVAILABLE", "SQLITE_BUSY"):
                 # Only one attempt can run on the stream of a transaction.
-                if not is_in_doubt or (in_transaction and reply.has_run):
+                has_used_baton = in_transaction and reply.has_run and code not in TRANSIENT_CODES
+                if not is_in_doubt or has_used_baton or self._revoke(key, reply):
                     return reply
-                # An earlier attempt can still commit, unless this error is now stored with the
-                # key. The next attempt shows whether it is.
-                if was_refused:
-                    raise _unknown_outcome(reply)
-                was_refused = True
-            elif not is_in_doubt and (reply.has_run or code not in ("UNAVAILABLE", "SQLITE_BUSY")):
-                return reply
             if not self.backoff.wait():
                 if is_in_doubt:
-                    raise _unknown_outcome(reply)
+                    raise self._unknown(reply)
                 return reply
             if reply.has_run:
                 self.node = None
 
+    def _revoke(self, key: bytes, failure: Reply) -> bool:
+        """Uses the key up, so that an earlier attempt that is still under way cannot commit.
 
-def _unknown_outcome(last: Reply) -> Error:
-    return server_error(
-        "OUTCOME_UNKNOWN",
-        "the outcome of the commit is unknown: it may or may not take effect, so check the data "
-        f"before you repeat it. The last attempt failed with: {last.message}", OutcomeUnknownError)
+        The server stores only some errors with the key, and not those of a statement that it could
+        not prepare as a read. Returns false if an attempt has used the key, or may still use it.
+        """
+        reply = self.attempt(format_request(None, _EMPTY_TRANSACTION), key)
+        if reply.code and reply.code not in TRANSIENT_CODES | {"IDEMPOTENCY_KEY_REUSED"}:
+            raise self._unknown(failure)
+        return not reply.code
+
+    def _unknown(self, last: Reply) -> OutcomeUnknownError:
+        error = OutcomeUnknownError(
+            "the outcome of the commit is unknown: it may or may not take effect, so check the "
+            f"data before you repeat it. The last attempt failed with: {last.message}")
+        error.code = "OUTCOME_UNKNOWN"
+        return error

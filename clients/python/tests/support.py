@@ -12,6 +12,7 @@ import lockstep
 URLS = os.environ["LOCKSTEP_URLS"]
 OPTIONS = {"timeout": 90, "node_timeout": 30} | json.loads(
     os.environ.get("LOCKSTEP_TEST_OPTIONS", "{}"))
+HAS_FAULTS = "LOCKSTEP_SIM_SEED" in os.environ
 USER_TABLES = "SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT LIKE 'sqlite%'"
 
 
@@ -23,7 +24,7 @@ class ClusterTest(unittest.TestCase):
                     test(self)
                 finally:
                     self.clean_up()
-            if "LOCKSTEP_SIM_SEED" not in os.environ:
+            if not HAS_FAULTS:
                 return attempt
             return lambda self: lockstep.retry(lambda: attempt(self), timeout=90)
         for name, test in list(vars(cls).items()):

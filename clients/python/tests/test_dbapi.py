@@ -6,10 +6,10 @@ import sqlite3
 import threading
 
 import lockstep
-from support import ClusterTest
+from support import HAS_FAULTS, ClusterTest
 
 TABLE = "CREATE TABLE t(id INTEGER PRIMARY KEY, v UNIQUE, n NOT NULL DEFAULT 1 CHECK (n > 0))"
-ALL = "SELECT * FROM t ORDER BY id"
+ALL = "SELECT v, n FROM t ORDER BY id"
 FAMILY = ("CREATE TABLE parent(id INTEGER PRIMARY KEY);"
           "CREATE TABLE child(parent REFERENCES parent DEFERRABLE INITIALLY DEFERRED)")
 
@@ -33,8 +33,9 @@ def observe(connection, step):
         ["execute", step] if isinstance(step, str) else ["execute", *step])
     try:
         cursor = getattr(connection, method)(*arguments)
+        # A transaction that a fault has left behind reserves its rowids, which causes gaps.
         seen = cursor and (repr(cursor.fetchall()), cursor.description, cursor.rowcount,
-                           arguments[0].startswith("INSERT") and cursor.lastrowid)
+                           not HAS_FAULTS and arguments[0][:6] == "INSERT" and cursor.lastrowid)
     except (lockstep.RetryableError, lockstep.OutcomeUnknownError):
         raise
     except Exception as error:
@@ -66,7 +67,7 @@ class LikeSqlite(ClusterTest):
 
     def test_implicit_transactions(self):
         self.compare(TABLE, "INSERT INTO t(v) VALUES (1)", ["rollback"], ALL, ["commit"],
-                     "/* first */ insert INTO t(v) VALUES (2), (3) RETURNING id", ["commit"],
+                     "/* first */ insert INTO t(v) VALUES (2), (3) RETURNING v", ["commit"],
                      "UPDATE t SET n = 2", "DELETE FROM t WHERE 0", "DROP TABLE t", ["rollback"],
                      "WITH x(v) AS (VALUES (4)) INSERT INTO t(v) SELECT v FROM x", ALL,
                      "INSERT INTO t(v) VALUES (2)", "INSERT INTO t(n) VALUES (0)",

@@ -163,5 +163,5 @@ class Dialect(ClusterTest):
                 self.rebuild(connection)
         if lockstep.is_retryable(caught.exception):
             raise caught.exception
-        self.assertRegex(str(caught.exception), "IntegrityError.*row 2 of table 'defers'")
+        self.assertRegex(str(caught.exception), "IntegrityError.*row [0-9]+ of table 'defers'")
         self.assertEqual(self.rows('SELECT count(extra) FROM "the parent", defers'), [(2,)])
