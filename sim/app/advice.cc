@@ -7,6 +7,8 @@
 #include <ranges>
 #include <string_view>
 
+#include "base/duration.h"
+
 namespace lockstep::sim {
 namespace {
 
@@ -106,6 +108,56 @@ void advise_on_unknown_outcome(const Journal& journal, Advice& advice) {
   }
 }
 
+bool advise_on_late_request(const Journal& journal, Advice& advice) {
+  for (const RequestRecord& request : journal | std::views::reverse) {
+    if (request.late_copy_of == 0 || request.committed_at == 0) continue;
+    advice.sentences.push_back(fmt::format(
+        "A write took effect after its client had given up on it; send an Idempotency-Key, and "
+        "retry with that key until there is a result. Neither a timeout nor a read shows that a "
+        "write will not happen: {} was delayed, and committed at index {}.",
+        request_name(request), request.committed_at));
+    advice.requests.insert({request.late_copy_of, request.id});
+    return true;
+  }
+  return false;
+}
+
+bool advise_on_restart(const Journal& journal, Advice& advice) {
+  for (const RequestRecord& request : journal | std::views::reverse) {
+    if (!request.fault || !kills_application(request.fault->kind)) continue;
+    advice.sentences.push_back(fmt::format(
+        "The application was killed {} {} was executed; commit each piece of work in one "
+        "transaction with the record that it is done, or derive its Idempotency-Key from the work.",
+        request.fault->kind == AppFaultKind::kill_app_after ? "after" : "before",
+        request_name(request)));
+    advice.requests.insert(request.id);
+    return true;
+  }
+  return false;
+}
+
+void advise_on_pause(const Journal& journal, Advice& advice) {
+  for (auto paused = journal.begin(); paused != journal.end(); ++paused) {
+    if (!paused->has_fault(AppFaultKind::pause_client)) continue;
+    const auto next_write = [&](auto from, bool is_own) {
+      return std::find_if(from, journal.end(), [&](const RequestRecord& request) {
+        return request.changes_rows && (request.client == paused->client) == is_own;
+      });
+    };
+    const auto other = next_write(paused, false);
+    const auto own = next_write(other, true);
+    if (own == journal.end()) continue;
+    advice.sentences.push_back(fmt::format(
+        "A lease or lock with a time limit can expire at any moment; check it in the statement "
+        "that writes. Client {} stood still for {} after {}, client {} wrote in {}, and client {} "
+        "then wrote in {}.",
+        paused->client, to_string(paused->fault->length), request_name(*paused), other->client,
+        request_name(*other), own->client, request_name(*own)));
+    advice.requests.insert({paused->id, other->id, own->id});
+    return;
+  }
+}
+
 void advise_on_stale_read(const Journal& journal, Advice& advice) {
   for (const RequestRecord& request : journal | std::views::reverse) {
     if (request.missed_commit == 0 || request.outcome != check::Outcome::ok) continue;
@@ -145,8 +197,11 @@ void advise_on_giving_up(const Journal& journal, Advice& advice) {
 Advice advise(const Journal& journal, Symptom symptom) {
   Advice advice;
   const bool reuses_key = advise_on_reused_key(journal, advice);
-  if (!advise_on_duplicate(journal, advice) && !reuses_key)
+  const bool was_killed = advise_on_restart(journal, advice);
+  if (!advise_on_late_request(journal, advice) && !advise_on_duplicate(journal, advice) &&
+      !reuses_key && !was_killed)
     advise_on_unknown_outcome(journal, advice);
+  advise_on_pause(journal, advice);
   advise_on_stale_read(journal, advice);
   if (symptom != Symptom::command_failed) return advice;
   advise_on_queue(journal, advice);

@@ -8,8 +8,10 @@
 
 #include "base/hash.h"
 #include "sim/app/advice.h"
+#include "sim/app/clients/race.h"
 #include "sim/check/history/printable.h"
 #include "sim/run/explain/client_errors.h"
+#include "sim/run/report.h"
 
 namespace lockstep::sim {
 namespace {
@@ -32,8 +34,10 @@ std::vector<std::string> relevant_requests(const Journal& journal, std::set<std:
   add(ids.empty() ? kRequestLinesMax : std::min(ids.size() + 2, kRequestLinesMax),
       [](const RequestRecord& /*request*/) { return true; });
   std::vector<std::string> lines;
+  const bool has_clients =
+      std::ranges::any_of(journal, [](const RequestRecord& request) { return request.client > 1; });
   for (const RequestRecord& request : journal)
-    if (ids.contains(request.id)) lines.push_back(request_line(request));
+    if (ids.contains(request.id)) lines.push_back(request_line(request, has_clients));
   return lines;
 }
 
@@ -58,6 +62,10 @@ void add_output(std::string_view output, std::vector<std::string>& lines) {
   }
   if (!newest.empty()) lines.emplace_back("end of the command's output:");
   lines.insert(lines.end(), newest.rbegin(), newest.rend());
+}
+
+std::string switches_text(std::size_t switches) {
+  return fmt::format("{} switch{}", switches, switches == 1 ? "" : "es");
 }
 
 // In the order of their injection.
@@ -86,6 +94,7 @@ AppRun summarize_session(Session& session, const std::optional<Violation>& of_co
   AppRun run{.seed = session.options().seed,
              .violation = session.violation() ? session.violation() : of_command,
              .faults = session.injected(),
+             .client_faults = session.client_faults(),
              .has_all_faults = session.injected().size() < kSessionFaultsMax,
              .fault_count = session.fault_count(),
              .unused_faults = unused_faults(session),
@@ -104,11 +113,25 @@ AppRun summarize_session(Session& session, const std::optional<Violation>& of_co
     advice.sentences.push_back(duplicate->advice);
     advice.requests.insert(duplicate->request);
   }
+  const std::optional<Race> race = find_race(session.journal());
+  // Without other advice, the two columns say more than the list of requests.
+  const bool lists_requests = !race || !advice.sentences.empty();
+  if (race) {
+    // A pause is the cause of the race that follows it.
+    const bool has_pause =
+        std::ranges::count(run.faults, AppFaultKind::pause_client, &AppFault::kind) > 0;
+    advice.sentences.insert(has_pause ? advice.sentences.end() : advice.sentences.begin(),
+                            race_advice(*race));
+    advice.requests.insert({race->read->id, race->change->id, race->write->id});
+    run.race_lines = race_lines(session.journal(), *race);
+    run.race_table = race->table;
+    run.race_requests = {{"read", *race->read}, {"change", *race->change}, {"write", *race->write}};
+  }
   if (session.is_broken())
     advice.sentences = {"This is one of Lockstep's own invariants. Please report it as a bug."};
   run.advice = std::move(advice.sentences);
   run.marked_requests = std::move(advice.requests);
-  run.request_lines = relevant_requests(session.journal(), run.marked_requests);
+  if (lists_requests) run.request_lines = relevant_requests(session.journal(), run.marked_requests);
   run.fault_lines = fault_lines(session);
   ClientErrors errors;
   for (const RequestRecord& request : session.journal())
@@ -141,19 +164,27 @@ std::string app_headline(const AppRun& run) {
                      run.violation->rule);
 }
 
-std::string app_report(const AppRun& run, std::string_view note, std::string_view replay) {
+std::string app_report(const AppRun& run, const ShrinkNotes& notes, std::string_view replay) {
   std::vector<std::string> lines{app_headline(run)};
   add_labelled("actual:", check::printable_lines(run.violation->text), lines);
   for (const std::string& sentence : run.advice) add_labelled("advice:", sentence, lines);
   const std::size_t faults = run.fault_lines.size();
   const std::size_t shown = std::min(faults, kFaultLinesMax);
-  lines.push_back(fmt::format("faults: {}{}{}{}", faults, note.empty() ? "" : ", ", note,
+  lines.push_back(fmt::format("faults: {}{}{}{}", faults, notes.faults.empty() ? "" : ", ",
+                              notes.faults,
                               shown < faults ? fmt::format("; the last {} are", shown) : ""));
   lines.insert(lines.end(), run.fault_lines.end() - static_cast<std::ptrdiff_t>(shown),
                run.fault_lines.end());
+  if (run.schedule.clients > 1)
+    lines.push_back(fmt::format("order:  {} with {}{}{}", counted(run.schedule.clients, "client"),
+                                switches_text(count_switches(run.schedule.order)),
+                                notes.order.empty() ? "" : ", ", notes.order));
+  if (!run.schedule.divergence.empty())
+    lines.push_back(fmt::format("{}: {}", kDivergedHeading, run.schedule.divergence));
+  lines.insert(lines.end(), run.race_lines.begin(), run.race_lines.end());
   if (run.requests == 0)
     lines.emplace_back("the command sent no request to the cluster");
-  else
+  else if (!run.request_lines.empty())
     lines.push_back(fmt::format("requests ({} of {}):", run.request_lines.size(), run.requests));
   lines.insert(lines.end(), run.request_lines.begin(), run.request_lines.end());
   lines.insert(lines.end(), run.error_lines.begin(), run.error_lines.end());

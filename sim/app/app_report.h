@@ -1,20 +1,25 @@
-// The result of running an application against a session, and its report of at most 40 lines.
+// The result of running an application against a session, and its report of about 40 lines.
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "sim/app/schedule/scheduler.h"
 #include "sim/app/session.h"
+#include "sim/run/explain/timeline.h"
 #include "sim/run/seed/run.h"
 
 namespace lockstep::sim {
 
 // The invariants that a test command can violate, besides those in sim/judges/violation.h.
 inline constexpr std::string_view kCommandFailed = "command failed";
+inline constexpr std::string_view kCheckFailed = "check failed";
 inline constexpr std::string_view kCommandTimedOut = "command timed out";
 
 struct AppRun {
@@ -24,14 +29,17 @@ struct AppRun {
   // or the exit status.
   std::string signature = {};
   std::vector<AppFault> faults = {};
-  bool has_all_faults = true;     // False if the session had too many to remember.
-  std::uint64_t fault_count = 0;  // Including the faults on demand.
+  std::vector<ClientFault> client_faults = {};  // The same faults.
+  bool has_all_faults = true;                   // False if the session had too many to remember.
+  std::uint64_t fault_count = 0;                // Including the faults on demand.
   Warnings unused_faults = {};
   std::uint64_t requests = 0;
   Duration virtual_time{};
   std::uint64_t events = 0;
   std::uint64_t hash = 0;   // Of the journal, which holds no port numbers.
   std::string output = {};  // The end of what the command printed.
+  ScheduleSummary schedule = {};
+  std::shared_ptr<const Timeline> timeline = {};  // Only for --report.
 
   // These are filled in only for a failure.
   std::vector<std::string> advice = {};
@@ -39,6 +47,18 @@ struct AppRun {
   std::vector<std::string> request_lines = {};
   std::vector<std::string> error_lines = {};
   std::set<std::uint64_t> marked_requests = {};
+  std::vector<std::string> race_lines = {};
+  std::string race_table = {};
+  std::map<std::string, RequestRecord> race_requests = {};  // "read", "change" and "write".
+
+  // It had several clients, and their order can be replayed.
+  [[nodiscard]] bool is_concurrent() const { return schedule.has_order && schedule.clients > 1; }
+};
+
+// How far shrinking got. They follow the numbers of faults and of switches, and may be empty.
+struct ShrinkNotes {
+  std::string faults = {};
+  std::string order = {};
 };
 
 // The session's own violation takes precedence over `of_command`.
@@ -47,9 +67,10 @@ AppRun summarize_session(Session& session, const std::optional<Violation>& of_co
 // The listed faults that the session has not injected, and a pending fault on demand.
 Warnings unused_faults(const Session& session);
 inline constexpr std::string_view kUnusedFaultsHeading = "these faults were never injected";
+inline constexpr std::string_view kDivergedHeading = "the replay diverged from --order";
 
 std::string app_headline(const AppRun& run);
-// `note` follows the number of faults, and may be empty. So may `replay`.
-std::string app_report(const AppRun& run, std::string_view note, std::string_view replay);
+// `replay` may be empty.
+std::string app_report(const AppRun& run, const ShrinkNotes& notes, std::string_view replay);
 
 }  // namespace lockstep::sim

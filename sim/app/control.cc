@@ -111,7 +111,7 @@ Result<std::string> inject_on_demand(Session& session, std::string_view command,
 
 Result<std::string> run_control_command(Session& session, std::string_view command,
                                         const api::QueryValues& query) {
-  if (command == "kill" || app_fault_kind(command))
+  if (const auto kind = app_fault_kind(command); command == "kill" || (kind && !is_opt_in(*kind)))
     return inject_on_demand(session, current_fault_name(command), query);
   if (command == "advance") {
     TRY(expect_only(query, {"by"}));

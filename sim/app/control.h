@@ -1,5 +1,5 @@
 // The control endpoint of a session, through which a test injects faults on demand.
-// docs/testing/applications.md lists its routes.
+// docs/reference/application-tests.md lists its routes.
 #pragma once
 
 #include "api/http/message.h"

@@ -4,22 +4,28 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
+#include <set>
 #include <utility>
+
+#include "sim/app/schedule/order_shrinker.h"
 
 namespace lockstep::sim {
 namespace {
 
 // Without the faults [first, end). A later attempt of the same step moves up, because the attempts
 // before it no longer fail.
-std::vector<AppFault> without_range(const std::vector<AppFault>& faults, std::size_t first,
-                                    std::size_t end) {
-  std::vector<AppFault> rest;
+std::vector<ClientFault> without_range(const std::vector<ClientFault>& faults, std::size_t first,
+                                       std::size_t end) {
+  std::vector<ClientFault> rest;
+  std::map<ClientId, RequestPlace> previous;
   for (std::size_t i = 0; i < faults.size(); ++i) {
     if (i >= first && i < end) continue;
-    AppFault fault = faults[i];
-    const bool shares_step = !rest.empty() && rest.back().place.step == fault.place.step;
-    if (i >= end) fault.place.attempt = shares_step ? rest.back().place.attempt + 1 : 1;
-    rest.push_back(fault);
+    RequestPlace& place = rest.emplace_back(faults[i]).fault.place;
+    const auto before = previous.find(faults[i].client);
+    const bool shares_step = before != previous.end() && before->second.step == place.step;
+    if (i >= end) place.attempt = shares_step ? before->second.attempt + 1 : 1;
+    previous[faults[i].client] = place;
   }
   return rest;
 }
@@ -27,50 +33,112 @@ std::vector<AppFault> without_range(const std::vector<AppFault>& faults, std::si
 class FaultShrinker {
  public:
   FaultShrinker(AppRun failure, const FaultTrial& trial)
-      : best_(std::move(failure)), trial_(trial) {}
+      : best_(std::move(failure)), trial_(trial), is_concurrent_(best_.is_concurrent()) {}
 
   ShrunkRun shrink() {
-    const std::size_t original = best_.faults.size();
-    if (original == 0) return finish("none from the seed");
-    if (!best_.has_all_faults) return finish("too many to shrink");
-    if (!accept(best_.faults))
-      return finish(out_of_time_ ? "not shrunk within --shrink-limit"
-                                 : "not shrunk, because a second run with the same faults did not "
-                                   "fail alike: the application is not deterministic");
-    if (accept({})) return finish("because the failure also happens without any from the seed");
-    for (std::size_t size = (original + 1) / 2; !out_of_time_; size = (size + 1) / 2)
-      if (!drop_ranges(size) && size == 1) break;
-    if (best_.faults.size() == original && !out_of_time_)
-      return finish("and the failure does not happen with fewer");
-    return finish(fmt::format("shrunk from {}{}", original,
-                              out_of_time_ ? " until --shrink-limit was reached" : ""));
+    const std::size_t faults = best_.faults.size();
+    const std::size_t switches = count_switches(best_.schedule.order);
+    if (!best_.has_all_faults) return finish({.faults = "too many to shrink"});
+    if (best_.schedule.clients > 1 && !is_concurrent_)
+      return finish({.faults = "not shrunk", .order = "too many requests to record the order"});
+    // A concurrent failure has come from a replay already.
+    if (faults > 0 && !is_concurrent_ && !accept(best_.client_faults, std::nullopt))
+      return finish({.faults = out_of_time_
+                                   ? "not shrunk within --shrink-limit"
+                                   : "not shrunk, because a second run with the same faults did "
+                                     "not fail alike: the application is not deterministic"});
+    drop_faults();
+    // Fewer switches can make a fault unnecessary, and the other way round.
+    while (is_concurrent_ && drop_switches() && drop_faults()) {
+    }
+    ShrinkNotes notes{.faults = note(faults, best_.faults.size()),
+                      .order = note(switches, count_switches(best_.schedule.order))};
+    if (best_.faults.empty())
+      notes.faults = faults == 0 ? "none from the seed"
+                                 : "because the failure also happens without any from the seed";
+    if (is_serial_) notes.order = "and the failure also happens with --order serial";
+    return finish(std::move(notes));
   }
 
  private:
+  [[nodiscard]] std::string note(std::size_t before, std::size_t after) const {
+    if (after >= before)
+      return out_of_time_ ? "not shrunk within --shrink-limit"
+                          : "and the failure does not happen with fewer";
+    return fmt::format("shrunk from {}{}", before,
+                       out_of_time_ ? " until --shrink-limit was reached" : "");
+  }
+
+  bool drop_faults() {
+    const std::size_t before = best_.faults.size();
+    if (before == 0) return false;
+    if (drop(0, before) || (is_concurrent_ && accept({}, std::nullopt))) return true;
+    for (std::size_t size = (before + 1) / 2; !out_of_time_; size = (size + 1) / 2)
+      if (!drop_ranges(size) && size == 1) break;
+    return best_.faults.size() < before;
+  }
+
   // From the back, so that the places of the remaining faults are those that were seen.
   bool drop_ranges(std::size_t size) {
     const std::size_t before = best_.faults.size();
     for (std::size_t end = before; end > 0 && best_.faults.size() > 1;) {
       const std::size_t first = end - std::min(end, size);
-      accept(without_range(best_.faults, first, end));
+      drop(first, end);
       end = std::min(first, best_.faults.size());
     }
     return best_.faults.size() < before;
   }
 
-  bool accept(const std::vector<AppFault>& faults) {
-    if (out_of_time_) return false;
-    std::optional<AppRun> run = trial_(faults);
-    out_of_time_ = !run;
-    if (!run || run->signature != best_.signature) return false;
-    best_ = std::move(*run);
-    return true;
+  // The requests that these faults made fail need no retry any more, so they leave the order.
+  bool drop(std::size_t first, std::size_t end) {
+    std::set<std::uint64_t> failed;
+    for (std::size_t i = first; i < end; ++i)
+      failed.insert(best_.client_faults[i].failed_turns.begin(),
+                    best_.client_faults[i].failed_turns.end());
+    Order order;
+    for (std::size_t i = 0; i < best_.schedule.order.size(); ++i)
+      if (!failed.contains(i + 1)) order.push_back(best_.schedule.order[i]);
+    return accept(without_range(best_.client_faults, first, end),
+                  is_concurrent_ ? std::optional(order) : std::nullopt);
   }
 
-  ShrunkRun finish(std::string note) { return {.run = std::move(best_), .note = std::move(note)}; }
+  bool drop_switches() {
+    const std::size_t before = count_switches(best_.schedule.order);
+    is_serial_ = accept(best_.client_faults, Order{});
+    if (is_serial_) return count_switches(best_.schedule.order) < before;
+    shrink_order(best_.schedule.order, [this](const Order& order) -> std::optional<Order> {
+      std::optional<AppRun> run = fails_alike(best_.client_faults, order);
+      if (!run || count_switches(run->schedule.order) >= count_switches(best_.schedule.order))
+        return std::nullopt;
+      best_ = std::move(*run);
+      return best_.schedule.order;
+    });
+    return count_switches(best_.schedule.order) < before;
+  }
+
+  std::optional<AppRun> fails_alike(const std::vector<ClientFault>& faults,
+                                    const std::optional<Order>& order) {
+    if (out_of_time_) return std::nullopt;
+    std::optional<AppRun> run = trial_(faults, order);
+    out_of_time_ = !run;
+    if (run && run->signature != best_.signature) run.reset();
+    return run;
+  }
+
+  bool accept(const std::vector<ClientFault>& faults, const std::optional<Order>& order) {
+    std::optional<AppRun> run = fails_alike(faults, order);
+    if (run) best_ = std::move(*run);
+    return run.has_value();
+  }
+
+  ShrunkRun finish(ShrinkNotes notes) {
+    return {.run = std::move(best_), .notes = std::move(notes)};
+  }
 
   AppRun best_;
   const FaultTrial& trial_;
+  bool is_concurrent_;
+  bool is_serial_ = false;
   bool out_of_time_ = false;
 };
 

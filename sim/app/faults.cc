@@ -14,11 +14,14 @@
 namespace lockstep::sim {
 namespace {
 
-constexpr auto kAppFaultNames =
-    std::to_array<std::string_view>({"lose_response", "lose_request", "kill_in_request",
-                                     "kill_leader", "kill_follower", "partition", "stale_read"});
+constexpr auto kAppFaultNames = std::to_array<std::string_view>(
+    {"lose_response", "lose_request", "kill_in_request", "kill_leader", "kill_follower",
+     "partition", "stale_read", "delay_request", "delay_response", "pause_client",
+     "kill_app_before", "kill_app_after"});
 // A seed gives a fault to one request in so many.
 constexpr auto kFaultIntervals = std::to_array<std::uint64_t>({4, 10, 25});
+// In seconds. They exceed the usual lengths of a lease.
+constexpr auto kPauseLengths = std::to_array<std::int64_t>({2, 12, 35, 70});
 
 bool read_positive(std::string_view text, std::uint64_t& value) {
   const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -41,6 +44,11 @@ std::optional<AppFault> placed_fault(AppFaultKind kind, std::string_view text) {
 }
 
 Status add_fault_item(std::string_view item, FaultChoice& choice) {
+  if (item == "all") {
+    for (const std::string_view name : kAppFaultNames)
+      if (!is_opt_in(*app_fault_kind(name))) TRY(add_fault_item(name, choice));
+    return {};
+  }
   const std::size_t at = item.find('@');
   const auto kind = app_fault_kind(item.substr(0, at));
   if (!kind)
@@ -68,13 +76,46 @@ std::string_view name_of(AppFaultKind kind) {
 }
 
 std::optional<AppFaultKind> app_fault_kind(std::string_view name) {
-  const auto* const found = std::ranges::find(kAppFaultNames, current_fault_name(name));
+  const auto* const found = std::ranges::find_if(kAppFaultNames, [name](std::string_view each) {
+    return each == current_fault_name(name) || hyphenated(each) == name;
+  });
   if (found == kAppFaultNames.end()) return std::nullopt;
   return static_cast<AppFaultKind>(found - kAppFaultNames.begin());
 }
 
 bool has_length(AppFaultKind kind) {
-  return kind != AppFaultKind::lose_response && kind != AppFaultKind::lose_request;
+  return is_node_fault(kind) || kind == AppFaultKind::pause_client;
+}
+
+bool is_node_fault(AppFaultKind kind) {
+  return kind >= AppFaultKind::kill_in_request && kind <= AppFaultKind::stale_read;
+}
+
+bool is_opt_in(AppFaultKind kind) {
+  return kind > AppFaultKind::stale_read;
+}
+
+bool drops_request(AppFaultKind kind) {
+  using enum AppFaultKind;
+  return kind == lose_request || kind == delay_request || kind == kill_app_before;
+}
+
+bool drops_response(AppFaultKind kind) {
+  using enum AppFaultKind;
+  return kind == lose_response || kind == delay_response || kind == kill_app_after;
+}
+
+bool is_delay(AppFaultKind kind) {
+  return kind == AppFaultKind::delay_request || kind == AppFaultKind::delay_response;
+}
+
+bool kills_application(AppFaultKind kind) {
+  return kind == AppFaultKind::kill_app_before || kind == AppFaultKind::kill_app_after;
+}
+
+bool FaultChoice::may_kill_application() const {
+  return std::ranges::any_of(kinds, kills_application) ||
+         std::ranges::any_of(listed, kills_application, &AppFault::kind);
 }
 
 std::string place_text(RequestPlace place) {
@@ -97,22 +138,27 @@ std::optional<AppFault> FaultChoice::at(std::uint64_t seed, RequestPlace place) 
     return *found;
   if (kinds.empty()) return std::nullopt;
   const Rng of_seed = Rng(seed).derive("application faults");
-  const std::uint64_t interval =
+  std::uint64_t interval =
       kFaultIntervals.at(of_seed.derive("interval").below(kFaultIntervals.size()));
+  // Faults that were asked for by name would be rare among the rest, so half the seeds have no
+  // others.
+  std::vector<AppFaultKind> drawn = kinds;
+  if (std::ranges::any_of(kinds, is_opt_in) && of_seed.derive("focus").chance(1, 2)) {
+    std::erase_if(drawn, [](AppFaultKind kind) { return !is_opt_in(kind); });
+    interval = kFaultIntervals.front();
+  }
   Rng rng = of_seed.derive("step", place.step).derive("attempt", place.attempt);
   if (!rng.chance(1, interval)) return std::nullopt;
-  AppFault fault{.kind = kinds[rng.below(kinds.size())], .place = place};
-  if (has_length(fault.kind)) fault.length = milliseconds(100 * rng.between(1, 20));
+  AppFault fault{.kind = drawn[rng.below(drawn.size())], .place = place};
+  if (is_node_fault(fault.kind)) fault.length = milliseconds(100 * rng.between(1, 20));
+  if (fault.kind == AppFaultKind::pause_client)
+    fault.length = seconds(kPauseLengths.at(rng.below(kPauseLengths.size())));
   return fault;
 }
 
 Result<FaultChoice> parse_faults(std::string_view text) {
   FaultChoice choice;
   if (text == "none") return choice;
-  if (text == "all") {
-    for (const std::string_view name : kAppFaultNames) TRY(add_fault_item(name, choice));
-    return choice;
-  }
   for (std::size_t from = 0; from <= text.size();) {
     const std::size_t end = std::min(text.find(',', from), text.size());
     TRY(add_fault_item(text.substr(from, end - from), choice));

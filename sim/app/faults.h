@@ -11,6 +11,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "sim/app/schedule/order.h"
 
 namespace lockstep::sim {
 
@@ -22,6 +23,12 @@ enum class AppFaultKind : std::uint8_t {
   kill_follower,
   partition,   // The leader is cut off from the other nodes.
   stale_read,  // A follower stops applying entries, and serves all reads at level `none`.
+  // The rest are not part of "all".
+  delay_request,    // The client times out, and the request arrives after its next ones.
+  delay_response,   // The request is executed, and the client times out.
+  pause_client,     // Time passes and other clients run before the client gets its response.
+  kill_app_before,  // The application is killed and restarted, and the request is lost.
+  kill_app_after,   // Likewise, but the request is executed.
 };
 inline constexpr Duration kAppFaultLengthMax = std::chrono::hours(24);
 
@@ -29,6 +36,15 @@ std::string_view name_of(AppFaultKind kind);
 std::optional<AppFaultKind> app_fault_kind(std::string_view name);
 // Whether such a fault lasts for a time. The others affect one request.
 bool has_length(AppFaultKind kind);
+// Whether it takes a node out of service.
+bool is_node_fault(AppFaultKind kind);
+bool is_opt_in(AppFaultKind kind);
+// The node does not see the request, at least not now.
+bool drops_request(AppFaultKind kind);
+// The request is executed, and its client does not get the response.
+bool drops_response(AppFaultKind kind);
+bool is_delay(AppFaultKind kind);
+bool kills_application(AppFaultKind kind);
 
 // Names an SQL request by its place in the run.
 struct RequestPlace {
@@ -48,15 +64,24 @@ struct AppFault {
 // "lose_response@7,kill_leader@9.2:800ms", or "none".
 std::string faults_text(const std::vector<AppFault>& faults);
 
-// Which faults a run has. Without either member it has none.
+// A fault whose place counts only one client's requests, so that it survives a change of the order.
+struct ClientFault {
+  ClientId client = 0;  // 0: the requests were not ordered, and the place counts all of them.
+  AppFault fault = {};
+  std::vector<std::uint64_t> failed_turns = {};  // RequestRecord::turn of what it made fail.
+};
+
+// Which faults a run has. Without any member it has none.
 struct FaultChoice {
   std::vector<AppFaultKind> kinds = {};  // The seed draws among these.
   std::vector<AppFault> listed = {};
+  std::vector<ClientFault> of_clients = {};
 
+  [[nodiscard]] bool may_kill_application() const;
   // The same seed and place always give the same fault.
   [[nodiscard]] std::optional<AppFault> at(std::uint64_t seed, RequestPlace place) const;
 };
-// Reads the value of --faults: "all", "none", or a list of kinds and of faults with their places.
+// Reads the value of --faults: "none", or a list of "all", kinds, and faults with their places.
 Result<FaultChoice> parse_faults(std::string_view text);
 
 }  // namespace lockstep::sim

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 #include <variant>
 
 #include "api/http/params.h"
@@ -25,6 +26,8 @@ constexpr std::size_t kValueBytesShown = 30;
 constexpr std::size_t kResultBytesShown = 60;
 // The errors of a whole request are short, so longer responses are not searched for them.
 constexpr std::size_t kErrorResponseBytesMax = 16U << 10U;
+constexpr std::size_t kRequestTextBytes = 4U << 10U;
+constexpr std::size_t kStatementsScannedMax = 1'000;
 
 // docs/guide/consistency.md and transactions.md list these errors.
 constexpr auto kUnknownOutcomes = std::to_array<std::string_view>(
@@ -74,7 +77,89 @@ std::string_view string_after(std::string_view json, std::string_view key) {
   return json.substr(quote + 1, end - quote - 1);
 }
 
+// Removes the text up to the value of the next member called `name`. Returns false if there is
+// none.
+bool skip_to_member(std::string_view& json, std::string_view name) {
+  const std::string key = fmt::format("\"{}\"", name);
+  for (std::size_t at = 0; (at = json.find(key)) != std::string_view::npos;) {
+    json.remove_prefix(at + key.size());
+    const std::size_t colon = json.find_first_not_of(" \t\r\n");
+    if (colon == std::string_view::npos || json[colon] != ':') continue;
+    json.remove_prefix(std::min(json.size(), json.find_first_not_of(" \t\r\n", colon + 1)));
+    return !json.empty();
+  }
+  return false;
+}
+
+// "" if the baton is null.
+std::string baton_in(std::string_view json) {
+  constexpr std::size_t kBatonBytesMax = 512;
+  if (!skip_to_member(json, "baton") || json.front() != '"') return "";
+  return std::string(string_after(json, "").substr(0, kBatonBytesMax));
+}
+
+// The first Hrana values in a request or response.
+std::string hrana_values(std::string_view json) {
+  std::string values;
+  while (values.size() <= kValueBytesShown && skip_to_member(json, "value")) {
+    values += values.empty() ? "" : ", ";
+    values +=
+        json.front() == '"' ? string_after(json, "") : json.substr(0, json.find_first_of(",}"));
+  }
+  return on_one_line(values, kValueBytesShown);
+}
+
+void describe_hrana(std::string_view body, RequestRecord& record) {
+  record.sql = on_one_line(string_after(body, "\"sql\""), kSqlBytesShown);
+  record.arguments = hrana_values(body);
+  record.baton = baton_in(body);
+  for (std::size_t i = 0; i < kStatementsScannedMax && skip_to_member(body, "sql"); ++i) {
+    if (body.front() != '"') continue;
+    std::string sql(string_after(body, ""));
+    for (std::size_t at = 0; (at = sql.find('\\', at)) < sql.size() - 1 && !sql.empty(); at += 2)
+      if (std::string_view("nrt").contains(sql[at + 1]))
+        sql.replace(at, 2, sql[at + 1] == 'n' ? " \n" : "  ");
+    record.access.add(unescaped_json(sql));
+  }
+}
+
+std::pair<std::string_view, std::string_view> around_baton(std::string_view body,
+                                                           std::string_view baton) {
+  const std::size_t at = baton.empty() ? std::string_view::npos : body.find(baton);
+  if (at == std::string_view::npos) return {body, ""};
+  return {body.substr(0, at), body.substr(at + baton.size())};
+}
+
+bool counts_a_row(std::string_view json, std::string_view counter) {
+  while (skip_to_member(json, counter))
+    if (json.front() != '0') return true;
+  return false;
+}
+
 }  // namespace
+
+std::string request_text(const api::Request& request, std::string_view baton) {
+  const auto [before, after] = around_baton(request.body, baton);
+  return fmt::format("{} {}{}", request.target.substr(0, kRequestTextBytes),
+                     before.substr(0, kRequestTextBytes), after.substr(0, kRequestTextBytes));
+}
+
+void describe_effects(const api::Response& response, RequestRecord& record) {
+  std::string_view body = std::string_view(response.body).substr(0, kErrorResponseBytesMax);
+  const bool counts = counts_a_row(body, record.is_hrana ? "affected_row_count" : "rows_affected");
+  const bool has_columns = body.contains(record.is_hrana ? "\"cols\":[{" : "\"columns\"");
+  if (record.is_hrana) {
+    record.next_baton = baton_in(response.body);
+    record.is_conflict = body.contains("SQLITE_BUSY");
+    record.returned = hrana_values(body);
+  } else if (skip_to_member(body, "values") || skip_to_member(body, "rows")) {
+    record.returned = on_one_line(body.substr(0, body.find("]}") + 1), kValueBytesShown);
+  }
+  // The rows of RETURNING come without a count.
+  const bool has_rows = !record.is_hrana && !record.returned.empty() && record.returned != "[]";
+  record.changes_rows = !record.access.writes.empty() && (counts || has_rows);
+  if (record.returned.empty() && has_columns) record.returned = "no rows";
+}
 
 StatementsSummary summarize_commands(const std::vector<std::string>& commands) {
   StatementsSummary summary;
@@ -120,14 +205,18 @@ RequestRecord describe_request(const api::Request& request) {
   const bool has_statements = path.starts_with("/db/execute") || path.starts_with("/db/query") ||
                               path.starts_with("/db/request");
   if (has_statements || record.is_hrana || path.starts_with("/db/load")) record.place.emplace();
-  if (record.is_hrana)
-    record.sql = on_one_line(string_after(request.body, "\"sql\""), kSqlBytesShown);
+  if (record.is_hrana) describe_hrana(request.body, record);
+  const auto [before, after] = around_baton(request.body, record.baton);
+  record.content = hash64(after, hash64(before, hash64(request.target)));
   if (!has_statements) return record;
   record.is_queued = params.queue;
   record.is_local_read = params.level == api::Level::none && !path.starts_with("/db/execute");
   const std::string command =
       api::parse_statements(request.body, {})
           .value_or(api::single_statement(params.q.value_or(request.body), {}));
+  if (const auto decoded = wire::decode_command(command))
+    for (std::size_t count = 0; const wire::Statement& statement : decoded->statements)
+      if (++count <= kStatementsScannedMax) record.access.add(statement.sql);
   StatementsSummary summary = summarize_commands({command});
   record.fingerprint = summary.fingerprint;
   record.sql = std::move(summary.sql);
@@ -161,12 +250,15 @@ std::string request_name(const RequestRecord& record) {
   return record.place ? "request " + place_text(*record.place) : check::printable(record.route);
 }
 
-std::string request_line(const RequestRecord& record) {
+std::string request_line(const RequestRecord& record, bool shows_client) {
   std::string line =
-      fmt::format("{:>6} {:>10} n{} {}", record.place ? place_text(*record.place) : "",
-                  seconds_text(record.sent), record.node + 1, record.route);
+      fmt::format("{:>6} {:>10} {}n{} {}", record.place ? place_text(*record.place) : "",
+                  seconds_text(record.sent),
+                  shows_client && record.turn > 0 ? fmt::format("client {} ", record.client) : "",
+                  record.node + 1, record.route);
   if (!record.sql.empty()) line += " " + record.sql;
   line += " -> " + (record.outcome ? record.result : "in progress");
+  if (record.late_copy_of > 0) line += ", arrived late";
   if (record.committed_at > 0) line += fmt::format(", committed at index {}", record.committed_at);
   if (record.missed_commit > 0) line += fmt::format(", without index {}", record.missed_commit);
   return check::printable(line);

@@ -12,6 +12,7 @@
 
 #include "api/http/message.h"
 #include "base/time.h"
+#include "sim/app/clients/sql_access.h"
 #include "sim/app/faults.h"
 #include "sim/check/history/history.h"
 
@@ -38,6 +39,17 @@ struct RequestRecord {
   // proposed.
   std::uint64_t shape = 0;
 
+  ClientId client = 0;        // 0 for what the cluster sends to the application.
+  std::uint64_t turn = 0;     // Its position in the order, from 1; 0 if it was not ordered.
+  RequestPlace own_place;     // Like `place`, but among the requests of its client.
+  std::uint64_t content = 0;  // A hash of its target and body, without the baton.
+  SqlAccess access;
+  std::string arguments;  // The first values of a Hrana request.
+  std::string baton;
+  std::string next_baton;
+  std::uint64_t transaction = 0;   // The ID of the request that began its transaction, or 0.
+  std::uint64_t late_copy_of = 0;  // It is this delayed request, which has now arrived.
+
   std::optional<AppFault> fault;
   std::string fault_effect;  // What that did, as a phrase.
   bool is_fault_on_demand = false;
@@ -45,16 +57,26 @@ struct RequestRecord {
   // `ok` includes SQL errors and bad requests; `fail` and `info` call for a retry.
   std::optional<check::Outcome> outcome;  // Empty while the request is open.
   std::string result;                     // What the client saw.
-  bool is_proposed = false;               // A leader has executed it as a write.
-  std::uint64_t proposed_in = 0;          // The newest term in which one has.
-  std::uint64_t committed_at = 0;         // The log index, if it changed the database.
-  std::uint64_t missed_commit = 0;        // A write that this local read came too early to see.
+  std::string returned;  // The first values of the response, even if that was lost.
+  bool changes_rows = false;
+  bool is_conflict = false;         // A statement failed because of another transaction.
+  TableNames published;             // The tables whose changes it made visible to other clients.
+  bool is_proposed = false;         // A leader has executed it as a write.
+  std::uint64_t proposed_in = 0;    // The newest term in which one has.
+  std::uint64_t committed_at = 0;   // The log index, if it changed the database.
+  std::uint64_t missed_commit = 0;  // A write that this local read came too early to see.
+
+  [[nodiscard]] bool has_fault(AppFaultKind kind) const { return fault && fault->kind == kind; }
 };
 
 using Journal = std::deque<RequestRecord>;
 
 // Fills in what the request itself says.
 RequestRecord describe_request(const api::Request& request);
+// The beginning of the target and the body, without `baton`.
+std::string request_text(const api::Request& request, std::string_view baton);
+// Fills in what the cluster's response says about the statements, before a fault can drop it.
+void describe_effects(const api::Response& response, RequestRecord& record);
 // Fills in `outcome` and `result`. `response` is null if the connection is reset.
 void describe_response(const api::Response* response, RequestRecord& record);
 
@@ -69,6 +91,6 @@ StatementsSummary summarize_commands(const std::vector<std::string>& commands);
 // "request 7.2", or the route of a request without SQL.
 std::string request_name(const RequestRecord& record);
 // One printable line without its end.
-std::string request_line(const RequestRecord& record);
+std::string request_line(const RequestRecord& record, bool shows_client = false);
 
 }  // namespace lockstep::sim

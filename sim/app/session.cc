@@ -15,18 +15,7 @@ constexpr Duration kRequestPause = milliseconds(10);
 // After a failed request. It doubles with each further failure, up to kRetryPauseMax.
 constexpr Duration kFirstRetryPause = milliseconds(250);
 constexpr Duration kRetryPauseMax = seconds(2);
-// After so many failures, the next request meets a healthy cluster.
-constexpr unsigned kFailuresMax = 3;
-// Reads inside a transaction are not progress, because a retry repeats them; this many in a row
-// are.
-constexpr unsigned kSuccessesForProgress = 50;
 constexpr Duration kRecoveryBound = seconds(60);
-// A follower learns of a commit with the next heartbeat.
-constexpr Duration kCatchUpBound = milliseconds(100);
-// Longer than a request takes on a healthy cluster.
-constexpr Duration kBlockedAfter = milliseconds(50);
-// Long enough for some entries to commit before the leader dies, and for others not to.
-constexpr Duration kKillWithin = milliseconds(4);
 // The simulated disks are in memory, and each entry takes at least a block of every log.
 constexpr std::uint64_t kLogEntriesKept = 512;
 // An endless write would stop virtual time, and with it -write-timeout.
@@ -44,10 +33,6 @@ Swarm session_swarm(const SessionOptions& options) {
   swarm.node.database.foreign_keys = options.foreign_keys;
   swarm.node.database.limits.write_steps_max = kWriteStepsMax;
   return swarm;
-}
-
-bool has_fault(const RequestRecord& record, AppFaultKind kind) {
-  return record.fault && record.fault->kind == kind;
 }
 
 }  // namespace
@@ -114,7 +99,7 @@ std::optional<std::uint64_t> Session::open_transaction() const {
 
 bool Session::waits_for_client() const {
   return !calls_.empty() && world_.now() - calls_.begin()->second.record->sent > kBlockedAfter &&
-         open_transaction();
+         open_transaction() && (!has_lost_stream_ || streams_.has_idle_transaction(true));
 }
 
 bool Session::paces_background() const {
@@ -129,29 +114,57 @@ void Session::finish_webhook(api::WebhookReply reply) {
   if (options_.on_finished) options_.on_finished(journal_.back());
 }
 
-void Session::pause_before_request() {
+void Session::pause_before_request(ClientId client) {
   keeps_faults_ = keeps_faults_ && node_faults_.any();
-  if (options_.follows_real_time || !calls_.empty() || open_transaction()) return;
-  if (!last_failed_) return advance(kRequestPause);
-  if (failures_ >= kFailuresMax && !keeps_faults_) heal();
-  advance(
-      std::min(kFirstRetryPause * (1U << std::min(failures_ - 1, kFailuresMax)), kRetryPauseMax));
+  if (options_.follows_real_time) return;
+  if (std::exchange(has_new_failure_, false) && budget_.is_spent() && !keeps_faults_) heal();
+  if (!calls_.empty() || open_transaction()) return;
+  if (!clients_[client].last_failed) return advance(kRequestPause);
+  const unsigned failures = std::clamp(budget_.failures(client), 1U, kFailuresMax + 1);
+  advance(std::min(kFirstRetryPause * (1U << (failures - 1)), kRetryPauseMax));
 }
 
-std::uint64_t Session::submit(std::size_t node, api::Request request, Reply reply) {
-  pause_before_request();
-  while (journal_.size() >= kJournalRequestsMax && journal_.front().outcome) journal_.pop_front();
-  RequestRecord& record = journal_.emplace_back(describe_request(request));
+RequestRecord Session::describe(std::size_t node, const api::Request& request) const {
+  RequestRecord record = describe_request(request);
   features_.describe(request, record);
-  record.id = ++last_id_;
   record.node = node;
+  return record;
+}
+
+RequestRecord& Session::add_record(RequestRecord described) {
+  while (journal_.size() >= kJournalRequestsMax && journal_.front().outcome) journal_.pop_front();
+  described.id = ++last_id_;
+  return journal_.emplace_back(std::move(described));
+}
+
+// An ordered request has a place of its own, and only its client's retry is a further attempt.
+void Session::assign_place(RequestRecord& record) {
+  const bool is_other_client = std::exchange(last_client_, record.client) != record.client;
+  if (record.turn > 0 && (last_place_ == place_ || (place_.attempt > 1 && is_other_client)))
+    place_ = {.step = place_.step + 1};
+  record.place = place_;
+  record.own_place = record.turn > 0 ? clients_[record.client].place : place_;
+}
+
+std::uint64_t Session::submit(RequestRecord described, api::Request request, Reply reply) {
+  deliver_due_requests();
+  pause_before_request(described.client);
+  RequestRecord& record = add_record(std::move(described));
   if (record.place) {
-    record.place = place_;
+    assign_place(record);
     begin_fault(record);
   }
+  if (record.has_fault(AppFaultKind::delay_request)) hold_back(record, request);
+  const std::uint64_t id = record.id;
+  send(record, std::move(request), std::move(reply));
+  return id;
+}
+
+void Session::send(RequestRecord& record, api::Request request, Reply reply) {
+  streams_.begin(record);
   record.sent = world_.now();
   has_streams_ = has_streams_ || record.is_hrana;
-  if (record.is_local_read) record.node = node_faults_.delayed().value_or(node);
+  if (record.is_local_read) record.node = node_faults_.delayed().value_or(record.node);
   Machine& machine = world_.machine(record.node);
   if (record.is_local_read && machine.running() && machine.node().applied().value < acknowledged_)
     record.missed_commit = acknowledged_;
@@ -167,10 +180,9 @@ std::uint64_t Session::submit(std::size_t node, api::Request request, Reply repl
     if (const auto call = calls_.find(id); call != calls_.end())
       call->second.response = std::move(response);
   };
-  if (has_fault(record, AppFaultKind::lose_request) ||
+  if ((record.fault && drops_request(record.fault->kind)) ||
       !features_.send(id, machine, std::move(request), take_response))
     finish(id);
-  return id;
 }
 
 void Session::disconnect(std::uint64_t id) {
@@ -179,83 +191,6 @@ void Session::disconnect(std::uint64_t id) {
   if (call == calls_.end()) return;
   call->second.demand->end();
   finish(id);
-}
-
-std::string Session::make_stale(std::size_t node, Duration length) {
-  const Machine& machine = world_.machine(node);
-  run_until([&] { return !machine.running() || machine.node().applied() >= commits_.committed(); },
-            kCatchUpBound);
-  return node_faults_.delay(node, length);
-}
-
-Result<std::string> Session::inject(AppFaultKind kind, Duration length) {
-  const bool of_leader = kind == AppFaultKind::kill_leader || kind == AppFaultKind::partition;
-  const auto node = of_leader ? world_.leader() : node_faults_.follower(place_.step);
-  if (!node)
-    return fail(Errc::refused, of_leader ? "there is no leader" : "no follower is running");
-  if (kind == AppFaultKind::stale_read) return make_stale(*node, length);
-  if (kind != AppFaultKind::partition) return node_faults_.kill(*node, length);
-  if (world_.size() == 1) return fail(Errc::refused, "a single node cannot be partitioned");
-  return node_faults_.partition(std::uint64_t{1} << *node, length);
-}
-
-void Session::note_fault(RequestRecord& record, AppFault fault, std::string effect) {
-  fault.place = *record.place;
-  record.fault = fault;
-  record.fault_effect = std::move(effect);
-  ++fault_count_;
-  if (fault.kind == AppFaultKind::lose_response) features_.webhook().lose_next_response();
-  if (!has_length(fault.kind))
-    world_.trace().emit(EventKind::fault, name_of(fault.kind), record.node);
-}
-
-void Session::note_armed_fault(RequestRecord& record, std::string effect) {
-  record.is_fault_on_demand = true;
-  note_fault(record, *std::exchange(armed_, {}), std::move(effect));
-}
-
-void Session::keep_fault(std::string_view name, std::string effect) {
-  keeps_faults_ = true;
-  ++fault_count_;
-  if (demanded_.size() == kSessionFaultsMax) demanded_.pop_front();
-  demanded_.push_back({std::string(name), std::move(effect), world_.now(), last_id_});
-  if (options_.on_demanded) options_.on_demanded(demanded_.back());
-}
-
-void Session::begin_fault(RequestRecord& record) {
-  using enum AppFaultKind;
-  if (armed_ && armed_->kind == lose_request)
-    return note_armed_fault(record, "the request is lost");
-  if (std::exchange(last_place_, place_) == place_ || !allows_faults_) return;
-  const auto fault = options_.faults.at(options_.seed, place_);
-  if (!fault) return;
-  // Drawn faults spare a client that keeps failing, and never take down a second node.
-  const bool is_drawn = std::ranges::count(options_.faults.listed, *fault) == 0;
-  if (is_drawn && (failures_ >= kFailuresMax || (has_length(fault->kind) && node_faults_.any())))
-    return;
-  Result<std::string> effect = "the leader is killed if this request writes";
-  if (fault->kind == lose_request)
-    effect = "the request is lost";
-  else if (fault->kind == lose_response)
-    effect = "the request is executed, but its response is lost";
-  else if (fault->kind != kill_in_request)
-    effect = inject(fault->kind, fault->length);
-  if (!effect) return;
-  note_fault(record, *fault, std::move(*effect));
-  if (injected_.size() < kSessionFaultsMax) injected_.push_back(*fault);
-}
-
-void Session::strike_write(RequestRecord& record) {
-  if (armed_ && armed_->kind != AppFaultKind::lose_request && !record.fault)
-    note_armed_fault(record, "the write commits, but its response is lost");
-  const auto leader = world_.leader();
-  if (!has_fault(record, AppFaultKind::kill_in_request) || !leader) return;
-  record.fault_effect = fmt::format("the leader n{} is killed while it commits", *leader + 1);
-  Rng rng = world_.rng().derive("kill in request", record.place->step);
-  const Duration delay(rng.below(static_cast<std::uint64_t>(kKillWithin.count())));
-  world_.queue().after(delay, [this, node = *leader, length = record.fault->length] {
-    node_faults_.kill(node, length);
-  });
 }
 
 void Session::finish_calls() {
@@ -269,41 +204,69 @@ void Session::finish_calls() {
 void Session::finish(std::uint64_t id) {
   Call call = std::move(calls_.extract(id).mapped());
   RequestRecord& record = *call.record;
-  if (has_fault(record, AppFaultKind::lose_response) || (call.response && call.response->is_broken))
+  if (call.response) describe_effects(*call.response, record);
+  if ((record.fault && drops_response(record.fault->kind)) ||
+      (call.response && call.response->is_broken))
     call.response.reset();
-  if (!call.response) features_.feeds().close(id);
+  const bool is_late = record.late_copy_of > 0;
+  if (!call.response || is_late) record.next_baton.clear();
+  if (!call.response || is_late) features_.feeds().close(id);
   describe_response(call.response ? &*call.response : nullptr, record);
   if (!world_.machine(record.node).running() && !call.response)
     record.result = "no response, the node is down";
-  if (record.is_hrana && record.outcome != check::Outcome::ok)
-    if (const auto transaction = open_transaction()) abandoned_transaction_ = transaction;
-  count_outcome(record);
+  streams_.finish(record);
+  if (record.is_hrana && (record.outcome != check::Outcome::ok || is_late)) abandon_transaction();
+  if (!is_late) count_outcome(record);
   trace_request(record);
   if (options_.on_finished) options_.on_finished(record);
   ++finished_;
-  call.reply(std::move(call.response));
+  call.reply(record, std::move(call.response));
+}
+
+// The writer is not known to belong to the lost stream while another client may have it.
+void Session::abandon_transaction() {
+  const auto transaction = open_transaction();
+  if (!transaction) return;
+  if (streams_.has_idle_transaction(true) || !calls_.empty())
+    has_lost_stream_ = true;
+  else
+    abandoned_transaction_ = transaction;
+}
+
+void Session::forget_clients() {
+  streams_ = {};
+  budget_ = {};
+  abandon_transaction();
 }
 
 void Session::count_outcome(const RequestRecord& record) {
-  last_failed_ = record.outcome != check::Outcome::ok;
-  if (last_failed_) {
-    ++failures_;
-    successes_in_a_row_ = 0;
-    if (record.place) ++place_.attempt;
-    return;
-  }
+  Client& client = clients_[record.client];
+  client.last_failed = record.outcome != check::Outcome::ok;
+  has_new_failure_ = has_new_failure_ || client.last_failed;
+  budget_.count(record);
+  if (client.last_failed && record.turn > 0 && record.turn <= kOrderRequestsMax &&
+      !client_faults_.empty())
+    client_faults_.back().failed_turns.push_back(record.turn);
   if (!record.place) return;
-  place_ = {.step = place_.step + 1};
+  const auto move_on = [&client](RequestPlace& place) {
+    place = client.last_failed ? RequestPlace{place.step, place.attempt + 1}
+                               : RequestPlace{.step = place.step + 1};
+  };
+  move_on(client.place);
+  if (record.turn == 0 || record.place == place_) move_on(place_);
+  if (client.last_failed) return;
   acknowledged_ = std::max(acknowledged_, record.committed_at);
-  if (!record.is_hrana || record.is_proposed || ++successes_in_a_row_ >= kSuccessesForProgress)
-    failures_ = 0;
+  for (LateRequest& late : late_)
+    if (late.record.client == record.client && late.successes_before > 0) --late.successes_before;
 }
 
 void Session::trace_request(const RequestRecord& record) {
   if (!world_.trace().enabled()) return;
+  std::string client = record.turn > 0 ? fmt::format("client {}", record.client) : "application";
+  if (record.late_copy_of > 0) client = "late requests";
   TraceFields fields{{"name", request_name(record)},
                      {"op", record.id},
-                     {"client", "application"},
+                     {"client", client},
                      {"route", record.route},
                      {"sql", record.sql}};
   if (record.outcome) fields.emplace_back("result", record.result);

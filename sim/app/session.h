@@ -15,6 +15,8 @@
 #include <vector>
 
 #include "api/http/message.h"
+#include "sim/app/clients/retry_budget.h"
+#include "sim/app/clients/streams.h"
 #include "sim/app/commit_watch.h"
 #include "sim/app/faults.h"
 #include "sim/app/features.h"
@@ -26,6 +28,8 @@ namespace lockstep::sim {
 
 // A session remembers its first so many faults.
 inline constexpr std::size_t kSessionFaultsMax = 10'000;
+// Longer than a request takes on a healthy cluster.
+inline constexpr Duration kBlockedAfter = milliseconds(50);
 
 // A fault of a node that the control endpoint injected.
 struct DemandedFault {
@@ -53,15 +57,17 @@ struct SessionOptions {
 class Session {
  public:
   // Gets the response, or nothing if the connection is to be reset.
-  using Reply = std::move_only_function<void(std::optional<api::Response>)>;
+  using Reply = std::move_only_function<void(const RequestRecord&, std::optional<api::Response>)>;
 
   // Forms the cluster.
   explicit Session(SessionOptions options);
 
+  // What submit() needs to know of a request. The caller adds `client` and `turn`.
+  [[nodiscard]] RequestRecord describe(std::size_t node, const api::Request& request) const;
   // Returns the request's ID. `reply` is called once, in this call or in a later one that lets time
   // pass. If no other request is open, a pause in virtual time comes first. If the response begins
   // a change feed, the rest of its body comes from features().feeds(), under this ID.
-  std::uint64_t submit(std::size_t node, api::Request request, Reply reply);
+  std::uint64_t submit(RequestRecord described, api::Request request, Reply reply);
   // The client has closed the connection. Does nothing if the request and its feed are finished.
   void disconnect(std::uint64_t id);
   // Lets time pass until a request finishes or Features::outputs() grows, but for at most `span`.
@@ -71,6 +77,13 @@ class Session {
   void set_wall_clock(WallTime now);
   // Ends all faults, and lets time pass until every node has caught up.
   void heal();
+  // Call this before a client gets its response. If the request has the fault pause_client, lets
+  // that time pass and returns true.
+  bool pause_client(const RequestRecord& finished);
+  // The delayed requests that are still on their way arrive now.
+  void deliver_late_requests();
+  // The application's processes have ended, with their transactions and their retries.
+  void forget_clients();
   // The application has replied to the batch from WebhookQueue::begin().
   void finish_webhook(api::WebhookReply reply);
 
@@ -101,6 +114,8 @@ class Session {
   [[nodiscard]] std::uint64_t requests() const { return last_id_; }
   // The faults of SessionOptions that took effect.
   [[nodiscard]] const std::vector<AppFault>& injected() const { return injected_; }
+  // The same faults, by their places among the requests of one client.
+  [[nodiscard]] const std::vector<ClientFault>& client_faults() const { return client_faults_; }
   // The newest kSessionFaultsMax calls of keep_fault().
   [[nodiscard]] const std::deque<DemandedFault>& demanded() const { return demanded_; }
   // The place of the next request with SQL.
@@ -108,6 +123,8 @@ class Session {
   [[nodiscard]] std::uint64_t fault_count() const { return fault_count_; }
   [[nodiscard]] const SessionOptions& options() const { return options_; }
   [[nodiscard]] const CommitWatch& commits() const { return commits_; }
+  [[nodiscard]] const Streams& streams() const { return streams_; }
+  [[nodiscard]] TimePoint now() const { return world_.now(); }
   [[nodiscard]] NodeFaults& node_faults() { return node_faults_; }
   [[nodiscard]] Features& features() { return features_; }
   [[nodiscard]] World& world() { return world_; }
@@ -121,8 +138,28 @@ class Session {
     std::optional<api::Response> response = {};
   };
 
+  struct LateRequest {
+    RequestRecord record;
+    api::Request request;
+    std::uint64_t successes_before = 0;  // Of its client, which are still to come before it.
+  };
+  struct Client {
+    RequestPlace place;
+    bool last_failed = false;
+  };
+
   void run_until(const std::function<bool()>& enough, Duration bound);
-  void pause_before_request();
+  void pause_before_request(ClientId client);
+  RequestRecord& add_record(RequestRecord described);
+  void assign_place(RequestRecord& record);
+  void send(RequestRecord& record, api::Request request, Reply reply);
+  void hold_back(const RequestRecord& record, const api::Request& request);
+  void deliver_due_requests();
+  void abandon_transaction();
+  // The request's own fault, unless the promise of four attempts or a bound forbids it.
+  std::optional<AppFault> fault_for(const RequestRecord& record);
+  // The request was given its fault before another client's failure spent the retry budget.
+  [[nodiscard]] bool is_fault_outdated(const RequestRecord& record) const;
   void begin_fault(RequestRecord& record);
   void note_fault(RequestRecord& record, AppFault fault, std::string effect);
   void note_armed_fault(RequestRecord& record, std::string effect);
@@ -151,12 +188,19 @@ class Session {
   std::vector<AppFault> injected_;
   std::deque<DemandedFault> demanded_;
   std::uint64_t fault_count_ = 0;
-  unsigned failures_ = 0;  // Since the application last made progress.
-  unsigned successes_in_a_row_ = 0;
-  bool last_failed_ = false;
+  std::vector<ClientFault> client_faults_;
+  unsigned drawn_kills_ = 0;
+  unsigned drawn_delays_ = 0;
+  std::deque<LateRequest> late_;
+  RetryBudget budget_;
+  Streams streams_;
+  std::map<ClientId, Client> clients_;
+  ClientId last_client_ = 0;  // Of the newest request with a place.
+  bool has_new_failure_ = false;
   std::uint64_t acknowledged_ = 0;  // The index of the newest write that a client saw succeed.
   bool has_streams_ = false;
   std::optional<std::uint64_t> abandoned_transaction_;
+  bool has_lost_stream_ = false;  // The writer may belong to a stream that no client can continue.
 };
 
 }  // namespace lockstep::sim

@@ -14,6 +14,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/duration.h"
 #include "base/flags/command_line.h"
 #include "sim/check/history/printable.h"
 #include "sim/run/options.h"
@@ -34,11 +35,13 @@ constexpr std::uint64_t kSeedMax = INT64_MAX;
 
 constexpr auto kValueFlags =
     std::to_array<std::string_view>({"--seed", "--nodes", "--port", "--faults", "--invariant",
-                                     "--invariants", "--clock", "--start-time"});
-constexpr auto kTestValueFlags = std::to_array<std::string_view>(
-    {"--seeds", "--jobs", "--timeout", "--shrink-limit", "--junit", "--report"});
-constexpr auto kReplayedFlags = std::to_array<std::string_view>(
-    {"--nodes", "--port", "--invariant", "--invariants", "--clock", "--start-time", "--timeout"});
+                                     "--invariants", "--clock", "--start-time", "--delay-limit"});
+constexpr auto kTestValueFlags =
+    std::to_array<std::string_view>({"--seeds", "--jobs", "--timeout", "--shrink-limit", "--junit",
+                                     "--report", "--order", "--check"});
+constexpr auto kReplayedFlags =
+    std::to_array<std::string_view>({"--nodes", "--port", "--invariant", "--invariants", "--clock",
+                                     "--start-time", "--timeout", "--delay-limit", "--check"});
 
 template <class Number>
 Status read_number(std::string_view text, std::uint64_t min, std::uint64_t max, Number& number) {
@@ -122,6 +125,24 @@ Status set_app_flag(std::string_view name, std::string& value, AppOptions& optio
     (name == "--junit" ? options.junit : options.report) = value;
     return {};
   }
+  if (name == "--check") {
+    if (value.empty()) return fail(Errc::invalid, "expected a shell command");
+    if (!options.check.empty()) return fail(Errc::invalid, "join several commands with &&");
+    options.check = value;
+    return {};
+  }
+  if (name == "--order") {
+    TRY_ASSIGN(options.order, parse_order(value));
+    options.order_flag = value;
+    return {};
+  }
+  if (name == "--delay-limit") {
+    const auto limit = parse_duration(value);
+    if (!limit || *limit < Duration::zero() || *limit > kAppFaultLengthMax)
+      return fail(Errc::invalid, "expected a duration such as 500ms, of at most 24h");
+    options.delay_limit = *limit;
+    return {};
+  }
   if (name == "--faults") options.faults = value;
   return set_session_flag(name, value, options.session);
 }
@@ -153,6 +174,17 @@ Status check_test_options(const AppOptions& options, bool has_seeds) {
   return {};
 }
 
+// Only `test` sees whether the application is blocked, and only the stepped clock waits for that.
+Status settle_order(AppOptions& options) {
+  if (!options.is_test && options.session.faults.may_kill_application())
+    return fail(Errc::invalid, "only lockstep-sim test can kill the application, which it starts");
+  if (options.is_test && !options.session.follows_real_time) return {};
+  if (!options.order_flag.empty() && options.order.kind != OrderChoice::Kind::arrival)
+    return fail(Errc::invalid, "--clock real serves requests as they arrive; omit --order");
+  options.order = {.kind = OrderChoice::Kind::arrival};
+  return {};
+}
+
 void print_now(const std::string& text) {
   std::fwrite(text.data(), 1, text.size(), stdout);
   std::fflush(stdout);
@@ -162,8 +194,8 @@ void print_fault_on_demand(const DemandedFault& fault) {
   print_now(fmt::format("       fault {} on demand: {}\n", fault.name, fault.effect));
 }
 
-void print_request(const RequestRecord& request) {
-  std::string text = request_line(request) + "\n";
+void print_request(const RequestRecord& request, bool shows_client) {
+  std::string text = request_line(request, shows_client) + "\n";
   if (request.fault)
     text +=
         fmt::format("       fault {}: {}\n", name_of(request.fault->kind), request.fault_effect);
@@ -173,7 +205,11 @@ void print_request(const RequestRecord& request) {
 constexpr std::string_view kClusterFlagsHelp =
     R"(  --faults LIST          all (default), none, or a list of these, from which the seed draws:
                          lose_response, lose_request, kill_in_request, kill_leader, kill_follower,
-                         partition, stale_read; lose_response@7 is that fault at request 7
+                         partition, stale_read; lose_response@7 is that fault at request 7.
+                         These must be named, as in all,pause_client: delay_request,
+                         delay_response, pause_client, kill_app_before, kill_app_after
+  --delay-limit TIME     reset a delayed request's connection if its client has not timed out
+                         after this much real time (default 1s)
   --invariant SQL        a query that must return no rows after every commit; may be repeated
   --invariants FILE      read such queries from the @invariant sections of FILE
   --nodes N              the number of nodes (default 3, at most 9)
@@ -227,6 +263,7 @@ Result<AppOptions> parse_app_options(const std::vector<std::string>& arguments) 
       options.replay_flags += fmt::format(" {} {}", name, shell_word(value));
     has_seeds = has_seeds || name.starts_with("--seed");
   }
+  TRY(settle_order(options));
   if (options.is_test && !options.help) TRY(check_test_options(options, has_seeds));
   return options;
 }
@@ -235,7 +272,11 @@ SessionOptions session_options(const AppOptions& options, std::uint64_t seed, co
   SessionOptions session = options.session;
   session.seed = seed;
   session.addresses = ports.node_addresses;
-  if (options.verbose) session.on_finished = print_request;
+  if (options.verbose)
+    session.on_finished = [has_clients = false](const RequestRecord& request) mutable {
+      has_clients = has_clients || request.client > 1;
+      print_request(request, has_clients);
+    };
   if (options.verbose) session.on_demanded = print_fault_on_demand;
   return session;
 }
@@ -261,11 +302,15 @@ See docs/testing/applications.md.
 Runs COMMAND once for each seed, against a new simulated cluster with that seed's faults. COMMAND
 finds the cluster in LOCKSTEP_URL and LOCKSTEP_URLS, the control endpoint in LOCKSTEP_SIM_CONTROL,
 and the seed in LOCKSTEP_SIM_SEED. A seed fails if COMMAND does, or if an invariant is violated.
-The faults of the lowest failing seed are shrunk, and reported with advice and a replay command.
+The seed also orders the requests of COMMAND's threads and processes. The faults and the order of
+the lowest failing seed are shrunk, and reported with advice and a replay command.
 
   --seeds A..B           run seeds A to B
   --seed N               run one seed
   --jobs N               run N seeds at a time (default 1)
+  --check COMMAND        run this shell command afterwards, without faults; it must succeed too
+  --order ORDER          how concurrent requests are ordered: seed (default), serial, arrival, or
+                         as in a replay command, such as 1x3,2,1x2
   --fail-fast            stop at the first failing seed
   --timeout S            fail a seed if COMMAND runs for more than S seconds (default 60)
   --shrink-limit S       begin no run for shrinking after S seconds (default 60); 0 turns it off
@@ -282,9 +327,10 @@ See docs/testing/applications.md.
 }
 
 std::string app_replay_command(const AppOptions& options, std::uint64_t seed,
-                               std::string_view faults) {
+                               std::string_view faults, std::string_view order) {
   std::string command = fmt::format("lockstep-sim test --seed {}", seed);
   if (faults != "all") command += " --faults " + shell_word(faults);
+  if (!order.empty()) command += " --order " + shell_word(order);
   command += options.replay_flags + " --";
   for (const std::string& word : options.command) command += " " + shell_word(word);
   return command;

@@ -23,10 +23,14 @@ struct AppOptions {
   unsigned port = 0;
   std::string faults = "all";  // As it was given.
   SessionOptions session;      // Without the seed and the addresses.
+  OrderChoice order;
+  std::string order_flag;  // As it was given, or empty.
+  Duration delay_limit = ScheduleOptions().delay_limit;
   bool verbose = false;
 
   // Only for `test`.
   std::vector<std::string> command;
+  std::string check;  // A shell command, or empty.
   unsigned jobs = 1;
   unsigned timeout_s = 60;
   unsigned shrink_limit_s = 60;
@@ -34,8 +38,8 @@ struct AppOptions {
   bool json = false;
   std::string junit;
   std::string report;
-  // The flags, other than the seed and the faults, that a replay needs; each with a space before
-  // it.
+  // The flags, other than the seed, the faults and the order, that a replay needs; each with a
+  // space before it.
   std::string replay_flags;
 };
 
@@ -45,9 +49,9 @@ Result<AppOptions> parse_app_options(const std::vector<std::string>& arguments);
 // The session for one seed. With --verbose it prints each request to standard output.
 SessionOptions session_options(const AppOptions& options, std::uint64_t seed, const Ports& ports);
 std::string app_usage(bool is_test);
-// The command that runs one seed with these faults.
+// The command that runs one seed with these faults, and in this order unless it is empty.
 std::string app_replay_command(const AppOptions& options, std::uint64_t seed,
-                               std::string_view faults);
+                               std::string_view faults, std::string_view order);
 
 // Reads and parses the file, and prints its warnings to standard error.
 Result<WorkloadFile> read_workload_file(const std::string& path);

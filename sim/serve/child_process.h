@@ -23,6 +23,7 @@ class ChildProcess {
   // `variables` are added to the environment, each as "NAME=value". The command reads from
   // /dev/null. With `echoes`, its output is also copied to standard output.
   Status start(std::vector<std::string> command, std::vector<std::string> variables, bool echoes);
+  [[nodiscard]] pid_t pid() const { return pid_; }
   // These become readable when poll() has news.
   [[nodiscard]] std::vector<int> descriptors() const;
   // Collects output. Once the command has ended, returns "" for exit status 0, and otherwise how it

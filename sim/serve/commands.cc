@@ -36,7 +36,8 @@ Result<int> run_serve_command(const AppOptions& options) {
   };
   TRY_ASSIGN(const Ports ports, open_ports(options.nodes, options.port));
   Session session(session_options(options, options.first_seed, ports));
-  HttpFront front(ports, session);
+  Scheduler scheduler(session, {.order = options.order, .delay_limit = options.delay_limit});
+  HttpFront front(ports, session, scheduler);
   for (const std::string& variable : ports.environment(options.first_seed)) say(variable + "\n");
   bool has_reported = false;
   std::set<std::string> warned;
@@ -45,7 +46,7 @@ Result<int> run_serve_command(const AppOptions& options) {
     for (const std::string& skipped : session.commits().skipped())
       if (warned.insert(skipped).second) fmt::print(stderr, "lockstep-sim: warning: {}\n", skipped);
     if (session.violation() && !std::exchange(has_reported, true))
-      say(app_report(summarize_session(session, std::nullopt), "", ""));
+      say(app_report(summarize_session(session, std::nullopt), {}, ""));
   }
   say(fmt::format("served {} with {} in {} s of virtual time\n",
                   counted(session.requests(), "request"), counted(session.fault_count(), "fault"),

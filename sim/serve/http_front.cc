@@ -25,8 +25,6 @@
 namespace lockstep::sim {
 namespace {
 
-// Sockets are polled again after this much virtual time.
-constexpr auto kTimeSlice = std::chrono::milliseconds(10);
 // With --clock real, an open request sees time pass in steps of this length.
 constexpr auto kRealTimeSlice = std::chrono::milliseconds(1);
 // A process that was suspended does not catch up on more than this.
@@ -87,8 +85,8 @@ Result<Ports> open_ports(std::size_t nodes, unsigned first) {
 }
 
 struct HttpFront::Connection {
-  Connection(Descriptor accepted, std::size_t of_port)
-      : socket(std::move(accepted)), port(of_port) {}
+  Connection(Descriptor accepted, std::size_t of_port, std::uint64_t its_number)
+      : socket(std::move(accepted)), port(of_port), number(its_number) {}
 
   void respond(api::Response response, bool keep_alive) {
     const host::HeadOptions head{
@@ -152,12 +150,15 @@ struct HttpFront::Connection {
 
   Descriptor socket;
   std::size_t port;
+  std::uint64_t number;
   host::HttpParser parser{{.body_bytes_max = kBodyBytesMax}};
   host::DateLine date;
   std::string input;
   std::string output;
   std::size_t sent = 0;
-  std::uint64_t request = 0;  // Its ID in the session, while `is_waiting`.
+  Scheduler::Ticket ticket = 0;  // While `is_waiting`.
+  std::uint64_t feed = 0;        // The request's ID in the session, while `is_feed`.
+  bool is_receiving = false;     // It has a part of a request.
   bool has_new_input = false;
   bool is_waiting = false;
   bool is_feed = false;  // It is sending a change feed, and `is_waiting` stays true.
@@ -168,8 +169,11 @@ struct HttpFront::Connection {
   bool is_closed = false;
 };
 
-HttpFront::HttpFront(const Ports& ports, Session& session)
-    : ports_(ports), session_(session), connections_max_(connection_limit()) {
+HttpFront::HttpFront(const Ports& ports, Session& session, Scheduler& scheduler)
+    : ports_(ports),
+      session_(session),
+      scheduler_(scheduler),
+      connections_max_(connection_limit()) {
   if (!session.options().follows_real_time || session.options().start_time) return;
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   session.set_wall_clock({std::chrono::ceil<milliseconds>(now).count()});
@@ -177,16 +181,19 @@ HttpFront::HttpFront(const Ports& ports, Session& session)
 
 HttpFront::~HttpFront() = default;
 
-std::chrono::milliseconds HttpFront::patience(std::chrono::milliseconds wait) const {
+Duration HttpFront::patience(std::chrono::milliseconds wait) const {
   if (std::ranges::any_of(connections_, &Connection::can_parse)) return {};
-  const bool is_busy = session_.has_open_requests();
+  if (scheduler_.has_delays()) wait = std::min(wait, kTimeSlice);
+  const bool is_busy = scheduler_.has_work();
   if (session_.options().follows_real_time)
     return std::min(wait, is_busy ? kRealTimeSlice : kTimeSlice);
+  if (!is_busy && !session_.features().is_watched()) return wait;
+  if (const auto pacing = pacer_.patience()) return std::min<Duration>(*pacing, wait);
   if (!is_busy || background_.holds_time()) return background_.patience(wait);
-  return session_.waits_for_client() ? kTimeSlice : std::chrono::milliseconds();
+  return scheduler_.is_paced() ? kTimeSlice : std::chrono::milliseconds();
 }
 
-void HttpFront::serve_once(std::chrono::milliseconds wait, const std::vector<int>& also) {
+bool HttpFront::poll_sockets(Duration wait, const std::vector<int>& also) {
   std::vector<pollfd> fds;
   const auto watch = [&fds](int fd, int events) {
     fds.push_back({.fd = fd, .events = static_cast<short>(events), .revents = 0});
@@ -200,36 +207,71 @@ void HttpFront::serve_once(std::chrono::milliseconds wait, const std::vector<int
     watch(socket.get(), connections_.size() < connections_max_ ? POLLIN : 0);
   watch(background_.descriptor(), POLLIN);
   for (const int fd : also) watch(fd, POLLIN);
-  ::poll(fds.data(), fds.size(), static_cast<int>(patience(wait).count()));
+  const timespec timeout{.tv_sec = wait / seconds(1),
+                         .tv_nsec = wait % seconds(1) / std::chrono::nanoseconds(1)};
+  ::ppoll(fds.data(), fds.size(), &timeout, nullptr);
   // A request must not arrive in the past.
-  if (session_.options().follows_real_time) pass_time();
+  follow_real_time();
 
+  bool has_news = std::any_of(fds.begin(), fds.end() - std::ssize(also),
+                              [](const pollfd& each) { return each.revents != 0; });
   auto polled = fds.begin();
   for (Connection& each : connections_) {
     const int events = (polled++)->revents;
     if ((events & (POLLERR | POLLHUP)) != 0) each.is_closed = true;
     if ((events & POLLIN) != 0) receive(each);
+    has_news = has_news || each.can_parse();
     if (each.can_parse()) parse(each);
+    if (each.is_feed && each.has_input_ended) each.is_closed = true;
+    if (each.is_closed) disconnect(each);
+    if (each.is_waiting && each.has_input_ended && (events & POLLIN) != 0)
+      scheduler_.give_up(each.ticket, real_now());
   }
   for (std::size_t port = 0; port < ports_.sockets.size(); ++port)
     if (fds[first_port + port].revents != 0) accept_on(port);
+  return has_news;
+}
+
+bool HttpFront::continue_feeds() {
+  bool has_news = false;
+  for (Connection& each : connections_) {
+    if (!each.is_feed || !each.output.empty()) continue;
+    each.continue_feed(session_.features().feeds().take(each.feed));
+    has_news = has_news || !each.output.empty() || each.is_last;
+  }
+  return has_news;
+}
+
+void HttpFront::disconnect(Connection& connection) {
+  if (!std::exchange(connection.is_waiting, false)) return;
+  scheduler_.disconnect(connection.ticket);
+  if (connection.feed != 0) session_.disconnect(connection.feed);
+  connection.is_feed = false;
+}
+
+void HttpFront::close_connections() {
+  for (Connection& each : connections_) disconnect(each);
+  connections_.clear();
+}
+
+void HttpFront::serve_once(std::chrono::milliseconds wait, const std::vector<int>& also) {
+  const std::uint64_t replies = scheduler_.replies();
+  const bool has_news = poll_sockets(patience(wait), also);
+  scheduler_.expire_delays(real_now());
+  if (has_news || scheduler_.replies() != replies) pacer_.disturb();
   background_.exchange();
   pass_time();
   background_.exchange();
+  if (scheduler_.replies() != replies) pacer_.disturb();
   for (auto each = connections_.begin(); each != connections_.end();) {
     each->flush();
-    if (each->is_feed && each->has_input_ended) each->is_closed = true;
-    if (each->is_feed && each->output.empty()) {
-      each->continue_feed(session_.features().feeds().take(each->request));
-      each->flush();
-    }
     // A client that has only shut down its sending side still gets its responses.
     const bool is_idle = !each->is_waiting && each->output.empty() && !each->has_new_input;
     if (!each->is_closed && !(each->has_input_ended && is_idle)) {
       ++each;
       continue;
     }
-    if (each->is_waiting) session_.disconnect(each->request);
+    disconnect(*each);
     each = connections_.erase(each);
   }
 }
@@ -241,7 +283,7 @@ void HttpFront::accept_on(std::size_t port) {
     if (socket.get() < 0) return;
     const int on = 1;
     ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    connections_.emplace_back(std::move(socket), port);
+    connections_.emplace_back(std::move(socket), port, ++accepted_);
   }
 }
 
@@ -266,6 +308,7 @@ void HttpFront::parse(Connection& connection) {
     connection.input.erase(0, used);
   }
   connection.has_new_input = !wants_more() && !connection.input.empty();
+  connection.is_receiving = wants_more();
   connection.is_head = parser.state() == State::done && parser.request().method == "HEAD";
   if (parser.state() == State::refused)
     return connection.respond(api::text_response(parser.refusal_status(), parser.refusal_text()),
@@ -285,27 +328,55 @@ void HttpFront::dispatch(Connection& connection) {
   api::Request request = std::move(connection.parser.request());
   if (connection.port == ports_.node_addresses.size())
     return connection.respond(handle_control(session_, request), keep_alive);
+  if (scheduler_.is_liveness_check(request, real_now())) return connection.respond({}, keep_alive);
   background_.note_request();
   connection.is_waiting = true;
-  connection.request =
-      session_.submit(connection.port, std::move(request),
-                      [this, &connection, keep_alive](std::optional<api::Response> response) {
-                        if (session_.features().feeds().contains(connection.request))
-                          return connection.begin_feed(std::move(*response));
-                        connection.is_waiting = false;
-                        if (!response) return connection.reset();
-                        connection.respond(std::move(*response), keep_alive);
-                      });
+  connection.ticket = scheduler_.arrive(
+      connection.port, connection.number, std::move(request),
+      [this, &connection, keep_alive](std::uint64_t id, std::optional<api::Response> response) {
+        if (response && session_.features().feeds().contains(id)) {
+          connection.feed = id;
+          return connection.begin_feed(std::move(*response));
+        }
+        connection.is_waiting = false;
+        if (!response) return connection.reset();
+        connection.respond(std::move(*response), keep_alive);
+      },
+      real_now());
+}
+
+Duration HttpFront::take_elapsed() {
+  const auto now = std::chrono::steady_clock::now();
+  return now - std::exchange(time_passed_at_, now);
+}
+
+void HttpFront::follow_real_time() {
+  if (session_.options().follows_real_time) session_.advance(std::min(take_elapsed(), kCatchUpMax));
 }
 
 void HttpFront::pass_time() {
-  const auto now = std::chrono::steady_clock::now();
-  const Duration elapsed = now - std::exchange(time_passed_at_, now);
-  if (session_.options().follows_real_time) return session_.advance(std::min(elapsed, kCatchUpMax));
-  if (!session_.has_open_requests() || background_.holds_time())
-    return background_.pass_time(elapsed);
-  // Other clients' traffic ends the wait in poll() early.
-  session_.step(session_.waits_for_client() ? std::min<Duration>(elapsed, kTimeSlice) : kTimeSlice);
+  if (session_.options().follows_real_time) {
+    follow_real_time();
+    scheduler_.act(real_now(), {});
+    continue_feeds();
+    return;
+  }
+  const Duration elapsed = take_elapsed();
+  const bool has_feeds = std::ranges::any_of(connections_, &Connection::is_feed);
+  if (!scheduler_.has_work() && !session_.features().is_watched() && !has_feeds) return;
+  const bool is_transferring = std::ranges::any_of(connections_, [](const Connection& each) {
+    return each.is_receiving || !each.output.empty();
+  });
+  if (!pacer_.may_act(is_transferring)) return;
+  // Changes wake the application as a response does, so the two are not sent together.
+  if (scheduler_.is_ordering() && continue_feeds()) return pacer_.disturb();
+  const std::uint64_t replies = scheduler_.replies();
+  if (!scheduler_.has_work() || background_.holds_time())
+    background_.pass_time(elapsed);
+  else  // Other clients' traffic ends the wait in poll() early.
+    scheduler_.act(real_now(), std::min<Duration>(elapsed, kTimeSlice));
+  if ((!scheduler_.is_ordering() || scheduler_.replies() == replies) && continue_feeds())
+    pacer_.disturb();
 }
 
 }  // namespace lockstep::sim

@@ -11,9 +11,11 @@
 #include <vector>
 
 #include "base/result.h"
+#include "sim/app/schedule/scheduler.h"
 #include "sim/app/session.h"
 #include "sim/serve/descriptor.h"
 #include "sim/serve/features/background.h"
+#include "sim/serve/pacer.h"
 
 namespace lockstep::sim {
 
@@ -31,28 +33,43 @@ Result<Ports> open_ports(std::size_t nodes, unsigned first);
 
 class HttpFront {
  public:
-  // Both outlive it. Requests may still be open afterwards, but time must not pass.
-  HttpFront(const Ports& ports, Session& session);
+  // All three outlive it. Requests may still be open afterwards, but the scheduler must not act.
+  HttpFront(const Ports& ports, Session& session, Scheduler& scheduler);
   ~HttpFront();
 
+  // The application is this process with its descendants.
+  void watch(pid_t command) { pacer_.watch(command); }
+  [[nodiscard]] Duration ordering_overhead() const { return pacer_.overhead(); }
+  // The application has been killed.
+  void close_connections();
   // Serves what has arrived. If nothing has, it first waits for at most `wait`, or until one of the
   // descriptors `also` is readable.
   void serve_once(std::chrono::milliseconds wait, const std::vector<int>& also);
 
  private:
   struct Connection;
-  [[nodiscard]] std::chrono::milliseconds patience(std::chrono::milliseconds wait) const;
+  [[nodiscard]] Duration patience(std::chrono::milliseconds wait) const;
   void accept_on(std::size_t port);
   void receive(Connection& connection);
   void parse(Connection& connection);
   void dispatch(Connection& connection);
+  // Returns whether there was an event on a socket.
+  bool poll_sockets(Duration wait, const std::vector<int>& also);
+  // Returns whether a feed had something new.
+  bool continue_feeds();
+  void disconnect(Connection& connection);
+  Duration take_elapsed();
+  void follow_real_time();
   void pass_time();
 
   const Ports& ports_;
   Session& session_;
+  Scheduler& scheduler_;
+  Pacer pacer_{scheduler_};
   Background background_{session_};
   std::list<Connection> connections_;
   std::size_t connections_max_;
+  std::uint64_t accepted_ = 0;
   std::chrono::steady_clock::time_point time_passed_at_ = std::chrono::steady_clock::now();
 };
 

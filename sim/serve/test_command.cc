@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <chrono>
 #include <cstdio>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -15,6 +17,7 @@
 
 #include "sim/app/app_report.h"
 #include "sim/app/fault_shrinker.h"
+#include "sim/check/history/printable.h"
 #include "sim/run/explain/failure_report.h"
 #include "sim/run/explain/timeline.h"
 #include "sim/run/output_files.h"
@@ -22,64 +25,62 @@
 #include "sim/run/report.h"
 #include "sim/run/results.h"
 #include "sim/run/sweep.h"
-#include "sim/serve/child_process.h"
-#include "sim/serve/http_front.h"
+#include "sim/serve/command_run.h"
 
 namespace lockstep::sim {
 namespace {
 
 using WallClock = std::chrono::steady_clock;
 
-// Without a pidfd, the command's exit is noticed after this long.
-constexpr auto kExitDelayMax = std::chrono::milliseconds(50);
-// Queued writes, and writes whose leader died, commit within this time.
-constexpr Duration kFinalPause = milliseconds(200);
-// A worker's CPU limit exceeds the command's timeout by this much.
+// A worker's CPU limit exceeds the longest time of the command and the check by this much.
 constexpr unsigned kWorkerMarginS = 60;
 // In a worker's report, in place of a rule: the seed has no verdict, and the text says why.
 constexpr std::string_view kNoVerdict = "no verdict";
 
-std::optional<Violation> serve_command(const AppOptions& options, const Ports& ports,
-                                       Session& session, ChildProcess& child) {
-  HttpFront front(ports, session);
-  const auto deadline = WallClock::now() + std::chrono::seconds(options.timeout_s);
-  std::optional<std::string> end;
-  while (!(end = child.poll()) && !session.violation() && WallClock::now() < deadline)
-    front.serve_once(kExitDelayMax, child.descriptors());
-  const TimePoint ended_at = session.world().now();
-  if (!end)
-    return Violation{
-        std::string(kCommandTimedOut),
-        fmt::format("the command was still running after {} s of real time (--timeout)",
-                    options.timeout_s),
-        ended_at};
-  session.heal();
-  session.advance(kFinalPause);
-  if (end->empty()) return std::nullopt;
-  return Violation{std::string(kCommandFailed), "the command " + *end, ended_at};
+// In a worker's warnings, this key has the divergence of a replay. The others are of faults.
+constexpr std::size_t kDivergenceWarning = SIZE_MAX;
+// Enough for every numbering of three clients.
+constexpr unsigned kPermutationsMax = 6;
+
+// What repeats a concurrent failure. A worker sends it as the first two lines of its diagnosis.
+struct Recording {
+  std::string faults = {};
+  std::string order = {};  // Empty if the seed alone repeats the failure.
+};
+
+Recording recording_of(const AppRun& run) {
+  if (!run.is_concurrent() || !run.has_all_faults) return {};
+  return {.faults = faults_text(run.faults), .order = order_text(run.schedule.order)};
 }
 
-// `timeline` may be null.
-Result<AppRun> run_command_once(const AppOptions& options, std::uint64_t seed, FaultChoice faults,
-                                Timeline* timeline) {
-  TRY_ASSIGN(const Ports ports, open_ports(options.nodes, options.port));
-  SessionOptions settings = session_options(options, seed, ports);
-  settings.faults = std::move(faults);
-  if (timeline != nullptr)
-    settings.events = [timeline](const TraceEvent& event) { timeline->add(event); };
-  Session session(std::move(settings));
-  ChildProcess child;
-  TRY(child.start(options.command, ports.environment(seed), options.verbose));
-  AppRun run = summarize_session(session, serve_command(options, ports, session, child));
-  session.world().trace().set_sink(nullptr);
-  run.output = child.output();
-  if (run.violation) return run;
-  if (run.requests == 0)
-    return fail(Errc::invalid,
-                "the command succeeded without sending a request to the simulated cluster; make it "
-                "connect to the URL in LOCKSTEP_URL");
-  TRY(session.commits().all_were_checked());
+std::string take_line(std::string& text) {
+  std::string line = text.substr(0, text.find('\n'));
+  text.erase(0, line.size() + 1);
+  return line;
+}
+
+// Clients that begin with identical requests can only be numbered by arrival, which may differ from
+// the recorded run. A replay that passes is therefore repeated with their numbers permuted.
+template <class Run>
+Result<AppRun> run_permuted(OrderChoice order, const Run& run_once) {
+  Result<AppRun> run = run_once(order);
+  if (!run || order.kind != OrderChoice::Kind::replay || order.order.empty()) return run;
+  const std::size_t tie = run->schedule.largest_tie;
+  const std::size_t permutations = tie <= 2 ? tie : kPermutationsMax;
+  while (!run->violation && ++order.permutation < permutations) {
+    TRY_ASSIGN(AppRun other, run_once(order));
+    if (other.violation || other.schedule.divergence.empty()) run = std::move(other);
+  }
   return run;
+}
+
+boost::json::object race_json(const AppRun& run) {
+  boost::json::object race{{"table", check::printable(run.race_table)}};
+  for (const auto& [role, request] : run.race_requests)
+    race[role] = boost::json::object{{"client", request.client},
+                                     {"request", place_text(*request.place)},
+                                     {"sql", check::printable(request.sql)}};
+  return race;
 }
 
 class TestCommand {
@@ -89,7 +90,7 @@ class TestCommand {
     sweep_.last_seed = options.last_seed;
     sweep_.single = options.first_seed == options.last_seed;
     sweep_.jobs = options.jobs;
-    sweep_.limit_s = options.timeout_s + kWorkerMarginS;
+    sweep_.limit_s = options.timeout_s * (options.check.empty() ? 2 : 4) + kWorkerMarginS;
     sweep_.run_instead = [this](std::uint64_t seed, const RunOptions&) { return run_seed(seed); };
     sweep_.replay_instead = [this](std::uint64_t seed) { return replay_of(seed); };
   }
@@ -103,6 +104,8 @@ class TestCommand {
     else
       sweep_in_order(sweep_, [this](const SeedReport& report) { return take(report); });
     TRY(error_);
+    if (const auto diverged = results_.totals.warnings.extract(kDivergenceWarning))
+      fmt::print(stderr, "lockstep-sim: warning: {}: {}\n", kDivergedHeading, diverged.mapped());
     print_warnings(kUnusedFaultsHeading, results_.totals.warnings);
     if (!results_.failed.empty())
       TRY(explain_lowest_failure());
@@ -119,7 +122,11 @@ class TestCommand {
   [[nodiscard]] SeedReport run_seed(std::uint64_t seed) const {
     SeedReport report;
     report.seed = seed;
-    const auto run = run_command_once(options_, seed, options_.session.faults, nullptr);
+    const auto run = run_permuted(options_.order, [&](const OrderChoice& order) {
+      if (options_.verbose && order.permutation > 0)
+        fmt::print("again, with other numbers for the clients that began alike:\n");
+      return run_command_once(options_, seed, options_.session.faults, order, nullptr);
+    });
     if (!run) {
       report.violation = Violation{std::string(kNoVerdict), run.error().text};
       return report;
@@ -131,7 +138,13 @@ class TestCommand {
     report.virtual_time = run->virtual_time;
     report.counts[0].ok = run->requests;
     report.violation = run->violation;
-    if (run->violation) report.diagnosis = app_report(*run, "not shrunk", replay_of(seed));
+    if (!run->schedule.divergence.empty())
+      report.warnings[kDivergenceWarning] = run->schedule.divergence;
+    if (!run->violation) return report;
+    const Recording recording = recording_of(*run);
+    report.diagnosis =
+        fmt::format("{}\n{}\n{}", recording.faults, recording.order,
+                    app_report(*run, {.faults = "not shrunk"}, replay_command(seed, recording)));
     return report;
   }
 
@@ -152,68 +165,99 @@ class TestCommand {
     // A worker that crashed has sent no report of its own.
     const bool crashed = report.diagnosis.empty();
     if (crashed) crashed_.insert(report.seed);
+    std::string diagnosis = report.diagnosis;
+    Recording& recording = recordings_[report.seed];
+    recording.faults = take_line(diagnosis);
+    recording.order = take_line(diagnosis);
     results_.failed[report.seed] = {
         .violation = *report.violation,
         .hash = report.hash,
         .settings = counted(options_.nodes, "node"),
-        .report =
-            crashed ? failure_report(report, nullptr, replay_of(report.seed)) : report.diagnosis,
+        .report = crashed ? failure_report(report, nullptr, replay_of(report.seed)) : diagnosis,
         .file = {}};
     return !options_.fail_fast;
   }
 
-  // Keeps the timeline of the newest run that fails like the first one, which is the shrunk run.
-  Result<AppRun> run_again(std::uint64_t seed, FaultChoice faults) {
+  Result<AppRun> run_again(std::uint64_t seed, FaultChoice faults, OrderChoice order) {
     AppOptions quiet = options_;
     quiet.verbose = false;
-    auto timeline = options_.report.empty() ? nullptr : std::make_unique<Timeline>();
-    TRY_ASSIGN(AppRun run, run_command_once(quiet, seed, std::move(faults), timeline.get()));
-    if (!signature_) signature_ = run.signature;
-    if (run.signature == signature_) timeline_ = std::move(timeline);
+    auto timeline = options_.report.empty() ? nullptr : std::make_shared<Timeline>();
+    TRY_ASSIGN(AppRun run,
+               run_command_once(quiet, seed, std::move(faults), std::move(order), timeline.get()));
+    run.timeline = std::move(timeline);
     return run;
+  }
+
+  // A concurrent run is repeated from its recording, because its sleeps and timeouts may have had a
+  // part in its order.
+  Result<AppRun> repeat_failure(std::uint64_t seed) {
+    const Recording& recording = recordings_.at(seed);
+    if (recording.order.empty()) return run_again(seed, options_.session.faults, options_.order);
+    TRY_ASSIGN(const FaultChoice faults, parse_faults(recording.faults));
+    TRY_ASSIGN(OrderChoice recorded, parse_order(recording.order));
+    return run_permuted(std::move(recorded), [&](const OrderChoice& order) {
+      permutation_ = order.permutation;
+      return run_again(seed, faults, order);
+    });
   }
 
   Status explain_lowest_failure() {
     const std::uint64_t seed = results_.failed.begin()->first;
     FailedSeed& failed = results_.failed.begin()->second;
     if (crashed_.contains(seed)) return {};
-    TRY_ASSIGN(AppRun again, run_again(seed, options_.session.faults));
+    TRY_ASSIGN(AppRun again, repeat_failure(seed));
     if (!again.violation || again.violation->rule != failed.violation.rule) {
-      failed.report.insert(0,
-                           "A second run of this seed did not fail alike, so the application is "
-                           "not deterministic. This is the first run:\n");
+      const std::string& divergence = again.schedule.divergence;
+      failed.report.insert(
+          0, fmt::format("A second run of this seed did not fail alike, so the application is not "
+                         "deterministic. {}This is the first run:\n",
+                         divergence.empty() ? "" : "It diverged: " + divergence + ".\n"));
       return write_page(again, "This page shows the second run.\n" + failed.report);
     }
     const auto deadline = WallClock::now() + std::chrono::seconds(options_.shrink_limit_s);
-    const ShrunkRun shrunk = shrink_faults(
-        std::move(again), [&](const std::vector<AppFault>& faults) -> std::optional<AppRun> {
-          if (WallClock::now() >= deadline) return std::nullopt;
-          return run_again(seed, {.listed = faults}).value_or(AppRun{});
-        });
+    const auto trial = [&](const std::vector<ClientFault>& faults,
+                           const std::optional<Order>& order) -> std::optional<AppRun> {
+      if (WallClock::now() >= deadline) return std::nullopt;
+      OrderChoice choice = options_.order;
+      if (order) choice.order = *order;
+      if (order || choice.kind == OrderChoice::Kind::replay) choice.kind = OrderChoice::Kind::trial;
+      choice.permutation = permutation_;
+      return run_again(seed, {.of_clients = faults}, std::move(choice)).value_or(AppRun{});
+    };
+    const ShrunkRun shrunk = shrink_faults(std::move(again), trial);
     shrunk_ = shrunk.run;
+    if (shrunk.run.has_all_faults)
+      recordings_[seed] = {.faults = faults_text(shrunk.run.faults),
+                           .order = recording_of(shrunk.run).order};
     failed.violation = *shrunk.run.violation;
     failed.hash = shrunk.run.hash;
-    failed.report = app_report(shrunk.run, shrunk.note, replay_of(seed));
+    failed.report = app_report(shrunk.run, shrunk.notes, replay_of(seed));
     return write_page(shrunk.run, failed.report);
   }
 
   Status write_page_of_last_seed() {
-    TRY_ASSIGN(const AppRun run, run_again(options_.last_seed, options_.session.faults));
+    TRY_ASSIGN(const AppRun run,
+               run_again(options_.last_seed, options_.session.faults, options_.order));
     return write_page(run, "faults: " + faults_text(run.faults));
   }
 
   Status write_page(const AppRun& run, std::string text) const {
-    if (timeline_ == nullptr) return {};
+    if (run.timeline == nullptr) return {};
     Timeline::Summary summary{.headline = app_headline(run), .text = std::move(text)};
     if (run.violation) summary.violation = run.violation->when;
     summary.marked_operations = run.marked_requests;
-    return write_output_file("--report", options_.report, timeline_->html(summary));
+    return write_output_file("--report", options_.report, run.timeline->html(summary));
+  }
+
+  [[nodiscard]] std::string replay_command(std::uint64_t seed, const Recording& recording) const {
+    return app_replay_command(options_, seed,
+                              recording.faults.empty() ? options_.faults : recording.faults,
+                              recording.order.empty() ? options_.order_flag : recording.order);
   }
 
   [[nodiscard]] std::string replay_of(std::uint64_t seed) const {
-    const bool is_shrunk = shrunk_ && shrunk_->seed == seed && shrunk_->has_all_faults;
-    return app_replay_command(options_, seed,
-                              is_shrunk ? faults_text(shrunk_->faults) : options_.faults);
+    const auto recording = recordings_.find(seed);
+    return replay_command(seed, recording == recordings_.end() ? Recording{} : recording->second);
   }
 
   [[nodiscard]] std::uint64_t requests() const { return results_.totals.counts[0].ok; }
@@ -227,8 +271,8 @@ class TestCommand {
     return results_.failed.empty() ? summary : summary + results_.failed.begin()->second.report;
   }
 
-  // The document of an ordinary sweep, with the requests, and the shrunk failure's faults and
-  // advice.
+  // The document of an ordinary sweep, with the requests, and the shrunk failure's faults, advice,
+  // order and race.
   [[nodiscard]] std::string json() const {
     boost::json::object document = boost::json::parse(results_json(results_, sweep_)).as_object();
     document["requests"] = requests();
@@ -237,6 +281,8 @@ class TestCommand {
       // Every release accepts this spelling for --faults.
       failure["faults"] = hyphenated(faults_text(shrunk_->faults));
       failure["advice"] = boost::json::array(shrunk_->advice.begin(), shrunk_->advice.end());
+      if (shrunk_->is_concurrent()) failure["order"] = order_text(shrunk_->schedule.order);
+      if (!shrunk_->race_lines.empty()) failure["race"] = race_json(*shrunk_);
     }
     return boost::json::serialize(document) + "\n";
   }
@@ -246,8 +292,8 @@ class TestCommand {
   SweepResults results_;
   std::set<std::uint64_t> crashed_;
   Status error_;
-  std::optional<std::string> signature_;
-  std::unique_ptr<Timeline> timeline_;
+  std::map<std::uint64_t, Recording> recordings_;  // Of the failed seeds.
+  unsigned permutation_ = 0;                       // With which the failure was repeated.
   std::optional<AppRun> shrunk_;
 };
 

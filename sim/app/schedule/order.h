@@ -1,0 +1,44 @@
+// The order in which the clients of an application were served, and its text for --order.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+
+namespace lockstep::sim {
+
+// Counts an application's concurrent threads of requests, from 1.
+using ClientId = std::uint32_t;
+// The client of each request.
+using Order = std::vector<ClientId>;
+
+// A longer order is not recorded. At this length, its text still fits into one argument.
+inline constexpr std::size_t kOrderRequestsMax = 20'000;
+
+// How often the client changes.
+std::size_t count_switches(const Order& order);
+// "1x3,2,1x2" for three requests of client 1, one of client 2, and two more of client 1. The empty
+// order is "serial".
+std::string order_text(const Order& order);
+
+struct OrderChoice {
+  enum class Kind : std::uint8_t {
+    seed,     // The seed chooses.
+    arrival,  // No request is held.
+    replay,   // Follows `order`, and waits for a client that is late.
+    trial,    // Follows `order`, and passes over a client that has no request.
+  };
+  Kind kind = Kind::seed;
+  // After its end, each client runs until it has no request, and the lowest goes next.
+  Order order = {};
+  // Clients that begin with identical requests are numbered by arrival, permuted this many times.
+  unsigned permutation = 0;
+};
+// Reads the value of --order: "seed", "arrival", or the text of an order.
+Result<OrderChoice> parse_order(std::string_view text);
+
+}  // namespace lockstep::sim

@@ -1,0 +1,143 @@
+// Scheduler stands between the application and its session. It holds the requests of concurrent
+// clients, chooses which goes next, and releases one response at a time. Its caller lets it act
+// only while the whole application is blocked, so the order depends on nothing but the seed.
+//
+// With OrderChoice::Kind::arrival, it holds nothing and may act at any time. It reads no clock: the
+// caller passes the real time, measured from any fixed moment.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "sim/app/schedule/client_names.h"
+#include "sim/app/schedule/order.h"
+#include "sim/app/schedule/strategy.h"
+#include "sim/app/session.h"
+
+namespace lockstep::sim {
+
+// Sockets are polled again after this much virtual time.
+inline constexpr auto kTimeSlice = std::chrono::milliseconds(10);
+
+struct ScheduleOptions {
+  OrderChoice order = {};
+  // In real time. A delayed request's connection is reset if its client has not given up by then.
+  Duration delay_limit = seconds(1);
+};
+
+// What a run's order was.
+struct ScheduleSummary {
+  std::size_t clients = 1;
+  Order order = {};
+  bool has_order = false;  // The requests were ordered, and not too many to record.
+  std::size_t largest_tie = 1;
+  std::string divergence = {};  // Where a replay left its order; empty if it did not.
+};
+
+class Scheduler {
+ public:
+  using Ticket = std::uint64_t;
+  // Gets the request's ID in the session, and the response, or nothing for a reset.
+  using Reply = std::move_only_function<void(std::uint64_t, std::optional<api::Response>)>;
+  // Why the scheduler should not act yet, although the application is blocked.
+  enum class Wait : std::uint8_t {
+    none,
+    successor,  // The last released client has sent nothing. It may have ended, or be asleep.
+    retry,      // Likewise, but its request failed, so it is probably backing off.
+    replayed,   // The order to replay names a client that has no request.
+    timeout,    // That order names a client that is waiting for a delayed response.
+  };
+
+  // `session` outlives it.
+  Scheduler(Session& session, ScheduleOptions options);
+
+  // `reply` is called at most once, in act(), give_up() or expire_delays().
+  Ticket arrive(std::size_t node, std::uint64_t connection, api::Request request, Reply reply,
+                Duration real_now);
+  // The client has closed its sending side, which may mean that its timeout has passed.
+  void give_up(Ticket ticket, Duration real_now);
+  // The connection is gone, and the ticket's reply will not be called.
+  void disconnect(Ticket ticket);
+  void expire_delays(Duration real_now);
+
+  // Assigns the new requests to clients, and says whether to wait for another.
+  Wait prepare(Duration real_now);
+  // That wait has ended without a request.
+  void stop_waiting(Wait wait);
+  // Releases a response, or submits a request, or lets time pass. If open requests wait for a
+  // client's transaction, at most `paced` passes.
+  void act(Duration real_now, Duration paced);
+
+  // The command has ended. What it has sent still reaches the cluster.
+  void submit_remaining();
+
+  // A fault wants the application killed. Nothing happens until restart() is called.
+  [[nodiscard]] bool wants_kill() const { return wants_kill_; }
+  // The application's processes are new. Precondition: every ticket is disconnected.
+  void restart();
+  // From now on, requests are served as they arrive, and are not part of the order.
+  void stop_ordering() { is_ordering_ = false; }
+
+  [[nodiscard]] bool is_ordering() const { return is_ordering_; }
+  [[nodiscard]] bool has_work() const;
+  [[nodiscard]] bool has_delays() const { return count(State::delayed) > 0; }
+  // The only thing to do is to let time pass for requests that wait for a client's transaction.
+  [[nodiscard]] bool is_paced() const;
+  // The request is a driver's check that the node is alive, prompted by a request that has waited
+  // long. Real time caused it, so it must not take part in the order.
+  [[nodiscard]] bool is_liveness_check(const api::Request& request, Duration real_now) const;
+  // It grows whenever a reply is called.
+  [[nodiscard]] std::uint64_t replies() const { return replies_; }
+  // Call this when the run has ended.
+  [[nodiscard]] ScheduleSummary summary() const;
+
+ private:
+  enum class State : std::uint8_t { arrived, held, open, finished, delayed };
+  struct Entry {
+    State state = State::arrived;
+    RequestRecord record;  // From the session once it is finished.
+    std::uint64_t connection = 0;
+    api::Request request;
+    Reply reply;
+    Duration since{};  // The real time of its arrival, or of the start of its delay.
+    std::optional<api::Response> response = {};
+  };
+  using Entries = std::map<Ticket, Entry>;
+
+  [[nodiscard]] std::size_t count(State state) const;
+  // The client's entry in that state, or the end.
+  Entries::iterator entry_of(ClientId client, State state);
+  [[nodiscard]] bool lets_newest_run() const;
+  [[nodiscard]] ClientId overdue(Duration real_now) const;
+  void identify();
+  ClientId follow_order();
+  ClientId choose(Duration real_now);
+  void diverge(const std::string& how);
+  void submit(Entries::iterator entry);
+  bool release_one(Duration real_now);
+  void reply_and_erase(Entries::iterator entry);
+
+  Session& session_;
+  ScheduleOptions options_;
+  bool is_ordering_;
+  ClientNames names_;
+  Strategy strategy_;
+  Entries entries_;  // One for each connection at most.
+  Ticket last_ticket_ = 0;
+  Ticket newest_ = 0;  // The last one that was submitted.
+  TimePoint newest_sent_{};
+  Duration hold_limit_;
+  std::size_t position_ = 0;  // In the order to follow.
+  std::uint64_t turns_ = 0;
+  Order order_;
+  std::string divergence_;
+  std::uint64_t replies_ = 0;
+  bool wants_kill_ = false;
+};
+
+}  // namespace lockstep::sim

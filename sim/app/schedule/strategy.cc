@@ -1,0 +1,110 @@
+#include "sim/app/schedule/strategy.h"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr auto kMethods = std::to_array({Strategy::Method::uniform, Strategy::Method::priorities,
+                                         Strategy::Method::conflicts, Strategy::Method::conflicts});
+constexpr auto kChangeIntervals = std::to_array<std::uint64_t>({4, 16, 64});
+constexpr auto kPreemptionIntervals = std::to_array<std::uint64_t>({1, 2, 6});
+constexpr std::uint64_t kPriorities = 1U << 30U;
+// A polling loop has few different requests, and a client reads few tables before it writes.
+constexpr std::size_t kRememberedMax = 64;
+
+template <class Values>
+auto draw_for_seed(std::uint64_t seed, std::string_view name, const Values& values) {
+  return values.at(Rng(seed).derive(name).below(values.size()));
+}
+
+}  // namespace
+
+Strategy::Strategy(std::uint64_t seed)
+    : Strategy(seed, draw_for_seed(seed, "order method", kMethods)) {}
+
+Strategy::Strategy(std::uint64_t seed, Method method)
+    : rng_(Rng(seed).derive("order")),
+      method_(method),
+      change_interval_(draw_for_seed(seed, "priority changes", kChangeIntervals)),
+      preemption_interval_(draw_for_seed(seed, "preemptions", kPreemptionIntervals)) {}
+
+Strategy::Client& Strategy::state_of(ClientId client) {
+  const auto [state, is_new] = clients_.try_emplace(client);
+  if (is_new)
+    state->second.priority =
+        static_cast<std::int64_t>(rng_.derive("priority", client).below(kPriorities));
+  return state->second;
+}
+
+Strategy::Urgency Strategy::urgency(const RequestRecord& request) {
+  Client& client = state_of(request.client);
+  if (method_ == Method::conflicts && !client.is_preempted && request.access.takes_writer &&
+      !client.read.empty())
+    client.is_preempted = !client.lost_race && rng_.chance(1, preemption_interval_);
+  // A client that repeats itself while nothing changes is waiting for another one.
+  if (client.sent.contains(request.content)) return Urgency::polling;
+  if (client.is_demoted) return Urgency::demoted;
+  return client.is_preempted == true ? Urgency::preempted : Urgency::normal;
+}
+
+ClientId Strategy::choose(std::span<const RequestRecord* const> held) {
+  CHECK(!held.empty());
+  if (held.size() == 1) return held.front()->client;
+  if (last_ != 0 && rng_.chance(1, change_interval_)) state_of(last_).priority = --lowest_priority_;
+  std::vector<std::tuple<Urgency, std::int64_t, ClientId>> ranks;
+  for (const RequestRecord* request : held) {
+    Client& client = state_of(request->client);
+    const Urgency level = urgency(*request);
+    const std::int64_t waited = client.passed_over++;
+    std::int64_t preference = client.priority;
+    if (method_ == Method::serial) preference = request->client == last_ ? 1 : 0;
+    if (method_ == Method::uniform) preference = static_cast<std::int64_t>(rng_.below(kPriorities));
+    const bool starves = waited >= kPassedOverMax;
+    ranks.emplace_back(starves ? Urgency::starving : level,
+                       starves || level == Urgency::polling ? -waited : -preference,
+                       request->client);
+  }
+  return std::get<ClientId>(std::ranges::min(ranks));
+}
+
+void Strategy::note_start(const RequestRecord& request) {
+  Client& client = state_of(request.client);
+  last_ = request.client;
+  client.passed_over = 0;
+  client.is_demoted = false;
+  if (!request.access.takes_writer) return;
+  if (client.is_preempted) client.lost_race = std::exchange(client.is_overtaken, false);
+  client.is_preempted.reset();
+  client.read.clear();
+}
+
+void Strategy::note_finish(const RequestRecord& request) {
+  Client& own = state_of(request.client);
+  if (request.outcome == check::Outcome::ok) {
+    if (own.sent.size() < kRememberedMax) own.sent.insert(request.content);
+    if (own.read.size() < kRememberedMax)
+      own.read.insert(request.access.reads.begin(), request.access.reads.end());
+  }
+  if (request.published.empty()) return;
+  for (auto& [id, client] : clients_) {
+    client.sent.clear();
+    if (client.is_preempted != true || !common_table(client.read, request.published)) continue;
+    client.is_preempted = false;
+    client.is_overtaken = true;
+  }
+}
+
+void Strategy::demote(ClientId client) {
+  state_of(client).is_demoted = true;
+  for (auto& [id, other] : clients_) other.sent.clear();
+}
+
+}  // namespace lockstep::sim

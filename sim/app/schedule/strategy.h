@@ -1,0 +1,69 @@
+// Strategy chooses which client's request goes next. Each seed draws one of three methods:
+//
+// - Uniform: any client.
+// - Priorities, as in probabilistic concurrency testing (PCT): the client with the highest priority
+//   runs, and at random points it drops to the lowest.
+// - Conflicts: likewise, but a client that has read a table and is about to write also waits until
+//   another client has changed that table.
+//
+// No method starves a client, so a correct program that polls or retries still ends.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+
+#include "base/rng.h"
+#include "sim/app/journal.h"
+
+namespace lockstep::sim {
+
+// A request is passed over at most this many times, plus once for each other client.
+inline constexpr unsigned kPassedOverMax = 64;
+
+class Strategy {
+ public:
+  enum class Method : std::uint8_t { serial, uniform, priorities, conflicts };
+
+  explicit Strategy(std::uint64_t seed);
+  // `serial` runs each client until it has no request, and then the lowest.
+  Strategy(std::uint64_t seed, Method method);
+
+  // `held` is not empty, and has one request for each of some clients, in ascending order.
+  ClientId choose(std::span<const RequestRecord* const> held);
+  // Call these for every request, also if it was not chosen here.
+  void note_start(const RequestRecord& request);
+  void note_finish(const RequestRecord& request);
+  // Time has passed while this client stood still. It goes after the others, and their polls may
+  // now have a new result.
+  void demote(ClientId client);
+
+ private:
+  // Earlier values go first.
+  enum class Urgency : std::uint8_t { starving, normal, preempted, demoted, polling };
+  struct Client {
+    std::int64_t priority = 0;
+    unsigned passed_over = 0;
+    TableNames read = {};                   // Since its last write.
+    std::optional<bool> is_preempted = {};  // Drawn once for each write after a read.
+    bool is_overtaken = false;              // The change that it waited for has happened.
+    bool lost_race = false;                 // Its next write is not preempted, so a retry succeeds.
+    bool is_demoted = false;
+    std::set<std::uint64_t> sent = {};  // The contents of its requests since a row last changed.
+  };
+  Client& state_of(ClientId client);
+  Urgency urgency(const RequestRecord& request);
+
+  Rng rng_;
+  Method method_;
+  std::uint64_t change_interval_;      // One choice in this many lowers a priority.
+  std::uint64_t preemption_interval_;  // One write after a read in this many waits.
+  std::map<ClientId, Client> clients_;
+  std::int64_t lowest_priority_ = 0;
+  ClientId last_ = 0;
+};
+
+}  // namespace lockstep::sim
