@@ -7,7 +7,8 @@
 
 source ci/bench/postgres_cluster.sh
 
-# Each system is a cluster of SYSTEM1 to SYSTEM3: concurrent, default, previous or postgres.
+# Each system is a cluster of SYSTEM1 to SYSTEM3: concurrent, default, previous or postgres. Lockstep's are used
+# through libsql-client-go. The system go-driver is the cluster `concurrent` through the driver of clients/go.
 declare -A medians=()
 transfer_keys=(per_second retry_percent fairness lone_p50_us server_cpu_us client_cpu_us)
 
@@ -24,7 +25,7 @@ start_lockstep() {
 # start_contenders SYSTEM...: starts those that do not run yet.
 start_contenders() {
   local system
-  for system; do
+  for system in "${@/#go-driver/concurrent}"; do
     [[ -z ${pid_of[${system}1]:-} ]] || continue
     case $system in
       postgres)
@@ -54,12 +55,16 @@ node_of() {
 
 # run_client SYSTEM leader|follower ARGUMENT...: runs ci/bench/transfers, and leaves its results for `field`.
 run_client() {
-  local node url=${postgres_url:-}
+  local node url=${postgres_url:-} driver=libsql
+  if [[ $1 == go-driver ]]; then
+    driver=lockstep
+    set -- concurrent "${@:2}"
+  fi
   if [[ $1 != postgres ]]; then
     node=$(node_of "$1" "$2")
     url=http://127.0.0.1:${http[$node]}
   fi
-  "$work/transfers" -url "$url" -duration "${write_seconds}s" \
+  "$work/transfers" -url "$url" -driver "$driver" -duration "${write_seconds}s" \
     -server-pids "${pid_of[${1}1]} ${pid_of[${1}2]} ${pid_of[${1}3]}" "${@:3}" >"$work/bench.json" ||
     die "the client failed on the cluster '$1'"
 }
@@ -95,11 +100,13 @@ ratio() {
   figure postgres "$1: $3 is $(calc "$quotient" 2) x $4" "${target[@]}"
 }
 
-# many_clients PAUSE TARGET: leaves the title of its lines in `title`.
+# many_clients PAUSE TARGET: TARGET is for libsql-client-go. Leaves the title of its lines in `title`.
 many_clients() {
-  local contenders=(concurrent default postgres)
+  local contenders=(go-driver concurrent default postgres)
   title="64 clients, pause $1"
   measure_transfers "$title" -clients 64 -pause "$1"
+  ratio "$title, commits/s" per_second go-driver postgres '>=' 0.8
+  ratio "$title, client CPU per commit" client_cpu_us go-driver concurrent '<=' 0.5
   ratio "$title, commits/s" per_second concurrent postgres '>=' "$2"
   ratio "$title, commits/s" per_second default postgres
   ratio "$title, lone write p50" lone_p50_us concurrent postgres '<=' 5

@@ -16,4 +16,7 @@ require (
 	golang.org/x/exp v0.0.0-20240325151524-a685a6edb6d8 // indirect
 	golang.org/x/sync v0.22.0 // indirect
 	golang.org/x/text v0.41.0 // indirect
+	lockstep v0.0.0
 )
+
+replace lockstep => ../../../clients/go

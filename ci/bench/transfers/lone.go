@@ -45,7 +45,7 @@ func runLoneWrites() figures {
 func startLoneWriter() func() figures {
 	self, err := os.Executable()
 	must(err)
-	child := exec.Command(self, "-url", *url, "lone")
+	child := exec.Command(self, "-url", *url, "-driver", *driver, "lone")
 	child.Stderr = os.Stderr
 	input, err := child.StdinPipe()
 	must(err)

@@ -20,10 +20,13 @@ import (
 
 	_ "github.com/jackc/pgx/v5/stdlib"
 	_ "github.com/tursodatabase/libsql-client-go/libsql"
+
+	_ "lockstep"
 )
 
 var (
 	url        = flag.String("url", "", "http://HOST:PORT of a Lockstep node, or a postgres:// URL")
+	driver     = flag.String("driver", "libsql", "the driver for a Lockstep node: libsql or lockstep")
 	duration   = flag.Duration("duration", 5*time.Second, "length of the run")
 	clients    = flag.Int("clients", 1, "concurrent clients")
 	pause      = flag.Duration("pause", 0, "pause before each statement and before COMMIT")
@@ -47,11 +50,11 @@ func isPostgres() bool { return strings.HasPrefix(*url, "postgres:") }
 func open() *sql.DB {
 	transport := http.DefaultTransport.(*http.Transport)
 	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = 2**clients, 2**clients
-	driver := "libsql"
+	name := *driver
 	if isPostgres() {
-		driver = "pgx"
+		name = "pgx"
 	}
-	db, err := sql.Open(driver, *url)
+	db, err := sql.Open(name, *url)
 	must(err)
 	db.SetMaxIdleConns(*clients)
 	return db
