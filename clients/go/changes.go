@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Position is a place in the change feed. Store all of it: the timestamp and the cluster ID let the
@@ -192,6 +193,12 @@ func (f *feed) follow(ctx context.Context, from *choice) (*Error, error) {
 		return feedFailure(address, head.status, string(body)), nil
 	}
 	lines := bufio.NewReader(&head)
+	// Every connection gets a first line, so only a second one or the connection's age shows progress.
+	defer func(began time.Time) {
+		if time.Since(began) > healthCheckAfter {
+			f.pauses = backoff{}
+		}
+	}(time.Now())
 	var events []Event // Of a commit that takes several lines.
 	for isFirst := true; ; isFirst = false {
 		var line feedLine
@@ -213,7 +220,7 @@ func (f *feed) follow(ctx context.Context, from *choice) (*Error, error) {
 			return nil, err
 		}
 		if isFirst {
-			continue // Every connection gets this line, so it shows no progress.
+			continue
 		}
 		f.pauses = backoff{}
 		// A node that is cut off from the others keeps reporting its old position.

@@ -52,7 +52,8 @@ func decodeReply(body []byte, statements int) (reply, error) {
 		}
 	}
 	isComplete := r.hasAutocommit && r.succeeded <= statements && (r.succeeded == statements) == (r.reply.err == nil)
-	if r.peek(); r.at != len(body) || !isComplete {
+	// Without a baton, the rest of a transaction would go to a new stream and commit by itself.
+	if r.peek(); r.at != len(body) || !isComplete || (r.baton == "" && !r.isAutocommit) {
 		r.fail()
 	}
 	return r.reply, r.jsonReader.err

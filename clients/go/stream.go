@@ -49,6 +49,7 @@ type delivery struct {
 	request
 	backoff
 	key              string
+	body             []byte
 	continues        bool // The request belongs to a transaction that an earlier request began.
 	mayHaveCommitted bool
 	staysOnNode      bool
@@ -68,15 +69,19 @@ func (s *stream) send(ctx context.Context, r request) (reply, error) {
 			return reply{}, err
 		}
 	}
-	s.body = appendRequests(s.body[:0], r.statements, r.wantsRows)
-	defer func() { s.body = keepIfSmall(s.body) }()
+	d.body = appendRequests(s.body[:0], r.statements, r.wantsRows)
+	s.body = keepIfSmall(d.body)
 	for {
 		answer, failure := s.attempt(ctx, &d)
-		if failure == nil {
-			if s.settle(&d, &answer) {
-				return answer, nil
-			}
+		switch {
+		case failure != nil:
+		case !s.settle(&d, &answer):
 			failure = answer.err
+		case answer.err != nil && d.mayHaveCommitted && !d.continues && answer.baton != "":
+			failure = s.useUpKey(ctx, d.key) // The error is not a stored one.
+		}
+		if failure == nil {
+			return answer, nil
 		}
 		if !s.prepareRepeat(&d, failure) || !s.cluster.mayRepeat(ctx, &d.backoff) {
 			return reply{}, s.giveUp(ctx, &d, failure)
@@ -105,6 +110,27 @@ func (s *stream) settle(d *delivery, answer *reply) bool {
 		return false
 	}
 	return true
+}
+
+// useUpKey commits an empty transaction with the key. A statement has failed in this attempt, but an
+// earlier attempt may still be under way, and must not commit after the client has been told the error.
+func (s *stream) useUpKey(ctx context.Context, key string) *Error {
+	if s.inTransaction {
+		s.abandon(true)
+	}
+	d := delivery{request: request{statements: []statement{{sql: "BEGIN IMMEDIATE"}, {sql: "COMMIT"}}}, key: key, staysOnNode: true}
+	d.body = appendRequests(nil, d.statements, false)
+	answer, failure := s.attempt(ctx, &d)
+	if failure == nil {
+		if s.baton, failure = answer.baton, answer.err; failure == nil {
+			return nil
+		}
+	}
+	s.abandon(true)
+	if failure.Code == "IDEMPOTENCY_KEY_REUSED" {
+		return newError(codeUnavailable, "the response to an earlier attempt is stored, and has not been fetched")
+	}
+	return failure
 }
 
 // prepareRepeat returns false if the failure is final.
@@ -207,7 +233,7 @@ func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
 			return answer, nil
 		}
 	}
-	return s.post(ctx, target, d.key, s.body, len(d.statements))
+	return s.post(ctx, target, d.key, d.body, len(d.statements))
 }
 
 func (s *stream) post(ctx context.Context, target, key string, requests []byte, statements int) (reply, *Error) {

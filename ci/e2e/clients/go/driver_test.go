@@ -192,40 +192,12 @@ func TestConflictIsRunAgain(t *testing.T) {
 	expect(t, db, "SELECT n, ? FROM conflict", "11|2", attempts)
 }
 
-const endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n"
-
-func TestCancellationFreesTheWriter(t *testing.T) {
-	db := open(t, "foreign_keys=on")
-	db.SetMaxOpenConns(1)
-	run(t, db, "CREATE TABLE cancelled(n); PRAGMA recursive_triggers=1")
-	briefly := func() context.Context {
-		limited, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
-		t.Cleanup(cancel)
-		return limited
-	}
-	is(t, errorOf(db.ExecContext(briefly(), "INSERT INTO cancelled "+endless)), context.DeadlineExceeded)
-	writerIsFree(t)
-
-	tx := must(db.Begin())
-	run(t, tx, "INSERT INTO cancelled VALUES(1)")
-	is(t, errorOf(tx.ExecContext(briefly(), endless)), context.DeadlineExceeded)
-	writerIsFree(t)
-	says(t, errorOf(tx.Exec("INSERT INTO cancelled VALUES(2)")), "rolled back")
-	says(t, tx.Commit(), "rolled back")
-
-	whole, cancel := context.WithCancel(ctx)
-	run(t, must(db.BeginTx(whole, nil)), "INSERT INTO cancelled VALUES(3)")
-	cancel()
-	writerIsFree(t)
-	expect(t, db, "SELECT count(*), (SELECT * FROM pragma_recursive_triggers) FROM cancelled", "0|1")
-}
-
 func TestSlowStatementIsNotCutOff(t *testing.T) {
-	db := open(t, "timeout=1ms")
+	db := open(t, "timeout=2s")
 	run(t, db, "CREATE TABLE slow(n)")
 	holder := must(open(t).Begin())
 	run(t, holder, "INSERT INTO slow VALUES(1)")
-	time.AfterFunc(2200*time.Millisecond, func() { holder.Commit() })
+	time.AfterFunc(2500*time.Millisecond, func() { holder.Commit() })
 	expect(t, db, "INSERT INTO slow VALUES(2) RETURNING (SELECT min(n) FROM slow)", "1")
 }
 

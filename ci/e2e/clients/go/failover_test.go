@@ -55,10 +55,12 @@ func TestKillsAndFreezesLoseAndDoubleNothing(t *testing.T) {
 		defer consumer.Done()
 		err := lockstep.FollowChanges(following, db, lockstep.FeedOptions{Tables: []string{"ledger"}}, func(commit lockstep.Commit) error {
 			for _, event := range commit.Events {
-				fed = append(fed, fmt.Sprint(event.After["id"]))
+				if event.Op != "SCHEMA" { // A node that lags begins the feed before CREATE TABLE.
+					fed = append(fed, fmt.Sprint(event.After["id"]))
+					events.Add(1)
+				}
 			}
 			lines.Add(1)
-			events.Add(int64(len(commit.Events)))
 			return nil
 		})
 		if !errors.Is(err, context.Canceled) {
@@ -109,7 +111,7 @@ func TestFeedResumesAtAStoredPosition(t *testing.T) {
 	enough := errors.New("enough")
 	next := func(after *lockstep.Position) (found lockstep.Commit) {
 		is(t, lockstep.FollowChanges(ctx, db, lockstep.FeedOptions{After: after, Tables: []string{"fed"}}, func(commit lockstep.Commit) error {
-			if found = commit; after == nil || len(commit.Events) > 0 {
+			if found = commit; after == nil || (len(commit.Events) > 0 && commit.Events[0].Op != "SCHEMA") {
 				return enough
 			}
 			return nil

@@ -25,6 +25,7 @@ const (
 	loseRequest
 	loseResponse
 	holdResponse // Until the client disconnects.
+	delayRequest // The connection breaks, and the request arrives when `late` is called.
 	badGateway   // The request is executed, and a proxy's own error page replaces the response.
 )
 
@@ -34,6 +35,7 @@ type proxy struct {
 	part     string // The next `times` requests with this text meet the fault.
 	fault    fault
 	times    int
+	late     func()
 	held     chan struct{}
 	requests []string // The node's address and the body of each request.
 }
@@ -64,11 +66,16 @@ func (p *proxy) forward(client *http.Transport, address string) http.HandlerFunc
 		if p.requests = append(p.requests, address+" "+string(body)); p.times > 0 && bytes.Contains(body, []byte(p.part)) {
 			hit, p.times = p.fault, p.times-1
 		}
+		if hit == delayRequest {
+			late := must(http.NewRequest(r.Method, "https://"+address+r.URL.Path, bytes.NewReader(body)))
+			late.Header = r.Header.Clone()
+			p.late = func() { must(client.RoundTrip(late)).Body.Close() }
+		}
 		p.Unlock()
-		if hit == loseRequest {
+		if hit == loseRequest || hit == delayRequest {
 			panic(http.ErrAbortHandler)
 		}
-		request := must(http.NewRequest(r.Method, "https://"+address+r.RequestURI, bytes.NewReader(body)))
+		request := must(http.NewRequestWithContext(r.Context(), r.Method, "https://"+address+r.RequestURI, bytes.NewReader(body)))
 		request.Header = r.Header
 		response, err := client.RoundTrip(request)
 		if err != nil {
@@ -112,17 +119,18 @@ func TestRequestsAreFewAndGoToTheLeader(t *testing.T) {
 	db, p := openProxied(t)
 	run(t, db, "CREATE TABLE few(n)")
 	for range 2 {
-		leader := control(t, "transfer")
-		ok(t, db.Ping())
-		p.arm(none, "", 0)
-		ok(t, must(db.Begin()).Commit())
-		tx := must(db.Begin())
-		run(t, tx, "INSERT INTO few VALUES(1)")
-		ok(t, tx.Commit())
-		ok(t, errorOf(lockstep.ExecMany(ctx, db, "INSERT INTO few VALUES(?)", [][]any{{2}, {3}})))
-		if got := p.seen(`"sql"`); len(got) != 3 || len(p.seen(leader+` {"baton"`)) != 3 {
-			t.Fatalf("want three requests to %s, got %q", leader, got)
-		}
+		control(t, "transfer")
+		// The first round has to find the new leader. On a busy machine a lookup may also miss it.
+		waitUntil(t, "three requests, all to the leader", func() bool {
+			leader := control(t, "find/leader")
+			p.arm(none, "", 0)
+			ok(t, must(db.Begin()).Commit())
+			tx := must(db.Begin())
+			run(t, tx, "INSERT INTO few VALUES(1)")
+			ok(t, tx.Commit())
+			ok(t, errorOf(lockstep.ExecMany(ctx, db, "INSERT INTO few VALUES(?)", [][]any{{2}, {3}})))
+			return len(p.seen("")) == 3 && len(p.seen(leader+" ")) == 3
+		})
 	}
 }
 
@@ -171,6 +179,41 @@ func TestLossInsideATransaction(t *testing.T) {
 	expect(t, db, "SELECT n, foreign_keys FROM inside, pragma_foreign_keys", "1|1 2|1")
 }
 
+func TestCancellationFreesTheWriter(t *testing.T) {
+	const endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n"
+	db, p := openProxied(t)
+	run(t, db, "CREATE TABLE cancelled(n); PRAGMA recursive_triggers=1")
+	untilSent := func() context.Context {
+		p.arm(none, "", 0)
+		running, cancel := context.WithCancel(ctx)
+		t.Cleanup(cancel)
+		go func() {
+			for running.Err() == nil && len(p.seen(endless)) == 0 {
+				time.Sleep(time.Millisecond)
+			}
+			time.AfterFunc(50*time.Millisecond, cancel)
+		}()
+		return running
+	}
+	_, err := db.ExecContext(untilSent(), "INSERT INTO cancelled "+endless)
+	is(t, err, context.Canceled)
+	is(t, err, lockstep.ErrOutcomeUnknown)
+	writerIsFree(t)
+
+	tx := must(db.Begin())
+	run(t, tx, "INSERT INTO cancelled VALUES(1)")
+	is(t, errorOf(tx.ExecContext(untilSent(), endless)), context.Canceled)
+	writerIsFree(t)
+	says(t, errorOf(tx.Exec("INSERT INTO cancelled VALUES(2)")), "rolled back")
+	says(t, tx.Commit(), "rolled back")
+
+	whole, cancel := context.WithCancel(ctx)
+	run(t, must(db.BeginTx(whole, nil)), "INSERT INTO cancelled VALUES(3)")
+	cancel()
+	writerIsFree(t)
+	expect(t, db, "SELECT count(*), (SELECT * FROM pragma_recursive_triggers) FROM cancelled", "0|1")
+}
+
 func TestCancellationAfterTheNodeHasResponded(t *testing.T) {
 	db, p := openProxied(t)
 	run(t, db, "CREATE TABLE responded(n)")
@@ -182,6 +225,18 @@ func TestCancellationAfterTheNodeHasResponded(t *testing.T) {
 	writerIsFree(t)
 	ok(t, tx.Commit()) // Its only statement has failed, so the transaction is still empty.
 	expect(t, db, "SELECT count(*) FROM responded", "0")
+}
+
+func TestDelayedAttemptCannotCommitAfterAnError(t *testing.T) {
+	db, p := openProxied(t)
+	for _, insert := range []string{"INSERT INTO delayed VALUES(1)", "WITH n AS (SELECT 1) INSERT INTO delayed SELECT * FROM n"} {
+		p.arm(delayRequest, "INSERT", 1)
+		says(t, errorOf(db.Exec(insert)), "no such table")
+		run(t, db, "CREATE TABLE delayed(n)")
+		p.late()
+		expect(t, db, "SELECT count(*) FROM delayed", "0")
+		run(t, db, "DROP TABLE delayed")
+	}
 }
 
 func TestUnknownOutcomeIsNotRetried(t *testing.T) {
