@@ -24,7 +24,7 @@ PROGRAMS = """apt cmake ctest curl docker git go grep helm iconv journalctl kube
     systemctl""".split()
 # Code spans that read like messages but are syntax.
 NOT_MESSAGES = {"component: imperative summary", "leader none", "set follow-fork-mode child",
-                "up --exit-code-from chaos"}
+                "text REGEXP pattern", "up --exit-code-from chaos"}
 # Messages that a program puts together from several literals, each of which must exist.
 ASSEMBLED = {"".join(parts): parts for parts in [
     ("the command ", "exited with status"),
