@@ -22,16 +22,16 @@ FileImage::FileImage(const FileImage& other)
     : name_(other.name_),
       size_(other.size_),
       durable_size_(other.durable_size_),
+      slots_(other.slots_),
+      saved_(other.saved_),
+      stray_(other.stray_),
       pending_(other.pending_),
       pending_bytes_(other.pending_bytes_),
-      unreadable_(other.unreadable_) {
-  for (const Slot& slot : other.slots_) slots_.push_back({copy_of(slot.bytes), slot.copy});
-  for (const Saved& saved : other.saved_) saved_.push_back({saved.number, copy_of(saved.bytes)});
-  for (const auto& [number, bytes] : other.stray_) stray_.emplace(number, copy_of(bytes));
-}
+      unreadable_(other.unreadable_) {}
 
-FileImage::Block FileImage::copy_of(const Block& block) {
-  return block ? std::make_unique<Block::element_type>(*block) : nullptr;
+FileImage::Bytes& FileImage::unshared(Block& block) {
+  if (block.use_count() > 1) block = std::make_unique<Bytes>(*block);
+  return *block;
 }
 
 bool FileImage::is_same(const Block& a, const Block& b) {
@@ -67,12 +67,7 @@ FileImage::Slot& FileImage::changing(std::uint64_t number, bool whole) {
       durable = std::move(found->second);
       stray_.erase(found);
     } else {
-      Block current;
-      if (slot.bytes && !whole) {
-        current = std::make_unique_for_overwrite<Block::element_type>();
-        *current = *slot.bytes;
-      }
-      durable = std::exchange(slot.bytes, std::move(current));
+      durable = whole ? std::exchange(slot.bytes, nullptr) : slot.bytes;
     }
     saved_.push_back({number, std::move(durable)});
     slot.copy = Copy::pending;
@@ -87,10 +82,10 @@ void FileImage::put_bytes(std::uint64_t offset, std::string_view bytes) {
     const std::size_t part = std::min<std::size_t>(kBlock - inside, bytes.size() - done);
     Slot& slot = changing(at / kBlock, part == kBlock);
     if (!slot.bytes) {
-      slot.bytes = std::make_unique_for_overwrite<Block::element_type>();
+      slot.bytes = std::make_unique_for_overwrite<Bytes>();
       if (part != kBlock) slot.bytes->fill(0);
     }
-    std::memmove(slot.bytes->data() + inside, bytes.data() + done, part);
+    std::memmove(unshared(slot.bytes).data() + inside, bytes.data() + done, part);
     done += part;
   }
 }
@@ -104,7 +99,7 @@ void FileImage::put_zeros(std::uint64_t offset, std::uint64_t length) {
     if (part == kBlock)
       slot.bytes.reset();
     else if (slot.bytes)
-      std::memset(slot.bytes->data() + inside, 0, part);
+      std::memset(unshared(slot.bytes).data() + inside, 0, part);
     done += part;
   }
 }
@@ -175,7 +170,7 @@ void FileImage::back_to_durable() {
   slots_.resize((size_ + kBlock - 1) / kBlock);
   // A block that strays past a size made durable later may hold bytes beyond the end.
   if (size_ % kBlock != 0 && slots_.back().bytes) {
-    auto& last = *slots_.back().bytes;
+    auto& last = unshared(slots_.back().bytes);
     std::fill(last.begin() + static_cast<std::ptrdiff_t>(size_ % kBlock), last.end(), 0);
   }
 }
@@ -291,11 +286,11 @@ void FileImage::flip_bit(std::uint64_t offset, unsigned bit) {
   CHECK(bit < 8);
   tamper(offset / kBlock, [&](Block& block) {
     if (!block) {
-      block = std::make_unique_for_overwrite<Block::element_type>();
+      block = std::make_unique_for_overwrite<Bytes>();
       block->fill(0);
     }
-    (*block)[offset % kBlock] =
-        static_cast<char>(static_cast<unsigned char>((*block)[offset % kBlock]) ^ (1u << bit));
+    char& byte = unshared(block)[offset % kBlock];
+    byte = static_cast<char>(static_cast<unsigned char>(byte) ^ (1u << bit));
   });
 }
 
@@ -303,8 +298,8 @@ bool FileImage::misplace(std::uint64_t from, std::uint64_t to) {
   if (std::max(from, to) / kBlock >= size_ / kBlock) return false;
   const Block& source = slots_[from / kBlock].bytes;
   if (is_same(source, slots_[to / kBlock].bytes)) return false;
-  const Block moved = copy_of(source);
-  tamper(to / kBlock, [&](Block& block) { block = copy_of(moved); });
+  const Block moved = source;
+  tamper(to / kBlock, [&](Block& block) { block = moved; });
   return true;
 }
 
@@ -313,7 +308,7 @@ bool FileImage::lose_write(Rng& rng) {
   const Saved& lost = before_sync_[rng.below(before_sync_.size())];
   const bool is_whole = lost.number < std::min(size_, durable_size_) / kBlock;
   if (!is_whole || is_same(lost.bytes, slots_[lost.number].bytes)) return false;
-  tamper(lost.number, [&](Block& block) { block = copy_of(lost.bytes); });
+  tamper(lost.number, [&](Block& block) { block = lost.bytes; });
   return true;
 }
 

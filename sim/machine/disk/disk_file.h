@@ -28,7 +28,8 @@ struct Garbling {
 class FileImage {
  public:
   explicit FileImage(std::string name) : name_(std::move(name)) {}
-  // With all that is pending, but without what lose_write() needs.
+  // With all that is pending, but without what lose_write() needs. The two files share their blocks
+  // until one changes them.
   FileImage(const FileImage& other);
 
   [[nodiscard]] const std::string& name() const { return name_; }
@@ -67,13 +68,18 @@ class FileImage {
   static constexpr std::size_t kPendingBytesMax = 64u << 20;
   static constexpr std::size_t kPendingOperationsMax = 1u << 20;
 
-  using Block = std::unique_ptr<std::array<char, kBlock>>;  // nullptr: zeros
+  using Bytes = std::array<char, kBlock>;
+  // Null: zeros. Change it only through unshared(). Blocks do not come from make_shared(), which
+  // would put each count on a page of data: after a fork(), copying a file would fault on all of
+  // them.
+  using Block = std::shared_ptr<Bytes>;
   enum class Copy : std::uint8_t {
     same,     // current and durable bytes are equal
     pending,  // the durable bytes are in saved_
     stray,    // the durable bytes are in stray_, and no sync will write the current ones
   };
-  static Block copy_of(const Block& block);
+  // Precondition: the block is not null.
+  static Bytes& unshared(Block& block);
   static bool is_same(const Block& a, const Block& b);
   struct Slot {
     Block bytes;
