@@ -42,6 +42,8 @@ PROGRAMS = [
     Program("interrupted_job.py", "The application was killed",
             ("--faults", "all,kill_app_before,kill_app_after", "--check",
              shlex.join([*PYTHON, str(GALLERY / "interrupted_job.py"), "--check"]))),
+    Program("feed_position.py", "The application was killed",
+            ("--cdc-config", "feed", "--faults", "all,kill_app_before,kill_app_after")),
 ]
 
 
