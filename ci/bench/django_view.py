@@ -3,6 +3,7 @@
 Requests go through Django's WSGI handler, one at a time. The systems take turns in every round.
 Each output line has a variant, and the median times in microseconds on Lockstep and on PostgreSQL.
 """
+# mypy: disable-error-code="import"
 import argparse
 import statistics
 import time
@@ -26,14 +27,15 @@ AUTHORS, ARTICLES, COMMENTS = 20, 200, 2000
 
 def configure(lockstep: str, postgres: str) -> None:
     url = urlsplit(postgres)
-    systems = {"lockstep": {"ENGINE": "lockstep.django", "HOST": lockstep},
-               "postgres": {"ENGINE": "django.db.backends.postgresql", "NAME": url.path[1:],
-                            "HOST": url.hostname, "PORT": url.port, "USER": url.username,
-                            "OPTIONS": {"sslmode": "disable"}}}
-    databases = {f"{system}-{variant}": {**systems[system], "CONN_MAX_AGE": age}
+    systems: dict[str, dict[str, Any]] = {
+        "lockstep": {"ENGINE": "lockstep.django", "HOST": lockstep},
+        "postgres": {"ENGINE": "django.db.backends.postgresql", "NAME": url.path[1:],
+                     "HOST": url.hostname, "PORT": url.port, "USER": url.username,
+                     "OPTIONS": {"sslmode": "disable"}}}
+    databases = {f"{system}-{variant}": systems[system] | {"CONN_MAX_AGE": age}
                  for system in SYSTEMS for variant, age in VARIANTS.items()}
-    settings.configure(DATABASES={"default": {}, **databases}, ROOT_URLCONF=__name__, USE_TZ=True,
-                       ALLOWED_HOSTS=["*"], SECRET_KEY="benchmark",
+    settings.configure(DATABASES=databases | {"default": {}}, ROOT_URLCONF=__name__,
+                       USE_TZ=True, ALLOWED_HOSTS=["*"], SECRET_KEY="benchmark",
                        DEBUG_PROPAGATE_EXCEPTIONS=True,
                        DEFAULT_AUTO_FIELD="django.db.models.AutoField")
     django.setup()

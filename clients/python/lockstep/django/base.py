@@ -29,7 +29,6 @@ for (_type, _), _adapter in sqlite3.adapters.items():
 
 class DatabaseWrapper(base.DatabaseWrapper):
     # `vendor` stays "sqlite", because expressions and applications choose their SQL by it.
-    display_name = "Lockstep"
     Database = lockstep
     SchemaEditorClass = DatabaseSchemaEditor
     client_class = DatabaseClient
@@ -73,6 +72,14 @@ class DatabaseWrapper(base.DatabaseWrapper):
 
     def is_in_memory_db(self) -> bool:
         return False
+
+    def is_usable(self) -> bool:
+        """Sends no request, because an open connection moves to another node by itself."""
+        try:
+            self.connection.cursor()
+        except lockstep.Error:
+            return False
+        return True
 
     def create_cursor(self, name: Optional[str] = None) -> Any:
         is_guarded = not self._is_test_cluster and guard.are_tests_running()

@@ -40,8 +40,9 @@ def connect_arguments(settings: Settings) -> dict[str, Any]:
             raise ImproperlyConfigured(
                 f"Lockstep has no option {name!r}. OPTIONS in settings.DATABASES may hold "
                 f"{', '.join(CONNECT_OPTIONS + SQLITE_OPTIONS)}.")
+    has_user = settings.get("USER") or any("@" in host for host in hosts)
     return {"hosts": ",".join(hosts), "user": settings.get("USER") or None,
-            "password": settings.get("PASSWORD") or None,
+            "password": settings.get("PASSWORD") if has_user else None,
             **{name: options[name] for name in CONNECT_OPTIONS if name in options}}
 
 
