@@ -92,3 +92,10 @@ class Schema(TransactionTestCase):
             Entry.objects.create(account_id=404)
         self.assertFalse(connection.in_atomic_block or Entry.objects.exists())
         self.assertRaises(IntegrityError, Entry.objects.create, account_id=404)
+
+    def test_like_in_a_generated_column_survives_a_schema_change(self):
+        with connection.cursor() as cursor:
+            cursor.execute("CREATE TABLE words (word, is_f AS (word LIKE 'f%'))")
+            self.addCleanup(connection.cursor().execute, "DROP TABLE words")
+            cursor.execute("INSERT INTO words VALUES ('Foo')")
+            self.assertEqual(cursor.execute("SELECT is_f FROM words").fetchall(), [(1,)])
