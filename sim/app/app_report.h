@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/app/schedule/scheduler.h"
+#include "sim/app/clients/order.h"
 #include "sim/app/session.h"
 #include "sim/run/explain/timeline.h"
 #include "sim/run/seed/run.h"

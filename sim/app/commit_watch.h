@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/app/journal.h"
+#include "sim/app/clients/journal.h"
 #include "sim/workload/invariant_checker.h"
 #include "sim/world/world.h"
 

@@ -8,7 +8,7 @@
 #include <set>
 #include <utility>
 
-#include "sim/app/schedule/order_shrinker.h"
+#include "sim/app/clients/order_shrinker.h"
 
 namespace lockstep::sim {
 namespace {

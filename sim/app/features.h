@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "api/http/message.h"
+#include "sim/app/clients/journal.h"
 #include "sim/app/features/feature_options.h"
 #include "sim/app/features/feed_streams.h"
 #include "sim/app/features/webhook_queue.h"
-#include "sim/app/journal.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {

@@ -15,12 +15,12 @@
 #include <vector>
 
 #include "api/http/message.h"
+#include "sim/app/clients/faults.h"
+#include "sim/app/clients/journal.h"
 #include "sim/app/clients/retry_budget.h"
 #include "sim/app/clients/streams.h"
 #include "sim/app/commit_watch.h"
-#include "sim/app/faults.h"
 #include "sim/app/features.h"
-#include "sim/app/journal.h"
 #include "sim/app/node_faults.h"
 #include "sim/world/world.h"
 

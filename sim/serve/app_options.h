@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "sim/app/schedule/scheduler.h"
 #include "sim/app/session.h"
 #include "sim/serve/http_front.h"
 #include "sim/workload/workload_file.h"

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "sim/app/clients/order_shrinker.h"
 #include "sim/app/schedule/client_names.h"
-#include "sim/app/schedule/order_shrinker.h"
 #include "sim/app/schedule/strategy.h"
 
 namespace lockstep::sim {

@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "sim/app/journal.h"
+#include "sim/app/clients/journal.h"
 
 namespace lockstep::sim {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/app/journal.h"
+#include "sim/app/clients/journal.h"
 
 namespace lockstep::sim {
 

@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
+#include "sim/app/clients/order.h"
 #include "sim/app/schedule/client_names.h"
-#include "sim/app/schedule/order.h"
 #include "sim/app/schedule/strategy.h"
 #include "sim/app/session.h"
 
@@ -28,15 +28,6 @@ struct ScheduleOptions {
   OrderChoice order = {};
   // In real time. A delayed request's connection is reset if its client has not given up by then.
   Duration delay_limit = seconds(1);
-};
-
-// What a run's order was.
-struct ScheduleSummary {
-  std::size_t clients = 1;
-  Order order = {};
-  bool has_order = false;  // The requests were ordered, and not too many to record.
-  std::size_t largest_tie = 1;
-  std::string divergence = {};  // Where a replay left its order; empty if it did not.
 };
 
 class Scheduler {

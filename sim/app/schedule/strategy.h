@@ -17,7 +17,7 @@
 #include <span>
 
 #include "base/rng.h"
-#include "sim/app/journal.h"
+#include "sim/app/clients/journal.h"
 
 namespace lockstep::sim {
 

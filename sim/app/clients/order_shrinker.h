@@ -4,7 +4,7 @@
 #include <functional>
 #include <optional>
 
-#include "sim/app/schedule/order.h"
+#include "sim/app/clients/order.h"
 
 namespace lockstep::sim {
 

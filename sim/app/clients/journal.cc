@@ -1,4 +1,4 @@
-#include "sim/app/journal.h"
+#include "sim/app/clients/journal.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "sim/app/faults.h"
+#include "sim/app/clients/faults.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -11,7 +11,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "sim/app/schedule/order.h"
+#include "sim/app/clients/order.h"
 
 namespace lockstep::sim {
 

@@ -1,4 +1,4 @@
-#include "sim/app/schedule/order_shrinker.h"
+#include "sim/app/clients/order_shrinker.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "sim/app/schedule/order.h"
+#include "sim/app/clients/order.h"
 
 #include <fmt/format.h>
 

@@ -12,8 +12,8 @@
 
 #include "api/http/message.h"
 #include "base/time.h"
+#include "sim/app/clients/faults.h"
 #include "sim/app/clients/sql_access.h"
-#include "sim/app/faults.h"
 #include "sim/check/history/history.h"
 
 namespace lockstep::sim {

@@ -25,6 +25,15 @@ std::size_t count_switches(const Order& order);
 // order is "serial".
 std::string order_text(const Order& order);
 
+// What a run's order was.
+struct ScheduleSummary {
+  std::size_t clients = 1;
+  Order order = {};
+  bool has_order = false;  // The requests were ordered, and not too many to record.
+  std::size_t largest_tie = 1;
+  std::string divergence = {};  // Where a replay left its order; empty if it did not.
+};
+
 struct OrderChoice {
   enum class Kind : std::uint8_t {
     seed,     // The seed chooses.
