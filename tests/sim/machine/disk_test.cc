@@ -30,6 +30,23 @@ std::unique_ptr<env::File> durable(SimDisk& disk, std::string_view name, std::st
   return file;
 }
 
+TEST(SimDisk, no_change_of_a_copy_reaches_the_original) {
+  const std::string bytes(10'000, 'a');
+  SimDisk original(Rng(1));
+  ASSERT_TRUE(durable(original, "a", bytes)->write(9'000, "aaa"));
+  SimDisk copy(Rng(2));
+  copy.copy_from(original);
+  copy.flip_bit("a", 5'000, 0);
+  const auto file = create(copy, "a");
+  ASSERT_TRUE(file->write(1, "b"));
+  ASSERT_TRUE(file->write(9'001, "b"));
+  ASSERT_TRUE(file->truncate(9'500));
+  EXPECT_EQ(copy.contents("a")->substr(0, 3), "aba");
+  EXPECT_EQ(original.contents("a"), bytes);
+  original.lose_power(Loss::all);
+  EXPECT_EQ(original.contents("a"), bytes);
+}
+
 TEST(SimDisk, reads_what_was_written_with_zeros_in_gaps) {
   SimDisk disk(Rng(1));
   auto file = create(disk, "a");
