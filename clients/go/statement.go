@@ -17,7 +17,7 @@ const parametersMax = 32766
 
 // connectionPragmas are the PRAGMAs that the server keeps with a stream beyond a transaction.
 var connectionPragmas = []string{
-	"analysis_limit", "automatic_index", "case_sensitive_like", "count_changes", "foreign_keys",
+	"automatic_index", "case_sensitive_like", "count_changes", "foreign_keys",
 	"full_column_names", "ignore_check_constraints", "legacy_alter_table", "query_only",
 	"recursive_triggers", "reverse_unordered_selects", "short_column_names", "trusted_schema",
 }

@@ -220,6 +220,18 @@ func TestExecManyIsAtomic(t *testing.T) {
 	expect(t, db, "SELECT count(*), ? FROM many", "5001|5000", must(lockstep.ExecMany(ctx, db, insert, rows)))
 }
 
+func TestPragmasOfTheDSN(t *testing.T) {
+	for _, name := range strings.Fields(`automatic_index count_changes foreign_keys full_column_names
+		ignore_check_constraints legacy_alter_table recursive_triggers reverse_unordered_selects
+		short_column_names trusted_schema`) {
+		for _, value := range []string{"0", "1"} {
+			expect(t, open(t, name+"="+value), "PRAGMA "+name, value)
+		}
+	}
+	expect(t, open(t, "case_sensitive_like=on"), "SELECT 'a' LIKE 'A'", "0")
+	says(t, errorOf(open(t, "query_only=on").Exec("CREATE TABLE refused(n)")), "readonly")
+}
+
 func TestTempTablesLastWithTheConnection(t *testing.T) {
 	conn := must(open(t).Conn(ctx))
 	defer conn.Close()

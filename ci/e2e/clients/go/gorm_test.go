@@ -203,12 +203,16 @@ func TestMigrationThatWouldDamageDataFails(t *testing.T) {
 	orm := openGorm(db)
 	run(t, db, family)
 	run(t, db, "UPDATE parents SET age = 10 WHERE id = 2; CREATE TABLE owners(id INTEGER PRIMARY KEY); CREATE TABLE strays(id INTEGER PRIMARY KEY, owner_id integer); INSERT INTO strays VALUES(1, 9)")
+	run(t, db, "CREATE VIEW doubled AS SELECT twice FROM parents; CREATE TRIGGER spared AFTER UPDATE ON parents BEGIN SELECT new.spare; END")
+	defer db.Exec("DROP VIEW doubled")
 	const schema = "SELECT sql FROM sqlite_schema ORDER BY name"
 	before := familyState(t, db) + read(t, db, schema)
 	fail := func(tx *gorm.DB) error {
 		is(t, tx.Migrator().CreateConstraint(&Parent{}, "adult"), gorm.ErrCheckConstraintViolated)
 		is(t, tx.AutoMigrate(&Stray{}), gorm.ErrForeignKeyViolated)
 		says(t, tx.Migrator().DropColumn(&Parent{}, "name"), `foreign key of "pets"`)
+		says(t, tx.Migrator().DropColumn(&Parent{}, "twice"), "view doubled")
+		says(t, tx.Migrator().DropColumn(&Parent{}, "spare"), "trigger spared")
 		says(t, tx.Migrator().DropColumn(&Parent{}, "id"), "foreign key")
 		return nil
 	}

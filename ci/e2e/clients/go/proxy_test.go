@@ -229,7 +229,8 @@ func TestCancellationAfterTheNodeHasResponded(t *testing.T) {
 
 func TestDelayedAttemptCannotCommitAfterAnError(t *testing.T) {
 	db, p := openProxied(t)
-	for _, insert := range []string{"INSERT INTO delayed VALUES(1)", "WITH n AS (SELECT 1) INSERT INTO delayed SELECT * FROM n"} {
+	// The server stores the error of the second statement with its key, but not that of the first.
+	for _, insert := range []string{"WITH n AS (SELECT 1) INSERT INTO delayed SELECT * FROM n", "INSERT INTO delayed VALUES(1)"} {
 		p.arm(delayRequest, "INSERT", 1)
 		says(t, errorOf(db.Exec(insert)), "no such table")
 		run(t, db, "CREATE TABLE delayed(n)")
