@@ -27,6 +27,8 @@ const (
 	followerUsesMax = 1024
 	// A cluster that has never responded gets this many attempts, so that a wrong DSN fails quickly.
 	firstContactAttempts = 6
+	// A node that does not respond is asked for this long to close a stream.
+	silentNodeWait = time.Minute
 )
 
 type node struct {
@@ -93,6 +95,7 @@ type cluster struct {
 	current      atomic.Pointer[choice]
 	lookingUp    chan struct{} // Held during a lookup.
 	hasResponded atomic.Bool
+	isClosed     atomic.Bool
 	background   sync.RWMutex // Each background request holds it for reading.
 }
 
@@ -193,8 +196,12 @@ func (c *cluster) closeStream(owner *node, baton string) {
 	c.background.RLock()
 	go func() {
 		defer c.background.RUnlock()
-		for range 3 {
-			if _, err := owner.ask(context.Background(), pipelinePath, body); err == nil || errors.Is(err, context.DeadlineExceeded) {
+		for failures, end := 0, time.Now().Add(silentNodeWait); failures < 3; {
+			_, err := owner.ask(context.Background(), pipelinePath, body)
+			var network net.Error
+			if err != nil && !(errors.As(err, &network) && network.Timeout()) {
+				failures++
+			} else if err == nil || c.isClosed.Load() || time.Now().After(end) {
 				return
 			}
 		}

@@ -69,8 +69,10 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	return opened, nil
 }
 
-// Close waits for the rollbacks that run in the background. sql.DB.Close calls it.
+// Close waits for the rollbacks that run in the background, but only for one attempt at a silent
+// node. sql.DB.Close calls it.
 func (c *connector) Close() error {
+	c.cluster.isClosed.Store(true)
 	c.cluster.background.Lock()
 	defer c.cluster.background.Unlock()
 	return nil

@@ -140,9 +140,16 @@ func (s *stream) prepareRepeat(d *delivery, failure *Error) bool {
 	if d.mayCommit && !failure.isUnsent && (failure.Code == codeUnknown || (failure.isOverload() && isPassedOn)) {
 		d.mayHaveCommitted = true
 	}
+	// A silent node may come back, and continue a transaction that holds the writer. So its stream is
+	// closed, which gives up the transaction unless it is committing.
+	isSilent := errors.Is(failure, errSilent)
 	switch {
-	case !failure.isFault() || d.isOneShot:
+	case !failure.isFault() || d.isOneShot, isSilent && d.continues && !d.mayCommit:
 		return false
+	case isSilent && d.continues:
+		s.cluster.closeStream(s.choice.node, s.baton)
+	case isSilent && (d.mayOpen() || s.mayHaveTemp):
+		s.abandon(true)
 	case d.continues && failure.Code == codeExpired:
 		d.mayHaveCommitted = false
 		return false
@@ -155,7 +162,7 @@ func (s *stream) prepareRepeat(d *delivery, failure *Error) bool {
 	}
 	// After a broken connection the same node is asked once more. It may only have closed an idle
 	// connection, and otherwise it rolls back what the lost request has left open.
-	isBroken := failure.cause != nil && !failure.isUnsent && !errors.Is(failure.cause, errSilent)
+	isBroken := failure.cause != nil && !failure.isUnsent && !isSilent
 	d.staysOnNode = (isBroken && d.failures == 0) || failure.Code == codeBatonReused || failure.Code == codeConflict
 	if !d.staysOnNode {
 		s.choice.failed.Store(true)

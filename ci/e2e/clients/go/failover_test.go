@@ -39,7 +39,7 @@ func writeOnce(db *sql.DB, id int64) error {
 	})
 }
 
-func TestKillsAndFreezesLoseAndDoubleNothing(t *testing.T) {
+func TestFailoversLoseAndDoubleNothing(t *testing.T) {
 	db := open(t, "foreign_keys=on", "node_timeout=1s")
 	db.SetMaxIdleConns(8)
 	run(t, db, "CREATE TABLE ledger(id); CREATE TABLE ledger_total(n); INSERT INTO ledger_total VALUES(0)")

@@ -174,7 +174,7 @@ func TestMigrationsThroughOtherPools(t *testing.T) {
 	})
 }
 
-func TestMigrationThroughAFailover(t *testing.T) {
+func TestFailoverDuringAMigration(t *testing.T) {
 	db := open(t, "foreign_keys=on")
 	orm := openGorm(db)
 	kills := 0

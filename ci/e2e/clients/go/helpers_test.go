@@ -4,6 +4,7 @@
 //	LOCKSTEP_OPTIONS  options for the DSN, such as credentials
 //	LOCKSTEP_NODES    the URL that kills, freezes and restarts real nodes
 //
+// The tests named TestFailover... get a cluster of their own, with the default timeouts.
 // The tests named TestSim... also pass under the faults of lockstep-sim test.
 package drivertests
 

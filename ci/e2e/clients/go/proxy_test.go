@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,6 +26,7 @@ const (
 	loseRequest
 	loseResponse
 	holdResponse // Until the client disconnects.
+	goSilent     // The request is executed, and then its node responds to nothing until `silent` is cleared.
 	delayRequest // The connection breaks, and the request arrives when `late` is called.
 	badGateway   // The request is executed, and a proxy's own error page replaces the response.
 )
@@ -36,6 +38,7 @@ type proxy struct {
 	fault    fault
 	times    int
 	late     func()
+	silent   atomic.Value // The address of a node.
 	held     chan struct{}
 	requests []string // The node's address and the body of each request.
 }
@@ -61,6 +64,10 @@ func (p *proxy) seen(part string) (found []string) {
 func (p *proxy) forward(client *http.Transport, address string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
+		if p.silent.Load() == address {
+			<-r.Context().Done()
+			return
+		}
 		p.Lock()
 		hit := none
 		if p.requests = append(p.requests, address+" "+string(body)); p.times > 0 && bytes.Contains(body, []byte(p.part)) {
@@ -83,6 +90,9 @@ func (p *proxy) forward(client *http.Transport, address string) http.HandlerFunc
 		}
 		defer response.Body.Close()
 		switch hit {
+		case goSilent:
+			p.silent.Store(address)
+			<-r.Context().Done()
 		case holdResponse:
 			p.held <- struct{}{}
 			<-r.Context().Done()
@@ -225,6 +235,20 @@ func TestCancellationAfterTheNodeHasResponded(t *testing.T) {
 	writerIsFree(t)
 	ok(t, tx.Commit()) // Its only statement has failed, so the transaction is still empty.
 	expect(t, db, "SELECT count(*) FROM responded", "0")
+}
+
+func TestSilentNodeIsToldToRollBack(t *testing.T) {
+	db, p := openProxied(t, "node_timeout=2s")
+	run(t, db, "CREATE TABLE silence(n)")
+	p.arm(goSilent, "VALUES(2)", 1)
+	tx := must(db.Begin())
+	run(t, tx, "INSERT INTO silence VALUES(1)")
+	is(t, errorOf(tx.Exec("INSERT INTO silence VALUES(2)")), lockstep.ErrRetryable)
+	ok(t, tx.Rollback())
+	time.Sleep(2500 * time.Millisecond) // The first request to close the stream gets no response either.
+	p.silent.Store("")
+	writerIsFree(t)
+	expect(t, db, "SELECT count(*) FROM silence", "0")
 }
 
 func TestDelayedAttemptCannotCommitAfterAnError(t *testing.T) {
