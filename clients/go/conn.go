@@ -38,11 +38,16 @@ func (c *conn) inTransaction() bool {
 // run executes the statements in order, up to the first that fails.
 func (c *conn) run(ctx context.Context, statements []statement, wantsRows bool) (last reply, err error) {
 	var allChanges int64
+	hasCommitted := false
 	for len(statements) > 0 {
 		count := requestLength(statements)
 		if last, err = c.runRequest(ctx, statements[:count], wantsRows && count == len(statements)); err != nil {
+			if hasCommitted && errors.Is(err, ErrRetryable) {
+				err = partlyExecuted(err)
+			}
 			return reply{}, err
 		}
+		hasCommitted = hasCommitted || (c.tx.hasWritten && !c.inTransaction() && statements[count-1].verb != verbRollback)
 		allChanges += last.allChanges
 		statements = statements[last.succeeded:]
 	}

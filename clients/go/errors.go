@@ -34,6 +34,7 @@ const (
 	codeConflict    = "SQLITE_BUSY_SNAPSHOT"
 	codeExpired     = "STREAM_EXPIRED"
 	codeInvalid     = "INVALID_REQUEST"
+	codePartly      = "PARTLY_EXECUTED"
 	codeTimeout     = "TRANSACTION_TIMEOUT"
 	codeTooLarge    = "REQUEST_TOO_LARGE"
 	codeNoAccess    = "UNAUTHORIZED"
@@ -131,4 +132,9 @@ func outcomeUnknown(last error) *Error {
 		unknown.cause = failure.cause
 	}
 	return unknown
+}
+
+// partlyExecuted does not wrap the failure, because a retry would repeat the statements that have committed.
+func partlyExecuted(last error) *Error {
+	return newError(codePartly, "earlier statements of this text have committed, so check the data before you repeat it: %v", last)
 }
