@@ -3,6 +3,7 @@
 #include <sqlite3.h>
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
@@ -42,9 +43,15 @@ std::string settings_query(const std::string& kept, bool is_fts5) {
          "'deletemerge','rank','secure-delete')";
 }
 
+constexpr std::array kRowIdNames = {"rowid", "_rowid_", "oid"};
+
+bool names_row_id(std::string_view sql) {
+  return std::ranges::any_of(kRowIdNames, [sql](const char* name) { return has_word(sql, name); });
+}
+
 // A name of the rows' ids that none of the columns has taken; "": they have none.
 std::string row_id_beside(const std::vector<std::string>& columns) {
-  for (const char* name : {"rowid", "_rowid_", "oid"})
+  for (const char* name : kRowIdNames)
     if (std::ranges::none_of(columns, [&](auto& each) { return to_lower(each) == name; }))
       return name;
   return "";
@@ -69,7 +76,7 @@ class Dump {
       if (shadows_.contains(table) || (table.starts_with("sqlite_") && table != "sqlite_sequence"))
         write(
             comment_line(name_in_quotes(table) + " is not in this dump: it is an internal table"));
-    for (const Object* table : tables()) write_table(*table);
+    write_tables();
     write_sequence();
     for (const Object& each : objects_)
       if (each.type != "table" && !each.sql.empty() && is_wanted(each.table) &&
@@ -97,6 +104,8 @@ class Dump {
         for (const std::string_view shadow : object.made_with.shadows())
           shadows_.insert(to_lower(object.name) + '_' + std::string(shadow));
       }
+      if ((object.type == "table" || object.type == "index") && names_row_id(object.sql))
+        uses_ids_.insert(object.table);
       objects_.push_back(std::move(object));
     });
     for (Object& each : objects_)
@@ -126,6 +135,17 @@ class Dump {
       return std::pair(!each->goes_first, std::string_view(each->name));
     });
     return found;
+  }
+
+  // A stored row can violate a CHECK: it was written with PRAGMA ignore_check_constraints, or the
+  // expression depends on a PRAGMA or on a function whose result has changed.
+  void write_tables() {
+    const std::vector<const Object*> all = tables();
+    const bool has_check =
+        std::ranges::any_of(all, [](const Object* each) { return has_word(each->sql, "check"); });
+    if (has_check) write("PRAGMA ignore_check_constraints=ON;\n");
+    for (const Object* table : all) write_table(*table);
+    if (has_check) write("PRAGMA ignore_check_constraints=OFF;\n");
   }
 
   void write_table(const Object& table) {
@@ -162,7 +182,8 @@ class Dump {
 
   // Rows of virtual tables keep their ids, and are commonly joined to others' by them.
   bool keeps_ids(const Object& table, const std::string& id, bool has_key) {
-    if ((!has_virtual_ && !keeps_rowids_) || id.empty()) return false;
+    const bool needs_ids = has_virtual_ || keeps_rowids_ || uses_ids_.contains(table.name);
+    if (!needs_ids || id.empty()) return false;
     const std::string name = name_in_quotes(table.name);
     // A primary key without an index is the id, and is written anyway.
     bool is_key = has_key;
@@ -283,6 +304,8 @@ class Dump {
   std::set<std::string> tables_;
   std::set<std::string> shadows_;
   std::vector<Object> objects_;
+  // The tables with a CHECK or a partial index that may reject rows with other ids.
+  std::set<std::string> uses_ids_;
   bool has_sequence_ = false;
   bool has_virtual_ = false;
   std::string text_;
