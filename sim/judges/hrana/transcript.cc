@@ -114,7 +114,9 @@ void Transcript::receive(const Reply& reply, Moment now) {
                               call_.flaw == Flaw::invalid_body ? "an invalid body or sql_id"
                               : call_.flaw == Flaw::taken_key  ? "the key of another request"
                                                                : "a baton that is not valid"));
-  const bool may_be_stored = !call_.key.empty() && (is_call_undecided_ || call_.is_rerun);
+  // A node that gets no response from the stream's owner looks the key up itself.
+  const bool may_be_stored =
+      !call_.key.empty() && (is_call_undecided_ || call_.is_rerun || may_be_lost());
   if (reply.baton.empty() ? !call_.closes() && !may_be_stored : call_.closes())
     return report(kProtocolRule,
                   "the baton must be null exactly after close, got '" + reply.baton + "'");

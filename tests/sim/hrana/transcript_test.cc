@@ -86,6 +86,24 @@ TEST_F(TranscriptRules, stream_is_not_lost_without_a_failure) {
   EXPECT_EQ(violated(), "transaction error without a cause");
 }
 
+TEST_F(TranscriptRules, first_attempt_gets_a_stored_response_only_if_its_owner_was_out_of_reach) {
+  const auto commit_without_baton = [this](Duration wait) {
+    begin_and_write();
+    stream->send({.baton = baton,
+                  .operations = {{.steps = {{.statement = {.role = Role::commit}}}}},
+                  .key = "k"},
+                 now);
+    now.clocks.front() += wait;
+    stream->receive({.results = {{success()}}}, now);
+  };
+  commit_without_baton(seconds(3));
+  EXPECT_EQ(violated(), "");
+  stream = &second;
+  baton.clear();
+  commit_without_baton(milliseconds(1));
+  EXPECT_EQ(violated(), "Hrana protocol violated");
+}
+
 TEST_F(TranscriptRules, baton_outside_a_transaction_does_not_expire) {
   run(Role::write);
   ++now.node_changes;
