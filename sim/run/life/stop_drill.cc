@@ -215,9 +215,15 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
     for (std::size_t i = 0; i < world_.size(); ++i) all.push_back(i);
     for (const std::size_t each : all) send(each, true);
     if (!await_responses()) return false;
+    std::vector<std::uint64_t> starts;
+    for (const std::size_t each : all) starts.push_back(world_.machine(each).starts());
     stop(all, false);
-    for (const std::size_t each : all)
-      if (!check_stop(each, settled_index_)) return false;
+    for (const std::size_t each : all) {
+      // The others wait only until writes pause, and not for a node that installs a snapshot. The
+      // life oracle still requires that node to wait for its queue, and to log what remains.
+      const bool has_reopened = world_.machine(each).starts() != starts[each];
+      if (!has_reopened && !check_stop(each, settled_index_)) return false;
+    }
     for (const std::size_t each : all) world_.start_machine(each);
     return converge();
   }
