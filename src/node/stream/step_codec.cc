@@ -55,7 +55,7 @@ void members(auto& io, Is<StreamError> auto& m) {
 }
 void members(auto& io, Is<Step> auto& m) {
   io(m.owner, m.stream, m.number, m.continues, m.seen, m.record, m.is_recorded, m.may_record,
-     m.age_ms, m.reserved_in, m.holds_writer, m.user, m.client, m.state, m.commands,
+     m.age_ms, m.reserved_in, m.holds_writer, m.is_relayed, m.user, m.client, m.state, m.commands,
      m.only_describes, m.is_read_only, m.expects_transaction, m.key, m.response, m.fenced);
 }
 void members(auto& io, Is<StepReply> auto& m) {
