@@ -31,7 +31,7 @@ struct Step {
   std::uint64_t age_ms = 0;       // Since the transaction's first write.
   std::uint64_t reserved_in = 0;  // The last term whose leader has reserved its rowids.
   bool holds_writer = false;      // As far as the owner knows.
-  bool is_relayed = false;        // See StreamRequest. It is not sent to another node.
+  bool is_relayed = false;        // See StreamRequest.
   std::string user = {};
   std::string client = {};
   sql::StreamState state = {};
@@ -85,6 +85,10 @@ struct StepReply {
   bool holds_writer = false;
   bool keys_are_reserved = false;
   LogIndex seen = {};
+
+  [[nodiscard]] bool ends_with_error() const {
+    return !results.statements.empty() && sql::failed(results.statements.back());
+  }
 };
 using StepFn = std::move_only_function<void(StepReply)>;
 

@@ -47,9 +47,8 @@ StepReply done_reply(sql::StreamProgress& progress, const std::vector<wire::Stam
 }
 
 bool ends_with_constraint_error(const StepReply& reply) {
-  if (reply.results.statements.empty()) return false;
-  const auto* const error = std::get_if<sql::SqlError>(&reply.results.statements.back().outcome);
-  return error != nullptr && sql::is_constraint_error(*error);
+  return reply.ends_with_error() &&
+         sql::is_constraint_error(std::get<sql::SqlError>(reply.results.statements.back().outcome));
 }
 
 wire::Receipt receipt_for(const wire::AttemptId& attempt, const StepReply& reply) {
@@ -93,7 +92,15 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
   }
   running.needs_confirmation = ends_with_constraint_error(reply) && !hold.is_confirmed &&
                                !LOCKSTEP_BUG(constraint_error_unconfirmed);
-  if (progress.writer == Writer::released) return drop_transaction(guest);
+  if (progress.writer == Writer::released) {
+    // The owner sends the step again if the error that has ended the transaction does not reach it.
+    // So the transaction stays suspended, with its rowids, until the owner no longer lists it.
+    const bool may_come_again = is_concurrent() && guest.recorded_step != 0 &&
+                                guest.transaction->can_repeat() && reply.ends_with_error();
+    if (!may_come_again) return drop_transaction(guest);
+    guest.transaction->cause = Cause::other_write;
+    return;
+  }
   record(guest, progress, reply);
   if (progress.writer == Writer::suspended) return note_suspension(guest, Cause::other_write);
   finish(guest);

@@ -174,7 +174,10 @@ void Streams::end_step(Stream& s, StepReply reply) {
   // A commit stands even if the stream no longer wanted it.
   const bool is_stopped = sending.stop && reply.status != undecided && reply.status != known &&
                           (reply.status != done || reply.is_open);
-  const bool is_left_open = is_stopped || reply.status == undecided || reply.status == failed;
+  const bool is_rolled_back_by_error =
+      step.continues != 0 && reply.status == done && !reply.is_open && reply.ends_with_error();
+  const bool is_left_open =
+      is_stopped || reply.status == undecided || reply.status == failed || is_rolled_back_by_error;
   if (is_stopped) {
     apply_failure(s, step, *sending.stop, true);
   } else if (reply.status == done) {

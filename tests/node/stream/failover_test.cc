@@ -93,6 +93,23 @@ TEST_F(Failover, lost_requests_and_replies_are_settled_without_an_election) {
   expect_rows_everywhere(4);
 }
 
+TEST_F(Failover, a_rollback_by_an_error_frees_its_rowids_only_when_the_owner_knows) {
+  begin_at_follower();
+  set_concurrent();
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN", kInsert}), "ok | 3");
+  world->network().set_cut(leader_, *owner_, true);
+  const Pending failing = start(id, {"INSERT OR ROLLBACK INTO t VALUES(1,'x')"});
+  world->run_for(milliseconds(30));
+  ASSERT_EQ(outcome(send(leader_, "INSERT INTO t(v) VALUES('other')")), "ok");
+  ASSERT_FALSE(failing->has_value());
+  world->network().set_cut(leader_, *owner_, false);
+  EXPECT_EQ(wait(failing).substr(0, 11), "sql: UNIQUE");
+  world->run_for(milliseconds(100));
+  EXPECT_EQ(status_of(leader_).suspended, 0U);
+  EXPECT_EQ(values(), "a,b,other");
+}
+
 TEST_F(Failover, a_large_result_whose_reply_is_lost_has_an_unknown_outcome) {
   begin_at_follower();
   world->network().set_cut(leader_, *owner_, true);
