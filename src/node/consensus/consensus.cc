@@ -28,6 +28,11 @@ namespace {
 
 // A disk may be as slow as this, and works.
 constexpr std::uint64_t kSlowDiskBytesPerMs = 10'000;
+// Larger entries gain little from sharing a sync or a message.
+constexpr std::uint64_t kDeferredBytesMax = std::uint64_t{64} << 10U;
+// The executor stops at 32 unapplied entries, and should have work while these replicate.
+constexpr std::size_t kDeferredEntriesMax = 16;
+constexpr Duration kDeferralMax = milliseconds(2);
 
 }  // namespace
 
@@ -54,6 +59,7 @@ Consensus::Consensus(const ClusterIdentity::Stored& stored, env::Env env, Option
                .space = [this](bool space) { listener_.space(space); },
                .failed = [this](Error error) { listener_.failed(std::move(error)); }}),
       listener_(std::move(listener)),
+      deferred_bytes_max_(std::min(kDeferredBytesMax, options.raft.message_bytes_max)),
       // As many as the core has under way: a follower must not catch up more slowly because what it
       // lacks is on the disk.
       fetches_max_(std::max<std::uint64_t>(
@@ -105,6 +111,9 @@ void Consensus::alive(const NodeId& from, Term term) {
 
 std::expected<raft::Position, raft::Refusal> Consensus::propose(raft::EntryKind kind,
                                                                 Blob payload) {
+  const bool fits = deferred_.bytes + payload.size() <= deferred_bytes_max_;
+  const bool waits = std::exchange(defers_next_, false) && fits &&
+                     deferred_.writes.size() + 1 < kDeferredEntriesMax;
   std::expected<raft::Position, raft::Refusal> outcome;
   step([&](TimePoint now, raft::Effects& out) {
     core_.propose(now, {{.id = 0, .payload = std::move(payload), .kind = kind}}, out);
@@ -113,9 +122,33 @@ std::expected<raft::Position, raft::Refusal> Consensus::propose(raft::EntryKind 
       outcome = std::unexpected(std::exchange(out.refused, {}).front().reason);
     } else {
       outcome = std::exchange(out.accepted, {}).front().at;
+      if (waits || (fits && !deferred_.empty())) defer(out);
     }
+    if (!waits) flush_deferred();
   });
   return outcome;
+}
+
+void Consensus::defer(raft::Effects& effects) {
+  if (deferred_.empty())
+    deferral_timer_ =
+        env_.turns.at(env_.clock.now() + kDeferralMax, life_.guard([this] { flush_deferred(); }));
+  cache_.follow(effects.write.value());
+  deferred_.take(effects);
+}
+
+void Consensus::flush_deferred() {
+  if (deferred_.empty()) return;
+  env_.turns.cancel(std::exchange(deferral_timer_, {}));
+  DeferredEntries all = std::exchange(deferred_, {});
+  write_to_log(merge_writes(std::move(all.writes)));
+  if (core_.role() != raft::Role::leader) return;
+  for (raft::Message& message : all.messages) send(std::move(message));
+}
+
+void Consensus::write_to_log(raft::Write write) {
+  if (!disk_busy_since_) disk_busy_since_ = env_.clock.now();
+  writer_.add(std::move(write));
 }
 
 void Consensus::read(raft::RequestId id) {
@@ -220,12 +253,12 @@ void Consensus::persisted(Ticket ticket) {
 }
 
 void Consensus::carry_out(raft::Effects& effects) {
+  if (!deferred_.empty() && deferred_.must_precede(effects)) flush_deferred();
   // The write is queued before anything is told, so that whoever is told sees the cache that
   // belongs to it.
   if (effects.write) {
     cache_.follow(*effects.write);
-    if (!disk_busy_since_) disk_busy_since_ = env_.clock.now();
-    writer_.add(std::move(*effects.write));
+    write_to_log(std::move(*effects.write));
   }
   for (auto& message : effects.messages) send(std::move(message));
   set_deadline(effects.deadline);

@@ -14,6 +14,7 @@
 #include "node/common/leader_changes.h"
 #include "node/common/lifeline.h"
 #include "node/consensus/cluster_identity.h"
+#include "node/consensus/deferred_entries.h"
 #include "node/consensus/entry_cache.h"
 #include "node/consensus/log_writer.h"
 #include "node/consensus/raft_event_log.h"
@@ -83,6 +84,10 @@ class Consensus {
   bool receive(raft::Message message);
   // Appends an entry to the leader's log.
   std::expected<raft::Position, raft::Refusal> propose(raft::EntryKind kind, Blob payload = {});
+  // Says that more proposals are likely to follow the next one at once. Its entry then waits for
+  // them, until a proposal without this call or flush_deferred(), and at most for 2 ms.
+  void defer_next_proposal() { defers_next_ = true; }
+  void flush_deferred();
   void read(raft::RequestId id);
   void change_membership(raft::RequestId id, const NodeId& node,
                          std::optional<raft::Member> member);
@@ -108,7 +113,7 @@ class Consensus {
   [[nodiscard]] const EntryCache& cache() const { return cache_; }
   // For what came of long frames.
   [[nodiscard]] Freight& freight() { return freight_; }
-  [[nodiscard]] bool disk_idle() const { return writer_.idle(); }
+  [[nodiscard]] bool disk_idle() const { return writer_.idle() && deferred_.empty(); }
   // How long the oldest write that is under way has been so, but for the time that its length
   // accounts for; zero if none is.
   [[nodiscard]] Duration disk_waits() const;
@@ -152,6 +157,8 @@ class Consensus {
   template <class Step>
   void step(Step step);
   void carry_out(raft::Effects& effects);
+  void defer(raft::Effects& effects);
+  void write_to_log(raft::Write write);
   Freight::Listener freight_listener();
   void alive(const NodeId& from, Term term);
   void send(raft::Message message);
@@ -178,6 +185,10 @@ class Consensus {
   Listener listener_;
   TimePoint deadline_ = kNever;
   env::TimerId timer_;
+  const std::uint64_t deferred_bytes_max_;
+  DeferredEntries deferred_;
+  env::TimerId deferral_timer_;
+  bool defers_next_ = false;
   unsigned holds_ = 0;  // ElectionHolds that are there
   std::optional<TimePoint> disk_busy_since_;
   const std::uint64_t fetches_max_;  // per follower

@@ -169,12 +169,14 @@ void StepServer::acquire(Guest& guest, bool goes_first) {
         life_.guard([this, &guest, answer = std::move(answer)] { on_hold_ended(guest, answer); }));
   };
   guest.hold = Guest::Hold{.claim = claim};
+  ++waiting_holds_;
   guest.hold->write_id = proposer_.acquire(command_for(guest.sql), std::move(claim),
                                            life_.guard(std::move(ended)), goes_first);
 }
 
 void StepServer::on_granted(Guest& guest) {
   CHECK(guest.running && guest.transaction && !guest.hold->is_given_up);
+  --waiting_holds_;
   guest.hold->phase = Guest::Hold::Phase::holding;
   guest.hold->since = env_.clock.now();
   if (!guest.transaction->since) guest.transaction->since = guest.hold->since;
@@ -238,6 +240,8 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
 
 void StepServer::on_hold_ended(Guest& guest, const Result<Answer>& answer) {
   const Guest::Hold hold = *std::exchange(guest.hold, std::nullopt);
+  const bool was_granted = hold.phase != Guest::Hold::Phase::waiting;
+  if (!was_granted) --waiting_holds_;
   const bool has_step = guest.running && !guest.running->is_confirming;
   const bool is_confirmed = answer || (LOCKSTEP_BUG(commit_after_step_down) && hold.commits);
   if (is_confirmed && has_step && guest.running->reply) {
@@ -247,7 +251,6 @@ void StepServer::on_hold_ended(Guest& guest, const Result<Answer>& answer) {
     if (hold.commits) drop_transaction(guest);
     return finish(guest);
   }
-  const bool was_granted = hold.phase != Guest::Hold::Phase::waiting;
   // The executor has dropped the stream's connection, or holds one that may be ahead of the log.
   if (!answer && was_granted && std::exchange(guest.has_connection, false)) {
     guest.has_lost_connection = true;

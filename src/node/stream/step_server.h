@@ -77,6 +77,7 @@ class StepServer {
   void erase_if_done(Guest& guest);
   // step_server_progress.cc
   void on_progress(Guest& guest, sql::StreamProgress progress);
+  void share_replication(const Guest& guest, sql::StreamProgress::Writer writer);
   void record(Guest& guest, const sql::StreamProgress& progress, StepReply& reply);
   [[nodiscard]] StepReply conflict_reply(Guest& guest, std::size_t statement);
   void reserve(Transaction& transaction, bool is_reserved);
@@ -112,6 +113,7 @@ class StepServer {
   ConflictLog conflicts_;
   StreamsStatus::Suspensions suspensions_;
   std::uint64_t repeats_ = 0;
+  std::size_t waiting_holds_ = 0;
   Ticker sweeper_;  // While there are guests, and during a takeover.
   Lifeline life_;
 };

@@ -68,6 +68,7 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
   hold.commits = progress.writer == Writer::sealing;
   guest.has_connection = progress.state.has_connection;
   if (progress.writer != Writer::held) hold.phase = Guest::Hold::Phase::ending;
+  share_replication(guest, progress.writer);
   // The executor is about to undo the step.
   if (hold.is_given_up) return;
   std::ranges::move(progress.observed, std::back_inserter(hold.observed));
@@ -104,6 +105,19 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
   record(guest, progress, reply);
   if (progress.writer == Writer::suspended) return note_suspension(guest, Cause::other_write);
   finish(guest);
+}
+
+// Each commit of a stream is an entry. While the writer goes from one step straight to the next,
+// those entries wait for each other, and share a sync and a message to each follower.
+void StepServer::share_replication(const Guest& guest, sql::StreamProgress::Writer writer) {
+  using Writer = sql::StreamProgress::Writer;
+  // A request with a key usually ends at once, with another step.
+  const bool awaits_client = !guest.running->step.key || guest.owner != self_;
+  if (writer == Writer::sealing) {
+    if (waiting_holds_ > 0) consensus_.defer_next_proposal();
+  } else if (writer == Writer::held ? awaits_client : waiting_holds_ == 0) {
+    consensus_.flush_deferred();
+  }
 }
 
 // The transaction is still open after the step.

@@ -110,6 +110,21 @@ TEST_F(Failover, a_rollback_by_an_error_frees_its_rowids_only_when_the_owner_kno
   EXPECT_EQ(values(), "a,b,other");
 }
 
+TEST_F(Failover, commits_that_wait_for_the_writer_reach_a_follower_in_one_message) {
+  begin_streams();
+  ASSERT_TRUE(converge(*world, seconds(10)));
+  const std::size_t follower = (leader_ + 1) % 3;
+  const auto holder = open();
+  ASSERT_EQ(run(holder, "BEGIN IMMEDIATE"), "ok");
+  const std::vector<Pending> waiting = {start(open(), {kInsert}), start(open(), {kInsert})};
+  world->run_for(milliseconds(10));
+  const LogIndex before = core(follower).last_index();
+  const Pending commit = start(holder, {"COMMIT"});
+  ASSERT_TRUE(until([&] { return core(follower).last_index() > before; }));
+  EXPECT_EQ(core(follower).last_index(), before + 3);
+  EXPECT_EQ(wait(commit) + wait(waiting[0]) + wait(waiting[1]), "ok34");
+}
+
 TEST_F(Failover, a_large_result_whose_reply_is_lost_has_an_unknown_outcome) {
   begin_at_follower();
   world->network().set_cut(leader_, *owner_, true);
