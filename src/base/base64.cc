@@ -1,5 +1,6 @@
 #include "base/base64.h"
 
+#include <array>
 #include <cstdint>
 
 namespace lockstep {
@@ -7,6 +8,14 @@ namespace lockstep {
 namespace {
 constexpr std::string_view kAlphabet =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+constexpr std::uint8_t kNoBase64Digit = 0xff;
+constexpr auto kBase64Digits = [] {
+  std::array<std::uint8_t, 256> digits{};
+  digits.fill(kNoBase64Digit);
+  for (std::size_t i = 0; i < kAlphabet.size(); ++i)
+    digits[static_cast<unsigned char>(kAlphabet[i])] = static_cast<std::uint8_t>(i);
+  return digits;
+}();
 }  // namespace
 
 void append_base64(std::string& out, std::string_view bytes) {
@@ -30,8 +39,8 @@ std::optional<std::string> from_base64(std::string_view text) {
   std::uint32_t group = 0;
   unsigned bits = 0;  // of `group` that no byte has yet
   for (const char c : text) {
-    const std::size_t digit = kAlphabet.find(c);
-    if (digit == std::string_view::npos) return std::nullopt;
+    const std::uint8_t digit = kBase64Digits[static_cast<unsigned char>(c)];
+    if (digit == kNoBase64Digit) return std::nullopt;
     group = group << 6 | static_cast<std::uint32_t>(digit);
     bits += 6;
     if (bits < 8) continue;

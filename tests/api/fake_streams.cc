@@ -61,6 +61,9 @@ void Streams::describe(StreamId /*id*/, std::string /*command*/, StatementFn /*d
 void Streams::end_request(StreamId /*id*/, std::string /*response*/, RequestEndFn /*done*/) {
   std::abort();
 }
+std::optional<RequestEnd> Streams::try_end_request(StreamId /*id*/) {
+  std::abort();
+}
 void Streams::find_key(StreamRequest /*request*/, std::optional<StreamId> /*fenced*/,
                        RequestEndFn /*done*/) {
   std::abort();

@@ -60,11 +60,14 @@ bool read_stream_state(Decoder& in, sql::StreamState& state) {
   return is_change_count(state.counters.rows_affected) && is_change_count(state.total_changes);
 }
 
-}  // namespace
+std::string_view mark_of(const Baton& baton) {
+  return {baton.in_transaction ? &kInTransactionMark : &kAutocommitMark, 1};
+}
 
-std::string encode_baton(const Baton& baton, std::string_view user) {
-  std::string text(1, baton.in_transaction ? kInTransactionMark : kAutocommitMark);
+std::string fields_of(const Baton& baton, std::string_view user) {
+  constexpr std::size_t kUsualBatonBytes = 96;
   Encoder out;
+  out.reserve(kUsualBatonBytes);
   out.u8(kBatonFormat);
   out.u64(baton.nonce.high);
   out.u64(baton.nonce.low);
@@ -76,16 +79,23 @@ std::string encode_baton(const Baton& baton, std::string_view user) {
     out.boolean(baton.owner->has_objects);
   }
   write_stream_state(out, baton.state);
-  out.u64(hash64(out.view(), hash64(user, hash64(text))));
-  append_base64(text, out.view());
-  std::ranges::replace(text, '+', '-');
-  std::ranges::replace(text, '/', '_');
+  out.u64(hash64(out.view(), hash64(user, hash64(mark_of(baton)))));
+  return out.take();
+}
+
+}  // namespace
+
+std::string encode_baton(const Baton& baton, std::string_view user) {
+  std::string text(mark_of(baton));
+  append_base64(text, fields_of(baton, user));
+  for (char& c : text) c = c == '+' ? '-' : c == '/' ? '_' : c;
   text.resize(text.find_last_not_of('=') + 1);
   return text;
 }
 
 std::optional<Baton> decode_baton(std::string_view text, std::string_view user) {
   if (text.empty() || text.size() > kBatonBytesMax) return std::nullopt;
+  if (text.contains('+') || text.contains('/') || text.contains('=')) return std::nullopt;
   const std::optional<std::string> bytes = from_lenient_base64(text.substr(1));
   if (!bytes) return std::nullopt;
   Decoder in(*bytes);
@@ -104,7 +114,7 @@ std::optional<Baton> decode_baton(std::string_view text, std::string_view user) 
   const bool is_lost = baton.loss != Loss::none;
   if (baton.in_transaction ? !is_lost && !baton.owner : is_lost) return std::nullopt;
   // Encoding it again checks the checksum, the length, and that each field has its only form.
-  if (encode_baton(baton, user) != text) return std::nullopt;
+  if (!text.starts_with(mark_of(baton)) || fields_of(baton, user) != *bytes) return std::nullopt;
   return baton;
 }
 

@@ -23,7 +23,14 @@ class JsonTree::Builder {
   static constexpr std::size_t max_key_size = max_array_size;
   // NOLINTEND(readability-identifier-naming)
 
-  explicit Builder(std::size_t document_size) { tree_.texts_.reserve(document_size); }
+  explicit Builder(std::size_t document_size) {
+    // A request with one statement fits without growing.
+    constexpr std::size_t kUsualNodes = 48;
+    constexpr std::size_t kUsualDepth = 12;
+    tree_.texts_.reserve(document_size);
+    tree_.nodes_.reserve(kUsualNodes);
+    open_.reserve(kUsualDepth);
+  }
   JsonTree take() { return std::move(tree_); }
 
   static bool on_document_begin(Code&) { return true; }

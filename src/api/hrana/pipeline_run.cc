@@ -276,6 +276,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
 
   void end_request(Finished finished) {
     response_ = std::move(finished.body);
+    if (auto end = streams_.try_end_request(stream_)) return respond(std::move(*end));
     streams_.end_request(stream_, std::move(finished.results), then(&PipelineRun::respond));
   }
 

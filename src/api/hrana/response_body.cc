@@ -8,6 +8,7 @@ namespace lockstep::api::hrana {
 namespace {
 
 constexpr std::size_t kPieceBytes = 64U << 10U;
+constexpr std::size_t kUsualBodyBytes = 480;
 // Version 1 reports a failed statement with an HTTP status. That status is the first member of the
 // body, because only the body is stored with an idempotency key.
 constexpr std::string_view kStatusMember = R"({"status":)";
@@ -27,8 +28,16 @@ std::string ok_prefix(Operation::Kind kind) {
 
 std::string response_head(Endpoint endpoint, const std::optional<std::string>& baton) {
   if (is_version_1(endpoint)) return "{";
-  return R"({"baton":)" + (baton ? '"' + *baton + '"' : "null") + R"(,"base_url":null)" +
-         (endpoint == Endpoint::cursor ? "}\n" : ",");
+  std::string head;
+  head.reserve(kUsualBodyBytes);
+  head += R"({"baton":)";
+  if (baton)
+    head.append("\"").append(*baton).append("\"");
+  else
+    head += "null";
+  head += R"(,"base_url":null)";
+  head += endpoint == Endpoint::cursor ? "}\n" : ",";
+  return head;
 }
 
 Response finished_response(std::string body) {
@@ -47,6 +56,7 @@ void ResponseBody::Pieces::append(std::string text) {
 }
 
 ResponseBody::ResponseBody(Endpoint endpoint) : endpoint_(endpoint) {
+  results_.all.emplace_back().reserve(kUsualBodyBytes);
   if (endpoint_ == Endpoint::pipeline) results_.append(R"("results":[)");
 }
 

@@ -14,6 +14,7 @@ namespace lockstep::api::hrana {
 namespace {
 
 constexpr std::size_t kSampledCells = 1024;
+constexpr std::size_t kUsualResultBytes = 256;
 constexpr std::uint64_t kBytesPerValue = sizeof(sql::Cell) + 40;
 
 std::size_t content_size(const sql::Cell& cell) {
@@ -117,6 +118,7 @@ void append_description(std::string& out, const sql::StatementDescription& descr
 std::optional<std::string> render_result(const sql::StatementOutcome& outcome,
                                          const ResultFormat& format) {
   std::string out;
+  out.reserve(kUsualResultBytes);
   if (outcome.description) {
     append_description(out, *outcome.description);
   } else {

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <array>
+#include <bit>
 #include <utility>
 
 #include "base/bugs.h"
@@ -14,6 +16,15 @@ namespace {
 constexpr std::size_t kStoredTextOverhead = 128;
 
 }  // namespace
+
+Sessions::Sessions(std::function<std::uint64_t()> random)
+    : random_(std::move(random)), spent_(0, SpentHash{random_()}) {}
+
+std::size_t Sessions::SpentHash::operator()(const SpentKey& key) const {
+  const auto bytes = std::bit_cast<std::array<char, 3 * sizeof(std::uint64_t)>>(
+      std::array{key.first.high, key.first.low, key.second});
+  return hash64({bytes.data(), bytes.size()}, seed);
+}
 
 void Sessions::add(node::StreamId stream, std::string user, bool is_relayed) {
   sessions_.emplace(stream, Session{.user = std::move(user), .is_relayed = is_relayed});

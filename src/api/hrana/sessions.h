@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 
 #include "api/hrana/baton.h"
@@ -40,7 +41,7 @@ class Sessions {
   };
 
   // `random` returns 64 unpredictable bits.
-  explicit Sessions(std::function<std::uint64_t()> random) : random_(std::move(random)) {}
+  explicit Sessions(std::function<std::uint64_t()> random);
 
   // `is_relayed`: a node that cannot own streams has passed the stream's first request here.
   void add(node::StreamId stream, std::string user, bool is_relayed = false);
@@ -91,13 +92,18 @@ class Sessions {
     StoredSql stored = {};
   };
   using SpentKey = std::pair<Nonce, std::uint64_t>;  // With a hash of the user's name.
+  // Clients can choose nonces, so the hash has a secret seed.
+  struct SpentHash {
+    std::uint64_t seed = 0;
+    std::size_t operator()(const SpentKey& key) const;
+  };
 
   void remember(const SpentKey& key, Spent spent);
 
   std::function<std::uint64_t()> random_;
   std::map<node::StreamId, Session> sessions_;
-  std::map<SpentKey, Spent> spent_;
-  std::deque<SpentKey> spent_order_;  // Oldest first.
+  std::unordered_map<SpentKey, Spent, SpentHash> spent_;  // house: it is never iterated
+  std::deque<SpentKey> spent_order_;                      // Oldest first.
   std::size_t stored_bytes_ = 0;
 };
 

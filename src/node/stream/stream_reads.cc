@@ -144,7 +144,10 @@ void Streams::on_read(Stream& s, const Result<Answer>& answer, sql::StreamRead& 
   if (read.needs_writer) return write(s);
   if (s.snapshot && !s.statement->only_describes) record(s, read, stamp);
   s.state = std::move(read.state);
-  reply(s, reply_of(std::move(*read.outcome)));
+  // A read that has run has taken a task already. The call may destroy the stream.
+  StatementReply result = reply_of(std::move(*read.outcome));
+  StatementFn done = end_statement(s, result);
+  done(std::move(result));
 }
 
 // Only rows, and errors such as "no such table", tell the client something about the database.

@@ -94,8 +94,8 @@ struct Streams::Stream {
   };
 
   StreamId id = 0;
-  Owner owner;
-  TimePoint idle_since;
+  Owner owner = {};
+  TimePoint idle_since = {};
   sql::StreamState state = {};
   Mode mode = Mode::autocommit;
   TimePoint began = {};                     // The transaction.
@@ -109,7 +109,8 @@ struct Streams::Stream {
   std::shared_ptr<sql::Demand> read = nullptr;  // While a read waits or runs.
   std::optional<Snapshot> snapshot = {};
   std::optional<Record> record = {};
-  std::optional<Sending> sending = {};
+  // This is a pointer so that a stream stays below 1 KiB, where malloc is much cheaper.
+  std::unique_ptr<Sending> sending = nullptr;
   std::vector<Ahead> ahead = {};  // The next one is the last.
 
   [[nodiscard]] bool has_key() const { return request && request->given.key; }

@@ -102,7 +102,7 @@ void Streams::look_ahead(Stream& s, Step& step) {
 // A stream is not destroyed while it sends a step, so the callbacks may refer to it.
 void Streams::begin_step(Stream& s, Step step, bool may_commit) {
   CHECK(!s.sending);
-  s.sending.emplace(Stream::Sending{.step = std::move(step), .may_commit = may_commit});
+  s.sending = std::make_unique<Stream::Sending>(std::move(step), may_commit);
   update_listing(s);
   send_step(s);
 }
@@ -169,7 +169,8 @@ void Streams::retry_step(Stream& s, const StepReply& reply) {
 
 void Streams::end_step(Stream& s, StepReply reply) {
   using enum StepReply::Status;
-  const Stream::Sending sending = *std::exchange(s.sending, std::nullopt);
+  const std::unique_ptr<Stream::Sending> sent = std::move(s.sending);
+  const Stream::Sending& sending = *sent;
   const Step& step = sending.step;
   // A commit stands even if the stream no longer wanted it.
   const bool is_stopped = sending.stop && reply.status != undecided && reply.status != known &&

@@ -80,13 +80,12 @@ Result<StreamId> Streams::open(Owner owner, sql::StreamState state,
   const auto settings = settings_of(parts_.consensus.core().membership());
   if (!state.foreign_keys && settings && settings->stream_foreign_keys) state.foreign_keys = true;
   const StreamId id = ++last_id_;
-  streams_.emplace(id, std::make_unique<Stream>(
-                           Stream{.id = id,
-                                  .owner = std::move(owner),
-                                  .idle_since = env_.clock.now(),
-                                  .state = std::move(state),
-                                  .mode = lost ? Stream::Mode::failed : Stream::Mode::autocommit,
-                                  .failure = std::move(lost)}));
+  Stream& s = *streams_.emplace_hint(streams_.end(), id, std::make_unique<Stream>(id))->second;
+  s.owner = std::move(owner);
+  s.idle_since = env_.clock.now();
+  s.state = std::move(state);
+  s.mode = lost ? Stream::Mode::failed : Stream::Mode::autocommit;
+  s.failure = std::move(lost);
   sweeper_.start();
   return id;
 }
@@ -201,14 +200,30 @@ bool Streams::handle_control(Stream& s) {
   return true;
 }
 
-void Streams::reply(Stream& s, StatementReply reply) {
+// Returns the function that the reply is for.
+StatementFn Streams::end_statement(Stream& s, const StatementReply& reply) {
   if (s.mode == Stream::Mode::autocommit) s.is_read_only = false;
   if (s.mode == Stream::Mode::failed && !reply && reply.error().kind != Kind::sql)
     s.is_failure_reported = true;
   s.request->has_replied = true;
-  env_.turns.post(life_.guard([done = std::move(s.statement->done),
-                               reply = std::move(reply)]() mutable { done(std::move(reply)); }));
+  StatementFn done = std::move(s.statement->done);
   s.statement.reset();
+  return done;
+}
+
+void Streams::reply(Stream& s, StatementReply reply) {
+  StatementFn done = end_statement(s, reply);
+  env_.turns.post(life_.guard(
+      [done = std::move(done), reply = std::move(reply)]() mutable { done(std::move(reply)); }));
+}
+
+std::optional<RequestEnd> Streams::try_end_request(StreamId id) {
+  Stream& s = stream(id);
+  CHECK(s.request && !s.request->done && !s.statement && s.ahead.empty());
+  if (s.request->has_unsealed_commit) return std::nullopt;
+  std::optional<RequestEnd> end(std::in_place, std::move(s.request->end));
+  leave_request(s);
+  return end;
 }
 
 void Streams::end_request(StreamId id, std::string response, RequestEndFn done) {
@@ -236,6 +251,11 @@ void Streams::finish_request(Stream& s) {
       life_.guard([done = std::move(s.request->done), end = std::move(s.request->end)]() mutable {
         done(std::move(end));
       }));
+  leave_request(s);
+}
+
+// This may destroy the stream.
+void Streams::leave_request(Stream& s) {
   s.request.reset();
   s.idle_since = env_.clock.now();
   // The last reply has come from an earlier leader.

@@ -103,6 +103,9 @@ class Streams {
   void describe(StreamId id, std::string command, StatementFn done);
   // `response` is stored with the key if the request has one and has committed something.
   void end_request(StreamId id, std::string response, RequestEndFn done);
+  // Does the same inside the call, unless the request has a commit that waits for its response.
+  // It then returns nullopt, and has no effect.
+  std::optional<RequestEnd> try_end_request(StreamId id);
   // Looks up the key of a request whose stream is gone or out of reach. Without an error the result
   // is final: the stream `fenced` can no longer commit with a key. Precondition: there is a key.
   void find_key(StreamRequest request, std::optional<StreamId> fenced, RequestEndFn done);
@@ -142,8 +145,10 @@ class Streams {
   void dispatch(Stream& stream);
   bool handle_control(Stream& stream);
   void reply(Stream& stream, StatementReply reply);
+  StatementFn end_statement(Stream& stream, const StatementReply& reply);
   void continue_ending(Stream& stream);
   void finish_request(Stream& stream);
+  void leave_request(Stream& stream);
   void close(Stream& stream, StreamError why);
   void abort(Stream& stream, StreamError why);
   void fail_transaction(Stream& stream, const StreamError& why);
