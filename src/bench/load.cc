@@ -12,6 +12,7 @@
 #include <memory>
 
 #include "bench/connection.h"
+#include "bench/hrana.h"
 #include "bench/requests.h"
 #include "bench/transfer.h"
 
@@ -25,6 +26,7 @@ struct Slot {
   Clock::time_point since;  // sent (closed loop) or due (open loop)
   bool open = false;
   Transfers transfers = {};
+  HranaStream stream = {};
 };
 
 // CPU time of a process, from /proc; 0 if it is gone.
@@ -128,6 +130,7 @@ class Runner {
     if (!done || !slot.open) return {};
     const Reply reply = slot.connection.reply();
     if (auto request = slot.transfers.next(reply)) return slot.connection.send(std::move(*request));
+    if (options_.hrana) slot.stream.continue_from(reply);
     slot.open = false;
     note(slot.since, Clock::now() - slot.since);
     if (!is_good(options_, reply)) {
@@ -154,7 +157,7 @@ class Runner {
     ++number_;
     return slot.connection.send(options_.work == Work::transfer
                                     ? slot.transfers.begin(options_, number_)
-                                    : make_request(options_, number_));
+                                    : make_request(options_, number_, slot.stream));
   }
 
   // No request begins any more.

@@ -91,6 +91,8 @@ usage: lockstep-bench [options]
                         turn; ready: GET /readyz; transfer: a transaction of a SELECT and two
                         UPDATEs, which counts as one request (default write)
   --etcd                the nodes are etcd servers: write and read keys through its JSON gateway
+  --hrana               send each statement of write, read or mixed as a Hrana request, on one
+                        stream per connection; such reads are linearizable, whatever --level says
   --transaction FORM    of a transfer. deferred or immediate: five Hrana requests, from that form
                         of BEGIN to COMMIT; request: one POST /db/request (default deferred)
   --level LEVEL         read consistency: none, weak, linearizable or strong (default weak)
@@ -151,7 +153,7 @@ Result<Options> parse_options(const std::vector<std::string>& arguments) {
   };
   std::vector<std::string_view> names;
   for (const auto& [name, setter] : with_value) names.push_back(name);
-  const auto given = split_command_line(arguments, names, {"--json", "--etcd"});
+  const auto given = split_command_line(arguments, names, {"--json", "--etcd", "--hrana"});
   if (!given) return fail(Errc::invalid, given.error().text + " (see -h)");
   for (const auto& [name, value] : *given) {
     if (name.empty())
@@ -159,12 +161,17 @@ Result<Options> parse_options(const std::vector<std::string>& arguments) {
     options.help |= name == "--help";
     options.json |= name == "--json";
     options.etcd |= name == "--etcd";
+    options.hrana |= name == "--hrana";
     if (with_value.contains(name)) TRY(with_value.at(name)(value));
   }
   if (options.etcd && (!options.sql.empty() || options.statements > 1 ||
                        (options.work != Work::write && options.work != Work::read)))
     return fail(Errc::invalid,
                 "--etcd requires --work write or read, without --sql or --statements");
+  if (options.hrana && (options.etcd || options.statements > 1 || options.work == Work::ready ||
+                        options.work == Work::transfer))
+    return fail(Errc::invalid,
+                "--hrana requires --work write, read or mixed, without --etcd or --statements");
   if (!options.log.empty() && !options.disk.empty())
     return fail(Errc::invalid, "--log cannot be used with --disk");
   if (!options.keys.empty() && options.work != Work::write)

@@ -35,6 +35,7 @@ struct Options {
   std::uint64_t server_pid = 0;  // reports the CPU time of this process for the run; 0 = do not
   std::string disk;  // a folder: measure the bare 4 KiB overwrite + fdatasync there instead
   bool etcd = false;
+  bool hrana = false;
   bool json = false;
   bool help = false;
 };

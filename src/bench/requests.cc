@@ -1,5 +1,7 @@
 #include "bench/requests.h"
 
+#include <optional>
+
 #include "base/base64.h"
 #include "base/text/json_string.h"
 
@@ -82,7 +84,7 @@ std::vector<std::string> preparation(const Options& options) {
   return requests;
 }
 
-std::string make_request(const Options& options, std::uint64_t number) {
+std::string make_request(const Options& options, std::uint64_t number, const HranaStream& stream) {
   if (options.work == Work::ready) return get(options, "/readyz");
   const bool inserts = options.work == Work::write;
   const bool writes = inserts || (options.work == Work::mixed && number % 2 == 1);
@@ -95,9 +97,13 @@ std::string make_request(const Options& options, std::uint64_t number) {
   }
   std::string_view sql = options.sql;
   if (ours) sql = inserts ? kInsert : writes ? kUpdate : kSelect;
+  const std::string key = options.keys.empty() ? "" : options.keys + '-' + std::to_string(number);
+  if (options.hrana) {
+    const auto argument = sql.contains('?') ? std::optional(values.front()) : std::nullopt;
+    return stream.request(options, hrana_statement(sql, argument), key);
+  }
   return post(options, writes ? "/db/execute" : "/db/query?level=" + options.level,
-              body_of(sql, values),
-              options.keys.empty() ? "" : options.keys + '-' + std::to_string(number));
+              body_of(sql, values), key);
 }
 
 bool is_good(const Options& options, const Reply& reply) {

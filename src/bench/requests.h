@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "bench/connection.h"
+#include "bench/hrana.h"
 #include "bench/options.h"
 
 namespace lockstep::bench {
@@ -17,8 +18,8 @@ std::string post(const Options& options, const std::string& target, const std::s
 std::uint64_t row_at(const Options& options, std::uint64_t number);
 // Requests to send once before the run: the table, and for reads its rows.
 std::vector<std::string> preparation(const Options& options);
-// The `number`-th request of the run.
-std::string make_request(const Options& options, std::uint64_t number);
+// The `number`-th request of the run. With --hrana it continues `stream`.
+std::string make_request(const Options& options, std::uint64_t number, const HranaStream& stream);
 // Status 200 and no "error" in a body of results.
 bool is_good(const Options& options, const Reply& reply);
 

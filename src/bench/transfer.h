@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "bench/connection.h"
+#include "bench/hrana.h"
 #include "bench/options.h"
 
 namespace lockstep::bench {
@@ -22,12 +23,10 @@ class Transfers {
   std::optional<std::string> next(const Reply& reply);
 
  private:
-  [[nodiscard]] std::string request_for(const std::string& statement) const;
-
   const Options* options_ = nullptr;
   std::vector<std::string> statements_;  // As Hrana's JSON.
   std::size_t next_ = 0;
-  std::string baton_ = "null";  // As JSON.
+  HranaStream stream_;
 };
 
 }  // namespace lockstep::bench
