@@ -8,7 +8,11 @@ from django.db.backends.sqlite3 import schema
 class DatabaseSchemaEditor(schema.DatabaseSchemaEditor):
     def __enter__(self) -> Any:
         self._outer_depth = self._depth()
-        return super().__enter__()
+        try:
+            return super().__enter__()
+        except BaseException:
+            self.connection.enable_constraint_checking()
+            raise
 
     def __exit__(self, *exception: Any) -> None:
         # Django checks the foreign keys and runs deferred SQL before it leaves the atomic block. If

@@ -14,9 +14,10 @@ from typing import Optional
 from django.core.exceptions import ImproperlyConfigured
 
 START_TIMEOUT = 60  # seconds
-# A TestCase keeps one transaction open for its whole class, also at a breakpoint.
-FLAGS = ["-http-addr", "127.0.0.1:0", "-raft-addr", "127.0.0.1:0",
-         "-transaction-idle-timeout", "0", "-transaction-timeout", "0"]
+# A TestCase keeps one transaction open for its whole class, and on a terminal also at a breakpoint.
+# Elsewhere the idle timeout stays, so that a test that waits for its own transaction ends.
+FLAGS = ["-http-addr", "127.0.0.1:0", "-raft-addr", "127.0.0.1:0", "-transaction-timeout", "0",
+         "-transaction-idle-timeout", "0" if os.isatty(0) else "1m"]
 # Ends the node and removes its data when standard input has a line or is closed. That happens even
 # if the tests are killed.
 SUPERVISOR = """

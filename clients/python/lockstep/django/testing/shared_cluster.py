@@ -10,12 +10,12 @@ from typing import NamedTuple, Optional
 
 from django.core.exceptions import ImproperlyConfigured
 
-from ... import Connection, Error, RetryableError, connect, run_transaction
+from ... import Connection, Error, connect, run_transaction
 from ..options import Settings, addresses, connect_arguments
 
 MARKER = "lockstep_test_database"
 # The configured cluster is often out of reach where tests run.
-PROBE_TIMEOUT = 1  # seconds
+PROBE_TIMEOUT = 2  # seconds
 # Virtual tables come first, because dropping one drops its shadow tables.
 TABLES = ("SELECT type, name FROM sqlite_master WHERE type IN ('table', 'view') "
           "AND substr(name, 1, 7) != 'sqlite_' ORDER BY rootpage != 0, name")
@@ -36,22 +36,21 @@ class SharedCluster:
             return _contents(connection)
 
     def is_same_as(self, configured: Settings, alias: str) -> bool:
-        """Only reads. A configured cluster that cannot be reached counts as another one."""
+        """Only reads. Raises ImproperlyConfigured unless both clusters respond."""
         if not addresses(configured):
             return False
         if set(addresses(configured)) & set(addresses(self._settings)):
             return True
         own = self.contents()
         try:
-            arguments = connect_arguments(configured) | {"timeout": PROBE_TIMEOUT}
+            arguments = connect_arguments(configured)
+            arguments["timeout"] = PROBE_TIMEOUT
             with closing(connect(**arguments)) as other:
                 if _contents(other) != own:
                     return False
                 if own.token is not None:
                     return True
                 other_id = other.cluster_id
-        except RetryableError:
-            return False
         except Error as error:
             raise _undecided(alias, str(error)) from error
         with self._connect() as connection:

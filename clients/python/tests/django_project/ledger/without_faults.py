@@ -62,12 +62,17 @@ class Retries(TransactionTestCase):
         self.assertRaises(OperationalError, add)
         self.assertEqual(Account.objects.get().balance, 110)
 
-    def test_only_the_outermost_call_retries(self):
-        self.assertEqual(retry_atomic(retry_atomic(self.add_one))(), 101)
-        self.calls = 0
-        with self.assertRaises(OperationalError), transaction.atomic():
-            retry_atomic(self.add_one)()
-        self.assertEqual(self.calls, 1)
+    def test_a_conflict_in_an_inner_call_repeats_the_outer_one(self):
+        @retry_atomic
+        def add():
+            self.calls += 1
+            balance = Account.objects.get().balance
+            if self.calls == 1:
+                add_elsewhere(100)
+            retry_atomic(Account.objects.update)(balance=balance + 1)
+
+        add()
+        self.assertEqual((self.calls, Account.objects.get().balance), (2, 101))
 
     def test_retries_end_at_the_timeout(self):
         with self.assertRaises(OperationalError) as caught:
@@ -87,6 +92,16 @@ class Retries(TransactionTestCase):
 
 
 class Schema(TransactionTestCase):
+    def test_foreign_keys_stay_on_if_a_migration_cannot_begin(self):
+        def refuse_begin(execute, sql, *rest):
+            if sql == "BEGIN":
+                raise OperationalError("no leader")
+            return execute(sql, *rest)
+
+        with self.assertRaises(OperationalError), connection.execute_wrapper(refuse_begin):
+            connection.schema_editor().__enter__()
+        self.assertRaises(IntegrityError, Entry.objects.create, account_id=404)
+
     def test_a_migration_that_breaks_a_foreign_key_is_rolled_back(self):
         with self.assertRaises(IntegrityError), connection.schema_editor():
             Entry.objects.create(account_id=404)
