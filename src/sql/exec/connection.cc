@@ -165,6 +165,8 @@ Connection::Connection(DatabaseFiles& files, const DatabaseOptions& options, Rol
                                 : TempRoom{},
            file),
       functions_(options.asked_chance),
+      memory_(options.memory),
+      cache_loan_(memory_.get(), static_cast<std::uint32_t>(options.cache_pages)),
       refused_before_(refused_allocations()) {
   vfs_.watch_time(options.asked_chance);
 }
@@ -254,7 +256,7 @@ Status Connection::configure(const DatabaseOptions& options) {
                                         &host_statements_[i], nullptr);
     if (code != SQLITE_OK) return std::unexpected(failure());
   }
-  meter_.leave_out(main_cache_of(db_));
+  meter_.leave_out(main_cache_of(db_), &cache_loan_);
   return {};
 }
 
@@ -286,6 +288,7 @@ Result<std::optional<std::string>> Connection::try_run(HostSql which) {
   // A savepoint makes full text tables write what they hold back, and that counts as their inserts,
   // which the client is not to see.
   set_counters(db_, before);
+  meter_.end_loan();
   return text;
 }
 

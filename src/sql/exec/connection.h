@@ -10,6 +10,7 @@
 
 #include "base/result.h"
 #include "sql/database.h"
+#include "sql/limits/cache_loan.h"
 #include "sql/limits/meter.h"
 #include "sql/sandbox/authorizer.h"
 #include "sql/sandbox/functions.h"
@@ -148,6 +149,8 @@ class Connection {
   sqlite3* db_ = nullptr;
   std::unique_ptr<Authorizer> authorizer_;
   StepBudget budget_;
+  const std::shared_ptr<MemoryBudget> memory_;
+  CacheLoan cache_loan_;
   Meter meter_;
   std::string schema_version_;        // What a reader's extensions saw, if they use the database.
   std::uint64_t refused_before_ = 0;  // refused_allocations() at enter()

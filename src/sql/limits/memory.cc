@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/no_memory.h"
+#include "sql/limits/cache_loan.h"
 #include "sql/limits/meter.h"
 #include "sql/limits/per_thread.h"
 #include "sql/util/vfs_locks.h"
@@ -123,11 +124,16 @@ sqlite3_pcache_page* fetch_page(sqlite3_pcache* cache, unsigned key, int create)
     return watch().caches.xFetch(cache, key, create);
   if (create != 0) meter->count_page();
   const ArmedScope disarmed(*meter, false);
-  return watch().caches.xFetch(cache, key, create);
+  sqlite3_pcache_page* const page = watch().caches.xFetch(cache, key, create);
+  // SQLite itself recognises a new page by the null pointer at the start of its extra bytes.
+  const bool is_miss = page != nullptr && *static_cast<void**>(page->pExtra) == nullptr;
+  if (CacheLoan* const loan = meter->loan(); is_miss && loan != nullptr && loan->note_miss(key))
+    resize_cache(cache, loan->pages());
+  return page;
 }
 
-const sqlite3_pcache*& first_shrunk_cache() {
-  return per_thread<const sqlite3_pcache>();
+sqlite3_pcache*& first_shrunk_cache() {
+  return per_thread<sqlite3_pcache>();
 }
 
 void shrink_cache(sqlite3_pcache* cache) {
@@ -138,10 +144,14 @@ void shrink_cache(sqlite3_pcache* cache) {
 }  // namespace
 
 // SQLite has no call that returns the cache, but it shrinks the main file's first.
-const sqlite3_pcache* main_cache_of(sqlite3* db) {
+sqlite3_pcache* main_cache_of(sqlite3* db) {
   first_shrunk_cache() = nullptr;
   sqlite3_db_release_memory(db);
   return first_shrunk_cache();
+}
+
+void resize_cache(sqlite3_pcache* cache, std::uint32_t pages) {
+  watch().caches.xCachesize(cache, static_cast<int>(pages));
 }
 
 void watch_allocations() {

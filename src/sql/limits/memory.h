@@ -22,6 +22,8 @@ void watch_allocations();
 std::uint64_t refused_allocations();
 // The page cache of the connection's main file, for Meter::leave_out(). This empties the cache, so
 // call it once, when SQLite has read the file's page size.
-const sqlite3_pcache* main_cache_of(sqlite3* db);
+sqlite3_pcache* main_cache_of(sqlite3* db);
+// Unlike PRAGMA cache_size, this works inside a statement, and leaves the memory of sorts as it is.
+void resize_cache(sqlite3_pcache* cache, std::uint32_t pages);
 
 }  // namespace lockstep::sql

@@ -3,18 +3,37 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace lockstep::sql {
 
 std::uint64_t MemoryBudget::used() {
   const Held held(lock_);
-  return used_[0] + used_[1] + used_[2];
+  return reserved() + lent_;
+}
+
+bool MemoryBudget::lend(std::uint64_t bytes) {
+  const Held held(lock_);
+  if (lent_ + bytes > bytes_ / 4 || reserved() + lent_ + bytes > bytes_ / 4 * 3) return false;
+  lent_ += bytes;
+  return true;
+}
+
+void MemoryBudget::take_back(std::uint64_t bytes) {
+  const Held held(lock_);
+  CHECK(bytes <= lent_);
+  lent_ -= bytes;
+}
+
+bool MemoryBudget::recalls_loans() {
+  return used() > bytes_ - bytes_ / 8;
 }
 
 bool MemoryBudget::change(MemoryFor use, std::uint64_t before, std::uint64_t after,
                           bool is_forced) {
   const Held held(lock_);
   std::uint64_t& own = used_[std::to_underlying(use)];
-  const std::uint64_t total = used_[0] + used_[1] + used_[2] - before + after;
+  const std::uint64_t total = reserved() - before + after;
   const bool fits = use == MemoryFor::answer
                         ? total <= bytes_ || own - before + after <= bytes_ / 8
                         : total <= bytes_ - bytes_ / 8 || (use == MemoryFor::read && own == before);

@@ -1,5 +1,6 @@
 // MemoryBudget is the byte semaphore behind -max-memory. Requests, large reads and buffered
 // responses reserve from it, and nothing waits for it: a refused reservation fails its request.
+// Page caches borrow what is left (sql/limits/cache_loan.h).
 // Any thread.
 #pragma once
 
@@ -32,12 +33,21 @@ class MemoryBudget {
   // Replaces `before` reserved bytes by `after`. Returns false, and releases `before`, if an
   // increase does not fit and `is_forced` is false.
   bool change(MemoryFor use, std::uint64_t before, std::uint64_t after, bool is_forced = false);
+  // Loans may take a quarter of the budget, as long as a quarter stays free. They count as used,
+  // but never make a reservation fail: a borrower polls recalls_loans() instead, and then gives
+  // back.
+  [[nodiscard]] bool lend(std::uint64_t bytes);
+  void take_back(std::uint64_t bytes);
+  [[nodiscard]] bool recalls_loans();
 
  private:
+  [[nodiscard]] std::uint64_t reserved() const { return used_[0] + used_[1] + used_[2]; }
+
   const std::uint64_t bytes_;
   const Grain grain_{};
   Lock lock_;
   std::array<std::uint64_t, 3> used_{};  // By MemoryFor.
+  std::uint64_t lent_ = 0;
 };
 
 // A part of the budget, which the destructor returns. One thread uses it at a time.

@@ -4,7 +4,10 @@
 
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/check.h"
+#include "sql/limits/cache_loan.h"
+#include "sql/limits/memory.h"
 #include "sql/limits/per_thread.h"
 #include "sql/limits/read_share.h"
 #include "sql/util/lane_locks.h"
@@ -92,6 +95,14 @@ void Meter::poll(bool is_urgent) {
   if (has_interrupted_) update_interrupt();
 }
 
+void Meter::end_loan() {
+  if (loan_ == nullptr || sqlite3_txn_state(db_, nullptr) == SQLITE_TXN_WRITE) return;
+  if (LOCKSTEP_BUG(borrowed_cache_kept) || !loan_->end()) return;
+  // Pages that stayed would be scattered over the heap, and keep its free parts resident.
+  resize_cache(left_out_, 0);
+  resize_cache(left_out_, loan_->pages());
+}
+
 void Meter::update_interrupt() {
   lockstep_sqlite3_set_interrupted(db_, armed_ ? 1 : 0);
 }
@@ -101,6 +112,7 @@ MeterScope::MeterScope(Meter& meter) : before_(Meter::exchange_in_force(&meter))
 }
 
 MeterScope::~MeterScope() {
+  Meter::in_force()->end_loan();
   Meter::exchange_in_force(before_);
 }
 

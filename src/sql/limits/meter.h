@@ -15,6 +15,7 @@ struct sqlite3_pcache;
 
 namespace lockstep::sql {
 
+class CacheLoan;
 class Interruption;
 class ReadShare;
 
@@ -53,8 +54,16 @@ class Meter {
   [[nodiscard]] bool has_interrupted() const { return has_interrupted_; }
   // The request visits another page of the database.
   void count_page();
-  // The pages of this cache are not counted. See main_cache_of().
-  void leave_out(const sqlite3_pcache* cache) { left_out_ = cache; }
+  // The pages of this cache are not counted. See main_cache_of(). Its size follows `loan`, which
+  // outlives the meter's use, unless that is null.
+  void leave_out(sqlite3_pcache* cache, CacheLoan* loan = nullptr) {
+    left_out_ = cache;
+    loan_ = loan;
+  }
+  [[nodiscard]] CacheLoan* loan() const { return loan_; }
+  // Shrinks that cache to its ordinary size, unless it holds the pages of a write transaction. The
+  // end of a MeterScope does this too.
+  void end_loan();
   [[nodiscard]] bool leaves_out(const sqlite3_pcache* cache) const { return cache == left_out_; }
   [[nodiscard]] std::uint64_t held() const { return held_; }
   // Whether memory was refused for lack of stack since start() or begin_statement().
@@ -96,7 +105,8 @@ class Meter {
   std::uintptr_t stack_base_ = 0;
   Interruption* interruption_ = nullptr;
   ReadShare* share_ = nullptr;
-  const sqlite3_pcache* left_out_ = nullptr;
+  sqlite3_pcache* left_out_ = nullptr;
+  CacheLoan* loan_ = nullptr;
 };
 
 // The scope in which what this thread allocates is the meter's to count, while it is armed.
