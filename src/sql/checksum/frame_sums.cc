@@ -12,6 +12,16 @@
 #include "sql/util/file_layout.h"
 
 namespace lockstep::sql {
+namespace {
+
+constexpr std::uint32_t kUnknownFrameSum = 0;
+constexpr unsigned kFrameSumBits = 32;
+
+std::uint32_t frame_sum_of(std::string_view bytes, std::uint64_t frame) {
+  return std::max(static_cast<std::uint32_t>(hash64(bytes, frame)), kUnknownFrameSum + 1);
+}
+
+}  // namespace
 
 class FrameSums::Guarded final : public env::File {
  public:
@@ -19,8 +29,8 @@ class FrameSums::Guarded final : public env::File {
 
   Result<std::size_t> read(std::uint64_t offset, std::span<char> into) override {
     if (into.empty()) return std::size_t{0};
-    const std::uint64_t begin = sums_.extent_at(offset).begin;
-    const std::uint64_t end = sums_.extent_at(offset + into.size() - 1).end;
+    const std::uint64_t begin = extent_at(offset).begin;
+    const std::uint64_t end = extent_at(offset + into.size() - 1).end;
     if (begin == offset && end == offset + into.size()) return read_whole(offset, into);
     std::vector<char> buffer(end - begin);
     TRY_ASSIGN(const std::size_t got, read_whole(begin, buffer));
@@ -68,24 +78,35 @@ std::unique_ptr<env::File> FrameSums::guard(std::unique_ptr<env::File> wal) {
 
 FrameSums::Extent FrameSums::extent_at(std::uint64_t offset) {
   if (offset < kWalHeaderBytes)
-    return {.sums = headers_, .frame = 0, .begin = 0, .end = kWalHeaderBytes};
+    return {.is_page = false, .frame = 0, .begin = 0, .end = kWalHeaderBytes};
   const std::uint64_t number = (offset - kWalHeaderBytes) / kFrameBytes;
   const std::uint64_t begin = kWalHeaderBytes + number * kFrameBytes;
   const std::uint64_t page = begin + kWalFrameHeaderBytes;
-  if (offset < page) return {.sums = headers_, .frame = number + 1, .begin = begin, .end = page};
-  return {.sums = pages_, .frame = number + 1, .begin = page, .end = page + kPageBytes};
+  if (offset < page) return {.is_page = false, .frame = number + 1, .begin = begin, .end = page};
+  return {.is_page = true, .frame = number + 1, .begin = page, .end = page + kPageBytes};
+}
+
+std::uint32_t FrameSums::sum_at(const Extent& extent) {
+  return static_cast<std::uint32_t>(sums_.get(extent.frame) >>
+                                    (extent.is_page ? kFrameSumBits : 0));
+}
+
+void FrameSums::set_sum(const Extent& extent, std::uint32_t sum) {
+  const unsigned shift = extent.is_page ? kFrameSumBits : 0;
+  const std::uint64_t other_half = sums_.get(extent.frame) & ~(std::uint64_t{UINT32_MAX} << shift);
+  sums_.set(extent.frame, other_half | std::uint64_t{sum} << shift);
 }
 
 void FrameSums::learn(std::uint64_t offset, std::string_view bytes) {
   const std::uint64_t end = offset + bytes.size();
   for (std::uint64_t at = offset; at < end;) {
     const Extent extent = extent_at(at);
-    std::uint64_t sum = SumTable::kUnknown;
+    std::uint32_t sum = kUnknownFrameSum;
     if (extent.begin >= offset && extent.end <= end) {
       const auto part = bytes.substr(extent.begin - offset, extent.end - extent.begin);
-      sum = known_sum(hash64(part, extent.frame));
+      sum = frame_sum_of(part, extent.frame);
     }
-    extent.sums.set(extent.frame, sum);
+    set_sum(extent, sum);
     at = extent.end;
   }
 }
@@ -93,7 +114,7 @@ void FrameSums::learn(std::uint64_t offset, std::string_view bytes) {
 void FrameSums::forget(std::uint64_t offset, std::uint64_t bytes) {
   for (std::uint64_t at = offset; at < offset + bytes;) {
     const Extent extent = extent_at(at);
-    extent.sums.set(extent.frame, SumTable::kUnknown);
+    set_sum(extent, kUnknownFrameSum);
     at = extent.end;
   }
 }
@@ -101,21 +122,20 @@ void FrameSums::forget(std::uint64_t offset, std::uint64_t bytes) {
 void FrameSums::cut(std::uint64_t bytes) {
   // Of the extent that is cut in two, too, nothing is known.
   const Extent extent = extent_at(bytes);
-  const bool in_page = &extent.sums == &pages_;
-  headers_.cut(in_page ? extent.frame + 1 : extent.frame);
-  pages_.cut(extent.frame);
+  if (extent.is_page) set_sum(extent, kUnknownFrameSum);
+  sums_.cut(extent.is_page ? extent.frame + 1 : extent.frame);
 }
 
 Status FrameSums::verify(std::uint64_t offset, std::uint64_t wanted, std::string_view got) {
   for (std::uint64_t at = offset; at < offset + wanted;) {
     const Extent extent = extent_at(at);
     at = extent.end;
-    const std::uint64_t sum = extent.sums.get(extent.frame);
-    if (sum == SumTable::kUnknown) continue;
+    const std::uint32_t sum = sum_at(extent);
+    if (sum == kUnknownFrameSum) continue;
     const std::uint64_t from = std::min<std::uint64_t>(extent.begin - offset, got.size());
     const auto part = got.substr(from, extent.end - extent.begin);
     const bool whole = part.size() == extent.end - extent.begin;
-    if (whole && known_sum(hash64(part, extent.frame)) == sum) continue;
+    if (whole && frame_sum_of(part, extent.frame) == sum) continue;
     if (LOCKSTEP_BUG(page_sums_ignored)) continue;
     return syncs_.mismatch(std::string(kWalName) + ": frame " + std::to_string(extent.frame));
   }

@@ -1,7 +1,7 @@
 // Checksums of the write-ahead file, in memory only: what was written to it by this process, or
 // found valid when it was opened, must be what is read later. SQLite itself checks its frames only
 // when it opens the file, so that without these a bit that rots under an open database would be
-// served, or copied into the main file. 16 bytes a frame.
+// served, or copied into the main file. 8 bytes a frame.
 #pragma once
 
 #include <memory>
@@ -31,17 +31,19 @@ class FrameSums {
   class Guarded;
   // The file consists of these: its header, and of each frame the header and the page.
   struct Extent {
-    SumTable& sums;
+    bool is_page;
     std::uint64_t frame;  // from 1; 0: the file's header
     std::uint64_t begin;
     std::uint64_t end;
   };
-  Extent extent_at(std::uint64_t offset);
+  static Extent extent_at(std::uint64_t offset);
+  // 0 means that the checksum is not known.
+  std::uint32_t sum_at(const Extent& extent);
+  void set_sum(const Extent& extent, std::uint32_t sum);
   // What a read of `wanted` bytes at `offset`, both on edges of extents, gave.
   Status verify(std::uint64_t offset, std::uint64_t wanted, std::string_view got);
 
-  SumTable headers_;  // by frame; at 0 the file's header
-  SumTable pages_;
+  SumTable sums_;  // By frame, with the header's in the low half and the page's in the high half.
   SyncWatch syncs_;
 };
 
