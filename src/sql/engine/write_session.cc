@@ -1,5 +1,6 @@
 #include "sql/engine/write_session.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -13,6 +14,8 @@
 namespace lockstep::sql {
 namespace {
 
+constexpr std::size_t kJournalCopiedPages = 256;
+
 bool runs_statements(const wire::Command& command) {
   return command.kind == wire::CommandKind::execute || command.kind == wire::CommandKind::request;
 }
@@ -22,6 +25,12 @@ bool runs_statements(const wire::Command& command) {
 bool replaces_database(const wire::Command& command) {
   return wire::load_form(command).value_or(wire::LoadForm::script) != wire::LoadForm::script;
 }
+
+WriteSession::WriteSession(const Context& context)
+    : context_(context),
+      journal_(context.files, context.overlay,
+               std::min(context.options.overlay_pages, kJournalCopiedPages)),
+      file_{.file = context.overlay, .journal = journal_, .interruption = context.interruption} {}
 
 Result<std::unique_ptr<WriteSession>> WriteSession::open(const Context& context,
                                                          CounterState counters) {

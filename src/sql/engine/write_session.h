@@ -18,6 +18,7 @@
 #include "sql/executor.h"
 #include "sql/idempotency/keyed_answers.h"
 #include "sql/pages/overlay.h"
+#include "sql/pages/rollback_journal.h"
 #include "sql/restore/uploads.h"
 #include "sql/vfs/virtual_file.h"
 
@@ -99,8 +100,7 @@ class WriteSession {
                   Batch& batch);
 
  private:
-  explicit WriteSession(const Context& context)
-      : context_(context), file_{.file = context.overlay, .interruption = context.interruption} {}
+  explicit WriteSession(const Context& context);
   Status connect(CounterState counters);
   using PragmaValues = std::map<std::string, std::string>;
   Status prepare_for(const wire::Command& command, bool shares, const wire::Room& room,
@@ -120,6 +120,7 @@ class WriteSession {
   Status ignore_references_to_keys();
 
   const Context context_;
+  RollbackJournal journal_;
   VirtualFile file_;
   std::unique_ptr<Connection> connection_;
   std::optional<ChangeCapture> capture_;  // Absent if changes are not captured.

@@ -1,6 +1,8 @@
 #include "sql/pages/applied_pages.h"
 
 #include <algorithm>
+#include <array>
+#include <cstring>
 #include <utility>
 
 namespace lockstep::sql {
@@ -22,28 +24,29 @@ PageState AppliedPages::state() const {
 Status AppliedPages::read_in(Term term, std::uint32_t number, Page& page) {
   const Held held(lock_);
   if (state_.term > term) return fail(Errc::not_leader, "not leader");
-  return read_cached(number, page);
+  return read_cached(number, page, executor_buffers_);
 }
 
 Status AppliedPages::read(std::uint32_t number, Page& page) {
   const Held held(lock_);
-  return read_cached(number, page);
+  return read_cached(number, page, applier_buffers_);
 }
 
 Status AppliedPages::read_uncached(std::uint32_t number, Page& page) {
   const Held held(lock_);
-  if (number <= state_.pages && number != kLockPage) return read_from_files(number, page);
+  if (number <= state_.pages && number != kLockPage)
+    return read_from_files(number, page, applier_buffers_);
   page.fill(0);
   return {};
 }
 
-Status AppliedPages::read_cached(std::uint32_t number, Page& page) {
+Status AppliedPages::read_cached(std::uint32_t number, Page& page, Buffers& buffers) {
   if (number > state_.pages) {
     page.fill(0);
   } else if (const Slot& slot = cache_[number % cache_.size()]; slot.number == number) {
     page = *slot.page;
   } else {
-    TRY(read_from_files(number, page));
+    TRY(read_from_files(number, page, buffers));
     remember(number, page);
   }
   return {};
@@ -53,12 +56,20 @@ Status AppliedPages::read_frame(std::uint32_t frame, Page& page) {
   return env::read_exactly(*wal_, page_offset_of(frame), page);
 }
 
-Status AppliedPages::read_from_files(std::uint32_t number, Page& page) {
-  if (number < frame_of_.size() && frame_of_[number] != 0)
-    return read_frame(frame_of_[number], page);
+Status AppliedPages::read_from_files(std::uint32_t number, Page& page, Buffers& buffers) {
+  if (const std::uint32_t frame = frame_map_.frame_of(number); frame != 0) {
+    // The applier may be writing the frames after the known ones.
+    std::array<char, kFrameBytes> bytes;
+    TRY_ASSIGN(const std::size_t got,
+               buffers.wal.read(*wal_, page_offset_of(frame) - kWalFrameHeaderBytes, bytes,
+                                wal_bytes(frames_, kPageBytes)));
+    if (got < bytes.size()) return read_frame(frame, page);  // It reports the missing bytes.
+    std::memcpy(page.data(), bytes.data() + kWalFrameHeaderBytes, page.size());
+    return {};
+  }
   // Release 0.1.0 could leave unused pages at the end unwritten.
   TRY_ASSIGN(const std::size_t got,
-             main_ahead_.read(*main_, (std::uint64_t{number} - 1) * kPageBytes, page));
+             buffers.main.read(*main_, (std::uint64_t{number} - 1) * kPageBytes, page));
   std::fill(page.begin() + static_cast<std::ptrdiff_t>(got), page.end(), '\0');
   return {};
 }
@@ -83,8 +94,7 @@ Result<std::uint64_t> AppliedPages::compute_hash() {
 
 void AppliedPages::add_frames(std::span<const std::uint32_t> frames) {
   for (const std::uint32_t number : frames) {
-    if (number >= frame_of_.size()) frame_of_.resize(std::size_t{number} + 1);
-    frame_of_[number] = ++frames_;
+    frame_map_.set(number, ++frames_);
     if (Slot& slot = cache_[number % cache_.size()]; slot.number == number) slot.number = 0;
   }
 }
@@ -99,9 +109,12 @@ void AppliedPages::advance(const PageState& state, std::span<const std::uint32_t
 
 void AppliedPages::forget_frames() {
   const Held held(lock_);
-  frame_of_.clear();
+  frame_map_.clear();
   frames_ = 0;
-  main_ahead_.forget();
+  for (Buffers* const buffers : {&executor_buffers_, &applier_buffers_}) {
+    buffers->main.forget();
+    buffers->wal.forget();
+  }
 }
 
 }  // namespace lockstep::sql

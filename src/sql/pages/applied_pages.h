@@ -10,6 +10,7 @@
 
 #include "base/ids.h"
 #include "sql/checksum/wal_format.h"
+#include "sql/pages/frame_map.h"
 #include "sql/pages/wal_writer.h"
 #include "sql/vfs/read_ahead.h"
 
@@ -61,8 +62,16 @@ class AppliedPages {
     std::unique_ptr<Page> page;
   };
 
-  Status read_cached(std::uint32_t number, Page& page);
-  Status read_from_files(std::uint32_t number, Page& page);
+  // Buffers the reads of one worker, under lock_. A checkpoint can make buffered pages of the main
+  // file stale, but only those that have a frame, and they are read from the WAL until
+  // forget_frames() empties the buffers.
+  struct Buffers {
+    ReadAhead main;
+    ReadAhead wal;
+  };
+
+  Status read_cached(std::uint32_t number, Page& page, Buffers& buffers);
+  Status read_from_files(std::uint32_t number, Page& page, Buffers& buffers);
   void remember(std::uint32_t number, const Page& page);
   void add_frames(std::span<const std::uint32_t> frames);
 
@@ -70,12 +79,11 @@ class AppliedPages {
   const std::unique_ptr<env::File> wal_;
   mutable Lock lock_;  // Held across a read, so that the WAL does not restart under it.
   PageState state_;
-  std::vector<std::uint32_t> frame_of_;  // By page; 0: the page is in the main file.
+  FrameMap frame_map_;  // A page without a frame is in the main file.
   std::uint32_t frames_ = 0;
   std::vector<Slot> cache_;  // Direct-mapped.
-  // Buffers reads of main_, under lock_. A checkpoint can make buffered pages stale, but only those
-  // that have a frame, and they are read from the WAL until forget_frames() empties the buffer.
-  ReadAhead main_ahead_;
+  Buffers executor_buffers_;
+  Buffers applier_buffers_;
 };
 
 }  // namespace lockstep::sql

@@ -104,13 +104,10 @@ Status PageApplier::apply_in_run(const raft::Entry& entry, const wire::PageEntry
     changed.clear();
   }
   if (!changed.empty()) TRY(stage(changed, 0));
-  if (!run_) run_ = Run{.term = entry.term, .digest = {}, .frame_of = {}};
+  if (!run_) run_ = Run{.term = entry.term, .digest = {}, .frames = {}};
   run_->digest = digest;
   auto frame = static_cast<std::uint32_t>(wal_.published() + wal_.staged().size() - changed.size());
-  for (const auto& [number, page] : changed) {
-    if (number >= run_->frame_of.size()) run_->frame_of.resize(std::size_t{number} + 1);
-    run_->frame_of[number] = ++frame;
-  }
+  for (const auto& [number, page] : changed) run_->frames.set(number, ++frame);
   return {};
 }
 
@@ -119,9 +116,8 @@ Status PageApplier::read(std::uint32_t number, const PageMap& changed, Page& pag
     page = found->second;
     return {};
   }
-  if (run_ && number < run_->frame_of.size() && run_->frame_of[number] != 0)
-    return applied_.read_frame(run_->frame_of[number], page);
-  return applied_.read(number, page);
+  const std::uint32_t frame = run_ ? run_->frames.frame_of(number) : 0;
+  return frame != 0 ? applied_.read_frame(frame, page) : applied_.read(number, page);
 }
 
 Result<PageDigest> PageApplier::patch(LogIndex index, const wire::PageEntry& entry,

@@ -9,10 +9,10 @@
 #include <cstdint>
 #include <optional>
 #include <span>
-#include <vector>
 
 #include "raft/messages.h"
 #include "sql/pages/applied_pages.h"
+#include "sql/pages/frame_map.h"
 #include "sql/pages/wal_writer.h"
 #include "wire/page_entry.h"
 
@@ -34,7 +34,7 @@ class PageApplier {
   struct Run {
     Term term;
     PageDigest digest;
-    std::vector<std::uint32_t> frame_of;  // By page; 0: the run has not changed the page.
+    FrameMap frames;  // Of the pages that the run has changed.
   };
 
   Result<std::size_t> apply_transactions(std::span<const raft::Entry> entries);

@@ -13,7 +13,9 @@ namespace lockstep::sql {
 class ReadAhead {
  public:
   // As env::File::read(), of one and the same file; it may fail for what lies beside those bytes.
-  Result<std::size_t> read(env::File& file, std::uint64_t offset, std::span<char> into);
+  // Nothing is read ahead beyond the offset `limit`.
+  Result<std::size_t> read(env::File& file, std::uint64_t offset, std::span<char> into,
+                           std::uint64_t limit = UINT64_MAX);
   // The file changes.
   void forget();
 

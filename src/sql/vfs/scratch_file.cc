@@ -15,6 +15,9 @@ namespace {
 constexpr std::uint32_t kNotSpilled = 0;
 constexpr std::uint32_t kAllZeros = 1;
 constexpr std::size_t kSpillWriteBytes = std::size_t{256} << 10U;
+// Once a file has spilled, a small buffer is faster: it stays in the processor's cache, and the
+// allocator does not return it to the system after each spill.
+constexpr std::size_t kBlocksBetweenSpills = 256;
 
 std::uint32_t block_sum(std::uint64_t block, std::string_view bytes) {
   return std::max(static_cast<std::uint32_t>(hash64(bytes, block)), kAllZeros + 1);
@@ -59,13 +62,9 @@ Status ScratchFile::read_from_disk(std::uint64_t first, std::span<char> into) {
   return {};
 }
 
-Status ScratchFile::read_block(std::uint64_t block, char* into) {
-  if (const auto held = memory_.find(block); held != memory_.end())
-    std::memcpy(into, held->second.data(), kPageBytes);
-  else if (is_on_disk(block))
-    return read_from_disk(block, {into, kPageBytes});
-  else
-    std::memset(into, 0, kPageBytes);
+Status ScratchFile::read_spilled_block(std::uint64_t block, char* into) {
+  if (is_on_disk(block)) return read_from_disk(block, {into, kPageBytes});
+  std::memset(into, 0, kPageBytes);
   return {};
 }
 
@@ -75,16 +74,18 @@ Result<std::size_t> ScratchFile::read(std::uint64_t offset, std::span<char> into
     const std::uint64_t block = offset / kPageBytes;
     const std::size_t skip = offset % kPageBytes;
     std::size_t bytes = std::min(into.size(), kPageBytes - skip);
-    if (bytes < kPageBytes) {
+    if (const auto held = memory_.find(block); held != memory_.end()) {
+      std::memcpy(into.data(), held->second.data() + skip, bytes);
+    } else if (bytes < kPageBytes) {
       Page page;
-      TRY(read_block(block, page.data()));
+      TRY(read_spilled_block(block, page.data()));
       std::memcpy(into.data(), page.data() + skip, bytes);
     } else if (is_on_disk(block)) {
       while (bytes + kPageBytes <= into.size() && is_on_disk(block + bytes / kPageBytes))
         bytes += kPageBytes;
       TRY(read_from_disk(block, into.first(bytes)));
     } else {
-      TRY(read_block(block, into.data()));
+      TRY(read_spilled_block(block, into.data()));
     }
     offset += bytes;
     into = into.subspan(bytes);
@@ -110,7 +111,9 @@ Status ScratchFile::write(std::uint64_t offset, std::string_view bytes) {
     offset += part;
     bytes.remove_prefix(part);
   }
-  return memory_.size() > memory_blocks_ ? spill() : Status();
+  const std::size_t limit =
+      file_ == nullptr ? memory_blocks_ : std::min(memory_blocks_, kBlocksBetweenSpills);
+  return memory_.size() > limit ? spill() : Status();
 }
 
 void ScratchFile::set_sum(std::uint64_t block, std::uint32_t sum) {

@@ -43,7 +43,7 @@ class ScratchFile final : public env::File {
 
  private:
   [[nodiscard]] bool is_on_disk(std::uint64_t block) const;
-  Status read_block(std::uint64_t block, char* into);
+  Status read_spilled_block(std::uint64_t block, char* into);
   Status read_from_disk(std::uint64_t first, std::span<char> into);
   Status spill();
   void set_sum(std::uint64_t block, std::uint32_t sum);

@@ -5,7 +5,7 @@
 //
 // Readers have them: each connection has so much room (TempRoom), all together half of what is
 // free and so many files, and a statement that wants more fails with SQLite's "database or disk is
-// full". Those of a writer, its journals included, are ScratchFiles (sql/vfs/scratch_file.h), which
+// full". Those of a writer are ScratchFiles (sql/vfs/scratch_file.h), which
 // only the disk bounds.
 #pragma once
 

@@ -54,6 +54,10 @@ struct VfsCalls {
     }
     if (vfs.virtual_main_ != nullptr && std::string_view(name) != kCandidateName) {
       if (out_flags != nullptr) *out_flags = flags;
+      if (std::string_view(name) == std::string(kMainName) + "-journal") {
+        open_virtual_journal(*vfs.virtual_main_, out);
+        return SQLITE_OK;
+      }
       if ((flags & SQLITE_OPEN_MAIN_JOURNAL) != 0)
         return open_temp_file(vfs.files_, vfs.access_, vfs.temp_room_, out);
       if (std::string_view(name) != kMainName) return SQLITE_CANTOPEN;

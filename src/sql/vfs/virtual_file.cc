@@ -14,14 +14,21 @@ struct SqliteVirtualFile {
 };
 static_assert(sizeof(SqliteVirtualFile) <= sizeof(SqliteFile));
 
+VirtualFile& virtual_file_of(sqlite3_file* base) {
+  return *reinterpret_cast<SqliteVirtualFile*>(base)->open;
+}
+
+bool is_virtual_journal(const sqlite3_file* base);
+
 // Runs `operation` on the file unless an earlier one has failed. Returns SQLite's result code.
 template <class Operation>
 int with_virtual_file(sqlite3_file* base, Operation operation) {
-  VirtualFile& self = *reinterpret_cast<SqliteVirtualFile*>(base)->open;
-  if (!self.failure && (self.interruption.asked() || self.interruption.is_put_off()))
+  VirtualFile& self = virtual_file_of(base);
+  const bool is_journal = is_virtual_journal(base);
+  if (!self.failure && !is_journal && (self.interruption.asked() || self.interruption.is_put_off()))
     self.failure = Error{Errc::cancelled, "the write was interrupted"};
   if (self.failure) return SQLITE_IOERR;
-  Status done = operation(self.file);
+  Status done = operation(is_journal ? self.journal : self.file);
   if (done) return SQLITE_OK;
   self.failure = std::move(done).error();
   return SQLITE_IOERR;
@@ -98,10 +105,27 @@ constexpr sqlite3_io_methods kVirtualMethods{
     .xFetch = nullptr,
     .xUnfetch = nullptr};
 
+// Closing deletes the journal.
+constexpr sqlite3_io_methods kVirtualJournalMethods = [] {
+  sqlite3_io_methods methods = kVirtualMethods;
+  methods.xClose = [](sqlite3_file* base) {
+    return virtual_file_of(base).journal.truncate(0) ? SQLITE_OK : SQLITE_IOERR_CLOSE;
+  };
+  return methods;
+}();
+
+bool is_virtual_journal(const sqlite3_file* base) {
+  return base->pMethods == &kVirtualJournalMethods;
+}
+
 }  // namespace
 
 void open_virtual_file(VirtualFile& file, sqlite3_file* out) {
   *reinterpret_cast<SqliteVirtualFile*>(out) = {.base = {&kVirtualMethods}, .open = &file};
+}
+
+void open_virtual_journal(VirtualFile& file, sqlite3_file* out) {
+  *reinterpret_cast<SqliteVirtualFile*>(out) = {.base = {&kVirtualJournalMethods}, .open = &file};
 }
 
 }  // namespace lockstep::sql
