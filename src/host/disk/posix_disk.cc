@@ -16,8 +16,11 @@
 #include <utility>
 
 #include "base/check.h"
+#include "host/disk/deferred_writes.h"
+#include "host/disk/write_behind.h"
 #include "host/os/hardware.h"
 
+#include "sql/util/file_layout.h"
 #include "sql/vfs/temp_names.h"
 
 namespace lockstep::host {
@@ -51,25 +54,13 @@ namespace {
 constexpr std::size_t kNameMax = 255;
 constexpr std::size_t kSpares = 16;
 
-// Bytes that may wait in the system's cache before the disk begins to write them. A sync of another
-// file waits for what the disk was given before it: the log's waits for no more than two portions
-// instead of all that a checkpoint has written.
-constexpr std::uint64_t kPortionBytes = 256 * 1024;
-// Once so much was written and nobody in this process has synced anything, nobody is to be spared,
-// and the disk is twice as fast with longer portions.
-constexpr std::uint64_t kAloneBytes = 32u << 20;
-constexpr std::uint64_t kLonePortionBytes = 8u << 20;
-constinit std::atomic<std::uint64_t> syncs_begun = 0;
-// What a write that does not follow the one before it costs a disk, in bytes written in a row.
-constexpr std::uint64_t kSeekBytes = 28 * 1024;
-
 // Linux caches a file in pieces as long as the writes that made it, and goes through the whole
 // piece at each sync of one of its blocks. A long run of zeros is a file written ahead, which will
 // be overwritten and synced block by block: made in short steps, each of those takes a tenth less.
 std::size_t step_for(std::string_view bytes) {
   constexpr std::size_t kZerosStep = 8 * 1024;
-  const bool is_ahead =
-      bytes.size() >= kPortionBytes && bytes.front() == '\0' && bytes.starts_with(bytes.substr(1));
+  const bool is_ahead = bytes.size() >= WriteBehind::kPortionBytes && bytes.front() == '\0' &&
+                        bytes.starts_with(bytes.substr(1));
   return is_ahead ? kZerosStep : bytes.size();
 }
 
@@ -133,8 +124,13 @@ Status check_name(std::string_view name) {
 
 class PosixFile final : public env::File {
  public:
-  PosixFile(std::string path, int fd, std::shared_ptr<FileSizeLimitReport> limit_report)
-      : path_(std::move(path)), fd_(fd), limit_report_(std::move(limit_report)) {}
+  // `deferred` is null, or shared by all handles of the file.
+  PosixFile(std::string path, int fd, std::shared_ptr<FileSizeLimitReport> limit_report,
+            std::shared_ptr<DeferredWrites> deferred = nullptr)
+      : path_(std::move(path)),
+        fd_(fd),
+        limit_report_(std::move(limit_report)),
+        behind_(fd, std::move(deferred)) {}
   ~PosixFile() override { ::close(fd_); }
 
   Result<std::size_t> read(std::uint64_t offset, std::span<char> into) override {
@@ -159,8 +155,7 @@ class PosixFile final : public env::File {
   }
 
   Status write(std::uint64_t offset, std::string_view bytes) override {
-    behind_ += bytes.size() + (offset == end_ ? 0 : kSeekBytes);
-    end_ = offset + bytes.size();
+    const env::ByteRange range{.offset = offset, .bytes = bytes.size()};
     const std::size_t step = step_for(bytes);
     while (!bytes.empty()) {
       const ssize_t n = restarting([&] {
@@ -172,13 +167,11 @@ class PosixFile final : public env::File {
       offset += static_cast<std::uint64_t>(n);
       bytes.remove_prefix(static_cast<std::size_t>(n));
     }
-    return behind_ < portion_ || stays_ ? Status() : write_behind();
+    return stays_ ? Status() : written_back(behind_.after_write(range));
   }
 
   Status sync() override {
-    behind_ = 0;
-    portion_ = kPortionBytes;
-    syncs_begun.fetch_add(1, std::memory_order_relaxed);
+    TRY(written_back(behind_.before_sync()));
     if (restarting([&] { return sync_data(fd_); }) == 0) return {};
     return fail(Errc::io, "sync " + path_ + ": " + std::strerror(errno));
   }
@@ -212,29 +205,15 @@ class PosixFile final : public env::File {
     return failed(what, path_, error);
   }
 
-  // Begins to write what is in the cache, as soon as the portion before is on its way no more.
-  // Makes nothing durable; but a failure that it reports is not reported to a later sync again.
-  Status write_behind() {
-    behind_ = 0;
-    const std::uint64_t syncs = syncs_begun.load(std::memory_order_relaxed);
-    const bool is_alone = std::exchange(syncs_seen_, syncs) == syncs;
-    alone_bytes_ = is_alone ? alone_bytes_ + portion_ : 0;
-    portion_ = alone_bytes_ < kAloneBytes ? kPortionBytes : kLonePortionBytes;
-    const auto begin = [this] {
-      return ::sync_file_range(fd_, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
-    };
-    if (restarting(begin) == 0 || errno == ENOSYS) return {};
-    return fail(Errc::io, "write back " + path_ + ": " + std::strerror(errno));
+  [[nodiscard]] Status written_back(int error) const {
+    if (error == 0) return {};
+    return fail(Errc::io, "write back " + path_ + ": " + std::strerror(error));
   }
 
   std::string path_;
   int fd_;
   std::shared_ptr<FileSizeLimitReport> limit_report_;
-  std::uint64_t end_ = 0;     // of the last write
-  std::uint64_t behind_ = 0;  // since the last portion or sync
-  std::uint64_t portion_ = kPortionBytes;
-  std::uint64_t syncs_seen_ = 0;   // at the last portion
-  std::uint64_t alone_bytes_ = 0;  // written since anybody began a sync
+  WriteBehind behind_;
   bool stays_ = false;
 };
 
@@ -247,7 +226,12 @@ Result<std::unique_ptr<env::File>> open_to_read(const std::string& path) {
 }
 
 PosixDisk::PosixDisk(std::string folder, int dir_fd, int lock_fd)
-    : folder_(std::move(folder)), dir_fd_(dir_fd), lock_fd_(lock_fd), spares_(kSpares) {
+    : folder_(std::move(folder)),
+      dir_fd_(dir_fd),
+      lock_fd_(lock_fd),
+      spares_(kSpares),
+      deferral_limit_(DeferredWrites::default_limit()),
+      deferred_wal_(std::make_shared<DeferredWrites>(deferral_limit_)) {
   CHECK(dir_fd_ >= 0);
 }
 
@@ -273,7 +257,9 @@ Result<std::unique_ptr<env::File>> PosixDisk::open(std::string_view name, env::O
                 path + " is not a regular file or a link to one; restore the original file");
   }
   if (fd < 0) return failed("open", path, error);
-  return std::make_unique<PosixFile>(path, fd, limit_report_);
+  auto deferred = name == sql::kWalName ? deferred_wal_ : nullptr;
+  if (sql::is_temp_file_name(name)) deferred = std::make_shared<DeferredWrites>(deferral_limit_);
+  return std::make_unique<PosixFile>(path, fd, limit_report_, std::move(deferred));
 }
 
 void PosixDisk::report_file_size_limit(LogSink& log) {

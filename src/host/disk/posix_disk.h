@@ -9,9 +9,11 @@
 //
 // Writes that no sync follows begin their way to the disk in portions, each after the one before,
 // so that the sync of any file finds little before it. A write may therefore wait for earlier ones
-// of its handle, and report their failure (Errc::io).
+// of its handle, and report their failure (Errc::io). The WAL and temporary files put that off
+// (host/disk/deferred_writes.h).
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -25,6 +27,7 @@ namespace lockstep::host {
 // The name under which the folder is locked; not a file of the node's state.
 inline constexpr std::string_view kLockName = "LOCK";
 
+class DeferredWrites;
 class FileSizeLimitReport;
 
 class PosixDisk final : public env::Disk {
@@ -55,6 +58,8 @@ class PosixDisk final : public env::Disk {
   int lock_fd_;  // -1: none
   FileClaims claims_;
   SpareDescriptors spares_;
+  const std::uint64_t deferral_limit_;
+  const std::shared_ptr<DeferredWrites> deferred_wal_;
   std::shared_ptr<FileSizeLimitReport> limit_report_;  // Null until it is asked for.
 };
 
