@@ -32,68 +32,99 @@ await_quiet() {
   done
 }
 
-# sample_sql SYSTEM PREPARATION ENDPOINT SQL...: PREPARATION is a statement that is not timed, or empty.
+# sample_sql SYSTEM KEY ENDPOINT SQL...
 sample_sql() {
-  [[ -z $2 ]] || timed "$1" execute "$2"
   await_quiet
   timed "$1" "${@:3}"
-  sample "$1" sql "$took_ms"
+  sample "$1" "$2" "$took_ms"
 }
 
-# compare_speed TITLE ROUNDS PREPARATION ENDPOINT SQL...: prints a table row.
-compare_speed() {
-  local rounds=$(($2 < rounds ? $2 : rounds)) system ours value
-  in_turns sql_systems sample_sql "${@:3}"
-  take_median lockstep sql
+# print_speed TITLE KEY: prints a table row.
+print_speed() {
+  local system ours value
+  take_median lockstep "$2"
   ours=$value
   printf '| %s | %s |' "$1" "$(rounded "$ours")"
   for system in "${sql_systems[@]:1}"; do
-    take_median "$system" sql
+    take_median "$system" "$2"
     printf ' %s | %s |' "$(rounded "$value")" "$(calc "$value / $ours" 2)"
   done
   printf '\n'
 }
 
-# compare_bulk_writes WHERE
-compare_bulk_writes() {
-  local rows=$((3000 * megabytes))
-  compare_speed "Bulk insert of the orders, $1" 3 'DROP TABLE IF EXISTS o' execute \
-    'CREATE TABLE o(id INTEGER PRIMARY KEY, c INT, s TEXT, p REAL, j TEXT)' \
-    "$(numbers "$rows") INSERT INTO o SELECT i, i * 7919 % 50000, 'order ' || (i * 31 % 100003) || ' of item ' || \
-(i % 977), i % 1000 / 7.0, json_object('k', i % 13) FROM n"
-  compare_speed "\`CREATE INDEX\`, $1" 3 'DROP INDEX IF EXISTS oc' execute 'CREATE INDEX oc ON o(c)'
-  compare_speed "FTS5 indexing of a sixth of the orders, $1" 3 'DROP TABLE IF EXISTS f' execute \
-    'CREATE VIRTUAL TABLE f USING fts5(s)' "INSERT INTO f SELECT s FROM o LIMIT $((rows / 6))"
+# compare_speed TITLE ROUNDS ENDPOINT SQL...
+compare_speed() {
+  local rounds=$(($2 < rounds ? $2 : rounds))
+  in_turns sql_systems sample_sql sql "${@:3}"
+  print_speed "$1" sql
 }
 
-compare_sql() {
+# write_in_turns KEY SQL...: each system runs the statements once.
+write_in_turns() {
+  local system
+  for system in "${sql_systems[@]}"; do sample_sql "$system" "$1" execute "${@:2}"; done
+}
+
+create_orders() {
+  local system rows=$((3000 * megabytes))
+  for system in "${sql_systems[@]}"; do timed "$system" execute 'DROP TABLE IF EXISTS o' 'DROP TABLE IF EXISTS f'; done
+  write_in_turns insert 'CREATE TABLE o(id INTEGER PRIMARY KEY, c INT, s TEXT, p REAL, j TEXT)' \
+    "$(numbers "$rows") INSERT INTO o SELECT i, i * 7919 % 50000, 'order ' || (i * 31 % 100003) || ' of item ' || \
+(i % 977), i % 1000 / 7.0, json_object('k', i % 13) FROM n"
+  write_in_turns index 'CREATE INDEX oc ON o(c)'
+  write_in_turns fts 'CREATE VIRTUAL TABLE f USING fts5(s)' "INSERT INTO f SELECT s FROM o LIMIT $((rows / 6))"
+}
+
+change_orders() {
+  write_in_turns update 'UPDATE o SET p = p + 1'
+  write_in_turns column 'ALTER TABLE o ADD COLUMN u TEXT' "UPDATE o SET u = upper(replace(s, ' ', '_'))"
+  write_in_turns rebuild 'CREATE TABLE o2(id INTEGER PRIMARY KEY, c INT NOT NULL, s TEXT, p REAL, j TEXT, u TEXT)' \
+    'INSERT INTO o2 SELECT * FROM o' 'DROP TABLE o' 'ALTER TABLE o2 RENAME TO o' 'CREATE INDEX oc ON o(c, s)'
+  write_in_turns delete 'DELETE FROM o WHERE id % 2 = 0'
+  write_in_turns vacuum VACUUM
+}
+
+# compare_large_writes WHERE [COMMAND]: each round starts from new orders. COMMAND runs on those of the first round.
+compare_large_writes() {
+  local round
+  for ((round = 0; round < (rounds < 3 ? rounds : 3); round++)); do
+    create_orders
+    ((round > 0)) || "${2:-true}"
+    change_orders
+  done
+  print_speed "Bulk insert of the orders, $1" insert
+  print_speed "\`CREATE INDEX\`, $1" index
+  print_speed "FTS5 indexing of a sixth of the orders, $1" fts
+  print_speed "\`UPDATE\` of every order, $1" update
+  print_speed "Add and fill a column, $1" column
+  print_speed "Table rebuild, as in a migration, $1" rebuild
+  print_speed "\`DELETE\` of half the orders, $1" delete
+  print_speed "\`VACUUM\`, $1" vacuum
+}
+
+compare_everyday_sql() {
   local system i inserts=()
-  printf '| SQL | Lockstep (ms) | rqlite (ms) | Speed-up |%s\n' "${previous:+ Previous (ms) | Speed-up |}"
-  printf '|---|--:|--:|--:|%s\n' "${previous:+--:|--:|}"
-  start_systems 3
-  compare_bulk_writes "three nodes"
-  start_systems 1
-  compare_bulk_writes "one node"
   for system in "${sql_systems[@]}"; do
     timed "$system" execute 'CREATE TABLE c(id INTEGER PRIMARY KEY, n TEXT)' 'CREATE TABLE b(a INT, t TEXT)' \
       "$(numbers 50000) INSERT INTO c SELECT i - 1, 'name' || i FROM n"
   done
   for ((i = 0; i < 1000; i++)); do inserts+=("[\"INSERT INTO b VALUES(?, ?)\", $i, \"text $i\"]"); done
-  compare_speed "Batch of 1,000 inserts" 5 '' execute "${inserts[@]}"
-  compare_speed "\`GROUP BY\` over all orders" 3 '' query 'SELECT c % 100, sum(p), count(*) FROM o GROUP BY 1'
-  compare_speed "\`LIKE\` scan" 5 '' query "SELECT count(*) FROM o WHERE s LIKE '%item 97%'"
-  compare_speed "JSON scan" 3 '' query "SELECT sum(j->>'k') FROM o"
-  compare_speed "Join of 2 % of the orders by index" 5 '' query \
+  compare_speed "Batch of 1,000 inserts" 5 execute "${inserts[@]}"
+  compare_speed "\`GROUP BY\` over all orders" 3 query 'SELECT c % 100, sum(p), count(*) FROM o GROUP BY 1'
+  compare_speed "\`LIKE\` scan" 5 query "SELECT count(*) FROM o WHERE s LIKE '%item 97%'"
+  compare_speed "JSON scan" 3 query "SELECT sum(j->>'k') FROM o"
+  compare_speed "Join of 2 % of the orders by index" 5 query \
     'SELECT n, sum(p) FROM c JOIN o ON o.c = c.id WHERE c.id < 1000 GROUP BY n'
-  compare_speed "Result of 200,000 rows" 3 '' query 'SELECT * FROM o LIMIT 200000'
-  compare_speed "Page of 100 rows" 5 '' query 'SELECT * FROM o WHERE id > 5000 LIMIT 100'
-  compare_speed "FTS5 search" 5 '' query "SELECT rowid FROM f WHERE f MATCH 'item 97' ORDER BY rank LIMIT 10"
-  compare_speed "\`UPDATE\` of every order" 1 '' execute 'UPDATE o SET p = p + 1'
-  compare_speed "Add and fill a column" 1 '' execute 'ALTER TABLE o ADD COLUMN u TEXT' \
-    "UPDATE o SET u = upper(replace(s, ' ', '_'))"
-  compare_speed "Table rebuild, as in a migration" 1 '' execute \
-    'CREATE TABLE o2(id INTEGER PRIMARY KEY, c INT NOT NULL, s TEXT, p REAL, j TEXT, u TEXT)' \
-    'INSERT INTO o2 SELECT * FROM o' 'DROP TABLE o' 'ALTER TABLE o2 RENAME TO o' 'CREATE INDEX oc ON o(c, s)'
-  compare_speed "\`DELETE\` of half the orders" 1 '' execute 'DELETE FROM o WHERE id % 2 = 0'
-  compare_speed "\`VACUUM\`" 1 '' execute VACUUM
+  compare_speed "Result of 200,000 rows" 3 query 'SELECT * FROM o LIMIT 200000'
+  compare_speed "Page of 100 rows" 5 query 'SELECT * FROM o WHERE id > 5000 LIMIT 100'
+  compare_speed "FTS5 search" 5 query "SELECT rowid FROM f WHERE f MATCH 'item 97' ORDER BY rank LIMIT 10"
+}
+
+compare_sql() {
+  printf '| SQL | Lockstep (ms) | rqlite (ms) | Speed-up |%s\n' "${previous:+ Previous (ms) | Speed-up |}"
+  printf '|---|--:|--:|--:|%s\n' "${previous:+--:|--:|}"
+  start_systems 1
+  compare_large_writes "one node" compare_everyday_sql
+  start_systems 3
+  compare_large_writes "three nodes"
 }
