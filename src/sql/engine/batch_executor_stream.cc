@@ -83,7 +83,13 @@ Status BatchExecutor::enter_stream(const StreamWork& work, const wire::Room& roo
 // Returns whether the fence is stored already.
 Result<bool> BatchExecutor::look_up_keys(const StreamWork& work, StreamProgress& progress) {
   if (work.key_command.empty()) return false;
-  TRY_ASSIGN(progress.known, session_->find_stream_key(work.key_command, work.key_digest));
+  // Room is checked only when something is stored, because the statements before may free pages.
+  const CommandResult fence_answer;
+  const CommandResult* const to_store = work.remember       ? &*work.remember
+                                        : work.stores_fence ? &fence_answer
+                                                            : nullptr;
+  TRY_ASSIGN(progress.known,
+             session_->find_stream_key(work.key_command, work.key_digest, to_store));
   if (progress.known || work.fence_command.empty()) return false;
   TRY_ASSIGN(const auto fence, session_->find_stream_key(work.fence_command, 0));
   progress.is_fenced = fence && !work.stores_fence;

@@ -134,7 +134,10 @@ Status WriteSession::commit() {
 
 Result<std::optional<CommandResult>> WriteSession::find_key(const wire::Command& command,
                                                             std::uint64_t digest) {
-  TRY_ASSIGN(auto known, keys_->find(command, digest, context_.overlay.pages()));
+  TRY_ASSIGN(auto known, keys_->find(command, digest));
+  if (!known) {
+    TRY_ASSIGN(known, keys_->refusal_for_room(command, context_.overlay.pages(), nullptr));
+  }
   if (known || keys_->has_table()) return known;
   TRY(keys_->make_table());
   runner_->forget_schema();

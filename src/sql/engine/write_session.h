@@ -77,8 +77,10 @@ class WriteSession {
   // For streams (write_session_stream.cc).
   // Gives the connection the stream's settings, and begins its transaction if its record does.
   Status enter_stream(const StreamWork& work, const wire::Room& room);
+  // Unless `to_store` is null, the result is also an error if there is no room for that answer.
   Result<std::optional<CommandResult>> find_stream_key(const std::string& command,
-                                                       std::uint64_t digest);
+                                                       std::uint64_t digest,
+                                                       const CommandResult* to_store = nullptr);
   // Runs the statements of `work.repeat`, up to the first that has another outcome.
   Status repeat(const StreamWork& work, StreamProgress& progress, Batch& batch);
   // Runs a statement of `work`, and appends it to `progress.executed`.

@@ -82,9 +82,12 @@ Status WriteSession::enter_stream(const StreamWork& work, const wire::Room& room
 }
 
 Result<std::optional<CommandResult>> WriteSession::find_stream_key(const std::string& command,
-                                                                   std::uint64_t digest) {
+                                                                   std::uint64_t digest,
+                                                                   const CommandResult* to_store) {
   TRY_ASSIGN(const wire::Command decoded, wire::decode_command(command));
-  return keys_->find(decoded, digest, context_.overlay.pages());
+  TRY_ASSIGN(auto known, keys_->find(decoded, digest));
+  if (known || to_store == nullptr) return known;
+  return keys_->refusal_for_room(decoded, context_.overlay.pages(), to_store);
 }
 
 Status WriteSession::repeat(const StreamWork& work, StreamProgress& progress, Batch& batch) {

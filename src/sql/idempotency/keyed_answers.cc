@@ -2,6 +2,7 @@
 
 #include <sqlite3.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -26,6 +27,8 @@ constexpr const char* kSql[] = {
 
 // What one answer may take, with the pages of both trees that may have to be split, and the table.
 constexpr std::uint32_t kPagesMax = KeyedAnswers::kAnswerBytesMax / 4096 + 64;
+// What a key takes besides its answer, if every level of the table has to be split.
+constexpr std::uint64_t kSplitPages = 16;
 // More than one, so that they become fewer after many came at once.
 constexpr int kForgottenAtOnce = 3;
 
@@ -115,7 +118,7 @@ Result<int> KeyedAnswers::step(sqlite3_stmt* statement) {
 }
 
 Result<std::optional<CommandResult>> KeyedAnswers::find(const wire::Command& command,
-                                                        std::uint64_t digest, std::uint64_t pages) {
+                                                        std::uint64_t digest) {
   CHECK(!command.key.empty());
   if (has_table() && !LOCKSTEP_BUG(keys_forgotten)) {
     TRY_ASSIGN(const std::int64_t id, look_up(command));
@@ -147,8 +150,24 @@ Result<std::optional<CommandResult>> KeyedAnswers::find(const wire::Command& com
     sqlite3_reset(row);
     if (found) return found;
   }
-  if (command.room.pages_max == 0 || pages + kPagesMax <= command.room.pages_max)
-    return std::nullopt;
+  return std::nullopt;
+}
+
+// Free pages count as room, so that a client which sends a key with every write can delete rows
+// from a full database, and can write again afterwards. Release 0.1.0 did not count them.
+Result<std::optional<CommandResult>> KeyedAnswers::refusal_for_room(const wire::Command& command,
+                                                                    std::uint64_t pages,
+                                                                    const CommandResult* answer) {
+  const std::uint64_t pages_max = command.room.pages_max;
+  if (pages_max == 0 || pages + kPagesMax <= pages_max) return std::nullopt;
+  if (!command.has_old_seed) {
+    TRY_ASSIGN(const std::string free_pages, connection_.value_of("PRAGMA freelist_count"));
+    const std::uint64_t needed =
+        answer == nullptr
+            ? kPagesMax
+            : std::min(encode_answer(*answer).size(), kAnswerBytesMax) / 4000 + kSplitPages;
+    if (pages + needed <= std::max(pages, pages_max) + std::stoull(free_pages)) return std::nullopt;
+  }
   return whole_error("database or disk is full: no room to remember the Idempotency-Key");
 }
 

@@ -45,11 +45,14 @@ class KeyedAnswers {
   // A transaction is to begin: the one before is committed, or SQLite has rolled it back.
   void begin();
 
-  // The answer to a command that is not to be carried out: it was before, its key is another
-  // one's, or there is no room to remember it. `digest`: wire::digest_of() it. `pages`: the size
-  // of the database.
-  Result<std::optional<CommandResult>> find(const wire::Command& command, std::uint64_t digest,
-                                            std::uint64_t pages);
+  // The answer to a command that is not to be carried out: it was before, or its key is another
+  // one's. `digest`: wire::digest_of() it.
+  Result<std::optional<CommandResult>> find(const wire::Command& command, std::uint64_t digest);
+  // The error for a command whose key and answer do not fit the disk quota of a database of so many
+  // pages. `answer` is null if the command has not run yet, and may then be of any size.
+  Result<std::optional<CommandResult>> refusal_for_room(const wire::Command& command,
+                                                        std::uint64_t pages,
+                                                        const CommandResult* answer);
   // Whether there is a table. It has to be there before a command with a key is carried out.
   [[nodiscard]] bool has_table();
   // The schema has changed.

@@ -254,6 +254,15 @@ TEST_F(KeyedAnswersTest, without_room_to_remember_nothing_is_done) {
   EXPECT_EQ(rig.run({kAdd}, keyed("a")), "(1,1)");
 }
 
+TEST_F(KeyedAnswersTest, free_pages_are_room_to_remember) {
+  rig.run({"CREATE TABLE big AS SELECT zeroblob(2000000)"});
+  const wire::Room room{.pages_max = rig.database->status().pages, .writes_max = 0};
+  EXPECT_NE(rig.run({kAdd}, keyed("a", {.room = room})).find("full"), std::string::npos);
+  rig.run({"DELETE FROM big"}, {.room = room});
+  EXPECT_EQ(rig.run({kAdd}, keyed("a", {.room = room})), "(1,1)");
+  EXPECT_EQ(rig.database->status().pages, room.pages_max);
+}
+
 TEST(AnswerCodec, refuses_what_is_no_answer) {
   CommandResult answer;
   answer.statements.push_back({.outcome = Counters{.last_insert_id = 3, .rows_affected = 1}});
