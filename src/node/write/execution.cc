@@ -110,12 +110,11 @@ void Execution::poke() {
   } else if (std::exchange(owes_aging_, false)) {
     age_uploads();
   } else if (holds_run_ && unapplied_.empty()) {
-    holds_run_ = false;
     const auto release = [this] {
       executor_->release_applied();
       return true;
     };
-    start_job(release, [](bool) {});
+    start_job(release, [this](bool) { holds_run_ = false; });
   } else {
     listener_.ready();
   }

@@ -63,6 +63,8 @@ class Execution {
   // Whether reads could use a stale index that this leader is about to rebuild.
   [[nodiscard]] bool is_refreshing() const;
   [[nodiscard]] bool is_running() const { return batch_.has_value(); }
+  // Whether it is deleting the temporary file of a large write, which can take many seconds.
+  [[nodiscard]] bool is_releasing() const { return holds_run_ && is_busy_ && !batch_; }
   // The number of pages that proposed entries will still write.
   [[nodiscard]] std::uint64_t unapplied_pages() const { return unapplied_pages_; }
 

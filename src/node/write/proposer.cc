@@ -361,7 +361,8 @@ void Proposer::discard(sql::CommandResult result) {
 // A write waits behind a slow one for as long as its client does, but not for a stalled leader.
 void Proposer::sweep_queue() {
   const TimePoint now = env_.clock.now();
-  if (execution_.is_running() || is_paused_ || awaits_takeover_) moved_at_ = now;
+  if (execution_.is_running() || execution_.is_releasing() || is_paused_ || awaits_takeover_)
+    moved_at_ = now;
   bool any_stopped = false;
   for (Write& write : queue_) {
     if (write.is_abandoned(now))
