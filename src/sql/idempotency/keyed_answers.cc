@@ -153,7 +153,7 @@ Result<std::optional<CommandResult>> KeyedAnswers::find(const wire::Command& com
   return std::nullopt;
 }
 
-// Free pages count as room, so that a client which sends a key with every write can delete rows
+// Free pages count as room, so that a stream which sends a key with every commit can delete rows
 // from a full database, and can write again afterwards. Release 0.1.0 did not count them.
 Result<std::optional<CommandResult>> KeyedAnswers::refusal_for_room(const wire::Command& command,
                                                                     std::uint64_t pages,
