@@ -12,7 +12,7 @@ from simulated import ROOT
 
 GALLERY = ROOT / "docs/examples/gallery"
 # Start-up is most of a seed's time, so the site packages are skipped.
-PYTHON = [sys.executable, "-S", "-E"]
+PYTHON = [sys.executable, "-S", "-E", "-B"]
 FOUND_WITHIN_SEEDS = 50
 
 

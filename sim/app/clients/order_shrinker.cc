@@ -32,8 +32,8 @@ Order with_range_grouped(Order order, std::ptrdiff_t first, std::ptrdiff_t end) 
   std::map<ClientId, std::size_t> ranks;
   for (auto each = order.begin() + first; each != order.begin() + end; ++each)
     ranks.emplace(*each, ranks.size());
-  std::ranges::stable_sort(order.begin() + first, order.begin() + end, {},
-                           [&ranks](ClientId client) { return ranks.at(client); });
+  std::ranges::sort(order.begin() + first, order.begin() + end, {},
+                    [&ranks](ClientId client) { return ranks.at(client); });
   return order;
 }
 

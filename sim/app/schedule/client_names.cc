@@ -55,8 +55,8 @@ std::vector<ClientId> ClientNames::free_clients(std::size_t wanted) {
   std::vector<ClientId> free;
   for (ClientId id = 1; id <= clients_.size(); ++id)
     if (clients_[id - 1].state == State::idle) free.push_back(id);
-  std::ranges::stable_sort(free, {}, [this](ClientId id) {
-    return std::tuple(id != expected(), !clients_[id - 1].has_failed, id != released_);
+  std::ranges::sort(free, {}, [this](ClientId id) {
+    return std::tuple(id != expected(), !clients_[id - 1].has_failed, id != released_, id);
   });
   while (free.size() < wanted) {
     clients_.emplace_back();
@@ -82,7 +82,9 @@ void ClientNames::permute_ties(std::span<Arrival> sorted) {
 }
 
 void ClientNames::assign(std::vector<Arrival> arrivals) {
-  std::ranges::stable_sort(arrivals, {}, arrival_rank);
+  std::ranges::sort(arrivals, {}, [](const Arrival& arrival) {
+    return std::tuple_cat(arrival_rank(arrival), std::tie(arrival.connection));
+  });
   std::vector<Arrival> unknown;
   for (Arrival& arrival : arrivals) {
     if (const ClientId client = by_evidence(arrival, arrivals.size() == 1))
