@@ -5,10 +5,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
 #include "host/disk/posix_disk.h"
+#include "host/os/client_memory.h"
 #include "storage/inventory.h"
 #include "storage/meta/at_rest.h"
 #include "storage/meta/slots.h"
@@ -110,7 +112,8 @@ Result<std::unique_ptr<PosixDisk>> open_data_folder(const std::string& given) {
     ::close(dir);
     return trouble(path, "is not writable", error);
   }
-  auto disk = std::make_unique<PosixDisk>(path, dir, lock);
+  const std::uint64_t deferral_limit = std::min<std::uint64_t>(machine_memory() / 32, 512U << 20U);
+  auto disk = std::make_unique<PosixDisk>(path, dir, lock, deferral_limit);
   if (::flock(lock, LOCK_EX | LOCK_NB) != 0) {
     if (errno == EWOULDBLOCK)
       return fail(Errc::busy, "data directory " + path + " is in use by another process");

@@ -3,14 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "host/os/client_memory.h"
-
 namespace lockstep::host {
-
-std::uint64_t DeferredWrites::default_limit() {
-  constexpr std::uint64_t kLimitMax = std::uint64_t{512} << 20U;
-  return std::min(machine_memory() / 32, kLimitMax);
-}
 
 bool DeferredWrites::defer(env::ByteRange written, std::uint64_t cost) {
   const std::lock_guard lock(mutex_);

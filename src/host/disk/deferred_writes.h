@@ -13,9 +13,6 @@ namespace lockstep::host {
 
 class DeferredWrites {
  public:
-  // A thirty-second of the machine's memory, and at most 512 MiB.
-  static std::uint64_t default_limit();
-
   explicit DeferredWrites(std::uint64_t limit) : limit_(limit) {}
 
   // Adds a write to the backlog. Returns false, and adds nothing, if the limit has been exceeded

@@ -225,12 +225,12 @@ Result<std::unique_ptr<env::File>> open_to_read(const std::string& path) {
   return std::make_unique<PosixFile>(path, fd, nullptr);
 }
 
-PosixDisk::PosixDisk(std::string folder, int dir_fd, int lock_fd)
+PosixDisk::PosixDisk(std::string folder, int dir_fd, int lock_fd, std::uint64_t deferral_limit)
     : folder_(std::move(folder)),
       dir_fd_(dir_fd),
       lock_fd_(lock_fd),
       spares_(kSpares),
-      deferral_limit_(DeferredWrites::default_limit()),
+      deferral_limit_(deferral_limit),
       deferred_wal_(std::make_shared<DeferredWrites>(deferral_limit_)) {
   CHECK(dir_fd_ >= 0);
 }

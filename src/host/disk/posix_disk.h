@@ -32,8 +32,9 @@ class FileSizeLimitReport;
 
 class PosixDisk final : public env::Disk {
  public:
-  // Takes ownership of both descriptors. `folder` is for messages.
-  PosixDisk(std::string folder, int dir_fd, int lock_fd);
+  // Takes ownership of both descriptors. `folder` is for messages. The WAL and each temporary file
+  // may leave `deferral_limit` bytes in the system's cache.
+  PosixDisk(std::string folder, int dir_fd, int lock_fd, std::uint64_t deferral_limit = 0);
   ~PosixDisk() override;
   PosixDisk(const PosixDisk&) = delete;
   PosixDisk& operator=(const PosixDisk&) = delete;
