@@ -325,6 +325,9 @@ Status Connection::use_foreign_keys(bool on) {
 
 Status Connection::restore_pragmas() {
   TRY(exec(pragmas_to_restore(foreign_keys_).c_str()));
+  // Even turning this off makes LIKE nondeterministic, which only the internal shim can undo.
+  TRY_ASSIGN(const std::string ignores_case, value_of("SELECT 'a' LIKE 'A'"));
+  if (ignores_case != "1") TRY(exec("PRAGMA case_sensitive_like=0"));
   replace_like_again(db_);
   TRY(restore_extension_like(db_, authorizer_.get()));
   authorizer_->connection_restored();

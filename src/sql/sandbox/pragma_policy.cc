@@ -91,7 +91,8 @@ PragmaRule rule_of_pragma(std::string_view name, bool has_value) {
 std::string pragmas_to_restore(bool foreign_keys) {
   std::string sql = foreign_keys ? "PRAGMA foreign_keys=1" : "PRAGMA foreign_keys=0";
   for (const RequestFlag& flag : kRequestFlags)
-    sql.append(";PRAGMA ").append(flag.name).append(flag.is_on ? "=1" : "=0");
+    if (flag.name != "case_sensitive_like")
+      sql.append(";PRAGMA ").append(flag.name).append(flag.is_on ? "=1" : "=0");
   return sql;
 }
 

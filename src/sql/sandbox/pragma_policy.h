@@ -22,7 +22,7 @@ enum class PragmaRule : std::uint8_t {
 // `name` is in lower case. An unknown name is ignored, even if a later SQLite gives it a meaning.
 [[nodiscard]] PragmaRule rule_of_pragma(std::string_view name, bool has_value);
 
-// SQL that restores every `for_request` setting. Run it outside a transaction.
+// SQL that restores every `for_request` setting but case_sensitive_like. Run it in no transaction.
 [[nodiscard]] std::string pragmas_to_restore(bool foreign_keys);
 
 }  // namespace lockstep::sql
