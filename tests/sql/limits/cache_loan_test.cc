@@ -73,7 +73,7 @@ class IndexedTable : public Rig {
 
   int cache_misses_of_join() {
     EXPECT_EQ(query({"SELECT count(*) AS n FROM t a NOT INDEXED CROSS JOIN t b ON a.k = b.k"}),
-              "n [integer] 10000");
+              "n [] 10000");
     int misses = 0;
     int unused = 0;
     sqlite3_db_status(dynamic_cast<ConnectionReader&>(*reader).connection().handle(),

@@ -20,6 +20,11 @@ DatabaseOptions small_memory() {
   return {.cache_pages = 10, .overlay_pages = 4};
 }
 
+std::string rows_of(Rig& rig) {
+  return rig.query(
+      {"SELECT sha256(group_concat(id || ' ' || n || ' ' || hex(b))), count(*) FROM t"});
+}
+
 void fill(Rig& rig) {
   ASSERT_EQ(rig.run({"CREATE TABLE t(id INTEGER PRIMARY KEY, n NOT NULL, b)", kFill}),
             "(0,0); (2000,2000)");
@@ -28,9 +33,10 @@ void fill(Rig& rig) {
 TEST(RollbackJournals, undo_a_statement_that_has_spilled) {
   Rig rig(small_memory());
   fill(rig);
-  const auto before = rig.content();
+  const std::string before = rows_of(rig);
+  ASSERT_TRUE(before.ends_with("',2000")) << before;
   EXPECT_EQ(rig.run({kFailingUpdate}), "!NOT NULL constraint failed: t.n");
-  EXPECT_EQ(rig.content(), before);
+  EXPECT_EQ(rows_of(rig), before);
 }
 
 // The pages that the first statement has committed are not under the overlay's top layer.
@@ -42,8 +48,8 @@ TEST(RollbackJournals, keep_what_an_earlier_statement_of_the_request_has_committ
   const char* const first = "UPDATE t SET n = -n WHERE id % 50 < 20";
   expected.run({first});
   EXPECT_TRUE(rig.run({first, kFailingUpdate}).ends_with("!NOT NULL constraint failed: t.n"));
-  EXPECT_EQ(rig.content(), expected.content());
-  EXPECT_EQ(rig.query({"PRAGMA integrity_check"}), "integrity_check [text] 'ok'");
+  EXPECT_EQ(rows_of(rig), rows_of(expected));
+  EXPECT_EQ(rig.query({"PRAGMA integrity_check"}), "integrity_check [] 'ok'");
 }
 
 TEST(RollbackJournals, take_no_second_copy_of_the_changed_pages) {
