@@ -190,6 +190,7 @@ class Session {
   std::uint64_t fault_count_ = 0;
   std::vector<ClientFault> client_faults_;
   unsigned drawn_kills_ = 0;
+  bool has_several_clients_ = false;
   unsigned drawn_delays_ = 0;
   std::deque<LateRequest> late_;
   RetryBudget budget_;

@@ -19,6 +19,7 @@ constexpr std::uint64_t kOvertakenByMax = 3;
 // With more on their way, the oldest arrives at once.
 constexpr std::size_t kLateRequestsMax = 16;
 constexpr unsigned kHalvingsMax = 32;
+constexpr std::uint64_t kOrderOnlySeeds = 2;  // One in so many.
 
 // Empty for a fault that acts on a node at once.
 std::string effect_on_request(const AppFault& fault) {
@@ -93,8 +94,13 @@ std::optional<AppFault> Session::fault_for(const RequestRecord& record) {
   const ClientId client = record.turn > 0 ? record.client : 0;
   for (const ClientFault& each : choice.of_clients)
     if (each.client == client && each.fault.place == record.own_place) return each.fault;
+  has_several_clients_ = has_several_clients_ || client > 1;
   const auto fault = choice.at(options_.seed, place_);
   if (!fault || std::ranges::count(choice.listed, *fault) > 0) return fault;
+  // Faults and their retries can hide a narrow race, so some seeds explore only the order.
+  if (has_several_clients_ && options_.seed % kOrderOnlySeeds == 0 &&
+      std::ranges::none_of(choice.kinds, is_opt_in))
+    return std::nullopt;
   // Drawn faults spare a client that keeps failing, and never take down a second node.
   if (budget_.is_spent() || (is_node_fault(fault->kind) && node_faults_.any())) return std::nullopt;
   if (!kills_application(fault->kind) && !is_delay(fault->kind)) return fault;

@@ -106,5 +106,15 @@ TEST(RetryBudget, is_not_renewed_by_another_clients_success) {
   EXPECT_FALSE(budget.is_spent());
 }
 
+TEST(JournalOfHrana, shows_the_statement_after_begin_without_its_column_list) {
+  api::Request request;
+  request.method = "POST";
+  request.target = "/v3/pipeline";
+  request.body = R"({"requests":[{"stmt":{"sql":"BEGIN"}},{"stmt":{"sql":
+      "SELECT \"shop_item\".\"id\", \"shop_item\".\"name\", \"shop_item\".\"price\", \"shop_item\".\"description\" FROM \"shop_item\" ORDER BY \"shop_item\".\"id\" LIMIT 5 OFFSET 10"}}]})";
+  EXPECT_EQ(describe_request(request).sql,
+            "SELECT ... FROM shop_item ORDER BY id LIMIT 5 OFFSET 10");
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -109,8 +109,35 @@ std::string hrana_values(std::string_view json) {
   return on_one_line(values, kValueBytesShown);
 }
 
+// An ORM quotes and qualifies every name, and lists all columns. What tells its statements apart is
+// the table and the end, so a long one loses the rest first.
+std::string short_statement(std::string_view sql) {
+  constexpr std::size_t kWholeBytesMax = 16U << 10U;
+  constexpr std::size_t kShownBytes = 110;
+  constexpr std::size_t kHeadBytes = 45;
+  std::string line = on_one_line(sql, kWholeBytesMax);
+  if (line.size() <= kSqlBytesShown) return line;
+  for (std::size_t dot = 0; (dot = line.find("\".\"", 1)) != std::string::npos;) {
+    const std::size_t begin = std::min(dot, line.rfind('"', dot - 1));
+    line.erase(begin, dot + 2 - begin);
+  }
+  std::erase_if(line, [](char c) { return c == '"' || c == '`'; });
+  const std::size_t from = line.find(" FROM ");
+  if (line.size() > kSqlBytesShown && line.starts_with("SELECT ") && from != std::string::npos)
+    line.replace(0, from, "SELECT ...");
+  if (line.size() <= kShownBytes) return line;
+  const std::size_t tail =
+      std::min(line.size(), line.find(' ', line.size() - (kShownBytes - kHeadBytes)));
+  return abbreviate(line, kHeadBytes) + line.substr(tail);
+}
+
+// Drivers send BEGIN and PRAGMAs together with the application's next statement.
+bool is_preamble(std::string_view sql) {
+  const std::string keyword = first_keyword(sql);
+  return sql.empty() || keyword == "BEGIN" || keyword == "PRAGMA" || keyword == "SAVEPOINT";
+}
+
 void describe_hrana(std::string_view body, RequestRecord& record) {
-  record.sql = on_one_line(string_after(body, "\"sql\""), kSqlBytesShown);
   record.arguments = hrana_values(body);
   record.baton = baton_in(body);
   for (std::size_t i = 0; i < kStatementsScannedMax && skip_to_member(body, "sql"); ++i) {
@@ -119,7 +146,9 @@ void describe_hrana(std::string_view body, RequestRecord& record) {
     for (std::size_t at = 0; (at = sql.find('\\', at)) < sql.size() - 1 && !sql.empty(); at += 2)
       if (std::string_view("nrt").contains(sql[at + 1]))
         sql.replace(at, 2, sql[at + 1] == 'n' ? " \n" : "  ");
-    record.access.add(unescaped_json(sql));
+    sql = unescaped_json(sql);
+    record.access.add(sql);
+    if (is_preamble(record.sql)) record.sql = short_statement(sql);
   }
 }
 
