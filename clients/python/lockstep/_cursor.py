@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Optional, TypeVar
 
 from ._errors import Error, OperationalError, ProgrammingError, RetryableError
 from ._hrana import Result
+from ._paging import TOO_LARGE, fetch_in_parts
 from ._sql import Kind, Sql, parse, split_script
 from ._values import PARSE_COLNAMES, as_bytes, bind, decode_row, find_converter
 
@@ -53,7 +54,13 @@ class Cursor:
         with connection._lock:
             if parsed.changes_rows:
                 connection._begin_implicitly()
-            connection._stream.execute(parsed, statement, results)
+            try:
+                connection._stream.execute(parsed, statement, results)
+            except Error as error:
+                if error.code != TOO_LARGE or not (
+                        whole := fetch_in_parts(connection._stream, parsed, parameters)):
+                    raise
+                results = [whole]
             self.lastrowid = connection._stream.last_rowid
         for result in results:
             if parsed.changes_rows:

@@ -24,6 +24,8 @@ _SETTINGS = frozenset({
     "recursive_triggers", "reverse_unordered_selects", "short_column_names", "trusted_schema"})
 _SWITCHES = _SETTINGS - {"analysis_limit", "query_only"}
 _BOOLEANS = frozenset({"on", "off", "1", "0", "true", "false", "yes", "no"})
+_VOLATILE = frozenset({"random", "randomblob", "rand", "'now'", "current_date", "current_time",
+                       "current_timestamp"})
 _CACHED_LENGTH_MAX = 4096
 
 
@@ -145,3 +147,17 @@ def split_script(script: str) -> Iterator[str]:
 def _starts_trigger(head: list[str]) -> bool:
     words = [word for word in head if word not in ("explain", "query", "plan", "temp", "temporary")]
     return words[:2] == ["create", "trigger"]
+
+
+def pageable_text(sql: Sql) -> str | None:
+    """Returns the text to which LIMIT can be appended, if repeating the query repeats its rows."""
+    if sql.kind is not Kind.READ or sql.word not in ("select", "with"):
+        return None
+    depth = end = 0
+    for match in _TOKEN.finditer(sql.text):
+        word = (match[1] or ";").lower()
+        depth += (word == "(") - (word == ")")
+        if word in _VOLATILE or (word == "limit" and depth == 0):
+            return None
+        end = end if word == ";" else match.end()
+    return sql.text[:end]
