@@ -63,7 +63,8 @@ std::string unescaped_json(std::string_view text) {
 
 void ClientErrors::add(const TraceEvent& event) {
   // The requests of an application's own test have no `http` events.
-  if (event.kind == EventKind::client && event.text("client") == "application")
+  if (event.kind == EventKind::client && !event.text("route").empty() &&
+      event.text("client") != "late requests")
     return add(event.time, event.node, event.text("result"));
   if (event.kind != EventKind::http) return;
   const std::uint64_t id = event.number("id").value_or(0);
