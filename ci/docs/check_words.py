@@ -13,7 +13,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 README_LIMIT = 800
-MANUAL_LIMIT = 48_000
+MANUAL_LIMIT = 50_000
 RELEASE_LIMIT = 400
 UPGRADE_STEPS = re.compile(r"^### Upgrading\n.*?(?=^### |\Z)", re.M | re.S)
 

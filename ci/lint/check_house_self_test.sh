@@ -103,7 +103,7 @@ plant ci/p60.md path 'See /work/elsewhere/x.md.'
 plant src/node/p61.cc path 'const char* p = "/root/x";'
 plant src/node/p62.cc todo '// TODO'
 plant tests/base/p63_test.cc todo '// TODO: '
-plant tests/base/p64_test.cc length "$(seq -f '// %g' 1 400)"
+plant tests/base/p64_test.cc length "$(seq -f '// %g' 1 600)"
 plant src/node/p65.h pragma '' && printf '// Planted.\nint x;\n' >src/node/p65.h
 plant src/node/p66.cc opening '' && printf '#include "node/node.h"\n' >src/node/p66.cc
 plant src/node/p67.cc opening '' && : >src/node/p67.cc

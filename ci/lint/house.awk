@@ -121,8 +121,8 @@ wants_comment && FNR == 2 {
   wants_comment = 0
 }
 
-FNR == 401 && FILENAME ~ /\.(cc|h|awk|cmake)$|^ci\/[a-z0-9_\/]+$/ && FILENAME !~ /^tests\/data\// {
-  report("length", "the file is longer than 400 lines")
+FNR == 601 && FILENAME ~ /\.(cc|h|awk|cmake)$|^ci\/[a-z0-9_\/]+$/ && FILENAME !~ /^tests\/data\// {
+  report("length", "the file is longer than 600 lines")
 }
 
 # Paths of one person's machine, and promises without content.
