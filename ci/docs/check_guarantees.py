@@ -12,9 +12,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from injected_bugs import ROOT, read_bugs  # noqa: E402
+
 PAGE = Path("docs/reference/guarantees.md")
-SEEDS = "ci/sim/bug_seeds.txt"
 RULES = "sim/judges/violation.h"
 MANUAL = ["docs/guide", "docs/operations"]
 # This page only explains messages, and promises nothing of its own.
@@ -41,7 +42,7 @@ def read_rows(root: Path) -> Iterator[Row]:
                   re.findall(r"`([^`]+)`", cells[2]), re.findall(r"`([^`]+)`", cells[3]))
 
 
-def row_problems(root: Path, row: Row, rules: set[str], finders: dict[str, str]) -> Iterator[str]:
+def row_problems(root: Path, row: Row, rules: set[str], tests: dict[str, str]) -> Iterator[str]:
     if not row.pages:
         yield "the guarantee does not link to the page that makes it"
     if not row.invariants and not row.tests:
@@ -53,22 +54,22 @@ def row_problems(root: Path, row: Row, rules: set[str], finders: dict[str, str])
     yield from (f"the test {test} does not exist" for test in row.tests
                 if not (root / test).is_file())
     for bug in row.bugs:
-        if bug not in finders:
-            yield f"{SEEDS} has no injected bug {bug}"
-        elif finders[bug].isdigit() and not row.invariants:
+        if bug not in tests:
+            yield f"src/base/bug_table/ has no injected bug {bug}"
+        elif not tests[bug] and not row.invariants:
             yield f"a seed finds {bug}, so the row must name the invariant"
-        elif not finders[bug].isdigit() and finders[bug] not in row.tests:
-            yield f"only {finders[bug]} finds {bug}, so the row must name that test"
+        elif tests[bug] and tests[bug] not in row.tests:
+            yield f"only {tests[bug]} finds {bug}, so the row must name that test"
 
 
 def problems(root: Path) -> Iterator[str]:
     table = (root / RULES).read_text().split("kRules =")[1].split("});")[0]
     rules = set(re.findall(r'^ *"([^"]+)",$', table, re.M))
-    finders = dict(re.findall(r"^(\w+) (\S+)$", (root / SEEDS).read_text(), re.M))
+    tests = {name: bug.test for name, bug in read_bugs().items()}
     rows = list(read_rows(root))
     for row in rows:
         yield from (f"{PAGE}:{row.line}: {problem}"
-                    for problem in row_problems(root, row, rules, finders))
+                    for problem in row_problems(root, row, rules, tests))
     linked = {page for row in rows for page in row.pages}
     for page in sorted(page for folder in MANUAL for page in (root / folder).glob("*.md")):
         name = str(page.relative_to(root))

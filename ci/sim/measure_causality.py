@@ -10,9 +10,11 @@ import argparse
 import json
 import statistics
 import sys
+from pathlib import Path
 from typing import Any
 
-from injected_bugs import saved_seeds, simulate
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from injected_bugs import saved_seeds, simulate  # noqa: E402
 
 SEEN_BY_CLIENTS = {
     "no progress", "request never answered", "unexpected response", "not linearizable",

@@ -15,7 +15,8 @@ import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
-from injected_bugs import CORPUS, saved_seeds, simulate
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from injected_bugs import CORPUS, saved_seeds, simulate  # noqa: E402
 
 
 @dataclass

@@ -13,7 +13,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-from injected_bugs import CORPUS, saved_seeds, simulate
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from injected_bugs import CORPUS, saved_seeds, simulate  # noqa: E402
 
 CHECKED_NOISES = 4
 SEARCHED_NOISES = 100

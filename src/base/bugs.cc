@@ -1,345 +1,62 @@
 #include "base/bugs.h"
 
+#include <algorithm>
 #include <array>
+
+#include "base/check.h"
 
 namespace lockstep {
 namespace {
 
-struct Row {
-  Bug bug;
-  std::string_view name;
-  std::string_view story;
+struct BugRow {
+  std::string_view name;   // As --bug and LOCKSTEP_BUG take it.
+  std::string_view story;  // The line that --list-bugs prints.
+  // The test that finds the bug, if random faults rarely or never reach it. Otherwise ci/teeth
+  // requires a seed that finds it.
+  std::string_view test = {};
 };
 
-#define BUG_ROW(name, story) \
-  Row {                      \
-    Bug::name, #name, story  \
-  }
-constexpr std::array kRows{
-    BUG_ROW(commit_older_term, "the leader commits an entry of an older term by counting replicas"),
-    BUG_ROW(vote_not_persisted, "the term and vote are never written to disk"),
-    BUG_ROW(vote_before_sync, "a vote is granted before it is durable"),
-    BUG_ROW(append_ack_before_sync, "a follower acknowledges entries before they are durable"),
-    BUG_ROW(leader_counts_unsynced, "the leader counts its own copy of an entry before syncing it"),
-    BUG_ROW(truncate_matching, "a delayed AppendEntries truncates matching entries"),
-    BUG_ROW(keep_conflicting_tail, "a follower keeps log entries that conflict with the leader's"),
-    BUG_ROW(vote_by_index_only, "a voter compares logs by last index and ignores the term"),
-    BUG_ROW(stale_vote_counted, "a candidate counts a vote from an older term"),
-    BUG_ROW(pre_vote_frees_vote, "granting a pre-vote clears the voter's vote"),
-    BUG_ROW(read_without_quorum, "a linearizable read skips the ReadIndex quorum round"),
-    BUG_ROW(read_before_own_commit,
-            "the leader issues a read index before committing an entry of its term"),
-    BUG_ROW(change_before_own_commit,
-            "the leader changes membership before committing an entry of its term"),
-    BUG_ROW(config_on_commit_only,
-            "a membership change takes effect at commit instead of at append"),
-    BUG_ROW(two_changes_at_once, "a membership change starts while an earlier one is uncommitted"),
-    BUG_ROW(reset_removes_log_first,
-            "a log reset removes the old log before the new one is durable"),
-    BUG_ROW(applied_apart_from_data, "the applied index is not stored atomically with the data"),
-    BUG_ROW(failed_but_proposed, "a write that may still commit is reported as failed"),
-    BUG_ROW(stamps_go_back, "entry timestamps follow a wall clock that jumps backwards"),
-    BUG_ROW(torn_tail_accepted, "log recovery accepts a torn last batch"),
-    BUG_ROW(middle_corruption_cut,
-            "log recovery treats a corrupt batch in the middle as the end of the log"),
-    BUG_ROW(lost_change_not_covered,
-            "a snapshot cannot repair a log that lost a membership change"),
-    BUG_ROW(sync_error_ignored, "a failed sync is treated as successful"),
-    BUG_ROW(learner_counted, "a learner counts towards the commit quorum"),
-    BUG_ROW(compact_above_durable,
-            "log compaction drops entries that are not yet durable in the database"),
-    BUG_ROW(vote_after_lost_disk, "a member that lost its disk votes before it has caught up"),
-    BUG_ROW(ack_of_lost_disk,
-            "an acknowledgement sent before a disk loss counts for the rejoined member"),
-    BUG_ROW(wal_not_synced, "a snapshot is recorded without syncing the WAL"),
-    BUG_ROW(main_not_synced, "a checkpoint completes without syncing the database file"),
-    BUG_ROW(partial_checkpoint_done, "a checkpoint left partial by readers is treated as complete"),
-    BUG_ROW(install_without_sync, "a snapshot is installed before its files are durable"),
-    BUG_ROW(image_label_of_file, "a snapshot's length includes a partial page left by a full disk"),
-    BUG_ROW(log_let_go_with_image, "the log after a snapshot is retained only during the transfer"),
-    BUG_ROW(repair_timer_lost, "a repair stops retrying if its timer fires during a disk job"),
-    BUG_ROW(page_sums_ignored, "a page that fails its checksum is served"),
-    BUG_ROW(sums_after_manifest,
-            "page checksums are synced after the manifest that refers to them"),
-    BUG_ROW(ack_before_commit, "a write is acknowledged before it is committed"),
-    BUG_ROW(forward_retried, "a forwarded write with an unknown outcome is sent again"),
-    BUG_ROW(dirty_read, "uncommitted entries are applied, so reads can see them"),
-    BUG_ROW(foreign_frames_believed, "messages from another cluster are accepted"),
-    BUG_ROW(founding_forgotten, "a restart ends the probation of a node that bootstrapped alone"),
-    BUG_ROW(copies_believed, "a second node with a duplicate node ID is accepted"),
-    BUG_ROW(version_ignored_at_join, "a node that does not support the cluster version may join"),
-    BUG_ROW(version_raised_unconfirmed,
-            "the cluster version is raised although a member did not respond"),
-    BUG_ROW(new_format_too_early,
-            "a node uses the formats of a cluster version before that version is committed"),
-    BUG_ROW(stale_leader_admits, "a leader accepts a join without confirming its leadership"),
-    BUG_ROW(removed_is_promoted, "a queued promotion makes a removed node a voter"),
-    BUG_ROW(removal_from_belief,
-            "a removal is reported as done based on an uncommitted membership"),
-    BUG_ROW(lost_tail_ignored, "the leader keeps counting a follower whose log has regressed"),
-    BUG_ROW(answers_by_membership,
-            "replies go to the address in the membership instead of the sender's"),
-    BUG_ROW(promotion_forgotten, "a joining node stops retrying before its promotion is committed"),
-    BUG_ROW(held_elections_leak,
-            "a bootstrapping node that hears a leader never starts an election again"),
-    BUG_ROW(hung_disk_leads, "a leader whose disk hangs does not step down"),
-    BUG_ROW(ready_before_voter, "a joining node reports ready before it is a voter"),
-    BUG_ROW(schema_not_reloaded,
-            "readers keep planning queries with the statistics from before an ANALYZE"),
-    BUG_ROW(replica_applies_differently,
-            "a replica that applies two entries at once loses the second one's change of a page"),
-    BUG_ROW(leader_is_right,
-            "a node marks itself corrupt if it differs from the leader, even with the majority"),
-    BUG_ROW(ready_behind_image,
-            "a node reports ready after installing a snapshot, before it has caught up"),
-    BUG_ROW(former_member_believed,
-            "messages of a removed node count for the new member with its ID"),
-    BUG_ROW(removal_not_judged_again,
-            "a queued removal proceeds although it would now cost the quorum"),
-    BUG_ROW(room_ignored,
-            "entries carry no disk quota, so one may need more space than any node has"),
-    BUG_ROW(recovery_by_majority,
-            "a forced recovery needs only a majority of the nodes in raft/peers.json"),
-    BUG_ROW(late_join_believed, "a delayed join request adds a removed node again"),
-    BUG_ROW(failed_transaction_kept,
-            "a failed transaction keeps the statements before the failure"),
-    BUG_ROW(judge_skips_nil_reads, "the linearizability checker ignores reads that found no value"),
-    BUG_ROW(judge_forgets_acks, "the read level checker ignores which writes were acknowledged"),
-    BUG_ROW(judge_skips_empty_lists, "the transaction checker ignores reads of an empty list"),
-    BUG_ROW(unmatched_committed,
-            "a follower commits entries that it has not matched with the leader"),
-    BUG_ROW(unmatched_acknowledged,
-            "a follower acknowledges entries that it has not matched with the leader"),
-    BUG_ROW(vote_by_commit,
-            "a voter compares a candidate's log with its commit index, not its last entry"),
-    BUG_ROW(half_elects, "half of an even number of voters can elect a leader"),
-    BUG_ROW(read_before_applied,
-            "a linearizable read does not wait for its read index to be applied"),
-    BUG_ROW(late_index_believed, "a follower read uses the read index from an earlier request"),
-    BUG_ROW(doubled_forward_served,
-            "a forwarded request that the network duplicates is executed twice"),
-    BUG_ROW(answer_of_another_entry,
-            "a write gets the result of a different entry at the same index"),
-    BUG_ROW(undecided_refused, "a leader that steps down rejects writes that may still commit"),
-    BUG_ROW(segment_name_not_synced, "the directory is not synced after a log segment is created"),
-    BUG_ROW(segments_share_salt,
-            "log segments share a salt, so old batches in a recycled file look valid"),
-    BUG_ROW(state_kept_once, "the vote and manifest files are written to one slot instead of two"),
-    BUG_ROW(wal_not_guarded, "the WAL is reset while the manifest still refers to its frames"),
-    BUG_ROW(image_not_pinned,
-            "a checkpoint modifies the database while it is being sent as a snapshot"),
-    BUG_ROW(image_of_newest_members,
-            "a snapshot carries the latest membership instead of that at its index"),
-    BUG_ROW(counters_forgotten, "last_insert_rowid() and changes() are reset by a restart"),
-    BUG_ROW(strong_read_unordered, "a strong read does not go through the log"),
-    BUG_ROW(votes_twice, "a voter grants more than one vote in a term"),
-    BUG_ROW(state_not_synced, "the vote and manifest files are written but not synced"),
-    BUG_ROW(write_error_ignored, "a failed log write is treated as successful"),
-    BUG_ROW(log_not_synced, "log batches are written but not synced"),
-    BUG_ROW(keys_forgotten, "a request retried with its idempotency key is executed again"),
-    BUG_ROW(batch_renumbered, "a retried batch of queued writes gets a new sequence number"),
-    BUG_ROW(leads_alone, "a leader without a quorum does not step down"),
-    BUG_ROW(freshness_ignored, "reads ignore the freshness parameter"),
-    BUG_ROW(lag_ignored, "reads ignore the freshness_strict parameter"),
-    BUG_ROW(keys_left_by_load, "a restore discards the stored results of idempotency keys"),
-    BUG_ROW(snapshot_inside_run,
-            "a snapshot names an index inside an unfinished large transaction"),
-    BUG_ROW(executor_opens_early,
-            "a new leader executes writes before it has applied the entries of earlier terms"),
-    BUG_ROW(executor_outlives_term,
-            "a leader keeps its executor when it steps down, and uses it in its next term"),
-    BUG_ROW(unchanged_result_unconfirmed,
-            "a write that changed no row is answered without waiting for a commit"),
-    BUG_ROW(run_visible_early,
-            "readers see the pages of a large transaction before its commit entry"),
-    BUG_ROW(abandoned_run_reused,
-            "diffs are applied to the pages of an abandoned large transaction"),
-    BUG_ROW(statements_replicated,
-            "the leader logs the SQL of a write, so that replicas would have to execute it"),
-    BUG_ROW(rolled_back_rows_logged,
-            "free pages with rows of a rolled-back transaction go into the log"),
-    BUG_ROW(keys_expire_early, "old idempotency keys expire although they are among the newest"),
-    BUG_ROW(dns_minority_joined, "a new node joins any cluster that one DNS record leads to"),
-    BUG_ROW(dns_silence_ignored,
-            "new nodes bootstrap a cluster although some addresses in DNS do not reply"),
-    BUG_ROW(key_timeout_wins,
-            "a node bootstraps after its request to create the discovery key timed out"),
-    BUG_ROW(key_owner_bootstraps,
-            "a leader that lost its disk bootstraps again because the discovery key names it"),
-    BUG_ROW(stream_dirty_read, "a stream's read sees the open transaction of another stream"),
-    BUG_ROW(commit_after_step_down, "a COMMIT succeeds although its leader has lost leadership"),
-    BUG_ROW(rollback_commits, "ROLLBACK keeps the changes of an interactive transaction"),
-    BUG_ROW(
-        aborted_transaction_continues,
-        "after the server has rolled a transaction back, its later statements commit one by one"),
-    BUG_ROW(stream_state_leaks,
-            "the TEMP tables of a stream stay in the connection that others use"),
-    BUG_ROW(upgrade_not_validated,
-            "a transaction writes although the rows that it read before have changed"),
-    BUG_ROW(
-        savepoint_changes_kept,
-        "the change feed keeps the rows of a failed statement or a savepoint that was rolled back"),
-    BUG_ROW(undone_changes_kept, "the change feed keeps the rows of a batch that was undone"),
-    BUG_ROW(change_index_stale,
-            "captured changes keep the expected log index when their entry gets another one"),
-    BUG_ROW(webhook_mark_early,
-            "the high-water mark passes a batch before the webhook has accepted it"),
-    BUG_ROW(archive_uncommitted, "the archiver uploads entries that are not committed"),
-    BUG_ROW(archive_gap_ignored,
-            "the archiver continues behind compacted entries without a new base"),
-    BUG_ROW(archive_base_ends_early,
-            "a base that was copied during writes passes for the state at its start"),
-    BUG_ROW(archive_pruned_too_far, "retention deletes log objects that a retained base needs"),
-    BUG_ROW(archive_run_restored,
-            "a restore applies the entries of a transaction that was never committed"),
-    BUG_ROW(restarted_read_keeps_rows,
-            "a read that restarts in the long pool keeps the rows of its first attempt"),
-    BUG_ROW(total_changes_shared,
-            "total_changes() counts the rows that other requests and streams changed"),
-    BUG_ROW(random_seed_reused, "a request gets the random bytes of the request before it"),
-    BUG_ROW(wal_never_restarts,
-            "overlapping short reads keep every checkpoint partial, so the WAL grows"),
-    BUG_ROW(load_waits_as_write, "the upload of a load times out behind a long write"),
-    BUG_ROW(blob_write_is_delete, "the change feed reports an incremental blob write as a DELETE"),
-    BUG_ROW(renamed_rows_hidden, "a table filter hides rows that arrive by a rename"),
-    BUG_ROW(feed_position_unchecked,
-            "the change feed resumes at an index without checking that it names the same commit"),
-    BUG_ROW(webhook_batch_not_split,
-            "the webhook repeats a batch that is too large instead of splitting it"),
-    BUG_ROW(webhook_skips_load, "the webhook is not told that the database was replaced"),
-    BUG_ROW(feed_ends_silently, "a change stream ends without saying why"),
-    BUG_ROW(foreign_backup_replaced,
-            "a cluster overwrites another cluster's backup without keeping it"),
-    BUG_ROW(failed_restore_uploads, "a cluster whose restore failed uploads over the backup"),
-    BUG_ROW(unreadable_backup_absent,
-            "a backup that cannot be read is taken for one that does not exist"),
-    BUG_ROW(backup_checked_once,
-            "the leader compares the stored backup with the database only once in a term"),
-    BUG_ROW(backup_interval_restarts, "each restart and election begins the backup interval again"),
-    BUG_ROW(ready_before_restore, "a follower is ready before the automatic restore is complete"),
-    BUG_ROW(restore_drops_settings,
-            "a cluster that starts from a backup does not get its settings back"),
-    BUG_ROW(maintenance_starved, "each restart begins the interval of automatic maintenance again"),
-    BUG_ROW(archive_backlog_compacted,
-            "the log is compacted although the archive lacks it and the disk has room"),
-    BUG_ROW(archive_follower_forgets, "a follower compacts entries that the archive lacks"),
-    BUG_ROW(archive_stop_drops_tail, "a graceful stop does not wait for the archive"),
-    BUG_ROW(archive_gap_expires_history, "retention deletes a history that is inside the window"),
-    BUG_ROW(archive_upload_loops,
-            "an incomplete listing makes the archiver upload bases in a loop"),
-    BUG_ROW(archive_lists_on_loop, "the event loop handles every name of the archive"),
-    BUG_ROW(restore_time_guessed,
-            "a restore to a time omits commits whose time is not known, without saying so"),
-    BUG_ROW(restore_gives_up_early,
-            "a restore fails at a damaged object although other objects suffice"),
-    BUG_ROW(
-        rewind_keeps_keys,
-        "a load of the cluster's own earlier state keeps the keys of the writes that it undoes"),
-    BUG_ROW(stop_drops_queue, "a graceful stop ends without writing its queued writes"),
-    BUG_ROW(stop_keeps_leadership, "a leader stops gracefully without transferring leadership"),
-    BUG_ROW(stop_cuts_requests, "a graceful stop does not wait for the requests in progress"),
-    BUG_ROW(live_member_reaped,
-            "the leader removes a member that has not been silent for the timeout"),
-    BUG_ROW(silent_member_kept, "the leader never removes a silent member"),
-    BUG_ROW(recovery_file_kept, "peers.json stays after a recovery and is applied again"),
-    BUG_ROW(reopen_drops_queue, "a node that reopens its database loses its queued writes"),
-    BUG_ROW(reopen_forgets_damage, "a node reopens a damaged database instead of repairing it"),
-    BUG_ROW(permission_not_checked, "a route is served to a user who lacks its permission"),
-    BUG_ROW(forwarded_user_forged, "a client's own lockstep-user header reaches the leader"),
-    BUG_ROW(backup_is_stale, "a backup that asks for the leader is served from a lagging follower"),
-    BUG_ROW(dump_omits_objects, "an SQL dump omits indexes and triggers"),
-    BUG_ROW(load_renumbers_rows, "converting a loaded file gives its rows new rowids"),
-    BUG_ROW(readyz_without_leader, "/readyz reports a node without a leader as ready"),
-    BUG_ROW(nodes_omits_member, "/nodes omits a voter"),
-    BUG_ROW(timestamped_backup_replaced, "a timestamped backup replaces the previous one"),
-    BUG_ROW(undo_skips_rows, "an undo leaves some deleted rows out"),
-    BUG_ROW(absent_row_not_validated,
-            "a read that found no row is not repeated at the first write"),
-    BUG_ROW(stream_counters_shared, "a stream sees another stream's last_insert_rowid()"),
-    BUG_ROW(stored_sql_kept, "stored SQL survives close_sql"),
-    BUG_ROW(batch_condition_ignored,
-            "a step of a Hrana batch runs although its condition is false"),
-    BUG_ROW(cursor_drops_rows, "a cursor omits rows"),
-    BUG_ROW(baton_reusable, "a baton that was used is accepted again"),
-    BUG_ROW(closed_stream_commits, "closing a stream commits its open transaction"),
-    BUG_ROW(snapshot_moves, "a read-only transaction sees commits that came after its first read"),
-    BUG_ROW(heartbeats_starved, "a busy leader sends no heartbeats"),
-    BUG_ROW(log_never_compacted, "the Raft log is never compacted"),
-    BUG_ROW(temp_files_leak, "the temporary files of large writes are never released"),
-    BUG_ROW(memory_not_returned, "a request's memory is not returned to the budget"),
-    BUG_ROW(idle_transaction_kept, "a frozen client holds the writer beyond the idle timeout"),
-    BUG_ROW(slow_follower_blocks, "the leader's writes wait for its slowest follower"),
-    BUG_ROW(feed_wrong_after_gap, "the change feed skips a commit after expired changes"),
-    BUG_ROW(feed_never_expires, "captured changes are kept beyond their retention"),
-    BUG_ROW(feed_expires_early, "captured changes are deleted before their retention ends"),
-    BUG_ROW(keys_never_expire, "idempotency keys are never deleted"),
-    BUG_ROW(stop_step_unlimited, "a step of a graceful stop has no time limit"),
-    BUG_ROW(stop_skips_snapshot, "a graceful stop ends without a snapshot"),
-    BUG_ROW(removed_node_keeps_running, "a removed follower ignores -raft-remove-shutdown"),
-    BUG_ROW(refused_login_unaudited, "a refused login with the wrong method leaves no audit event"),
-    BUG_ROW(blob_array_ignored, "a response has base64 although the request asks for blob_array"),
-    BUG_ROW(election_starts_late, "a follower waits several election timeouts before it campaigns"),
-    BUG_ROW(abandoned_upload_kept, "the leader keeps the upload of a client that has disconnected"),
-    BUG_ROW(event_before_too_early,
-            "an archive event names an index that lacks the preceding transaction"),
-    BUG_ROW(repeat_ignores_digests,
-            "a repeated transaction continues although a statement now has another result"),
-    BUG_ROW(repeat_skips_failures,
-            "a statement that failed is left out of its transaction's record"),
-    BUG_ROW(repeat_draws_new_rowids,
-            "a repeated transaction generates other rowids than its client saw"),
-    BUG_ROW(commit_sent_again_blindly,
-            "a commit whose reply was lost is sent again although it took effect"),
-    BUG_ROW(attempt_term_ignored, "a leader accepts an attempt that names an earlier term"),
-    BUG_ROW(suspended_changes_kept, "the changes of a suspended transaction stay on the writer"),
-    BUG_ROW(reserved_key_unchecked,
-            "a recorded rowid is used again although another row has taken it"),
-    BUG_ROW(keys_not_reserved, "two open transactions are told the same new rowid"),
-    BUG_ROW(lost_transaction_autocommits,
-            "a statement commits by itself after its transaction was lost"),
-    BUG_ROW(constraint_error_unconfirmed,
-            "a constraint error is reported before the row that caused it has committed"),
-    BUG_ROW(default_mode_suspends,
-            "a transaction is suspended for a waiting write although concurrent mode is off"),
-    BUG_ROW(takeover_admits_early,
-            "a new leader admits writes before it has collected the open transactions"),
-    BUG_ROW(owner_reads_unconfirmed, "a follower serves a stream's read without a read index"),
-    BUG_ROW(dead_owner_keeps_writer, "a transaction keeps the writer although its node is silent"),
-    BUG_ROW(waiters_each_time_out,
-            "each waiting transaction of a frozen client holds the writer for a full idle timeout"),
-    BUG_ROW(stop_ends_transactions, "a stopping node does not wait for its open transactions"),
-    BUG_ROW(forwarded_write_doubled,
-            "a forwarded write is sent to the next leader although it took effect"),
-    BUG_ROW(concurrent_keeps_writer,
-            "a transaction in concurrent mode holds the writer while other writes wait"),
-    BUG_ROW(borrowed_cache_kept, "a large statement keeps the page cache that it borrowed"),
-    BUG_ROW(archive_never_pruned, "archive objects are kept beyond their retention"),
-};
-#undef BUG_ROW
+// The only definition of each bug. ci/lib/injected_bugs.py reads the same files.
+constexpr auto kBugRows = std::to_array<BugRow>({
+#include "base/bug_table/api.inc"
+#include "base/bug_table/archive.inc"
+#include "base/bug_table/changes.inc"
+#include "base/bug_table/checkers.inc"
+#include "base/bug_table/consensus.inc"
+#include "base/bug_table/membership.inc"
+#include "base/bug_table/sql.inc"
+#include "base/bug_table/storage.inc"
+#include "base/bug_table/transactions.inc"
+#include "base/bug_table/undo.inc"
+});
+
+const BugRow* row_of(Bug bug) {
+  const auto* row =
+      std::ranges::find(kBugRows, bug, [](const BugRow& each) { return bug_named(each.name); });
+  return row == kBugRows.end() ? nullptr : row;
+}
 
 }  // namespace
 
 std::string_view bug_name(Bug bug) {
-  for (const auto& row : kRows)
-    if (row.bug == bug) return row.name;
-  return "none";
+  const BugRow* row = row_of(bug);
+  return row ? row->name : "none";
 }
 
 std::optional<Bug> bug_from_name(std::string_view name) {
-  for (const auto& row : kRows)
-    if (row.name == name) return row.bug;
-  return std::nullopt;
+  const BugRow* row = row_of(bug_named(name));
+  if (!row || row->name != name) return std::nullopt;
+  return bug_named(name);
 }
 
 std::string_view bug_story(Bug bug) {
-  for (const auto& row : kRows)
-    if (row.bug == bug) return row.story;
-  return "";
+  const BugRow* row = row_of(bug);
+  return row ? row->story : "";
 }
 
 std::vector<Bug> all_bugs() {
   std::vector<Bug> bugs;
-  for (const auto& row : kRows) bugs.push_back(row.bug);
+  for (const auto& row : kBugRows) bugs.push_back(bug_named(row.name));
   return bugs;
 }
 
@@ -348,6 +65,7 @@ namespace {
 Bug switched_on = Bug::none;
 }
 void switch_bug_on(Bug bug) {
+  CHECK(bug == Bug::none || row_of(bug) != nullptr);
   switched_on = bug;
 }
 bool bug_is_on(Bug bug) {

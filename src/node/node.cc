@@ -260,10 +260,6 @@ void Node::remove_member(const NodeId& id, bool force, std::move_only_function<v
   state_->membership.remove(id, force, std::move(done));
 }
 
-void Node::enforce_foreign_keys(bool on, std::move_only_function<void(Status)> done) {
-  change_settings({.foreign_keys = on}, std::move(done));
-}
-
 void Node::change_settings(SettingsChange change, std::move_only_function<void(Status)> done) {
   if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
   state_->agreement.change_settings(change, std::move(done));

@@ -103,13 +103,11 @@ class Node {
   // by a read round. refused: of those that would be left no majority answers (unless `force`).
   // Otherwise as above.
   void remove_member(const NodeId& id, bool force, std::move_only_function<void(Status)> done);
-  // Leader only: whether foreign keys are enforced, from an entry on; done once it is committed.
-  // Failures as change_membership().
-  void enforce_foreign_keys(bool on, std::move_only_function<void(Status)> done);
-  // The same for the settings of streams. invalid: the cluster version is too low.
+  // Leader only: changes the cluster's settings from an entry on; done once it is committed.
+  // invalid: the cluster version is too low. Otherwise it fails like change_membership().
   void change_settings(SettingsChange change, std::move_only_function<void(Status)> done);
   // Leader only: sets ClusterSettings::restore_failed, and the enforcement of foreign keys if it is
-  // given. It completes and fails like enforce_foreign_keys().
+  // given. It completes and fails like change_settings().
   void record_restore(bool failed, std::optional<bool> foreign_keys,
                       std::move_only_function<void(Status)> done);
   // Leader only: raises the cluster version (wire/cluster_version.h); done once that is committed.

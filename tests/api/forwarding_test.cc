@@ -216,7 +216,7 @@ TEST_F(HandlerTest, the_leader_leaves_an_undecided_attempt_to_its_sender) {
 
 TEST_F(HandlerTest, bug_forward_retried_sends_an_undecided_write_twice) {
   start(Standing::follower);
-  switch_bug_on(Bug::forward_retried);
+  switch_bug_on(bug_named("forward_retried"));
   script_.replies.push_back(fail(Errc::timeout, ""));
   reply_once(done_elsewhere());
   script_.replies.push_back(fail(Errc::timeout, "read"));

@@ -362,7 +362,7 @@ TEST_F(HandlerTest, infinity_is_a_500) {
 
 TEST_F(HandlerTest, bug_failed_but_proposed_lies_about_an_undecided_write) {
   start(Standing::leader);
-  switch_bug_on(Bug::failed_but_proposed);
+  switch_bug_on(bug_named("failed_but_proposed"));
   script_.answers.push_back(fail(Errc::unknown, ""));
   const auto response = post("/db/execute", R"(["A"])");
   switch_bug_on(Bug::none);

@@ -23,13 +23,6 @@ TEST(Bugs, names_are_unique_and_come_back) {
   EXPECT_FALSE(names.contains("none"));
 }
 
-TEST(Bugs, every_enumerator_is_listed_in_order) {
-  // This is the last enumerator: a bug added without a row makes the count differ.
-  const auto bugs = all_bugs();
-  ASSERT_EQ(bugs.size(), static_cast<std::size_t>(Bug::archive_never_pruned));
-  for (std::size_t i = 0; i < bugs.size(); ++i) EXPECT_EQ(static_cast<std::size_t>(bugs[i]), i + 1);
-}
-
 TEST(Bugs, names_need_no_quoting_on_a_command_line) {
   for (const Bug bug : all_bugs())
     for (const char c : bug_name(bug))
@@ -56,7 +49,7 @@ TEST(Bugs, at_most_one_is_on) {
   for (const Bug on : all_bugs()) {
     switch_bug_on(on);
     for (const Bug bug : all_bugs()) EXPECT_EQ(bug_is_on(bug), bug == on);
-    EXPECT_EQ(LOCKSTEP_BUG(commit_older_term), on == Bug::commit_older_term);
+    EXPECT_EQ(LOCKSTEP_BUG(commit_older_term), on == bug_named("commit_older_term"));
   }
   switch_bug_on(Bug::none);
   for (const Bug bug : all_bugs()) EXPECT_FALSE(bug_is_on(bug)) << bug_name(bug);

@@ -32,7 +32,7 @@ void expect_found(Bug bug, int cases, const std::function<bool(Rng&)>& is_wrong)
 }
 
 TEST(Mutants, a_judge_of_registers_that_skips_reads_is_found_out) {
-  expect_found(Bug::judge_skips_nil_reads, 2'000, [](Rng& rng) {
+  expect_found(bug_named("judge_skips_nil_reads"), 2'000, [](Rng& rng) {
     const History history = random_history(rng, {.wrong_percent = 40});
     const bool expected = brute_force_linearizable(history, Model::reg, std::nullopt);
     const auto result = check_linear(history, Model::reg, std::nullopt);
@@ -41,7 +41,7 @@ TEST(Mutants, a_judge_of_registers_that_skips_reads_is_found_out) {
 }
 
 TEST(Mutants, a_judge_of_levels_that_forgets_acknowledgements_is_found_out) {
-  expect_found(Bug::judge_forgets_acks, 150, [](Rng& rng) {
+  expect_found(bug_named("judge_forgets_acks"), 150, [](Rng& rng) {
     History history = cluster_history(rng, {.operations = 160});
     if (!break_history(rng, Break::stale_read, history)) return false;
     return check_levels(history, std::nullopt)->violation_count == 0;
@@ -49,7 +49,7 @@ TEST(Mutants, a_judge_of_levels_that_forgets_acknowledgements_is_found_out) {
 }
 
 TEST(Mutants, a_judge_of_transactions_that_skips_empty_lists_is_found_out) {
-  expect_found(Bug::judge_skips_empty_lists, 2'000, [](Rng& rng) {
+  expect_found(bug_named("judge_skips_empty_lists"), 2'000, [](Rng& rng) {
     const ListHistory history = random_lists(rng, {.store = Store::stale});
     const bool found =
         check_isolation(history).at(Isolation::serializable).verdict != Verdict::invalid;

@@ -79,15 +79,16 @@ TEST_P(BugIsFound, as_broken_safety) {
 
 INSTANTIATE_TEST_SUITE_P(
     Core, BugIsFound,
-    testing::Values(Hunt{Bug::commit_older_term}, Hunt{Bug::vote_before_sync},
-                    Hunt{Bug::append_ack_before_sync}, Hunt{Bug::leader_counts_unsynced},
-                    Hunt{Bug::truncate_matching}, Hunt{Bug::keep_conflicting_tail},
-                    Hunt{Bug::vote_by_index_only}, Hunt{Bug::stale_vote_counted},
-                    Hunt{Bug::pre_vote_frees_vote}, Hunt{Bug::read_without_quorum},
-                    Hunt{Bug::read_before_own_commit},
-                    Hunt{Bug::change_before_own_commit, Focus::membership},
-                    Hunt{Bug::config_on_commit_only, Focus::membership},
-                    Hunt{Bug::learner_counted, Focus::membership}),
+    testing::Values(Hunt{bug_named("commit_older_term")}, Hunt{bug_named("vote_before_sync")},
+                    Hunt{bug_named("append_ack_before_sync")},
+                    Hunt{bug_named("leader_counts_unsynced")}, Hunt{bug_named("truncate_matching")},
+                    Hunt{bug_named("keep_conflicting_tail")}, Hunt{bug_named("vote_by_index_only")},
+                    Hunt{bug_named("stale_vote_counted")}, Hunt{bug_named("pre_vote_frees_vote")},
+                    Hunt{bug_named("read_without_quorum")},
+                    Hunt{bug_named("read_before_own_commit")},
+                    Hunt{bug_named("change_before_own_commit"), Focus::membership},
+                    Hunt{bug_named("config_on_commit_only"), Focus::membership},
+                    Hunt{bug_named("learner_counted"), Focus::membership}),
     [](const auto& tested) { return std::string(bug_name(tested.param.bug)); });
 
 }  // namespace THIS_FILE

@@ -33,19 +33,19 @@ void expect_found(Bug bug, std::uint64_t seed, const std::string& rule, const st
 
 TEST(Ageing, finds_keys_that_never_expire) {
   EXPECT_EQ(age_with(Bug::none, kKeysSeed, 4), "none");
-  expect_found(Bug::keys_never_expire, kKeysSeed, "data kept beyond", "idempotency keys");
+  expect_found(bug_named("keys_never_expire"), kKeysSeed, "data kept beyond", "idempotency keys");
 }
 
 TEST(Ageing, finds_changes_that_never_expire) {
-  expect_found(Bug::feed_never_expires, kFeedSeed, "data kept beyond", "change log");
+  expect_found(bug_named("feed_never_expires"), kFeedSeed, "data kept beyond", "change log");
 }
 
 TEST(Ageing, finds_changes_that_expire_early) {
-  expect_found(Bug::feed_expires_early, kFeedSeed, "data deleted before", "change log");
+  expect_found(bug_named("feed_expires_early"), kFeedSeed, "data deleted before", "change log");
 }
 
 TEST(Ageing, finds_an_archive_that_is_never_pruned) {
-  expect_found(Bug::archive_never_pruned, kFeedSeed, "data kept beyond", "archive");
+  expect_found(bug_named("archive_never_pruned"), kFeedSeed, "data kept beyond", "archive");
 }
 
 TEST(Ageing, skipped_time_fires_long_timers_and_starts_no_election) {

@@ -117,7 +117,7 @@ TEST(Differential, a_wrong_answer_is_seen) {
 }
 
 TEST(Differential, wrong_rows_behind_a_right_answer_are_seen) {
-  EXPECT_TRUE(verdict_with(Bug::failed_transaction_kept,
+  EXPECT_TRUE(verdict_with(bug_named("failed_transaction_kept"),
                            R"j(["INSERT INTO t VALUES(1)", "INSERT INTO t VALUES(NULL)"])j")
                   .starts_with("rows differ from plain SQLite"));
 }

@@ -129,7 +129,7 @@ TEST_F(DnsScenario, members_find_each_other_after_all_have_moved) {
 }
 
 TEST(KeyScenario, leader_that_lost_its_disk_does_not_bootstrap_again) {
-  for (const Bug bug : {Bug::none, Bug::key_owner_bootstraps}) {
+  for (const Bug bug : {Bug::none, bug_named("key_owner_bootstraps")}) {
     Swarm swarm = calm_swarm();
     swarm.discovery.mode = DiscoveryMode::key;
     World world(1, swarm);

@@ -44,13 +44,14 @@ std::size_t occurrences(const std::string& text, const std::string& part) {
 }
 
 TEST(FailureReport, shows_both_votes_of_a_node_that_votes_twice) {
-  const std::string text = report_of(Bug::votes_twice, "two votes in one term");
+  const std::string text = report_of(bug_named("votes_twice"), "two votes in one term");
   EXPECT_TRUE(text.contains("expected: A node votes for at most one candidate")) << text;
   EXPECT_GE(occurrences(text, "send RequestVoteReply"), 2U) << text;
 }
 
 TEST(FailureReport, looks_back_to_both_executions_of_a_duplicated_write) {
-  const std::string text = report_of(Bug::forward_retried, "history contradicts the committed log");
+  const std::string text =
+      report_of(bug_named("forward_retried"), "history contradicts the committed log");
   EXPECT_GE(occurrences(text, "execute index="), 2U) << text;
   EXPECT_TRUE(text.contains("client  invoke")) << text;
 }
@@ -78,13 +79,14 @@ std::string report_with(Bug bug, const std::string& part, const std::string& pla
 }
 
 TEST(FailureReport, traces_an_entry_that_cannot_be_applied_to_its_execution) {
-  const std::string text =
-      report_with(Bug::executor_opens_early, "had not yet applied all entries of earlier terms");
+  const std::string text = report_with(bug_named("executor_opens_early"),
+                                       "had not yet applied all entries of earlier terms");
   EXPECT_TRUE(text.contains("its leader executed it on")) << text;
 }
 
 TEST(FailureReport, names_the_first_request_after_which_the_tables_differ) {
-  const std::string text = report_with(Bug::failed_transaction_kept, "the tables first differ");
+  const std::string text =
+      report_with(bug_named("failed_transaction_kept"), "the tables first differ");
   EXPECT_TRUE(text.contains("constraint failed")) << text;
 }
 
@@ -96,10 +98,12 @@ set checkpoint_wal_bytes=16384
 0.526 ready
 0.906 heal
 )";
+  EXPECT_NE(report_with(bug_named("counters_forgotten"),
+                        "The pages are right, but the copy has last_", plan),
+            "");
   EXPECT_NE(
-      report_with(Bug::counters_forgotten, "The pages are right, but the copy has last_", plan),
+      report_with(bug_named("replica_applies_differently"), "one at a time instead of together"),
       "");
-  EXPECT_NE(report_with(Bug::replica_applies_differently, "one at a time instead of together"), "");
 }
 
 TEST(Findings, name_the_missing_sync_of_the_file_that_the_violation_names) {

@@ -33,20 +33,20 @@ TEST(Grounds, a_sound_node_has_them) {
 }
 
 TEST(Grounds, an_early_acknowledgement_is_reported_as_one) {
-  EXPECT_EQ(verdict_with(Bug::ack_before_commit), "write acknowledged before commit");
+  EXPECT_EQ(verdict_with(bug_named("ack_before_commit")), "write acknowledged before commit");
 }
 
 TEST(Grounds, a_read_without_a_round_is_seen_though_it_is_right) {
-  EXPECT_EQ(verdict_with(Bug::read_without_quorum), "read without quorum confirmation");
+  EXPECT_EQ(verdict_with(bug_named("read_without_quorum")), "read without quorum confirmation");
 }
 
 TEST(Grounds, an_early_acknowledgement_is_seen_though_nobody_dies) {
-  EXPECT_EQ(verdict_with(Bug::append_ack_before_sync), "invalid append acknowledgement");
+  EXPECT_EQ(verdict_with(bug_named("append_ack_before_sync")), "invalid append acknowledgement");
 }
 
 TEST(Grounds, a_missing_sync_is_seen_though_no_power_fails) {
-  EXPECT_EQ(verdict_with(Bug::main_not_synced), "node cannot start after power loss");
-  EXPECT_EQ(verdict_with(Bug::log_not_synced), "state not durable across power loss");
+  EXPECT_EQ(verdict_with(bug_named("main_not_synced")), "node cannot start after power loss");
+  EXPECT_EQ(verdict_with(bug_named("log_not_synced")), "state not durable across power loss");
 }
 
 // After all have restarted, a new leader knows of no commit until its own first one.

@@ -34,7 +34,7 @@ TEST(RunSeed, clients_get_something_done) {
 
 // One bug here, so that the whole chain from node to oracle is seen to work; ci/ sweeps them all.
 TEST(RunSeed, an_acknowledgement_before_commit_is_found) {
-  switch_bug_on(Bug::ack_before_commit);
+  switch_bug_on(bug_named("ack_before_commit"));
   bool found = false;
   for (std::uint64_t seed = 1; seed <= 100 && !found; ++seed) {
     found = run_seed(seed, {}).violation.has_value();
@@ -48,7 +48,7 @@ TEST(Marathon, lasts_its_hours_and_finds_keys_that_are_forgotten) {
   EXPECT_FALSE(report.violation);
   EXPECT_GE(report.virtual_time, std::chrono::hours(2));
   EXPECT_GT(report.coverage.judged[Rule("idempotent request executed twice").number()], 0u);
-  switch_bug_on(Bug::keys_forgotten);
+  switch_bug_on(bug_named("keys_forgotten"));
   const SeedReport with_bug = run_marathon(1, 2, {});
   switch_bug_on(Bug::none);
   ASSERT_TRUE(with_bug.violation);

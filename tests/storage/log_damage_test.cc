@@ -285,7 +285,7 @@ TEST_F(LogDamage, a_newer_version_is_refused_as_such) {
 }
 
 TEST_F(LogDamage, bug_torn_tail_accepted_serves_a_torn_batch) {
-  switch_bug_on(Bug::torn_tail_accepted);
+  switch_bug_on(bug_named("torn_tail_accepted"));
   const std::uint64_t payload = 3 * kBlockBytes + kBatchHeaderBytes + 13;
   auto opened = open_with(1, flipped(files_[0], payload, 0));
   ASSERT_TRUE(opened);
@@ -294,7 +294,7 @@ TEST_F(LogDamage, bug_torn_tail_accepted_serves_a_torn_batch) {
 }
 
 TEST_F(LogDamage, bug_middle_corruption_cut_drops_good_batches) {
-  switch_bug_on(Bug::middle_corruption_cut);
+  switch_bug_on(bug_named("middle_corruption_cut"));
   auto opened = open_with(1, flipped(files_[0], 2 * kBlockBytes + 80, 0));
   ASSERT_TRUE(opened);
   EXPECT_TRUE(equals(*opened, models_[0]));
@@ -302,7 +302,7 @@ TEST_F(LogDamage, bug_middle_corruption_cut_drops_good_batches) {
 
 TEST_F(LogDamage, bug_middle_corruption_cut_drops_good_segments) {
   fill_second_segment();
-  switch_bug_on(Bug::middle_corruption_cut);
+  switch_bug_on(bug_named("middle_corruption_cut"));
   auto opened = open_with(1, flipped(files_[0], 3 * kBlockBytes + 80, 0));
   ASSERT_TRUE(opened) << opened.error().text;
   EXPECT_TRUE(equals(*opened, models_[1]));

@@ -158,7 +158,7 @@ TEST(LogReset, a_failure_is_final) {
 }
 
 TEST(LogReset, bug_reset_removes_log_first_loses_it_in_a_crash) {
-  switch_bug_on(Bug::reset_removes_log_first);
+  switch_bug_on(bug_named("reset_removes_log_first"));
   bool lost = false;
   for (std::uint64_t budget = 0; budget < 12; ++budget) {
     Bench bench;

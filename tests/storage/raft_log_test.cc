@@ -269,7 +269,7 @@ class BugGuard {
 };
 
 TEST(RaftLog, bug_sync_error_ignored_takes_a_failed_sync_for_done) {
-  const BugGuard bug(Bug::sync_error_ignored);
+  const BugGuard bug(bug_named("sync_error_ignored"));
   SimDisk disk(Rng(1));
   auto opened = open_log(disk);
   disk.fail_syncs(1);

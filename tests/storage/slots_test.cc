@@ -204,7 +204,7 @@ TEST(VoteFile, a_state_that_does_not_fit_is_refused_before_anything_is_written) 
 
 TEST(VoteFile, bug_vote_not_persisted_forgets) {
   SimDisk disk(Rng(1));
-  switch_bug_on(Bug::vote_not_persisted);
+  switch_bug_on(bug_named("vote_not_persisted"));
   auto file = *VoteFile::open(disk, kSelf);
   EXPECT_TRUE(file->store(hard(1, "n1")));
   EXPECT_EQ(file->state(), hard(1, "n1"));

@@ -263,10 +263,6 @@ void HttpServer::open_at(TimePoint time) {
   state_->opens_at = time;
 }
 
-void HttpServer::set_handler(Handle handle) {
-  state_->threads->handle = std::move(handle);
-}
-
 void HttpServer::end_keep_alive() {
   state_->threads->keeps_alive = false;
 }

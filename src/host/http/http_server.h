@@ -37,8 +37,6 @@ class HttpServer {
 
   // Takes clients from this socket too, in plain HTTP whatever the credentials. Takes it over.
   void listen_in_clear(Listening socket);
-  // From the next request on.
-  void set_handler(Handle handle);
 
   // Who connects before then waits.
   void open_at(TimePoint time);

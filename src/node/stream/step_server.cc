@@ -325,21 +325,4 @@ void StepServer::erase_if_done(Guest& guest) {
   guests_.erase(guest.id);
 }
 
-bool StepServer::read_through_holder(const std::string& command,
-                                     std::function<void(sql::StatementOutcome)> done) {
-  if (!wire::first_sql_of(command).contains("FROM")) return false;
-  for (const auto& [id, guest] : guests_) {
-    if (!guest->holds_writer() || guest->running || !proposer_.execution().is_held()) continue;
-    auto work = std::make_shared<sql::StreamWork>(id);
-    work->statements.push_back({Blob(command), proposer_.next_stamp()});
-    work->is_read_only = work->keeps_writer = true;
-    proposer_.execution().run_held(guest->hold->write_id, std::move(work),
-                                   [done = std::move(done)](sql::StreamProgress progress) {
-                                     done(std::move(progress.executed.front().outcome));
-                                   });
-    return true;
-  }
-  return false;
-}
-
 }  // namespace lockstep::node

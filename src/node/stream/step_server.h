@@ -53,9 +53,6 @@ class StepServer {
   void status_changed();
   // Fills in what only the leader knows.
   void add_to(StreamsStatus& status) const;
-  // Only for the injected bug stream_dirty_read.
-  bool read_through_holder(const std::string& command,
-                           std::function<void(sql::StatementOutcome)> done);
 
  private:
   struct Guest;

@@ -22,12 +22,6 @@ constexpr int kSqliteMismatch = 20;
 
 // A stream is not destroyed while it has a request, so the callbacks may refer to it.
 void Streams::read(Stream& s) {
-  if (LOCKSTEP_BUG(stream_dirty_read) &&
-      parts_.server.read_through_holder(s.statement->command,
-                                        life_.guard([this, &s](sql::StatementOutcome outcome) {
-                                          reply(s, reply_of(std::move(outcome)));
-                                        })))
-    return;
   if (!holds_snapshots_ || s.mode != Stream::Mode::reading || s.snapshot) return start_read(s);
   s.read = std::make_shared<sql::Demand>();
   held_.push_back(s.id);

@@ -54,7 +54,7 @@ TEST_F(FeedTest, a_stream_says_why_it_ends_when_the_node_closes_its_database) {
   EXPECT_TRUE(body.starts_with(position + R"({"error":"this node is closing its database)"))
       << body;
   EXPECT_TRUE(body.ends_with("\"status\":503}\n")) << body;
-  switch_bug_on(Bug::feed_ends_silently);
+  switch_bug_on(bug_named("feed_ends_silently"));
   EXPECT_EQ(feed_of_closing_node(), position + "(cut)");
   switch_bug_on(Bug::none);
 }

@@ -303,10 +303,10 @@ TEST_F(HttpsTest, broken_files_leave_the_old_ones_in_use) {
 TEST_F(HttpsTest, a_redirection_into_the_clear_is_not_followed) {
   serve_https();
   std::string place = "http://127.0.0.1:1/x";
-  server_->set_handler([&](const api::Request& request, api::Responder responder) {
+  respond_ = [&](const api::Request& request, api::Responder responder) {
     if (request.target == "/there") return responder.answer({.headers = {}, .body = "good"});
     responder.answer({.status = 301, .headers = {{"Location", place}}, .body = ""});
-  });
+  };
   const auto asked = [&] {
     return meanwhile([&]() -> std::string {
       client::Nodes nodes({.hosts = {address()},

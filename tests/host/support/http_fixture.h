@@ -36,6 +36,7 @@ class HttpServerTest : public testing::Test {
         loop_, log_, socket, options_,
         [this](api::Request request, api::Responder responder) {
           requests_.push_back(request);
+          if (respond_) return respond_(request, std::move(responder));
           if (request.rest != nullptr) return take_rest(std::move(request), std::move(responder));
           if (hold_) return held_.push_back(std::move(responder));
           responder.answer({.status = 200,
@@ -74,6 +75,7 @@ class HttpServerTest : public testing::Test {
   std::shared_ptr<Credentials> credentials_;  // null: plain HTTP
   std::uint16_t port_ = 0;
   bool hold_ = false;
+  HttpServer::Handle respond_;  // If set, it replaces the echo.
   std::vector<api::Request> requests_;
   std::vector<api::Responder> held_;
   std::vector<std::string> broken_;  // why the rest of a body did not come

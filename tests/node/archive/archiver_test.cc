@@ -311,7 +311,7 @@ TEST_F(Archiving, the_setting_for_foreign_keys_is_known_at_each_index) {
   start(1);
   const LogIndex before = run(kSmall);
   world->machine(0).as_step(
-      [](node::Node& node) { node.enforce_foreign_keys(true, [](Status) {}); });
+      [](node::Node& node) { node.change_settings({.foreign_keys = true}, [](Status) {}); });
   const LogIndex after = run(kSmall);
   catch_up();
   const node::ArchiveHistory history = catalog().at(0);
@@ -340,7 +340,7 @@ TEST_F(Archiving, many_objects_cause_no_long_task) {
 
 TEST_F(Archiving, a_listing_on_the_event_loop_is_found) {
   if (!are_allocations_charged()) GTEST_SKIP() << "a sanitizer has its own operator new";
-  const BugOn bug(Bug::archive_lists_on_loop);
+  const BugOn bug(bug_named("archive_lists_on_loop"));
   policy_.retention = seconds(1000);
   start(3);
   run(kSmall);

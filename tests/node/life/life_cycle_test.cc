@@ -47,9 +47,9 @@ TEST_F(LifeCycle, a_healthy_cluster_passes_the_stop_drill) {
 }
 
 TEST_F(LifeCycle, the_stop_drill_finds_injected_bugs) {
-  EXPECT_EQ(drill_with(Bug::stop_keeps_leadership), "graceful stop kept leadership");
-  EXPECT_EQ(drill_with(Bug::live_member_reaped), "live member reaped");
-  EXPECT_EQ(drill_with(Bug::silent_member_kept), "silent member not reaped");
+  EXPECT_EQ(drill_with(bug_named("stop_keeps_leadership")), "graceful stop kept leadership");
+  EXPECT_EQ(drill_with(bug_named("live_member_reaped")), "live member reaped");
+  EXPECT_EQ(drill_with(bug_named("silent_member_kept")), "silent member not reaped");
 }
 
 TEST_F(LifeCycle, a_node_without_a_quorum_waits_five_seconds_for_its_queue_and_logs_the_loss) {

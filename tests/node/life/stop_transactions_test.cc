@@ -74,7 +74,7 @@ TEST_F(StopWithTransactions, a_follower_waits_for_a_transaction_that_goes_on_thr
 }
 
 TEST_F(StopWithTransactions, the_injected_bug_ends_that_transaction) {
-  switch_bug_on(Bug::stop_ends_transactions);
+  switch_bug_on(bug_named("stop_ends_transactions"));
   begin_with_table();
   EXPECT_FALSE(commits_after_stop(follower_, other_));
 }

@@ -104,7 +104,7 @@ TEST_F(WaitingLoad, fails_after_a_minute_without_a_leader) {
 }
 
 TEST_F(WaitingLoad, fails_with_the_bug_load_waits_as_write) {
-  const BugOn bug(Bug::load_waits_as_write);
+  const BugOn bug(bug_named("load_waits_as_write"));
   begin_with_copy();
   EXPECT_TRUE(behind_a_transaction(leader_, "/db/load", copy_).starts_with("503 "));
 }

@@ -254,7 +254,7 @@ TEST_F(OverlappingReads, a_stalled_checkpoint_holds_reads_only_until_the_drain_t
 }
 
 TEST_F(OverlappingReads, fill_the_wal_with_the_bug_wal_never_restarts) {
-  const BugOn bug(Bug::wal_never_restarts);
+  const BugOn bug(bug_named("wal_never_restarts"));
   begin_cluster();
   start_transactions();
   keep_writing(20'000, milliseconds(20));

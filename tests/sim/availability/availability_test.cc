@@ -56,43 +56,48 @@ TEST(Availability, seeds_of_every_kind_pass) {
 }
 
 TEST(Availability, healthy_seeds_find_needless_elections_and_unbounded_growth) {
-  EXPECT_EQ(first_violation(Disturbed::nothing, Bug::heartbeats_starved),
+  EXPECT_EQ(first_violation(Disturbed::nothing, bug_named("heartbeats_starved")),
             "election without a cause");
-  EXPECT_EQ(first_violation(Disturbed::nothing, Bug::wal_never_restarts), "WAL exceeds its limit");
-  EXPECT_EQ(first_violation(Disturbed::nothing, Bug::log_never_compacted),
+  EXPECT_EQ(first_violation(Disturbed::nothing, bug_named("wal_never_restarts")),
+            "WAL exceeds its limit");
+  EXPECT_EQ(first_violation(Disturbed::nothing, bug_named("log_never_compacted")),
             "Raft log not compacted");
-  EXPECT_EQ(first_violation(Disturbed::nothing, Bug::temp_files_leak), "resource not released");
-  EXPECT_EQ(first_violation(Disturbed::nothing, Bug::memory_not_returned), "resource not released");
+  EXPECT_EQ(first_violation(Disturbed::nothing, bug_named("temp_files_leak")),
+            "resource not released");
+  EXPECT_EQ(first_violation(Disturbed::nothing, bug_named("memory_not_returned")),
+            "resource not released");
 }
 
 TEST(Availability, one_faulty_client_or_follower_must_not_block_the_others) {
-  EXPECT_EQ(first_violation(Disturbed::client, Bug::idle_transaction_kept, in_default_mode),
+  EXPECT_EQ(first_violation(Disturbed::client, bug_named("idle_transaction_kept"), in_default_mode),
             "transaction delayed other writes");
-  EXPECT_EQ(first_violation(Disturbed::client, Bug::waiters_each_time_out, in_default_mode),
+  EXPECT_EQ(first_violation(Disturbed::client, bug_named("waiters_each_time_out"), in_default_mode),
             "transaction delayed other writes");
-  EXPECT_EQ(first_violation(Disturbed::follower, Bug::dead_owner_keeps_writer, in_default_mode),
-            "transaction delayed other writes");
+  EXPECT_EQ(
+      first_violation(Disturbed::follower, bug_named("dead_owner_keeps_writer"), in_default_mode),
+      "transaction delayed other writes");
   // Which of the two rules names the delay depends on who had the writer meanwhile.
-  EXPECT_TRUE(first_violation(Disturbed::follower, Bug::slow_follower_blocks).contains("delayed"));
+  EXPECT_TRUE(
+      first_violation(Disturbed::follower, bug_named("slow_follower_blocks")).contains("delayed"));
 }
 
 TEST(Availability, a_failover_must_not_fail_a_transaction) {
-  for (const Bug bug : {Bug::takeover_admits_early, Bug::repeat_draws_new_rowids})
+  for (const Bug bug : {bug_named("takeover_admits_early"), bug_named("repeat_draws_new_rowids")})
     EXPECT_EQ(first_violation(Disturbed::leader, bug), "transaction failed without a conflict");
 }
 
 TEST(Availability, a_rolling_restart_must_not_fail_a_request) {
-  EXPECT_EQ(first_violation(Disturbed::rolling_restart, Bug::stop_ends_transactions),
+  EXPECT_EQ(first_violation(Disturbed::rolling_restart, bug_named("stop_ends_transactions")),
             "planned stop failed a request");
 }
 
 TEST(Availability, concurrent_transactions_must_neither_block_writes_nor_conflict_on_keys) {
-  EXPECT_EQ(first_violation(Disturbed::nothing, Bug::concurrent_keeps_writer,
+  EXPECT_EQ(first_violation(Disturbed::nothing, bug_named("concurrent_keeps_writer"),
                             has_concurrent_applications),
             "transaction delayed other writes");
-  EXPECT_EQ(
-      first_violation(Disturbed::nothing, Bug::keys_not_reserved, has_concurrent_applications),
-      "transaction failed without a conflict");
+  EXPECT_EQ(first_violation(Disturbed::nothing, bug_named("keys_not_reserved"),
+                            has_concurrent_applications),
+            "transaction failed without a conflict");
 }
 
 class IdleNode : public Drama {

@@ -148,7 +148,7 @@ TEST(Scenario, passes_and_repeats_without_a_bug) {
 }
 
 TEST(Scenario, shows_a_bug_as_clients_see_it) {
-  switch_bug_on(Bug::ack_before_commit);
+  switch_bug_on(bug_named("ack_before_commit"));
   std::optional<Violation> violation;
   for (std::uint64_t seed = 1; seed <= 20 && !violation; ++seed)
     violation = run_scenario(scenario_with(kLostLeader), seed, {}).violation;
@@ -258,7 +258,7 @@ leader n1
                        .value();
   SimOptions options = parse_sim_options({"--seed=1", "--jobs=1", "--write-story=unused"}).value();
   options.run_instead = [&run](std::uint64_t, const RunOptions& how) { return run_plan(run, how); };
-  switch_bug_on(Bug::keep_conflicting_tail);
+  switch_bug_on(bug_named("keep_conflicting_tail"));
   const auto found = find_scenario(options);
   switch_bug_on(Bug::none);
   ASSERT_TRUE(found);

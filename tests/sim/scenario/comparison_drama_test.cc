@@ -166,7 +166,7 @@ TEST_F(ComparisonDrama, damaged_replica_stays_so_when_it_is_killed) {
 // The leader is a replica like any other: it resigns, and it is the one that takes an image.
 TEST_F(ComparisonDrama, leader_that_differs_is_the_one_that_is_repaired) {
   for (const bool believed : {false, true}) {
-    switch_bug_on(believed ? Bug::leader_is_right : Bug::none);
+    switch_bug_on(believed ? bug_named("leader_is_right") : Bug::none);
     begin(3);
     const std::size_t odd = follower();
     differ(odd);

@@ -164,14 +164,14 @@ TEST_F(IdentityDrama, first_node_that_was_restarted_before_it_was_called_serves_
 }
 
 TEST_F(IdentityDrama, bug_founding_forgotten_serves_beside_its_old_cluster) {
-  const BugOn bug(Bug::founding_forgotten);
+  const BugOn bug(bug_named("founding_forgotten"));
   found_again_and_restart();
   EXPECT_TRUE(led_alone_);
   EXPECT_EQ(status(0).out_of_service, "");
 }
 
 TEST_F(IdentityDrama, bug_foreign_frames_believed_mixes_two_clusters) {
-  const BugOn bug(Bug::foreign_frames_believed);
+  const BugOn bug(bug_named("foreign_frames_believed"));
   begin(3);
   for (std::int64_t value = 1; value <= 10; ++value) ASSERT_TRUE(write(*world->leader(), 1, value));
   for (std::size_t i = 0; i < 3; ++i) world->crash(i, {}, std::nullopt);
@@ -215,7 +215,7 @@ TEST_F(IdentityDrama, member_that_moved_is_answered_where_it_is) {
 }
 
 TEST_F(IdentityDrama, bug_answers_by_membership_leaves_no_leader) {
-  const BugOn bug(Bug::answers_by_membership);
+  const BugOn bug(bug_named("answers_by_membership"));
   EXPECT_FALSE(goes_on_with_the_one_that_knows_only_an_old_address());
 }
 
@@ -258,7 +258,7 @@ TEST_F(IdentityDrama, member_whose_disk_went_back_is_set_aside_and_comes_back) {
 }
 
 TEST_F(IdentityDrama, bug_lost_tail_ignored_refuses_it_for_ever) {
-  const BugOn bug(Bug::lost_tail_ignored);
+  const BugOn bug(bug_named("lost_tail_ignored"));
   EXPECT_FALSE(comes_back_from_an_older_disk());
 }
 
@@ -318,7 +318,7 @@ TEST_F(IdentityDrama, copy_of_a_member_is_not_heeded) {
   EXPECT_EQ(address(1), "n2:4002");
   EXPECT_EQ(status(0).turned_away.copies, 200u);
   EXPECT_TRUE(write(1, 1, 1)) << "n2 itself is where it was";
-  const BugOn bug(Bug::copies_believed);
+  const BugOn bug(bug_named("copies_believed"));
   speak(deposes);
   EXPECT_GE(core(0).term(), Term{99});
 }

@@ -177,7 +177,7 @@ TEST_F(ImageDrama, image_asked_for_again_and_again_leaves_room_for_the_checkpoin
 // A node has all of an image, and is then stopped for longer than anybody waits for the next ask:
 // writes and snapshots go on. When it goes on, the log that leads on from its image is still there.
 TEST_F(ImageDrama, log_above_an_image_is_kept_until_its_receiver_has_caught_up) {
-  for (const Bug bug : {Bug::none, Bug::log_let_go_with_image}) {
+  for (const Bug bug : {Bug::none, bug_named("log_let_go_with_image")}) {
     switch_bug_on(bug);
     value_ = 0;
     Swarm swarm = calm_swarm();

@@ -131,7 +131,7 @@ TEST_F(MembersDrama, deposed_leader_admits_nobody) {
 }
 
 TEST_F(MembersDrama, bug_stale_leader_admits_does) {
-  const BugOn bug(Bug::stale_leader_admits);
+  const BugOn bug(bug_named("stale_leader_admits"));
   bool seen = false;
   for (std::uint64_t seed = 1; seed <= 12 && !seen; ++seed)
     seen = deposed_leader_admits_who_lost_its_disk(seed);
@@ -143,7 +143,7 @@ TEST_F(MembersDrama, removed_learner_is_not_promoted) {
 }
 
 TEST_F(MembersDrama, bug_removed_is_promoted_makes_it_a_voter) {
-  const BugOn bug(Bug::removed_is_promoted);
+  const BugOn bug(bug_named("removed_is_promoted"));
   EXPECT_GT(removed_ones_that_vote(), 0);
 }
 
@@ -152,7 +152,7 @@ TEST_F(MembersDrama, lost_promotion_is_asked_for_again) {
 }
 
 TEST_F(MembersDrama, bug_promotion_forgotten_leaves_a_learner) {
-  const BugOn bug(Bug::promotion_forgotten);
+  const BugOn bug(bug_named("promotion_forgotten"));
   EXPECT_FALSE(lost_promotion_is_made_up_for());
 }
 
@@ -161,7 +161,7 @@ TEST_F(MembersDrama, joiner_is_ready_only_once_it_votes) {
 }
 
 TEST_F(MembersDrama, bug_ready_before_voter_says_so_before) {
-  const BugOn bug(Bug::ready_before_voter);
+  const BugOn bug(bug_named("ready_before_voter"));
   EXPECT_TRUE(says_ready_before_it_votes());
 }
 
@@ -183,7 +183,7 @@ TEST_F(MembersDrama, leader_that_is_cut_off_removes_nobody_twice) {
 }
 
 TEST_F(MembersDrama, bug_removal_from_belief_says_so) {
-  const BugOn bug(Bug::removal_from_belief);
+  const BugOn bug(bug_named("removal_from_belief"));
   begin(3);
   const std::size_t leader = *world->leader();
   const std::size_t target = leader == 2 ? 1 : 2;

@@ -112,7 +112,7 @@ TEST_F(QueueDrama, an_image_costs_no_queued_write) {
 
 // With the bug a batch that is sent again is another one: the same story doubles a row.
 TEST_F(QueueDrama, without_its_key_a_batch_would_happen_twice) {
-  const BugOn bug(Bug::keys_forgotten);
+  const BugOn bug(bug_named("keys_forgotten"));
   begin(3);
   bool doubled = false;
   for (int i = 1; i <= 30 && !doubled; ++i) {

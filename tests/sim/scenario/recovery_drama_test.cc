@@ -189,7 +189,7 @@ TEST_F(RecoveryDrama, what_a_named_member_holds_is_not_lost) {
 }
 
 TEST_F(RecoveryDrama, bug_recovery_by_majority_loses_it) {
-  const BugOn bug(Bug::recovery_by_majority);
+  const BugOn bug(bug_named("recovery_by_majority"));
   EXPECT_FALSE(survivor_keeps_what_it_acknowledged());
 }
 
@@ -252,7 +252,7 @@ TEST_F(RecoveryDrama, read_replica_that_dies_while_it_leads_is_heard_again) {
 }
 
 TEST_F(RecoveryDrama, bug_recovery_by_majority_loses_what_a_replica_holds) {
-  const BugOn bug(Bug::recovery_by_majority);
+  const BugOn bug(bug_named("recovery_by_majority"));
   EXPECT_FALSE(replica_keeps_what_was_acknowledged());
 }
 

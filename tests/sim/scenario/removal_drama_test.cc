@@ -68,7 +68,7 @@ TEST_F(RemovalDrama, removed_machine_never_counts_for_the_one_that_has_its_id) {
 }
 
 TEST_F(RemovalDrama, bug_former_member_believed_loses_what_was_acknowledged) {
-  const BugOn bug(Bug::former_member_believed);
+  const BugOn bug(bug_named("former_member_believed"));
   EXPECT_TRUE(old_machine_makes_a_leader());
 }
 
@@ -81,7 +81,7 @@ TEST_F(RemovalDrama, removals_that_waited_are_judged_again) {
 }
 
 TEST_F(RemovalDrama, bug_removal_not_judged_again_leaves_no_leader) {
-  const BugOn bug(Bug::removal_not_judged_again);
+  const BugOn bug(bug_named("removal_not_judged_again"));
   EXPECT_FALSE(survives_two_removals_at_once());
 }
 
@@ -258,7 +258,7 @@ TEST_F(RemovalDrama, what_was_asked_before_a_removal_comes_too_late) {
 }
 
 TEST_F(RemovalDrama, bug_late_join_believed_lets_it_in) {
-  const BugOn bug(Bug::late_join_believed);
+  const BugOn bug(bug_named("late_join_believed"));
   EXPECT_TRUE(late_join_brings_it_back(1));
 }
 

@@ -43,7 +43,7 @@ class RepairDrama : public StorageDrama {
 // An answer that comes just before the time to ask again, and is refused just after it.
 TEST_F(RepairDrama, goes_on_after_entries_that_are_refused_while_its_timer_runs) {
   for (const bool lost : {true, false}) {
-    switch_bug_on(lost ? Bug::repair_timer_lost : Bug::none);
+    switch_bug_on(lost ? bug_named("repair_timer_lost") : Bug::none);
     int whole = 0;
     for (std::uint64_t seed = 1; seed <= 3; ++seed) {
       tell_with_delay(microseconds(249'940), seed);

@@ -85,7 +85,7 @@ TEST_F(RoomDrama, the_log_of_updates_does_not_fill_a_small_disk) {
 }
 
 TEST_F(RoomDrama, bug_room_ignored_stops_all_writes) {
-  const BugOn bug(Bug::room_ignored);
+  const BugOn bug(bug_named("room_ignored"));
   begin(3);
   const std::size_t leader = *world->leader();
   ASSERT_TRUE(execute(leader, "CREATE TABLE kept(b)").contains("rows_affected"));

@@ -42,7 +42,8 @@ class SettingsDrama : public MemberDrama {
   void enforce(bool on) {
     std::optional<Status> done;
     world->machine(*world->leader()).as_step([&](node::Node& node) {
-      node.enforce_foreign_keys(on, [&done](Status status) { done = std::move(status); });
+      node.change_settings({.foreign_keys = on},
+                           [&done](Status status) { done = std::move(status); });
     });
     ASSERT_TRUE(until([&] { return done.has_value(); }));
     ASSERT_TRUE(*done) << done->error().text;

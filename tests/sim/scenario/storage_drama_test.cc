@@ -27,7 +27,7 @@ TEST_F(StorageDrama, log_keeps_what_no_snapshot_holds_yet) {
     return true;
   };
   EXPECT_TRUE(tell()) << violation();
-  switch_bug_on(Bug::compact_above_durable);
+  switch_bug_on(bug_named("compact_above_durable"));
   const bool survived = tell();
   switch_bug_on(Bug::none);
   EXPECT_FALSE(survived);
@@ -131,7 +131,7 @@ TEST_F(StorageDrama, what_a_disk_cannot_read_is_mended_from_the_others) {
 // they give instead says what the lost batch said; what follows in the log stays as it was.
 TEST_F(StorageDrama, log_that_lost_a_membership_change_is_made_good_by_an_image) {
   for (const bool believed : {true, false}) {
-    switch_bug_on(believed ? Bug::none : Bug::lost_change_not_covered);
+    switch_bug_on(believed ? Bug::none : bug_named("lost_change_not_covered"));
     begin(3);
     value_ = 0;
     const std::size_t rotten = follower();
@@ -211,7 +211,7 @@ TEST_F(StorageDrama, member_that_lost_its_disk_does_not_vote_a_second_time) {
     contested_runs += is_contested ? 1 : 0;
   }
   EXPECT_GE(contested_runs, 6);
-  switch_bug_on(Bug::vote_after_lost_disk);
+  switch_bug_on(bug_named("vote_after_lost_disk"));
   std::string found;
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     tell(seed);

@@ -136,7 +136,7 @@ TEST_F(UpgradeScenario, a_node_downgraded_during_a_raise_does_not_store_it) {
 TEST_F(UpgradeScenario, a_concurrent_change_of_foreign_keys_keeps_the_raise) {
   start_upgraded();
   const auto enforce = [](node::Node& node) {
-    node.enforce_foreign_keys(true, [](const Status&) {});
+    node.change_settings({.foreign_keys = true}, [](const Status&) {});
   };
   request_raise(2);
   for (int i = 0; i < 5; ++i) world->machine(0).as_step(enforce);
@@ -201,14 +201,14 @@ TEST_F(UpgradeScenario, a_new_cluster_starts_at_the_highest_common_version) {
 }
 
 TEST_F(UpgradeScenario, bug_version_ignored_at_join_is_found) {
-  const BugOn bug(Bug::version_ignored_at_join);
+  const BugOn bug(bug_named("version_ignored_at_join"));
   start_with({kThisRelease, kPreviousRelease});
   world->run_for(seconds(5));
   EXPECT_TRUE(violation().contains("unsupported cluster version")) << violation();
 }
 
 TEST_F(UpgradeScenario, bug_version_raised_unconfirmed_is_found) {
-  const BugOn bug(Bug::version_raised_unconfirmed);
+  const BugOn bug(bug_named("version_raised_unconfirmed"));
   start_upgraded();
   replace(2, kPreviousRelease);
   world->crash(2, {}, std::nullopt);
@@ -217,7 +217,7 @@ TEST_F(UpgradeScenario, bug_version_raised_unconfirmed_is_found) {
 }
 
 TEST_F(UpgradeScenario, bug_new_format_too_early_is_found) {
-  const BugOn bug(Bug::new_format_too_early);
+  const BugOn bug(bug_named("new_format_too_early"));
   start_upgraded();
   raise(2);
   EXPECT_TRUE(violation().contains("format newer than the cluster version")) << violation();

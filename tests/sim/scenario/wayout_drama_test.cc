@@ -81,7 +81,7 @@ TEST_F(WayOut, leader_with_a_hung_disk_hands_over) {
 }
 
 TEST_F(WayOut, bug_hung_disk_leads_answers_nobody) {
-  const BugOn bug(Bug::hung_disk_leads);
+  const BugOn bug(bug_named("hung_disk_leads"));
   EXPECT_FALSE(another_leads_when_the_disk_hangs());
 }
 
@@ -90,7 +90,7 @@ TEST_F(WayOut, founder_that_heard_a_stranger_lead_is_a_member_like_others) {
 }
 
 TEST_F(WayOut, bug_held_elections_leak_silences_it) {
-  const BugOn bug(Bug::held_elections_leak);
+  const BugOn bug(bug_named("held_elections_leak"));
   EXPECT_FALSE(founder_that_heard_a_stranger_lead_calls_elections());
 }
 
@@ -256,7 +256,7 @@ TEST_F(Readiness, node_with_an_image_is_ready_once_it_has_what_came_after) {
 }
 
 TEST_F(Readiness, bug_ready_behind_image_says_so_before) {
-  const BugOn bug(Bug::ready_behind_image);
+  const BugOn bug(bug_named("ready_behind_image"));
   EXPECT_TRUE(ready_behind_its_image());
 }
 

@@ -82,7 +82,7 @@ TEST_F(ChangeCaptureTest, a_blob_write_is_one_update_without_values) {
   EXPECT_EQ(events_of({"BEGIN", "SAVEPOINT s", "SELECT poke(1)", "ROLLBACK TO s", "SELECT poke(2)",
                        "COMMIT"}),
             "U chunks 2!; ");
-  switch_bug_on(Bug::blob_write_is_delete);
+  switch_bug_on(bug_named("blob_write_is_delete"));
   EXPECT_EQ(events_of({"SELECT poke(1)"}), "D chunks; D chunks; ");
 }
 
@@ -112,7 +112,7 @@ TEST_F(ChangeCaptureTest, rows_that_a_rename_brings_past_the_filter_give_a_gap) 
   EXPECT_EQ(events_of({"CREATE TABLE staged AS SELECT 1", "ALTER TABLE staged RENAME TO t",
                        "INSERT INTO t VALUES(5)", "ALTER TABLE t RENAME TO t2"}),
             "S staged; G t!; I t 2=5; S t; ");
-  switch_bug_on(Bug::renamed_rows_hidden);
+  switch_bug_on(bug_named("renamed_rows_hidden"));
   EXPECT_EQ(events_of({"CREATE TABLE staged AS SELECT 1", "ALTER TABLE staged RENAME TO t"}),
             "S staged; ");
 }

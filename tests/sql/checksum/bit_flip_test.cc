@@ -266,7 +266,7 @@ TEST(BitFlip, is_an_error_or_harmless_and_never_a_wrong_row) {
 
 // The campaign can fail: without the checksums it finds wrong rows.
 TEST(BitFlip, gives_wrong_rows_without_checksums) {
-  switch_bug_on(Bug::page_sums_ignored);
+  switch_bug_on(bug_named("page_sums_ignored"));
   const auto tallies = campaign(60);
   switch_bug_on(Bug::none);
   EXPECT_GT(tallies.at(std::string(kMainName) + ", at rest").wrong, 0);

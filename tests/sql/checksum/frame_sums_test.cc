@@ -131,7 +131,7 @@ TEST(FrameSums, the_switchable_bug_serves_it) {
   wal.begin();
   wal.append(1, 'a');
   wal.flip(Wal::frame_at(1) + 100);
-  switch_bug_on(Bug::page_sums_ignored);
+  switch_bug_on(bug_named("page_sums_ignored"));
   EXPECT_EQ(wal.read(Wal::frame_at(1), kFrameBytes).size(), kFrameBytes);
   switch_bug_on(Bug::none);
 }

@@ -262,7 +262,7 @@ TEST(SumsCrash, during_creation_leaves_nothing_or_all) {
 TEST(SumsCrash, finds_the_switchable_bug) {
   Story story = small_story();
   prepare(story);
-  switch_bug_on(Bug::sums_after_manifest);
+  switch_bug_on(bug_named("sums_after_manifest"));
   const Tally tally = crash_everywhere(story, 1);
   switch_bug_on(Bug::none);
   std::printf("sums after manifest: %d crashes, %d false alarms, %d unusable, %d wrong\n",

@@ -117,8 +117,8 @@ TEST_P(Crash, is_exact_with_the_writer_going_on_in_the_middle) {
 INSTANTIATE_TEST_SUITE_P(Seeds, Crash, testing::Range(1, 11));
 
 TEST(Crash, switchable_bugs_are_caught) {
-  for (const Bug bug : {Bug::wal_not_synced, Bug::applied_apart_from_data, Bug::main_not_synced,
-                        Bug::partial_checkpoint_done}) {
+  for (const Bug bug : {bug_named("wal_not_synced"), bug_named("applied_apart_from_data"),
+                        bug_named("main_not_synced"), bug_named("partial_checkpoint_done")}) {
     int found = 0;
     for (std::uint64_t seed = 1; seed <= 6 && found == 0; ++seed) {
       const Scenario scenario = make_scenario(seed, 36);

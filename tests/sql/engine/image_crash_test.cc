@@ -183,7 +183,7 @@ INSTANTIATE_TEST_SUITE_P(Seeds, ImageCrash, testing::Range(1, 11));
 TEST(ImageCrash, switchable_bug_is_caught) {
   std::uint64_t found = 0;
   for (std::uint64_t seed = 301; seed < 307 && found == 0; ++seed) {
-    switch_bug_on(Bug::install_without_sync);
+    switch_bug_on(bug_named("install_without_sync"));
     found = crash_everywhere(seed, 1).wrong;
     switch_bug_on(Bug::none);
   }

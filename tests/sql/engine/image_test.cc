@@ -67,7 +67,7 @@ TEST(Image, of_a_database_whose_first_page_was_torn_by_a_checkpoint_can_be_taken
 }
 
 TEST(Image, as_long_as_a_file_that_was_cut_short_is_none) {
-  switch_bug_on(Bug::image_label_of_file);
+  switch_bug_on(bug_named("image_label_of_file"));
   int impossible = 0;
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     Rig rig({}, seed);

@@ -116,7 +116,7 @@ bool a_reader_plans_like_a_new_one() {
 
 TEST(Query, readers_plan_by_the_newest_statistics) {
   EXPECT_TRUE(a_reader_plans_like_a_new_one());
-  switch_bug_on(Bug::schema_not_reloaded);
+  switch_bug_on(bug_named("schema_not_reloaded"));
   EXPECT_FALSE(a_reader_plans_like_a_new_one());
   switch_bug_on(Bug::none);
 }
