@@ -9,6 +9,19 @@ die() {
   exit 1
 }
 
+# skip REASON: ends a test whose machine lacks something, like skip() in requirements.py.
+skip() {
+  [[ ${CI:-} != true ]] || die "$1. With CI=true, a test may not be skipped."
+  say "SKIPPED: $1"
+  if [[ -v LOCKSTEP_IN_CTEST ]]; then exit 77; fi
+  exit 0
+}
+require_go() {
+  local problem
+  problem=$(python3 ci/lib/requirements.py)
+  [[ -z $problem ]] || skip "$problem"
+}
+
 # build_preset PRESET [-DOPTION...] TARGET...: configures and builds. The target `programs` stands
 # for every program, `all` for the tests as well. The variables LOCKSTEP_SQLITE and
 # LOCKSTEP_SQLITE_DEFENCES set the CMake options of the same names, which the build folder keeps.
