@@ -67,7 +67,11 @@ if(LOCKSTEP_SANITIZE)
 endif()
 
 include(deps/libraries.cmake)
-add_subdirectory(deps)
+# SQLite is the longest single compilation. Ninja starts targets in the order of their definition, and those of
+# sub-directories last, so it is defined here.
+block(PROPAGATE sqlite_version)
+  include(deps/sqlite.cmake)
+endblock()
 if(LOCKSTEP_TOOLS AND NOT LOCKSTEP_SANITIZE)
   # Optional: the simulator needs an eighth less CPU than with the C library's malloc. Sanitizers bring their own.
   find_library(TCMALLOC NAMES libtcmalloc_minimal.a tcmalloc_minimal)
@@ -95,6 +99,8 @@ set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # It takes the files of a batch for headers. And it is to inline what is short across them.
   add_compile_options(-Wno-subobject-linkage --param=max-inline-insns-auto=30)
+  # The compiler collects its garbage only above 512 MiB, which saves a sixth of its time for 130 MB more memory.
+  add_compile_options(--param=ggc-min-heapsize=524288)
 endif()
 add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 # One that other programs have their own of, and one with `using enum`.

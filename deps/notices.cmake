@@ -22,7 +22,6 @@ function(lockstep_notice variable title)
   set(${variable} "${${variable}}${section}" PARENT_SCOPE)
 endfunction()
 
-get_directory_property(sqlite_version DIRECTORY deps DEFINITION sqlite_version)
 set(server_notices "")
 lockstep_notice(server_notices "SQLite ${sqlite_version}
 

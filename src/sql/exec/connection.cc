@@ -77,7 +77,7 @@ constexpr Switch kSwitches[] = {{SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1},
                                 {SQLITE_DBCONFIG_STMT_SCANSTATUS, 0},
                                 {SQLITE_DBCONFIG_REVERSE_SCANORDER, 0}};
 
-// What differs from how our SQLite is compiled (deps/CMakeLists.txt); each costs a tenth of what
+// What differs from how our SQLite is compiled (deps/sqlite.cmake); each costs a tenth of what
 // opening a connection does.
 // secure_delete: deleted rows stay neither in the file nor in backups.
 constexpr const char* kPragmas =

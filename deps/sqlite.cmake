@@ -1,4 +1,5 @@
 # The library lockstep_sqlite3: an unmodified SQLite, and the shim of include/sqlite3_shim.h.
+file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/deps)
 set(default auto)
 if(LOCKSTEP_STATIC OR LOCKSTEP_TESTS OR LOCKSTEP_SANITIZE)
   set(default debian)
@@ -28,7 +29,7 @@ function(lockstep_check_system_sqlite)
   elseif(CMAKE_CROSSCOMPILING AND NOT CMAKE_CROSSCOMPILING_EMULATOR)
     set(problem "the options of ${SQLite3_LIBRARIES} cannot be checked without CMAKE_CROSSCOMPILING_EMULATOR")
   else()
-    try_run(exit_code compiled SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/check_system.c NO_CACHE
+    try_run(exit_code compiled SOURCES ${CMAKE_SOURCE_DIR}/deps/check_system.c NO_CACHE
             LINK_LIBRARIES SQLite::SQLite3 RUN_OUTPUT_VARIABLE lacking)
     if(NOT compiled OR NOT exit_code EQUAL 0)
       set(problem "a test program could not be built and run with ${SQLite3_LIBRARIES}")
@@ -44,7 +45,7 @@ function(lockstep_unpack_sqlite archive)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${archive})
   file(SHA256 ${archive} hash)
   string(SUBSTRING ${hash} 0 16 hash)
-  set(unpacked ${CMAKE_CURRENT_BINARY_DIR}/sqlite-${hash})
+  set(unpacked ${CMAKE_BINARY_DIR}/deps/sqlite-${hash})
   if(NOT EXISTS ${unpacked})
     file(REMOVE_RECURSE ${unpacked}.part)
     file(MAKE_DIRECTORY ${unpacked}.part)
@@ -85,9 +86,9 @@ if(choice STREQUAL "system")
   message(STATUS "SQLite: using ${SQLite3_LIBRARIES} (${SQLite3_VERSION}). For all defences against hostile SQL, "
                  "compile it in with -DLOCKSTEP_SQLITE=debian")
   set(sqlite_version ${SQLite3_VERSION})
-  add_library(lockstep_sqlite3 STATIC shim_public.c)
+  add_library(lockstep_sqlite3 STATIC deps/shim_public.c)
   target_link_libraries(lockstep_sqlite3 PUBLIC SQLite::SQLite3)
-  target_include_directories(lockstep_sqlite3 SYSTEM INTERFACE ${CMAKE_CURRENT_SOURCE_DIR}/include)
+  target_include_directories(lockstep_sqlite3 SYSTEM INTERFACE ${CMAKE_SOURCE_DIR}/deps/include)
   target_compile_definitions(lockstep_sqlite3 PRIVATE LOCKSTEP_SQLITE_PACKAGE="system")
   return()
 endif()
@@ -113,7 +114,7 @@ else()
   endif()
 endif()
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
-             ${CMAKE_SOURCE_DIR}/ci/sources ${folder}/sqlite3.c shim_internal.c)
+             ${CMAKE_SOURCE_DIR}/ci/sources ${folder}/sqlite3.c deps/shim_internal.c)
 file(STRINGS ${folder}/sqlite3.h sqlite_version REGEX "^#define SQLITE_VERSION ")
 string(REGEX MATCH "[0-9][0-9.]+" sqlite_version "${sqlite_version}")
 if(NOT sqlite_version VERSION_GREATER_EQUAL oldest_sqlite)
@@ -183,16 +184,16 @@ endif()
 
 # A later SQLite may rename what the shim uses. This check finds that early, and says what the user can do.
 file(SHA256 ${folder}/sqlite3.c source_hash)
-file(SHA256 ${CMAKE_CURRENT_SOURCE_DIR}/shim_internal.c shim_hash)
+file(SHA256 ${CMAKE_SOURCE_DIR}/deps/shim_internal.c shim_hash)
 if(LOCKSTEP_SQLITE_DEFENCES AND NOT LOCKSTEP_SHIM_COMPILES STREQUAL "${source_hash}${shim_hash}")
   list(TRANSFORM options PREPEND -D OUTPUT_VARIABLE definitions)
   execute_process(COMMAND ${CMAKE_C_COMPILER} -fsyntax-only -Werror=implicit-function-declaration -Werror=int-conversion
                           -Werror=incompatible-pointer-types ${definitions} -isystem ${folder}
-                          ${CMAKE_CURRENT_SOURCE_DIR}/shim_internal.c
-                  RESULT_VARIABLE failed ERROR_FILE ${CMAKE_CURRENT_BINARY_DIR}/shim_check.log)
+                          ${CMAKE_SOURCE_DIR}/deps/shim_internal.c
+                  RESULT_VARIABLE failed ERROR_FILE ${CMAKE_BINARY_DIR}/deps/shim_check.log)
   if(failed)
     message(FATAL_ERROR "deps/shim_internal.c, which holds defences against hostile SQL, does not compile with SQLite "
-                        "${sqlite_version} (see ${CMAKE_CURRENT_BINARY_DIR}/shim_check.log). Pass the source that was "
+                        "${sqlite_version} (see ${CMAKE_BINARY_DIR}/deps/shim_check.log). Pass the source that was "
                         "kept with a release as -DLOCKSTEP_SQLITE=sqlite-source-VERSION.tar.xz. If all clients are "
                         "trusted, you can build without these defences with -DLOCKSTEP_SQLITE_DEFENCES=OFF. Both can "
                         "also be set as environment variables of ci/build and ci/package.")
@@ -200,13 +201,13 @@ if(LOCKSTEP_SQLITE_DEFENCES AND NOT LOCKSTEP_SHIM_COMPILES STREQUAL "${source_ha
   set(LOCKSTEP_SHIM_COMPILES "${source_hash}${shim_hash}" CACHE INTERNAL "")
 endif()
 if(LOCKSTEP_SQLITE_DEFENCES)
-  add_library(lockstep_sqlite3 STATIC shim_internal.c)
+  add_library(lockstep_sqlite3 STATIC deps/shim_internal.c)
 else()
   message(STATUS "SQLite: using only its public API, with fewer defences against hostile SQL "
                  "(LOCKSTEP_SQLITE_DEFENCES is off)")
-  add_library(lockstep_sqlite3 STATIC ${folder}/sqlite3.c shim_public.c)
+  add_library(lockstep_sqlite3 STATIC ${folder}/sqlite3.c deps/shim_public.c)
 endif()
-target_include_directories(lockstep_sqlite3 SYSTEM PUBLIC ${folder} INTERFACE ${CMAKE_CURRENT_SOURCE_DIR}/include)
+target_include_directories(lockstep_sqlite3 SYSTEM PUBLIC ${folder} INTERFACE ${CMAKE_SOURCE_DIR}/deps/include)
 # Without contraction, a product and a sum are rounded alike on every processor.
 target_compile_options(lockstep_sqlite3 PRIVATE -w -fno-strict-aliasing -ffp-contract=off)
 target_compile_definitions(lockstep_sqlite3 PRIVATE ${options})
