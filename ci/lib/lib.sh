@@ -13,7 +13,6 @@ die() {
 skip() {
   [[ ${CI:-} != true ]] || die "$1. With CI=true, a test may not be skipped."
   say "SKIPPED: $1"
-  if [[ -v LOCKSTEP_IN_CTEST ]]; then exit 77; fi
   exit 0
 }
 require_go() {
@@ -35,6 +34,7 @@ build_preset() {
     options+=("$1")
     shift
   done
+  say "build: configuring build/$preset"
   # By the physical path, because the compiler cache cannot make paths relative through a symbolic link.
   (cd -P . && cmake --preset "$preset" "${options[@]}" -Wno-dev) >"$(log_file "configure-$preset")" 2>&1 || {
     cat "$(log_file "configure-$preset")" >&2

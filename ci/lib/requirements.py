@@ -10,17 +10,19 @@ import sys
 from pathlib import Path
 from typing import NoReturn
 
-# CTest reports a test with this exit code as skipped (ci/tests.cmake).
-SKIPPED = 77
-# The tests' Go modules and their dependencies need at most this version.
-TESTS_GO_MOD = Path(__file__).resolve().parents[1] / "e2e/transactions/go/go.mod"
+# Of the tests' Go modules, this one needs the newest Go.
+TESTS_GO_MOD = Path(__file__).resolve().parents[1] / "deploy/manifests/go.mod"
+
+
+def report_skip(reason: str) -> None:
+    if os.environ.get("CI") == "true":
+        sys.exit(f"FAILED: {reason}. With CI=true, a test may not be skipped.")
+    print(f"SKIPPED: {reason}", flush=True)
 
 
 def skip(reason: str) -> NoReturn:
-    if os.environ.get("CI") == "true":
-        sys.exit(f"FAILED: {reason}. With CI=true, a test may not be skipped.")
-    print(f"SKIPPED: {reason}")
-    sys.exit(SKIPPED if "LOCKSTEP_IN_CTEST" in os.environ else 0)
+    report_skip(reason)
+    sys.exit(0)
 
 
 def require_browser() -> None:
@@ -36,18 +38,25 @@ def version_in(text: str) -> tuple[int, ...]:
 def go_problem() -> str:
     """Says why this machine's Go cannot build the tests, or returns an empty string."""
     needed = version_in(TESTS_GO_MOD.read_text())
-    wanted = f"this test needs Go {'.'.join(map(str, needed))} or later on the PATH"
+    wanted = f"Go {'.'.join(map(str, needed))} or later must be on the PATH"
     if not shutil.which("go"):
-        return f"{wanted}, and Go is not installed"
+        return f"{wanted}, but Go is not installed"
     output = subprocess.run(["go", "version"], capture_output=True, text=True).stdout
     if version_in(output) < needed:
-        return f"{wanted}, and found Go {'.'.join(map(str, version_in(output)))}"
+        return f"{wanted}, but it has Go {'.'.join(map(str, version_in(output)))}"
     return ""
 
 
 def require_go() -> None:
     if problem := go_problem():
         skip(problem)
+
+
+def lacks_go(part: str) -> bool:
+    """For a test of which only `part` needs Go. If that part must be skipped, this says so."""
+    if problem := go_problem():
+        report_skip(f"{part}: {problem}")
+    return bool(problem)
 
 
 if __name__ == "__main__":

@@ -14,6 +14,9 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "lib"))
+from requirements import lacks_go  # noqa: E402
+
 ROOT = Path(__file__).resolve().parents[2]
 SOURCE_ROOTS = [".ci", "chaos", "ci", "clients", "deps", "docs", "fuzz", "jepsen", "sim", "src",
                 "tests"]
@@ -108,7 +111,7 @@ def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
         yield ["env", "NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs", "eslint", "--no-eslintrc",
                "--no-ignore", "--config=ci/lint/eslintrc.json", "--format=unix", *names]
     elif language == "Go":
-        for package in sorted({file.parent for file in files}):
+        for package in [] if lacks_go("go vet") else sorted({file.parent for file in files}):
             yield ["env", f"--chdir={package}", "go", "vet", "."]
     else:
         yield ["flake8", "--config=.flake8", *names]

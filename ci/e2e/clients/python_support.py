@@ -22,7 +22,7 @@ Fault = Callable[[Forward], object]
 def require_modules(*names: str) -> None:
     for name in names:
         if not importlib.util.find_spec(name):
-            skip(f"{sys.executable} has no module {name}; run ci/setup default-tests")
+            skip(f"{sys.executable} has no module {name}; run ci/setup full-tests")
 
 
 class Proxy:
