@@ -7,20 +7,28 @@ if(jobs EQUAL 0)
   set(jobs 1)
 endif()
 
-# lockstep_ci_test(NAME MINUTES COMMAND...): the command lies below the root of the tree. The test runs alone, unless
-# `side_by_side` matches its name: those use one core or mostly wait, and share no port or file with another test.
-set(side_by_side "^(fuzz|docs|releases)\\." "^deploy\\.(ci_examples|helm|manifests|monitoring|sqlite_source)$"
-    "^cluster\\.(archive|backup_.*|check|client|command|config_files|extensions|feed|import|invalid_settings|webhook)$"
-    "^cluster\\.(chaos_plan|join_failure|libsql|metrics|notify|shell_files|sim_output|sim_plan|sim_report|transfer)$")
-list(JOIN side_by_side "|" side_by_side)
+# Most tests mostly wait, and share no port or file, so they run beside each other. These run alone, because they
+# measure delays or memory under their own load, rebuild the programs, or use Docker and network namespaces.
+set(runs_alone "^chaos\\." "^(asan|tsan)\\.load" "^deploy\\.(image|image_parts|kubernetes|package)$" "^docs\\.readme"
+    "^cluster\\.(auth|endless_write|hostile_http|hostile_peer|long_write|overlapping_reads|rolling_restart)$")
+list(JOIN runs_alone "|" runs_alone)
+# These keep every core busy.
+set(uses_all_cores "^(quick|sweep|mutation)\\.|^asan\\.(unit|sweep)$|^sim\\.(marathon|ageing)$")
+
+# lockstep_ci_test(NAME MINUTES COMMAND...): the command lies below the root of the tree.
 function(lockstep_ci_test name minutes command)
   math(EXPR seconds "${minutes} * 60")
   add_test(NAME ci.${name} COMMAND ${CMAKE_SOURCE_DIR}/${command} ${ARGN} CONFIGURATIONS ci
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   string(REGEX MATCH "^[a-z]+" section ${name})
   set_tests_properties(ci.${name} PROPERTIES TIMEOUT ${seconds} LABELS ${section})
-  if(NOT name MATCHES "${side_by_side}")
+  if(name MATCHES "${runs_alone}")
     set_tests_properties(ci.${name} PROPERTIES RUN_SERIAL TRUE)
+  elseif(name MATCHES "${uses_all_cores}")
+    set_tests_properties(ci.${name} PROPERTIES PROCESSORS ${jobs})
+  elseif(name MATCHES "^releases\\.|^cluster\\.(upgrade|record_release)$")
+    # The fixtures of earlier releases name their members' ports.
+    set_tests_properties(ci.${name} PROPERTIES RESOURCE_LOCK fixture_ports)
   endif()
 endfunction()
 
@@ -34,7 +42,7 @@ foreach(script ${generated_pages})
   cmake_path(GET script FILENAME name)
   lockstep_ci_test(docs.${name} 2 ${script} --check)
 endforeach()
-lockstep_ci_test(docs.readme_and_api 5 ci/docs/run_examples.py README.md docs/reference/http-api.md)
+lockstep_ci_test(docs.readme_and_api 5 ci/docs/run_examples.py --from-checkout README.md docs/reference/http-api.md)
 lockstep_ci_test(docs.point_in_time_recovery 5 ci/docs/run_examples.py docs/operations/point-in-time-recovery.md)
 lockstep_ci_test(docs.undo 5 ci/docs/run_examples.py docs/operations/undo.md)
 lockstep_ci_test(docs.tutorial 5 ci/docs/run_examples.py docs/tutorial.md)
@@ -47,6 +55,7 @@ lockstep_ci_test(asan.load_tls 5 ci/e2e/sanitized_load --tls 20 build/asan/bin)
 lockstep_ci_test(asan.unit 50 ci/sim/asan_unit)
 lockstep_ci_test(asan.sweep 15 build/asan/bin/lockstep-sim --seeds 1..40 --jobs ${jobs})
 lockstep_ci_test(cluster.check 1 ci/sim/check_test)
+lockstep_ci_test(quick.seeds 10 build/release/bin/lockstep-sim --seeds 1..200 --jobs ${jobs})
 lockstep_ci_test(sweep.seeds 25 build/release/bin/lockstep-sim --seeds 1..1000 --jobs ${jobs})
 lockstep_ci_test(sim.twice 10 build/release/bin/lockstep-sim --seeds 1..50 --twice)
 lockstep_ci_test(sim.marathon 10 build/release/bin/lockstep-sim --seeds 1..4 --marathon 30 --jobs ${jobs})
