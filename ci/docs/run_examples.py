@@ -2,8 +2,10 @@
 """Runs the `sh` blocks of Markdown pages, in order, in one shell in a scratch directory.
 
 A `json` or `text` block that follows an `sh` block is its expected output, in which "..." matches
-any text and white space is ignored. A block after the line <!-- not run --> is skipped. The ports
-4001 to 4008 are replaced by free ones.
+any text and white space is ignored. A block after the line <!-- not run --> is skipped. A block
+after <!-- runs until Ctrl-C --> runs in the background once it has printed "Ctrl-C", and is stopped
+before the block that follows <!-- after Ctrl-C -->. The ports 4001 to 4008 are replaced by free
+ones.
 """
 import argparse
 import contextlib
@@ -21,7 +23,7 @@ sys.dont_write_bytecode = True
 sys.path.append(str(Path(__file__).resolve().parents[1] / "lib"))
 from harness import ROOT, free_port  # noqa: E402
 
-BLOCK = re.compile(r"^(<!-- not run -->\n)?```(\w*)\n(.*?)^```$", re.M | re.S)
+BLOCK = re.compile(r"^((?:<!-- [^\n]* -->\n)*)```(\w*)\n(.*?)^```$", re.M | re.S)
 TIMEOUT = 240  # seconds, for all examples together
 
 
@@ -32,18 +34,28 @@ class Example:
     expected: str | None = None
 
 
+def with_marks(commands: str, marks: str) -> str:
+    if "<!-- runs until Ctrl-C -->" in marks:
+        return (f"{commands.strip()} >~/background.log 2>&1 &\nbackground=$!\n"
+                "until grep -qs Ctrl-C ~/background.log; do\n"
+                "kill -0 $background || { cat ~/background.log; exit 1; }; sleep 0.2; done\n")
+    if "<!-- after Ctrl-C -->" in marks:
+        return f"kill $background; wait $background\n{commands}"
+    return commands
+
+
 def read_examples(page: Path, ports: dict[str, str]) -> list[Example]:
     text = re.sub(r"\b400[1-8]\b", lambda port: ports[port[0]], page.read_text())
     examples: list[Example] = []
     follows_example = False
     for block in BLOCK.finditer(text):
-        skipped, language, body = block.groups()
+        marks, language, body = block.groups()
         if follows_example and language in ("json", "text"):
             examples[-1].expected = body
-        follows_example = language == "sh" and not skipped
+        follows_example = language == "sh" and "<!-- not run -->" not in marks
         if follows_example:
             line = text.count("\n", 0, block.start()) + 1
-            examples.append(Example(f"{page}:{line}", body))
+            examples.append(Example(f"{page}:{line}", with_marks(body, marks)))
     if not examples:
         sys.exit(f"{page} has no example to run.")
     return examples
@@ -54,11 +66,11 @@ def matches(expected: str, output: str) -> bool:
     return re.fullmatch(".*".join(map(re.escape, parts)), "".join(output.split())) is not None
 
 
-def run(examples: list[Example], binaries: Path, scratch: Path) -> int | None:
+def run(examples: list[Example], variables: dict[str, str], scratch: Path) -> int | None:
     """Writes the output of example N to N.out and N.err. Returns None after a timeout."""
     script = "".join(f"{{\n{example.commands}}} >~/{number}.out 2>~/{number}.err\n"
                      for number, example in enumerate(examples))
-    environment = {**os.environ, "HOME": str(scratch), "PATH": f"{binaries}:{os.environ['PATH']}"}
+    environment = {**os.environ, "HOME": str(scratch), **variables}
     shell = subprocess.Popen(["bash", "-ec", script], cwd=scratch, env=environment,
                              stdin=subprocess.DEVNULL, start_new_session=True)
     try:
@@ -68,19 +80,40 @@ def run(examples: list[Example], binaries: Path, scratch: Path) -> int | None:
     finally:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(shell.pid, signal.SIGKILL)  # The nodes that the examples started.
+        # The nodes of ci/start have process groups of their own.
+        for pid_file in scratch.glob("build/cluster/*.pid"):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(int(pid_file.read_text()), signal.SIGKILL)
+
+
+def imitate_checkout(scratch: Path, first_port: int) -> dict[str, str]:
+    """Links the scripts and programs into `scratch`, and returns the variables that they need."""
+    (scratch / "ci").mkdir()
+    for script in "build", "start":
+        (scratch / "ci" / script).write_text(f'#!/bin/sh\nexec "{ROOT}/ci/{script}" "$@"\n')
+        (scratch / "ci" / script).chmod(0o755)
+    (scratch / "build").mkdir()
+    (scratch / "build/release").symlink_to(ROOT / "build/release")
+    return {"LOCKSTEP_PORT": str(first_port), "LOCKSTEP_DATA": str(scratch / "build/cluster"),
+            "XDG_CACHE_HOME": os.environ.get("XDG_CACHE_HOME") or str(Path.home() / ".cache")}
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--bin", type=Path, default=ROOT / "build/release/bin")
+    parser.add_argument("--from-checkout", action="store_true",
+                        help="provide ci/start and build/release, and leave the PATH alone")
     parser.add_argument("page", nargs="+", type=Path)
     options = parser.parse_args()
-    ports = {str(port): str(free_port()) for port in range(4001, 4009)}
+    first_port = free_port(8)
+    ports = {str(4001 + offset): str(first_port + offset) for offset in range(8)}
     examples = [example for page in options.page for example in read_examples(page, ports)]
     with tempfile.TemporaryDirectory(prefix="lockstep-docs.", ignore_cleanup_errors=True) as name:
         scratch = Path(name)
         shutil.copytree(ROOT / "docs/examples", scratch / "docs/examples")
-        exit_code = run(examples, options.bin.resolve(), scratch)
+        variables = (imitate_checkout(scratch, first_port) if options.from_checkout else
+                     {"PATH": f"{options.bin.resolve()}:{os.environ['PATH']}"})
+        exit_code = run(examples, variables, scratch)
         started = len(list(scratch.glob("*.out")))
         failures = 0
         for number, example in enumerate(examples[:started]):
