@@ -17,6 +17,8 @@ make_root() {
   # In a mount namespace, so that an interrupted run leaves no mount behind.
   unshare --mount debootstrap --variant=minbase "$@" "$suite" "$folder" ${mirror:+"$mirror"} >"$folder.log" 2>&1 ||
     die "debootstrap of $suite failed: $(tail -n 3 "$folder.log")"
+  # The system uses this machine's mirror, so it also takes apt's setting for a mirror that is a dated snapshot.
+  apt-config dump Acquire::Check-Valid-Until >"$folder/etc/apt/apt.conf.d/50mirror"
   # An installer would write this file.
   printf '127.0.0.1 localhost %s\n' "$HOSTNAME" >"$folder/etc/hosts"
 }
