@@ -5,3 +5,4 @@
 {"load_renumbers_rows", "converting a loaded file gives its rows new rowids"},
 {"undo_skips_rows", "an undo leaves some deleted rows out"},
 {"event_before_too_early", "an archive event names an index that lacks the preceding transaction"},
+{"rewind_reuses_numbers", "an undo of the whole database lowers the AUTOINCREMENT counters"},

@@ -19,6 +19,7 @@ constexpr unsigned kOriginVersion = 0x10;
 constexpr unsigned kOriginVersionMask = 0xf0;
 constexpr unsigned kKnowsForeignKeys = 1;
 constexpr unsigned kEnforcesForeignKeys = 2;
+constexpr unsigned kKeepsAutoincrement = 4;
 
 void put_big_endian(std::span<char> field, std::uint64_t value) {
   for (std::size_t i = field.size(); i-- > 0; value >>= 8U) field[i] = static_cast<char>(value);
@@ -41,6 +42,7 @@ void write_origin(std::span<char> header, const Origin& origin) {
   unsigned flags = kOriginVersion;
   if (origin.foreign_keys) flags |= kKnowsForeignKeys;
   if (origin.foreign_keys.value_or(false)) flags |= kEnforcesForeignKeys;
+  if (origin.keeps_autoincrement) flags |= kKeepsAutoincrement;
   put_big_endian(header.subspan(kOriginAt, 8), origin.cluster.high);
   put_big_endian(header.subspan(kOriginAt + 8, 8), origin.cluster.low);
   header[kOriginFlagsAt] = static_cast<char>(flags);
@@ -62,6 +64,7 @@ std::optional<Origin> read_origin(std::string_view header) {
   Origin origin{.cluster = {.high = get_big_endian(header.substr(kOriginAt, 8)),
                             .low = get_big_endian(header.substr(kOriginAt + 8, 8))}};
   if ((flags & kKnowsForeignKeys) != 0) origin.foreign_keys = (flags & kEnforcesForeignKeys) != 0;
+  origin.keeps_autoincrement = (flags & kKeepsAutoincrement) != 0;
   return origin;
 }
 

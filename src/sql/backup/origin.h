@@ -5,7 +5,8 @@
 //
 //   offset size  meaning
 //   72     16    cluster ID, big-endian
-//   88     1     bits 4 to 7: version, 1; bit 0: bit 1 is valid; bit 1: foreign keys are enforced
+//   88     1     bits 4 to 7: version, 1; bit 0: bit 1 is valid; bit 1: foreign keys are enforced;
+//                bit 2: a load must lower no AUTOINCREMENT counter (release 0.3.0 ignores this)
 //   89     3     the low 24 bits of hash64() of bytes 72 to 88, big-endian
 #pragma once
 
@@ -20,6 +21,7 @@ namespace lockstep::sql {
 struct Origin {
   ClusterId cluster;                      // Nil if the cluster had no ID yet.
   std::optional<bool> foreign_keys = {};  // Nullopt: unknown.
+  bool keeps_autoincrement = false;       // Only an undo sets this.
   friend bool operator==(const Origin&, const Origin&) = default;
 };
 
