@@ -57,8 +57,9 @@ Result<std::uint64_t> raise_autoincrement(sqlite3* db, const AutoincrementCounte
 
 std::string carry_autoincrement(sqlite3* from, sqlite3* to) {
   if (LOCKSTEP_BUG(rewind_reuses_numbers)) return "";
-  const auto raised = read_autoincrement(from).and_then(
-      [to](const AutoincrementCounters& counters) { return raise_autoincrement(to, counters); });
+  const auto counters = read_autoincrement(from);
+  if (!counters) return counters.error().text;
+  const auto raised = raise_autoincrement(to, *counters);
   return raised ? "" : raised.error().text;
 }
 
