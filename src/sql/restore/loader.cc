@@ -12,6 +12,7 @@
 #include "sql/exec/own_tables.h"
 #include "sql/idempotency/carried_answers.h"
 #include "sql/load_errors.h"
+#include "sql/restore/autoincrement.h"
 #include "sql/restore/copy_rows.h"
 #include "sql/restore/foreign_schema.h"
 #include "sql/restore/script_loader.h"
@@ -60,7 +61,8 @@ std::string convert(const LoadContext& context, Candidate& source, std::uint64_t
 
 // `converts`: the rows are copied into a file of the native format first.
 Result<CommandResult> take_over(const LoadContext& context, std::unique_ptr<env::File> file,
-                                FileSize size, bool converts, bool has_own_stamp, LogIndex at) {
+                                FileSize size, bool converts, const Origin& origin, LogIndex at) {
+  const bool has_own_stamp = !origin.cluster.is_nil() && origin.cluster == context.cluster;
   Connection& connection = context.connection;
   TRY_ASSIGN(auto candidate, Candidate::open(context, std::move(file), size));
   std::string problem = check(*candidate, size.bytes > kCheckedFully);
@@ -74,6 +76,8 @@ Result<CommandResult> take_over(const LoadContext& context, std::unique_ptr<env:
   if (problem.empty())
     problem = carry_answers(connection.handle(), candidate->handle(), at, has_own_stamp);
   if (problem.empty()) problem = carry_changes(connection.handle(), candidate->handle());
+  if (problem.empty() && origin.keeps_autoincrement)
+    problem = carry_autoincrement(connection.handle(), candidate->handle());
   TRY(context.check_resources());
   if (!problem.empty()) return refusal(problem);
   const CountersKept counters(connection.handle());
@@ -93,12 +97,10 @@ Result<CommandResult> replace_with(const LoadContext& context, std::unique_ptr<e
   const FileSize size{.bytes = bytes, .page_bytes = page_bytes_of(header)};
   // SQLite would read zeros there, and find no fault with them in the middle of a value.
   if (size.bytes % size.page_bytes != 0) return refusal(kCutShort);
-  const auto origin = read_origin(header);
-  const bool has_own_stamp =
-      origin && !origin->cluster.is_nil() && origin->cluster == context.cluster;
+  const Origin origin = read_origin(header).value_or(Origin{});
   clear_origin(header);
   TRY(file->write(0, header));
-  return take_over(context, std::move(file), size, !has_native_format(header), has_own_stamp, at);
+  return take_over(context, std::move(file), size, !has_native_format(header), origin, at);
 }
 
 // Errc::invalid: the text is refused.
