@@ -13,7 +13,7 @@ set(runs_alone "^chaos\\." "^(asan|tsan)\\.load" "^deploy\\.(image|image_parts|k
     "^cluster\\.(auth|endless_write|hostile_http|hostile_peer|long_write|overlapping_reads|rolling_restart)$")
 list(JOIN runs_alone "|" runs_alone)
 # These keep every core busy.
-set(uses_all_cores "^(quick|sweep|mutation)\\.|^asan\\.(unit|sweep)$|^sim\\.(marathon|ageing)$")
+set(uses_all_cores "^(sweep|mutation)\\.|^asan\\.(unit|sweep)$|^sim\\.(marathon|ageing)$")
 
 # lockstep_ci_test(NAME MINUTES COMMAND...): the command lies below the root of the tree.
 function(lockstep_ci_test name minutes command)
@@ -55,7 +55,6 @@ lockstep_ci_test(asan.load_tls 5 ci/e2e/sanitized_load --tls 20 build/asan/bin)
 lockstep_ci_test(asan.unit 50 ci/sim/asan_unit)
 lockstep_ci_test(asan.sweep 15 build/asan/bin/lockstep-sim --seeds 1..40 --jobs ${jobs})
 lockstep_ci_test(cluster.check 1 ci/sim/check_test)
-lockstep_ci_test(quick.seeds 10 build/release/bin/lockstep-sim --seeds 1..200 --jobs ${jobs})
 lockstep_ci_test(sweep.seeds 25 build/release/bin/lockstep-sim --seeds 1..1000 --jobs ${jobs})
 lockstep_ci_test(sim.twice 10 build/release/bin/lockstep-sim --seeds 1..50 --twice)
 lockstep_ci_test(sim.marathon 10 build/release/bin/lockstep-sim --seeds 1..4 --marathon 30 --jobs ${jobs})
