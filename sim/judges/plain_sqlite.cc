@@ -139,7 +139,9 @@ struct PlainSqlite::State {
   KeyChoice choice;
   bool began = false;             // the request is one transaction, and is in it
   bool plans_may_change = false;  // by the last statement
-  std::string forbidden;          // why the last statement was not prepared
+  bool was_reset_in_transaction = false;
+  std::string insert_target;  // The table that the last statement inserts into, if any.
+  std::string forbidden;      // why the last statement was not prepared
 
   void must(const char* text) const {
     CHECK(sqlite3_exec(db, text, nullptr, nullptr, nullptr) == SQLITE_OK);
@@ -154,6 +156,9 @@ struct PlainSqlite::State {
   [[nodiscard]] bool in_transaction() const { return sqlite3_get_autocommit(db) == 0; }
   static int watch(void* self, int action, const char* what, const char* value, const char*,
                    const char*);
+  void reset_schema();
+  void forget_undone_schema();
+  void read_before_emptying(sqlite3_stmt* statement) const;
   sql::StatementResult run_text(const wire::Command& command, const wire::Statement& text);
   sql::StatementResult read(const wire::Statement& select, int steps_max);
   sql::StatementResult step(const wire::Command& command, sqlite3_stmt* statement) const;
@@ -167,6 +172,7 @@ int PlainSqlite::State::watch(void* self, int action, const char* what, const ch
   const bool of_schema =
       action == SQLITE_ANALYZE || action == SQLITE_CREATE_INDEX || action == SQLITE_DROP_INDEX;
   if (of_schema) state.plans_may_change = true;
+  if (action == SQLITE_INSERT && state.insert_target.empty()) state.insert_target = what;
   // That a second one cannot begin, SQLite says itself.
   if (action != SQLITE_TRANSACTION || !state.began || lower(what) == "begin") return SQLITE_OK;
   state.forbidden = std::string(what) + " is not allowed in a transaction request";
@@ -211,6 +217,30 @@ sql::StatementResult PlainSqlite::State::collect(sqlite3_stmt* statement, bool s
   return {.outcome = std::move(rows)};
 }
 
+void PlainSqlite::State::reset_schema() {
+  must("PRAGMA writable_schema=RESET; SELECT 1 FROM sqlite_schema LIMIT 0");
+  was_reset_in_transaction = was_reset_in_transaction || in_transaction();
+}
+
+// RESET makes SQLite forget that the transaction has changed the schema, so a rollback would leave
+// the changes in memory. A query compares that copy with the file.
+void PlainSqlite::State::forget_undone_schema() {
+  if (!was_reset_in_transaction) return;
+  must("SELECT 1 FROM sqlite_schema LIMIT 0");
+  was_reset_in_transaction = in_transaction();
+}
+
+// These commands of FTS5 keep the index's cookie only if the connection has read the index, and
+// this connection's age is arbitrary. If the query fails, the command is still valid.
+void PlainSqlite::State::read_before_emptying(sqlite3_stmt* statement) const {
+  const std::string text = lower(sqlite3_sql(statement));
+  if (insert_target.empty() || sqlite3_stmt_isexplain(statement) != 0 ||
+      (!text.contains("'rebuild'") && !text.contains("'delete-all'")))
+    return;
+  const std::string query = "SELECT 1 FROM \"" + insert_target + "\" LIMIT 1";
+  sqlite3_exec(db, query.c_str(), nullptr, nullptr, nullptr);
+}
+
 // The answer is that of its last statement, or of the first that fails.
 sql::StatementResult PlainSqlite::State::run_text(const wire::Command& command,
                                                   const wire::Statement& text) {
@@ -220,7 +250,8 @@ sql::StatementResult PlainSqlite::State::run_text(const wire::Command& command,
   for (const char* rest = whole.c_str(); *rest != '\0' && !sql::failed(result);) {
     // Plans follow from the file alone, not from what this connection has done before.
     if (std::exchange(plans_may_change, false) || whole.starts_with("PRAGMA optimize"))
-      must("PRAGMA writable_schema=RESET; SELECT 1 FROM sqlite_schema LIMIT 0");
+      reset_schema();
+    insert_target.clear();
     sqlite3_stmt* statement = nullptr;
     if (sqlite3_prepare_v2(db, rest, -1, &statement, &rest) != SQLITE_OK)
       return error(forbidden.empty() ? sqlite3_errmsg(db) : std::exchange(forbidden, {}));
@@ -232,7 +263,9 @@ sql::StatementResult PlainSqlite::State::run_text(const wire::Command& command,
                    std::to_string(text.parameters.size()));
     bind_places(statement, text.parameters, used);
     used += places;
+    read_before_emptying(statement);
     result = step(command, statement);
+    forget_undone_schema();
   }
   return result;
 }
@@ -325,6 +358,7 @@ sql::CommandResult PlainSqlite::run(const wire::Command& command, KeyChoice choi
   // What full text tables write as they commit is no statement of the client's.
   const sql::Counters counters{sqlite3_last_insert_rowid(s.db), lockstep_sqlite3_changes(s.db)};
   if (s.in_transaction()) result.error = s.end_transaction(command, result);
+  s.forget_undone_schema();
   set_counters(counters);
   if (!result.error.empty()) result.statements.clear();
   return result;
@@ -339,6 +373,7 @@ void PlainSqlite::run_in_stream(const wire::Command& command, KeyChoice choice) 
 
 void PlainSqlite::end_stream() {
   if (state_->in_transaction()) state_->must("ROLLBACK");
+  state_->forget_undone_schema();
 }
 
 std::map<std::string, std::uint32_t> PlainSqlite::root_pages() {

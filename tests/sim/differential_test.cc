@@ -101,6 +101,31 @@ TEST(Differential, returning_flushes_a_full_text_table_before_the_release) {
   EXPECT_EQ(both.verdict(), "");
 }
 
+TEST(Differential, a_rollback_undoes_schema_changes_from_before_a_change_of_indexes) {
+  for (const std::string rollback :
+       {"INSERT OR ROLLBACK INTO t(u) VALUES(1)", "ROLLBACK", "ROLLBACK TO s"}) {
+    Both both(false);
+    both.ask("execute", R"j(["CREATE TABLE t(u UNIQUE)", "CREATE INDEX i ON t(u)"])j");
+    both.ask("execute", R"j(["INSERT INTO t VALUES(1)", "SAVEPOINT s", "ALTER TABLE t ADD a",
+                             "DROP INDEX i", ")j" +
+                            rollback + R"j(", "ALTER TABLE t ADD a", "COMMIT"])j");
+    EXPECT_EQ(both.verdict(), "") << rollback;
+  }
+}
+
+// The PRAGMA gives only the node a new connection. ANALYZE also makes plain SQLite reconnect to f.
+TEST(Differential, a_rebuilt_full_text_index_does_not_depend_on_the_age_of_the_connection) {
+  for (const char* between : {R"(["PRAGMA recursive_triggers=0"])", R"(["ANALYZE"])"}) {
+    Both both(false);
+    both.ask("execute", R"j(["CREATE VIRTUAL TABLE f USING fts5(w)",
+                             "INSERT INTO f(f, rank) VALUES('automerge', 4)"])j");
+    both.ask("execute", between);
+    both.ask("request", R"j(["INSERT INTO f(f) VALUES('rebuild')",
+                             "SELECT quote(block) FROM f_data"])j");
+    EXPECT_EQ(both.verdict(), "") << between;
+  }
+}
+
 std::string verdict_with(Bug bug, std::string_view body) {
   Both both(false);
   both.ask("execute", R"j(["CREATE TABLE t(a NOT NULL)"])j");

@@ -52,3 +52,6 @@
  "a commit whose reply was lost is sent again although it took effect"},
 {"suspended_changes_kept", "the changes of a suspended transaction stay on the writer"},
 {"borrowed_cache_kept", "a large statement keeps the page cache that it borrowed"},
+{"fts5_cookie_reset",
+ "after an FTS5 index is rebuilt, readers miss a change of its settings",
+ "tests/sql/sandbox/modules_test.cc"},

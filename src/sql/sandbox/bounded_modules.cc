@@ -9,7 +9,9 @@
 #include <ranges>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "base/bugs.h"
 #include "sql/sandbox/bounded.h"
 #include "sql/sandbox/fts5_highlight.h"
 #include "sql/util/sql_text.h"
@@ -136,6 +138,39 @@ int update(sqlite3_vtab* table, int count, sqlite3_value** arguments, sqlite3_in
   return own_of(table).xUpdate(table, count, arguments, row);
 }
 
+// The last two arguments of an insert are the hidden columns: the command and the rank.
+bool empties_fts5_index(int count, sqlite3_value** arguments) {
+  if (count < 4 || sqlite3_value_type(arguments[count - 2]) == SQLITE_NULL) return false;
+  const auto* const command =
+      reinterpret_cast<const char*>(sqlite3_value_text(arguments[count - 2]));
+  return sqlite3_stricmp(command, "rebuild") == 0 || sqlite3_stricmp(command, "delete-all") == 0;
+}
+
+// Starts a scan without constraints, for which FTS5 reads the index's cookie. A corrupt index or a
+// missing content table is no failure, because emptying the index is how a user repairs it.
+int load_fts5_cookie(sqlite3_vtab* table) {
+  const sqlite3_module& own = own_of(table);
+  sqlite3_vtab_cursor* cursor = nullptr;
+  int code = own.xOpen(table, &cursor);
+  if (code != SQLITE_OK) return code;
+  cursor->pVtab = table;
+  code = own.xFilter(cursor, 0, "", 0, nullptr);
+  own.xClose(cursor);
+  if (const int kind = code & 0xff; kind != SQLITE_ERROR && kind != SQLITE_CORRUPT) return code;
+  sqlite3_free(std::exchange(table->zErrMsg, nullptr));
+  return SQLITE_OK;
+}
+
+// An FTS5 index has a cookie that counts the changes of its settings, such as `rank`, and a reader
+// reloads them when the cookie differs from the one it knows. Emptying the index writes the
+// connection's copy of the cookie, which is 0 until the connection has read the index. The next
+// change would then reuse a number, and readers would keep the old settings.
+int update_fts5(sqlite3_vtab* table, int count, sqlite3_value** arguments, sqlite3_int64* row) {
+  if (empties_fts5_index(count, arguments) && !LOCKSTEP_BUG(fts5_cookie_reset))
+    if (const int code = load_fts5_cookie(table); code != SQLITE_OK) return code;
+  return update(table, count, arguments, row);
+}
+
 // Each word goes through each stemmer that stands before another, and into the index of each prefix
 // (of which FTS5 itself allows no more).
 bool multiplies_work(const char* argument) {
@@ -188,7 +223,8 @@ bool bound_module(sqlite3* db) {
     module.module.xCreate = &create<kWhich>;
     if (std::string_view(kBoundedModules[kWhich]) != "geopoly") {
       module.module.xFilter = &filter;
-      module.module.xUpdate = &update;
+      module.module.xUpdate =
+          std::string_view(kBoundedModules[kWhich]) == "fts5" ? &update_fts5 : &update;
     }
     if (module.module.xFindFunction != nullptr) module.module.xFindFunction = &find_function;
     return true;

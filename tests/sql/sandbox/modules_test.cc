@@ -1,7 +1,10 @@
 // Modules of SQLite (full text, R-trees, dbstat) and the statements they run of their own: these
 // work, and are no way round what the user's own may not do.
 #include <gtest/gtest.h>
+#include <sqlite3.h>
+#include <sqlite3_shim.h>
 
+#include "base/bugs.h"
 #include "tests/sql/support/support.h"
 
 namespace lockstep::sql {
@@ -40,6 +43,41 @@ TEST(Modules, fts5_writes_and_searches) {
   EXPECT_EQ(rig.query({"PRAGMA table_info(notes)"}), columns);
   EXPECT_EQ(rig.run({"ALTER TABLE notes RENAME TO other", "DROP TABLE other"}).find('!'),
             std::string::npos);
+}
+
+// The best match for a reader that saw the first ranking, after `command` and a second ranking.
+std::string best_match_after(const std::string& command) {
+  Rig rig;
+  const std::string fill = "INSERT INTO f(rowid, a, b) SELECT rowid, a, b FROM t";
+  const std::string best = "SELECT rowid FROM f('x') ORDER BY rank LIMIT 1";
+  rig.run({"CREATE TABLE t(a, b)", "INSERT INTO t VALUES('x', 'y'), ('y', 'x')",
+           "CREATE VIRTUAL TABLE f USING fts5(a, b, content=t)", fill,
+           "INSERT INTO f(f, rank) VALUES('rank', 'bm25(10, 1)')"});
+  EXPECT_EQ(rig.query({best}), "rowid [integer] 1");
+  rig.run({"PRAGMA recursive_triggers=1"});  // The next write gets a new connection.
+  rig.run({"INSERT INTO f(f) VALUES('" + command + "')"});
+  if (command == "delete-all") rig.run({fill});
+  rig.run({"INSERT INTO f(f, rank) VALUES('rank', 'bm25(1, 10)')"});
+  return rig.query({best});
+}
+
+TEST(Modules, readers_see_fts5_settings_that_change_after_the_index_was_emptied) {
+  if (lockstep_sqlite3_has_internals == 0) GTEST_SKIP() << "needs a SQLite that is compiled in";
+  for (const char* command : {"rebuild", "REBUILD", "delete-all"}) {
+    EXPECT_EQ(best_match_after(command), "rowid [integer] 2") << command;
+    switch_bug_on(bug_named("fts5_cookie_reset"));
+    EXPECT_EQ(best_match_after(command), "rowid [integer] 1") << command;
+    switch_bug_on(Bug::none);
+  }
+}
+
+TEST(Modules, an_fts5_index_can_be_emptied_without_its_content_table) {
+  Rig rig;
+  rig.run({"CREATE VIRTUAL TABLE f USING fts5(a, content=gone)",
+           "INSERT INTO f(rowid, a) VALUES(1, 'x')"});
+  EXPECT_EQ(rig.query({"SELECT rowid FROM f('x')"}), "rowid [integer] 1");
+  EXPECT_FALSE(rig.run({"INSERT INTO f(f) VALUES('delete-all')"}).contains('!'));
+  EXPECT_EQ(rig.query({"SELECT count(*) AS n FROM f('x')"}), "n [] 0");
 }
 
 TEST(Modules, geopoly_writes_and_searches) {
