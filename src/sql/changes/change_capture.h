@@ -35,6 +35,9 @@ class ChangeCapture final : public StatementObserver {
   Status before_statement(const Statement& statement) override;
   Status after_statement() override;
   void forget_schema() override;
+  // The pre-update hook that install() sets, with this object as `self`.
+  static void on_row(void* self, sqlite3* db, int op, const char* database, const char* table,
+                     sqlite3_int64 old_row_id, sqlite3_int64 new_row_id);
 
  private:
   struct CapturedColumn {
@@ -69,8 +72,6 @@ class ChangeCapture final : public StatementObserver {
   // Stores the value of a column in its last argument, and returns SQLite's code.
   using ValueFn = int (*)(sqlite3*, int, sqlite3_value**);
 
-  static void on_row(void* self, sqlite3* db, int op, const char* database, const char* table,
-                     sqlite3_int64 old_row_id, sqlite3_int64 new_row_id);
   static int on_commit(void* self);
   void capture_row(const RowChange& change, bool is_blob_write);
   void add_blob_write(const RowChange& change);

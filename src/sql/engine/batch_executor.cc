@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "sql/large_change.h"
 #include "sql/long_result.h"
 
 namespace lockstep::sql {
@@ -16,6 +17,9 @@ constexpr std::uint64_t kKeyedBytesPerBatch = std::uint64_t{1} << 20U;
 constexpr std::size_t kKeysPerBatch = 1024;
 // A batch ends once its changes take this fraction of what one commit may capture.
 constexpr std::uint64_t kChangesPerBatchDivisor = 32;
+// After a batch that has enough pages to hide a large request, the pages of each request are
+// counted in this many batches.
+constexpr unsigned kCountedBatches = 256;
 
 ChangeBuffer change_buffer_for(const CaptureOptions* options) {
   if (options == nullptr) return {0, 0};
@@ -184,21 +188,38 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
     }
     TRY(session_->prepare_for(*command, shares, batch_.room));
     if (!session_->in_transaction()) shared_from = at;
+    const bool is_measured =
+        requests.size() > 1 && !is_load && !LOCKSTEP_BUG(large_request_shares_commit);
+    if (is_measured) TRY(session_->request_size().begin(shares, counted_batches_ > 0));
     TRY_ASSIGN(auto result,
                session_->run(requests[at], *command, shares, is_first_try && at > 0, batch_));
+    TRY_ASSIGN(const bool is_large, is_measured ? session_->request_size().end() : false);
     if (!result) {
       results.resize(shared_from);
       alone_until = at + 1;
       continue;
     }
+    // The pages of a commit cannot tell its requests apart, so a large one could not be undone
+    // alone.
+    if (is_large && at > 0) return fail(Errc::cancelled, "the write needs a commit of its own");
     const std::uint64_t bytes = bytes_of_rows(*result);
     out.result_bytes += bytes;
     if (!command->key.empty()) keyed_bytes += bytes + result->statements.size() * sizeof(Counters);
     results.push_back(std::move(*result));
-    if (is_load) break;
+    if (is_load || is_large) break;
   }
+  return finish_batch(results.size());
+}
+
+Status BatchExecutor::finish_batch(std::size_t requests) {
   TRY(store_changes());
   if (session_ != nullptr) TRY(session_->commit());
+  if (requests > 1 && overlay_.pages_written() * kPageBytes >= kLargeChangeBytes) {
+    if (std::exchange(counted_batches_, kCountedBatches) == 0)
+      return fail(Errc::cancelled, "the batch must run again, to count the pages of each write");
+  } else if (counted_batches_ > 0) {
+    --counted_batches_;
+  }
   const bool must_erase = batch_.rolled_back && !LOCKSTEP_BUG(rolled_back_rows_logged);
   return must_erase ? overlay_.erase_free_pages() : Status();
 }

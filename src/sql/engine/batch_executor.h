@@ -45,6 +45,7 @@ class BatchExecutor final : public Executor {
   Status run_requests(std::span<const WriteRequest> requests, bool is_first_try,
                       ExecutedBatch& out);
   [[nodiscard]] bool is_full(const ExecutedBatch& out, std::uint64_t keyed_bytes) const;
+  Status finish_batch(std::size_t requests);
   Status store_changes();
   void undo_batch();
   void begin_sealing();
@@ -78,6 +79,8 @@ class BatchExecutor final : public Executor {
   PageDigest digest_;
   CounterState counters_;
   std::uint64_t transactions_ = 0;  // PageState::transactions once the last batch is applied.
+  // For this many more batches, the pages of each request are counted (request_size.h).
+  unsigned counted_batches_ = 0;
   // Of the last batch.
   WriteSession::Batch batch_;
   std::optional<Sealer> sealer_;  // Absent once its pages are sealed.

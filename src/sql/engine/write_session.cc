@@ -30,7 +30,8 @@ WriteSession::WriteSession(const Context& context)
     : context_(context),
       journal_(context.files, context.overlay,
                std::min(context.options.overlay_pages, kJournalCopiedPages)),
-      file_{.file = context.overlay, .journal = journal_, .interruption = context.interruption} {}
+      file_{.file = context.overlay, .journal = journal_, .interruption = context.interruption},
+      request_size_(context.overlay, journal_) {}
 
 Result<std::unique_ptr<WriteSession>> WriteSession::open(const Context& context,
                                                          CounterState counters) {
@@ -57,7 +58,8 @@ Status WriteSession::connect(CounterState counters) {
   const CaptureOptions* const capture = context_.options.capture.get();
   if (capture != nullptr) TRY(capture_.emplace(*connection_, *capture, context_.changes).install());
   change_log_.emplace(*connection_, capture);
-  runner_.emplace(*connection_, context_.options.limits, capture_ ? &*capture_ : nullptr);
+  request_size_.attach(*connection_, capture_ ? &*capture_ : nullptr);
+  runner_.emplace(*connection_, context_.options.limits, &request_size_);
   runner_->reserve_keys(&context_.reserved_keys);
   keys_.emplace(*connection_, context_.key_index, context_.options.keys);
   return {};
@@ -87,9 +89,10 @@ Status WriteSession::reset_connection() {
 }
 
 // Readers load statistics together with the schema, and ANALYZE does not change the schema cookie.
+// In the archive, a single step without a change of the schema would look like a load or VACUUM.
 Status WriteSession::announce_statistics() {
   TRY_ASSIGN(const std::string cookie, connection_->value_of("PRAGMA schema_version"));
-  const auto next = static_cast<std::int32_t>(std::stoll(cookie) + 1);
+  const auto next = static_cast<std::int32_t>(std::stoll(cookie) + 2);
   const ReservedNames not_defensive(connection_->handle());
   return connection_->exec(("PRAGMA schema_version=" + std::to_string(next)).c_str());
 }

@@ -12,6 +12,7 @@
 
 #include "sql/changes/change_capture.h"
 #include "sql/changes/change_log.h"
+#include "sql/engine/request_size.h"
 #include "sql/exec/connection.h"
 #include "sql/exec/counters.h"
 #include "sql/exec/request_runner.h"
@@ -54,6 +55,7 @@ class WriteSession {
 
   [[nodiscard]] CounterState counters() const { return counters_of(connection_->handle()); }
   [[nodiscard]] bool in_transaction() const { return connection_->in_transaction(); }
+  [[nodiscard]] RequestSize& request_size() { return request_size_; }
   Result<bool> can_share(const wire::Command& command);
   // Commits the shared transaction if the command cannot run in it, and applies the settings.
   Status prepare_for(const wire::Command& command, bool shares, const wire::Room& room);
@@ -124,6 +126,7 @@ class WriteSession {
   const Context context_;
   RollbackJournal journal_;
   VirtualFile file_;
+  RequestSize request_size_;
   std::unique_ptr<Connection> connection_;
   std::optional<ChangeCapture> capture_;  // Absent if changes are not captured.
   std::optional<ChangeLog> change_log_;

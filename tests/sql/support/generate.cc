@@ -79,7 +79,8 @@ std::string random_text(Rng& rng) {
     case 26:
       return words_text(rng);
     case 22:
-      return rng.chance(1, 2) ? "ANALYZE" : "PRAGMA optimize";
+      // Without 0x10000, the PRAGMA depends on what its connection has queried before.
+      return rng.chance(1, 2) ? "ANALYZE" : "PRAGMA optimize=0x10002";
     case 23:
       return "SELECT id FROM t ORDER BY random() LIMIT 3";
     case 27:
