@@ -10,9 +10,11 @@
 #include <utility>
 #include <vector>
 
+#include "base/hash.h"
 #include "node/recovery/archive_restore.h"
 #include "node/recovery/events.h"
 #include "node/recovery/first_loss.h"
+#include "node/recovery/later_commits.h"
 #include "node/recovery/verify.h"
 #include "sim/judges/admin/sqlite_file.h"
 #include "sim/machine/store/memory_store.h"
@@ -29,6 +31,9 @@ constexpr std::size_t kInspectedBytesMax = 1U << 20U;
 struct InspectedState {
   std::uint64_t page_sum = 0;
   std::map<std::string, std::uint64_t> rows;  // Of each table that has pages of its own.
+  // Hashes of the pages of Lockstep's tables, and of all other objects and the version numbers.
+  std::uint64_t system_hash = 0;
+  std::uint64_t users_hash = 0;
 };
 
 class Inspection {
@@ -79,7 +84,8 @@ class Inspection {
         return fmt::format("the event of entry {} is \"{}\", but {}", index.value,
                            fmt::join(event->changes, "; "), wrong);
     }
-    return check_first_loss(first, last);
+    const std::string wrong = check_first_loss(first, last);
+    return wrong.empty() ? check_later_commits(first, last) : wrong;
   }
 
   std::string check_verification() {
@@ -118,7 +124,38 @@ class Inspection {
          file.rows("SELECT name, format('\"%w\"', name) FROM sqlite_schema WHERE type = 'table' "
                    "AND rootpage > 0 AND name NOT GLOB 'sqlite_*'"))
       state.rows[table[0]] = std::stoull(file.rows("SELECT count(*) FROM " + table[1]).at(0).at(0));
+    for (const auto& page :
+         file.rows("SELECT name GLOB 'sqlite_lockstep_*', pageno FROM dbstat WHERE pageno > 1")) {
+      std::uint64_t& hash = page[0] == "1" ? state.system_hash : state.users_hash;
+      const std::size_t offset = (std::stoull(page[1]) - 1) * wire::kPageSize;
+      hash = hash64(std::string_view(scratch_.bytes).substr(offset, wire::kPageSize), hash);
+    }
+    for (const auto& numbers :
+         file.rows("SELECT * FROM pragma_schema_version, pragma_user_version, "
+                   "pragma_application_id"))
+      for (const std::string& number : numbers) state.users_hash = hash64(number, state.users_hash);
     return {};
+  }
+
+  // An entry that changes the number of a table's rows must be counted, and one that changes only
+  // Lockstep's tables must not.
+  std::string check_later_commits(LogIndex first, LogIndex last) {
+    const auto found = node::examine_later_commits(source_, history_, first, last, {}, scratch_);
+    if (!found) return "counting its commits failed: " + found.error().text;
+    std::uint64_t least = 0;
+    std::uint64_t most = 0;
+    for (LogIndex index = first.next(); index <= last; index = index.next()) {
+      const InspectedState& before = states_[index.prev()];
+      const InspectedState& after = states_[index];
+      const bool is_system_only =
+          before.users_hash == after.users_hash && before.system_hash != after.system_hash;
+      if (before.rows != after.rows) ++least;
+      if (before.page_sum != after.page_sum && !is_system_only) ++most;
+    }
+    if (least <= found->commits && found->commits <= most) return "";
+    return fmt::format(
+        "users made {} to {} commits between the indexes {} and {}, but {} are counted", least,
+        most, first.value, last.value, found->commits);
   }
 
   std::string check_event(const node::ArchiveEvent& event) {

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <set>
+#include <span>
 
 #include "sql/util/file_header.h"
 
@@ -42,9 +44,28 @@ std::uint64_t local_bytes(std::uint64_t record, bool is_table) {
   return surplus <= most ? surplus : kLeast;
 }
 
-class SchemaReader {
+struct RecordField {
+  std::uint64_t type = 0;
+  std::string_view bytes;
+
+  // It is 0 for a value of another type.
+  [[nodiscard]] std::int64_t integer() const {
+    constexpr std::uint64_t kLongestInteger = 6;
+    constexpr std::uint64_t kOne = 9;
+    if (type == 0 || type > kLongestInteger) return type == kOne ? 1 : 0;
+    std::uint64_t value = static_cast<unsigned char>(bytes.front()) >= 0x80 ? ~std::uint64_t{0} : 0;
+    for (const char byte : bytes) value = (value << 8U) | static_cast<unsigned char>(byte);
+    return static_cast<std::int64_t>(value);
+  }
+};
+
+// Visits the first `columns` fields of each row of a table.
+class RecordReader {
  public:
-  explicit SchemaReader(env::File& file) : file_(file) {}
+  using Visit = std::function<void(std::span<const RecordField>)>;
+
+  RecordReader(env::File& file, std::size_t columns, Visit visit)
+      : file_(file), fields_(columns), visit_(std::move(visit)) {}
 
   Status walk(std::uint32_t number, unsigned depth) {
     if (depth > kBtreeDepthMax || !visited_.insert(number).second) return malformed_page(number);
@@ -60,7 +81,7 @@ class SchemaReader {
     return {};
   }
 
-  std::vector<SchemaObject> objects;
+  [[nodiscard]] const std::set<std::uint32_t>& visited() const { return visited_; }
 
  private:
   Result<std::string> whole_record(const BtreePage::Cell& cell) {
@@ -79,24 +100,20 @@ class SchemaReader {
     constexpr std::array<std::uint64_t, 12> kFixedBytes{0, 1, 2, 3, 4, 6, 8, 8, 0, 0, 0, 0};
     std::string_view types = record;
     std::uint64_t at = take_varint(types);
-    std::array<std::string_view, 5> columns;  // type, name, tbl_name, rootpage, sql
-    for (std::string_view& column : columns) {
+    for (RecordField& field : fields_) {
       const std::uint64_t type = take_varint(types);
       const std::uint64_t bytes = type < kFixedBytes.size() ? kFixedBytes[type] : (type - 12) / 2;
       if (at > record.size() || bytes > record.size() - at) return false;
-      column = record.substr(at, bytes);
+      field = {.type = type, .bytes = record.substr(at, bytes)};
       at += bytes;
     }
-    std::uint32_t root = 0;
-    for (const char byte : columns[3]) root = (root << 8U) | static_cast<unsigned char>(byte);
-    objects.push_back({.type = std::string(columns[0]),
-                       .name = std::string(columns[1]),
-                       .root = root,
-                       .sql = std::string(columns[4])});
+    visit_(fields_);
     return true;
   }
 
   env::File& file_;
+  std::vector<RecordField> fields_;
+  Visit visit_;
   std::set<std::uint32_t> visited_;
 };
 
@@ -161,9 +178,26 @@ Result<BtreePage::Cell> BtreePage::row(std::uint32_t position) const {
 
 Result<std::vector<SchemaObject>> read_schema(env::File& file) {
   TRY_ASSIGN(const std::uint64_t bytes, file.size());
-  SchemaReader reader(file);
+  std::vector<SchemaObject> objects;
+  // The columns are type, name, tbl_name, rootpage and sql.
+  RecordReader reader(file, 5, [&objects](std::span<const RecordField> row) {
+    objects.push_back({.type = std::string(row[0].bytes),
+                       .name = std::string(row[1].bytes),
+                       .root = static_cast<std::uint32_t>(row[3].integer()),
+                       .sql = std::string(row[4].bytes)});
+  });
   if (bytes > 0) TRY(reader.walk(1, 0));
-  return std::move(reader.objects);
+  return objects;
+}
+
+Result<StoredCounters> read_counters(env::File& file, std::uint32_t root) {
+  StoredCounters counters;
+  RecordReader reader(file, 2, [&counters](std::span<const RecordField> row) {
+    counters.values.emplace_back(row[0].bytes, row[1].integer());
+  });
+  TRY(reader.walk(root, 0));
+  counters.pages = reader.visited();
+  return counters;
 }
 
 }  // namespace lockstep::node

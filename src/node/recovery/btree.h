@@ -4,8 +4,10 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "env/disk.h"
@@ -52,9 +54,18 @@ struct SchemaObject {
 
   // Whether it belongs to SQLite or Lockstep.
   [[nodiscard]] bool is_internal() const { return name.starts_with("sqlite_"); }
+  // Whether it is a table of Lockstep.
+  [[nodiscard]] bool is_system() const { return name.starts_with("sqlite_lockstep_"); }
 };
 
 // An empty file has an empty schema.
 Result<std::vector<SchemaObject>> read_schema(env::File& file);
+
+struct StoredCounters {
+  std::vector<std::pair<std::string, std::int64_t>> values;  // With the name of each table.
+  std::set<std::uint32_t> pages;                             // In which they are stored.
+};
+// Reads sqlite_sequence, whose root page is `root`.
+Result<StoredCounters> read_counters(env::File& file, std::uint32_t root);
 
 }  // namespace lockstep::node

@@ -14,9 +14,8 @@
 namespace lockstep::node {
 namespace {
 
-// Below these numbers of rows, changing all or most of a table is ordinary.
-constexpr std::uint64_t kAllRowsMin = 3;
-constexpr std::uint64_t kMostRowsMin = 10;
+constexpr char kLoadEvent[] = "load";
+constexpr char kLoadOrVacuumEvent[] = "load or VACUUM";
 
 using SchemaByName = std::map<std::pair<std::string, std::string>, const SchemaObject*>;
 
@@ -35,8 +34,18 @@ std::string statement_for(std::string_view verb, const SchemaObject& object) {
   return fmt::format("{} {} {}", verb, type, object.name);
 }
 
+// The leader creates a system table with the first request that needs it, which takes a step too.
+std::int64_t steps_of_request(const TransactionEffect& effect) {
+  const auto system_tables = [](const std::vector<SchemaObject>& schema) {
+    return std::ranges::count_if(schema, &SchemaObject::is_system);
+  };
+  const std::int64_t created = system_tables(effect.new_schema) - system_tables(effect.old_schema);
+  return effect.schema_steps - std::max<std::int64_t>(created, 0);
+}
+
 // Describes the change of the schema, and removes the row changes that it implies.
 std::vector<std::string> describe_schema(TransactionEffect& effect) {
+  const std::int64_t steps = steps_of_request(effect);
   const SchemaByName before = by_name(effect.old_schema);
   const SchemaByName after = by_name(effect.new_schema);
   std::vector<const SchemaObject*> dropped;
@@ -57,7 +66,7 @@ std::vector<std::string> describe_schema(TransactionEffect& effect) {
                ? 0
                : std::max(found->rows_before, found->rows_after);
   };
-  const bool is_rename = effect.schema_steps == 1 && dropped.size() == 1 && created.size() == 1 &&
+  const bool is_rename = steps == 1 && dropped.size() == 1 && created.size() == 1 &&
                          dropped[0]->type == "table" && dropped[0]->root == created[0]->root &&
                          rows_of(dropped[0]) == rows_of(created[0]);
   if (is_rename)
@@ -81,21 +90,14 @@ std::vector<std::string> describe_schema(TransactionEffect& effect) {
                                 (created.empty() ? std::ranges::count_if(dropped, is_table) <= 1
                                                  : created.size() == 1 && changes.size() == 1);
   const bool is_same = changes.empty() && effect.old_schema.size() == effect.new_schema.size();
-  if (effect.schema_steps == 1 && !is_one_statement) changes.insert(changes.begin(), "load");
-  if (effect.schema_steps == 1 && is_same) changes.emplace_back("load or VACUUM");
-  if (effect.schema_steps > 1 && is_same)
-    changes.emplace_back("schema changes that left the same definitions");
+  if (steps == 1 && !is_one_statement) changes.insert(changes.begin(), kLoadEvent);
+  if (steps == 1 && changes.empty()) changes.emplace_back(kLoadOrVacuumEvent);
+  if (steps > 1 && is_same) changes.emplace_back("schema changes that left the same definitions");
   return changes;
 }
 
 std::uint64_t rows_lost(const TableChange& change) {
   return change.rows_updated + change.rows_before - std::min(change.rows_before, change.rows_after);
-}
-
-bool is_mass_change(const TableChange& change, const EventQuery& query) {
-  const std::uint64_t rows = rows_lost(change);
-  return rows >= query.rows_min || (rows >= kAllRowsMin && rows >= change.rows_before) ||
-         (rows >= kMostRowsMin && 2 * rows >= change.rows_before);
 }
 
 std::string describe_rows(const TableChange& change) {
@@ -172,7 +174,9 @@ class EventFinder final : public ReplayObserver {
                        .is_time_exact = is_time_exact_,
                        .bytes = pages.size() * wire::kPageSize,
                        .changes = describe_schema(effect)};
-    const auto is_mass = [this](const TableChange& each) { return is_mass_change(each, query_); };
+    const auto is_mass = [this](const TableChange& each) {
+      return sql::is_mass_change(rows_lost(each), each.rows_before, query_.rows_min);
+    };
     if (event.changes.empty() && event.bytes < query_.bytes_min &&
         std::ranges::none_of(effect.tables, is_mass))
       return {};
@@ -239,6 +243,11 @@ class EventFinder final : public ReplayObserver {
 };
 
 }  // namespace
+
+bool may_replace_database(TransactionEffect effect) {
+  const std::vector<std::string> changes = describe_schema(effect);
+  return !changes.empty() && (changes[0] == kLoadEvent || changes[0] == kLoadOrVacuumEvent);
+}
 
 Result<std::vector<std::string>> list_events(
     const ArchiveSource& source, const ArchiveHistory& history, const EventQuery& query,

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/recovery/archive_source.h"
+#include "sql/large_change.h"
 
 namespace lockstep::node {
 
@@ -17,8 +18,8 @@ namespace lockstep::node {
 struct EventQuery {
   std::optional<WallTime> since = {};
   std::optional<WallTime> until = {};
-  std::uint64_t bytes_min = 1U << 20U;  // Of changed pages.
-  std::uint64_t rows_min = 1000;        // Deleted or updated in one table.
+  std::uint64_t bytes_min = sql::kLargeChangeBytes;  // Of changed pages.
+  std::uint64_t rows_min = sql::kLargeChangeRows;    // Deleted or updated in one table.
 };
 
 struct ArchiveEvent {
@@ -30,6 +31,10 @@ struct ArchiveEvent {
   // Such as "DROP TABLE orders". The names in them are not escaped.
   std::vector<std::string> changes = {};
 };
+
+struct TransactionEffect;
+// Whether the transaction is listed as a load, or as a load or VACUUM.
+bool may_replace_database(TransactionEffect effect);
 
 // Visits the events of `history` in order, and uses `scratch` for a copy of the database. After
 // damage it continues with another base. Returns a description of each stretch that it had to skip.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "node/recovery/replay_stretch.h"
 #include "node/recovery/table_tracker.h"
 #include "sql/util/sql_text.h"
 
@@ -17,14 +18,19 @@ class LossFinder final : public ReplayObserver {
   LossFinder(env::File& file, const std::set<std::string>& tables)
       : tracker_(file), tables_(tables) {}
 
-  Status start() { return tracker_.start(); }
+  // Transactions before this call are ignored.
+  Status start() {
+    is_started_ = true;
+    return tracker_.start();
+  }
   [[nodiscard]] std::optional<LogIndex> found() const { return found_; }
 
   Status before(const ReplayedTransaction& transaction) override {
-    return tracker_.before(transaction);
+    return is_started_ ? tracker_.before(transaction) : Status();
   }
 
   Status after(const ReplayedTransaction& transaction) override {
+    if (!is_started_) return {};
     TRY_ASSIGN(const TransactionEffect effect, tracker_.after(transaction));
     const auto loses_rows = [&](const TableChange& change) {
       return is_watched(change.table) &&
@@ -49,6 +55,7 @@ class LossFinder final : public ReplayObserver {
 
   TableTracker tracker_;
   const std::set<std::string>& tables_;
+  bool is_started_ = false;
   std::optional<LogIndex> found_;
 };
 
@@ -57,30 +64,12 @@ class LossFinder final : public ReplayObserver {
 Result<LogIndex> index_before_first_loss(const ArchiveSource& source, const ArchiveHistory& history,
                                          LogIndex after, LogIndex last,
                                          const std::set<std::string>& tables, env::File& scratch) {
-  const ObjectName* base = nullptr;
-  for (const ObjectName& each : history.bases)
-    if (each.last <= after) base = &each;
-  if (base == nullptr)
-    return fail(Errc::corrupt, "history " + history.name + " begins after that point");
-  ArchiveReader reader(source.reader(), source.hooks());
-  Replay replay(history, reader, scratch);
   LossFinder finder(scratch, tables);
-  LogCursor log(history, reader, base->first, last);
-  const auto replay_to = [&](LogIndex end) -> Status {
-    while (replay.at().index < end && !finder.found()) {
-      TRY(reader.report({.phase = "looking for the mistake",
-                         .done = replay.at().index - base->first,
-                         .total = last - base->first}));
-      TRY_ASSIGN(const ArchivedEntry entry, log.next());
-      TRY(replay.apply(entry));
-    }
-    return {};
-  };
-  TRY(replay.copy_base(*base));
-  TRY(replay_to(after));
-  TRY(finder.start());
-  replay.observe(finder);
-  TRY(replay_to(last));
+  TRY(replay_stretch(source, history, after, last, scratch,
+                     {.observer = finder,
+                      .phase = "looking for the mistake",
+                      .start = [&finder] { return finder.start(); },
+                      .is_done = [&finder] { return finder.found().has_value(); }}));
   return std::max(after, finder.found().value_or(last));
 }
 

@@ -47,7 +47,8 @@ Status TableTracker::before(const ReplayedTransaction& transaction) {
     for (; number < pages_.size() && !pages_[number].is_dirty; number = pages_[number].parent)
       pages_[number].is_dirty = true;
   if (!compares_rows(transaction)) return {};
-  for (Table& table : tables_) TRY(hash_dirty_rows(table.root, 0, table.old_rows));
+  for (Table& table : tables_)
+    if (!table.is_system) TRY(hash_dirty_rows(table.root, 0, table.old_rows));
   return {};
 }
 
@@ -58,8 +59,10 @@ Result<TransactionEffect> TableTracker::after(const ReplayedTransaction& transac
     if (table.root >= pages_.size()) return malformed_tree();
     if (!pages_[table.root].is_dirty && effect.schema_steps == 0) continue;
     const bool was_dirty = pages_[table.root].is_dirty;
-    TRY_ASSIGN(TableChange change, recount(table, compares_rows(transaction)));
-    if (was_dirty || change.rows_before != change.rows_after)
+    TRY_ASSIGN(TableChange change, recount(table, compares_rows(transaction) && !table.is_system));
+    if (table.is_system)
+      effect.changes_system_tables = effect.changes_system_tables || was_dirty;
+    else if (was_dirty || change.rows_before != change.rows_after)
       effect.tables.push_back(std::move(change));
   }
   return effect;
@@ -78,13 +81,16 @@ Status TableTracker::refresh(TransactionEffect& effect) {
   std::map<std::string, Table> known;
   for (Table& table : std::exchange(tables_, {})) known[table.name] = std::move(table);
   for (const SchemaObject& object : schema_) {
-    if (object.type != "table" || object.root == 0 || object.is_internal()) continue;
+    const bool is_system = object.is_system();
+    if (object.type != "table" || object.root == 0 || (object.is_internal() && !is_system))
+      continue;
     auto old = known.extract(object.name);
     Table& table = tables_.emplace_back(old ? std::move(old.mapped()) : Table{.name = object.name});
     table.root = object.root;
+    table.is_system = is_system;
   }
   for (const auto& [name, dropped] : known)
-    effect.tables.push_back({.table = name, .rows_before = dropped.rows});
+    if (!dropped.is_system) effect.tables.push_back({.table = name, .rows_before = dropped.rows});
   return {};
 }
 

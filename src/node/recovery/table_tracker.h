@@ -27,6 +27,7 @@ struct TransactionEffect {
   std::vector<SchemaObject> old_schema = {};
   std::vector<SchemaObject> new_schema = {};
   std::vector<TableChange> tables = {};  // The tables of users whose pages have changed.
+  bool changes_system_tables = false;    // Those of Lockstep.
 };
 
 class TableTracker {
@@ -47,6 +48,7 @@ class TableTracker {
   struct Table {
     std::string name;
     std::uint32_t root = 0;
+    bool is_system = false;
     std::uint64_t rows = 0;
     std::vector<std::uint64_t> old_rows = {};  // Hashes of the rows in its dirty pages.
   };
