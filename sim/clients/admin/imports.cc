@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/clients/admin/commit_undo.h"
 #include "sim/clients/admin/foreign_database.h"
 #include "sim/clients/admin/probe.h"
 #include "sim/clients/admin/table_undo.h"
@@ -85,7 +86,10 @@ class Importer {
   void run() {
     if (!settle() || !read_current()) return;
     for (unsigned i = 0; i < 2; ++i)
-      if (!import_one(fmt::format("import{}_", i))) return;
+      if (!import_one(fmt::format("import{}_", i))) break;
+    if (world_.violations().any() || !settle() || !read_current()) return;
+    run_commit_undo(world_, LogImage(world_, current_, LogIndex{current_since_}),
+                    [this] { inject_fault(); });
   }
 
  private:

@@ -1,7 +1,6 @@
 #include "sim/clients/admin/table_undo.h"
 
 #include <fmt/format.h>
-#include <sqlite3.h>
 
 #include <array>
 #include <cstdint>
@@ -10,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/clients/admin/memory_files.h"
 #include "sql/undo/table_restore.h"
 
 namespace lockstep::sim {
@@ -59,36 +59,6 @@ std::string after_script(const std::string& file, const std::string& script) {
   CHECK(database.run("PRAGMA secure_delete=ON;" + script).has_value());
   return database.bytes();
 }
-
-// The planner opens its files by path. While this object exists, they are in memory.
-class MemoryFiles {
- public:
-  MemoryFiles() : usual_(sqlite3_vfs_find(nullptr)) {
-    CHECK(sqlite3_vfs_register(sqlite3_vfs_find("memdb"), 1) == SQLITE_OK);
-  }
-  ~MemoryFiles() {
-    for (sqlite3* const db : open_) sqlite3_close(db);
-    sqlite3_vfs_register(usual_, 1);
-  }
-  MemoryFiles(const MemoryFiles&) = delete;
-  MemoryFiles& operator=(const MemoryFiles&) = delete;
-
-  // Returns the path.
-  std::string add(const std::string& bytes) {
-    std::string path = fmt::format("/undo-{}", open_.size());
-    sqlite3*& db = open_.emplace_back();
-    CHECK(sqlite3_open(path.c_str(), &db) == SQLITE_OK);
-    const SqliteFile source(bytes);
-    sqlite3_backup* const copy = sqlite3_backup_init(db, "main", source.handle(), "main");
-    CHECK(copy != nullptr && sqlite3_backup_step(copy, -1) == SQLITE_DONE);
-    sqlite3_backup_finish(copy);
-    return path;
-  }
-
- private:
-  sqlite3_vfs* usual_;
-  std::vector<sqlite3*> open_;
-};
 
 // `preview` must give the change in the number of rows of each ordinary table.
 Status check_preview(const sql::Difference& preview, SqliteFile& from, SqliteFile& to) {

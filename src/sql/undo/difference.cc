@@ -14,10 +14,7 @@ namespace {
 Status add_table_difference(LocalFiles& files, const TableShape* from, const TableShape* to,
                             Difference& difference) {
   const TableShape& either = to != nullptr ? *to : *from;
-  const ModuleTable& module = either.module;
-  const bool is_derived = !module.has_rows() && !module.keeps_no_text() &&
-                          !module.is_of_extension() && !module.is_unknown();
-  if (is_derived) return {};
+  if (either.is_derived()) return {};
   auto rows = compare_rows(files, from, to);
   if (!rows && rows.error().code == Errc::io) return std::unexpected(std::move(rows).error());
   if (!rows)

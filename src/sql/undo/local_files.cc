@@ -3,6 +3,7 @@
 #include <sqlite3.h>
 
 #include <bit>
+#include <cerrno>
 #include <utility>
 
 #include "sql/exec/connection.h"
@@ -70,7 +71,18 @@ LocalFiles::~LocalFiles() {
 std::unexpected<Error> LocalFiles::failure() const {
   const int code = sqlite3_errcode(db_);
   const bool is_local = code == SQLITE_IOERR || code == SQLITE_FULL || code == SQLITE_CANTOPEN;
-  return fail(is_local ? Errc::io : Errc::refused, step_ + " failed: " + sqlite3_errmsg(db_));
+  // SQLite reports a full disk as an I/O error if it was extending a file or its WAL index.
+  const int cause = is_local ? sqlite3_system_errno(db_) : 0;
+  const bool is_full = code == SQLITE_FULL || cause == ENOSPC || cause == EDQUOT;
+  return fail(is_local ? Errc::io : Errc::refused,
+              step_ + " failed: " + (is_full ? "no space left on device" : sqlite3_errmsg(db_)));
+}
+
+Result<std::uint64_t> LocalFiles::raise_counters(const AutoincrementCounters& counters) {
+  begin_step("raising the AUTOINCREMENT counters");
+  auto raised = raise_autoincrement(db_, counters);
+  if (raised) return raised;
+  return fail(Errc::io, step_ + " failed: " + raised.error().text);
 }
 
 Status LocalFiles::attach(const std::string& path, const std::string& schema) {

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "base/result.h"
+#include "sql/restore/autoincrement.h"
 #include "sql/sandbox/functions.h"
 #include "sql/sandbox/step_budget.h"
 
@@ -35,6 +36,8 @@ class LocalFiles {
   Result<std::uint64_t> run(const std::string& sql);
   // Returns the first column of the last row, or 0 without rows.
   Result<std::uint64_t> count(const std::string& sql);
+  // See sql/restore/autoincrement.h.
+  Result<std::uint64_t> raise_counters(const AutoincrementCounters& counters);
   // Names the work that follows, for progress reports and errors.
   void begin_step(std::string step) { step_ = std::move(step); }
 

@@ -80,6 +80,19 @@ Status RestoreScript::add_rows(const TableShape* current, const TableShape& resu
   });
 }
 
+void RestoreScript::drop_triggers(const std::vector<const SchemaObject*>& triggers) {
+  for (const SchemaObject* trigger : triggers)
+    add("DROP TRIGGER main." + name_in_quotes(trigger->name));
+}
+
+void RestoreScript::create_triggers(const std::vector<const SchemaObject*>& triggers) {
+  for (const SchemaObject* trigger : triggers) add(trigger->sql);
+}
+
+void RestoreScript::rebuild_index(const TableShape& index) {
+  add(fmt::format("INSERT INTO main.{0}({0}) VALUES('rebuild')", name_in_quotes(index.name)));
+}
+
 Status RestoreScript::flush_if_long() {
   return text_.size() < kScriptPieceBytes ? Status() : put_(std::exchange(text_, {}));
 }

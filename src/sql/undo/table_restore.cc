@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "sql/undo/full_text.h"
 #include "sql/undo/restore_script.h"
 #include "sql/undo/returning_rows.h"
 #include "sql/util/literals.h"
@@ -15,21 +16,6 @@
 
 namespace lockstep::sql {
 namespace {
-
-// The name, in lower case, of the table or view that an external-content index reads.
-std::string content_of_index(std::string_view sql) {
-  for (const ModuleText::Option& option : module_text(sql).options) {
-    if (option.key.empty() || !std::string_view("content").starts_with(option.key)) continue;
-    std::string name = to_lower(option.value);
-    if (name.size() < 2 || !std::string_view("'\"`[").contains(name.front())) return name;
-    const char quote = name.front();
-    name = name.substr(1, name.size() - 2);
-    for (std::size_t at = name.find(quote); quote != '[' && at != std::string::npos;)
-      at = name.erase(at, 1).find(quote, at + 1);
-    return name;
-  }
-  return "";
-}
 
 class TablePlanner {
  public:
@@ -158,16 +144,15 @@ class TablePlanner {
     const TableShape& result = *shapes_.result.table(name);
     TRY_ASSIGN(TableDifference rows, compare_rows(files_, current, &result));
     if (rows.added + rows.removed + rows.changed == 0) return {};
+    if (request_.changed_rows == ChangedRows::revert && with_rows_.contains(name))
+      plan_.overwritten_rows += rows.changed;
     plan_.difference.tables.push_back(std::move(rows));
     changed_.insert(name);
     if (current != nullptr) require_same_schema(name);
-    std::vector<const SchemaObject*> triggers;
-    for (const SchemaObject& object : shapes_.current.objects)
-      if (object.type == "trigger" && object.table == name) triggers.push_back(&object);
-    for (const SchemaObject* trigger : triggers)
-      script_.add("DROP TRIGGER main." + name_in_quotes(trigger->name));
+    const auto triggers = triggers_of(shapes_.current, result);
+    script_.drop_triggers(triggers);
     TRY(script_.add_rows(current, result));
-    for (const SchemaObject* trigger : triggers) script_.add(trigger->sql);
+    script_.create_triggers(triggers);
     if (!triggers.empty())
       plan_.notes.push_back(
           fmt::format("the triggers of {} do not fire; choose the tables that "
@@ -200,7 +185,10 @@ class TablePlanner {
     TRY_ASSIGN(const std::uint64_t at_point, counter(shapes_.earlier, "earlier"));
     TRY_ASSIGN(const std::uint64_t at_mistake, counter(shapes_.before_mistake, "before_mistake"));
     TRY_ASSIGN(const std::uint64_t current, counter(shapes_.current, "present"));
-    const std::uint64_t earlier = std::max(at_point, at_mistake);
+    std::uint64_t earlier = std::max(at_point, at_mistake);
+    for (const auto& [each, highest] : request_.counters)
+      if (to_lower(each) == name && std::cmp_greater(highest, earlier))
+        earlier = static_cast<std::uint64_t>(highest);
     if (earlier <= current) return {};
     plan_.raises_counters = true;
     script_.add(
@@ -242,16 +230,13 @@ class TablePlanner {
   // The triggers that maintain an external-content index have not fired.
   void rebuild_full_text_indexes() {
     for (const auto& [name, table] : shapes_.result.tables) {
-      if (!table.module.is_index_only() || table.module.keeps_no_text()) continue;
-      const SchemaObject* const content =
-          shapes_.result.object(content_of_index(shapes_.result.object(name, false)->sql), false);
+      const SchemaObject* const content = external_content(shapes_.result, table);
       if (content == nullptr) continue;
-      const std::string definition = to_lower(content->sql);
       const bool is_stale = std::ranges::any_of(changed_, [&](const std::string& each) {
-        return content->type == "view" ? definition.contains(each) : content->table == each;
+        return reads_table(shapes_.result, *content, *shapes_.result.table(each));
       });
       if (!is_stale && shapes_.current.table(name) != nullptr) continue;
-      script_.add(fmt::format("INSERT INTO main.{0}({0}) VALUES('rebuild')", name_in_quotes(name)));
+      script_.rebuild_index(table);
       plan_.notes.push_back(
           fmt::format("the full-text index {} is rebuilt", name_in_quotes(table.name)));
     }

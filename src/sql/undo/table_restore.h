@@ -18,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include "sql/restore/autoincrement.h"
 #include "sql/undo/difference.h"
 
 namespace lockstep::sql {
@@ -36,7 +37,8 @@ struct TableRestore {
   std::string result;
   std::vector<std::string> names;  // Of tables or views.
   ChangedRows changed_rows = ChangedRows::refuse;
-  bool foreign_keys = false;  // Whether the cluster enforces them.
+  bool foreign_keys = false;            // Whether the cluster enforces them.
+  AutoincrementCounters counters = {};  // The highest values since `earlier`, where they are known.
   LocalFiles::Progress progress = {};
   // Returns the path of a later copy in which the chosen tables, named in lower case, still have
   // all their earlier rows, or "". It tells what was deleted on purpose before the mistake, and how
@@ -48,6 +50,7 @@ struct TablePlan {
   Difference difference;           // From `current` to `result`.
   std::vector<std::string> notes;  // What is left as it is, and why.
   bool raises_counters = false;
+  std::uint64_t overwritten_rows = 0;  // By ChangedRows::revert.
 
   [[nodiscard]] bool empty() const { return difference.empty() && !raises_counters; }
 };

@@ -17,14 +17,6 @@ std::string column_at(sqlite3_stmt* row, int position) {
   return name_in_quotes(to_lower(text_at(row, position)));
 }
 
-// The tree is balanced, because a table may have more columns than an expression may have levels.
-std::string conjunction(std::span<const std::string> terms) {
-  if (terms.size() <= 1) return terms.empty() ? "1" : terms.front();
-  const std::size_t half = terms.size() / 2;
-  return fmt::format("({} AND {})", conjunction(terms.first(half)),
-                     conjunction(terms.subspan(half)));
-}
-
 std::string same_key(const TableShape& table, const std::string& a, const std::string& b) {
   std::vector<std::string> terms;
   terms.reserve(table.key.size());
@@ -146,6 +138,11 @@ ColumnNames TableShape::stored() const {
   return all;
 }
 
+bool TableShape::is_derived() const {
+  return !module.has_rows() && !module.keeps_no_text() && !module.is_of_extension() &&
+         !module.is_unknown();
+}
+
 const SchemaObject* SchemaShape::object(std::string_view name, bool is_trigger) const {
   const std::string wanted = to_lower(name);
   const auto found = std::ranges::find_if(objects, [&](const SchemaObject& each) {
@@ -184,9 +181,9 @@ Result<SchemaShape> read_schema_shape(LocalFiles& files, const std::string& sche
                      .path = schema + '.' + name_in_quotes(object.name),
                      .module = ModuleTable(object.sql)};
     table.problem = module_problem(table.module);
-    if (table.problem.empty())
-      if (const Status read = ShapeReader(files, schema, table).read(); !read)
-        table.problem = read.error().text;
+    const Status read = table.problem.empty() ? ShapeReader(files, schema, table).read() : Status();
+    if (!read && read.error().code == Errc::io) return std::unexpected(read.error());
+    if (!read) table.problem = read.error().text;
     shape.tables.emplace(object.table, std::move(table));
   }
   resolve_foreign_keys(shape);
@@ -205,6 +202,14 @@ ColumnNames shared_columns(const ColumnNames& a, const ColumnNames& b) {
   ColumnNames shared = a;
   std::erase_if(shared, [&b](const std::string& each) { return std::ranges::count(b, each) == 0; });
   return shared;
+}
+
+// The tree is balanced, because a table may have more columns than an expression may have levels.
+std::string conjunction(std::span<const std::string> terms) {
+  if (terms.size() <= 1) return terms.empty() ? "1" : terms.front();
+  const std::size_t half = terms.size() / 2;
+  return fmt::format("({} AND {})", conjunction(terms.first(half)),
+                     conjunction(terms.subspan(half)));
 }
 
 std::string same_values(const ColumnNames& columns, const std::string& a, const std::string& b) {

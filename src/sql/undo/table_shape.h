@@ -4,6 +4,7 @@
 
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -51,6 +52,8 @@ struct TableShape {
   [[nodiscard]] ColumnNames address() const { return rowid.empty() ? key : ColumnNames{rowid}; }
   // The columns that an INSERT needs to reproduce a row.
   [[nodiscard]] ColumnNames stored() const;
+  // Whether it is a virtual table that only shows or indexes the content of other tables.
+  [[nodiscard]] bool is_derived() const;
 };
 
 // The user's objects: neither SQLite's own tables nor the shadow tables of its modules.
@@ -70,6 +73,9 @@ Result<SchemaShape> read_schema_shape(LocalFiles& files, const std::string& sche
 std::string column_list(const std::string& alias, const ColumnNames& columns);
 // The columns of `a` that `b` has too.
 ColumnNames shared_columns(const ColumnNames& a, const ColumnNames& b);
+
+// The condition that all `terms` hold.
+std::string conjunction(std::span<const std::string> terms);
 
 // The rest return conditions on rows with the aliases `a` and `b`.
 // They have identical values in `columns`.
