@@ -7,6 +7,7 @@
 
 #include "base/duration.h"
 #include "base/version.h"
+#include "client/password.h"
 #include "client/url.h"
 #include "shell/util/input_file.h"
 #include "shell/util/text.h"
@@ -20,6 +21,7 @@ struct Line {
   std::string host = "127.0.0.1";
   std::string port = "4001";
   std::string others;
+  std::string password_file;
   bool names_host = false;      // by -H or -p
   bool names_scheme = false;    // by -s
   std::optional<bool> https{};  // what a scheme has said
@@ -63,7 +65,7 @@ Status set_prefix(Line& line, const std::string& value) {
   return {};
 }
 Status set_user(Line& line, const std::string& value) {
-  if (value.find(':') == std::string::npos) return fail(Errc::invalid, "must be USER:PASSWORD");
+  if (value.empty()) return fail(Errc::invalid, "must be USER or USER:PASSWORD");
   line.options.nodes.credentials = value;
   return {};
 }
@@ -116,7 +118,12 @@ constexpr Flag kFlags[] = {
        line.options.nodes.tls.key_file = expand_home(value);
        return {};
      }},
-    {"u", "user", "USER:PASSWORD", "credentials for HTTP basic authentication", set_user},
+    {"u", "user", "USER[:PASSWORD]", "credentials for HTTP basic authentication", set_user},
+    {"F", "password-file", "FILE", "read the password of -u USER from this file",
+     [](Line& line, const std::string& value) -> Status {
+       line.password_file = expand_home(value);
+       return {};
+     }},
     {"t", "http-timeout", "DURATION",
      "how long to wait for data from a node; 0 waits forever (default 30s)", set_timeout},
     {"e", "execute", "SQL", "run SQL or a dot-command and exit; repeatable; implies -b",
@@ -243,6 +250,8 @@ Result<Options> parse_options(std::string_view program, const std::vector<std::s
   TRY(add_nodes(line.others, line));
   if (line.options.nodes.hosts.empty()) return fail(Errc::invalid, "the list of nodes is empty");
   TRY(check_tls(line.options.nodes));
+  std::string& credentials = line.options.nodes.credentials;
+  TRY_ASSIGN(credentials, client::complete_credentials(credentials, line.password_file));
   return std::move(line.options);
 }
 
@@ -264,6 +273,7 @@ std::string usage(std::string_view program) {
   return text + R"(
 Without -e, statements and dot-commands are read from standard input; .help lists the commands.
 RQLITE_HOST=[https:]//HOST:PORT selects the node if the command line does not.
+Without -F, the password of -u USER is $LOCKSTEP_PASSWORD, or is asked for on a terminal.
 Exit code: 0 on success, 1 if a script or -e had an error or no node is reachable, 2 for a usage error.
 )";
 }
