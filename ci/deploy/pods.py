@@ -254,12 +254,15 @@ class Namespace:
         return options
 
     def _mount_options(self, pod: Pod) -> list[str]:
-        secrets = {volume["name"]: volume["secret"]["secretName"]
-                   for volume in pod.template["spec"].get("volumes", [])}
+        volumes = pod.template["spec"].get("volumes", [])
+        secrets = {each["name"]: each["secret"]["secretName"]
+                   for each in volumes if "emptyDir" not in each}
         options = []
         for mount in pod.container["volumeMounts"]:
             if secret := secrets.get(mount["name"]):
                 source = f"type=bind,readonly,source={self._folder}/secret-{secret}"
+            elif any(each["name"] == mount["name"] for each in volumes):
+                source = "type=tmpfs"
             else:
                 claim = self._docker_name(f"{mount['name']}-{pod.name}")
                 source = f"type=volume,source={claim},volume-label={self._label}"

@@ -36,6 +36,13 @@
 {{- end }}
 {{- $volumes = concat $volumes ($pod.extraVolumes | default list) -}}
 {{- $mounts = concat $mounts ($pod.extraVolumeMounts | default list) -}}
+{{- /* `lockstep restore` keeps copies of the database in $TMPDIR, and the root file system is read-only. */}}
+{{- $hasTmp := false }}
+{{- range $mounts }}{{ if eq (clean .mountPath) "/tmp" }}{{ $hasTmp = true }}{{ end }}{{ end }}
+{{- if not $hasTmp }}
+{{- $volumes = append $volumes (dict "name" "lockstep-tmp" "emptyDir" dict) }}
+{{- $mounts = append $mounts (dict "name" "lockstep-tmp" "mountPath" "/tmp") }}
+{{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
