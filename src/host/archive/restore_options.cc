@@ -18,6 +18,11 @@ std::unexpected<Error> wrong_restore_usage(const std::string& what) {
   return fail(Errc::invalid, what + "; see lockstep restore -h");
 }
 
+// What follows the name may be a password, as in -ubob:secret or --password=secret.
+std::string without_value(std::string_view argument) {
+  return std::string(argument.substr(0, argument.find_first_of(":=")));
+}
+
 bool parse_count(const std::string& text, std::uint64_t& count) {
   const char* end = text.data() + text.size();
   const auto parsed = std::from_chars(text.data(), end, count);
@@ -134,6 +139,7 @@ usage: lockstep restore --archive FILE --list
        lockstep restore --archive FILE --to-index INDEX OUTPUT
        lockstep restore --archive FILE --latest OUTPUT
        lockstep restore --archive FILE --to-time TIME --cluster NODE [--table NAME]...
+       lockstep restore --archive FILE --undo-commit INDEX --cluster NODE
        lockstep restore --archive FILE --verify [--max-age DURATION]
        lockstep restore --backup FILE --verify [--max-age DURATION]
        lockstep restore --backup FILE OUTPUT
@@ -185,7 +191,7 @@ Result<RestoreOptions> parse_restore_options(std::span<const std::string_view> a
       continue;
     }
     if (std::ranges::count(kRestoreValueFlags, flag) == 0)
-      return wrong_restore_usage("unknown flag " + std::string(argument));
+      return wrong_restore_usage("unknown flag " + without_value(argument));
     if (text == flag && ++i == arguments.size())
       return wrong_restore_usage("--" + flag + " needs a value");
     const std::string value(text == flag ? arguments[i] : text.substr(flag.size() + 1));

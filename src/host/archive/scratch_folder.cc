@@ -72,9 +72,10 @@ Result<std::unique_ptr<ScratchFolder>> ScratchFolder::create(const std::string& 
   const char* const temporary = std::getenv("TMPDIR");
   std::string place = parent;
   if (place.empty()) place = temporary != nullptr && *temporary != '\0' ? temporary : "/tmp";
-  const auto failed = [&place] {
+  const auto failed = [&] {
     return fail(Errc::io,
-                fmt::format("cannot create a file in {}: {}", place, std::strerror(errno)));
+                fmt::format("cannot create a file in {}: {}{}", place, std::strerror(errno),
+                            parent.empty() ? ". Set TMPDIR to a writable directory" : ""));
   };
   std::string path = place + "/lockstep-restore-XXXXXX";
   FolderCleaner& cleaner = FolderCleaner::instance();
@@ -88,6 +89,21 @@ Result<std::unique_ptr<ScratchFolder>> ScratchFolder::create(const std::string& 
   if (directory < 0) return failed();
   folder->disk_ = std::make_unique<PosixDisk>(path, directory, -1);
   return folder;
+}
+
+// SQLite does not always tell a full disk from an I/O error, so the free space is checked too.
+std::string ScratchFolder::explain(const Error& error) const {
+  constexpr std::uintmax_t kNearlyFullBytes = 1U << 20U;
+  if (error.code != Errc::io && error.code != Errc::no_space) return error.text;
+  std::error_code failed;
+  const std::filesystem::space_info space = std::filesystem::space(path_, failed);
+  const bool is_full = error.code == Errc::no_space || error.text.contains("space left") ||
+                       (!failed && space.available < kNearlyFullBytes);
+  if (!is_full) return error.text;
+  return fmt::format(
+      "{}. There is too little space in {} for the copies of the database: free some, or set "
+      "TMPDIR to a directory with more",
+      error.text, std::filesystem::path(path_).parent_path().string());
 }
 
 ScratchFolder::~ScratchFolder() {

@@ -19,6 +19,8 @@ class ScratchFolder {
   ScratchFolder& operator=(const ScratchFolder&) = delete;
 
   [[nodiscard]] const std::string& path() const { return path_; }
+  // The text of `error`. If space may be lacking, it adds where, and what to do.
+  [[nodiscard]] std::string explain(const Error& error) const;
   [[nodiscard]] env::Disk& disk() { return *disk_; }
 
  private:

@@ -72,23 +72,26 @@ Result<LogIndex> ArchivedStates::index_before_loss(LogIndex after, LogIndex last
                                        tables, scratch);
 }
 
-std::optional<std::uint64_t> ArchivedStates::count_commits(LogIndex after, LogIndex last) {
+Result<node::LaterCommits> ArchivedStates::later_commits(LogIndex after, LogIndex last,
+                                                         const std::set<std::string>& watched,
+                                                         env::File& scratch) {
+  return node::examine_later_commits(archive_.source(), listing_->histories().back(), after, last,
+                                     watched, scratch);
+}
+
+bool ArchivedStates::may_have_changes(LogIndex after, LogIndex last) {
   const node::ArchiveSource& source = archive_.source();
   node::ArchiveReader reader(source.reader(), source.hooks());
   node::LogCursor cursor(listing_->histories().back(), reader, after, last);
-  std::uint64_t commits = 0;
-  bool has_changes = false;
   for (LogIndex index = after; index < last; index = index.next()) {
-    archive_.progress().show("counting the later commits", index - after, last - after);
+    archive_.progress().show("looking for later writes", index - after, last - after);
     const auto entry = cursor.next();
-    if (!entry) return std::nullopt;
+    if (!entry) return true;
     if (entry->pages.view().empty()) continue;
     const auto pages = wire::decode_page_entry(entry->pages.view());
-    if (!pages) return std::nullopt;
-    has_changes = (has_changes && !pages->header.begins) || !pages->changes.empty();
-    if (pages->header.commits && has_changes) ++commits;
+    if (!pages || !pages->changes.empty()) return true;
   }
-  return commits;
+  return false;
 }
 
 }  // namespace lockstep::host

@@ -1,13 +1,13 @@
 // ArchivedStates: the states of a running cluster as its own archive has them. All calls block.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 
 #include "host/archive/restore_output.h"
+#include "node/recovery/later_commits.h"
 
 namespace lockstep::host {
 
@@ -26,9 +26,12 @@ class ArchivedStates {
   // The rest need a successful wait_for(), of at least the indexes that they are given.
   [[nodiscard]] const std::string& history() const { return listing_->histories().back().name; }
   Result<node::RestoredDatabase> restore(LogIndex index, const std::string& path);
-  // Counts the commits in (after, last] that changed the database. The leader may commit several
-  // requests together. Nullopt: the archive lacks some of those entries.
-  std::optional<std::uint64_t> count_commits(LogIndex after, LogIndex last);
+  // False if no entry in (after, last] changes a page. It reads only these entries.
+  bool may_have_changes(LogIndex after, LogIndex last);
+  // See node/recovery/later_commits.h.
+  Result<node::LaterCommits> later_commits(LogIndex after, LogIndex last,
+                                           const std::set<std::string>& watched,
+                                           env::File& scratch);
   // See node/recovery/first_loss.h.
   Result<LogIndex> index_before_loss(LogIndex after, LogIndex last,
                                      const std::set<std::string>& tables, env::File& scratch);

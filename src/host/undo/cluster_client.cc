@@ -63,10 +63,11 @@ Result<std::string> body_of(Result<client::Answer> answer, std::string_view perm
   }
   if (answer->status == 200) return std::move(answer->body);
   if (answer->status == 401 || answer->status == 403)
-    return fail(Errc::refused,
-                fmt::format("the node refused the credentials: give --user USER:PASSWORD of a user "
-                            "with the permission \"{}\"",
-                            permission));
+    return fail(
+        Errc::refused,
+        fmt::format("the node refused the credentials: give --user and the password of a user "
+                    "with the permission \"{}\"",
+                    permission));
   std::string text = answer->body.substr(0, 1000);
   while (text.ends_with('\n')) text.pop_back();
   // A proxy may have passed the request on before it failed.

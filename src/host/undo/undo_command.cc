@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <array>
+#include <algorithm>
 #include <cstdio>
 #include <filesystem>
 #include <iostream>
@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "api/text/user_text.h"
 #include "base/duration.h"
@@ -19,7 +20,9 @@
 #include "host/undo/archived_states.h"
 #include "host/undo/cluster_client.h"
 #include "host/undo/undo_options.h"
-#include "sql/util/schema_text.h"
+#include "host/undo/undo_text.h"
+#include "sql/undo/restore_script.h"
+#include "sql/util/sql_text.h"
 
 namespace lockstep::host {
 namespace {
@@ -31,6 +34,8 @@ constexpr char kEarlierFile[] = "earlier.sqlite";
 constexpr char kPresentFile[] = "present.sqlite";
 constexpr char kResultFile[] = "result.sqlite";
 constexpr char kBeforeMistakeFile[] = "before-mistake.sqlite";
+constexpr char kAfterCommitFile[] = "after-commit.sqlite";
+constexpr char kReplayFile[] = "replay.sqlite";
 constexpr char kScriptFile[] = "restore.sql";
 
 class Undo {
@@ -44,9 +49,10 @@ class Undo {
   // After an error the cluster is unchanged.
   Result<UndoExit> run() {
     TRY_ASSIGN(facts_, cluster_.facts());
-    TRY(rebuild_states());
-    TRY_ASSIGN(const bool has_effect,
-               options_.tables.empty() ? preview_rewind() : preview_tables());
+    TRY(find_archive());
+    TRY_ASSIGN(const bool has_effect, options_.commit ? preview_commit()
+                                      : is_rewind()   ? preview_rewind()
+                                                      : preview_tables());
     if (!has_effect || options_.dry_run) {
       say(has_effect ? "This was a dry run, so nothing was changed."
                      : "Nothing differs, so nothing was changed.");
@@ -55,16 +61,16 @@ class Undo {
     if (!options_.yes && !is_confirmed())
       return fail(Errc::cancelled, "the change was not confirmed");
     TRY(secure_present());
-    TRY_ASSIGN(const auto content,
-               scratch_.disk().open(options_.tables.empty() ? kEarlierFile : kScriptFile,
-                                    env::OpenMode::existing));
+    TRY_ASSIGN(const auto content, scratch_.disk().open(is_rewind() ? kEarlierFile : kScriptFile,
+                                                        env::OpenMode::existing));
     // The stamp makes the load a rewind, also to a point that release 0.2.0 archived.
-    if (options_.tables.empty()) TRY(stamp_origin(*content, earlier_.origin));
+    earlier_.origin.keeps_autoincrement = true;
+    if (is_rewind()) TRY(stamp_origin(*content, earlier_.origin));
     const auto loaded = cluster_.load(*content);
     if (loaded) return report_success(*loaded);
     if (loaded.error().code == Errc::unknown) return report_unknown(loaded.error());
     const std::string& why = loaded.error().text;
-    if (!why.contains(sql::kChangedSincePreview) && !why.contains("UNIQUE constraint"))
+    if (!why.contains(sql::kChangedSincePreview) && !why.contains("constraint failed"))
       return fail(Errc::refused, "the cluster refused the change: " + why);
     return fail(
         Errc::refused,
@@ -72,6 +78,10 @@ class Undo {
   }
 
  private:
+  [[nodiscard]] bool is_rewind() const {
+    return !options_.commit && options_.selection.tables.empty();
+  }
+
   [[nodiscard]] std::string path_of(const char* name) const { return scratch_.path() + '/' + name; }
 
   void say(const std::string& line) {
@@ -85,24 +95,57 @@ class Undo {
         [this](const std::string& step) { archive_.progress().show(api::escape_controls(step)); };
   }
 
-  Status rebuild_states() {
+  void say(const std::vector<std::string>& lines) {
+    for (const std::string& line : lines) say(line);
+  }
+
+  Status find_archive() {
     TRY_ASSIGN(const bool is_archived, own_.emplace(archive_, facts_.id, options_.wait).exist());
-    RestoreOptions selection = options_.restore;
-    if (!is_archived && selection.history.empty())
+    if (!is_archived && options_.restore.history.empty())
       return fail(Errc::refused,
                   fmt::format("the archive has no history of the running cluster, {}. Check "
-                              "--archive and --cluster. To use another cluster's history, find it "
-                              "with --list and name it with --history",
-                              facts_.id));
+                              "--archive and --cluster{}",
+                              facts_.id,
+                              options_.commit ? ""
+                                              : ". To use another cluster's history, find it with "
+                                                "--list and name it with --history"));
     if (!is_archived) own_.reset();
-    if (selection.history.empty()) selection.history = facts_.id;
     // This comes first, because the point may be too recent to be archived yet.
     TRY_ASSIGN(present_.index, cluster_.barrier());
-    if (own_) TRY(own_->wait_for(present_.index));
+    return own_ ? own_->wait_for(present_.index) : Status();
+  }
+
+  // Rebuilds the chosen point and the present, and examines the commits between them if it can.
+  Status rebuild_states() {
+    RestoreOptions selection = options_.restore;
+    if (selection.history.empty()) selection.history = facts_.id;
     TRY_ASSIGN(auto listing, node::ArchiveListing::read(archive_.source(), selection.history));
     TRY_ASSIGN(earlier_, restore_to_file(archive_, listing, selection, path_of(kEarlierFile)));
     if (!own_) return write_backup(path_of(kPresentFile));
+    if (is_own_history())
+      if (Status examined = examine_commits(earlier_.database.index);
+          !examined && examined.error().code != Errc::corrupt)
+        return examined;
     TRY_ASSIGN(present_, own_->restore(present_.index, path_of(kPresentFile)));
+    return {};
+  }
+
+  // Calls `replay` with a file for a copy of the database, and frees its space again.
+  template <class Replay>
+  auto with_replay_file(Replay replay) -> decltype(replay(std::declval<env::File&>())) {
+    TRY_ASSIGN(const auto file, scratch_.disk().open(kReplayFile, env::OpenMode::create));
+    auto result = replay(*file);
+    TRY(file->truncate(0));
+    TRY(scratch_.disk().remove(kReplayFile));
+    return result;
+  }
+
+  Status examine_commits(LogIndex after) {
+    std::set<std::string> tables;
+    for (const std::string& table : options_.selection.tables) tables.insert(sql::to_lower(table));
+    TRY_ASSIGN(later_, with_replay_file([&](env::File& file) {
+                 return own_->later_commits(after, present_.index, tables, file);
+               }));
     return {};
   }
 
@@ -118,77 +161,176 @@ class Undo {
         is_own_history() ? "" : " of another cluster's history, " + earlier_.history);
   }
 
-  void show(const sql::Difference& difference) {
-    constexpr std::array kVerbs = {"created", "dropped", "redefined"};
-    for (const sql::SchemaDifference& object : difference.schema)
-      say(fmt::format("  {} {}: {}", object.type, sql::name_in_quotes(object.name),
-                      kVerbs.at(static_cast<std::size_t>(object.kind))));
-    for (const sql::TableDifference& table : difference.tables)
-      say(fmt::format("  rows of {}: {}", sql::name_in_quotes(table.name),
-                      table.problem.empty() ? fmt::format("{} added, {} removed, {} changed",
-                                                          table.added, table.removed, table.changed)
-                                            : "not compared, because " + table.problem));
-  }
-
   // The previews return whether there is anything to do.
   Result<bool> preview_rewind() {
+    TRY(rebuild_states());
     const node::RestoredDatabase& point = earlier_.database;
     if (own_ && point.state.pages == present_.state.pages &&
         point.state.page_sum == present_.state.page_sum)
       return false;
     TRY_ASSIGN(const sql::Difference difference,
                sql::compare_files(path_of(kPresentFile), path_of(kEarlierFile), show_step()));
+    if (later_ && later_->commits == 0 && difference.empty()) return false;
+    TRY_ASSIGN(const bool has_higher_counters, raise_earlier_counters());
     say(fmt::format("Cluster {} will go back to {}.", facts_.id, point_text()));
-    if (own_ && is_own_history()) {
-      const auto commits = own_->count_commits(point.index, present_.index);
-      say(fmt::format(
-          "This undoes {} in the {} up to index {} ({}):",
-          commits ? fmt::format("{} commit{}", *commits, *commits == 1 ? "" : "s") : "all commits",
-          to_string(milliseconds(present_.time.unix_ms - point.time.unix_ms)), present_.index.value,
-          node::time_text(present_.time)));
-    }
-    show(difference);
+    const std::string commits = later_ ? counted(later_->commits, "commit") : "all commits";
+    if (own_ && is_own_history())
+      say(fmt::format("This undoes {} in the {} up to index {} ({}):", commits,
+                      to_string(milliseconds(present_.time.unix_ms - point.time.unix_ms)),
+                      present_.index.value, node::time_text(present_.time)));
+    say(difference_lines(difference));
     if (difference.empty()) say("  no row and no schema object differs");
+    if (has_higher_counters) say("  AUTOINCREMENT counters: stay at their highest values");
+    std::uint64_t rows = 0;
+    for (const sql::TableDifference& table : difference.tables)
+      rows += table.removed + table.changed;
+    say(fmt::format(
+        "It discards {}, and {} added or changed since.",
+        later_ ? counted(later_->commits, "later commit") : "all commits of this cluster",
+        sql::rows_text(rows)));
     return true;
   }
 
-  Result<bool> preview_tables() {
-    archive_.progress().show("copying the present database");
-    std::error_code error;
-    if (std::filesystem::copy_file(path_of(kPresentFile), path_of(kResultFile), error); error)
-      return fail(Errc::io,
-                  fmt::format("cannot create {}: {}", path_of(kResultFile), error.message()));
+  // The cluster raises the counters to its own too. Only the archive knows those of a table that
+  // was dropped since.
+  Result<bool> raise_earlier_counters() {
+    if (!later_ || later_->counters.empty()) return false;
+    TRY_ASSIGN(const auto files, sql::LocalFiles::open(path_of(kEarlierFile), show_step()));
+    TRY_ASSIGN(const std::uint64_t raised, files->raise_counters(later_->counters));
+    return raised > 0;
+  }
+
+  // Calls `plan` with a function that appends to the script.
+  template <class Plan>
+  auto with_script(Plan plan) -> decltype(plan(sql::RestoreScript::Put())) {
     TRY_ASSIGN(const auto script, scratch_.disk().open(kScriptFile, env::OpenMode::create));
     std::uint64_t bytes = 0;
+    return plan([&](std::string_view piece) {
+      return script->write(std::exchange(bytes, bytes + piece.size()), piece);
+    });
+  }
+
+  // std::filesystem::copy_file() would report a full disk as an I/O error.
+  Status copy_present_to_result() {
+    constexpr std::uint64_t kChunkBytes = 1U << 20U;
+    TRY_ASSIGN(const auto from, scratch_.disk().open(kPresentFile, env::OpenMode::existing));
+    TRY_ASSIGN(const auto to, scratch_.disk().open(kResultFile, env::OpenMode::create));
+    TRY_ASSIGN(const std::uint64_t bytes, from->size());
+    std::string chunk;
+    for (std::uint64_t at = 0; at < bytes; at += chunk.size()) {
+      archive_.progress().show("copying the present database (MiB)", at >> 20U, bytes >> 20U);
+      chunk.resize(std::min(kChunkBytes, bytes - at));
+      TRY(env::read_exactly(*from, at, chunk));
+      TRY(to->write(at, chunk));
+    }
+    return {};
+  }
+
+  Result<bool> preview_tables() {
+    TRY(rebuild_states());
+    TRY(copy_present_to_result());
     const sql::TableRestore request{
         .earlier = path_of(kEarlierFile),
         .current = path_of(kPresentFile),
         .result = path_of(kResultFile),
-        .names = options_.tables,
+        .names = options_.selection.tables,
         .changed_rows = options_.changed_rows,
         .foreign_keys = facts_.foreign_keys,
+        .counters = later_ ? later_->counters : sql::AutoincrementCounters(),
         .progress = show_step(),
         .before_mistake = [this](const auto& tables) { return rebuild_before_mistake(tables); }};
     TRY_ASSIGN(const sql::TablePlan plan,
-               sql::plan_table_restore(request, [&](std::string_view piece) {
-                 return script->write(std::exchange(bytes, bytes + piece.size()), piece);
-               }));
+               with_script([&](const auto& put) { return sql::plan_table_restore(request, put); }));
     if (!plan.empty())
       say(fmt::format("Cluster {} will get this back from {}:", facts_.id, point_text()));
-    show(plan.difference);
+    say(difference_lines(plan.difference));
     if (plan.raises_counters) say("  AUTOINCREMENT counters: raised to their earlier values");
+    if (!plan.empty()) say_what_tables_discard(plan.overwritten_rows);
     for (const std::string& note : plan.notes) say("Note: " + note + '.');
+    is_reversible_ = plan.difference.schema.empty();
     return !plan.empty();
+  }
+
+  void say_what_tables_discard(std::uint64_t rows) {
+    if (rows == 0) return say("It discards 0 later commits and 0 rows.");
+    say(fmt::format(
+        "It discards the present values of {}, in all columns. {} wrote these tables after that "
+        "point, the mistake included. To reverse one commit and keep the others, give "
+        "--undo-commit "
+        "instead.",
+        sql::rows_text(rows),
+        later_ ? counted(later_->watched_commits, "later commit")
+               : "An unknown number of commits"));
+  }
+
+  [[nodiscard]] sql::CommitReversal reversal_on(const char* present) const {
+    return {.before = path_of(kEarlierFile),
+            .after = path_of(kAfterCommitFile),
+            .present = path_of(present),
+            .selection = options_.selection,
+            .may_skip_rows = options_.changed_rows == sql::ChangedRows::keep,
+            .redefined = later_->redefined,
+            .progress = show_step()};
+  }
+
+  Result<bool> preview_commit() {
+    const LogIndex commit = *options_.commit;
+    if (commit > present_.index)
+      return fail(Errc::refused, fmt::format("there is no commit at index {}: the log ends at {}",
+                                             commit.value, present_.index.value));
+    TRY(own_->restore(commit.prev(), path_of(kEarlierFile)));
+    TRY(examine_commits(commit.prev()));
+    if (later_->replaced)
+      return fail(Errc::refused,
+                  fmt::format("a load or VACUUM at index {} may have replaced or renumbered the "
+                              "rows. Give --to-index {} instead, with or without --table",
+                              later_->replaced->value, commit.prev().value));
+    TRY_ASSIGN(const auto after, own_->restore(commit, path_of(kAfterCommitFile)));
+    TRY_ASSIGN(present_, own_->restore(present_.index, path_of(kPresentFile)));
+    TRY_ASSIGN(const sql::ReversalPlan plan, with_script([this](const auto& put) {
+                 return sql::plan_commit_reversal(reversal_on(kPresentFile), put);
+               }));
+    say(fmt::format("The commit at index {} ({}) made these changes:", commit.value,
+                    node::time_text(after.time)));
+    say(change_lines(plan.changes));
+    say_skipped(plan.skipped, "cannot be reverted");
+    if (plan.already_back > 0)
+      say(fmt::format("Later writes have already taken the change back in {}.",
+                      sql::rows_text(plan.already_back)));
+    if (!plan.difference.empty()) {
+      say(fmt::format("Cluster {} will get these changes:", facts_.id));
+      say(difference_lines(plan.difference));
+      say(fmt::format("It discards 0 later commits and 0 rows, and keeps {}.",
+                      counted(std::max<std::uint64_t>(later_->commits, 1) - 1, "later commit")));
+    }
+    for (const std::string& note : plan.notes) say("Note: " + note + '.');
+    if (!plan.skipped.empty() && options_.changed_rows != sql::ChangedRows::keep)
+      return fail(Errc::refused,
+                  fmt::format("{} cannot be reverted. Give --changed-rows=keep to skip the rows "
+                              "that are listed and revert the others",
+                              sql::rows_text(plan.skipped.size())));
+    if (!plan.has_script && !plan.skipped.empty())
+      return fail(Errc::refused, "no row can be reverted");
+    is_reversible_ = true;
+    return plan.has_script;
+  }
+
+  // Lists the rows that were not listed before.
+  void say_skipped(const std::vector<sql::SkippedRow>& rows, std::string_view heading) {
+    std::vector<std::string> lines;
+    for (const sql::SkippedRow& row : rows)
+      if (listed_rows_.emplace(row.table, row.key).second) lines.push_back(skipped_line(row));
+    if (!lines.empty()) say(fmt::format("{} {}:", sql::rows_text(lines.size()), heading));
+    say(lines);
   }
 
   // See sql::TableRestore::before_mistake.
   Result<std::string> rebuild_before_mistake(const std::set<std::string>& tables) {
     const LogIndex point = earlier_.database.index;
     if (!own_ || earlier_.history != own_->history()) return "";
-    TRY_ASSIGN(const auto file, scratch_.disk().open(kBeforeMistakeFile, env::OpenMode::create));
-    const auto index = own_->index_before_loss(point, present_.index, tables, *file);
-    TRY(file->truncate(0));
-    TRY(scratch_.disk().remove(kBeforeMistakeFile));
+    const auto index = with_replay_file([&](env::File& file) {
+      return own_->index_before_loss(point, present_.index, tables, file);
+    });
     if (!index && index.error().code != Errc::corrupt) return std::unexpected(index.error());
     if (!index)
       say("Note: rows that were deleted on purpose after that point may come back, because " +
@@ -222,17 +364,21 @@ class Undo {
   }
 
   [[nodiscard]] std::string backup_name() const {
-    return fmt::format("before-restore-{}-{}.sqlite", facts_.id.substr(0, 8), secured_.value);
+    const std::string name =
+        fmt::format("before-restore-{}-{}.sqlite", facts_.id.substr(0, 8), secured_.value);
+    // The working directory of a container is usually read-only.
+    if (::access(".", W_OK) == 0) return name;
+    return std::filesystem::path(scratch_.path()).replace_filename(name);
   }
 
-  void say_how_to_undo() {
+  // Reversing the commit at `loaded` keeps the writes that follow it, and a rewind does not.
+  void say_how_to_undo(std::optional<LogIndex> loaded) {
     say("To undo this:");
-    if (!own_)
-      return say(
-          fmt::format("  lockstep {} -e '.restore {}'", options_.connection_flags, backup_name()));
-    say(fmt::format("  lockstep restore --archive {} --history {} --to-index {} --cluster {}",
-                    shell_word(options_.restore.archive), shell_word(secured_history_),
-                    secured_.value, options_.connection_flags));
+    if (!own_) return say("  " + load_command(options_, backup_name()));
+    if (loaded && is_reversible_)
+      return say("  " + restore_command(options_, {"--undo-commit", to_string(*loaded)}));
+    say("  " + restore_command(options_,
+                               {"--history", secured_history_, "--to-index", to_string(secured_)}));
   }
 
   UndoExit report_unknown(const Error& error) {
@@ -240,7 +386,7 @@ class Undo {
     print_restore_message("the change may or may not take effect: " + error.text +
                           ". Once the cluster has a leader, run the command with --dry-run to see "
                           "what still differs");
-    say_how_to_undo();
+    say_how_to_undo(std::nullopt);
     return UndoExit::unknown;
   }
 
@@ -252,8 +398,8 @@ class Undo {
     if (!recoverable)
       print_restore_message(fmt::format(
           "the change is made, but writes between the indexes {} and {} may not be recoverable: {}",
-          secured_.value, loaded.value, recoverable.error().text));
-    say_how_to_undo();
+          secured_.value, loaded.value, scratch_.explain(recoverable.error())));
+    say_how_to_undo(loaded);
     return recoverable ? UndoExit::done : UndoExit::not_recoverable;
   }
 
@@ -262,15 +408,30 @@ class Undo {
     TRY(own_->wait_for(last));
     secured_ = last;
     secured_history_ = own_->history();
-    if (!options_.tables.empty() || own_->count_commits(present_.index, last) == 0U) return {};
+    const bool may_have_skipped =
+        options_.commit && options_.changed_rows == sql::ChangedRows::keep;
+    if (!(is_rewind() || may_have_skipped) || !own_->may_have_changes(present_.index, last))
+      return {};
+    TRY(own_->restore(last, path_of(kResultFile)));
+    if (may_have_skipped) {
+      report_late_skips();
+      return {};
+    }
+    TRY_ASSIGN(const sql::Difference difference,
+               sql::compare_files(path_of(kPresentFile), path_of(kResultFile), show_step()));
+    if (difference.empty()) return {};
     say("These writes arrived after the preview. They were undone too, and the archive has them:");
-    const auto difference = [&]() -> Result<sql::Difference> {
-      TRY(own_->restore(last, path_of(kResultFile)));
-      return sql::compare_files(path_of(kPresentFile), path_of(kResultFile), show_step());
-    }();
-    if (!difference) return std::unexpected(difference.error());
-    show(*difference);
+    say(difference_lines(difference));
     return {};
+  }
+
+  // The result file has the state in which the cluster judged the rows again.
+  void report_late_skips() {
+    const auto plan = sql::plan_commit_reversal(reversal_on(kResultFile),
+                                                [](std::string_view) { return Status(); });
+    if (plan) return say_skipped(plan->skipped, "changed after the preview, and stayed so");
+    say("Note: rows that changed after the preview were skipped, but cannot be listed, because " +
+        scratch_.explain(plan.error()) + '.');
   }
 
   const UndoOptions& options_;
@@ -281,6 +442,9 @@ class Undo {
   std::optional<ArchivedStates> own_;  // Absent if the cluster does not write to the archive.
   node::ArchiveRestore earlier_;
   node::RestoredDatabase present_;  // The state of the preview. Without `own_`, only its index.
+  std::optional<node::LaterCommits> later_;                    // Absent if the archive cannot tell.
+  std::set<std::pair<std::string, std::string>> listed_rows_;  // Skipped rows, by table and key.
+  bool is_reversible_ = false;                                 // The change is one of rows only.
   // The newest state before the change that is known to be recoverable.
   LogIndex secured_;
   std::string secured_history_;
@@ -312,7 +476,7 @@ UndoExit undo_with(std::span<const std::string_view> arguments) {
   const auto exit = Undo(*options, **archive, **scratch).run();
   (*archive)->progress().clear();
   if (exit) return *exit;
-  print_restore_message(exit.error().text);
+  print_restore_message((*scratch)->explain(exit.error()));
   return undo_failure("nothing was changed", UndoExit::unchanged);
 }
 

@@ -1,5 +1,5 @@
-// `lockstep restore --cluster`: puts a running cluster, or some of its tables, back to an earlier
-// point (docs/operations/undo.md).
+// `lockstep restore --cluster`: reverses one commit of a running cluster, or puts the cluster or
+// some of its tables back to an earlier point (docs/operations/undo.md).
 //
 // It rebuilds both the earlier and the present state from the archive, which proves that the change
 // can be undone. It shows their difference, asks, and sends one request to /db/load. Then it waits

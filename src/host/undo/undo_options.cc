@@ -4,9 +4,15 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
+#include <charconv>
+#include <cstdlib>
+#include <filesystem>
 #include <optional>
+#include <ranges>
 
 #include "base/duration.h"
+#include "client/password.h"
 #include "client/url.h"
 
 namespace lockstep::host {
@@ -16,18 +22,22 @@ struct UndoFlag {
   std::string_view name;
   std::string_view letter = {};
   bool has_value = true;
-  bool is_for_connection = false;
+  bool is_for_connection = false;  // Its value, if it has one, is a path.
 };
 
 constexpr std::array kUndoFlags = {
     UndoFlag{.name = "cluster"},
+    UndoFlag{.name = "undo-commit"},
     UndoFlag{.name = "table"},
+    UndoFlag{.name = "column"},
+    UndoFlag{.name = "only"},
     UndoFlag{.name = "changed-rows"},
     UndoFlag{.name = "wait"},
     UndoFlag{.name = "extensions-path"},
     UndoFlag{.name = "yes", .has_value = false},
     UndoFlag{.name = "dry-run", .has_value = false},
     UndoFlag{.name = "user", .letter = "u"},
+    UndoFlag{.name = "password-file", .letter = "F", .is_for_connection = true},
     UndoFlag{.name = "ca-cert", .letter = "c", .is_for_connection = true},
     UndoFlag{.name = "client-cert", .letter = "d", .is_for_connection = true},
     UndoFlag{.name = "client-key", .letter = "k", .is_for_connection = true},
@@ -37,11 +47,16 @@ std::unexpected<Error> wrong_undo_usage(const std::string& what) {
   return fail(Errc::invalid, what + "; see lockstep restore --cluster NODE -h");
 }
 
+// Returns "" for an argument that is no flag.
+std::string_view flag_name_of(std::string_view argument) {
+  if (!argument.starts_with('-')) return "";
+  argument.remove_prefix(argument.starts_with("--") ? 2 : 1);
+  return argument.substr(0, argument.find('='));
+}
+
 // Null for an argument that parse_restore_options() has to check.
 const UndoFlag* undo_flag_of(std::string_view argument) {
-  if (!argument.starts_with('-')) return nullptr;
-  argument.remove_prefix(argument.starts_with("--") ? 2 : 1);
-  const std::string_view name = argument.substr(0, argument.find('='));
+  const std::string_view name = flag_name_of(argument);
   const auto* const found = std::ranges::find_if(kUndoFlags, [name](const UndoFlag& flag) {
     return flag.name == name || (!name.empty() && flag.letter == name);
   });
@@ -50,7 +65,13 @@ const UndoFlag* undo_flag_of(std::string_view argument) {
 
 Status add_cluster_nodes(std::string_view list, client::NodesOptions& nodes) {
   for (const std::string_view text : client::split_node_list(list)) {
-    TRY_ASSIGN(const client::NodeUrl url, client::parse_node_url(text, "4001"));
+    const auto parsed = client::parse_node_url(text, "4001");
+    // A wrong split may have taken a part of the password for an address.
+    if (!parsed && list.contains('@'))
+      return wrong_undo_usage(fmt::format(
+          "--cluster {} is not a list of addresses; give the credentials with --user instead",
+          client::without_password(list)));
+    TRY_ASSIGN(const client::NodeUrl url, parsed);
     if (!nodes.hosts.empty() && url.https.value_or(nodes.https) != nodes.https)
       return wrong_undo_usage("all nodes must use the same scheme, http or https");
     if (!url.query.empty()) return wrong_undo_usage("the URL of a node must have no parameters");
@@ -62,9 +83,32 @@ Status add_cluster_nodes(std::string_view list, client::NodesOptions& nodes) {
   return {};
 }
 
+Status set_commit(const std::string& value, UndoOptions& options) {
+  if (options.commit) return wrong_undo_usage("--undo-commit takes one commit at a time");
+  std::uint64_t& index = options.commit.emplace().value;
+  const char* const end = value.data() + value.size();
+  const auto parsed = std::from_chars(value.data(), end, index);
+  if (parsed.ec == std::errc() && parsed.ptr == end && index > 0) return {};
+  return wrong_undo_usage("--undo-commit needs an INDEX that --events lists, such as 1042");
+}
+
+Status add_kind(const std::string& value, sql::ChangeSelection& selection) {
+  using Kind = sql::ChangeKind;
+  for (const Kind kind : {Kind::inserted, Kind::updated, Kind::deleted}) {
+    if (value != to_string(kind)) continue;
+    selection.kinds.insert(kind);
+    return {};
+  }
+  return wrong_undo_usage("--only must be inserted, updated or deleted");
+}
+
 Status set_undo_option(std::string_view name, const std::string& value, UndoOptions& options) {
   if (name == "cluster") return add_cluster_nodes(value, options.nodes);
-  if (name == "table") options.tables.push_back(value);
+  if (name == "undo-commit") return set_commit(value, options);
+  if (name == "only") return add_kind(value, options.selection);
+  if (name == "table") options.selection.tables.push_back(value);
+  if (name == "column") options.selection.columns.push_back(value);
+  if (name == "password-file") options.password_file = value;
   if (name == "extensions-path") options.extensions_path = value;
   if (name == "yes") options.yes = true;
   if (name == "dry-run") options.dry_run = true;
@@ -73,7 +117,7 @@ Status set_undo_option(std::string_view name, const std::string& value, UndoOpti
   if (name == "client-key") options.nodes.tls.key_file = value;
   if (name == "insecure") options.nodes.tls.verify = false;
   if (name == "user") {
-    if (!value.contains(':')) return wrong_undo_usage("--user must be USER:PASSWORD");
+    if (value.empty()) return wrong_undo_usage("--user must be USER or USER:PASSWORD");
     options.nodes.credentials = value;
   }
   if (name == "changed-rows") {
@@ -94,27 +138,20 @@ Status check_undo_options(const UndoOptions& options) {
   const RestoreOptions& restore = options.restore;
   if (options.nodes.hosts.empty()) return wrong_undo_usage("--cluster needs the address of a node");
   if (!restore.latest && !restore.point.index && !restore.point.time)
-    return wrong_undo_usage("--cluster needs --to-time, --to-index or --latest");
-  if (options.tables.empty() && options.changed_rows != sql::ChangedRows::refuse)
-    return wrong_undo_usage("--changed-rows needs --table");
+    return wrong_undo_usage("--cluster needs --undo-commit, --to-time, --to-index or --latest");
+  const sql::ChangeSelection& selection = options.selection;
+  if (!options.commit && !(selection.columns.empty() && selection.kinds.empty()))
+    return wrong_undo_usage("--column and --only need --undo-commit");
+  if (options.commit && options.changed_rows == sql::ChangedRows::revert)
+    return wrong_undo_usage(
+        "--undo-commit overwrites no later write, so --changed-rows must be keep");
+  if (!options.commit && selection.tables.empty() &&
+      options.changed_rows != sql::ChangedRows::refuse)
+    return wrong_undo_usage("--changed-rows needs --table or --undo-commit");
   if (options.nodes.tls.cert_file.empty() != options.nodes.tls.key_file.empty())
     return wrong_undo_usage("a client certificate needs both --client-cert and --client-key");
   return {};
 }
-
-std::string node_flags(const client::NodesOptions& nodes) {
-  std::string list;
-  for (const HostPort& host : nodes.hosts)
-    list += fmt::format("{}{}{}{}", list.empty() ? "" : ",",
-                        nodes.https            ? "https://"
-                        : nodes.prefix.empty() ? ""
-                                               : "http://",
-                        to_string(host), nodes.prefix);
-  const std::string user = nodes.credentials.substr(0, nodes.credentials.find(':'));
-  return shell_word(list) + (user.empty() ? "" : " --user " + shell_word(user) + ":\"$PASSWORD\"");
-}
-
-}  // namespace
 
 std::string shell_word(std::string_view text) {
   constexpr std::string_view kPlain =
@@ -126,33 +163,112 @@ std::string shell_word(std::string_view text) {
   return quoted + '\'';
 }
 
+std::string absolute_path(std::string_view path) {
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::absolute(path, error);
+  return error ? std::string(path) : absolute.string();
+}
+
+// The shell passes its own name on to lockstepd. If that is a path, it may not be in $PATH.
+std::string program_word(bool needs_shell) {
+  std::filesystem::path program = program_invocation_name;
+  if (needs_shell) program.replace_filename("lockstep");
+  return shell_word(program.has_parent_path() ? absolute_path(program.string()) : program.string());
+}
+
+// Without a password, the command finds it in the same place again, or asks for it.
+std::string user_flag(const std::string& credentials) {
+  if (credentials.empty()) return "";
+  const std::size_t colon = credentials.find(':');
+  // Scripts written for release 0.3.0 pass the password to the printed command in $PASSWORD.
+  const char* const variable = std::getenv("PASSWORD");
+  const bool is_in_variable = variable != nullptr && credentials.substr(colon + 1) == variable;
+  return " --user " + shell_word(credentials.substr(0, colon)) +
+         (is_in_variable ? ":\"$PASSWORD\"" : "");
+}
+
+std::string node_flags(const UndoOptions& options) {
+  const client::NodesOptions& nodes = options.nodes;
+  std::string list;
+  for (const HostPort& host : nodes.hosts)
+    list += fmt::format("{}{}{}{}", list.empty() ? "" : ",",
+                        nodes.https            ? "https://"
+                        : nodes.prefix.empty() ? ""
+                                               : "http://",
+                        to_string(host), nodes.prefix);
+  if (options.password_file.empty()) return shell_word(list) + user_flag(nodes.credentials);
+  return shell_word(list) + " --user " +
+         shell_word(nodes.credentials.substr(0, nodes.credentials.find(':')));
+}
+
+// The commit takes the place of the point, which parse_restore_options() requires.
+Status add_point_for_commit(std::vector<std::string_view>& others) {
+  for (const std::string_view argument : others) {
+    const std::string_view name = flag_name_of(argument);
+    if (name == "to-index" || name == "to-time" || name == "latest" || name == "history")
+      return wrong_undo_usage(fmt::format("--undo-commit does not go with --{}", name));
+  }
+  others.insert(others.begin(), "--latest");
+  return {};
+}
+
+}  // namespace
+
+std::string restore_command(const UndoOptions& options, const std::vector<std::string>& arguments) {
+  std::string command = fmt::format("{} restore --archive {}", program_word(false),
+                                    shell_word(absolute_path(options.restore.archive)));
+  for (const std::string& argument : arguments) command += ' ' + shell_word(argument);
+  std::string extensions;
+  for (const auto path : std::views::split(options.extensions_path, ','))
+    if (!path.empty())
+      extensions += (extensions.empty() ? "" : ",") + absolute_path({path.begin(), path.end()});
+  if (!extensions.empty()) command += " --extensions-path " + shell_word(extensions);
+  return command + " --cluster " + options.connection_flags;
+}
+
+std::string load_command(const UndoOptions& options, const std::string& file) {
+  const std::string path = absolute_path(file);
+  const char quote = path.contains('"') ? '\'' : '"';
+  return fmt::format("{} {} -e {}", program_word(true), options.connection_flags,
+                     shell_word(fmt::format(".restore {0}{1}{0}", quote, path)));
+}
+
 bool names_cluster(std::span<const std::string_view> arguments) {
   return std::ranges::any_of(arguments, [](std::string_view argument) {
     const UndoFlag* const flag = undo_flag_of(argument);
-    return flag != nullptr && (flag->name == "cluster" || flag->name == "table");
+    return flag != nullptr &&
+           (flag->name == "cluster" || flag->name == "table" || flag->name == "undo-commit");
   });
 }
 
 std::string_view undo_usage() {
   return R"(lockstep restore --cluster: undoes a mistake in a running cluster, from its archive
 
-usage: lockstep restore --archive FILE --to-time TIME --cluster NODE [flags]
+usage: lockstep restore --archive FILE --undo-commit INDEX --cluster NODE [flags]
+       lockstep restore --archive FILE --to-time TIME --cluster NODE [flags]
        lockstep restore --archive FILE --to-index INDEX --cluster NODE [flags]
 
-Without --table, the whole database goes back to that point. The command shows what will change and
-asks for confirmation. Afterwards it prints the command that undoes it. It needs room for three
-copies of the database in $TMPDIR, and with --table for a fourth and for the rows as SQL text.
+--undo-commit reverses one commit and keeps all later writes. With --to-time or --to-index, the whole
+database goes back to that point, or with --table some tables do. The command shows what will change
+and asks for confirmation. Afterwards it prints the command that undoes it. It needs room in $TMPDIR
+for four copies of the database and for the changed rows as SQL text.
 
   --cluster NODE,...        any nodes of the cluster, as HOST[:PORT] or URLs
+  --undo-commit INDEX       reverse the row changes of the commit at this INDEX of --events
   --table NAME              bring back only this table or view, and the rows that its deletions
-                            removed by cascade; keep all other writes; repeatable
-  --changed-rows CHOICE     with --table: keep or revert the rows that have other values now
+                            removed by cascade; with --undo-commit, reverse only the changes of
+                            this table; repeatable
+  --column [TABLE.]NAME     with --undo-commit: reverse only the updates of this column; repeatable
+  --only KIND               with --undo-commit: only inserted, updated or deleted rows; repeatable
+  --changed-rows CHOICE     with --table: keep or revert the rows that have other values now;
+                            with --undo-commit: keep skips the rows that cannot be reverted
   --dry-run                 show what would change, and change nothing
   --yes                     do not ask; required without a terminal
   --history PREFIX          use this history; required if it belongs to another cluster
   --wait DURATION           how long to wait for a leader, or for the archive (default 1m)
   --extensions-path PATHS   the SQLite extensions that the schema needs, as for lockstepd
-  -u, --user USER:PASSWORD  a user with the permissions status, query and load
+  -u, --user USER           a user with the permissions status, query and load; also USER:PASSWORD
+  -F, --password-file FILE  read the password from this file (default: $LOCKSTEP_PASSWORD, or ask)
   -c, --ca-cert FILE        PEM certificate of the nodes' CA
   -d, --client-cert FILE    PEM client certificate for mutual TLS
   -k, --client-key FILE     PEM private key of the client certificate
@@ -187,12 +303,15 @@ Result<UndoOptions> parse_undo_options(std::span<const std::string_view> argumen
     const std::string value(is_joined ? argument.substr(equals + 1) : arguments[i]);
     TRY(set_undo_option(flag->name, value, options));
     if (flag->is_for_connection)
-      options.connection_flags +=
-          fmt::format(" --{}{}", flag->name, flag->has_value ? ' ' + shell_word(value) : "");
+      options.connection_flags += fmt::format(
+          " --{}{}", flag->name, flag->has_value ? ' ' + shell_word(absolute_path(value)) : "");
   }
+  if (options.commit) TRY(add_point_for_commit(others));
   TRY_ASSIGN(options.restore, parse_restore_options(others));
   TRY(check_undo_options(options));
-  options.connection_flags.insert(0, node_flags(options.nodes));
+  std::string& credentials = options.nodes.credentials;
+  TRY_ASSIGN(credentials, client::complete_credentials(credentials, options.password_file));
+  options.connection_flags.insert(0, node_flags(options));
   return options;
 }
 

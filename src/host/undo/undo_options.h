@@ -1,6 +1,7 @@
 // The command line of `lockstep restore --cluster`.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -8,16 +9,20 @@
 
 #include "client/nodes.h"
 #include "host/archive/restore_options.h"
+#include "sql/undo/commit_reversal.h"
 #include "sql/undo/table_restore.h"
 
 namespace lockstep::host {
 
 struct UndoOptions {
-  RestoreOptions restore;  // The archive, the history and the point.
+  RestoreOptions restore;  // The archive, the history, and the point unless `commit` is set.
   client::NodesOptions nodes;
-  std::vector<std::string> tables;  // Empty: the whole database.
+  std::optional<LogIndex> commit;  // The commit to reverse.
+  // Without `commit` only the tables count, and none means the whole database.
+  sql::ChangeSelection selection;
   sql::ChangedRows changed_rows = sql::ChangedRows::refuse;
   std::string extensions_path;
+  std::string password_file;
   Duration wait = seconds(60);
   bool yes = false;
   bool dry_run = false;
@@ -31,7 +36,9 @@ std::string_view undo_usage();
 // Errc::invalid says what is wrong.
 Result<UndoOptions> parse_undo_options(std::span<const std::string_view> arguments);
 
-// `text` as one word of a shell command.
-std::string shell_word(std::string_view text);
+// Commands that reach the same cluster from any directory, for the user to paste into a shell.
+// `arguments` are words.
+std::string restore_command(const UndoOptions& options, const std::vector<std::string>& arguments);
+std::string load_command(const UndoOptions& options, const std::string& file);
 
 }  // namespace lockstep::host
