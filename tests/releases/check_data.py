@@ -2,7 +2,9 @@
 """Checks that the data directories written by earlier releases open whole.
 
 A fixture is whole if every node returns the rows that the release returned, both before and after
-one more write, and if its idempotency keys, change feed, delivery mark and archive still hold.
+one more write, and if its idempotency keys, change feed, delivery mark, archive and backups
+still hold. Last, the requests under "afterwards", which may change the cluster, must get their
+responses.
 A `*-killed-edges` fixture may instead ask for the migration step, without changing its files; with
 --previous the step is then carried out.
 The exit code is 1 if a fixture has an unexpected outcome.
@@ -11,7 +13,6 @@ import argparse
 import json
 import sqlite3
 import sys
-import tarfile
 import tempfile
 import threading
 from collections import defaultdict
@@ -21,7 +22,8 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 from support import (  # noqa: E402
-    RELEASES, NeedsMigrationStep, feed_at, request, restore, rows, running, sha256, voters)
+    ARCHIVE_SOURCE, RELEASES, NeedsMigrationStep, feed_at, request, restore, rows, running, sha256,
+    unpack, voters)
 from harness import BIN, Failure  # noqa: E402
 
 NEW_ROW = "one more"
@@ -69,9 +71,10 @@ def compare_feeds(nodes, feeds, later_events):
 def compare_restores(binaries, scratch, restores):
     """A restore without a checksum must be refused."""
     for expected in restores:
-        file, output = restore(binaries, scratch, expected["arguments"])
+        source, arguments = expected.get("source", ARCHIVE_SOURCE), expected["arguments"]
+        file, output = restore(binaries, scratch, arguments, source)
         if (sha256(file.read_bytes()) if file else None) != expected["sha256"]:
-            raise WrongData(f"restore {' '.join(expected['arguments'])} should give "
+            raise WrongData(f"restore {' '.join([*source, *arguments])} should give "
                             f"{expected['about']}, but printed: {output}")
 
 
@@ -99,18 +102,27 @@ def archive_has_new_row(binaries, scratch, cluster_id):
 
 
 def repeat(node, write):
-    """Sends a write that is safe to repeat until the cluster gives a definite outcome."""
-    response = None
+    """Sends a write that is safe to repeat, and returns the first definite status and response."""
+    status = response = None
 
     def is_definite():
-        nonlocal response
+        nonlocal status, response
         status, response = request(node, "POST", write.get("target", "/db/execute"),
                                    write["body"], write["headers"])
         return status != 503 and not any(
             text in str(response) for text in ("leadership lost", "may or may not take effect"))
 
     node.wait_until(is_definite, f"a definite outcome of {write['body']}")
-    return response
+    return status, response
+
+
+def compare_last_responses(node, requests):
+    """Only the status and a part of each response are fixed."""
+    for expected in requests:
+        status, response = repeat(node, expected)
+        if status != expected["status"] or expected["contains"] not in json.dumps(response):
+            raise Failure(f"it is not true that {expected['about']}: expected {expected['status']} "
+                          f"with '{expected['contains']}', found {status} {str(response)[:200]}")
 
 
 def verify(nodes, expected):
@@ -124,7 +136,7 @@ def verify(nodes, expected):
     # A write with an idempotency key returns its first result and changes nothing. A write that
     # violated a constraint still does.
     for write in expected["repeated_writes"]:
-        if text := difference(write["answer"], repeat(nodes[0], write)):
+        if text := difference(write["answer"], repeat(nodes[0], write)[1]):
             raise Failure(f"repeating {write['body']}: {text}")
     response = request(nodes[-1], "POST", "/db/execute", [["INSERT INTO later VALUES(?)", NEW_ROW]])
     for node in nodes:
@@ -133,12 +145,13 @@ def verify(nodes, expected):
     compare_rows(nodes, expected["queries"])
     compare_feeds(nodes, expected.get("feeds", []), [{"op": "INSERT", "after": {"note": NEW_ROW}}])
     compare_delivery(nodes, expected)
-    if "restores" in expected:
-        binaries, scratch = nodes[0].binaries, nodes[0].data.parent
-        cluster_id = expected["status"]["store.cluster_id"]
+    binaries, scratch = nodes[0].binaries, nodes[0].data.parent
+    if "-archive" in nodes[0].flags:
+        cluster_id = nodes[0].status("store.cluster_id")
         nodes[0].wait_until(lambda: archive_has_new_row(binaries, scratch, cluster_id),
                             "the new row in the archive")
-        compare_restores(binaries, scratch, expected["restores"])
+    compare_restores(binaries, scratch, expected.get("restores", []))
+    compare_last_responses(nodes[0], expected.get("afterwards", []))
 
 
 def contents(folder):
@@ -158,9 +171,7 @@ def check(binaries, fixture, previous):
     expected = json.loads((fixture / "expected.json").read_text())
     with tempfile.TemporaryDirectory(prefix="lockstep-release.") as name:
         scratch = Path(name)
-        with tarfile.open(fixture / "data.tar.xz") as archive:
-            archive.extraction_filter = getattr(tarfile, "data_filter", None)
-            archive.extractall(scratch)
+        unpack(fixture, scratch)
         compare_restores(binaries, scratch, expected.get("restores", []))
         before = contents(scratch)
         try:

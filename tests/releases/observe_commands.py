@@ -1,4 +1,4 @@
-"""Lists the flags, exit codes, JSON output and configuration keys of the programs."""
+"""Lists the flags, subcommands, exit codes, JSON output and configuration keys of the programs."""
 import http.client
 import json
 import re
@@ -16,7 +16,8 @@ FIRST_SIMULATED_PORT = 24986
 PROGRAMS = ["lockstepd", "lockstep", "lockstep-sim", "lockstep-check", "lockstep-bench",
             "lockstep-chaos"]
 SUBCOMMANDS = ["lockstepd import", "lockstepd restore", "lockstep certs", "lockstep restore",
-               "lockstep-sim serve", "lockstep-sim test"]
+               "lockstep-sim serve", "lockstep-sim test", "lockstep import",
+               "lockstep restore --cluster NODE"]
 HELPS = [f"{command} -h" for command in PROGRAMS + SUBCOMMANDS]
 VERSIONS = [f"{program} -version" for program in PROGRAMS]
 HISTORY = """{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f :write :value 1}
@@ -55,6 +56,28 @@ connection = http.client.HTTPConnection(os.environ["LOCKSTEP_URL"].removeprefix(
 connection.request("POST", "/db/execute", '["CREATE TABLE t(v)"]')
 connection.getresponse()
 """,
+    "start.sql": "CREATE TABLE t(v); INSERT INTO t VALUES(0);\n",
+    "race.py": """# Two threads lose an update. With an argument, it only reads, and ignores errors.
+import contextlib, json, os, sys, threading, urllib.request
+def send(sql):
+    url = os.environ["LOCKSTEP_URL"] + "/db/request"
+    with urllib.request.urlopen(url, json.dumps([sql]).encode(), 90) as response:
+        return json.load(response)["results"][0].get("values")
+def add(name):
+    send(f"UPDATE t SET v = {send(f'SELECT v AS {name} FROM t')[0][0] + 1}")
+if sys.argv[1:]:
+    for name in "URLS", "SIM_CONTROL", "SIM_SEED", "SIM_START", "SIM_DIR":
+        assert "LOCKSTEP_" + name in os.environ
+    with contextlib.suppress(Exception):
+        send("SELECT v FROM t")
+    sys.exit()
+threads = [threading.Thread(target=add, args=[name]) for name in "ab"]
+for thread in threads:
+    thread.start()
+for thread in threads:
+    thread.join()
+sys.exit(send("SELECT v FROM t") != [[2]])
+""",
 }
 # These run in order, in a directory with FILES and an archive, while a node serves at HTTP.
 COMMANDS = [
@@ -79,11 +102,21 @@ COMMANDS = [
     "lockstep-sim --replay shrunk.plan --bug vote_not_persisted --causality --json",
     "lockstep-sim test", "lockstep-sim test --seed 1 --faults none --json -- python3 app.py",
     "lockstep-sim test --seed 1 --faults lose-response@1 --json -- python3 app.py",
+    "lockstep-sim test --seeds 1..30 --faults none --database start.sql --json -- python3 race.py",
+    *(f"lockstep-sim test --seed 1 {options} -- python3 race.py calm" for options in [
+        "--faults none --order serial --database start.sql --check true",
+        "--faults none --order arrival --database start.sql --check false",
+        "--faults all,lose_response,lose_request,kill_in_request,kill_leader,kill_follower,"
+        "partition,stale_read,delay_request,delay_response,pause_client,kill_app_before,"
+        "kill_app_after --database start.sql --check true --cdc-config feed"
+        " --concurrent-transactions --stream-foreign-keys"]),
+    "lockstep-sim test --seed 1 -- true", f"lockstep -e .help {HTTP}",
 ]
 CONTROLS = ["kill-leader", "heal", "kill-follower", "heal", "kill?node=n2&for=1s", "heal",
             "partition", "heal", "stale-read", "heal", "lose-response", "lose-request", "heal",
             "lose-request", "heal", "kill-in-request", "heal", "pause-faults", "resume-faults",
-            "advance?by=2s"]
+            "advance?by=2s", "kill_leader", "heal", "kill_follower", "heal", "stale_read", "heal",
+            "lose_response", "heal", "lose_request", "heal", "kill_in_request", "heal"]
 
 
 def flags_of(text):
@@ -94,16 +127,35 @@ def flags_of(text):
             | set(re.findall(r"(?<![\w-])--[a-z][\w-]*", text)))
 
 
+def observe_help(command, text, lists):
+    name = command.replace("--cluster NODE", "cluster").replace(" ", "-")
+    lists[f"flags-{name}"] = flags_of(text)
+    if command in PROGRAMS:
+        lists["subcommands"] |= set(
+            re.findall(rf"^(?:[Uu]sage:)? +({command} [a-z]+)\b", text, re.M))
+    if command == "lockstepd":
+        lists["variables"] |= set(re.findall(r"^  ([A-Z][A-Z_]+)\b", text, re.M))
+
+
+def observe_exit_code(node, scratch, lists, command, index=""):
+    """Runs a command with the node's address for HTTP, and `index` for the word BEFORE."""
+    arguments = shlex.split(command.replace(HTTP, node.http).replace("BEFORE", index))
+    done = run_program(node.binaries, scratch, *arguments)
+    lists["exit-codes"].add(f"{done.returncode} {command}")
+    return done
+
+
 def observe_commands(node, scratch, lists):
     for name, text in FILES.items():
         (scratch / name).write_text(text)
     for command in COMMANDS:
-        program, *arguments = shlex.split(command.replace(HTTP, node.http))
-        done = run_program(node.binaries, scratch, program, *arguments)
-        lists["exit-codes"].add(f"{done.returncode} {command}")
+        program, *arguments = shlex.split(command)
+        done = observe_exit_code(node, scratch, lists, command)
         if command in HELPS:
-            name = command.removesuffix(" -h").replace(" ", "-")
-            lists[f"flags-{name}"] = flags_of(done.stdout + done.stderr)
+            observe_help(command.removesuffix(" -h"), done.stdout + done.stderr, lists)
+        elif ".help" in arguments:
+            lists["subcommands"] |= labelled(program,
+                                             re.findall(r"^ *(\.[a-z]+)\b", done.stdout, re.M))
         elif command in VERSIONS:
             if not re.match(rf"{program} \d+\.\d+\.\d+\S* .*commit \w+", done.stdout):
                 raise Failure(f"{command} prints no version and commit: {done.stdout!r}")
@@ -121,6 +173,8 @@ def configurations():
         yield flag, {"version": 1, "type": "file"} | unknown
         for target in "file", "s3", "gcs":
             yield flag, {"version": 1, "type": target, "interval": "1s", "sub": unknown}
+        yield flag, {"version": 1, "type": "file", "interval": "1s",
+                     "sub": {"dir": "$SCRATCH/unused", "name": "a"}, "encryption": unknown}
     yield "-cdc-config", unknown
     yield "-cdc-config", {"endpoint": "feed", "tls": unknown}
     yield "-auth", [unknown]

@@ -2,7 +2,7 @@
 import json
 import re
 
-from observe_http import keys_of, labelled, metrics_of
+from observe_http import keys_of, labelled, observe_metrics
 from support import request, running
 from harness import PASSWORD
 from hrana import Stream, execute
@@ -23,7 +23,10 @@ FLAGS = ["-node-id", "1", "-raft-snap-int", "1h", "-auth", "users.json", "-cdc-c
          "changes.json", "-archive", "archive.json", "-auto-backup", "backup.json",
          "-auto-vacuum-int", "1h", "-transaction-idle-timeout", "5m", "-transaction-timeout", "10m"]
 FEED_QUERIES = ["since=0", "since=0&tables=t&blob_array", "since=0&fmt=sse", "since=99999",
-                "since=x", f"since=0&cluster_id={'1' * 32}"]
+                "since=x", f"since=0&cluster_id={'1' * 32}", "since=0&since_timestamp=0",
+                "since=5&since_timestamp=1"]
+GUARDED_PATHS = ["/console/", "/db/changes?follow=false", "/replication", "/statements", "/v3",
+                 "/dump", "/health", "/version"]
 
 TEXT = {"type": "text", "value": "a"}
 SELECT = execute("SELECT ?, ?, ?, ?, ?, id FROM t LIMIT 1", {"type": "null"},
@@ -60,9 +63,13 @@ def observe_changes(node, lists):
     node.call("/db/load?replace", b"CREATE TABLE loaded(v);")
     node.execute("CREATE TABLE t(id INTEGER PRIMARY KEY, v)",
                  "INSERT INTO t VALUES(1, 'a'), (2, 'b')", "DELETE FROM t WHERE id = 2")
-    batches = node.wait_until(
-        lambda: [line for line in json_lines(node.output()) if "payload" in line], "a batch")
-    lists["feed"] |= labelled("webhook", keys_of(batches[0]))
+
+    def batches():
+        return [line for line in json_lines(node.output()) if "payload" in line]
+
+    node.wait_until(lambda: "DELETE" in str(batches()), "the delivery of these changes")
+    for batch in batches():
+        lists["feed"] |= labelled("webhook", keys_of(batch))
     node.execute("CREATE TABLE u AS SELECT printf('%.200000c', 'x') AS v FROM (VALUES(1),(2),(3))")
     node.execute("ALTER TABLE u RENAME TO w", "UPDATE t SET v = 'c'")
     node.execute("INSERT INTO w VALUES(zeroblob(34000000))")  # This row is too large for the feed.
@@ -165,8 +172,8 @@ def observe_features(binaries, scratch, lists):
                         and node.var("uploader.num_uploads_ok"), "a base and a backup")
         observe_hrana_results(node, lists)
         observe_hrana_errors(node, lists)
-        lists["metrics"] |= metrics_of(node.call("/metrics").decode())
-        for path in "/console/", "/db/changes?follow=false", "/replication", "/statements", "/v3":
+        observe_metrics(node, lists)
+        for path in GUARDED_PATHS:
             for user in "all", "ui", "query", "status":
                 status, _ = node.request(path, None, as_user(user))
                 lists["routes"].add(f"GET {path} as {user} {status}")

@@ -30,11 +30,19 @@ REQUESTS = [
     ("GET", "/statements", None), ("GET", "/statements?noleader", None),
     ("DELETE", "/statements/1", None), ("GET", "/console/", None), ("GET", "/db/changes", None),
     ("GET", "/v2", None), ("GET", "/v3", None), ("POST", "/v2/pipeline", {"requests": []}),
-    ("POST", "/settings", {"cluster_version": 2}),
+    ("POST", "/settings", {"cluster_version": 2}), ("POST", "/settings", {"cluster_version": 1}),
     ("POST", "/db/load?replace", b"CREATE TABLE dumped(v);"), ("POST", "/db/load", DATABASE),
-    ("POST", "/boot", DATABASE),
+    ("POST", "/boot", DATABASE), ("GET", "/health", None), ("GET", "/version", None),
+    ("GET", "/v3-protobuf", None), ("GET", "/dump", None),
+    ("GET", "/dump?preserve_row_ids=true", None), ("GET", "/status?leader&key=store.leader", None),
+    ("POST", "/v1/execute", {"stmt": {"sql": "SELECT 1 AS n"}}),
+    ("POST", "/v1/execute?fails", {"stmt": {"sql": "nonsense"}}),
+    ("POST", "/v1/batch",
+     {"batch": {"steps": [{"stmt": {"sql": "SELECT 1 AS n"}}, {"stmt": {"sql": "nonsense"}}]}}),
 ]
 OWN_LISTS = {"/status": "status-keys", "/debug/vars": "debug-vars-keys"}
+# The values of these labels do not depend on what the node has done, so they are listed too.
+ENUMERATED_LABELS = {"outcome", "cause", "result"}
 
 
 def keys_of(value, path=""):
@@ -55,8 +63,18 @@ def labelled(label, lines):
     return {f"{label} {line}" for line in lines}
 
 
-def metrics_of(text):
-    return set(re.findall(r"^# TYPE (\S+ \S+)", text, re.M))
+def observe_metrics(node, lists):
+    text = node.call("/metrics").decode()
+    lists["metrics"] |= set(re.findall(r"^# TYPE (\S+ \S+)", text, re.M))
+    for name, labels in re.findall(r"^(\w+){(.*)}", text, re.M):
+        if name != "lockstep_comparison":  # It exists only after the first comparison of replicas.
+            lists["metric-labels"] |= labelled(name, (
+                f"{label}={value}" if label in ENUMERATED_LABELS else label
+                for label, value in re.findall(r'(\w+)="(.*?)"', labels)))
+
+
+def observe_status(node, section, lists):
+    lists["status-keys"] |= keys_of({section: node.status(section)})
 
 
 def observe_http(node, scratch, lists):
@@ -67,7 +85,7 @@ def observe_http(node, scratch, lists):
                                    database.read_bytes() if body is DATABASE else body)
         lists["routes"].add(f"{method} {target} {status}")
         if target == "/metrics":
-            lists["metrics"] |= metrics_of(response)
+            observe_metrics(node, lists)
         elif isinstance(response, dict) and target in OWN_LISTS:
             lists[OWN_LISTS[target]] |= keys_of(response)
         elif isinstance(response, dict):

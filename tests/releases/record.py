@@ -2,7 +2,7 @@
 """Records the fixtures of a new release: its data directories, archive, backup and interface.
 
 The fixtures go to RELEASES/COMMIT, where COMMIT is what `lockstepd -version` reports. An existing
-release is never overwritten.
+release is never overwritten. The lists of the clients' interface need Go, Django and SQLAlchemy.
 """
 import argparse
 import json
@@ -19,6 +19,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 from check_data import WrongData, check  # noqa: E402
 from check_interface import observe  # noqa: E402
+from observe_clients import missing_tools  # noqa: E402
 from support import (  # noqa: E402
     RELEASES, catch_up, feed_at, restore, rows, running, sha256, voters)
 from workload import QUERIES, large_write, run_workload  # noqa: E402
@@ -36,6 +37,11 @@ ARCHIVE = {"type": "file", "sub": {"dir": "$SCRATCH/archive", "name": "shop"}, "
            "retention": TEN_YEARS}
 BACKUP = {"version": 1, "type": "file", "interval": "200ms",
           "sub": {"dir": "$SCRATCH/backup", "name": "shop.sqlite.gz"}}
+STATUS_KEYS = ["store.cluster_id", *(f"store.settings.{name}" for name in (
+    "cluster_version", "foreign_keys", "stream_foreign_keys", "concurrent_transactions"))]
+AFTERWARDS = [{"about": "a key is tied to its request", "target": "/db/execute",
+               "headers": {"Idempotency-Key": "key-1"}, "body": ["DELETE FROM accounts"],
+               "status": 422, "contains": "Idempotency-Key"}]
 
 
 @dataclass
@@ -148,14 +154,20 @@ def write_fixture(target, scratch, names, expected):
             archive.add(scratch / name, arcname=name)
 
 
-def write_backup_fixture(target, scratch, source):
+def write_backup_fixture(binaries, target, scratch, source):
     """A new node starts from the backup of the fixture `source`, and refuses its feed position."""
     flags = source["flags"]["node1"]
     flags = [*flags[:flags.index("-archive")], "-auto-restore", "backup.json"]
     metadata = scratch / "backup/METADATA.json"
     metadata.write_text(metadata.read_text().replace(str(scratch), ""))
+    backup = ["--backup", "backup.json"]
+    file, output = restore(binaries, scratch, [], backup)
+    if not file:
+        raise Failure(f"cannot restore the backup: {output}")
     write_fixture(target, scratch, ["changes.json", "backup.json", "backup"], {
-        **{key: source[key] for key in ("written_by", "repeated_writes", "queries")},
+        **{key: source[key] for key in ("written_by", "repeated_writes", "queries", "afterwards")},
+        "restores": [{"about": "the backup", "source": backup, "arguments": [],
+                      "sha256": sha256(file.read_bytes())}],
         "flags": {"node1": flags}, "voters": {"1": True},
         "feeds": [{"position": source["feeds"][-1]["position"], "status": 410}]})
 
@@ -176,9 +188,9 @@ def record_fixture(binaries, commit, release, fixture, first_port, megabytes=0):
             repeated, points = run_workload(nodes)
             catch_up(nodes)
             expected = {"written_by": commit, "flags": flags, "voters": voters(node),
-                        "status": {"store.cluster_id": node.status("store.cluster_id")},
+                        "status": {key: node.status(key) for key in STATUS_KEYS},
                         "repeated_writes": repeated, "queries": record_queries(node),
-                        "feeds": record_feeds(node, points)}
+                        "feeds": record_feeds(node, points), "afterwards": AFTERWARDS}
             if fixture.changes["endpoint"] == "stdout":
                 expected["status"]["cdc.highwater_mark"] = record_delivery_mark(node)
             if "archive" in fixture.name:
@@ -193,7 +205,7 @@ def record_fixture(binaries, commit, release, fixture, first_port, megabytes=0):
         names = [*files, *flags]
         if "archive" in fixture.name:
             names.append("archive")
-            write_backup_fixture(release / "automatic-backup", scratch, expected)
+            write_backup_fixture(binaries, release / "automatic-backup", scratch, expected)
         write_fixture(release / fixture.name, scratch, names, expected)
 
 
@@ -208,16 +220,17 @@ def record_midway(binaries, commit, release, fixture, first_port):
     raise Failure(f"every interrupted transaction left rows behind: {last_error}")
 
 
-def record(binaries, commit, target, first_port):
+def record(binaries, commit, target, first_port, skipped):
     with ThreadPoolExecutor(2) as pool:
         jobs = [pool.submit(record_midway if "midway" in fixture.name else record_fixture,
                             binaries, commit, target, fixture, first_port + 8 * number)
                 for number, fixture in enumerate(FIXTURES)]
     for job in jobs:
         job.result()
-    (target / "surface").mkdir()
-    for name, lines in observe(binaries).items():
-        (target / "surface" / f"{name}.txt").write_text("\n".join([*sorted(lines), ""]))
+    (target / "surface/flags").mkdir(parents=True)
+    for name, lines in observe(binaries, skipped).items():
+        folder = "surface/flags" if name.startswith("flags-") else "surface"
+        (target / folder / f"{name}.txt").write_text("\n".join([*sorted(lines), ""]))
 
 
 def main():
@@ -226,6 +239,8 @@ def main():
     parser.add_argument("--releases", type=Path, default=RELEASES)
     parser.add_argument("--first-port", type=int, default=24900,
                         help="the first of 48 loopback ports that the fixtures will always need")
+    parser.add_argument("--partial", action="store_true",
+                        help="leave out the lists that need a missing tool; not for a real release")
     options = parser.parse_args()
     binaries = options.bin.resolve()
     version = subprocess.check_output([binaries / "lockstepd", "-version"], text=True)
@@ -233,9 +248,12 @@ def main():
     target = options.releases / commit
     if target.exists():
         sys.exit(f"{target} already exists. The fixtures of a release are recorded only once.")
+    skipped = missing_tools()
+    if skipped and not options.partial:
+        sys.exit("\n".join(f"Cannot record {name}.txt: {why}." for name, why in skipped.items()))
     target.mkdir(parents=True)
     try:
-        record(binaries, commit, target, options.first_port)
+        record(binaries, commit, target, options.first_port, skipped)
     except BaseException:
         shutil.rmtree(target)
         raise

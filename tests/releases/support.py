@@ -4,6 +4,7 @@ import hashlib
 import json
 import subprocess
 import sys
+import tarfile
 import tempfile
 import time
 from pathlib import Path
@@ -12,6 +13,7 @@ sys.path.append(str(Path(__file__).resolve().parents[2] / "ci/lib"))
 from harness import TIMEOUT, Failure, Node, is_free, node_environment  # noqa: E402
 
 RELEASES = Path(__file__).resolve().parent
+ARCHIVE_SOURCE = ("--archive", "archive.json")
 MIGRATION_WAIT = 15  # seconds for which a node that asks for the step may still get a snapshot
 
 
@@ -70,11 +72,16 @@ def run_program(binaries, scratch, program, *arguments):
                           stdin=subprocess.DEVNULL, capture_output=True, timeout=4 * TIMEOUT)
 
 
-def restore(binaries, scratch, arguments):
-    """Returns the file that is restored from archive.json, or None, and the command's output."""
+def unpack(fixture, scratch):
+    with tarfile.open(fixture / "data.tar.xz") as archive:
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)
+        archive.extractall(scratch)
+
+
+def restore(binaries, scratch, arguments, source=ARCHIVE_SOURCE):
+    """Returns the file that is restored from `source`, or None, and the command's output."""
     file = Path(tempfile.mkdtemp(dir=scratch)) / "restored.sqlite"
-    done = run_program(binaries, scratch, "lockstep", "restore", "--archive", "archive.json",
-                       *arguments, file)
+    done = run_program(binaries, scratch, "lockstep", "restore", *source, *arguments, file)
     if done.returncode not in (0, 1):
         raise Failure(f"restore {' '.join(arguments)} exited with {done.returncode}: {done.stderr}")
     return file if done.returncode == 0 else None, (done.stdout + done.stderr).strip()

@@ -1,0 +1,53 @@
+"""Lists the API of this checkout's Python and Go clients, by running the programs in clients/."""
+import functools
+import re
+import shutil
+import subprocess
+import sys
+
+from observe_commands import HTTP
+from support import RELEASES
+from harness import ROOT, TIMEOUT, Failure
+from requirements import go_problem
+
+# Each list of the Python package, and the module that it needs.
+PYTHON_LISTS = {"python": "sys", "python-sqlalchemy": "sqlalchemy", "python-django": "django"}
+
+
+@functools.cache
+def python_with(module):
+    """Returns an interpreter that has the module, or None. Only Debian's sees its packages."""
+    for python in filter(shutil.which, [sys.executable, "/usr/bin/python3"]):
+        if subprocess.run([python, "-c", f"import {module}"], capture_output=True).returncode == 0:
+            return python
+    return None
+
+
+def missing_tools():
+    """Returns the names of the lists that this machine cannot make, each with the reason."""
+    missing = {name: f"Python has no module {module}; install python3-{module}"
+               for name, module in PYTHON_LISTS.items() if not python_with(module)}
+    if problem := go_problem():
+        missing["go"] = problem
+    return missing
+
+
+def lines_of(command, folder, node):
+    done = subprocess.run(command, cwd=folder, text=True, stdin=subprocess.DEVNULL,
+                          capture_output=True, timeout=4 * TIMEOUT)
+    if done.returncode != 0:
+        raise Failure(f"{' '.join(map(str, command))} exited with {done.returncode}: {done.stderr}")
+    port, listed_port = (address.partition(":")[2] for address in (node.http, HTTP))
+    return set(re.sub(rf"\b{port}\b", listed_port, done.stdout).splitlines())
+
+
+def observe_clients(node, scratch, lists, skipped):
+    """The folder tls in `scratch` holds the files of `lockstep certs`."""
+    programs = RELEASES / "clients"
+    for name, module in PYTHON_LISTS.items():
+        if name not in skipped:
+            lists[name] = lines_of([python_with(module), "-B", programs / "python_api.py", name,
+                                    ROOT / "clients/python", node.http], scratch, node)
+    if "go" not in skipped:
+        lists["go"] = lines_of(["go", "run", ".", ROOT / "clients/go", node.http, scratch / "tls"],
+                               programs, node)
