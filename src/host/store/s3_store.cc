@@ -44,6 +44,20 @@ std::string_view s3_permission_for(const AwsRequest& request) {
   return request.method == "GET" || request.method == "HEAD" ? "s3:GetObject" : "s3:PutObject";
 }
 
+// A bucket with a KMS key of its own names the missing permission on that key in its refusal.
+std::string_view s3_missing_permission(const AwsRequest& request, const CurlResponse& response) {
+  if (xml_text(response.body, "Message").contains("kms:"))
+    return "kms:GenerateDataKey or kms:Decrypt on the bucket's KMS key";
+  return s3_permission_for(request);
+}
+
+// Servers without conditional writes answer If-None-Match with status 501 or 400.
+bool s3_rejects_condition(const CurlResponse& response) {
+  return response.status == 501 ||
+         (response.status == 400 && (xml_text(response.body, "Code") == "NotImplemented" ||
+                                     response.body.contains("If-None-Match")));
+}
+
 class S3Store final : public RealStore {
  public:
   S3Store(S3Config config, std::unique_ptr<CurlClient> client)
@@ -219,7 +233,8 @@ class S3Store final : public RealStore {
       advice = "; correct the clock of this machine";
     } else if (response.status == 403 && (code.empty() || code == "AccessDenied")) {
       kind = Errc::refused;
-      advice = fmt::format("; the credentials lack the permission {}", s3_permission_for(request));
+      advice = fmt::format("; the credentials lack the permission {}",
+                           s3_missing_permission(request, response));
     } else if (response.status == 401 || response.status == 403 || code.ends_with("Token")) {
       credentials_.mark_rejected();
       advice = "; check the credentials";
@@ -254,9 +269,8 @@ class S3Store final : public RealStore {
       return http;
     };
     TRY_ASSIGN(CurlResponse response, send_with_retries(*client_, make));
-    // Some servers refuse a condition that they do not implement.
     const auto is_condition = [](const auto& header) { return header.first == "if-none-match"; };
-    if (response.status == 501 && std::erase_if(request.headers, is_condition) > 0) {
+    if (s3_rejects_condition(response) && std::erase_if(request.headers, is_condition) > 0) {
       TRY_ASSIGN(response, send_with_retries(*client_, make));
     }
     TRY(check(response, request, key));

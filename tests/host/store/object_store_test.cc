@@ -195,6 +195,31 @@ TEST(S3Store, condition_is_dropped_only_if_the_server_does_not_implement_it) {
   }
 }
 
+TEST(S3Store, condition_is_dropped_after_status_400_only_if_it_is_the_cause) {
+  for (const std::string code : {"NotImplemented", "InvalidDigest"}) {
+    SmallServer server([code](auto& asked) {
+      return asked.head.contains("if-none-match: *")
+                 ? SmallServer::answer(400, "<Code>" + code + "</Code>")
+                 : SmallServer::answer(200, "");
+    });
+    const Status put = s3_store_of(server)->put_stream("p", [] { return std::string_view(); },
+                                                       {.only_if_absent = true});
+    EXPECT_EQ(put.has_value(), code == "NotImplemented");
+  }
+}
+
+TEST(S3Store, refusal_by_kms_names_the_permissions_on_the_key) {
+  SmallServer server([](auto&) {
+    return SmallServer::answer(403,
+                               "<Code>AccessDenied</Code><Message>User: u is not authorized to "
+                               "perform: kms:GenerateDataKey on resource: k</Message>");
+  });
+  const std::string error = s3_store_of(server)->put("p", "abc").error().text;
+  EXPECT_TRUE(error.ends_with("kms:GenerateDataKey or kms:Decrypt on the bucket's KMS key"))
+      << error;
+  EXPECT_FALSE(error.contains("s3:PutObject")) << error;
+}
+
 TEST(S3Store, parts_of_a_very_large_object_are_larger_and_equal) {
   SmallServer server([](auto&) {
     return SmallServer::answer(200, "<UploadId>u</UploadId>CompleteMultipartUploadResult");
