@@ -43,7 +43,7 @@ std::unexpected<Error> refused(std::string why) {
 std::unexpected<Error> refused_by_sqlite(Error error) {
   if (error.code == Errc::no_space || error.text.find("disk I/O") != std::string::npos)
     return std::unexpected(std::move(error));
-  return refused("it is malformed: " + error.text);
+  return refused(missing_extension(error.text).value_or("it is malformed: " + error.text));
 }
 
 Result<std::string> read_header(env::File& file) {
@@ -113,7 +113,8 @@ Status copy_to_temp_file(Connection& reader) {
   const TrustScope trust(reader.authorizer(), Trust::host);
   const std::string problem = is_open ? copy_rows(reader.handle(), opened) : sqlite3_errmsg(opened);
   if (problem.empty()) return {};
-  return refused("it cannot be converted to UTF-8 and 4096-byte pages: " + problem);
+  return refused("it cannot be converted to UTF-8 and 4096-byte pages: " +
+                 missing_extension(problem).value_or(problem));
 }
 
 // Writes it anew, row by row, into the staging file.

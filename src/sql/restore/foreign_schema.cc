@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "sql/backup/module_table.h"
 
@@ -171,6 +172,23 @@ std::string content_objection(sqlite3* db, Authorizer& authorizer, bool quick) {
   if (!objection.empty()) return objection;
   const TrustScope trust(authorizer, Trust::host);
   return freelist_objection(db);
+}
+
+std::optional<std::string> missing_extension(std::string_view objection) {
+  constexpr std::pair<std::string_view, std::string_view> kErrors[] = {
+      {"no such collation sequence: ", "collation"},
+      {"unknown function: ", "function"},
+      {"no such function: ", "function"},
+      {"no such module: ", "virtual table module"},
+      {"no such tokenizer: ", "full-text tokenizer"},
+      {"unknown tokenizer: ", "full-text tokenizer"}};
+  for (const auto& [prefix, kind] : kErrors)
+    if (objection.starts_with(prefix))
+      return "its schema uses the " + std::string(kind) + ' ' +
+             std::string(objection.substr(prefix.size())) +
+             ", which is not built in. Give -extensions-path an extension that provides it, or "
+             "remove it from the schema with the application that wrote the file";
+  return std::nullopt;
 }
 
 }  // namespace lockstep::sql

@@ -2,7 +2,9 @@
 // malformed, and a schema that it finds sound, and from which a node would suffer later.
 #pragma once
 
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "sql/sandbox/authorizer.h"
 
@@ -16,5 +18,8 @@ std::string schema_objection(sqlite3* db);
 // `quick`: by PRAGMA quick_check, which takes a tenth of the time, as it does not ask whether each
 // index has the rows of its table.
 std::string content_objection(sqlite3* db, Authorizer& authorizer, bool quick = false);
+// If `objection` is SQLite's error for an unknown collation, function or module, the file may be
+// intact. Returns a text that says how to provide what is missing, and otherwise nullopt.
+std::optional<std::string> missing_extension(std::string_view objection);
 
 }  // namespace lockstep::sql

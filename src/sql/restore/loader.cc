@@ -79,7 +79,7 @@ Result<CommandResult> take_over(const LoadContext& context, std::unique_ptr<env:
   if (problem.empty() && origin.keeps_autoincrement)
     problem = carry_autoincrement(connection.handle(), candidate->handle());
   TRY(context.check_resources());
-  if (!problem.empty()) return refusal(problem);
+  if (!problem.empty()) return refusal(missing_extension(problem).value_or(problem));
   const CountersKept counters(connection.handle());
   const int code = candidate->move_into(connection.handle());
   if (connection.is_fatal(code)) return std::unexpected(connection.failure());
