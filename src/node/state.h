@@ -30,6 +30,7 @@
 #include "node/read/read_pool.h"
 #include "node/read/reader.h"
 #include "node/read/readiness.h"
+#include "node/read/stall.h"
 #include "node/snapshot/image_fetcher.h"
 #include "node/snapshot/image_sender.h"
 #include "node/snapshot/installer.h"
@@ -87,6 +88,8 @@ struct Node::State {
   [[nodiscard]] bool is_in_touch() const;
   // A linearizable read here would wait much longer than at the leader.
   [[nodiscard]] bool is_lagging() const;
+  // The leader's applied index if this node is a stalled follower (node/read/stall.h).
+  [[nodiscard]] std::optional<LogIndex> stalled_behind() const;
   // This node serves nothing; the error to answer with.
   [[nodiscard]] std::optional<Error> out_of_service() const;
   // Nor has it a place in consensus, and what it holds is nobody's.
@@ -133,6 +136,7 @@ struct Node::State {
   Vigil vigil;
   Scrubber scrubber;
   Lag lag = {};
+  Stall stall = {};
   std::optional<DnsDiscovery> dns_discovery;
   std::optional<KeyDiscovery> key_discovery;
   std::optional<Archiver> archiver;

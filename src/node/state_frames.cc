@@ -80,7 +80,16 @@ struct Node::State::FrameVisitor {
     if (node.dns_discovery && node.dns_discovery->on_reply({from, address, cluster}, reply)) return;
     node.founding.on_reply(from, address, std::move(reply));
   }
-  void operator()(wire::HashAsk& ask) { node.comparison.on_ask(from, ask); }
+  void operator()(wire::HashAsk& ask) {
+    const raft::Core& core = node.consensus.core();
+    // The last point is the sender's applied index.
+    if (core.leader() == from && !ask.points.empty())
+      node.stall.heard_leader(
+          node.env.clock.now(),
+          LOCKSTEP_BUG(stall_measured_by_commit) ? core.commit() : ask.points.back().index,
+          node.applier.applied());
+    node.comparison.on_ask(from, ask);
+  }
   void operator()(wire::HashReply& reply) { node.comparison.on_reply(from, reply); }
   void operator()(wire::Piece& piece) { node.consensus.freight().on_piece(from, std::move(piece)); }
   void operator()(wire::PieceReply& reply) { node.consensus.freight().on_reply(from, reply); }

@@ -49,7 +49,7 @@ NodeStatus Node::State::status() const {
   if (const auto error = out_of_service()) status.out_of_service = error->text;
   const bool settled = joiner.is_settled() || LOCKSTEP_BUG(ready_before_voter);
   status.ready = is_in_touch() && readiness.caught_up() && settled && !out_of_service() &&
-                 !proposer.is_refreshing() && !proposer.awaits_restore();
+                 !proposer.is_refreshing() && !proposer.awaits_restore() && !stalled_behind();
   status.comparison = comparison_status();
   status.scrub = scrubber.status();
   status.waits_for = waits_for();
@@ -69,15 +69,17 @@ NodeStatus Node::State::status() const {
   return status;
 }
 
-// It leads or hears who leads, and its disk takes what it is told.
 bool Node::State::is_lagging() const {
-  constexpr Duration kLagMax = seconds(1);
-  const auto contact = consensus.core().leader_contact();
-  if (!contact) return false;
-  const auto current = lag.current_at(applier.applied());
-  return !current || *contact - *current > kLagMax;
+  return node::is_lagging(consensus.core().leader_contact(), lag.current_at(applier.applied()));
 }
 
+std::optional<LogIndex> Node::State::stalled_behind() const {
+  if (consensus.core().role() == raft::Role::leader && !LOCKSTEP_BUG(stalled_leader_unready))
+    return std::nullopt;
+  return stall.behind(env.clock.now(), applier.applied());
+}
+
+// It leads or hears who leads, and its disk takes what it is told.
 bool Node::State::is_in_touch() const {
   const auto& core = consensus.core();
   if (!core.leader() || consensus.disk_waits() >= kTouchLost) return false;
@@ -255,6 +257,11 @@ std::string Node::State::waits_for() const {
                ? "the leader's commit index"
                : "entry " + to_string(readiness.target()) +
                      " to be applied; the applied index is " + to_string(applier.applied());
+  if (const auto ahead = stalled_behind())
+    return "entry " + to_string(applier.applied().next()) +
+           " to be applied: this node has applied nothing for at least " + to_string(kStallLimit) +
+           " while the leader has reached index " + to_string(*ahead) +
+           " (stalled disk or slow network)";
   if (proposer.is_refreshing())
     return "a check of the indexes on expressions, which another version of SQLite has written";
   if (const auto rivals = joiner.rivals(); !rivals.empty())

@@ -283,7 +283,8 @@ NodeStatus Node::status() const {
   return state_->script.status;
 }
 std::optional<TimePoint> Node::current_at() const {
-  return std::nullopt;
+  if (state_->script.is_lagging) return std::nullopt;
+  return state_->core->leader_contact();
 }
 const raft::Core& Node::core() const {
   return *state_->core;

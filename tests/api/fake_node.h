@@ -34,6 +34,7 @@ struct Script {
   std::deque<node::AttemptOutcome> outcomes;  // of attempts
   bool read_only = true;
   bool applied_in_time = true;
+  bool is_lagging = false;
   Status membership_result;
   Status transfer_result;
   Result<bool> snapshot_result = true;

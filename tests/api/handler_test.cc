@@ -197,7 +197,30 @@ TEST_F(HandlerTest, a_follower_reads_linearizable_itself) {
   EXPECT_EQ(header_of(response, "X-Rqlite-Served-By"), "h1:4001");
   post("/db/request?level=linearizable", R"(["A"])");
   EXPECT_EQ(script_.calls,
-            (Strings{"read linearizable 10000", "classify", "read linearizable 1000"}));
+            (Strings{"read linearizable 1000", "classify", "read linearizable 1000"}));
+}
+
+TEST_F(HandlerTest, a_lagging_follower_forwards_linearizable_reads) {
+  start(Standing::follower);
+  script_.is_lagging = true;
+  for (const std::string path : {"/db/query", "/db/request"}) {
+    reply_once(done_elsewhere());
+    EXPECT_EQ(post(path + "?level=linearizable", R"(["A"])").body, "{}");
+    EXPECT_EQ(std::exchange(script_.calls, {}),
+              Strings{"forward POST " + path + "?level=linearizable"});
+  }
+  EXPECT_EQ(get("/db/query?q=A&level=none").body, kOneRow);
+}
+
+TEST_F(HandlerTest, a_follower_that_keeps_up_waits_for_a_silent_leader_instead_of_forwarding) {
+  start(Standing::follower);
+  script_.hold_answers = true;
+  EXPECT_FALSE(send("GET", "/db/query?q=A&level=linearizable"));
+  clock_.advance(seconds(1));
+  auto first = std::move(script_.held.front());
+  first(fail(Errc::timeout, "timed out waiting for the leader's response"));
+  EXPECT_EQ(script_.calls, (Strings{"read linearizable 1000", "read linearizable 9000"}));
+  script_.held.clear();
 }
 
 TEST_F(HandlerTest, a_read_waits_for_the_index_that_it_asks_to_see) {
@@ -220,7 +243,7 @@ TEST_F(HandlerTest, a_read_waits_for_the_index_that_it_asks_to_see) {
 TEST_F(HandlerTest, a_learner_reads_linearizable_itself) {
   start(Standing::learner);
   EXPECT_EQ(get("/db/query?q=A&level=linearizable").body, kOneRow);
-  EXPECT_EQ(script_.calls, Strings{"read linearizable 10000"});
+  EXPECT_EQ(script_.calls, Strings{"read linearizable 1000"});
 }
 
 TEST_F(HandlerTest, a_follower_passes_on_a_linearizable_request_that_writes) {
@@ -237,7 +260,7 @@ TEST_F(HandlerTest, a_linearizable_read_that_the_leader_refuses_is_passed_on) {
   reply_once(done_elsewhere());
   EXPECT_EQ(get("/db/query?q=A&level=linearizable").body, "{}");
   EXPECT_EQ(script_.calls,
-            (Strings{"read linearizable 10000", "forward GET /db/query?q=A&level=linearizable"}));
+            (Strings{"read linearizable 1000", "forward GET /db/query?q=A&level=linearizable"}));
   start(Standing::leaderless);
   script_.answers.push_back(fail(Errc::no_leader, "leader not found"));
   const auto response = get("/db/query?q=A&level=linearizable");

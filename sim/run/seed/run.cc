@@ -9,6 +9,7 @@
 #include "sim/clients/client.h"
 #include "sim/run/availability/confined_faults.h"
 #include "sim/run/availability/idle_check.h"
+#include "sim/run/availability/stall_drill.h"
 #include "sim/run/life/reopen_drill.h"
 #include "sim/run/life/stop_drill.h"
 #include "sim/run/replay/plan_settings.h"
@@ -174,6 +175,7 @@ void finish_run(World& world, Record& record, bool is_set_up, SeedReport& report
   if (!world.violations().any()) world.backups().finish();
   if (!world.violations().any()) judge_idle_cluster(world);
   if (!world.violations().any()) run_reopen_drill(world);
+  if (!world.violations().any()) run_stall_drill(world);
 }
 
 void add_recording(const PlanRecorder& recorder, SeedReport& report) {

@@ -13,6 +13,7 @@
 #include "api/request/replies.h"
 #include "base/bugs.h"
 #include "base/no_memory.h"
+#include "node/read/lag.h"
 
 namespace lockstep::api {
 namespace {
@@ -53,14 +54,23 @@ void read_command(Context& context, ExchangePtr exchange, wire::CommandKind kind
   with_body(context, std::move(exchange), std::move(parse), std::move(next));
 }
 
-// Whether only the leader can read at this level. A linearizable read runs on any node, which asks
-// the leader for an index; but what another node passed on was meant for the leader itself.
+bool is_lagging_follower(const Context& context) {
+  return !context.leads() && !LOCKSTEP_BUG(lagging_read_not_forwarded) &&
+         node::is_lagging(context.node.core().leader_contact(), context.node.current_at());
+}
+
+// Whether the leader should read at this level. A linearizable read runs on any node that keeps up,
+// which asks the leader for an index; but what another node passed on was meant for the leader.
 bool needs_leader(const Context& context, const Exchange& exchange, node::ReadLevel level) {
   if (level == node::ReadLevel::none || context.leads() || exchange.read_at) return false;
-  return level != node::ReadLevel::linearizable || exchange.forwarded;
+  return level != node::ReadLevel::linearizable || exchange.forwarded ||
+         is_lagging_follower(context);
 }
 
 node::ReadLevel level_of(const Context& context, const Exchange& exchange) {
+  if (LOCKSTEP_BUG(lagging_read_is_stale) && exchange.params.level == Level::linearizable &&
+      is_lagging_follower(context))
+    return node::ReadLevel::none;
   // It matters to one level only, and takes a search. Only a voter forwards a read at that level.
   const bool voter =
       exchange.params.level == Level::automatic &&
@@ -147,16 +157,64 @@ void answer_read(Context& context, ExchangePtr exchange, Result<node::Answer>&& 
   answer_error(context, std::move(exchange), answer.error().code, std::move(verdict));
 }
 
+// What becomes of a read whose wait for its index times out.
+enum class AfterTimeout : std::uint8_t {
+  fail,
+  forward_or_fail,   // It goes to the leader if this follower is behind.
+  forward_or_retry,  // Likewise, and otherwise it waits here for the rest of its time.
+};
+struct ReadWait {
+  Duration limit;
+  AfterTimeout then = AfterTimeout::fail;
+};
+
+// A follower counts as lagging only after node::kLagMax. A linearizable read that arrives sooner
+// first waits only that long, so that it can still be forwarded early.
+ReadWait read_wait(const Context& context, const Exchange& exchange, node::ReadLevel level,
+                   Duration wait) {
+  if (level != node::ReadLevel::linearizable || context.leads() || !context.node.core().leader())
+    return {.limit = wait};
+  const Duration elapsed = context.clock.now() - exchange.started;
+  if (wait < 2 * node::kLagMax) return {.limit = wait, .then = AfterTimeout::forward_or_fail};
+  if (elapsed < node::kLagMax)
+    return {.limit = node::kLagMax, .then = AfterTimeout::forward_or_retry};
+  return {.limit = std::max(wait - elapsed, node::kLagMax), .then = AfterTimeout::forward_or_fail};
+}
+
+// If not, a read has timed out because the leader is silent, and forwarding would not help.
+bool is_behind_leader(const Context& context) {
+  if (context.leads() || LOCKSTEP_BUG(lagging_read_not_forwarded)) return false;
+  return is_lagging_follower(context) || context.node.applied() < context.node.core().commit();
+}
+
+void finish_read(ExchangePtr exchange, AfterTimeout then, Result<node::Answer>&& answer) {
+  Context& context = exchange->context;
+  if (answer || answer.error().code != Errc::timeout || then == AfterTimeout::fail)
+    return answer_read(context, std::move(exchange), std::move(answer));
+  const Serve endpoint = exchange->serve;
+  if (is_behind_leader(context)) {
+    exchange->stream = nullptr;
+    // The leader classifies the statements again, with its newer schema.
+    exchange->is_write = endpoint == serve_request;
+    return pass_on(context, std::move(exchange));
+  }
+  if (then == AfterTimeout::forward_or_fail)
+    return answer_read(context, std::move(exchange), std::move(answer));
+  exchange->stream = nullptr;
+  endpoint(context, std::move(exchange));
+}
+
 void read_now(Context& context, ExchangePtr exchange, node::ReadLevel level, std::string&& command,
               Duration wait) {
+  const ReadWait plan = read_wait(context, *exchange, level, wait);
   exchange->stream =
       std::make_shared<JsonStream>(context, exchange->params.render, exchange->responder.outlet());
   node::ReadTerms terms{.demand = exchange->request.demand, .stream = exchange->stream};
-  auto done = [exchange = std::move(exchange)](Result<node::Answer>&& answer) mutable {
-    Context& its_context = exchange->context;
-    answer_read(its_context, std::move(exchange), std::move(answer));
+  auto done = [exchange = std::move(exchange),
+               then = plan.then](Result<node::Answer>&& answer) mutable {
+    finish_read(std::move(exchange), then, std::move(answer));
   };
-  context.node.read(level, std::move(command), wait, context.life.guard(std::move(done)),
+  context.node.read(level, std::move(command), plan.limit, context.life.guard(std::move(done)),
                     std::move(terms));
 }
 

@@ -10,6 +10,15 @@
 
 namespace lockstep::node {
 
+// A follower whose state is older than this leaves streams and linearizable reads to the leader.
+inline constexpr Duration kLagMax = seconds(1);
+
+// Whether a linearizable read on a follower would wait much longer than on the leader. `contact` is
+// its last contact with a leader, and `current` is its Lag::current_at().
+inline bool is_lagging(std::optional<TimePoint> contact, std::optional<TimePoint> current) {
+  return contact && (!current || *contact - *current > kLagMax);
+}
+
 class Lag {
  public:
   // A leader says `now` that all up to `commit` is committed.

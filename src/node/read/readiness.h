@@ -1,8 +1,8 @@
 // Readiness: whether this node has caught up, once in its life. A restarted node is not ready while
 // it replays what the cluster has long committed, nor one that has taken an image over while it
 // lacks all that came after. How far that is, only the leader can say: the node asks as a
-// linearizable read does, and is ready once the index that it is told is applied. Afterwards it
-// lags by no more than any follower does.
+// linearizable read does, and is ready once the index that it is told is applied. Whether it keeps
+// up afterwards is judged by node/read/stall.h.
 //
 // Turns.
 #pragma once
