@@ -32,6 +32,13 @@ bool can_hand_over(const node::NodeStatus& status) {
   return status.role == raft::Role::leader && has_other_voters(status);
 }
 
+// Whether the node has a read or a write that arrived at least `age` ago.
+bool runs_statement_of_age(const node::Node* node, Duration age) {
+  const auto is_old = [age](const node::RequestStatus& each) { return each.age >= age; };
+  return node != nullptr && (std::ranges::any_of(node->slow_reads(), is_old) ||
+                             std::ranges::any_of(node->writes(), is_old));
+}
+
 wire::Forward remove_request(const NodeId& id, const std::string& user) {
   wire::Forward request;
   request.method = "DELETE";
@@ -73,7 +80,19 @@ void GracefulStop::begin(std::function<void(Status)> done) {
              "not ready any more; serving for another " +
                  std::to_string(options_.delay / milliseconds(1)) + " ms (-shutdown-delay)");
   is_delaying_ = true;
-  turns_.at(clock_.now() + options_.delay, life_.guard([this] { flush_queue(); }));
+  // A load balancer has sent its last requests during the delay. The transfer of leadership and the
+  // closing of the port would end those that still run, so these extend the delay.
+  turns_.at(clock_.now() + options_.delay, life_.guard([this] {
+    const TimePoint began = clock_.now();
+    if (!runs_statement_of_age(node_(), {}) || LOCKSTEP_BUG(stop_cuts_long_statement))
+      return flush_queue();
+    const Duration limit = options_.transactions_limit / 2;
+    go_on_ = next(limit, &GracefulStop::flush_queue);
+    go_on_when([this, began] {
+      waited_for_transactions_ = clock_.now() - began;
+      return !runs_statement_of_age(node_(), waited_for_transactions_);
+    });
+  }));
 }
 
 void GracefulStop::flush_queue() {
@@ -284,18 +303,23 @@ void GracefulStop::drain() {
   }));
 }
 
-// A forwarded write can wait for the leader's writer behind the transactions of other clients.
+// A forwarded write can wait for the leader's writer behind the transactions of other clients. With
+// a delay the operator has asked for a drain, so every other request gets that time too.
 void GracefulStop::await_forwarded() {
+  const bool awaits_all = options_.delay > Duration::zero();
   const auto has_leader = [this] { return node_() != nullptr && node_()->core().leader(); };
   const Duration limit = options_.transactions_limit - waited_for_transactions_;
-  if (are_clients_drained_ || limit <= Duration::zero() || !has_leader() ||
-      node_()->streams().status().forwarded == 0)
+  if (are_clients_drained_ || limit <= Duration::zero() ||
+      (!awaits_all && (!has_leader() || node_()->streams().status().forwarded == 0)))
     return drain_archive();
   log_.write(LogLevel::info, "node",
-             "waiting up to " + std::to_string(limit / milliseconds(1)) +
-                 " ms for requests that were forwarded to the leader before shutdown");
+             "waiting up to " + std::to_string(limit / milliseconds(1)) + " ms for requests that " +
+                 (awaits_all ? "are still running" : "were forwarded to the leader") +
+                 " before shutdown");
   go_on_ = next(limit, &GracefulStop::drain_archive);
-  go_on_when([this, has_leader] { return are_clients_drained_ || !has_leader(); });
+  go_on_when([this, awaits_all, has_leader] {
+    return are_clients_drained_ || (!awaits_all && !has_leader());
+  });
 }
 
 // The archiver ends the wait itself. The limit here is for a node that is closed meanwhile.

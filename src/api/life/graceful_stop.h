@@ -1,6 +1,6 @@
 // GracefulStop is what a node does between SIGTERM and its exit. Each step has a time limit.
 // The node reports that it is not ready from the beginning, and serves requests until step 8.
-//   1. It waits for `delay`, so that load balancers notice.
+//   1. It waits for `delay`, so that load balancers notice, and then for statements that still run.
 //   2. If there are other voters, it flushes its write queue and waits until writes pause. The
 //      others may be stopping too, and their queues need a quorum.
 //   3. If it leads, it waits for the transactions that a change of leader would abort.
@@ -10,7 +10,7 @@
 //   6. It closes its write queue and waits until that is empty.
 //   7. It leaves the cluster, if that is asked for.
 //   8. It accepts no more clients, and finishes their requests and those that peers have forwarded.
-//      Requests that wait for the leader get the time that steps 3 and 5 have left.
+//      Requests that wait for the leader, and with a delay all, get what steps 1, 3 and 5 left.
 //   9. It uploads what the archive lacks, unless another node will.
 //  10. It takes a snapshot, so that the next start has little to replay.
 // Steps that need a node are skipped while none is open, except that queued writes wait for it to
@@ -52,7 +52,7 @@ class GracefulStop {
     std::string user = {};  // The user who asks for the removal. May be empty.
     Duration delay{};
     Duration quiet_limit = milliseconds(500);
-    Duration transactions_limit = seconds(10);  // For steps 3, 5 and 8 together.
+    Duration transactions_limit = seconds(10);  // For steps 1, 3, 5 and 8 together.
     // The stop does not wait for a transaction whose client has been silent for this long.
     Duration idle_limit = seconds(2);
     Duration step_down_limit = seconds(2);
