@@ -9,7 +9,7 @@ import tempfile
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e/backup"))
-from harness import ADMIN, PASSWORD, Cluster  # noqa: E402
+from harness import ADMIN, PASSWORD, Cluster, wait_until  # noqa: E402
 from hrana import Refused, Stream  # noqa: E402
 from mock_server import MockServer, Response  # noqa: E402
 from pages import HOSTILE, PageTest  # noqa: E402
@@ -96,6 +96,34 @@ class Safety(PageTest):
         for name in "Last backup", "Archive", "Restorable", "Webhook", "Writer":
             self.tile(name, "Unknown")
         self.pictures("leaderless")
+
+    def test_an_unreachable_voter_is_a_warning_in_every_view(self):
+        self.start()
+        self.open("query", node=1)
+        self.nodes.kill(3)
+        self.wait("/^\\d warnings?$/.test(document.querySelector('header a.bad')?.innerText)")
+        self.go("cluster")
+        self.see("Voter 3 is unreachable from this node. If one more voter fails, all writes stop.")
+        self.nodes.start(3)
+        self.wait(f"!{WARNINGS}")
+
+        members = [{"id": name, "voter": name < "f", "reachable": name not in "af"}
+                   for name in "abcdef"]
+        found = self.js(f"import('./safety.js').then(it => it.judgeMembers({json.dumps(members)}))")
+        self.assertEqual([each["tone"] for each in found], ["warn", "warn"])
+        self.assertIn("can lose 1 more voter.", found[0]["text"])
+        self.assertIn("Read replica f is unreachable", found[1]["text"])
+
+    def test_the_charts_count_the_requests_of_hrana_clients(self):
+        self.start(size=1)
+        self.open("cluster", node=1)
+        legends = "[...document.querySelectorAll('.chart')].map(each => each.innerText).join()"
+
+        def has_counted():
+            Stream(self.nodes[1]).run("SELECT 1")
+            return self.js(f"/Hrana (?!0\\/s)\\d.*p99 \\d/s.test({legends})")
+
+        wait_until(has_counted, "the charts")
 
     def test_the_holder_of_the_writer_is_named_only_to_users_who_may_query(self):
         self.start("-transaction-idle-timeout=0")

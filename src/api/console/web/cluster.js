@@ -3,7 +3,7 @@ import {getJson, may, messageOf, poll, request, session, urlOf} from './api.js';
 import {createChart} from './chart.js';
 import {ask, badge, button, card, div, fill, h, notice, span, table, update, updateEach, updateRows} from './dom.js';
 import {count, duration, oneLine, rounded, size} from './format.js';
-import {consoleOf, findings, monitor, readMembers, warnings} from './monitor.js';
+import {consoleOf, findings, monitor, warnings} from './monitor.js';
 import {freeDiskSpace, toneOfDisk} from './safety.js';
 import {createTransactionsCard} from './transactions.js';
 
@@ -42,7 +42,8 @@ export function clusterView() {
   const perSecond = value => `${rounded(Math.round(value * 10) / 10)}/s`;
   const charts = [
     createChart('Requests to this node', [{key: 'reads', name: 'query', tone: 'good'},
-      {key: 'writes', name: 'execute, request', tone: 'second'}], perSecond, 5),
+      {key: 'writes', name: 'execute, request', tone: 'second'},
+      {key: 'pipelines', name: 'Hrana', tone: 'warn'}], perSecond, 5),
     createChart('Latency on this node', [{key: 'p50', name: 'p50', tone: 'good'},
       {key: 'p99', name: 'p99', tone: 'warn'}], duration, 0.001),
     createChart('Commits in the cluster', [{key: 'commits', name: 'log entries', tone: 'second'}], perSecond, 5),
@@ -104,8 +105,7 @@ export function clusterView() {
     show(signal) {
       monitor.events.addEventListener('change', draw, {signal});
       draw();
-      // The banner and the warnings explain these failures: the node is gone, or has no leader.
-      poll(1000, signal, () => readMembers().then(draw, draw));
+      // The banner and the warnings explain a failure: the node is gone, or has no leader.
       poll(1000, signal, async () => {
         progress = await getJson(urlOf('replication', {timeout: '2s'})).then(reply => reply.members, () => []);
         draw();

@@ -10,6 +10,7 @@
  * @property {number} at
  * @property {number} reads
  * @property {number} writes
+ * @property {number} pipelines
  * @property {number} commits
  * @property {number} p50
  * @property {number} p99
@@ -17,6 +18,9 @@
 
 const READS = ['/db/query'];
 const WRITES = ['/db/execute', '/db/request'];
+/** Hrana, the protocol of Lockstep's own clients and of libSQL's drivers. */
+const PIPELINES = ['/v1/execute', '/v1/batch', '/v2/pipeline', '/v3/pipeline', '/v3/cursor'];
+const ENDPOINTS = [...READS, ...WRITES, ...PIPELINES];
 const BUCKET = /^lockstep_http_request_seconds_bucket\{endpoint="(.*)",le="(.*)"\}$/;
 
 /** @param {string} text @returns {Reading} */
@@ -59,13 +63,14 @@ export function sampleBetween(before, after) {
   const counts = new Map();
   for (const name of after.values.keys()) {
     const [, endpoint, limit] = BUCKET.exec(name) || [];
-    if (!READS.includes(endpoint) && !WRITES.includes(endpoint)) continue;
+    if (!ENDPOINTS.includes(endpoint)) continue;
     const bound = limit === '+Inf' ? Infinity : Number(limit);
     counts.set(bound, (counts.get(bound) || 0) + increase(name));
   }
   const buckets = [...counts].sort(([one], [other]) => one - other);
   return {
-    at: after.at, reads: rate(READS), writes: rate(WRITES), commits: increase('lockstep_raft_commit_index') / seconds,
+    at: after.at, reads: rate(READS), writes: rate(WRITES), pipelines: rate(PIPELINES),
+    commits: increase('lockstep_raft_commit_index') / seconds,
     p50: quantile(buckets, 0.5), p99: quantile(buckets, 0.99),
   };
 }

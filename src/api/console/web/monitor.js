@@ -2,7 +2,7 @@
 // and the samples for the charts. Through that node it also watches the leader.
 import {RequestError, getJson, getText, may, messageOf, poll, urlOf} from './api.js';
 import {parseMetrics, sampleBetween} from './metrics.js';
-import {judgeSafety} from './safety.js';
+import {judgeMembers, judgeSafety} from './safety.js';
 import {judgeWriter} from './writer.js';
 
 /** @typedef {{id: string, api_addr?: string, version?: string, voter: boolean, reachable: boolean}} Member */
@@ -85,6 +85,7 @@ export function warnings() {
   const {out_of_service: refusal, waits_for: wait, settings} = monitor.status.store;
   const all = [
     {tone: 'bad', text: refusal},
+    ...judgeMembers(monitor.responds ? monitor.members : []),
     {tone: 'warn', text: !refusal && wait && `This node is waiting for ${wait}.`},
     {tone: 'warn', text: settings && settings.differs},
     {tone: 'warn', text: monitor.responds && monitor.leaderError &&
@@ -96,7 +97,7 @@ export function warnings() {
 }
 
 /** Probes the members. The result is kept, so that the page can link to them when this node is gone. */
-export async function readMembers() {
+async function readMembers() {
   monitor.members = (await getJson(urlOf('nodes', {ver: '2', nonvoters: true}))).nodes;
 }
 
@@ -108,10 +109,13 @@ export const consoleOf = ({api_addr: address = ''}) => /^https?:\/\//.test(addre
 
 /** @param {AbortSignal} signal */
 export function startMonitor(signal) {
+  const announce = () => {
+    monitor.events.dispatchEvent(new Event('change'));
+  };
   if (may('status')) {
-    // The Cluster view reports a failure of this request when it repeats it.
-    readMembers().catch(() => null);
-    poll(1000, signal, () => readLeader().then(() => monitor.events.dispatchEvent(new Event('change'))));
+    // The banner explains a failure of this request: the node is gone.
+    poll(1000, signal, () => readMembers().then(announce, announce));
+    poll(1000, signal, () => readLeader().then(announce));
   } else {
     monitor.status = null;
   }
@@ -123,6 +127,6 @@ export function startMonitor(signal) {
       monitor.reading = null;
       monitor.responds = error instanceof RequestError && error.status > 0 && error.status < 500;
     }
-    monitor.events.dispatchEvent(new Event('change'));
+    announce();
   });
 }

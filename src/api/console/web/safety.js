@@ -1,4 +1,4 @@
-// Judges whether the data is safe: the automatic backup, the archive, the webhook and the disks.
+// Judges whether the data is safe: the members, the automatic backup, the archive, the webhook and the disks.
 // The limits are those of docs/alerts.yml. The leader may run an older release, whose status lacks
 // some keys, and all ages are measured on the leader's clock.
 import {age, duration, oneLine, parseDuration, plural, size, utcTime} from './format.js';
@@ -140,6 +140,32 @@ function judgeDisks(own, leader) {
       ...shortOfSpace('bad')],
     warn: shortOfSpace('warn'),
   });
+}
+
+/**
+ * Returns a warning for the voters that this node cannot reach, and one for such read replicas.
+ * @param {{id: string, voter: boolean, reachable: boolean}[]} members
+ * @returns {{tone: import('./dom.js').Tone, text: string}[]}
+ */
+export function judgeMembers(members) {
+  const voters = members.filter(member => member.voter);
+  const lostVoters = voters.filter(member => !member.reachable);
+  const lostReplicas = members.filter(member => !member.voter && !member.reachable);
+  /** @param {string} noun @param {{id: string}[]} lost */
+  const unreachable = (noun, lost) => `${noun}${lost.length > 1 ? 's' : ''} ` +
+    `${lost.map(({id}) => oneLine(id)).join(', ')} ${lost.length > 1 ? 'are' : 'is'} unreachable from this node.`;
+  const spare = voters.length - lostVoters.length - (Math.floor(voters.length / 2) + 1);
+  const risk = spare < 0 ? 'The others are no majority, so they cannot commit writes.' :
+    spare === 0 ? 'If one more voter fails, all writes stop.' :
+      `The cluster can lose ${plural(spare, 'more voter')}.`;
+  const advice = `Restart or replace ${lostVoters.length > 1 ? 'them' : 'it'}.`;
+  /** @type {ReturnType<typeof judgeMembers>} */
+  const found = [];
+  if (lostVoters.length > 0) {
+    found.push({tone: spare > 0 ? 'warn' : 'bad', text: `${unreachable('Voter', lostVoters)} ${risk} ${advice}`});
+  }
+  if (lostReplicas.length > 0) found.push({tone: 'warn', text: unreachable('Read replica', lostReplicas)});
+  return found;
 }
 
 /** @param {any} status */
