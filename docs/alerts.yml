@@ -25,6 +25,29 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: "The node is stopped, unreachable, or repairing its data directory. Read its log."
 
+      - alert: LockstepVoterUnreachable
+        # This also covers a voter that is cut off, or that Prometheus no longer scrapes.
+        expr: |
+          max by (job, namespace, id) (
+            lockstep_member_reachable{suffrage="voter"} == 0
+            and on (job, namespace, instance) lockstep_raft_leader == 1)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The leader of cluster {{ $labels.job }} cannot reach voter {{ $labels.id }}"
+          description: "The cluster tolerates one failure fewer. Restart, replace or remove that node."
+
+      - alert: LockstepStatusWarning
+        # This covers every warning of GET /status, also those of later releases.
+        expr: lockstep_status_warning == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has a warning in {{ $labels.key }}"
+          description: "Read GET /status?key={{ $labels.key }} on that node."
+
       - alert: LockstepNodeNotReady
         expr: lockstep_ready == 0
         for: 5m

@@ -32,6 +32,8 @@ FOLLOWER: Series = {
     "lockstep_raft_commit_index": "50000+60000x30",
     "lockstep_raft_applied_index": "50000+60000x30",
     'lockstep_comparison{result="equal"}': "1x30",
+    'lockstep_member_reachable{id="c",suffrage="voter"}': "1x30",
+    'lockstep_status_warning{key="store.waits_for"}': "0x30",
     "lockstep_disk_full": "0x30",
     "lockstep_disk_free_bytes": f"{16 * GIB}x30",
     "lockstep_disk_size_bytes": f"{100 * GIB}x30",
@@ -141,6 +143,23 @@ def idle_at(index: int) -> Series:
                        "lockstep_raft_applied_index": f"{index}x30"}
 
 
+def documented_warnings() -> list[str]:
+    """Returns the keys in the table of warnings, which ci/e2e/health/trouble_test checks."""
+    section = (DOCS / "reference/status.md").read_text().split("## Warnings")[1].split("\n## ")[0]
+    keys = re.findall(r"^\| `([\w.]+)` \|", section, re.M)
+    if not keys:
+        sys.exit("docs/reference/status.md lists no warnings")
+    return keys
+
+
+def warning_at(key: str, values: str) -> Cluster:
+    return with_b({f'lockstep_status_warning{{key="{key}"}}': values})
+
+
+def losing(suffrage: str, values: str) -> Series:
+    return {f'lockstep_member_reachable{{id="d",suffrage="{suffrage}"}}': values}
+
+
 # A situation, and all alerts that fire in it at minute 20, each with its instance if it has one.
 SITUATIONS: list[tuple[str, Cluster, list[str]]] = [
     ("healthy under load", with_b({}), []),
@@ -153,6 +172,13 @@ SITUATIONS: list[tuple[str, Cluster, list[str]]] = [
     ("the leader is not scraped", {"a": DEAD, "b": FOLLOWER}, ["NodeDown a"]),
     ("a restart", with_b({"up": "1x18 0 0 1", "lockstep_ready": "1x17 0 _ _ 1"}), []),
     ("not ready", with_b({"lockstep_ready": "0x30"}), ["NodeNotReady b"]),
+    ("a voter that is not scraped", {"a": LEADER | losing("voter", "0x30")}, ["VoterUnreachable"]),
+    ("a voter restarts", {"a": LEADER | losing("voter", "1x17 0x12")}, []),
+    ("a dead read replica", {"a": LEADER | losing("nonvoter", "0x30")}, []),
+    ("a follower misses a voter", with_b(losing("voter", "0x30")), []),
+    *((f"a warning in {key}", warning_at(key, "0x9 1x20"), ["StatusWarning b"])
+      for key in [*documented_warnings(), "of_a_later_release.warning"]),
+    ("a short wait", warning_at("store.waits_for", "0x17 1x12"), []),
     ("a stuck follower", with_b({"lockstep_raft_applied_index": "50000x30"}),
      ["FollowerLagging b"]),
     ("one entry behind when idle", {"a": idle_at(9), "b": idle_at(8)}, ["FollowerLagging b"]),

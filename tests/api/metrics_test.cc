@@ -4,6 +4,7 @@
 #include <boost/json/parse.hpp>
 
 #include "api/admin/metrics_text.h"
+#include "api/admin/status_warnings.h"
 #include "handler_fixture.h"
 
 namespace lockstep::api {
@@ -30,6 +31,19 @@ TEST(MetricsText, writes_seconds_exactly) {
   EXPECT_EQ(seconds_text(seconds(30)), "30");
   EXPECT_EQ(seconds_text(milliseconds(1500)), "1.5");
   EXPECT_EQ(seconds_text(nanoseconds(1)), "0.000000001");
+}
+
+TEST(StatusWarnings, are_found_by_name_at_any_depth) {
+  MetricsText out;
+  write_status_warnings(out, R"({"new":{"part":{"key_warning":"a"},"error":"","errors":3,"dir":"b"},
+                                 "store":{"waits_for":")"
+                             "\xff"
+                             R"("},"network":{"error":{}}})");
+  const std::string text = out.take();
+  EXPECT_EQ(text.substr(text.find("gauge\n") + 6),
+            "lockstep_status_warning{key=\"new.part.key_warning\"} 1\n"
+            "lockstep_status_warning{key=\"new.error\"} 0\n"
+            "lockstep_status_warning{key=\"store.waits_for\"} 1\n");
 }
 
 TEST(MetricsText, adds_up_buckets_and_escapes_labels) {

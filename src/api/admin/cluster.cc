@@ -2,9 +2,8 @@
 
 #include <boost/json/parse.hpp>
 
-#include "api/admin/changes_status.h"
 #include "api/admin/status_json.h"
-#include "api/admin/transactions.h"
+#include "api/admin/status_page.h"
 #include "api/json/json_object.h"
 #include "api/json/json_response.h"
 #include "api/request/access.h"
@@ -42,36 +41,12 @@ Response json_page(const Exchange& exchange, std::string json) {
 
 void serve_status(Context& context, ExchangePtr exchange) {
   if (exchange->params.of_leader && !context.leads()) return pass_on(context, std::move(exchange));
-  StatusExtras extras;
-  extras.version = context.options.version;
-  extras.http_adv_addr = context.options.http_adv_addr;
-  extras.auth = context.options.access != nullptr;
-  extras.start_time = context.started_wall;
-  extras.current_time = context.clock.wall();
-  extras.uptime = context.clock.now() - context.started;
-  extras.last_backup = context.last_backup;
-  extras.sqlite = context.options.sqlite;
-  extras.folder = context.options.folder;
-  extras.folder_facts = context.options.folder_facts.get();
-  extras.store = context.options.store_status;
-  if (context.options.host_status) {
-    for (auto& [name, json] : context.options.host_status()) {
-      if (name.starts_with("store."))
-        extras.store.emplace_back(name.substr(name.find('.') + 1), std::move(json));
-      else
-        extras.host.emplace_back(name, std::move(json));
-    }
-  }
-  extras.store.emplace_back("cdc", changes_store_json(context));
-  if (context.options.changes) extras.host.emplace_back("cdc", changes_json(context));
   // SQL text may hold data, so it needs the same permissions as GET /statements.
   const Access* const access = context.options.access;
   const bool shows_details =
       access == nullptr ||
       access->may({.all = {Permission::status, Permission::query}}, exchange->user);
-  extras.host.emplace_back("transactions",
-                           transactions_json(streams_status(context), shows_details));
-  std::string json = status_json(context.node.status(), extras);
+  std::string json = status_page(context, shows_details);
   const std::string& key = exchange->params.key;
   if (!key.empty()) return exchange->responder.answer(json_response(select_json(json, key)));
   exchange->responder.answer(json_page(*exchange, std::move(json)));

@@ -5,6 +5,8 @@
 #include "api/admin/changes_status.h"
 #include "api/admin/cluster.h"
 #include "api/admin/metrics_text.h"
+#include "api/admin/status_page.h"
+#include "api/admin/status_warnings.h"
 #include "api/admin/transactions.h"
 #include "api/json/json_object.h"
 #include "api/json/json_response.h"
@@ -239,6 +241,7 @@ void serve_metrics(Context& context, ExchangePtr exchange) {
             context.clock.now() - context.started);
   const node::NodeStatus status = context.node.status();
   write_node(out, status);
+  write_status_warnings(out, status_page(context, /*shows_details=*/false));
   write_storage(out, status);
   if (context.options.folder_facts) write_disk(out, *context.options.folder_facts);
   write_requests(out, *context.options.counters);

@@ -57,6 +57,7 @@ template <class Outcome>
 std::function<void(Outcome)> DiscoveryService::recorded(std::function<void(Outcome)> done) {
   return [this, done = std::move(done)](Outcome outcome) {
     last_error_ = outcome ? "" : outcome.error().text;
+    last_attempt_ = loop_.now();
     if (outcome) last_contact_ = loop_.wall();
     done(std::move(outcome));
   };
@@ -96,7 +97,10 @@ std::string DiscoveryService::status() const {
     json["dns_name:"] = query_name(dns_);  // rqlite's key has the colon.
   }
   if (last_contact_) json["last_contact"] = api::format_rfc3339(last_contact_->unix_ms / 1000, 0);
-  if (!last_error_.empty()) json["last_error"] = last_error_;
+  // A member that has found its leader makes no further attempt that could clear the error.
+  constexpr Duration kErrorShownFor = seconds(120);
+  if (!last_error_.empty() && loop_.now() - last_attempt_ < kErrorShownFor)
+    json["last_error"] = last_error_;
   if (!last_addresses_.empty())
     json["last_addresses"] = boost::json::array(last_addresses_.begin(), last_addresses_.end());
   return boost::json::serialize(json);

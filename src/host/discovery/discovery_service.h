@@ -45,6 +45,7 @@ class DiscoveryService final : private env::NameService, private env::LeaderKey 
   std::unique_ptr<env::LeaderKey> key_;  // It is null in the DNS modes.
   std::optional<WallTime> last_contact_;
   std::string last_error_;
+  TimePoint last_attempt_;
   std::vector<std::string> last_addresses_;
 };
 
