@@ -9,6 +9,7 @@
 
 #include "node/archive/cluster_marks.h"
 #include "node/recovery/btree.h"
+#include "node/recovery/restore_log.h"
 
 namespace lockstep::node {
 namespace {
@@ -78,15 +79,40 @@ class HistoryChooser {
     return is_latest ? restore_latest(clusters[0]) : restore_point(clusters[0], point);
   }
 
-  Result<RestoredDatabase> restore(const ArchiveHistory& history, const RestorePoint& point) {
-    const auto read = [this](const std::string& name) -> Result<std::string> {
+  // Remembers a failure of the store.
+  ReadObject object_reader() {
+    return [this](const std::string& name) -> Result<std::string> {
       if (store_failure_) return std::unexpected(*store_failure_);
       auto bytes = read_(name);
       if (!bytes && bytes.error().code != Errc::corrupt && bytes.error().code != Errc::not_found)
         store_failure_ = bytes.error();
       return bytes;
     };
-    return restore_archive(history, point, read, out_, hooks_);
+  }
+
+  Result<RestoredDatabase> restore(const ArchiveHistory& history, const RestorePoint& point) {
+    return restore_archive(history, point, object_reader(), out_, hooks_);
+  }
+
+  // A name has only the time of the object's last entry. If a clock was set back, an earlier entry
+  // can be later than every name, so this reads the log after the newest base.
+  Result<bool> has_entry_after(const ClusterHistories& cluster, WallTime time) {
+    const ArchiveHistory merged = merge_histories(cluster);
+    if (merged.bases.empty()) return false;
+    const LogIndex start = std::ranges::max(merged.bases, {}, &ObjectName::last).last;
+    const LogIndex end = end_of(merged);
+    ArchiveReader reader(object_reader(), hooks_);
+    LogCursor log(merged, reader, start, end);
+    for (LogIndex index = start; index < end; index = index.next()) {
+      TRY(reader.report({.phase = "looking for that time in the log",
+                         .done = index - start,
+                         .total = end - start}));
+      const auto entry = log.next();
+      if (!entry && entry.error().code == Errc::corrupt) break;
+      if (!entry) return std::unexpected(entry.error());
+      if (entry->time > time) return true;
+    }
+    return false;
   }
 
   // A base of one history can go with the log of another, since each transaction names the hash of
@@ -137,12 +163,15 @@ class HistoryChooser {
                                             const std::optional<Error>& failure) {
     if (failure && cluster.size() == 1) return std::unexpected(*failure);
     const ArchiveHistory& newest = *cluster.back();
-    if (point.time && *point.time > newest.newest_time())
-      return fail(Errc::refused,
-                  fmt::format("the archive ends before that time, with index {} at {}. It cannot "
-                              "tell an idle cluster from failed uploads: use --latest for its last "
-                              "transaction",
-                              end_of(newest).value, time_text(newest.newest_time())));
+    if (point.time && *point.time > newest.newest_time()) {
+      TRY_ASSIGN(const bool is_archived, has_entry_after(cluster, *point.time));
+      if (!is_archived)
+        return fail(Errc::refused,
+                    fmt::format("the archive ends before that time, with index {} at {}. It cannot "
+                                "tell an idle cluster from failed uploads: use --latest for its "
+                                "last transaction",
+                                end_of(newest).value, time_text(newest.newest_time())));
+    }
     const auto reaches = [&](auto* history) { return end_of(*history) >= *point.index; };
     if (point.index && std::ranges::none_of(cluster, reaches))
       return fail(Errc::refused, fmt::format("that point is not in the archive, which ends with "

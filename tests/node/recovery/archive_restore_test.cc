@@ -38,6 +38,7 @@ class ArchiveRestoreTest : public testing::Test {
   struct Times {
     std::int64_t shift_s = 0;
     std::uint64_t slack_ms = 0;
+    std::int64_t last_step_s = 0;  // The clock steps by this much before the last entry.
   };
 
   void use_history(char cluster, int number) {
@@ -67,6 +68,7 @@ class ArchiveRestoreTest : public testing::Test {
       wire::PageEntryWriter writer;
       writer.add(1, diff);
       second = static_cast<std::int64_t>(index) + times.shift_s;
+      if (index == last) second += times.last_step_s;
       log.entries.push_back({{2},
                              {second * 1000},
                              Blob(writer.finish({.begins = true,
@@ -170,6 +172,14 @@ TEST_F(ArchiveRestoreTest, times_that_go_backwards_are_ambiguous) {
   EXPECT_EQ(at_ms(6000), "9");
   add_base(8, 5, 8);
   EXPECT_EQ(at_ms(5000), "8 of 5-8");
+}
+
+TEST_F(ArchiveRestoreTest, a_step_of_the_clock_inside_an_object_does_not_hide_its_later_times) {
+  add_base(1);
+  add_log(2, 3);
+  add_log(4, 8, {.last_step_s = -6});
+  EXPECT_EQ(at_ms(5500), "5 of 5-8");
+  EXPECT_TRUE(at_ms(7001).contains("ends before that time"));
 }
 
 TEST_F(ArchiveRestoreTest, a_late_copy_of_early_entries_does_not_hide_a_step_of_the_clock) {
