@@ -5,10 +5,10 @@
 #include <string_view>
 #include <tuple>
 
+#include "api/encryption/encryption.h"
 #include "base/check.h"
-#include "host/store/encryption.h"
 
-namespace lockstep::host {
+namespace lockstep::api {
 namespace {
 
 Result<std::string> run_cipher(ChunkCipher::Direction direction, std::string_view header,
@@ -23,13 +23,13 @@ Result<std::string> run_cipher(ChunkCipher::Direction direction, std::string_vie
 }
 
 }  // namespace
-}  // namespace lockstep::host
+}  // namespace lockstep::api
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  using namespace lockstep::host;
+  using namespace lockstep::api;
   using Direction = ChunkCipher::Direction;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
-  std::ignore = parse_encryption_keys(input);
+  std::ignore = parse_key_file(input);
   const std::string_view header = input.substr(0, kEncryptionHeaderBytes);
   std::ignore = key_id_in(header);
   CHECK(!run_cipher(Direction::decrypt, header, input.substr(header.size())));

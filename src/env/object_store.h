@@ -8,7 +8,7 @@
 //   not_found  the object certainly does not exist
 //   refused    the credentials lack a permission, which the text names. S3 responds in this way
 //              for an absent object too, unless the credentials may list the bucket.
-//   corrupt    the object cannot be decrypted, because it is damaged
+//   corrupt    the object cannot be decrypted, because it is damaged or its key was declared lost
 //   invalid    the object needs an encryption key that is not configured, or its name is not valid
 //   cancelled  the process is stopping
 //   others     the store or the network failed
@@ -22,6 +22,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/result.h"
 #include "env/turns.h"
@@ -62,6 +63,15 @@ struct ObjectInfo {
   // It is false if the object was not encrypted with the key that new objects get. Writing it again
   // lets the operator retire the old key.
   bool has_current_key = true;
+  std::string key_id = {};  // Of its encryption key. It is empty if the object is not encrypted.
+  bool can_decrypt = true;  // The key file has that key, or the object needs none.
+};
+
+// What the key file of a store holds. An ID has 16 hexadecimal digits, and reveals no key.
+struct KeyIds {
+  std::vector<std::string> held = {};  // The first one encrypts. It is empty without encryption.
+  std::vector<std::string> lost = {};  // The operator has given up the objects with these keys.
+  friend bool operator==(const KeyIds&, const KeyIds&) = default;
 };
 
 struct PutOptions {
@@ -97,6 +107,8 @@ class ObjectStore {
   // permissions to read and to write objects.
   virtual Status copy(const std::string& from, const std::string& to, const PutOptions& options,
                       ScratchFile& scratch);
+  // Reads the key file, and contacts no server.
+  virtual Result<KeyIds> key_ids() { return KeyIds{}; }
 
   // Names the object for logs and /status, in rqlite's form. Any thread.
   [[nodiscard]] virtual std::string describe(const std::string& key) const = 0;

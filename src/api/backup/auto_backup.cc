@@ -7,6 +7,8 @@
 #include <utility>
 #include <variant>
 
+#include "api/backup/backup_keys.h"
+#include "api/backup/backup_rivals.h"
 #include "api/backup/node_requests.h"
 #include "base/bugs.h"
 #include "base/duration.h"
@@ -21,6 +23,12 @@ constexpr Duration kBackupPollInterval = milliseconds(100);
 constexpr Duration kFirstCheckDelay = seconds(1);
 constexpr Duration kBackupRetryMin = seconds(1);
 constexpr Duration kBackupRetryMax = std::chrono::minutes(5);
+// The leader searches the backups for their keys after this many intervals, or after an hour.
+constexpr int kKeySearchIntervals = 10;
+constexpr Duration kKeySearchPeriodMax = std::chrono::hours(1);
+constexpr Duration kKeySearchRetry = seconds(10);
+// Listings find only the names of this century.
+constexpr WallTime kLastTimestamp{4'102'444'799'000};
 
 // Writes the pieces of a backup (sql/backup/backup.h) to a file, on the reader's thread.
 class SpoolingStream final : public sql::ResultStream {
@@ -54,21 +62,15 @@ bool has_restore_failed(const node::Node& node) {
   return cluster_settings(node).restore_failed && !LOCKSTEP_BUG(failed_restore_uploads);
 }
 
-// `key` is empty if the newest backup has a timestamp that is not known yet.
-Result<StoredBackup> examine_newest(env::ObjectStore& store, const std::string& name,
-                                    std::string key, TransferProgress& progress) {
-  if (key.empty()) {
-    TRY_ASSIGN(key, find_newest_timestamped(store, name, progress));
-    if (key.empty()) return fail(Errc::not_found, "there is no backup");
-  }
-  return examine_backup(store, key);
-}
-
 }  // namespace
 
 AutoBackup::AutoBackup(ServiceEnv env, env::StoreWorkers& store, BackupOptions options,
                        std::uint64_t writer)
-    : env_(env), store_(store), options_(std::move(options)), writer_(writer) {}
+    : env_(env),
+      store_(store),
+      options_(std::move(options)),
+      writer_(writer),
+      key_watch_(store, env.log, "backup", options_.key) {}
 
 void AutoBackup::attach(node::Node& node) {
   node_ = &node;
@@ -81,6 +83,7 @@ void AutoBackup::detach() {
   attempt_.reset();
   leadership_.reset();
   attached_.reset();
+  is_searching_keys_ = false;
   node_ = nullptr;
 }
 
@@ -98,6 +101,7 @@ void AutoBackup::tick() {
     leadership_ = Leadership{.term = core.term(), .due = now + delay, .covered_at = now};
   }
   if (leadership_ && leadership_->stored == database_state()) leadership_->covered_at = now;
+  if (!attempt_) watch_keys();
   if (attempt_)
     watch_attempt();
   else if (leadership_ && now >= leadership_->due)
@@ -119,6 +123,85 @@ void AutoBackup::watch_attempt() {
                              sent >> 20U, attempt_->copy_bytes >> 20U));
 }
 
+void AutoBackup::watch_keys() {
+  const TimePoint now = env_.clock.now();
+  key_watch_.tick(now);
+  const std::string previous = std::exchange(key_, key_watch_.current());
+  if (!leadership_) return;
+  if (!previous.empty() && previous != key_) {
+    leadership_->due = std::min(leadership_->due, now);
+    if (is_upload_only_) leadership_->stored.reset();
+    leadership_->keys.used.insert(previous);
+  }
+  const bool has_keys = key_watch_.is_encrypted() || !leadership_->keys.used.empty();
+  if (has_keys && leadership_->has_compared && !is_searching_keys_ &&
+      now >= leadership_->key_search_due)
+    search_keys();
+}
+
+void AutoBackup::search_keys() {
+  is_searching_keys_ = true;
+  leadership_->key_search_due =
+      env_.clock.now() + std::min(kKeySearchIntervals * options_.interval, kKeySearchPeriodMax);
+  const auto found = [this, term = leadership_->term](Result<BackupKeys> keys) {
+    is_searching_keys_ = false;
+    if (!leadership_ || leadership_->term != term) return;
+    // The checks report a store that fails.
+    if (!keys) {
+      leadership_->key_search_due =
+          std::min(leadership_->key_search_due, env_.clock.now() + kKeySearchRetry);
+      return;
+    }
+    leadership_->keys = {.used = std::move(keys->used), .is_complete = keys->is_complete};
+  };
+  env::run_on(
+      store_,
+      [name = options_.key, known = kept_unreadable_](env::ObjectStore& store) {
+        return find_backup_keys(store, name, known);
+      },
+      attached_->guard(found));
+}
+
+// `known` is the newest backup as far as this leader knows, or empty. An upload of a deposed leader
+// may have got a greater name since.
+AutoBackup::Survey AutoBackup::survey_timestamped(env::ObjectStore& store, const std::string& name,
+                                                  const std::string& known,
+                                                  const std::string& cluster,
+                                                  TransferProgress& progress) {
+  Survey survey{.found = fail(Errc::not_found, "there is no backup"), .greatest_key = known};
+  if (!known.empty()) survey.found = examine_backup(store, known);
+  if (!survey.found && survey.found.error().code == Errc::not_found) survey.greatest_key.clear();
+  const auto listed = find_greatest_timestamped(store, name, progress, survey.greatest_key);
+  if (!listed && (known.empty() || listed.error().code != Errc::refused))
+    survey.found = std::unexpected(listed.error());
+  survey.is_listed = listed.has_value();
+  if (!listed || listed->empty()) return survey;
+  survey.greatest_key = *listed;
+  auto greatest = examine_backup(store, *listed);
+  const bool is_later = *listed > known && greatest;
+  if (known.empty() || (is_later && greatest->label.cluster == cluster)) {
+    survey.found = std::move(greatest);
+  } else if (is_later && survey.found && survey.found->label.cluster == cluster) {
+    const Status recorded = record_rival(store, name, cluster, greatest->label.cluster, false);
+    if (!recorded) survey.found = std::unexpected(recorded.error());
+  }
+  return survey;
+}
+
+std::string AutoBackup::next_timestamped_key(const Survey& survey) const {
+  const BackupLabel& label = attempt_->plan.label;
+  const std::string by_clock = timestamped_name(options_.key, label.time);
+  const auto greatest = time_in_name(survey.greatest_key);
+  if (survey.greatest_key <= by_clock || !greatest || *greatest >= kLastTimestamp ||
+      LOCKSTEP_BUG(backup_named_by_clock))
+    return by_clock;
+  // The backups of one second share a name, so that the names gain no time on the clock.
+  const bool is_same_second = survey.found && survey.found->key == survey.greatest_key &&
+                              survey.found->label.writer == writer_ &&
+                              survey.found->label.time.unix_ms / 1000 == label.time.unix_ms / 1000;
+  return timestamped_name(options_.key, {greatest->unix_ms + (is_same_second ? 0 : 1000)});
+}
+
 void AutoBackup::check() {
   ++counts_.checks;
   attempt_ = Attempt{.began = env_.clock.now(), .logged_at = env_.clock.now()};
@@ -133,15 +216,24 @@ void AutoBackup::check() {
   plan.compress = !options_.no_compress;
   if (LOCKSTEP_BUG(backup_checked_once) && leadership_->stored == database_state())
     return succeed(counts_.skipped, database_state());
-  const auto survey = [plan, name = options_.key, progress = attempt_->progress,
-                       key = options_.timestamp ? leadership_->timestamped_key
-                                                : options_.key](env::ObjectStore& store) {
-    auto found = examine_newest(store, name, key, *progress);
+  const auto survey =
+      [plan, name = options_.key, progress = attempt_->progress,
+       has_timestamps = options_.timestamp,
+       is_undisputed = leadership_->has_compared && !leadership_->objection,
+       known = leadership_->timestamped_key](env::ObjectStore& store) -> Result<Survey> {
+    Survey seen = has_timestamps
+                      ? survey_timestamped(store, name, known, plan.label.cluster, *progress)
+                      : Survey{.found = examine_backup(store, name)};
+    const Result<StoredBackup>& found = seen.found;
     const bool is_foreign = found ? found->label.cluster != plan.label.cluster
                                   : found.error().code == Errc::refused && plan.is_upload_only;
     if (plan.restore_failed && is_foreign)
-      return Result<Survey>(Survey{examine_backup(store, plan.cluster_key), true});
-    return Result<Survey>(Survey{std::move(found), false});
+      return Survey{.found = examine_backup(store, plan.cluster_key), .is_diverted = true};
+    // A cluster that shares a name without timestamps uploads after it has recorded this one.
+    if (found && (!is_undisputed || is_foreign || has_timestamps)) {
+      TRY_ASSIGN(seen.objection, find_objection(store, name, plan.label.cluster));
+    }
+    return seen;
   };
   // The read follows the survey. If it succeeds, the survey has seen nothing of a later leader.
   env::run_on(store_, survey, attached_->guard([this](const Result<Survey>& seen) {
@@ -173,21 +265,36 @@ void AutoBackup::compare(const Survey& survey) {
   plan.is_upload_only = is_upload_only_;
   plan.is_key_unique = options_.timestamp && !survey.is_diverted;
   plan.key = survey.is_diverted   ? plan.cluster_key
-             : options_.timestamp ? timestamped_name(options_.key, plan.label.time)
+             : options_.timestamp ? next_timestamped_key(survey)
                                   : options_.key;
+  plan.label.is_ordered = survey.is_listed;
+  plan.had_own = leadership_->own.has_value();
+  if (std::exchange(leadership_->objection, survey.objection) != survey.objection &&
+      survey.objection)
+    env_.log.write(LogLevel::warning, "backup", *survey.objection);
   if (found) {
+    note_key(found->info);
     plan.seen = found->label;
     plan.is_seen_own = is_own(found->label);
     if (plan.is_key_unique) leadership_->timestamped_key = found->key;
     if (!found->label.cluster.empty()) leadership_->backup_time = found->label.time;
   }
-  const bool is_current = found && found->label.state == state && found->info.has_current_key;
+  // A backup that is dated in the future would never pass --max-age.
+  const bool is_current = found && found->label.state == state && found->info.has_current_key &&
+                          !is_ahead_of(found->label.time, plan.label.time);
   const bool was_diverted = std::exchange(leadership_->is_diverted, survey.is_diverted);
   if (!is_current && !is_upload_only_ && was_diverted == survey.is_diverted) note_difference(found);
   leadership_->own = plan.is_seen_own ? plan.seen : std::nullopt;
   const bool has_compared = std::exchange(leadership_->has_compared, true);
   if (is_current) return succeed(has_compared ? counts_.skipped : counts_.skipped_by_id, state);
   copy();
+}
+
+void AutoBackup::note_key(const env::ObjectInfo& stored) {
+  if (!stored.key_id.empty()) leadership_->keys.used.insert(stored.key_id);
+  if (stored.has_current_key) return;
+  key_watch_.report_new_key();
+  leadership_->key_search_due = std::min(leadership_->key_search_due, env_.clock.now());
 }
 
 // A copy of this cluster's disks has the same cluster ID, but its terms and indexes go on
@@ -270,6 +377,7 @@ void AutoBackup::uploaded(const UploadOutcome& outcome) {
   counts_.last_bytes = outcome.bytes;
   counts_.total_bytes += outcome.bytes;
   if (outcome.displaced) report_displaced(outcome);
+  if (outcome.was_unreadable) report_unreadable(outcome);
   const bool is_diverted = outcome.key == plan.cluster_key;
   const std::string& key = is_diverted ? outcome.key : options_.key;
   const bool is_news = std::exchange(last_key_, key) != key;
@@ -282,9 +390,12 @@ void AutoBackup::uploaded(const UploadOutcome& outcome) {
     leadership_->own = plan.label;
     leadership_->backup_time = plan.label.time;
     leadership_->is_diverted = is_diverted;
+    const bool had_clock_warning = !clock_warning().empty();
     if (plan.is_key_unique && !is_diverted) leadership_->timestamped_key = outcome.key;
+    if (const std::string text = clock_warning(); !text.empty() && (is_news || !had_clock_warning))
+      env_.log.write(LogLevel::warning, "backup", text);
     if (is_news && (is_diverted || is_upload_only_))
-      env_.log.write(LogLevel::warning, "backup", warning());
+      env_.log.write(LogLevel::warning, "backup", target_warning());
   }
   succeed(counts_.uploaded, plan.label.state);
 }

@@ -1,16 +1,19 @@
 // -auto-backup: the leader compares the stored backup with the database soon after its election and
-// then at each interval, and uploads the database if they differ. The backup's label has the
-// database's hash, so restarts and elections upload nothing. The copy goes to a temporary file
-// first, so that a slow target never holds a read transaction open. Event-loop thread only.
+// then at each interval, and uploads the database if they differ. A new encryption key makes it do
+// so at once. The backup's label has the database's hash, so restarts and elections upload nothing.
+// The copy goes to a temporary file first, so that a slow target never holds a read transaction
+// open. Event-loop thread only.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "api/backup/backup_upload.h"
 #include "api/backup/service_env.h"
+#include "node/common/key_watch.h"
 #include "node/common/lifeline.h"
 #include "node/node.h"
 
@@ -47,6 +50,7 @@ struct BackupHealth {
   std::optional<WallTime> up_to_date_at = {};
   std::optional<WallTime> backup_time = {};
   std::string warning = {};
+  node::KeyReport keys = {};  // A follower knows only its key file.
 };
 
 class AutoBackup {
@@ -78,10 +82,17 @@ class AutoBackup {
     std::optional<BackupState> stored = {};
     std::optional<BackupLabel> own = {};  // The stored backup, if it is this cluster's.
     std::optional<WallTime> backup_time = {};
+    node::KeyReport keys = {};  // Its `file` is not used.
+    TimePoint key_search_due = {};
+    std::optional<std::string> objection = {};  // See backup_rivals.h.
   };
   struct Survey {
     Result<StoredBackup> found;
     bool is_diverted = false;
+    // The greatest timestamped name that exists, and whether a listing has confirmed that.
+    std::string greatest_key = {};
+    bool is_listed = false;
+    std::optional<std::string> objection = {};
   };
   struct Attempt {
     TimePoint began;
@@ -93,6 +104,13 @@ class AutoBackup {
 
   void tick();
   void watch_attempt();
+  void watch_keys();
+  void search_keys();
+  void note_key(const env::ObjectInfo& stored);
+  static Survey survey_timestamped(env::ObjectStore& store, const std::string& name,
+                                   const std::string& known, const std::string& cluster,
+                                   TransferProgress& progress);
+  [[nodiscard]] std::string next_timestamped_key(const Survey& survey) const;
   void check();
   void compare(const Survey& survey);
   [[nodiscard]] bool is_own(const BackupLabel& label) const;
@@ -101,6 +119,7 @@ class AutoBackup {
   void upload(std::shared_ptr<env::ScratchFile> copy);
   void uploaded(const UploadOutcome& outcome);
   void report_displaced(const UploadOutcome& outcome);
+  void report_unreadable(const UploadOutcome& outcome);
   void report_replaced(const BackupLabel& by);
   void succeed(std::uint64_t& counter, const BackupState& stored);
   void give_up(const Error& error);
@@ -109,12 +128,20 @@ class AutoBackup {
   [[nodiscard]] BackupState database_state() const;
   // How much longer than the interval a commit may wait for its upload without being overdue.
   [[nodiscard]] Duration allowance() const;
+  [[nodiscard]] node::KeyReport key_report() const;
+  // warning() joins these two, any objection, and the warning about keys.
+  [[nodiscard]] std::string target_warning() const;
+  [[nodiscard]] std::string clock_warning() const;
   [[nodiscard]] std::string warning() const;
 
   const ServiceEnv env_;
   env::StoreWorkers& store_;
   const BackupOptions options_;
   const std::uint64_t writer_;
+  node::KeyWatch key_watch_;
+  std::string key_;  // The ID of the key that encrypts.
+  bool is_searching_keys_ = false;
+  std::set<std::string> kept_unreadable_;  // They are examined even if a listing is not allowed.
   node::Node* node_ = nullptr;
   std::optional<Leadership> leadership_;
   std::optional<Attempt> attempt_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/backup/auto_backup.h"
+#include "api/backup/backup_keys.h"
 #include "api/json/json_object.h"
 #include "api/text/go_time.h"
 #include "base/duration.h"
@@ -46,18 +47,27 @@ void AutoBackup::report_displaced(const UploadOutcome& outcome) {
                      "name. Allow s3:PutObject for all names that begin with the backup's");
 }
 
+void AutoBackup::report_unreadable(const UploadOutcome& outcome) {
+  if (outcome.kept_as.empty()) return;
+  kept_unreadable_.insert(outcome.kept_as);
+  env_.log.write(LogLevel::warning, "backup",
+                 fmt::format("this node cannot decrypt the backup {}, so it has kept it as {}. "
+                             "Check that every node has the same key file",
+                             store_.describe(outcome.key), store_.describe(outcome.kept_as)));
+}
+
 void AutoBackup::report_replaced(const BackupLabel& by) {
   if (std::exchange(replaced_by_, by) == by) return;
   replaced_at_ = env_.clock.now();
   ++counts_.replaced;
-  env_.log.write(LogLevel::warning, "backup", warning());
+  env_.log.write(LogLevel::warning, "backup", target_warning());
 }
 
 Duration AutoBackup::allowance() const {
   return std::max(kUploadAllowanceMin, 2 * last_duration_);
 }
 
-std::string AutoBackup::warning() const {
+std::string AutoBackup::target_warning() const {
   const std::string cluster = to_string(node_->core().membership().cluster);
   const std::string name = store_.describe(options_.key);
   const std::string own_name = store_.describe(cluster_backup_name(options_.key, cluster));
@@ -80,10 +90,36 @@ std::string AutoBackup::warning() const {
   return "";
 }
 
+std::string AutoBackup::clock_warning() const {
+  const auto named = time_in_name(leadership_->timestamped_key);
+  if (!named || !is_ahead_of(*named, env_.clock.wall())) return "";
+  return fmt::format(
+      "the timestamps of the backups are ahead of this node's clock, up to {}, because a clock is "
+      "or was wrong. The greatest name is still the latest backup. Correct the clock, and move the "
+      "backups that are dated in the future away; the leader then uploads one with the right time",
+      store_.describe(leadership_->timestamped_key));
+}
+
+node::KeyReport AutoBackup::key_report() const {
+  if (!key_watch_.file()) return {};
+  node::KeyReport report = leadership_ ? leadership_->keys : node::KeyReport{};
+  report.file = *key_watch_.file();
+  return report;
+}
+
+std::string AutoBackup::warning() const {
+  std::string text = target_warning();
+  node::add_warning(text, key_report().warning("backups of " + store_.describe(options_.key)));
+  node::add_warning(text, clock_warning());
+  node::add_warning(text, leadership_->objection.value_or(""));
+  return text;
+}
+
 BackupHealth AutoBackup::health() const {
-  if (!leadership_) return {};
+  if (!leadership_) return {.keys = key_report()};
   const TimePoint now = env_.clock.now();
-  BackupHealth health{.backup_time = leadership_->backup_time, .warning = warning()};
+  BackupHealth health{
+      .backup_time = leadership_->backup_time, .warning = warning(), .keys = key_report()};
   if (leadership_->stored != database_state()) health.lag = now - leadership_->covered_at;
   health.is_overdue = leadership_->is_late || counts_.consecutive_failures > 0 ||
                       (attempt_ && now - attempt_->began > allowance());
@@ -95,6 +131,8 @@ BackupHealth AutoBackup::health() const {
 std::string AutoBackup::status() const {
   const BackupHealth known = health();
   JsonObject json;
+  if (std::string keys = key_report_json(known.keys); !keys.empty())
+    json.raw("encryption", std::move(keys));
   if (known.backup_time) json.text("last_backup_time", backup_time_text(*known.backup_time));
   if (!last_error_.empty()) json.text("last_error", last_error_);
   json.text("last_index", to_string(last_index_))

@@ -11,6 +11,8 @@
 #include "base/bugs.h"
 #include "base/duration.h"
 #include "base/hash.h"
+#include "node/archive/target.h"
+#include "node/common/lineage.h"
 #include "storage/meta/at_rest.h"
 #include "wire/staged_file.h"
 
@@ -20,6 +22,8 @@ namespace {
 constexpr std::string_view kRestoreMarker = "restore-pending";
 constexpr Duration kRestorePollInterval = milliseconds(100);
 constexpr Duration kDownloadStallTimeout = seconds(30);
+// An archive that does not accept the lineage record delays a recovery by at most this long.
+constexpr Duration kLineageRecordTimeout = seconds(10);
 
 std::string download_progress_text(const TransferProgress::State& state) {
   if (state.phase.empty()) return fmt::format("{} MiB so far", state.done >> 20U);
@@ -108,6 +112,7 @@ void AutoRestore::look() {
       return finish();
     }
     if (!fetched_) return start_download();
+    if (*fetched_ && !record_lineage()) return look_later();
     *fetched_ ? apply_settings(term) : start_empty(fetched_->error());
   };
   has_user_schema(*node_, "%", attached_->guard(decide));
@@ -124,8 +129,9 @@ void AutoRestore::start_download() {
   Download& download = *download_;
   download.began = download.logged_at = download.advanced_at = env_.clock.now();
   const auto work = [options = options_, spool = store_.scratch(), disk = disk_,
+                     now = env_.clock.wall(),
                      progress = download.progress](env::ObjectStore& store) {
-    auto fetched = fetch_backup(store, options, spool, *disk, *progress);
+    auto fetched = fetch_backup(store, options, spool, *disk, now, *progress);
     if (!fetched) spool->clear();
     return fetched;
   };
@@ -194,6 +200,39 @@ void AutoRestore::start_empty(const Error& error) {
                                name, error.text));
     finish();
   }));
+}
+
+// The record comes before the load, because a later leader does not know the source.
+bool AutoRestore::record_lineage() {
+  const ClusterId cluster = node_->core().membership().cluster;
+  const ClusterId source = (*fetched_)->source;
+  const bool writes_to_source = LOCKSTEP_BUG(restore_writes_to_source);
+  if ((archive_ == nullptr && !writes_to_source) || source.is_nil()) return true;
+  const TimePoint now = env_.clock.now();
+  if (!record_ || record_->cluster != cluster)
+    record_ = std::make_shared<Record>(
+        Record{.cluster = cluster, .deadline = now + kLineageRecordTimeout});
+  if (record_->is_done) return true;
+  if (now >= record_->deadline) {
+    env_.log.write(LogLevel::warning, "restore",
+                   fmt::format("cannot record in the archive that this cluster is restored from "
+                               "cluster {}, and goes on without that record: {}",
+                               to_string(source), record_->error));
+    return record_->is_done = true;
+  }
+  if (cluster.is_nil() || std::exchange(record_->is_running, true)) return false;
+  env::run_on(
+      writes_to_source ? store_ : archive_->workers,
+      [prefix = writes_to_source ? options_.key : archive_->prefix, cluster,
+       source](env::ObjectStore& store) {
+        return node::Lineage::record_restore(store, prefix, to_string(cluster), to_string(source));
+      },
+      [record = record_](const Status& written) {
+        record->is_running = false;
+        if (written) record->is_done = true;
+        if (!written) record->error = written.error().text;
+      });
+  return false;
 }
 
 // The settings come first, so a later leader that finds the data loaded finds them too.

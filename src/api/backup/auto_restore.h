@@ -40,6 +40,9 @@ class AutoRestore {
   AutoRestore(ServiceEnv env, env::StoreWorkers& store, AutoRestoreOptions options,
               std::uint64_t seed, std::function<void(const Error&)> fatal);
 
+  // The cluster archives to `archive`, so it records there which cluster it was restored from
+  // (node/common/lineage.h). `archive` may be null, and stays valid while a node is attached.
+  void record_lineage_in(node::ArchiveTarget* archive) { archive_ = archive; }
   // Call it once, before the node is opened. `disk` is the data directory, and outlives the jobs of
   // the store.
   Status prepare(env::Disk& disk);
@@ -61,12 +64,23 @@ class AutoRestore {
     node::Lifeline running;
   };
 
+  // The attempts to write the lineage record.
+  struct Record {
+    ClusterId cluster;
+    TimePoint deadline;
+    bool is_running = false;
+    bool is_done = false;
+    std::string error = "the request did not finish";
+  };
+
   void look();
   void look_later();
   void start_download();
   void watch_download();
   void downloaded(Result<FetchedBackup> fetched);
   void start_empty(const Error& error);
+  // Returns false while the load has to wait for the record.
+  bool record_lineage();
   void apply_settings(Term term);
   void read_piece(const std::shared_ptr<Load>& load);
   void write_step(const std::shared_ptr<Load>& load);
@@ -81,6 +95,8 @@ class AutoRestore {
   const std::uint64_t seed_;
   const std::function<void(const Error&)> fatal_;
   const std::shared_ptr<sql::Demand> gate_ = std::make_shared<sql::Demand>();
+  node::ArchiveTarget* archive_ = nullptr;
+  std::shared_ptr<Record> record_;
   env::Disk* disk_ = nullptr;
   node::Node* node_ = nullptr;
   std::unique_ptr<Download> download_;

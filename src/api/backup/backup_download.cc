@@ -6,7 +6,9 @@
 #include <string_view>
 #include <utility>
 
+#include "api/backup/backup_choice.h"
 #include "api/backup/backup_names.h"
+#include "api/backup/backup_rivals.h"
 #include "api/text/gzip.h"
 #include "node/recovery/archive_restore.h"
 #include "sql/backup/origin.h"
@@ -62,8 +64,22 @@ Result<FetchedBackup> download_object(env::ObjectStore& store, const std::string
   TRY_ASSIGN(const std::string header, spool->read(0, kBackupHeaderBytes));
   fetched.bytes = spool->size();
   fetched.is_sqlite = header.starts_with(kBackupSqliteMagic);
-  if (header.size() == kBackupHeaderBytes)
-    fetched.foreign_keys = sql::read_origin(header).value_or(sql::Origin{}).foreign_keys;
+  if (const auto origin = sql::read_origin(header)) {
+    fetched.foreign_keys = origin->foreign_keys;
+    fetched.source = origin->cluster;
+  }
+  return fetched;
+}
+
+// As download_object(), but it refuses the backup of a staging copy.
+Result<FetchedBackup> download_undisputed(env::ObjectStore& store, const std::string& name,
+                                          const std::string& key,
+                                          const std::shared_ptr<env::ScratchFile>& spool,
+                                          TransferProgress& progress) {
+  TRY_ASSIGN(FetchedBackup fetched, download_object(store, key, spool, progress));
+  if (fetched.source.is_nil()) return fetched;
+  TRY_ASSIGN(const auto objection, find_objection(store, name, to_string(fetched.source)));
+  if (objection) return fail(Errc::refused, *objection);
   return fetched;
 }
 
@@ -107,6 +123,7 @@ Result<FetchedBackup> rebuild_from_archive(env::ObjectStore& store,
                        .bytes = size,
                        .downloaded_bytes = size,
                        .foreign_keys = restored->origin.foreign_keys,
+                       .source = restored->origin.cluster,
                        .warnings = state.notes};
 }
 
@@ -121,11 +138,14 @@ Result<bool> has_objects_below(env::ObjectStore& store, const std::string& key) 
 
 // The configured name does not exist. That means "no backup" only if no related name does.
 Result<FetchedBackup> fetch_related(env::ObjectStore& store, const AutoRestoreOptions& options,
-                                    const std::shared_ptr<env::ScratchFile>& spool,
+                                    const std::shared_ptr<env::ScratchFile>& spool, WallTime now,
                                     TransferProgress& progress) {
-  TRY_ASSIGN(std::string related, find_newest_timestamped(store, options.key, progress));
+  TRY_ASSIGN(std::string related, options.timestamp
+                                      ? choose_timestamped(store, options.key, now, progress)
+                                      : find_greatest_timestamped(store, options.key, progress));
   if (!related.empty() && options.timestamp)
-    return recoded(download_object(store, related, spool, progress), Errc::not_found, Errc::io);
+    return recoded(download_undisputed(store, options.key, related, spool, progress),
+                   Errc::not_found, Errc::io);
   if (related.empty()) {
     TRY_ASSIGN(related, find_kept_backup(store, options.key));
   }
@@ -140,11 +160,11 @@ Result<FetchedBackup> fetch_related(env::ObjectStore& store, const AutoRestoreOp
 
 Result<FetchedBackup> fetch_backup(env::ObjectStore& store, const AutoRestoreOptions& options,
                                    const std::shared_ptr<env::ScratchFile>& spool, env::Disk& disk,
-                                   TransferProgress& progress) {
+                                   WallTime now, TransferProgress& progress) {
   if (options.is_archive) return rebuild_from_archive(store, options, disk, progress);
-  auto fetched = download_object(store, options.key, spool, progress);
+  auto fetched = download_undisputed(store, options.key, options.key, spool, progress);
   if (fetched && options.timestamp) {
-    const std::string other = find_newest_timestamped(store, options.key, progress).value_or("");
+    const std::string other = find_greatest_timestamped(store, options.key, progress).value_or("");
     if (!other.empty())
       fetched->warnings.push_back(
           fmt::format("{} may be newer, but the backup with the exact name is restored",
@@ -159,7 +179,7 @@ Result<FetchedBackup> fetch_backup(env::ObjectStore& store, const AutoRestoreOpt
     fetched.error().text +=
         ". Without s3:ListBucket, S3 responds in this way if there is no backup";
   if (code != Errc::not_found) return fetched;
-  if (is_archive) return fetch_related(store, options, spool, progress);
+  if (is_archive) return fetch_related(store, options, spool, now, progress);
   // Release 0.2.0 needed no permission to list.
   if (is_archive.error().code == Errc::refused && !options.timestamp) return fetched;
   return fail(Errc::io, is_archive.error().text);

@@ -37,6 +37,7 @@ struct FetchedBackup {
   std::uint64_t downloaded_bytes = 0;
   bool is_sqlite = true;
   std::optional<bool> foreign_keys = {};
+  ClusterId source = {};  // The cluster whose data it is. It is nil if that is not known.
   std::vector<std::string> warnings = {};
 };
 
@@ -44,6 +45,6 @@ struct FetchedBackup {
 // such as the encryption key. Any other error means that the backup cannot be read.
 Result<FetchedBackup> fetch_backup(env::ObjectStore& store, const AutoRestoreOptions& options,
                                    const std::shared_ptr<env::ScratchFile>& spool, env::Disk& disk,
-                                   TransferProgress& progress);
+                                   WallTime now, TransferProgress& progress);
 
 }  // namespace lockstep::api

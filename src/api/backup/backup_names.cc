@@ -4,10 +4,12 @@
 
 #include <array>
 #include <charconv>
+#include <chrono>
 #include <cstddef>
 
 #include "api/text/go_time.h"
 #include "base/bugs.h"
+#include "node/recovery/verify.h"
 
 namespace lockstep::api {
 namespace {
@@ -23,10 +25,10 @@ std::size_t file_name_at(const std::string& name) {
 
 env::ObjectLabel encode_label(const BackupLabel& label) {
   if (label.cluster.empty()) return {.id = label.state.id, .cluster = {}};
-  return {
-      .id = label.state.id,
-      .cluster = fmt::format("{}.{}.{}.{}.{}.{:d}", label.cluster, label.writer, label.term.value,
-                             label.index.value, label.time.unix_ms, label.state.foreign_keys)};
+  return {.id = label.state.id,
+          .cluster = fmt::format("{}.{}.{}.{}.{}.{:d}{}", label.cluster, label.writer,
+                                 label.term.value, label.index.value, label.time.unix_ms,
+                                 label.state.foreign_keys, label.is_ordered ? ".1" : "")};
 }
 
 BackupLabel decode_label(const env::ObjectLabel& label) {
@@ -44,6 +46,7 @@ BackupLabel decode_label(const env::ObjectLabel& label) {
     if (parsed.ec != std::errc{}) return unknown;
     next = parsed.ptr;
   }
+  const std::string_view rest(next, end);
   const auto [writer, term, index, time, foreign_keys] = numbers;
   if (time > static_cast<std::uint64_t>(Duration::max() / milliseconds(1))) return unknown;
   return {.state = {.id = label.id, .foreign_keys = foreign_keys != 0},
@@ -51,7 +54,8 @@ BackupLabel decode_label(const env::ObjectLabel& label) {
           .writer = writer,
           .term = Term{term},
           .index = LogIndex{index},
-          .time = {static_cast<std::int64_t>(time)}};
+          .time = {static_cast<std::int64_t>(time)},
+          .is_ordered = rest == ".1" || rest.starts_with(".1.")};
 }
 
 std::string timestamped_name(std::string name, WallTime time) {
@@ -62,6 +66,28 @@ std::string timestamped_name(std::string name, WallTime time) {
   return name;
 }
 
+std::optional<WallTime> time_in_name(std::string_view key) {
+  key.remove_prefix(key.rfind('/') + 1);
+  if (key.find_first_not_of("0123456789") != kTimestampDigits) return std::nullopt;
+  const auto field = [key](std::size_t at, std::size_t digits) {
+    unsigned value = 0;
+    std::from_chars(key.data() + at, key.data() + at + digits, value);
+    return value;
+  };
+  const std::chrono::year_month_day date{std::chrono::year(static_cast<int>(field(0, 4))),
+                                         std::chrono::month(field(4, 2)),
+                                         std::chrono::day(field(6, 2))};
+  if (!date.ok()) return std::nullopt;
+  const auto time = std::chrono::sys_days(date).time_since_epoch() +
+                    std::chrono::hours(field(8, 2)) + std::chrono::minutes(field(10, 2)) +
+                    std::chrono::seconds(field(12, 2));
+  return WallTime{time / milliseconds(1)};
+}
+
+bool is_ahead_of(WallTime time, WallTime now) {
+  return time.unix_ms > now.unix_ms + (node::kClockTolerance / milliseconds(1));
+}
+
 std::string cluster_backup_name(const std::string& name, std::string_view cluster) {
   return fmt::format("{}.cluster-{}", name, cluster);
 }
@@ -70,27 +96,43 @@ std::string unlabelled_backup_name(const std::string& name, std::string_view clu
   return fmt::format("{}.before-{}", name, cluster);
 }
 
-Result<std::string> find_newest_timestamped(env::ObjectStore& store, const std::string& name,
-                                            TransferProgress& progress) {
+Status visit_timestamped(env::ObjectStore& store, const std::string& name,
+                         TransferProgress& progress,
+                         const std::function<void(std::string_view key)>& visit,
+                         const std::string& after) {
   const std::size_t at = file_name_at(name);
   const std::string ending = "_" + name.substr(at);
-  std::string newest;
-  TRY(store.list(name.substr(0, at) + "20", "", [&](std::string_view key) {
+  TRY(store.list(name.substr(0, at) + "20", after, [&](std::string_view key) {
     const std::size_t digits_end = key.find_first_not_of("0123456789", at);
-    if (digits_end == at + kTimestampDigits && key.substr(digits_end) == ending) newest = key;
+    if (digits_end == at + kTimestampDigits && key.substr(digits_end) == ending) visit(key);
     return progress.advance(0).has_value();
   }));
-  TRY(progress.advance(0));
-  return newest;
+  return progress.advance(0);
+}
+
+Status visit_kept_backups(env::ObjectStore& store, const std::string& name,
+                          const env::KeyVisitor& visit) {
+  return store.list(name + ".", "", [&](std::string_view key) {
+    const bool is_kept = key.starts_with(cluster_backup_name(name, "")) ||
+                         key.starts_with(unlabelled_backup_name(name, ""));
+    return !is_kept || visit(key);
+  });
+}
+
+Result<std::string> find_greatest_timestamped(env::ObjectStore& store, const std::string& name,
+                                              TransferProgress& progress,
+                                              const std::string& after) {
+  std::string greatest;
+  TRY(visit_timestamped(
+      store, name, progress, [&greatest](std::string_view key) { greatest = key; }, after));
+  return greatest;
 }
 
 Result<std::string> find_kept_backup(env::ObjectStore& store, const std::string& name) {
   std::string kept;
-  TRY(store.list(name + ".", "", [&](std::string_view key) {
-    if (key.starts_with(cluster_backup_name(name, "")) ||
-        key.starts_with(unlabelled_backup_name(name, "")))
-      kept = key;
-    return kept.empty();
+  TRY(visit_kept_backups(store, name, [&kept](std::string_view key) {
+    kept = key;
+    return false;
   }));
   return kept;
 }

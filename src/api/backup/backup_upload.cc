@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "api/backup/backup_rivals.h"
 #include "api/text/gzip.h"
 #include "base/bugs.h"
 
@@ -32,7 +33,12 @@ class BackupUpload {
       return outcome_;
     }
     if (!found && !failed_with(found, Errc::not_found)) return std::unexpected(found.error());
-    if (found && !is_own(found->label)) TRY(displace(*found));
+    outcome_.was_unreadable =
+        found && !found->info.can_decrypt && !LOCKSTEP_BUG(undecryptable_backup_replaced);
+    if (found && !is_own(found->label))
+      TRY(displace(*found));
+    else if (outcome_.was_unreadable)
+      TRY(keep_or_fail(*found));
     TRY(put(plan_.key));
     return outcome_;
   }
@@ -78,7 +84,18 @@ class BackupUpload {
     if (!is_of_cluster && plan_.restore_failed && plan_.key != plan_.cluster_key) return appeared();
     if (LOCKSTEP_BUG(foreign_backup_replaced)) return {};
     outcome_.displaced = found.label;
-    outcome_.was_own_kept = examine_backup(store_, plan_.cluster_key).has_value();
+    const auto own = examine_backup(store_, plan_.cluster_key);
+    if (!own && !failed_with(own, Errc::not_found) && !failed_with(own, Errc::refused))
+      return std::unexpected(own.error());
+    outcome_.was_own_kept = own.has_value();
+    // The record comes before the upload, by which the other cluster learns of this one.
+    if ((outcome_.was_own_kept || plan_.had_own) && !plan_.is_key_unique &&
+        plan_.key != plan_.cluster_key)
+      TRY(record_rival(store_, plan_.key, plan_.label.cluster, found.label.cluster, true));
+    return keep_or_fail(found);
+  }
+
+  Status keep_or_fail(const StoredBackup& found) {
     auto kept = keep(found);
     if (kept) {
       outcome_.kept_as = std::move(*kept);
@@ -87,13 +104,16 @@ class BackupUpload {
     // Release 0.2.0 needed permissions for one name only. After an upgrade the backup without a
     // label is this cluster's own, and the backups must go on.
     const bool is_refused = failed_with(kept, Errc::refused);
-    if (is_refused && found.label.cluster.empty()) return {};
-    return fail(kept.error().code,
-                fmt::format("{} was not written by this cluster, and cannot be kept under another "
-                            "name{}: {}",
-                            store_.describe(found.key),
-                            is_refused ? " (move it away, or allow names that begin with it)" : "",
-                            kept.error().text));
+    if (is_refused && found.label.cluster.empty() && !outcome_.was_unreadable) return {};
+    return fail(
+        kept.error().code,
+        fmt::format(
+            "{} {}, and cannot be kept under another name{}: {}", store_.describe(found.key),
+            outcome_.was_unreadable
+                ? "needs the encryption key " + found.info.key_id + ", which this node lacks"
+                : "was not written by this cluster",
+            is_refused ? " (move it away, or allow names that begin with it)" : "",
+            kept.error().text));
   }
 
   // Returns the name of the copy.
@@ -102,7 +122,9 @@ class BackupUpload {
     const bool has_label = !label.cluster.empty();
     std::string name = has_label ? cluster_backup_name(found.key, label.cluster)
                                  : unlabelled_backup_name(found.key, plan_.label.cluster);
-    if (label.cluster == plan_.label.cluster) name += fmt::format("-{:016x}", label.writer);
+    if (label.cluster == plan_.label.cluster && !is_own(label))
+      name += fmt::format("-{:016x}", label.writer);
+    if (outcome_.was_unreadable) name += "-key-" + found.info.key_id;
     const auto earlier = examine_backup(store_, name);
     if (!earlier && !failed_with(earlier, Errc::not_found) && !failed_with(earlier, Errc::refused))
       return std::unexpected(earlier.error());

@@ -1,5 +1,6 @@
 // The requests that an automatic backup makes of its store. They block. An upload first copies a
-// backup that its cluster did not write to another name (backup_names.h).
+// backup that its cluster did not write, or that it cannot decrypt, to another name
+// (backup_names.h).
 //
 // Looking at an object and replacing it are two requests. A backup that another cluster uploads
 // between them is replaced without a copy; that cluster notices, and uploads it again.
@@ -31,6 +32,7 @@ struct UploadPlan {
   // What `key` held before the leader last confirmed its leadership, and whether that is its own.
   std::optional<BackupLabel> seen;
   bool is_seen_own = false;
+  bool had_own = false;        // The previous check found a backup of this cluster.
   bool is_key_unique = false;  // No earlier backup had this name.
   bool restore_failed = false;
   bool is_upload_only = false;  // An earlier upload found that the credentials may not read.
@@ -43,8 +45,9 @@ struct UploadOutcome {
   bool is_upload_only = false;
   // The label of a backup that was replaced although this cluster did not write it.
   std::optional<BackupLabel> displaced = {};
-  std::string kept_as = {};   // It is empty if the credentials do not allow another name.
-  bool was_own_kept = false;  // Another cluster has replaced and kept a backup of this one.
+  std::string kept_as = {};     // It is empty if the credentials do not allow another name.
+  bool was_unreadable = false;  // The backup that is kept needs a key that this node lacks.
+  bool was_own_kept = false;    // Another cluster has replaced and kept a backup of this one.
 };
 
 // Uploads the SQLite file in `copy`. Errc::not_leader: a later leader has uploaded meanwhile.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/admin/metrics_text.h"
+#include "api/backup/backup_keys.h"
 #include "api/json/json_object.h"
 #include "api/text/go_time.h"
 #include "base/duration.h"
@@ -95,6 +96,8 @@ std::string ArchiveService::status_json() const {
     json.text("restorable_from", precise_time_text(*status.restorable_from));
   if (status.restorable_until)
     json.text("restorable_until", precise_time_text(*status.restorable_until));
+  if (std::string keys = api::key_report_json(status.keys); !keys.empty())
+    json.raw("encryption", std::move(keys));
   if (!status.error.empty()) json.text("error", status.error);
   if (!status.warning.empty()) json.text("warning", status.warning);
   return json.print_sorted();

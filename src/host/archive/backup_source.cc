@@ -3,15 +3,19 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 
-#include <ctime>
 #include <utility>
 
+#include "api/backup/backup_choice.h"
 #include "api/backup/backup_names.h"
+#include "api/backup/backup_rivals.h"
 #include "api/text/gzip.h"
 #include "api/text/user_text.h"
+#include "base/text/encrypted_file.h"
+#include "host/archive/wall_time.h"
 #include "host/config/json_settings.h"
 #include "host/disk/posix_disk.h"
 #include "host/os/small_file.h"
+#include "sql/backup/origin.h"
 #include "sql/util/file_header.h"
 
 namespace lockstep::host {
@@ -19,16 +23,6 @@ namespace {
 
 constexpr std::size_t kBackupPieceBytes = 256U << 10U;
 constexpr std::size_t kBackupConfigBytesMax = 1U << 20U;
-// With "timestamp", the last component of a key begins with YYYYMMDDhhmmss_.
-constexpr std::size_t kKeyTimeLength = 15;
-
-std::optional<WallTime> time_in_name(std::string_view name) {
-  const std::string stamp(name.substr(0, kKeyTimeLength));
-  std::tm fields{};
-  const char* rest = ::strptime(stamp.c_str(), "%Y%m%d%H%M%S_", &fields);
-  if (rest != stamp.c_str() + kKeyTimeLength) return std::nullopt;
-  return WallTime{std::int64_t{::timegm(&fields)} * 1000};
-}
 
 // Writes a SQLite file or its gzip, which arrives in pieces, to a file.
 class BackupUnpacker {
@@ -51,6 +45,8 @@ class BackupUnpacker {
     std::string header(sql::kHeaderBytes, '\0');
     TRY(out_.read(0, header));
     if (header.starts_with(sql::kMagic)) return {};
+    if (header.starts_with(kEncryptionMagic))
+      return fail(Errc::invalid, fmt::format("it is {}", kEncryptedBackup));
     return fail(Errc::corrupt, "it is not a SQLite database");
   }
 
@@ -102,6 +98,12 @@ Result<FetchedBackup> BackupSource::fetch(env::File& out, ProgressLine& progress
                 fmt::format("cannot read the backup {}: {}",
                             fetched ? fetched->name : "of " + path_, whole.error().text));
   fetched->bytes = unpacker.bytes();
+  std::string header(sql::kHeaderBytes, '\0');
+  TRY(out.read(0, header));
+  if (const auto origin = sql::read_origin(header); origin && target_.store) {
+    TRY_ASSIGN(fetched->objection,
+               api::find_objection(*target_.store, target_.key, to_string(origin->cluster)));
+  }
   return fetched;
 }
 
@@ -123,7 +125,7 @@ Result<FetchedBackup> BackupSource::read_file(const env::ObjectSink& sink) const
 Result<FetchedBackup> BackupSource::download(const env::ObjectSink& sink) const {
   TRY_ASSIGN(const std::string key, newest_key());
   FetchedBackup fetched{.name = target_.store->describe(key), .time = {}};
-  if (has_timestamps_) fetched.time = time_in_name(key.substr(key.rfind('/') + 1));
+  if (has_timestamps_) fetched.time = api::time_in_name(key);
   // The label is read first, so that a backup that is replaced meanwhile cannot seem too new.
   if (const auto info = target_.store->stat(key))
     if (const api::BackupLabel label = api::decode_label(info->label); !label.cluster.empty())
@@ -135,7 +137,8 @@ Result<FetchedBackup> BackupSource::download(const env::ObjectSink& sink) const 
 Result<std::string> BackupSource::newest_key() const {
   if (!has_timestamps_) return target_.key;
   api::TransferProgress unused;
-  TRY_ASSIGN(std::string newest, api::find_newest_timestamped(*target_.store, target_.key, unused));
+  TRY_ASSIGN(std::string newest,
+             api::choose_timestamped(*target_.store, target_.key, wall_time_ago({}), unused));
   if (!newest.empty()) return newest;
   return fail(Errc::not_found,
               "there is no timestamped backup of " + target_.store->describe(target_.key));

@@ -13,9 +13,10 @@
 namespace lockstep::host {
 
 struct FetchedBackup {
-  std::string name;              // Where it came from, for messages.
-  std::uint64_t bytes = 0;       // Of the SQLite file.
-  std::optional<WallTime> time;  // When it was made, if the target tells.
+  std::string name;                           // Where it came from, for messages.
+  std::uint64_t bytes = 0;                    // Of the SQLite file.
+  std::optional<WallTime> time;               // When it was made, if the target tells.
+  std::optional<std::string> objection = {};  // See api/backup/backup_rivals.h.
 };
 
 class BackupSource {

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <cstdio>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -11,6 +13,7 @@
 #include "base/hash.h"
 #include "host/archive/scratch_folder.h"
 #include "host/archive/verify_command.h"
+#include "host/archive/wall_time.h"
 #include "host/extensions/extension_loader.h"
 
 namespace lockstep::host {
@@ -53,6 +56,29 @@ void print_event(const node::ArchiveEvent& event) {
                                        event.is_time_exact ? "" : " (perhaps earlier)")));
 }
 
+// As node::list_events(), but it goes on with later bases if the key of an object is missing.
+Result<std::vector<std::string>> list_readable_events(
+    OpenArchive& archive, node::ArchiveHistory history, const node::EventQuery& query,
+    env::File& scratch, const std::function<void(const node::ArchiveEvent&)>& visit) {
+  LogIndex visited;
+  const auto visit_once = [&](const node::ArchiveEvent& event) {
+    if (event.index > visited) visit(event);
+    visited = std::max(visited, event.index);
+  };
+  std::string failure;
+  while (!history.bases.empty()) {
+    auto skipped = node::list_events(archive.source(), history, query, scratch, visit_once);
+    if (skipped && !failure.empty())
+      skipped->push_back(fmt::format("some events up to index {} are unknown: {}",
+                                     history.bases.front().last.value, failure));
+    if (skipped || skipped.error().code != Errc::invalid) return skipped;
+    if (failure.empty()) failure = skipped.error().text;
+    history.bases.erase(history.bases.begin());
+  }
+  if (failure.empty()) return {};
+  return std::vector{fmt::format("events of history {} are unknown: {}", history.name, failure)};
+}
+
 Status print_events(OpenArchive& archive, const node::ArchiveListing& listing,
                     const node::EventQuery& query) {
   TRY_ASSIGN(const auto scratch, ScratchFolder::create(""));
@@ -70,9 +96,17 @@ Status print_events(OpenArchive& archive, const node::ArchiveListing& listing,
       }
       print_event(event);
     };
-    TRY_ASSIGN(const auto skipped,
-               node::list_events(archive.source(), history, query, *file, print));
+    TRY_ASSIGN(const auto skipped, list_readable_events(archive, history, query, *file, print));
     archive.progress().clear();
+    // No retention deletes the history of an earlier cluster, but its key may have been retired.
+    if (!skipped.empty() && history.cluster() != listing.histories().back().cluster() &&
+        history.newest_time() < wall_time_ago(archive.retention())) {
+      print_restore_message(fmt::format(
+          "warning: skipped events of history {}, which cannot be read. It belongs to another "
+          "cluster and ended at {}, before the retention period, so you may delete it",
+          history.name, node::time_text(history.newest_time())));
+      continue;
+    }
     for (const std::string& stretch : skipped) print_restore_message(stretch);
     is_complete = is_complete && skipped.empty();
   }
@@ -113,6 +147,7 @@ Status use_backup(BackupSource& backup, const RestoreOptions& options) {
     TRY_ASSIGN(fetched, backup.fetch(file, progress));
     return {};
   }));
+  if (fetched.objection) print_restore_message("warning: " + *fetched.objection);
   fmt::print("restored {} from the backup {}: {} bytes\n", api::escape_controls(options.output),
              api::escape_controls(fetched.name), fetched.bytes);
   return {};

@@ -2,23 +2,16 @@
 
 #include <fmt/format.h>
 
-#include <chrono>
-
 #include "api/text/user_text.h"
-#include "base/duration.h"
 #include "base/hash.h"
 #include "host/archive/scratch_folder.h"
+#include "host/archive/wall_time.h"
 #include "node/recovery/verify.h"
 #include "sql/restore/foreign_file.h"
 #include "sql/util/file_layout.h"
 
 namespace lockstep::host {
 namespace {
-
-WallTime wall_time_ago(Duration duration) {
-  const auto then = std::chrono::system_clock::now().time_since_epoch() - duration;
-  return {then / milliseconds(1)};
-}
 
 // Runs the checks of a load, with SQLite's full integrity check, and uses up the file.
 Status check_like_a_load(ScratchFolder& scratch, ProgressLine& progress) {
@@ -35,11 +28,8 @@ Status check_like_a_load(ScratchFolder& scratch, ProgressLine& progress) {
 }
 
 Status check_age(std::string_view what, WallTime time, const RestoreOptions& options) {
-  if (!options.max_age || time >= wall_time_ago(*options.max_age)) return {};
-  return fail(Errc::stale,
-              fmt::format("{} is from {}, more than --max-age ({}) ago. Uploads are failing, or "
-                          "nothing was written since",
-                          what, node::time_text(time), to_string(*options.max_age)));
+  if (!options.max_age) return {};
+  return node::check_age(what, time, wall_time_ago({}), *options.max_age);
 }
 
 }  // namespace
@@ -59,7 +49,7 @@ Status verify_archive(OpenArchive& archive, const RestoreOptions& options) {
     return fail(Errc::corrupt,
                 "the archive cannot be verified. --list shows what its names promise");
   if (verdict.newest.state.pages > 0) TRY(check_like_a_load(*scratch, archive.progress()));
-  TRY(check_age("the newest object of the archive", verdict.until, options));
+  TRY(check_age("the newest object of the archive", verdict.last_upload, options));
   fmt::print("verified cluster {} from {} to {}: {} base{} and the log up to index {}, hash {}\n",
              verdict.cluster, node::time_text(verdict.from), node::time_text(verdict.until),
              verdict.bases, verdict.bases == 1 ? "" : "s", verdict.newest.index.value,
@@ -73,6 +63,7 @@ Status verify_backup(BackupSource& backup, const RestoreOptions& options) {
   TRY_ASSIGN(auto file, scratch->disk().open(sql::kMainName, env::OpenMode::create));
   TRY_ASSIGN(const FetchedBackup fetched, backup.fetch(*file, progress));
   file.reset();
+  if (fetched.objection) return fail(Errc::refused, *fetched.objection);
   TRY(check_like_a_load(*scratch, progress));
   if (options.max_age && !fetched.time)
     return fail(Errc::stale, "the target does not tell when the backup " + fetched.name +

@@ -24,6 +24,10 @@ class BackupServices {
 
   // Reads the configuration files. `fatal` ends the process if a restore fails.
   Status configure(std::function<void(const Error&)> fatal);
+  // See api::AutoRestore::record_lineage_in().
+  void record_lineage_in(node::ArchiveTarget* archive) {
+    if (restore_) restore_->record_lineage_in(archive);
+  }
   // Call it before the node is opened. `disk` is the data directory, and stays valid until stop().
   Status prepare(env::Disk& disk);
   // `node` stays valid until detach().

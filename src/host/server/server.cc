@@ -127,6 +127,7 @@ Status Server::State::set_up() {
   TRY_ASSIGN(discovery, DiscoveryService::open(loop, config));
   TRY(backups.configure([this](const Error& error) { fatal(error); }));
   TRY_ASSIGN(archive, ArchiveService::open(loop, config.archive));
+  backups.record_lineage_in(archive.get());
   TRY_ASSIGN(cdc, CdcService::open(loop, config.cdc_config));
   if (cdc) log_excluded_tables(*cdc->shared()->capture, log);
   if (!config.auth.empty()) {

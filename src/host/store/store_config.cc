@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "host/config/json_settings.h"
-#include "host/store/encrypted_store.h"
+#include "host/store/encryption_config.h"
 #include "host/store/file_store.h"
 #include "host/store/gcs_store.h"
 #include "host/store/s3_store.h"
@@ -25,7 +25,7 @@ Result<StoreLocation> open_plain_store(const JsonSettings& config, StoreAccess a
 }  // namespace
 
 Result<StoreLocation> open_object_store(const JsonSettings& config, StoreAccess access) {
-  TRY_ASSIGN(EncryptionConfig encryption, read_encryption_config(config));
+  TRY_ASSIGN(api::EncryptionOptions encryption, read_encryption_config(config));
   TRY_ASSIGN(StoreLocation location, open_plain_store(config, access));
   location.store = with_encryption(std::move(location.store), std::move(encryption));
   return location;

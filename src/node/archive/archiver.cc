@@ -135,6 +135,7 @@ void Archiver::tick() {
   watch_for_empty_database();
   advance_commit_floor();
   context_->times.forget_through(context_->consensus.core().first_index().prev());
+  context_->keys.tick(context_->now());
   choose_role();
   if (session_) session_->tick();
   if (standby_) standby_->tick();
@@ -147,6 +148,7 @@ void Archiver::publish() {
   next.failures = status.failures;
   next.bases = status.bases;
   next.gaps = status.gaps;
+  next.keys.file = context_->keys.file().value_or(env::KeyIds{});
   if (shipper_) next.error = shipper_->error();
   if (standby_ && next.error.empty()) next.error = standby_->error();
   if (session_) session_->describe(next);

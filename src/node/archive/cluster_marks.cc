@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <charconv>
+#include <set>
 #include <utility>
 
+#include "base/bugs.h"
 #include "node/common/settings.h"
 
 namespace lockstep::node {
@@ -50,32 +52,59 @@ void ClusterMarks::write_marks() {
       });
 }
 
+// The mark names only the last cluster, and several copies may have begun while this one was down.
+Result<ClusterMarks::Neighbours> ClusterMarks::find_neighbours(ArchivePlace& place,
+                                                               const std::string& cluster,
+                                                               bool reads_lineage) {
+  TRY_ASSIGN(const std::string text, place.read_mark(kLastClusterMark));
+  Neighbours found{.announced = parse(text)};
+  if (found.announced && found.announced->cluster == cluster) found.announced.reset();
+  if (!found.announced && !reads_lineage) return found;
+  TRY_ASSIGN(Lineage lineage, place.read_lineage());
+  found.has_read_lineage = true;
+  std::set<std::string> others = lineage.descendants(cluster);
+  if (found.announced) others.insert(found.rival = found.announced->cluster);
+  if (LOCKSTEP_BUG(staging_copy_forgotten)) others.clear();
+  for (const std::string& other : others) TRY(place.record_notice(lineage, cluster, other));
+  for (const std::string& other : lineage.contemporaries(cluster)) {
+    if (!found.rival.empty()) break;
+    TRY_ASSIGN(const bool is_present, place.has_cluster(other));
+    if (is_present) found.rival = other;
+  }
+  return found;
+}
+
 void ClusterMarks::read_mark() {
-  job_.run([](ArchivePlace& place) { return place.read_mark(kLastClusterMark); },
-           [this](const Result<std::string>& text) {
+  const bool reads_lineage = !neighbours_.rival.empty() || context_.now() >= lineage_due_;
+  job_.run([cluster = to_string(context_.cluster()), reads_lineage](
+               ArchivePlace& place) { return find_neighbours(place, cluster, reads_lineage); },
+           [this](Result<Neighbours> found) {
              read_due_ = context_.now() + kMarkReadPeriods * context_.period();
-             auto found = parse(*text);
-             if (found && found->cluster == to_string(context_.cluster())) found.reset();
-             const bool is_news = found && (!other_ || other_->cluster != found->cluster);
-             other_ = std::move(found);
+             if (found->has_read_lineage)
+               lineage_due_ = context_.now() + context_.inspection_period();
+             const bool is_news = !found->rival.empty() && found->rival != neighbours_.rival;
+             neighbours_ = std::move(*found);
              if (is_news) context_.log(LogLevel::warning, warning());
            });
 }
 
 // The other cluster's clock may be ahead. A base before its time would have to be repeated.
 bool ClusterMarks::is_overtaken(WallTime newest) const {
-  return other_ && newest < other_->time && context_.env.clock.wall() >= other_->time;
+  const std::optional<Announcement>& other = neighbours_.announced;
+  return other && newest < other->time && context_.env.clock.wall() >= other->time;
 }
 
 std::string ClusterMarks::warning() const {
   return fmt::format(
       "cluster {} has archived to {} too, so a restore must name the history. Give each cluster a "
-      "path of its own, and then delete that cluster's objects and {}",
-      other_->cluster, context_.target.workers.describe(context_.target.prefix), kLastClusterMark);
+      "path of its own. Then delete {} and the objects of the cluster that has moved or is no "
+      "longer needed, whose names begin with its ID",
+      neighbours_.rival, context_.target.workers.describe(context_.target.prefix),
+      kLastClusterMark);
 }
 
 void ClusterMarks::describe(ArchiveStatus& status) const {
-  if (other_) status.warning = warning();
+  if (!neighbours_.rival.empty()) add_warning(status.warning, warning());
   if (status.error.empty()) status.error = job_.error();
 }
 

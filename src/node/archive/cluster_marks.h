@@ -2,7 +2,8 @@
 // another one (docs/reference/formats.md#archive):
 // - A cluster that started with an empty database says so, because it continues no other's data.
 // - Each cluster announces the start of a history. An idle cluster uploads nothing and looks like a
-//   lost one, so its leader watches for that announcement and then shows that it still runs.
+//   lost one, so its leader watches for that announcement and then shows that it still runs,
+//   with a lineage record (node/common/lineage.h) and, for release 0.3.0, with a base.
 // ClusterMarks is the leader's part in this. Event-loop thread only.
 #pragma once
 
@@ -41,7 +42,15 @@ class ClusterMarks {
     WallTime time;
   };
 
+  struct Neighbours {
+    std::optional<Announcement> announced = {};  // It is another cluster's.
+    std::string rival = {};                      // A cluster to warn about.
+    bool has_read_lineage = false;
+  };
+
   static std::optional<Announcement> parse(std::string_view text);
+  static Result<Neighbours> find_neighbours(ArchivePlace& place, const std::string& cluster,
+                                            bool reads_lineage);
   void write_marks();
   void read_mark();
   [[nodiscard]] std::string warning() const;
@@ -49,8 +58,9 @@ class ClusterMarks {
   ArchiveContext& context_;
   const std::function<void()> announced_;
   std::optional<WallTime> unannounced_;
-  std::optional<Announcement> other_;
+  Neighbours neighbours_;
   TimePoint read_due_;
+  TimePoint lineage_due_;
   ArchiveJob job_;
 };
 

@@ -20,6 +20,7 @@ struct ArchiveContext : ArchiveParts {
 
   std::function<void()> changed;  // Updates the status.
   ApplyTimes times;
+  KeyWatch keys{target.workers, env.log, "archive", target.prefix};
   LogIndex held;  // The log keeps the entries after this index for the archive.
   std::optional<ObjectName> known_tail;  // The last object that this node wrote or saw.
   bool is_draining = false;

@@ -45,19 +45,23 @@ HistoryKeeper::HistoryKeeper(ArchiveContext& context, const LogShipper& shipper,
       shipper_(shipper),
       base_(end != nullptr ? end->base : std::nullopt),
       may_resume_(end != nullptr),
+      key_file_changes_(context.keys.changes()),
       owes_first_base_(!base_),
       marks_(context, [this] { tick(); }),
       inspection_(context),
-      retention_(context) {
+      retention_(context),
+      key_search_(context) {
   if (owes_first_base_) marks_.announce(context_.env.clock.wall());
 }
 
 void HistoryKeeper::tick() {
   marks_.tick();
+  follow_key_file();
   // A restore that finds a base must find the marks too.
   if (owes_first_base_ && marks_.is_announcing()) return;
   const bool is_repair = has_old_key_ || !damage_.empty();
-  if (!copier_ && (is_repair ? context_.take_repair() : is_base_due())) {
+  if (!copier_ && (is_key_replaced_ || (is_repair ? context_.take_repair() : is_base_due()))) {
+    is_key_replaced_ = false;
     std::optional<LogIndex> resumes_after;
     if (std::exchange(may_resume_, false)) resumes_after = base_ ? base_->first : LogIndex{};
     copier_ = std::make_unique<BaseCopier>(context_, shipper_, resumes_after,
@@ -66,9 +70,52 @@ void HistoryKeeper::tick() {
   if (copier_) copier_->tick();
   if (!base_ || context_.is_draining) return;
   if (context_.now() >= inspection_due_ && inspection_.is_ready()) inspect();
+  if (context_.keys.is_encrypted() && context_.now() >= key_search_due_ && key_search_.is_ready())
+    search_keys();
   if (!is_base_usable_ || suspects_damage_ || !retention_.is_ready()) return;
   if (!expired_.empty()) return delete_more();
   if (context_.now() >= retention_due_) plan_deletions();
+}
+
+void HistoryKeeper::follow_key_file() {
+  const KeyWatch& watch = context_.keys;
+  // A key that was added or declared lost may make an inspection succeed.
+  if (std::exchange(key_file_changes_, watch.changes()) != watch.changes()) inspection_due_ = {};
+  const std::string previous = std::exchange(key_, watch.current());
+  if (previous.empty() || previous == key_) return;
+  // A base must not need two keys, so an unfinished one begins again.
+  copier_.reset();
+  may_resume_ = false;
+  is_key_replaced_ = true;
+  keys_.used.insert(previous);
+  search_keys_again();
+}
+
+void HistoryKeeper::search_keys() {
+  key_search_.run([cluster = context_.cluster(), known = key_witnesses_](
+                      ArchivePlace& place) { return find_used_keys(place, cluster, known); },
+                  [this, events = key_events_](Result<ObjectKeys> found) {
+                    key_witnesses_ = std::move(*found);
+                    // A result that is outdated, or comes from a listing without the base, may lack
+                    // a key.
+                    const bool is_current = events == key_events_ && base_ &&
+                                            key_witnesses_.contains(to_string(*base_));
+                    if (is_current) keys_ = {.is_complete = true};
+                    for (const auto& [name, id] : key_witnesses_)
+                      if (!id.empty()) keys_.used.insert(id);
+                    if (events != key_events_) return;
+                    key_search_due_ = context_.now() + (is_current ? retention_period()
+                                                                   : context_.inspection_period());
+                  });
+}
+
+void HistoryKeeper::search_keys_again() {
+  ++key_events_;
+  key_search_due_ = {};
+}
+
+Duration HistoryKeeper::retention_period() const {
+  return std::min(context_.target.policy.retention / 4, kRetentionPeriodMax);
 }
 
 bool HistoryKeeper::is_base_due() const {
@@ -95,6 +142,7 @@ void HistoryKeeper::finish_base(ObjectName base) {
   damage_.clear();
   cursor_ = {};
   inspection_due_ = retention_due_ = {};
+  search_keys_again();
 }
 
 bool HistoryKeeper::add_corrupt(CorruptObjects found) {
@@ -121,6 +169,7 @@ void HistoryKeeper::inspect() {
         suspects_damage_ = false;
         is_base_usable_ = true;
         has_old_key_ = found->has_old_key;
+        if (has_old_key_) context_.keys.report_new_key();
         note_listing(*found);
       });
 }
@@ -174,7 +223,7 @@ void HistoryKeeper::note_listing(const Inspection& found) {
 
 void HistoryKeeper::plan_deletions() {
   const ArchivePolicy& policy = context_.target.policy;
-  const Duration period = std::min(policy.retention / 4, kRetentionPeriodMax);
+  const Duration period = retention_period();
   if (LOCKSTEP_BUG(archive_lists_on_loop)) {
     retention_due_ = context_.now() + period;
     return read_catalog_on_loop(retention_, shipper_.history());
@@ -199,15 +248,20 @@ void HistoryKeeper::delete_more() {
       [this](Result<std::optional<Expiry>> rest) {
         expired_.pop_back();
         if (*rest) expired_.push_back(std::move(**rest));
+        if (expired_.empty()) search_keys_again();
         tick();
       });
 }
 
 void HistoryKeeper::describe(ArchiveStatus& status) const {
-  for (const std::string* error : {copier_ ? &copier_->error() : &damage_, &damage_,
-                                   &inspection_.error(), &retention_.error(), &listing_error_})
+  for (const std::string* error :
+       {copier_ ? &copier_->error() : &damage_, &damage_, &inspection_.error(), &retention_.error(),
+        &key_search_.error(), &listing_error_})
     if (status.error.empty()) status.error = *error;
   marks_.describe(status);
+  status.keys.used = keys_.used;
+  status.keys.is_complete = keys_.is_complete;
+  add_warning(status.warning, status.keys.warning("objects of this cluster's archive"));
   if (!base_ || !is_base_usable_) return;
   status.base_time = base_->time;
   status.restorable_from = std::min(restorable_from_.value_or(base_->time), base_->time);

@@ -1,6 +1,6 @@
 // HistoryKeeper is the leader's care for the history that it appends to. It adds a base when one is
-// due or an object is damaged, inspects the newest objects, and deletes expired ones. Event-loop
-// thread only.
+// due, an object is damaged or the encryption key has changed, inspects the newest objects, and
+// deletes expired ones. Event-loop thread only.
 #pragma once
 
 #include <memory>
@@ -23,7 +23,7 @@ class HistoryKeeper {
   void tick();
   // Whether there is a base, which may not have been inspected yet.
   [[nodiscard]] bool has_base() const { return base_.has_value(); }
-  // Sets the times of `status`, and its error if that is empty.
+  // Sets the times, used keys and warning of `status`, and its error if that is empty.
   void describe(ArchiveStatus& status) const;
 
  private:
@@ -37,6 +37,10 @@ class HistoryKeeper {
   void note_listing(const Inspection& found);
   void plan_deletions();
   void delete_more();
+  void follow_key_file();
+  void search_keys();
+  void search_keys_again();
+  [[nodiscard]] Duration retention_period() const;
 
   ArchiveContext& context_;
   const LogShipper& shipper_;
@@ -59,10 +63,20 @@ class HistoryKeeper {
 
   TimePoint retention_due_;
   std::vector<Expiry> expired_;
+
+  std::uint64_t key_file_changes_;
+  std::string key_;               // The ID of the key that encrypts.
+  bool is_key_replaced_ = false;  // That has changed since the last base began.
+  ObjectKeys key_witnesses_;
+  KeyReport keys_;  // Its `file` is not used.
+  TimePoint key_search_due_;
+  std::uint64_t key_events_ = 0;  // Each one makes the result of a running search outdated.
+
   bool owes_first_base_;
   ClusterMarks marks_;
   ArchiveJob inspection_;
   ArchiveJob retention_;
+  ArchiveJob key_search_;
 };
 
 }  // namespace lockstep::node

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <deque>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -11,6 +13,7 @@ namespace {
 
 constexpr std::size_t kReadBackObjectsMax = 500;
 constexpr std::uint64_t kReadBackBytesMax = 64U << 20U;
+constexpr std::size_t kKeyWitnessLogsMax = 256;
 
 // Returns the size of the body, or nullopt if the object is damaged.
 Result<std::optional<std::size_t>> read_back(ArchivePlace& place, const ObjectName& name,
@@ -81,6 +84,30 @@ Status inspect_log(ArchivePlace& place, Inspection& inspection) {
   return {};
 }
 
+Result<std::vector<ObjectName>> list_key_witnesses(ArchivePlace& place,
+                                                   const std::string& history) {
+  std::vector<ObjectName> witnesses;
+  for (const auto kind : {ObjectKind::base, ObjectKind::start})
+    TRY(place.visit(history, kind, {}, [&](const ObjectName& name) {
+      witnesses.push_back(name);
+      return true;
+    }));
+  std::deque<ObjectName> borders;
+  std::optional<ObjectName> previous;
+  TRY(place.visit(history, ObjectKind::log, {}, [&](const ObjectName& log) {
+    if (!previous)
+      witnesses.push_back(log);
+    else if (previous->writer != log.writer)
+      borders.insert(borders.end(), {*previous, log});
+    while (borders.size() > kKeyWitnessLogsMax) borders.pop_front();
+    previous = log;
+    return true;
+  }));
+  if (previous) witnesses.push_back(*previous);
+  witnesses.insert(witnesses.end(), borders.begin(), borders.end());
+  return witnesses;
+}
+
 }  // namespace
 
 Result<LogWalk> walk_log(ArchivePlace& place, const std::string& history, LogIndex index,
@@ -119,6 +146,11 @@ Result<Inspection> inspect_history(ArchivePlace& place, Inspection inspection) {
   }
   if (base_size && !inspection.is_base_listed) return inspection;
   TRY_ASSIGN(const auto parts, place.parts_of(base, inspection.corrupt));
+  // The key may have changed while the base was copied.
+  if (!inspection.has_old_key && !parts.empty()) {
+    TRY_ASSIGN(const auto info, place.stat(parts.front()));
+    inspection.has_old_key = info && !info->has_current_key;
+  }
   TRY(read_back_more(place, inspection, parts));
   TRY(inspect_log(place, inspection));
   const bool is_whole = base_size && parts.size() == base.part &&
@@ -144,6 +176,32 @@ Result<bool> is_base_intact(ArchivePlace& place, const ObjectName& base, Corrupt
     if (!size) return false;
   }
   return true;
+}
+
+Result<ObjectKeys> find_used_keys(ArchivePlace& place, ClusterId cluster, const ObjectKeys& known) {
+  ObjectKeys found;
+  TRY_ASSIGN(const auto histories, place.histories(cluster));
+  for (const std::string& history : histories) {
+    TRY_ASSIGN(const auto witnesses, list_key_witnesses(place, history));
+    for (const ObjectName& witness : witnesses) {
+      const std::string name = to_string(witness);
+      if (const auto old = known.find(name); old != known.end()) found.insert(*old);
+      if (found.contains(name)) continue;
+      TRY_ASSIGN(const auto info, place.stat(witness));
+      if (info) found.emplace(name, info->key_id);
+    }
+  }
+  // A listing may lack objects, so a key is dropped only if its objects are certainly gone.
+  std::set<std::string> ids;
+  for (const auto& [name, id] : found) ids.insert(id);
+  for (const auto& [name, id] : known) {
+    if (ids.contains(id)) continue;
+    TRY_ASSIGN(const auto info, place.stat(parse_object_name(name).value()));
+    if (!info) continue;
+    found.emplace(name, id);
+    ids.insert(id);
+  }
+  return found;
 }
 
 }  // namespace lockstep::node

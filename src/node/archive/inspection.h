@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -46,5 +47,13 @@ Result<Inspection> inspect_history(ArchivePlace& place, Inspection inspection);
 
 // Reads all objects of a base, and adds a corrupt one to `corrupt`.
 Result<bool> is_base_intact(ArchivePlace& place, const ObjectName& base, CorruptObjects& corrupt);
+
+// The ID of the encryption key, or "", by the name of an object.
+using ObjectKeys = std::map<std::string, std::string>;
+
+// Examines the objects of a cluster that tell which keys it needs. A leader begins a base whenever
+// its key changes, so these are the `start` and `base` objects, and the first and last log object
+// of each upload by one node. Objects in `known` are not examined again.
+Result<ObjectKeys> find_used_keys(ArchivePlace& place, ClusterId cluster, const ObjectKeys& known);
 
 }  // namespace lockstep::node

@@ -49,6 +49,26 @@ Result<std::string> ArchivePlace::read_mark(std::string_view name) {
   return is_unusable ? std::string() : text;
 }
 
+Result<Lineage> ArchivePlace::read_lineage() {
+  TRY(check_demand());
+  return Lineage::read(store_, prefix_, 1);
+}
+
+Status ArchivePlace::record_notice(Lineage& lineage, const std::string& cluster,
+                                   const std::string& other) {
+  TRY(check_demand());
+  return lineage.record_notice(store_, prefix_, cluster, other);
+}
+
+Result<bool> ArchivePlace::has_cluster(const std::string& cluster) {
+  bool found = false;
+  TRY(list(cluster + "-", "", [&found](const ObjectName&) {
+    found = true;
+    return false;
+  }));
+  return found;
+}
+
 Status ArchivePlace::remove(const ObjectName& name) {
   TRY(check_demand());
   return store_.remove(prefix_ + to_string(name));

@@ -10,6 +10,7 @@
 
 #include "env/object_store.h"
 #include "node/archive/objects.h"
+#include "node/common/lineage.h"
 #include "sql/util/lane_locks.h"
 
 namespace lockstep::node {
@@ -41,6 +42,11 @@ class ArchivePlace {
   // For the objects of cluster_marks.h. One that is absent, damaged or has an unknown key is empty.
   Status put_mark(std::string_view name, std::string_view text);
   Result<std::string> read_mark(std::string_view name);
+  // See node/common/lineage.h. It lists once.
+  Result<Lineage> read_lineage();
+  Status record_notice(Lineage& lineage, const std::string& cluster, const std::string& other);
+  // Whether a listing shows an object of the cluster with this ID.
+  Result<bool> has_cluster(const std::string& cluster);
 
   Result<std::vector<std::string>> histories(ClusterId cluster);
   // Some servers list from the start of a prefix whatever key they are given. These two calls are

@@ -12,11 +12,12 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "env/object_store.h"
+#include "node/common/key_watch.h"
 
 namespace lockstep::node {
 
 // One each to encode the log, upload the log, upload a base, inspect, and delete. The short jobs
-// for marks share them.
+// for marks and keys share them.
 inline constexpr std::size_t kArchiveWorkers = 5;
 // The longest wait of ArchiveTarget::drain.
 inline constexpr Duration kArchiveDrainLimit = seconds(10);
@@ -43,7 +44,8 @@ struct ArchiveStatus {
   std::optional<WallTime> restorable_from;
   std::optional<WallTime> restorable_until;
   std::string error;    // What is wrong at present.
-  std::string warning;  // Another cluster uses the same place.
+  std::string warning;  // Another cluster uses the same place, or a key is missing.
+  KeyReport keys;       // Only the leader knows which keys are used.
   std::uint64_t failures = 0;
   std::uint64_t bases = 0;
   std::uint64_t gaps = 0;  // How often a period was found that cannot be restored.

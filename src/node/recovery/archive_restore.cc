@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "node/archive/cluster_marks.h"
+#include "node/common/lineage.h"
 #include "node/recovery/btree.h"
 #include "node/recovery/restore_log.h"
 
@@ -66,8 +67,9 @@ class HistoryChooser {
   }
 
  private:
-  Result<RestoredDatabase> choose(std::vector<ClusterHistories> clusters,
+  Result<RestoredDatabase> choose(const std::vector<ClusterHistories>& all,
                                   const ArchiveSelection& selection) {
+    std::vector<ClusterHistories> clusters = all;
     const RestorePoint& point = selection.point;
     const bool is_latest = !point.index && !point.time;
     if (selection.follows_clusters && is_latest) return restore_last_cluster(clusters);
@@ -76,6 +78,7 @@ class HistoryChooser {
         return std::ranges::none_of(cluster, [&](auto* each) { return lists_point(*each, point); });
       });
     if (clusters.size() != 1) return several_clusters();
+    TRY(check_lineage(clusters[0], all, false));
     return is_latest ? restore_latest(clusters[0]) : restore_point(clusters[0], point);
   }
 
@@ -266,6 +269,29 @@ class HistoryChooser {
     return std::unexpected(mark.error());
   }
 
+  // Returns whether it has used the output. It does so to find out if a rival has any data.
+  Result<bool> check_lineage(const ClusterHistories& chosen,
+                             const std::vector<ClusterHistories>& clusters, bool wants_latest) {
+    if (clusters.size() == 1) return false;
+    const auto lineage = Lineage::read(source_.store, source_.prefix, kListingAttempts);
+    if (!lineage) return std::unexpected(*(store_failure_ = lineage.error()));
+    bool has_used_output = false;
+    for (const ClusterHistories& other : clusters) {
+      if (other == chosen) continue;
+      const auto objection = lineage->objection(std::string(chosen[0]->cluster()),
+                                                std::string(other[0]->cluster()), wants_latest);
+      if (!objection) continue;
+      has_used_output = true;
+      std::vector<std::string> notes;
+      const auto restored = restore_finished(other, notes);
+      if (restored && (!*restored || is_output_empty().value_or(false))) continue;
+      // The objection also stands if the rival cannot be read.
+      store_failure_.reset();
+      return fail(Errc::refused, *objection + ": choose one with --history");
+    }
+    return has_used_output;
+  }
+
   Result<RestoredDatabase> restore_last_cluster(const std::vector<ClusterHistories>& clusters) {
     std::vector<std::string> notes;
     const ClusterHistories* chosen = nullptr;  // The last with a schema.
@@ -301,6 +327,10 @@ class HistoryChooser {
       chosen = &cluster;
       chosen_start = cluster.back()->newest_time();
       for (const auto* each : cluster) chosen_start = std::min(chosen_start, oldest_time(*each));
+    }
+    if (chosen != nullptr) {
+      TRY_ASSIGN(const bool has_used_output, check_lineage(*chosen, clusters, true));
+      if (has_used_output) in_output = nullptr;
     }
     if (chosen == nullptr) chosen = empty;
     if (chosen == nullptr)

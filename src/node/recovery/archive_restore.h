@@ -15,7 +15,8 @@ struct ArchiveSelection {
   // Without this, an archive with several clusters is refused. With it, the latest state is that of
   // the last cluster that has a complete base and a schema, unless another such cluster wrote at
   // the same time, or wrote earlier and the last one started with an empty database. A time or an
-  // index is taken from the only cluster that has it.
+  // index is taken from the only cluster that has it. In both cases the restore is refused if the
+  // lineage (node/common/lineage.h) speaks for another cluster that has data.
   bool follows_clusters = false;
 };
 

@@ -5,6 +5,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bugs.h"
+#include "base/duration.h"
+#include "node/archive/place.h"
+#include "node/common/lineage.h"
 #include "node/recovery/archive_restore.h"
 #include "node/recovery/restore_replay.h"
 
@@ -23,7 +27,7 @@ class WindowCheck {
     const auto clusters = group_by_cluster(histories);
     const ClusterHistories& cluster = clusters.back();
     verdict_.cluster = cluster[0]->cluster();
-    verdict_.from = verdict_.until = cluster.back()->newest_time();
+    verdict_.from = verdict_.until = verdict_.last_upload = cluster.back()->newest_time();
     const ArchiveHistory* previous = nullptr;
     for (const ArchiveHistory* history : cluster) {
       if (history->bases.empty()) continue;
@@ -33,10 +37,11 @@ class WindowCheck {
       previous = history;
     }
     for (const auto& [name, why] : reader_.damage()) add_problem(why);
-    for (const ClusterHistories& other : clusters)
-      if (&other != &cluster) check_other_cluster(*other.back());
+    TRY(check_other_clusters(clusters));
     if (verdict_.problems.empty() && (cluster.size() > 1 || previous == nullptr))
       TRY(record(restore_newest()));
+    for (const ArchiveHistory* history : cluster)
+      if (history->name == verdict_.newest.history) note_last_upload(*history);
     return std::move(verdict_);
   }
 
@@ -103,6 +108,35 @@ class WindowCheck {
                     start.last.value, earlier.name, later.name));
   }
 
+  // An earlier object may have a later time, from a clock that ran ahead.
+  void note_last_upload(const ArchiveHistory& history) {
+    const ObjectName* last = history.tail();
+    if (last == nullptr) return;
+    if (!history.bases.empty() && history.bases.back().first >= state_index(*last))
+      last = &history.bases.back();
+    verdict_.last_upload = last->time;
+  }
+
+  Status check_other_clusters(const std::vector<ClusterHistories>& clusters) {
+    if (clusters.size() == 1) return {};
+    TRY_ASSIGN(const Lineage lineage,
+               Lineage::read(source_.store, source_.prefix, kListingAttempts));
+    const auto has_base = [](const ArchiveHistory* history) { return !history->bases.empty(); };
+    for (const ClusterHistories& other : clusters) {
+      if (&other == &clusters.back()) continue;
+      const auto objection =
+          lineage.objection(verdict_.cluster, std::string(other[0]->cluster()), true);
+      if (objection && std::ranges::any_of(other, has_base) &&
+          !LOCKSTEP_BUG(verify_checks_the_copy))
+        add_problem(*objection +
+                    ": choose a cluster with --history, or delete the objects of the one that you "
+                    "do not need");
+      else
+        check_other_cluster(*other.back());
+    }
+    return {};
+  }
+
   void check_other_cluster(const ArchiveHistory& newest) {
     const std::string text =
         fmt::format("cluster {} also wrote to the archive, until {}, and was not checked",
@@ -139,6 +173,20 @@ bool has_lost_base(const std::vector<ArchiveHistory>& before,
 }
 
 }  // namespace
+
+Status check_age(std::string_view what, WallTime time, WallTime now, Duration max_age) {
+  const std::int64_t tolerance_ms = std::min(max_age, kClockTolerance) / milliseconds(1);
+  if (time.unix_ms > now.unix_ms + tolerance_ms && !LOCKSTEP_BUG(future_backup_is_fresh))
+    return fail(Errc::stale,
+                fmt::format("{} is dated {}, which is in the future, so --max-age cannot be "
+                            "checked. Correct the clock of the leader or of this machine",
+                            what, time_text(time)));
+  if (time.unix_ms >= now.unix_ms - (max_age / milliseconds(1))) return {};
+  return fail(Errc::stale,
+              fmt::format("{} is from {}, more than --max-age ({}) ago. Uploads are failing, or "
+                          "nothing was written since",
+                          what, time_text(time), lockstep::to_string(max_age)));
+}
 
 Result<ArchiveVerdict> verify_archive(const ArchiveSource& source, const std::string& history,
                                       WallTime window_start, env::File& scratch) {

@@ -11,6 +11,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/text/encrypted_file.h"
 #include "base/utf8.h"
 #include "shell/output/progress.h"
 #include "shell/session/session.h"
@@ -143,6 +144,8 @@ Result<RestoreBody> prepare_body(Session& session, const std::string& path, bool
     head += chunk;
   }
   if (head.empty()) return fail(Errc::invalid, path + " is empty, so there is nothing to restore");
+  if (head.starts_with(kEncryptionMagic))
+    return fail(Errc::invalid, path + " is " + std::string(kEncryptedBackup));
   body.is_database = head.starts_with(kSqliteHeader);
   if (!body.is_database && !allows_text)
     return fail(Errc::invalid, path + " is not a SQLite database; use .restore for SQL text");

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text/encrypted_file.h"
 #include "base/utf8.h"
 
 namespace lockstep::sql {
@@ -19,7 +20,7 @@ constexpr std::pair<std::string_view, std::string_view> kOtherFormats[] = {
     {"BZh", "compressed with bzip2; decompress it first, or use gzip"},
     {"\x1f\x8b", "compressed with gzip twice; decompress it first"},
     {"\x37\x7f\x06", "a SQLite WAL file; send a copy made by `sqlite3 FILE '.backup COPY'`"},
-    {"LSCRYPT1", "an encrypted backup; decrypt it with `lockstep restore --backup CONFIG OUTPUT`"},
+    {kEncryptionMagic, kEncryptedBackup},
     {"\xff\xfe\0\0"sv, "UTF-32 text; save it as UTF-8"},
     {"\0\0\xfe\xff"sv, "UTF-32 text; save it as UTF-8"}};
 

@@ -1,5 +1,5 @@
 // Encryption of stored objects, on a directory store.
-#include "host/store/encryption.h"
+#include "api/encryption/encryption.h"
 
 #include <gtest/gtest.h>
 
@@ -63,7 +63,8 @@ TEST_F(Encryption, objects_of_any_size_come_back_and_are_not_stored_in_the_clear
     const std::string first = stored("o");
     EXPECT_FALSE(first.contains("ssssssss"));
     ASSERT_TRUE(store->put("o", bytes));
-    EXPECT_NE(stored("o").substr(kEncryptionHeaderBytes), first.substr(kEncryptionHeaderBytes));
+    EXPECT_NE(stored("o").substr(api::kEncryptionHeaderBytes),
+              first.substr(api::kEncryptionHeaderBytes));
   }
 }
 
@@ -72,7 +73,7 @@ TEST_F(Encryption, changed_missing_added_and_reordered_bytes_are_detected) {
   const auto store = encrypted();
   ASSERT_TRUE(store->put("o", std::string(2 * 65'536 + 5, 's')));
   const std::string good = stored("o");
-  const std::size_t body = kEncryptionHeaderBytes;
+  const std::size_t body = api::kEncryptionHeaderBytes;
   std::vector<std::string> damaged{good.substr(0, 20),
                                    good.substr(0, body),
                                    good.substr(0, body + kChunk),
@@ -118,6 +119,24 @@ TEST_F(Encryption, rotation_needs_no_restart_and_a_missing_key_is_named) {
   EXPECT_EQ(stored("kept"), stored("old"));
 }
 
+TEST_F(Encryption, a_copy_keeps_its_key_id_and_a_lost_key_counts_as_damage) {
+  const auto store = encrypted();
+  const env::PutOptions labelled{.label = {"7", "cluster"}};
+  std::string_view bytes = "backup";
+  ASSERT_TRUE(store->put_stream("backup", [&] { return std::exchange(bytes, {}); }, labelled));
+  const std::string id = store->key_ids()->held.at(0);
+  SpoolFile scratch(path(""));
+  ASSERT_TRUE(store->copy("backup", "kept", labelled, scratch));
+  EXPECT_EQ(plain()->stat("kept")->key_id, id);
+  EXPECT_FALSE(plain()->stat("kept")->can_decrypt);
+
+  save("keys", std::string(kNewKey) + "\n# lost " + id + "\n");
+  EXPECT_EQ(store->get_bytes("kept", kAnySize).error().code, Errc::corrupt);
+  save("keys", std::string(kNewKey) + "\n# lost " + id + "\n" + kOldKey);
+  EXPECT_EQ(store->get_bytes("kept", kAnySize), "backup");
+  EXPECT_TRUE(store->key_ids()->lost.empty());
+}
+
 TEST_F(Encryption, unencrypted_objects_stay_readable_unless_encryption_is_required) {
   for (const std::string& bytes : {std::string("short"), std::string(100, 'x')}) {
     ASSERT_TRUE(plain()->put("o", bytes));
@@ -147,11 +166,11 @@ TEST_F(Encryption, configuration_without_a_usable_key_is_refused_without_quoting
 
 TEST(EncryptionKeys, file_from_a_windows_editor_has_the_same_key) {
   const auto keys =
-      parse_encryption_keys(std::string("\xEF\xBB\xBF# 2026\r\n ") + kOldKey + " \r\n\r\n");
+      api::parse_key_file(std::string("\xEF\xBB\xBF# 2026\r\n ") + kOldKey + " \r\n\r\n");
   ASSERT_TRUE(keys);
-  ASSERT_EQ(keys->size(), 1U);
-  EXPECT_EQ(keys->front().bytes, parse_encryption_keys(kOldKey)->front().bytes);
-  EXPECT_TRUE(parse_encryption_keys("\xFF\xFEx").error().text.contains("UTF-16"));
+  ASSERT_EQ(keys->keys.size(), 1U);
+  EXPECT_EQ(keys->keys.front().bytes, api::parse_key_file(kOldKey)->keys.front().bytes);
+  EXPECT_TRUE(api::parse_key_file("\xFF\xFEx").error().text.contains("UTF-16"));
 }
 
 }  // namespace THIS_FILE

@@ -81,6 +81,11 @@ class ArchiveRestoreTest : public testing::Test {
                encode_archived_log(log));
   }
   std::string add_log(std::uint64_t first, std::uint64_t last) { return add_log(first, last, {}); }
+  // Adds the lineage record VERB-FIRST-LINK-SECOND.
+  void add_record(std::string_view verb, char first, std::string_view link, char second) {
+    store_.objects[fmt::format("a/lineage/{}-{}-{}-{}", verb, std::string(32, first), link,
+                               std::string(32, second))] = "";
+  }
   void corrupt(const std::string& key) { store_.objects.at(key).remove_suffix(1); }
 
   // Returns the mark with the range of any doubt, or the error.
@@ -250,6 +255,69 @@ TEST_F(ArchiveRestoreTest, a_cluster_that_started_empty_does_not_replace_an_olde
   EXPECT_EQ(following(), "5");
   store_.objects["a/.started-empty-" + std::string(32, 'b')] = "";
   EXPECT_TRUE(following().contains("started with an empty database"));
+}
+
+TEST_F(ArchiveRestoreTest, a_cluster_that_another_has_noticed_wins_no_restore_or_verification) {
+  add_base(1);
+  use_history('b', 1);
+  add_base(5);
+  add_log(6, 7);
+  add_record("restored", 'b', "from", 'a');
+  EXPECT_EQ(following(), "7");
+  EXPECT_EQ(problems(0), "");
+  add_record("noticed", 'b', "by", 'a');
+  EXPECT_TRUE(following().contains("may be a staging copy"));
+  EXPECT_TRUE(restore({.point = {.time = WallTime{6000}}, .follows_clusters = true})
+                  .contains("may be a staging copy"));
+  EXPECT_TRUE(problems(0).contains("may be a staging copy"));
+  EXPECT_EQ(restore({.history = "b", .follows_clusters = true}), "7");
+}
+
+TEST_F(ArchiveRestoreTest, production_wins_over_a_copy_that_has_ended_and_over_an_empty_cluster) {
+  use_history('b', 1);
+  add_base(1);
+  use_history('c', 1);
+  add_base(1, 2, 0);
+  use_history('a', 1);
+  add_base(5);
+  add_record("restored", 'b', "from", 'a');
+  add_record("noticed", 'b', "by", 'a');
+  add_record("noticed", 'a', "by", 'b');
+  add_record("noticed", 'a', "by", 'c');
+  EXPECT_EQ(following(), "5");
+}
+
+TEST_F(ArchiveRestoreTest, a_copy_does_not_win_over_the_successor_of_a_deleted_production) {
+  use_history('c', 1);
+  add_base(1);
+  use_history('b', 1);
+  add_base(5);
+  add_record("restored", 'b', "from", 'a');
+  add_record("noticed", 'c', "by", 'b');
+  EXPECT_EQ(following(), "5");
+  add_record("noticed", 'b', "by", 'a');
+  EXPECT_TRUE(following().contains("may be a staging copy"));
+}
+
+TEST_F(ArchiveRestoreTest, a_lost_cluster_whose_clock_was_ahead_does_not_win_over_its_successor) {
+  add_base(1, 1000, 1);
+  use_history('b', 1);
+  add_base(5);
+  add_record("restored", 'b', "from", 'a');
+  EXPECT_TRUE(following().contains("was restored from it later"));
+}
+
+TEST_F(ArchiveRestoreTest, the_age_is_that_of_the_last_upload_and_never_in_the_future) {
+  add_base(1);
+  add_log(2, 3, {.shift_s = 1000});
+  add_log(4, 5);
+  sim::MemoryFile file;
+  const auto verdict = verify_archive({.store = store_, .prefix = "a/"}, "", {}, file).value();
+  EXPECT_EQ(verdict.last_upload, WallTime{5000});
+  EXPECT_TRUE(check_age("it", {5000}, {6000}, seconds(1)));
+  EXPECT_FALSE(check_age("it", {5000}, {6001}, seconds(1)));
+  EXPECT_TRUE(check_age("it", {65'000}, {5000}, seconds(600)));
+  EXPECT_FALSE(check_age("it", {65'001}, {5000}, seconds(600)));
 }
 
 TEST_F(ArchiveRestoreTest, a_damaged_cluster_is_not_replaced_by_an_older_one) {

@@ -1,4 +1,4 @@
-#include "host/store/encryption_keys.h"
+#include "api/encryption/encryption_keys.h"
 
 #include <fmt/format.h>
 #include <openssl/evp.h>
@@ -13,12 +13,11 @@
 #include "base/base64.h"
 #include "base/check.h"
 #include "base/codec.h"
-#include "host/os/small_file.h"
 
-namespace lockstep::host {
+namespace lockstep::api {
 namespace {
 
-constexpr std::size_t kKeyFileBytesMax = std::size_t{64} << 10U;
+constexpr std::string_view kLostKeyLine = "# lost ";
 constexpr const char* kKeyAdvice = "create a key with `openssl rand -hex 32`";
 
 std::optional<EncryptionKey> key_in_hex(std::string_view line) {
@@ -55,16 +54,27 @@ std::uint64_t EncryptionKey::id() const {
   return Decoder(std::string_view(reinterpret_cast<const char*>(derived.data()), 8)).u64();
 }
 
-Result<std::vector<EncryptionKey>> parse_encryption_keys(std::string_view text) {
+std::string key_id_text(std::uint64_t id) {
+  return fmt::format("{:016x}", id);
+}
+
+bool is_key_id_text(std::string_view text) {
+  return text.size() == 2 * sizeof(std::uint64_t) &&
+         text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
+Result<KeyFile> parse_key_file(std::string_view text) {
   if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF"))
     return fail(Errc::invalid, "it is saved as UTF-16; save it as ASCII or UTF-8");
-  text = api::without_bom(text);
-  std::vector<EncryptionKey> keys;
+  text = without_bom(text);
+  KeyFile file;
   for (unsigned number = 1; !text.empty(); ++number) {
     std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(text.size(), line.size() + 1));
     line.remove_prefix(std::min(line.size(), line.find_first_not_of(" \t\r")));
     line = line.substr(0, line.find_last_not_of(" \t\r") + 1);
+    if (line.starts_with(kLostKeyLine) && is_key_id_text(line.substr(kLostKeyLine.size())))
+      file.lost.emplace_back(line.substr(kLostKeyLine.size()));
     if (line.empty() || line.starts_with('#')) continue;
     auto key = key_in_hex(line);
     if (!key) key = key_in_base64(line);
@@ -73,19 +83,12 @@ Result<std::vector<EncryptionKey>> parse_encryption_keys(std::string_view text) 
                   fmt::format("line {} is not a key of 64 hexadecimal digits or 44 base64 "
                               "characters; {}",
                               number, kKeyAdvice));
-    keys.push_back(*key);
+    file.keys.push_back(*key);
   }
-  if (keys.empty()) return fail(Errc::invalid, fmt::format("it has no key; {}", kKeyAdvice));
-  return keys;
+  if (file.keys.empty()) return fail(Errc::invalid, fmt::format("it has no key; {}", kKeyAdvice));
+  if (!file.lost.empty())
+    for (const EncryptionKey& key : file.keys) std::erase(file.lost, key_id_text(key.id()));
+  return file;
 }
 
-Result<std::vector<EncryptionKey>> read_encryption_keys(const std::string& path) {
-  const auto text = read_small_file(path, kKeyFileBytesMax);
-  if (!text) return fail(Errc::invalid, "cannot read the key file: " + text.error().text);
-  auto keys = parse_encryption_keys(*text);
-  if (keys) return keys;
-  return fail(Errc::invalid,
-              fmt::format("cannot use the key file {}: {}", path, keys.error().text));
-}
-
-}  // namespace lockstep::host
+}  // namespace lockstep::api

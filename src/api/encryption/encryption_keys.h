@@ -1,5 +1,6 @@
 // The key file of an encrypted store. Each line has one 256-bit key, in hexadecimal or base64.
 // Blank lines and lines that begin with "#" are ignored. The first key encrypts, and all decrypt.
+// The line "# lost ID" declares that key lost for good. Release 0.3.0 takes it for a comment.
 #pragma once
 
 #include <array>
@@ -10,7 +11,7 @@
 
 #include "base/result.h"
 
-namespace lockstep::host {
+namespace lockstep::api {
 
 using KeyBytes = std::array<unsigned char, 32>;
 
@@ -23,8 +24,16 @@ struct EncryptionKey {
   [[nodiscard]] std::uint64_t id() const;
 };
 
-// Both return at least one key, or Errc::invalid. An error never quotes a line.
-Result<std::vector<EncryptionKey>> parse_encryption_keys(std::string_view text);
-Result<std::vector<EncryptionKey>> read_encryption_keys(const std::string& path);
+struct KeyFile {
+  std::vector<EncryptionKey> keys;  // It is never empty.
+  std::vector<std::string> lost;  // The IDs of keys that were declared lost and are not in `keys`.
+};
 
-}  // namespace lockstep::host
+// The form of an ID in labels, messages and /status.
+std::string key_id_text(std::uint64_t id);
+bool is_key_id_text(std::string_view text);
+
+// Fails with Errc::invalid. An error never quotes a line.
+Result<KeyFile> parse_key_file(std::string_view text);
+
+}  // namespace lockstep::api

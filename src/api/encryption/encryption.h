@@ -13,24 +13,27 @@
 // number as u64, and a u32 that is 1 for the last chunk and otherwise 0.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
 
+#include "api/encryption/encryption_keys.h"
 #include "base/result.h"
-#include "host/store/encryption_keys.h"
+#include "base/text/encrypted_file.h"
 
 struct evp_cipher_ctx_st;
 
-namespace lockstep::host {
+namespace lockstep::api {
 
-inline constexpr std::string_view kEncryptionMagic = "LSCRYPT1";
 inline constexpr std::size_t kEncryptionHeaderBytes = 56;
 
-// Returns a header with a new salt.
-Result<std::string> new_encryption_header(const EncryptionKey& key);
+using EncryptionSalt = std::array<unsigned char, 32>;
+
+// Precondition: `salt` is random, and was drawn for this stream.
+std::string encryption_header(const EncryptionKey& key, const EncryptionSalt& salt);
 // Errc::corrupt: the header is damaged or incomplete.
 Result<std::uint64_t> key_id_in(std::string_view header);
 
@@ -55,4 +58,4 @@ class ChunkCipher {
   std::uint64_t chunks_ = 0;
 };
 
-}  // namespace lockstep::host
+}  // namespace lockstep::api

@@ -1,8 +1,7 @@
-#include "host/store/encryption.h"
+#include "api/encryption/encryption.h"
 
 #include <fmt/format.h>
 #include <openssl/evp.h>
-#include <openssl/rand.h>
 
 #include <array>
 
@@ -10,7 +9,7 @@
 #include "base/codec.h"
 #include "base/hash.h"
 
-namespace lockstep::host {
+namespace lockstep::api {
 namespace {
 
 constexpr std::size_t kCipherChunkBytes = 65'536;
@@ -23,10 +22,7 @@ const unsigned char* unsigned_bytes(std::string_view bytes) {
 
 }  // namespace
 
-Result<std::string> new_encryption_header(const EncryptionKey& key) {
-  std::array<unsigned char, 32> salt{};
-  if (RAND_bytes(salt.data(), static_cast<int>(salt.size())) != 1)
-    return fail(Errc::io, "OpenSSL cannot draw random bytes for the encryption");
+std::string encryption_header(const EncryptionKey& key, const EncryptionSalt& salt) {
   Encoder out;
   out.bytes(kEncryptionMagic);
   out.u64(key.id());
@@ -102,4 +98,4 @@ Status ChunkCipher::process(std::string_view chunk, bool is_last, std::string& o
   return {};
 }
 
-}  // namespace lockstep::host
+}  // namespace lockstep::api

@@ -1,0 +1,78 @@
+#include "node/common/key_watch.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bugs.h"
+
+namespace lockstep::node {
+namespace {
+
+constexpr Duration kKeyFileReadInterval = seconds(1);
+
+}  // namespace
+
+std::vector<std::string> KeyReport::needed() const {
+  std::set<std::string> ids = used;
+  if (LOCKSTEP_BUG(old_key_reported_unneeded)) ids.clear();
+  for (const std::string& id : file.lost) ids.erase(id);
+  if (!file.held.empty()) ids.insert(file.held.front());
+  return {ids.begin(), ids.end()};
+}
+
+std::vector<std::string> KeyReport::missing() const {
+  std::vector<std::string> ids;
+  for (const std::string& id : used)
+    if (std::ranges::count(file.held, id) + std::ranges::count(file.lost, id) == 0)
+      ids.push_back(id);
+  return ids;
+}
+
+std::string KeyReport::warning(std::string_view objects) const {
+  const std::vector<std::string> ids = missing();
+  if (ids.empty() || LOCKSTEP_BUG(missing_key_unreported)) return "";
+  return fmt::format(
+      "{} are encrypted with the key {}, which the key file of this node lacks. Give every node "
+      "the "
+      "same file, with all keys. If a key is lost for good, add the line \"# lost {}\" instead",
+      objects, fmt::join(ids, " or "), ids.size() == 1 ? ids.front() : "ID");
+}
+
+void KeyWatch::tick(TimePoint now) {
+  if (is_reading_ || now < due_ || (file_ && !is_encrypted())) return;
+  if (file_ && LOCKSTEP_BUG(key_rotation_unnoticed)) return;
+  is_reading_ = true;
+  due_ = now + kKeyFileReadInterval;
+  env::run_on(
+      workers_, [](env::ObjectStore& store) { return store.key_ids(); },
+      life_.guard([this](Result<env::KeyIds> found) {
+        is_reading_ = false;
+        // The requests that need the file report why it cannot be read.
+        if (found) note(std::move(*found));
+      }));
+}
+
+void KeyWatch::note(env::KeyIds found) {
+  const std::string before = current();
+  if (file_ && *file_ != found) ++changes_;
+  file_ = std::move(found);
+  if (!before.empty() && before != current()) report_new_key();
+}
+
+void KeyWatch::report_new_key() {
+  if (!is_encrypted() || std::exchange(reported_, current()) == current()) return;
+  log_.write(LogLevel::warning, module_,
+             fmt::format("new objects in {} are now encrypted with the key {}. Add that key to the "
+                         "copy of the key file that you keep away from the cluster, because "
+                         "nothing new can be restored without it",
+                         target_, current()));
+}
+
+void add_warning(std::string& warning, const std::string& sentence) {
+  if (!sentence.empty()) warning += (warning.empty() ? "" : ". Also, ") + sentence;
+}
+
+}  // namespace lockstep::node

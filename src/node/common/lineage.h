@@ -1,0 +1,50 @@
+// The lineage of the clusters in an archive: which was restored from which, and which was running
+// when another one archived to the same place. Times cannot show that for long, because an idle
+// cluster uploads nothing and retention deletes the beginning of a busy one.
+//
+// Each fact is an object below the archive's prefix, and is stated entirely by its name, so it
+// outlasts the encryption key. No retention deletes these objects, and release 0.3.0 ignores them.
+//   lineage/restored-CLUSTER-from-SOURCE
+//   lineage/noticed-OTHER-by-CLUSTER
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "env/object_store.h"
+
+namespace lockstep::node {
+
+// All arguments and results that stand for a cluster are its ID, as 32 hexadecimal digits.
+class Lineage {
+ public:
+  // These three block. A listing may lack objects, so read() takes the union of `listings`.
+  static Result<Lineage> read(env::ObjectStore& store, const std::string& prefix, int listings);
+  static Status record_restore(env::ObjectStore& store, const std::string& prefix,
+                               std::string_view cluster, std::string_view source);
+  // It writes nothing if the record is known.
+  Status record_notice(env::ObjectStore& store, const std::string& prefix,
+                       const std::string& cluster, const std::string& other);
+
+  // The clusters that were restored from `cluster`, directly or through others.
+  [[nodiscard]] std::set<std::string> descendants(const std::string& cluster) const;
+  // The clusters that `cluster` has noticed, or that have noticed it.
+  [[nodiscard]] std::set<std::string> contemporaries(const std::string& cluster) const;
+  // Says why the data that matters may be that of `other`, although the times select `chosen`. The
+  // archive cannot tell a staging copy from a move to a new cluster, so the operator must choose.
+  // `wants_latest` is false for a restore to a time or an index.
+  [[nodiscard]] std::optional<std::string> objection(const std::string& chosen,
+                                                     const std::string& other,
+                                                     bool wants_latest) const;
+
+ private:
+  using Pairs = std::set<std::pair<std::string, std::string>>;
+
+  Pairs restores_;  // The new cluster, and its source.
+  Pairs notices_;   // The cluster that was noticed, and the one that noticed it.
+};
+
+}  // namespace lockstep::node
