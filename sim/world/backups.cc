@@ -8,6 +8,9 @@
 #include <vector>
 
 #include "api/backup/backup_names.h"
+#include "sim/world/archive.h"
+#include "sim/world/backup/choice_drills.h"
+#include "sim/world/backup/key_drill.h"
 #include "sim/world/backup/recovery_drill.h"
 #include "sim/world/world.h"
 
@@ -76,6 +79,10 @@ class SimBackups::Run {
     const auto settings = world_.machine(*world_.leader()).node().status().settings;
     for (std::size_t i = 0; i < world_.size(); ++i) world_.crash(i, {}, std::nullopt);
     world_.run_for(seconds(1));
+    // If the staging copy uploaded first, the operator has to say which cluster is production.
+    if (staging_)
+      std::erase_if(bucket_.store().objects(),
+                    [](const auto& each) { return each.first.contains(".noticed-"); });
     drill_ = std::make_unique<RecoveryDrill>(
         site_, bucket_,
         RecoveryDrill::Original{*tables, settings.value_or(node::ClusterSettings{}).foreign_keys},
@@ -84,6 +91,14 @@ class SimBackups::Run {
         },
         rng_.derive("drill"));
     drill_->run();
+  }
+
+  void run_side_drills() {
+    run_key_drill(site_, rng_.derive("keys"));
+    if (!world_.violations().any()) run_shared_backup_drill(site_, rng_.derive("shared"));
+    for (const bool may_list : {true, false})
+      if (!world_.violations().any())
+        run_clock_drill(site_, rng_.derive("clock", may_list ? 1 : 0), may_list);
   }
 
  private:
@@ -230,6 +245,12 @@ void SimBackups::set_faulty(bool faulty) {
 
 void SimBackups::finish() {
   if (run_) run_->finish();
+  if (run_ && !world_.violations().any()) run_->run_side_drills();
+  SimStore* const archive = world_.archive().store();
+  if (archive == nullptr || world_.violations().any()) return;
+  run_staging_drill(
+      {world_.queue(), world_.trace(), world_.violations(), *archive, calm_swarm().node},
+      world_.rng().derive("staging drill"));
 }
 
 }  // namespace lockstep::sim

@@ -18,6 +18,7 @@ BackupProcess::BackupProcess(Wiring wiring, Machine& machine, const BackupFlags&
   if (flags.backup) backup_.emplace(env_, wiring.store, *flags.backup, options.seed);
   if (flags.restore) {
     restore_.emplace(env_, wiring.store, *flags.restore, options.seed, std::move(wiring.fatal));
+    restore_->record_lineage_in(wiring.archive);
     CHECK(restore_->prepare(machine.disk()));
     options.restore = restore_->gate();
   }

@@ -29,6 +29,7 @@ class BackupProcess final : private LogSink {
     std::size_t traced_as;
     env::StoreWorkers& store;
     std::function<void(const Error&)> fatal = {};
+    node::ArchiveTarget* archive = nullptr;
   };
 
   // Call it while `machine` starts a process, with the options of its node. The object may be

@@ -4,110 +4,21 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <functional>
-#include <memory>
-#include <optional>
 #include <utility>
-#include <vector>
+
+#include "sim/world/backup/drill_site.h"
 
 namespace lockstep::sim {
 namespace {
 
-constexpr Duration kRestoreDrillBound = seconds(60);
 constexpr Duration kTimestampInterval = seconds(1);
 constexpr char kTimestampedKey[] = "stamped/db.sqlite";
-
-class RestoreDrill {
- public:
-  RestoreDrill(const BackupSite& outer, Rng rng)
-      : rng_(rng),
-        began_(outer.queue.now()),
-        store_(queue_, outer.trace, rng.derive("bucket"), {.failures_per_100 = 10}),
-        site_{queue_, outer.trace, outer.violations, store_, outer.node} {
-    store_.set_faulty(false);
-  }
-  ~RestoreDrill() {
-    for (const auto& cluster : clusters_) cluster->stop();
-  }
-  RestoreDrill(const RestoreDrill&) = delete;
-  RestoreDrill& operator=(const RestoreDrill&) = delete;
-
-  SimStore& store() { return store_; }
-
-  // It replaces the previous cluster.
-  SideCluster& start(const BackupFlags& flags, bool needs_peers = false) {
-    if (!clusters_.empty()) clusters_.back()->stop();
-    const SideCluster::Shape shape{.voters = needs_peers || rng_.chance(1, 3) ? 3U : 1U,
-                                   .bootstraps_together = true,
-                                   .flags = flags};
-    clusters_.push_back(
-        std::make_unique<SideCluster>(site_, shape, rng_.derive("cluster", clusters_.size())));
-    clusters_.back()->start();
-    return *clusters_.back();
-  }
-
-  bool wait(const std::function<bool()>& condition, Duration bound) {
-    const TimePoint end = queue_.now() + bound;
-    while (!condition() && !site_.violations.any() && queue_.next_time() <= end) queue_.step();
-    if (!condition() && !site_.violations.any()) queue_.advance(end);
-    return condition();
-  }
-  void pass(Duration span) {
-    wait([] { return false; }, span);
-  }
-
-  // Sends the statement to the leader until it succeeds. Nullopt: it is reported as no progress.
-  std::optional<std::string> ask(const std::string& path, const std::string& sql) {
-    SideCluster& cluster = *clusters_.back();
-    const auto body = std::make_shared<std::optional<std::string>>();
-    for (const TimePoint end = queue_.now() + kRestoreDrillBound;
-         !*body && queue_.now() < end && !site_.violations.any();) {
-      if (!wait([&cluster] { return cluster.is_ready(); }, kRestoreDrillBound)) break;
-      cluster.send(*cluster.leader(), path, sql, [body](const std::string& got) { *body = got; });
-      wait([&body] { return body->has_value(); }, seconds(1));
-    }
-    expect("no progress", body->has_value(),
-           fmt::format("a new cluster does not serve {}; the last exit was: {}", sql,
-                       cluster.last_exit()));
-    return *body;
-  }
-
-  void expect_restored(const api::AutoRestoreOptions& restore, const std::string& query,
-                       const std::string& expected) {
-    store_.set_faulty(rng_.chance(1, 2));
-    SideCluster& cluster = start({.restore = restore});
-    wait([&cluster] { return cluster.leader().has_value(); }, seconds(2));
-    pass(milliseconds(rng_.below(100)));
-    const bool loses_power = rng_.chance(1, 2);
-    if (cluster.leader() && rng_.chance(1, 2))
-      cluster.crash(*cluster.leader(), {.power = loses_power}, milliseconds(50));
-    store_.set_faulty(false);
-    const auto got = ask("/db/query?level=linearizable", query);
-    expect("ready without the backup", !got || got == expected,
-           fmt::format("a cluster that was restored from {} has {:.300} instead of {:.300}",
-                       restore.key, got.value_or(""), expected));
-  }
-
-  bool expect(Rule rule, bool holds, const std::string& otherwise) {
-    site_.violations.judged(rule);
-    if (!holds) site_.violations.report(began_, rule, otherwise);
-    return !site_.violations.any();
-  }
-
- private:
-  Rng rng_;
-  const TimePoint began_;  // On the run's own time line.
-  EventQueue queue_;
-  SimStore store_;
-  const BackupSite site_;
-  std::vector<std::unique_ptr<SideCluster>> clusters_;
-};
 
 }  // namespace
 
 void run_timestamp_drill(const BackupSite& site, Rng rng) {
   constexpr int kMarks = 3;
-  RestoreDrill drill(site, rng.derive("drill"));
+  DrillSite drill(site, rng.derive("drill"));
   // Uncompressed backups show their marks.
   SideCluster& cluster = drill.start({.backup = api::BackupOptions{.key = kTimestampedKey,
                                                                    .interval = kTimestampInterval,
@@ -146,7 +57,7 @@ void run_timestamp_drill(const BackupSite& site, Rng rng) {
 void run_handover_drill(const BackupSite& site, Rng rng) {
   constexpr char kKey[] = "handover/db.sqlite";
   constexpr Duration kSlowUpload = seconds(3);
-  RestoreDrill drill(site, rng.derive("drill"));
+  DrillSite drill(site, rng.derive("drill"));
   SimStore& store = drill.store();
   const Duration interval = milliseconds(rng.between(200, 1'000));
   SideCluster& cluster = drill.start(
@@ -188,7 +99,7 @@ void run_handover_drill(const BackupSite& site, Rng rng) {
 }
 
 void run_archive_drill(const BackupSite& site, const ArchivedCluster& original, Rng rng) {
-  RestoreDrill drill(site, rng.derive("drill"));
+  DrillSite drill(site, rng.derive("drill"));
   drill.store().objects() = site.store.objects();
   for (auto& [key, object] : drill.store().objects()) object.created = {};
   drill.expect_restored(

@@ -8,9 +8,6 @@
 namespace lockstep::sim {
 namespace {
 
-// The store's trace tells these machines from the World's.
-constexpr std::size_t kFirstSideMachine = 100;
-
 std::uint64_t vacuums_of(const std::unique_ptr<BackupProcess>& process) {
   return process ? process->vacuum().runs().succeeded + process->vacuum().runs().failed : 0;
 }
@@ -24,25 +21,39 @@ SideCluster::SideCluster(const BackupSite& site, Shape shape, Rng rng)
       network_(site.queue, own_trace_, rng.derive("network"), {.straggler_per_10k = 0}) {
   const std::size_t count = shape_.voters + (shape_.has_replica ? 1 : 0);
   for (std::size_t i = 0; i < count; ++i) {
-    const auto skew = static_cast<std::int64_t>(rng_.below(200));
-    Machine::Options options{.number = i,
-                             .name = fmt::format("s{}", i + 1),
-                             .clock = {.wall_start = {1'700'000'000'000 + skew}},
-                             .disk_speed = {},
-                             .lanes = {},
-                             .turns = {}};
+    const Duration offset =
+        site.queue.now().time_since_epoch() + shape_.wall_offset + milliseconds(rng_.below(200));
+    Machine::Options options{
+        .number = i,
+        .name = fmt::format("s{}", i + 1),
+        .clock = {.wall_start = {kWallStart.unix_ms + (offset / milliseconds(1))}},
+        .disk_speed = {},
+        .lanes = {},
+        .turns = {}};
     machines_.push_back(std::make_unique<Machine>(
         site.queue, own_trace_, network_, *this, rng.derive("machine", i), std::move(options),
         [this, i](std::uint64_t start) { return node_options(i, start); }));
     network_.add_machine(machines_.back()->raft_address());
-    stores_.push_back(
-        &site.store.connect(kFirstSideMachine + i, 1, [this, i] { return machines_[i]->gate(); }));
+    key_files_.push_back(std::make_shared<std::string>(shape_.key_file));
+    stores_.push_back(&connect(i, 1));
+    archives_.push_back(shape_.archive
+                            ? std::make_unique<node::ArchiveTarget>(
+                                  connect(i, node::kArchiveWorkers), kArchive, *shape_.archive)
+                            : nullptr);
   }
   processes_.resize(count);
   ready_starts_.resize(count);
   network_.on_deliver([this](std::size_t, std::size_t to, std::string frame, std::uint64_t id) {
     machines_[to]->receive(std::move(frame), id);
   });
+}
+
+env::StoreWorkers& SideCluster::connect(std::size_t index, std::size_t threads) {
+  env::StoreWorkers& plain = site_.store.connect(
+      shape_.store_client + index, threads, [this, index] { return machines_[index]->gate(); });
+  const Rng salts = rng_.derive("salts", connections_.size());
+  return *connections_.emplace_back(
+      std::make_unique<EncryptedWorkers>(plain, simulated_encryption(key_files_[index], salts)));
 }
 
 node::NodeOptions SideCluster::node_options(std::size_t index, std::uint64_t start) {
@@ -52,6 +63,7 @@ node::NodeOptions SideCluster::node_options(std::size_t index, std::uint64_t sta
   options.raft_addr = machine.raft_address();
   options.api_addr = "http://" + machine.name() + ":4001";
   options.voter = index < shape_.voters;
+  options.archive = archives_[index].get();
   options.database.foreign_keys = shape_.foreign_keys;
   const bool is_together = shape_.bootstraps_together && shape_.voters > 1 && options.voter;
   if (is_together) options.expect.members = shape_.voters;
@@ -78,12 +90,14 @@ node::NodeOptions SideCluster::node_options(std::size_t index, std::uint64_t sta
   };
   earlier_vacuums_ += vacuums_of(processes_[index]);
   processes_[index] = std::make_unique<BackupProcess>(
-      BackupProcess::Wiring{site_.queue, site_.trace, Trace::kCluster, *stores_[index], exit},
+      BackupProcess::Wiring{site_.queue, site_.trace, Trace::kCluster, *stores_[index], exit,
+                            options.archive},
       machine, flags, options);
   return options;
 }
 
 void SideCluster::start() {
+  is_stopped_ = false;
   for (std::size_t i = 0; i < size(); ++i) start_machine(i);
 }
 
@@ -110,6 +124,14 @@ void SideCluster::crash(std::size_t index, Crash how, Duration restart_after) {
 void SideCluster::step_down(std::size_t index) {
   machines_[index]->as_step(
       [](node::Node& node) { node.transfer_leadership(std::nullopt, [](const Status&) {}); });
+}
+
+void SideCluster::set_keys(const std::string& text) {
+  for (std::size_t i = 0; i < size(); ++i) set_keys(i, text);
+}
+
+void SideCluster::jump_wall(Duration by) {
+  for (const auto& machine : machines_) machine->jump_wall(by / milliseconds(1));
 }
 
 void SideCluster::send(std::size_t index, const std::string& path, const std::string& sql,

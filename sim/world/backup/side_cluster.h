@@ -11,9 +11,11 @@
 #include <string>
 #include <vector>
 
+#include "node/archive/target.h"
 #include "sim/judges/violation.h"
 #include "sim/machine/store/object_store.h"
 #include "sim/world/backup/backup_process.h"
+#include "sim/world/backup/encrypted_workers.h"
 
 namespace lockstep::sim {
 
@@ -28,6 +30,10 @@ struct BackupSite {
 
 class SideCluster final : public MachineHost {
  public:
+  static constexpr const char* kArchive = "drill-archive/";  // The prefix of Shape::archive.
+  // The clocks show this at the beginning of time, plus up to 0.2 s.
+  static constexpr WallTime kWallStart{1'700'000'000'000};
+
   struct Shape {
     std::size_t voters = 1;
     bool bootstraps_together =
@@ -35,16 +41,24 @@ class SideCluster final : public MachineHost {
     bool has_replica = false;
     bool foreign_keys = false;  // -fk
     BackupFlags flags = {};
+    std::optional<node::ArchivePolicy> archive = {};
+    std::string key_file = {};  // Its first content on every node. Empty: no encryption.
+    Duration wall_offset{};
+    std::size_t store_client = 100;  // The store knows the first machine by this number.
   };
 
   SideCluster(const BackupSite& site, Shape shape, Rng rng);
 
   void start();
-  // Kills every node for good.
+  // Kills every node, until start() is called again.
   void stop();
   void crash(std::size_t index, Crash how, Duration restart_after);
   // Asks this node to hand its leadership to another voter.
   void step_down(std::size_t index);
+  // These replace the key file of every node, or of one.
+  void set_keys(const std::string& text);
+  void set_keys(std::size_t index, const std::string& text) { *key_files_[index] = text; }
+  void jump_wall(Duration by);
   // Sends one statement to `path`. `done` gets the body of a response without an error.
   void send(std::size_t index, const std::string& path, const std::string& sql,
             std::function<void(const std::string&)> done);
@@ -54,6 +68,10 @@ class SideCluster final : public MachineHost {
   [[nodiscard]] bool is_ready() const;
   [[nodiscard]] std::optional<std::size_t> leader() const;
   [[nodiscard]] const BackupProcess& process(std::size_t index) const { return *processes_[index]; }
+  // Precondition: the shape has an archive.
+  [[nodiscard]] const node::ArchiveStatus& archive(std::size_t index) const {
+    return archives_[index]->status;
+  }
   // Automatic runs of VACUUM in all processes so far.
   [[nodiscard]] std::uint64_t vacuums() const;
   [[nodiscard]] const std::string& last_exit() const { return last_exit_; }
@@ -70,6 +88,7 @@ class SideCluster final : public MachineHost {
 
  private:
   node::NodeOptions node_options(std::size_t index, std::uint64_t start);
+  env::StoreWorkers& connect(std::size_t index, std::size_t threads);
   void start_machine(std::size_t index);
 
   const BackupSite site_;
@@ -77,7 +96,10 @@ class SideCluster final : public MachineHost {
   Rng rng_;
   Trace own_trace_;
   SimNetwork network_;
+  std::vector<std::shared_ptr<std::string>> key_files_;
+  std::vector<std::unique_ptr<EncryptedWorkers>> connections_;
   std::vector<env::StoreWorkers*> stores_;
+  std::vector<std::unique_ptr<node::ArchiveTarget>> archives_;  // They are null without an archive.
   std::vector<std::unique_ptr<BackupProcess>> processes_;
   std::vector<std::unique_ptr<Machine>> machines_;
   std::vector<std::uint64_t> ready_starts_;  // The last start of each machine that became ready.

@@ -1,0 +1,74 @@
+// The drills of staging copies, clocks and keys pass, and find each of their injected bugs.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+
+#include "base/bugs.h"
+#include "sim/world/backup/choice_drills.h"
+#include "sim/world/backup/key_drill.h"
+#include "sim/world/swarm.h"
+
+namespace lockstep::sim {
+namespace THIS_FILE {
+
+using Drill = void (*)(const BackupSite&, Rng);
+
+void run_clock_drill_with_listings(const BackupSite& site, Rng rng) {
+  run_clock_drill(site, rng, true);
+}
+
+void run_clock_drill_without_listings(const BackupSite& site, Rng rng) {
+  run_clock_drill(site, rng, false);
+}
+
+// Returns the first violation in that many seeds, or "".
+std::string first_violation(Drill drill, std::uint64_t seeds) {
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    EventQueue queue;
+    Trace trace;
+    Violations violations;
+    SimStore store(queue, trace, Rng(seed), {});
+    drill({queue, trace, violations, store, calm_swarm().node}, Rng(seed));
+    if (const auto& found = violations.first()) return found->rule + ": " + found->text;
+  }
+  return "";
+}
+
+void expect_found(Drill drill, const char* bug, const char* invariant) {
+  switch_bug_on(bug_named(bug));
+  const std::string found = first_violation(drill, 20);
+  switch_bug_on(Bug::none);
+  EXPECT_TRUE(found.starts_with(invariant)) << bug << ": " << found;
+}
+
+TEST(BackupDrills, a_staging_copy_wins_no_recovery) {
+  EXPECT_EQ(first_violation(run_staging_drill, 2), "");
+  EXPECT_EQ(first_violation(run_shared_backup_drill, 2), "");
+  constexpr const char* kInvariant = "recovery chose the wrong cluster";
+  for (const char* bug : {"staging_copy_forgotten", "restore_not_recorded",
+                          "verify_checks_the_copy", "restore_writes_to_source"})
+    expect_found(run_staging_drill, bug, kInvariant);
+  expect_found(run_shared_backup_drill, "staging_backup_forgotten", kInvariant);
+}
+
+TEST(BackupDrills, a_backup_from_a_clock_that_ran_ahead_wins_no_restore) {
+  EXPECT_EQ(first_violation(run_clock_drill_with_listings, 2), "");
+  EXPECT_EQ(first_violation(run_clock_drill_without_listings, 2), "");
+  expect_found(run_clock_drill_with_listings, "backup_named_by_clock", "good backup lost");
+  expect_found(run_clock_drill_without_listings, "greatest_backup_name_wins", "good backup lost");
+  expect_found(run_clock_drill_with_listings, "future_backup_is_fresh", "backup status is wrong");
+}
+
+TEST(BackupDrills, keys_can_be_rotated_and_lost) {
+  EXPECT_EQ(first_violation(run_key_drill, 2), "");
+  expect_found(run_key_drill, "rotation_skips_encryption", "backup readable without its key");
+  expect_found(run_key_drill, "key_rotation_unnoticed", "commit not backed up in time");
+  expect_found(run_key_drill, "old_key_reported_unneeded", "backup status is wrong");
+  expect_found(run_key_drill, "undecryptable_backup_replaced", "good backup lost");
+  expect_found(run_key_drill, "missing_key_unreported", "backup status is wrong");
+  expect_found(run_key_drill, "lost_key_blocks_archive", "archive does not catch up");
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::sim
