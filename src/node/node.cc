@@ -92,13 +92,16 @@ Status begin_log_at_image(const storage::DurableState& state, Storage& storage) 
   return {};
 }
 
-Result<OwnLog> read_and_migrate(env::Disk& disk, const NodeOptions& options,
+Result<OwnLog> read_and_migrate(env::Env env, const NodeOptions& options,
                                 const std::optional<storage::DurableState>& found) {
+  env::Disk& disk = env.disk;
   const storage::DurableState durable = found.value_or(storage::DurableState{});
   TRY_ASSIGN(auto log, read_log_that_belongs(disk, options, durable));
   if (!found || durable.page_sum) return log;
   TRY_ASSIGN(const auto migrated, migrate_alone(disk, options, durable, log.replayed));
-  return read_log_that_belongs(disk, options, migrated);
+  TRY_ASSIGN(auto after, read_log_that_belongs(disk, options, migrated));
+  if (!after.replayed.tail) storage::report_tail(env.log, log.replayed);
+  return after;
 }
 
 Status check_agreement(Storage& storage) {
@@ -148,10 +151,11 @@ Result<std::unique_ptr<Node>> Node::open(env::Env env, NodeOptions options) {
   TRY_ASSIGN(auto found, storage::check_folder(env.disk, options.recover_members.has_value()));
   if (const auto space = env.disk.space()) options = fitted_to(*space, std::move(options));
   TRY(adopt_database(env.disk, options, found));
-  TRY_ASSIGN(auto log, read_and_migrate(env.disk, options, found));
+  TRY_ASSIGN(auto log, read_and_migrate(env, options, found));
   const bool is_old = log.replayed.has_commands;
   Storage storage;
   TRY(open_database(env, options, storage));
+  storage::report_tail(env.log, log.replayed);
   TRY(open_log(env.disk, options, storage.database->durable(), std::move(log), storage));
   TRY(check_agreement(storage));
   if (is_old) TRY(drop_old_entries(env.log, storage));

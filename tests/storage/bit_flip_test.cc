@@ -1,6 +1,5 @@
 // One flipped bit anywhere in log, vote file or manifest: the same content comes back, or the
-// damage is told; never other content. (A flip in the very last batch makes it a torn tail: told by
-// torn_tail_cut.)
+// damage is told; never other content.
 #include <gtest/gtest.h>
 
 #include "storage/log/log_format.h"
@@ -19,8 +18,7 @@ using sim::SimDisk;
 struct Tally {
   unsigned same = 0;
   unsigned detected = 0;  // open() refuses
-  unsigned cut = 0;
-  [[nodiscard]] unsigned all() const { return same + detected + cut; }
+  [[nodiscard]] unsigned all() const { return same + detected; }
 };
 
 // A log with spares behind it: files used again, a tail that was overridden, memberships.
@@ -34,7 +32,6 @@ class BitFlip : public testing::Test {
     bench_.truncate(15);
     for (int i = 0; i < 3; ++i) bench_.batch(1, 2, 900);
     bench_.membership(2, 2);
-    before_last_ = bench_.model;
     bench_.batch(2, 3, 50);
     bench_.close();
     bench_.restore();
@@ -49,16 +46,13 @@ class BitFlip : public testing::Test {
       bench_.disk().flip_bit(name, offset, bit);
       return;
     }
-    const bool cut = opened->torn_tail_cut && equals(*opened, before_last_);
-    const bool same = !cut && equals(*opened, bench_.model);
-    ASSERT_TRUE(same || cut) << "other content";
-    ++(cut ? tally_.cut : tally_.same);
+    ASSERT_TRUE(equals(*opened, bench_.model)) << "other content";
+    ++tally_.same;
     opened->log.reset();
     bench_.restore();
   }
 
   Bench bench_;
-  Model before_last_;
   Tally tally_;
 };
 
@@ -84,17 +78,13 @@ TEST_F(BitFlip, in_the_log_gives_the_same_or_is_told) {
   RecordProperty("flips", static_cast<int>(tally_.all()));
   RecordProperty("same", static_cast<int>(tally_.same));
   RecordProperty("detected", static_cast<int>(tally_.detected));
-  RecordProperty("cut", static_cast<int>(tally_.cut));
   EXPECT_GT(tally_.all(), 5000u);
   EXPECT_GT(tally_.detected, 1000u);
-  // The last batch: its header and body, no more.
-  EXPECT_GT(tally_.cut, 50u);
-  EXPECT_LT(tally_.cut, 8 * (kBatchHeaderBytes + 2 * 63));
 }
 
-// The same flips with everything in the database: nothing but the last batch can be lost.
+// The same flips with everything in the database: nothing can be lost.
 TEST_F(BitFlip, in_what_the_database_holds_costs_nothing) {
-  const std::uint64_t durable = before_last_.last_index();
+  const std::uint64_t durable = bench_.model.last_index();
   const auto names = *bench_.disk().list();
   unsigned refused = 0;
   unsigned opened_with_damage = 0;
@@ -103,7 +93,7 @@ TEST_F(BitFlip, in_what_the_database_holds_costs_nothing) {
     for (std::uint64_t at = 5; at < bench_.disk().contents(name)->size(); at += 37) {
       bench_.disk().flip_bit(name, at, at % 8);
       const bool damaged = !bench_.open().has_value();
-      // The first open() may have cut the last batch already.
+      // The first open() may have mended the damage already.
       if (!damaged) {
         bench_.restore();
         bench_.disk().flip_bit(name, at, at % 8);
@@ -112,8 +102,7 @@ TEST_F(BitFlip, in_what_the_database_holds_costs_nothing) {
       if (!opened) {
         ++refused;
       } else {
-        const bool cut = opened->torn_tail_cut && equals(*opened, before_last_);
-        ASSERT_TRUE(cut || equals(*opened, bench_.model)) << name << " offset " << at;
+        ASSERT_TRUE(equals(*opened, bench_.model)) << name << " offset " << at;
         if (damaged) ++opened_with_damage;
       }
       opened = std::unexpected(Error{});

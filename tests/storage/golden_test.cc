@@ -9,6 +9,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "storage/log/end_mark.h"
 #include "storage/log/segment.h"
 #include "storage/meta/at_rest.h"
 #include "storage/meta/manifest.h"
@@ -80,6 +81,13 @@ std::string compare(const std::string& name, const std::string& bytes) {
   return golden(name);
 }
 
+// The golden segments are those of release 0.3.0, which wrote no end marks.
+std::string without_end_marks(std::string segment) {
+  for (std::size_t at = 0; at < segment.size(); at += kBlockBytes)
+    if (decode_end_mark(segment.substr(at))) segment.replace(at, kBlockBytes, kBlockBytes, '\0');
+  return segment;
+}
+
 TEST(Golden, log_segments) {
   SimDisk disk(Rng(1));
   Model model;
@@ -98,8 +106,9 @@ TEST(Golden, log_segments) {
   SimDisk old(Rng(1));
   for (const std::uint64_t sequence : {1, 2}) {
     const std::string name = segment_name(sequence);
-    old.put(name, compare(name + ".hex", *disk.contents(name)));
+    old.put(name, compare(name + ".hex", without_end_marks(*disk.contents(name))));
   }
+  compare("end-mark.hex", disk.contents(segment_name(1))->substr(3 * kBlockBytes));
   EXPECT_TRUE(equals(open_log(old), model));
 }
 
@@ -108,7 +117,7 @@ TEST(Golden, log_reset) {
   SimDisk disk(Rng(1));
   Model model;
   {
-    auto opened = open_log(disk, 12288, 42);
+    auto opened = open_log(disk, 16384, 42);
     for (std::uint64_t i = 1; i <= 3; ++i)
       ASSERT_TRUE(opened.log->append(appending({command(i, 1, std::string(20, 'x'))})));
     ASSERT_TRUE(opened.log->drop_through({LogIndex{2}, Term{1}}));
@@ -120,7 +129,10 @@ TEST(Golden, log_reset) {
   }
   SimDisk old(Rng(1));
   const std::string name = segment_name(3);
-  old.put(name, compare(name + ".hex", *disk.contents(name)));
+  // The golden file's third block is left from its earlier use. The end mark now takes that block.
+  old.put(name, golden(name + ".hex"));
+  EXPECT_EQ(dump(disk.contents(name)->substr(0, 2 * kBlockBytes)),
+            dump(old.contents(name)->substr(0, 2 * kBlockBytes)));
   EXPECT_TRUE(equals(open_log(old), model));
 }
 

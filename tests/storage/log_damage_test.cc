@@ -1,5 +1,5 @@
-// Damage at every byte: a bad last batch is a torn tail and cut; a bad batch that must have been
-// complete is corruption, changes nothing on the disk, and is named.
+// Damage at every byte: a bad last batch without an end mark is a torn tail and cut; a bad batch
+// that must have been complete is corruption, changes nothing on the disk, and is named.
 #include <gtest/gtest.h>
 
 #include "base/bugs.h"
@@ -22,7 +22,9 @@ class LogDamage : public testing::Test {
     add(*opened.log, {config(1, 1, 1)});
     add(*opened.log, {command(2, 1, std::string(300, 'a')), command(3, 1, "b")});
     add(*opened.log, {command(4, 1, "last")});
-    files_.push_back(*disk_.contents(segment_name(1)));
+    // As after a power loss before the last batch's sync returned, there is no end mark.
+    files_.push_back(
+        disk_.contents(segment_name(1))->replace(4 * kBlockBytes, kBlockBytes, kBlockBytes, '\0'));
   }
   ~LogDamage() override { switch_bug_on(Bug::none); }
 
@@ -45,7 +47,7 @@ class LogDamage : public testing::Test {
     disk_ = std::make_unique<SimDisk>(Rng(1));
     for (std::size_t i = 0; i < files_.size(); ++i)
       disk_->put(segment_name(i + 1), i + 1 == sequence ? bytes : files_[i]);
-    return RaftLog::open(*disk_, {.segment_bytes = 16384, .seed = 2});
+    return RaftLog::open(*disk_, {.segment_bytes = 20480, .seed = 2});
   }
   void expect_corrupt(std::uint64_t sequence, std::string bytes) {
     const auto opened = open_with(sequence, bytes);

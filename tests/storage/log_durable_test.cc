@@ -157,7 +157,7 @@ TEST_F(LogDurable, what_a_segment_was_born_with_is_not_passed_over_with_nothing_
   bench.batch(1, 1);
   bench.batch(1, 1);
   bench.batch(1, 1);
-  bench.close();
+  bench.close_without_end_mark();
   bench.restore();
   bench.disk().flip_bit(segment_name(2), block(1) + 85, 0);
   expect_corrupt(bench, 100);

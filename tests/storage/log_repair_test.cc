@@ -179,7 +179,7 @@ TEST_F(LogRepair, a_segment_header_that_cannot_be_known_proves_nothing) {
 TEST_F(LogRepair, what_the_last_segment_was_born_with_is_named_by_its_own_header) {
   Bench bench;
   for (int i = 0; i < 4; ++i) bench.batch(1, 1);
-  bench.close();
+  bench.close_without_end_mark();
   bench.restore();
   bench.disk().flip_bit(segment_name(2), 4096 + 100, 0);
   const auto damage = bench.find();
@@ -272,7 +272,8 @@ TEST(LogRepairDrawn, ends_with_the_same_log_or_with_a_refusal) {
       }
       repaired = true;
     }
-    auto opened = RaftLog::open(disk, {.segment_bytes = 16384, .durable = {LogIndex{durable}}});
+    auto opened =
+        RaftLog::open(disk, {.segment_bytes = Bench::kSegment, .durable = {LogIndex{durable}}});
     if (!opened) {
       ASSERT_EQ(opened.error().code, Errc::corrupt);
       ++refused;

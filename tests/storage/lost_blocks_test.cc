@@ -65,10 +65,10 @@ TEST_F(LostBlocks, a_header_is_made_anew) {
   expect_sound();
 }
 
-// It may be a batch that was torn, one that was acknowledged, or nothing.
+// Without the end mark, it may be a batch that was torn, one that was acknowledged, or nothing.
 TEST_F(LostBlocks, a_lone_node_does_not_forget_its_last_batch_in_silence) {
   fill(1);
-  bench_.disk().spoil(segment_name(3), 8192);
+  for (const std::uint64_t offset : {8192, 12288}) bench_.disk().spoil(segment_name(3), offset);
   const auto opened = bench_.open();
   ASSERT_FALSE(opened);
   EXPECT_EQ(opened.error().code, Errc::corrupt);
@@ -89,12 +89,12 @@ TEST_F(LostBlocks, a_snapshot_says_whether_a_node_is_alone_when_the_log_cannot) 
     bench.close();
     bench.restore();
     bench.disk().flip_bit(segment_name(1), kBlockBytes + 10, 0);
-    bench.disk().spoil(segment_name(1), 3 * kBlockBytes);
+    bench.disk().spoil(segment_name(1), 4 * kBlockBytes);
     const auto opened =
         bench.open(Covered{.index = LogIndex{2}, .term = Term{1}, .membership = encoded});
     EXPECT_EQ(opened.has_value(), !is_alone) << (opened ? "" : opened.error().text);
     if (!opened) {
-      EXPECT_TRUE(opened.error().text.contains("seek=3 ")) << opened.error().text;
+      EXPECT_TRUE(opened.error().text.contains("seek=4 ")) << opened.error().text;
     }
   }
 }

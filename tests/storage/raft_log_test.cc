@@ -79,7 +79,7 @@ TEST(RaftLog, a_write_without_entries_changes_nothing) {
   EXPECT_EQ(disk.operations(), before);
 }
 
-TEST(RaftLog, a_batch_on_written_blocks_is_one_write_and_one_sync) {
+TEST(RaftLog, a_batch_on_written_blocks_is_one_write_one_sync_and_the_end_mark) {
   SimDisk disk(Rng(1));
   Model model;
   auto opened = open_log(disk);
@@ -88,7 +88,7 @@ TEST(RaftLog, a_batch_on_written_blocks_is_one_write_and_one_sync) {
     seen.emplace_back(op);
   });
   append(*opened.log, model, appending({command(1, 1, "a"), command(2, 1, "b")}));
-  EXPECT_EQ(seen, (std::vector<std::string>{"write", "sync"}));
+  EXPECT_EQ(seen, (std::vector<std::string>{"write", "sync", "write"}));
 }
 
 TEST(RaftLog, segments_roll_and_large_batches_get_a_segment_of_their_size) {
@@ -274,8 +274,10 @@ TEST(RaftLog, bug_sync_error_ignored_takes_a_failed_sync_for_done) {
   auto opened = open_log(disk);
   disk.fail_syncs(1);
   EXPECT_TRUE(opened.log->append(appending({command(1, 1, "a")})));
-  disk.fail_syncs(1);
-  EXPECT_TRUE(opened.log->append(appending({command(2, 1, std::string(50000, 'b'))})));
+  SimDisk other(Rng(1));
+  const auto rolling = open_log(other);
+  other.fail_syncs(1);
+  EXPECT_TRUE(rolling.log->append(appending({command(1, 1, std::string(50000, 'b'))})));
 }
 
 TEST(SegmentName, round_trips_and_rejects_others) {

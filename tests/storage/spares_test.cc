@@ -54,11 +54,13 @@ TEST(Spares, a_new_segment_on_one_is_a_small_write_a_sync_and_a_rename) {
   cut.truncate_after = LogIndex{bench.model.last_index() - 1};
   cut.entries[0].index = cut.truncate_after->next();
   bench.write(cut);
-  EXPECT_EQ(seen, (std::vector<std::string>{"write", "sync", "rename", "sync_dir"}));
-  EXPECT_EQ(bytes_written, 2 * kBlockBytes);
+  // The first and the last operation are for the end marks of the old and the new segment.
+  EXPECT_EQ(seen,
+            (std::vector<std::string>{"sync", "write", "sync", "rename", "sync_dir", "write"}));
+  EXPECT_EQ(bytes_written, 3 * kBlockBytes);
   seen.clear();
   bench.batch(1, 5);
-  EXPECT_EQ(seen, (std::vector<std::string>{"write", "sync"}));
+  EXPECT_EQ(seen, (std::vector<std::string>{"write", "sync", "write"}));
 }
 
 TEST(Spares, one_is_written_ahead_when_the_segment_is_half_full) {
@@ -101,7 +103,7 @@ TEST(Spares, no_zeros_are_written_for_long_batches_and_short_ones_soon_get_a_spa
     append(kBlockBytes);
     EXPECT_FALSE(log->spare_wanted());
   }
-  EXPECT_EQ(written, (15 * 2 + 2) * kBlockBytes) << "the batches, and two headers";
+  EXPECT_EQ(written, (15 * 3 + 2) * kBlockBytes) << "the batches, their end marks, and two headers";
   append(10);
   const SpareAhead spare = log->spare_wanted().value();
   ASSERT_TRUE(write_spare(disk, spare));
@@ -177,12 +179,12 @@ TEST(Spares, go_when_the_log_was_taken_away) {
 TEST(Spares, batches_of_an_earlier_life_are_no_batches) {
   Bench bench;
   recycle(bench, 10);
+  bench.close_without_end_mark();
   const std::string bytes = active_bytes(bench);
   const auto header = decode_segment_header(bytes);
   const auto stale = decode_batch_header(std::string_view(bytes).substr(2 * kBlockBytes));
   ASSERT_TRUE(header && stale) << "nothing is left of the earlier life";
   ASSERT_NE(stale->salt, header->salt);
-  bench.close();
   {
     const auto opened = bench.open();
     ASSERT_TRUE(opened) << opened.error().text;
@@ -203,7 +205,7 @@ TEST(Spares, bodies_of_an_earlier_life_are_no_torn_tail) {
   // The next block is in the middle of an old batch.
   bench.truncate(bench.model.last_index() - 1);
   bench.batch(1, 9);
-  bench.close();
+  bench.close_without_end_mark();
   const std::string bytes = active_bytes(bench);
   ASSERT_EQ(bytes[2 * kBlockBytes], 'x');
   const auto opened = bench.open();
@@ -240,7 +242,7 @@ TEST(Spares, a_clients_bytes_are_no_batch_of_a_newer_version) {
     while (spares_on(bench.disk()) == kSparesMax) store();
     bench.truncate(bench.model.last_index() - 1);
     bench.batch(1, 2);
-    bench.close();
+    bench.close_without_end_mark();
     const std::string bytes = active_bytes(bench);
     ASSERT_EQ(bytes.substr((1 + block) * kBlockBytes, 4), kBatchMagic);
     EXPECT_EQ(known_members(bench.disk()), raft::Membership());
@@ -256,7 +258,7 @@ TEST(Spares, a_torn_batch_on_one_is_cut) {
   recycle(bench, 10);
   const Model before = bench.model;
   bench.batch(1, 3);
-  bench.close();
+  bench.close_without_end_mark();
   std::string name;
   const auto names = *bench.disk().list();
   for (const auto& n : names)
@@ -275,7 +277,7 @@ TEST(Spares, the_first_batch_of_an_earlier_life_does_not_tell_what_a_lost_header
   ASSERT_TRUE(bench.log().drop_through({LogIndex{3}, Term{1}}));
   ASSERT_EQ(spares_on(bench.disk()), 1u);  // the very first segment
   ASSERT_TRUE(bench.log().reset({LogIndex{50}, Term{4}}, membership_of(1)));
-  bench.close();
+  bench.close_without_end_mark();
   const auto old = decode_batch_header(std::string_view(active_bytes(bench)).substr(kBlockBytes));
   ASSERT_TRUE(old);
   ASSERT_EQ(old->number, 1u);

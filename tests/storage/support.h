@@ -40,7 +40,7 @@ inline raft::Write appending(std::vector<raft::Entry> entries) {
   return write;
 }
 
-inline RaftLog::Opened open_log(sim::SimDisk& disk, std::uint64_t segment_bytes = 16384,
+inline RaftLog::Opened open_log(sim::SimDisk& disk, std::uint64_t segment_bytes = 20480,
                                 std::uint64_t seed = 1) {
   auto opened = RaftLog::open(disk, {.segment_bytes = segment_bytes, .seed = seed});
   if (!opened) {
@@ -202,7 +202,7 @@ inline History draw_history(std::uint64_t seed, std::uint64_t count) {
 // A log on its disk, with copies of its files to be damaged.
 class Bench {
  public:
-  static constexpr std::uint64_t kSegment = 16384;
+  static constexpr std::uint64_t kSegment = 20480;
 
   Bench() { reopen(); }
   void reopen() {
@@ -213,7 +213,8 @@ class Bench {
     ASSERT_TRUE(log_->append(write));
     model.apply(write);
   }
-  // `count` entries in a batch of their own. A segment holds three batches of one block.
+  // `count` entries in a batch of their own. A segment holds three one-block batches and the end
+  // mark.
   void batch(std::uint64_t count, std::uint64_t term, std::size_t bytes = 10) {
     std::vector<raft::Entry> entries;
     for (std::uint64_t i = 1; i <= count; ++i)
@@ -234,6 +235,11 @@ class Bench {
     good_.clear();
     const auto names = *disk().list();
     for (const auto& name : names) good_.emplace_back(name, *disk().contents(name));
+  }
+  // Like close(), but a power loss first takes the end mark, whose block shows its old content.
+  void close_without_end_mark() {
+    disk().lose_power(sim::Loss::all);
+    close();
   }
   // The files as they were at close(), on a new disk.
   void restore() {

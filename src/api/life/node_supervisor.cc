@@ -109,7 +109,9 @@ void NodeSupervisor::handle(Request&& request, Responder&& responder) {
   if (!not_open_)
     not_open_ =
         std::make_unique<NotOpenHandler>(process_.host.handler_options(), options_.raft_addr);
-  not_open_->handle(std::move(request), std::move(responder), damage());
+  const std::string awaited = repair_ ? repair_->waits_for() : "";
+  not_open_->handle(std::move(request), std::move(responder),
+                    damage() + (awaited.empty() ? "" : "; waiting for " + awaited));
 }
 
 std::string NodeSupervisor::member_at(const std::string& address) const {

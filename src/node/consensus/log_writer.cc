@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/log/end_mark.h"
 #include "storage/log/log_format.h"
 
 namespace lockstep::node {
 namespace {
 
 constexpr Duration kFullLogPause = milliseconds(100);
+constexpr Duration kIdleSyncDelay = seconds(1);
 
 }  // namespace
 
@@ -139,6 +141,7 @@ void LogWriter::write_ahead(storage::SpareAhead spare) {
 void LogWriter::finish(Ticket ticket, std::shared_ptr<raft::Write> write, Status status) {
   if (status) {
     bytes_written_ += job_bytes_;
+    if (job_bytes_ > 0 && !std::exchange(appended_at_, env_.clock.now())) sync_when_idle();
     busy_ = false;
     pump();
     if (std::exchange(disk_full_, false)) listener_.space(true);
@@ -153,6 +156,22 @@ void LogWriter::finish(Ticket ticket, std::shared_ptr<raft::Write> write, Status
     busy_ = false;
     pump();
   }));
+}
+
+// A busy log needs no such sync, because each batch proves that the one before was complete.
+void LogWriter::sync_when_idle() {
+  const TimePoint due = *appended_at_ + kIdleSyncDelay;
+  if (env_.clock.now() < due) {
+    env_.turns.at(due, life_.guard([this] { sync_when_idle(); }));
+    return;
+  }
+  appended_at_.reset();
+  env::run_on(
+      env_.lanes, {env::LaneKind::log, 0},
+      [this] { return storage::sync_end_mark(env_.disk, log_.newest()); },
+      life_.guard([this](Status synced) {
+        if (!synced) listener_.failed(std::move(synced).error());
+      }));
 }
 
 }  // namespace lockstep::node

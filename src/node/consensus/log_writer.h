@@ -2,7 +2,7 @@
 // becomes the next job's one batch, up to a bound, so that one fdatasync serves all of it (group
 // commit by backpressure). The next segment's file is written ahead, on the image lane. On a full
 // disk the job that could not be done stays the next one until there is space: to everybody else it
-// is a slow disk.
+// is a slow disk. When the log has been idle for a second, its end mark is synced.
 #pragma once
 
 #include <functional>
@@ -58,6 +58,7 @@ class LogWriter {
   void pump();
   void write_ahead(storage::SpareAhead spare);
   void finish(Ticket ticket, std::shared_ptr<raft::Write> write, Status status);
+  void sync_when_idle();
 
   env::Env env_;
   storage::RaftLog& log_;
@@ -70,7 +71,8 @@ class LogWriter {
   std::uint64_t bytes_written_ = 0;
   bool busy_ = false;
   bool disk_full_ = false;
-  std::string ahead_;  // the last spare that was asked for
+  std::optional<TimePoint> appended_at_;  // It is set while the end mark waits for its sync.
+  std::string ahead_;                     // the last spare that was asked for
   bool writing_ahead_ = false;
   std::optional<storage::SpareAhead> spare_;  // is written; for the next job
   Lifeline life_;

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "sql/database.h"
 #include "storage/known_members.h"
+#include "storage/log/log_replay.h"
 #include "storage/meta/at_rest.h"
 #include "storage/meta/vote_file.h"
 #include "wire/frames.h"
@@ -117,7 +118,9 @@ Result<std::unique_ptr<Repair>> Repair::plan(env::Env env, const NodeOptions& op
   log_options.durable = found.durable;
   if (!repair->damage_) {
     // An image must lead on to where this log begins.
-    auto log = storage::RaftLog::open(env.disk, log_options);
+    TRY_ASSIGN(auto replayed, storage::replay_log(env.disk, found.durable));
+    storage::report_tail(env.log, replayed);
+    auto log = storage::RaftLog::open(env.disk, log_options, std::move(replayed));
     if (!log) return std::unexpected(std::move(log).error());
     repair->least_ = std::max(log->recovered.base.index, LogIndex{1});
     const LogIndex durable = found.durable.index;
@@ -234,7 +237,7 @@ void Repair::go_on() {
   if (working_) return;
   look_for_the_moved();
   if (migration_) return migrate();
-  say_what_is_missing();
+  overdue_.waits("still waiting for " + waits_for());
   if (!damage_ && !database_damaged_) return finish({});
   const bool nobody_has_them = damage_ && (damage_->count == 0 || without_ >= 2 * peers_.size());
   // What an image says of the log has been looked at already, and more than that no other can say.
@@ -249,24 +252,29 @@ void Repair::go_on() {
   }
 }
 
-void Repair::say_what_is_missing() {
+std::string Repair::waits_for() const {
+  if (migration_) return "";
   std::string from;
   for (const Peer& peer : peers_) from += (from.empty() ? "" : ", ") + peer.id.value;
-  if (!damage_) return overdue_.waits("still waiting for a snapshot from one of the nodes " + from);
-  overdue_.waits("still waiting for the damaged Raft log entries (from index " +
-                 to_string(damage_->first) + ", or a snapshot at index " +
-                 to_string(damage_->image_from) + " or later) from one of the nodes " + from);
+  std::string what = "a snapshot";
+  if (damage_) what += " at index " + to_string(damage_->image_from) + " or later";
+  if (damage_ && damage_->count > 0)
+    what = "the damaged Raft log entries (from index " + to_string(damage_->first) + ", or " +
+           what + ")";
+  return what + " from one of the nodes " + from +
+         ". This node does not vote until it is repaired, so start any of them that is down. If "
+         "this node was removed from the cluster, start it with an empty data directory and -join";
 }
 
-const Repair::Peer& Repair::next_peer() {
-  return peers_[turn_++ % peers_.size()];
+const Repair::Peer& Repair::next_peer(std::size_t& turn) {
+  return peers_[turn++ % peers_.size()];
 }
 
 void Repair::ask_for_entries() {
   if (env_.clock.now() < fed_until_) return;
   asked_.insert(++last_id_);
   if (asked_.size() > kAsksMax) asked_.erase(asked_.begin());
-  post(next_peer().id, wire::LogAsk{last_id_, damage_->first, damage_->count});
+  post(next_peer(entries_turn_).id, wire::LogAsk{last_id_, damage_->first, damage_->count});
 }
 
 void Repair::on_entries(wire::LogReply reply) {
@@ -301,11 +309,16 @@ void Repair::on_entries(wire::LogReply reply) {
 
 void Repair::fetch_image() {
   if (fetcher_.busy()) return;
-  fetcher_.fetch(next_peer().id, std::max(least_, LogIndex{1}));
+  fetcher_.fetch(next_peer(snapshot_turn_).id, std::max(least_, LogIndex{1}));
 }
 
 void Repair::image_fetched(Result<ImageFetcher::Fetched> fetched) {
-  if (!fetched) return;  // The next peer is asked after a while.
+  if (!fetched) {
+    // A peer that was down may have the entries, and without this node it may lack the quorum to
+    // commit them and offer a snapshot. So the peers are asked for the entries again.
+    without_ = std::min(without_, peers_.size());
+    return;
+  }
   if (migration_ && (working_ || finished_)) return;
   working_ = true;
   env::run_on(

@@ -52,6 +52,8 @@ class Repair {
   // Members may be found at these Raft addresses, too: what the storage says of them may be of
   // before they moved.
   void meet(const std::vector<std::string>& addresses);
+  // Says what the repair needs from which nodes. It is empty during a migration.
+  [[nodiscard]] std::string waits_for() const;
 
  private:
   struct Peer {
@@ -67,7 +69,6 @@ class Repair {
   void look();
   void go_on();
   void look_for_the_moved();
-  void say_what_is_missing();
   void ask_for_entries();
   void on_entries(wire::LogReply reply);
   void unpack(FreightReceiver::Portion portion, std::function<void()> unpacked);
@@ -77,7 +78,7 @@ class Repair {
   void finish(Status status);
   void post(const NodeId& to, wire::FrameBody body);
   void send(const std::string& address, const NodeId& to, wire::FrameBody body);
-  const Peer& next_peer();
+  const Peer& next_peer(std::size_t& turn);
 
   env::Env env_;
   const NodeId self_;
@@ -98,10 +99,11 @@ class Repair {
   unsigned announcements_ = 0;
   bool database_damaged_ = false;
   std::optional<storage::LogDamage> damage_;
-  storage::Covered durable_;  // by the database, as far as its manifest can be read
-  LogIndex least_;            // an image must stand here or later
-  std::size_t turn_ = 0;      // which peer is asked next
-  std::size_t without_ = 0;   // peers in a row that do not have the entries
+  storage::Covered durable_;      // by the database, as far as its manifest can be read
+  LogIndex least_;                // an image must stand here or later
+  std::size_t entries_turn_ = 0;  // which peer is asked next
+  std::size_t snapshot_turn_ = 0;
+  std::size_t without_ = 0;  // peers in a row that do not have the entries
   std::uint64_t last_id_ = 0;
   std::set<std::uint64_t> asked_;  // ids of the newest asks that are not answered, for this damage
   bool working_ = false;           // a job on a lane is under way

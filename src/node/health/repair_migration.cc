@@ -20,6 +20,7 @@ Status Repair::plan_migration(const NodeOptions& options) {
   TRY_ASSIGN(const OwnLog log, read_log_that_belongs(env_.disk, options, durable));
   TRY_ASSIGN(Migration migration, Migration::inspect(env_.disk, options, durable, log.replayed));
   TRY(migration.confirm(env_.disk));
+  storage::report_tail(env_.log, log.replayed);
   // If the last entries were never committed, the leader pads its log up to here.
   least_ = migration.last_statement();
   migration_ = std::move(migration);

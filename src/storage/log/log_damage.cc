@@ -4,18 +4,68 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "storage/log/end_mark.h"
 #include "storage/log/log_replayer.h"
 
 namespace lockstep::storage {
 
-// The walk stopped. Was there more once? A batch is written only after the sync of the one before
-// returned, and a segment gets its name only when its first `sealed` bytes are durable.
+// The walk stopped. Was there more once? A batch or an end mark is written only after the sync of
+// the batch before returned, and a segment gets its name only when its first `sealed` bytes are
+// durable.
 bool Replayer::lost_here() const {
   const Segment& at = segment();
   if (stopped_by_ == Found::stranger || at.used_bytes < at.header.sealed) return true;
-  if (any_batch(bytes_, at.used_bytes + kBlockBytes, at.header.salt)) return true;
+  if (any_batch(bytes_, at.used_bytes + kBlockBytes, at.header.salt) || later_end_mark())
+    return true;
   const SegmentHeader* next = next_header();
   return next != nullptr && next->chain.number > out_.map.chain().number;
+}
+
+// Returns an end mark which proves that the batch that is missing here was complete.
+std::optional<FoundBatch> Replayer::later_end_mark() const {
+  // The header of the next segment already says where an older segment ends.
+  if (next_ < files_.size() || LOCKSTEP_BUG(end_mark_ignored)) return std::nullopt;
+  const std::uint64_t missing = out_.map.chain().number + 1;
+  const auto mark = find_end_mark(bytes_, segment().used_bytes, segment().header.salt, missing);
+  // Release 0.3.0 cuts a damaged last batch, leaves its mark, and writes another batch there.
+  const bool is_stale = mark && broken_ && mark->header.number == missing + 1 &&
+                        mark->header.chain != broken_->checksum;
+  return is_stale ? std::nullopt : mark;
+}
+
+// Returns the first batch after the one that is missing here, or else the end mark.
+std::optional<FoundBatch> Replayer::later_batch() const {
+  // Above the number of the batch that is missing here: one with its number stands elsewhere.
+  const std::uint64_t missing = out_.map.chain().number + 1;
+  const auto batch = find_batch(bytes_, behind_missing(), segment().header.salt, missing);
+  return batch ? batch : later_end_mark();
+}
+
+// Tells the operator of the only voter how to start without a damaged last batch. Returns "" in a
+// cluster, where that could lose a write of which another node has a copy.
+std::string Replayer::how_to_discard() const {
+  const auto end = later_batch();
+  const LogIndex last = out_.map.last().index;
+  if (!end || end->header.count > 0 || end->header.first <= last.next() || durable_.index > last)
+    return "";
+  const std::string_view logged = out_.map.membership_at(last);
+  const auto members = raft::decode_membership(logged.empty() ? durable_.membership : logged);
+  const Segment& newest = segment();
+  if (!members || members->voter_count() != 1) return "";
+  // The lost entries may have promoted another member.
+  if (members->members.size() > 1 && end->header.context.membership != newest.membership) return "";
+  const std::string name = segment_name(newest.header.sequence);
+  const std::string goal = ". To start without the newest entries, " + to_string(last.next()) +
+                           " to " + to_string(end->header.first.prev()) +
+                           ", and lose their writes, ";
+  if (newest.used_bytes >= newest.header.sealed)
+    return goal + "run `dd if=/dev/zero of=" + name +
+           " bs=4096 conv=notrunc seek=" + std::to_string(newest.used_bytes / kBlockBytes) +
+           " count=" + std::to_string(((end->offset - newest.used_bytes) / kBlockBytes) + 1) +
+           "` in the data directory";
+  // The segment's header also proves that its first batch was complete.
+  if (out_.segments.size() == 1) return "";
+  return goal + "delete the file " + name + " and force a recovery with raft/peers.json";
 }
 
 // True: walk on in this segment. False: `next_` is where to go on.
@@ -26,8 +76,9 @@ Result<bool> Replayer::pass_over() {
   if (overridden_) return false;
   auto broken = broken_batch();
   if (begin_later_in_segment()) return true;
-  const auto why = corrupt("damaged after it was completely written: " +
-                           (stop_reason_.empty() ? "the batch is missing" : stop_reason_));
+  const auto why =
+      corrupt("damaged after it was completely written: " +
+              (stop_reason_.empty() ? "the batch is missing" : stop_reason_) + how_to_discard());
   out_.broken_batch = std::move(broken);
   TRY(begin_later(why.error()));
   out_.broken_batch.reset();
@@ -44,9 +95,7 @@ std::uint64_t Replayer::behind_missing() const {
 
 bool Replayer::begin_later_in_segment() {
   Segment& at = segment();
-  // Above the number of the batch that is missing here: one with its number stands elsewhere.
-  const std::uint64_t missing = out_.map.chain().number + 1;
-  const auto later = find_batch(bytes_, behind_missing(), at.header.salt, missing);
+  const auto later = later_batch();
   if (!later) return false;
   const BatchHeader& batch = later->header;
   const LogIndex previous = batch.first.prev();
@@ -97,7 +146,7 @@ std::optional<BrokenBatch> Replayer::broken_batch() const {
   broken.first = out_.map.last().index.next();
   const std::uint64_t number = broken.before.number + 1;
 
-  const auto later = find_batch(bytes_, behind_missing(), at.header.salt, number);
+  const auto later = later_batch();
   const bool adjacent = later && later->header.number == number + 1;
   if (adjacent) broken.bytes = later->offset - at.used_bytes;
   if (broken_) {

@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "storage/log/end_mark.h"
 #include "storage/log/log_replayer.h"
 
 namespace lockstep::storage {
@@ -43,6 +44,8 @@ Status Replayer::finish() {
       out_.leftovers.push_back(segment_name(at.sequence));
   }
   if (out_.segments.empty()) return {};
+  out_.ends_at_damage =
+      !out_.map.has_batches() && segment().used_bytes > segment_header_bytes(segment().header);
   auto& recovered = out_.recovered;
   recovered.base = out_.map.base();
   if (const auto bytes = out_.map.membership_at(recovered.base.index); !bytes.empty()) {
@@ -51,11 +54,10 @@ Status Replayer::finish() {
   return check_tail();
 }
 
-// A last batch that is spoilt is taken for one that was torn: the others hold what it may have
-// been, and set a member aside that forgot it. But who has no others must not forget in silence,
-// where the disk says that something is lost.
+// An unreadable block after the last batch held the end mark, or a batch whose mark is lost too. A
+// cluster member treats it as torn. A single node has the only copy, so its operator decides.
 Status Replayer::check_tail() const {
-  if (!out_.tail || !std::ranges::binary_search(unreadable_, out_.tail->offset)) return {};
+  if (!out_.tail || !out_.tail->unreadable) return {};
   const auto& recovered = out_.recovered;
   raft::Membership members = recovered.memberships.empty() ? recovered.base_membership
                                                            : recovered.memberships.back().second;
@@ -159,6 +161,7 @@ Status Replayer::walk() {
     stopped_by_ = Found::nothing;
     stop_reason_.clear();
     broken_.reset();
+    out_.has_end_mark = false;
     if (segment().used_bytes + kBlockBytes <= bytes_.size()) {
       TRY_ASSIGN(stopped_by_, take_batch());
     }
@@ -181,6 +184,10 @@ Status Replayer::walk() {
 Result<Replayer::Found> Replayer::take_batch() {
   const std::uint64_t offset = segment().used_bytes;
   const auto here = std::string_view(bytes_).substr(offset);
+  if (decode_end_mark(here)) {
+    out_.has_end_mark = here.starts_with(encode_end_mark(segment(), out_.map));
+    return Found::nothing;
+  }
   const auto header = decode_batch_header(here);
   const bool is_header = header || header.error().code == Errc::invalid;
   // Left over from an earlier use of the file.
@@ -247,7 +254,9 @@ void Replayer::note_tail() {
   const bool salted = salt_of_batch(here) == segment().header.salt;
   out_.tail = Tail{.offset = segment().used_bytes,
                    .begun_here = salted,
-                   .torn = salted || here.starts_with(kBatchMagic)};
+                   .torn = salted || here.starts_with(kBatchMagic),
+                   .unreadable = std::ranges::binary_search(unreadable_, segment().used_bytes),
+                   .reason = stop_reason_};
 }
 
 namespace {
@@ -288,7 +297,7 @@ Result<Replayed> replay_log(env::Disk& disk, const Covered& durable) {
 
 Status settle(env::Disk& disk, const Replayed& replayed) {
   CHECK(!replayed.damage);
-  if (!replayed.segments.empty()) TRY(settle_tail(replayed));
+  if (!replayed.segments.empty() && !replayed.ends_at_damage) TRY(settle_tail(replayed));
   // After the tail: a mended header says that the first batch is durable.
   for (const Segment& segment : replayed.segments) {
     if (std::ranges::find(replayed.mended, segment.header.sequence) == replayed.mended.end())
@@ -298,6 +307,32 @@ Status settle(env::Disk& disk, const Replayed& replayed) {
   }
   for (const auto& name : replayed.leftovers) TRY(disk.remove(name));
   return disk.sync_dir();
+}
+
+void report_tail(LogSink& log, const Replayed& replayed) {
+  if (replayed.segments.empty()) return;
+  const std::string name = segment_name(replayed.segments.back().header.sequence);
+  const std::string last = to_string(replayed.map.last().index);
+  if (replayed.ends_at_damage)
+    log.write(LogLevel::warning, "storage",
+              "the last batch of the Raft log (" + name +
+                  ") is damaged, but the database makes up for it; the log continues after index " +
+                  last);
+  if (!replayed.tail) return;
+  const Tail& tail = *replayed.tail;
+  const std::string where = " at the end of the Raft log (" + name + ", offset " +
+                            std::to_string(tail.offset) + "), which now ends at index " + last;
+  if (tail.unreadable)
+    log.write(LogLevel::warning, "storage",
+              "discarding an unreadable block" + where + ". Check the disk");
+  else if (tail.torn)
+    log.write(LogLevel::warning, "storage",
+              "discarding an incomplete write" + where + ": " + tail.reason +
+                  ". This is normal after a crash or power loss during a write");
+  else
+    log.write(LogLevel::info, "storage",
+              "discarding a block without a batch header" + where +
+                  ". It is left from a torn write or from an earlier use of the file");
 }
 
 }  // namespace lockstep::storage

@@ -1,7 +1,7 @@
 // Replay: reads the segments back in order and decides where the log ends. It tells a torn tail
 // (the last batch, whose sync never returned) from damage (a batch that must have been complete,
-// because something was written after its sync: a later batch, a later segment, or the segment's
-// own name). Damage that costs no entry in force above the durable index is passed over
+// because something was written after its sync: a later batch, a later segment, the segment's own
+// name, or an end mark). Damage that costs no entry in force above the durable index is passed over
 // (log_replayer.h). Reading changes nothing; settle() then makes what was found durable.
 #pragma once
 
@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/log.h"
 #include "base/result.h"
 #include "env/disk.h"
 #include "raft/core.h"
@@ -33,11 +34,13 @@ struct BrokenBatch {
   std::optional<std::uint64_t> bytes;  // to the next batch; unknown if that is in another segment
 };
 
-// What stands behind the last batch, if it is neither a batch nor zeros.
+// What stands behind the last batch, if it is neither a batch, an end mark nor zeros.
 struct Tail {
   std::uint64_t offset = 0;
   bool begun_here = false;  // certainly a batch of this segment: what is before it was synced
   bool torn = false;        // at least it looks like a batch
+  bool unreadable = false;
+  std::string reason{};  // Why it is not a valid batch.
 };
 
 struct Replayed {
@@ -57,6 +60,10 @@ struct Replayed {
   // It has, or had before a truncation, entries of a kind that only release 0.1.0 and earlier
   // wrote.
   bool has_commands = false;
+  bool has_end_mark = false;  // The mark of this very log follows the last batch.
+  // The log begins after damage, and no batch follows. Only the block at its end shows where it
+  // begins, so that block must not be overwritten: the log has to continue in a new segment.
+  bool ends_at_damage = false;
 };
 
 // `durable`: LogOptions. Damage is part of the answer. Errc::invalid: a newer version.
@@ -67,5 +74,8 @@ Result<Replayed> replay_log(env::Disk& disk, const Covered& durable);
 // (the same bytes), wipes a torn one, writes mended headers, and syncs files and folder. Only then
 // may anybody rely on `replayed`.
 Status settle(env::Disk& disk, const Replayed& replayed);
+
+// Logs what opening the log is about to discard at its end, if anything.
+void report_tail(LogSink& log, const Replayed& replayed);
 
 }  // namespace lockstep::storage

@@ -8,6 +8,7 @@
 //                its context says that no lost batch changed the membership, or at a later segment;
 //   image        as before, but a lost batch did change the membership, and the database came as an
 //                image, which says what is in force at its own index.
+// In the newest segment, the end mark (storage/log/end_mark.h) serves as a later batch.
 // A lost segment header is known again if the segment's first batch continues the chain: chain and
 // context give every field. Everything else stands in the way of opening the log.
 #pragma once
@@ -47,6 +48,9 @@ class Replayer {
 
   // Behind damage (log_damage.cc).
   [[nodiscard]] bool lost_here() const;
+  [[nodiscard]] std::optional<FoundBatch> later_end_mark() const;
+  [[nodiscard]] std::optional<FoundBatch> later_batch() const;
+  [[nodiscard]] std::string how_to_discard() const;
   Result<bool> pass_over();
   bool begin_later_in_segment();
   Status begin_later(Error why);

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/codec.h"
 #include "base/hash.h"
+#include "storage/log/end_mark.h"
 #include "storage/log/log_format.h"
 #include "storage/log/log_replay.h"
 #include "storage/log/raft_log_state.h"
@@ -34,16 +35,14 @@ std::uint64_t salt_of(const SegmentHeader& header, std::uint64_t draw) {
   return LOCKSTEP_BUG(segments_share_salt) ? 1 : hash64(place.view(), draw);
 }
 
-// Without a header there, nothing that was begun behind the last batch is ever taken for one.
-Status clear_next_block(Segment& segment) {
-  TRY(segment.file->write(segment.used_bytes, std::string(kBlockBytes, '\0')));
-  return segment.file->sync();
-}
-
 }  // namespace
 
 RaftLog::RaftLog(std::unique_ptr<State> state) : state_(std::move(state)) {}
-RaftLog::~RaftLog() = default;
+
+// If this sync fails, only the end mark may be lost.
+RaftLog::~RaftLog() {
+  if (!state_->failed && !LOCKSTEP_BUG(end_mark_not_synced)) static_cast<void>(state_->sync_mark());
+}
 
 Result<RaftLog::Opened> RaftLog::open(env::Disk& disk, const LogOptions& options) {
   TRY_ASSIGN(Replayed replayed, replay_log(disk, options.durable));
@@ -81,7 +80,16 @@ Result<RaftLog::Opened> RaftLog::open(env::Disk& disk, const LogOptions& options
   opened.recovered = std::move(replayed.recovered);
   opened.torn_tail_cut = replayed.tail && replayed.tail->torn;
   opened.created = created;
-  if (replayed.membership_lost) TRY(opened.log->begin_at_image(options.durable, opened.recovered));
+  RaftLog& log = *opened.log;
+  if (replayed.membership_lost) {
+    TRY(log.begin_at_image(options.durable, opened.recovered));
+  } else if (replayed.ends_at_damage) {
+    TRY(log.reset(opened.recovered.base, opened.recovered.base_membership));
+  } else if (!replayed.has_end_mark) {
+    // The last batch may have been acknowledged, or will be now. settle() has made it durable.
+    TRY(log.state_->mark_end());
+  }
+  TRY(log.state_->sync_mark());
   return opened;
 }
 
@@ -127,6 +135,26 @@ Status RaftLog::State::final_failure(const Error& error) {
   return fail(error.code == Errc::no_space ? Errc::io : error.code, "raft log: " + error.text);
 }
 
+Status RaftLog::State::write_mark() {
+  const Segment& active = segments.back();
+  // Release 0.3.0 filled its segments to the last block.
+  if (active.used_bytes + kBlockBytes > active.file_bytes) return {};
+  mark_is_unsynced = true;
+  return active.file->write(active.used_bytes, encode_end_mark(active, map));
+}
+
+Status RaftLog::State::mark_end() {
+  const Status written = write_mark();
+  return written || written.error().code == Errc::no_space ? Status()
+                                                           : final_failure(written.error());
+}
+
+Status RaftLog::State::sync_mark() {
+  if (!std::exchange(mark_is_unsynced, false)) return {};
+  const Status synced = segments.back().file->sync();
+  return synced ? synced : final_failure(synced.error());
+}
+
 Status RaftLog::State::check_room(LogIndex last) {
   if (last.value <= kLogCounterMax && map.chain().number < kLogCounterMax &&
       segments.back().header.sequence < kLogCounterMax)
@@ -157,9 +185,11 @@ Status RaftLog::append(const raft::Write& write) {
   TRY(s.check_room(previous.index + write.entries.size()));
   const std::uint64_t bytes = encoded_batch_bytes(write.entries);
   const Segment& active = s.segments.back();
-  const bool leaves_hollow = active.is_hollow && bytes < s.long_batch_bytes &&
-                             !s.spares.find(segment_header_bytes(active.header) + bytes).empty();
-  if (!truncates && !leaves_hollow && active.used_bytes + bytes <= active.file_bytes)
+  const std::uint64_t with_mark = bytes + kBlockBytes;
+  const bool leaves_hollow =
+      active.is_hollow && bytes < s.long_batch_bytes &&
+      !s.spares.find(segment_header_bytes(active.header) + with_mark).empty();
+  if (!truncates && !leaves_hollow && active.used_bytes + with_mark <= active.file_bytes)
     return s.append_in_place(write);
   return s.append_in_new_segment(write, previous);
 }
@@ -168,8 +198,7 @@ Status RaftLog::State::append_in_place(const raft::Write& write) {
   Segment& active = segments.back();
   BatchWriter batch(map.chain(), active.header.salt, write.entries,
                     {map.last().term, active.membership}, portion_bytes);
-  const std::uint64_t offset = active.used_bytes;
-  const auto written = batch.write(*active.file, offset);
+  const auto written = batch.write(*active.file, active.used_bytes);
   if (!written && !LOCKSTEP_BUG(write_error_ignored)) {
     if (written.error().code != Errc::no_space) return final_failure(written.error());
     // Legal where blocks that were written before take new room (btrfs, ZFS). Nobody was told of
@@ -177,21 +206,28 @@ Status RaftLog::State::append_in_place(const raft::Write& write) {
     half_written = true;
     return written;
   }
+  if (LOCKSTEP_BUG(end_mark_before_sync)) TRY(note_appended(write, batch));
   const auto synced = LOCKSTEP_BUG(log_not_synced) ? Status() : active.file->sync();
   if (!synced && !LOCKSTEP_BUG(sync_error_ignored)) return final_failure(synced.error());
   half_written = false;
+  return LOCKSTEP_BUG(end_mark_before_sync) ? Status() : note_appended(write, batch);
+}
+
+Status RaftLog::State::note_appended(const raft::Write& write, const BatchWriter& batch) {
+  Segment& active = segments.back();
+  const std::uint64_t offset = active.used_bytes;
   active.used_bytes += batch.bytes();
   if (active.is_hollow && batch.bytes() >= long_batch_bytes)
     active.file->leave_to_disk(0, active.used_bytes);
   note_batch(write, offset, batch.header());
-  return {};
+  return mark_end();
 }
 
 // Header and batch become durable together, by the rename: a truncation and what replaces the cut
 // entries are one step, whatever crashes.
 Status RaftLog::State::append_in_new_segment(const raft::Write& write, raft::Position previous) {
   // A batch that turned out whole would be taken for the last one, which this does not follow.
-  const Status cleared = half_written ? clear_next_block(segments.back()) : Status();
+  const Status cleared = half_written ? write_mark() : Status();
   if (!cleared)
     return cleared.error().code == Errc::no_space ? cleared : final_failure(cleared.error());
   half_written = false;
@@ -204,13 +240,15 @@ Status RaftLog::State::append_in_new_segment(const raft::Write& write, raft::Pos
   TRY_ASSIGN(const BatchHeader batch, start_segment(header, write.entries));
   map.continue_with(header);
   if (!write.entries.empty()) note_batch(write, segment_header_bytes(header), batch);
-  return {};
+  return mark_end();
 }
 
 Result<BatchHeader> RaftLog::State::start_segment(const SegmentHeader& header,
                                                   const std::vector<raft::Entry>& entries) {
   BatchWriter batch(header.chain, header.salt, entries, {header.previous.term, {}}, portion_bytes);
-  const std::string spare = spares.find(segment_header_bytes(header) + batch.bytes());
+  // Only the newest segment ever has unsynced blocks.
+  TRY(sync_mark());
+  const std::string spare = spares.find(segment_header_bytes(header) + batch.bytes() + kBlockBytes);
   bool renaming = false;
   auto segment = create_segment(disk,
                                 {.header = header,
@@ -373,12 +411,14 @@ Status RaftLog::State::begin_anew(raft::Position at, std::string membership,
   header.salt = salt_of(header, salts.next());
   header.membership = std::move(membership);
   if (LOCKSTEP_BUG(reset_removes_log_first)) {
+    TRY(sync_mark());
     while (!segments.empty()) TRY(retire_front());
     if (const auto synced = disk.sync_dir(); !synced) return final_failure(synced.error());
   }
   TRY_ASSIGN(const BatchHeader batch, start_segment(header, write.entries));
   map.start(header);
   if (!write.entries.empty()) note_batch(write, segment_header_bytes(header), batch);
+  TRY(mark_end());
   while (segments.size() > 1) TRY(retire_front());
   if (const auto synced = disk.sync_dir(); !synced) return final_failure(synced.error());
   return {};

@@ -31,6 +31,12 @@ struct RaftLog::State {
   Status append_in_place(const raft::Write& write);
   Status append_in_new_segment(const raft::Write& write, raft::Position previous);
   void note_batch(const raft::Write& write, std::uint64_t offset, const BatchHeader& header);
+  Status note_appended(const raft::Write& write, const BatchWriter& batch);
+  // The end mark (storage/log/end_mark.h). mark_end() does without it if the disk is full. Other
+  // failures of the last two are final.
+  Status write_mark();
+  Status mark_end();
+  Status sync_mark();
   // With `entries`, if there are any, as its first batch, whose header is returned.
   Result<BatchHeader> start_segment(const SegmentHeader& header,
                                     const std::vector<raft::Entry>& entries);
@@ -51,7 +57,8 @@ struct RaftLog::State {
   std::deque<Segment> segments;  // ascending sequences; the last one is appended to
   Spares spares;
   bool half_written = false;  // a batch that found no room may stand where the next one goes
-  bool failed = false;        // a write or sync failed: what is on the disk is unknown
+  bool mark_is_unsynced = false;
+  bool failed = false;  // a write or sync failed: what is on the disk is unknown
 };
 
 }  // namespace lockstep::storage

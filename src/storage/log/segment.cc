@@ -99,7 +99,8 @@ Result<Segment> create_segment(env::Disk& disk, SegmentRequest request, bool& re
   segment.header = std::move(request.header);
   segment.header.sealed = segment_header_bytes(segment.header) + request.batch.bytes();
   segment.used_bytes = segment.header.sealed;
-  segment.file_bytes = std::max(in_blocks(request.file_bytes), segment.used_bytes);
+  // The last block is left for the end mark.
+  segment.file_bytes = std::max(in_blocks(request.file_bytes), segment.used_bytes + kBlockBytes);
 
   const std::string name = segment_name(segment.header.sequence);
   std::string unfinished = std::move(request.spare);

@@ -124,7 +124,7 @@ TEST_F(BelongingDrama, a_start_that_loses_power_costs_no_entry) {
 }
 
 TEST_F(BelongingDrama, the_log_of_another_cluster_is_known) {
-  live(2, 5);
+  live(2, 20);  // It has at least as many segments, so it replaces them all.
   const Files theirs = files();
   live(1, 5);
   for (const auto& [name, bytes] : theirs)
