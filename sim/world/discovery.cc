@@ -24,6 +24,11 @@ Duration up_to(Rng& rng, Duration limit) {
 void draw_discovery(Rng rng, Swarm& swarm) {
   if (!rng.chance(1, 5)) return;
   const auto forbid = [&swarm](Fault fault) { swarm.faults[static_cast<std::size_t>(fault)] = 0; };
+  // Each of these can end with a node that starts on an empty disk.
+  const auto damages = [&swarm] {
+    return swarm.draws(Fault::lost_disk) || swarm.draws(Fault::bit_rot) ||
+           swarm.draws(Fault::roll_back);
+  };
   Swarm::Discovery& discovery = swarm.discovery;
   discovery.failures_per_100 = 20 * static_cast<unsigned>(rng.below(3));
   discovery.starts_partitioned = swarm.nodes > 1 && rng.chance(1, 2);
@@ -46,9 +51,9 @@ void draw_discovery(Rng rng, Swarm& swarm) {
     swarm.faults_from_start = false;
     forbid(Fault::lost_founder);
     forbid(Fault::lost_disk);
+    if (damages()) forbid(Fault::change_member);
   }
-  if (swarm.draws(Fault::lost_disk) && excluded("DNS that lists most of another cluster"))
-    forbid(Fault::trade_address);
+  if (damages() && excluded("DNS that lists most of another cluster")) forbid(Fault::trade_address);
 }
 
 std::string describe_discovery(const Swarm& swarm) {

@@ -7,10 +7,14 @@
 #include <utility>
 #include <vector>
 
+#include "sim/machine/disk/log_layout.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 #include "storage/known_members.h"
+#include "storage/log/end_mark.h"
+#include "storage/log/log_folder.h"
 #include "storage/log/log_format.h"
+#include "storage/meta/at_rest.h"
 #include "storage/meta/manifest.h"
 #include "storage/meta/slots.h"
 #include "storage/meta/vote_file.h"
@@ -22,30 +26,8 @@ struct RotPlace {
   std::string file;
   std::uint64_t offset = 0;  // of 4 KiB
   bool names_members = false;
+  bool is_near_end = false;  // It is the end mark, or one of the last two batches.
 };
-
-// Where batches of the log stand (storage/log/log_format.h), in the order of the log.
-std::vector<RotPlace> batches_of(Machine& machine) {
-  std::vector<RotPlace> batches;
-  for (const std::string& name : machine.disk().names()) {
-    if (!name.starts_with("log-")) continue;
-    const std::string bytes = machine.disk().contents(name).value_or("");
-    const auto segment = storage::decode_segment_header(bytes);
-    if (!segment) continue;
-    for (std::uint64_t at = storage::segment_header_bytes(*segment); at < bytes.size();
-         at += storage::kBlockBytes) {
-      // A file that is used again holds batches of its earlier life.
-      const auto batch = storage::decode_batch_header(std::string_view(bytes).substr(at));
-      if (!batch || batch->salt != segment->salt) continue;
-      const auto entries = storage::decode_body(*batch, std::string_view(bytes).substr(at));
-      const bool names_members = entries && std::ranges::any_of(*entries, [](const auto& entry) {
-                                   return entry.kind == raft::EntryKind::config;
-                                 });
-      batches.push_back({name, at, names_members});
-    }
-  }
-  return batches;
-}
 
 // Most batches are alike. Those with members are harder to do without, and the newest may be
 // nobody else's.
@@ -75,6 +57,60 @@ bool is_readable(const SimDisk& disk, const std::string& name, std::size_t size)
   CHECK(file);
   std::string bytes(size, '\0');
   return (*file)->read(0, bytes).has_value();
+}
+
+// The file as a node would read it, with other bytes in place of unreadable blocks.
+std::string readable_bytes(const SimDisk& disk, const std::string& name) {
+  SimDisk copy(Rng(1));
+  copy.copy_from(disk, name);
+  const auto file = copy.open(name, env::OpenMode::existing);
+  CHECK(file);
+  std::string bytes((*file)->size().value_or(0), '\0');
+  CHECK(storage::read_what_is_left(**file, bytes));
+  return bytes;
+}
+
+// A batch can be damaged if a later batch or the end mark will still show that it was complete. The
+// next append overwrites the mark, and a power loss may tear both. So the last two batches are
+// damaged only while the node is down and its newest segment is durable.
+std::vector<RotPlace> log_places_of(Machine& machine) {
+  const SimDisk& disk = machine.disk();
+  const std::vector<StoredBatch> batches = stored_batches(disk);
+  if (batches.empty()) return {};
+  const StoredBatch& last = batches.back();
+  const std::string bytes = readable_bytes(disk, last.file);
+  const std::uint64_t end =
+      std::min<std::uint64_t>(last.offset + storage::batch_bytes(last.header), bytes.size());
+  const auto mark = storage::decode_end_mark(std::string_view(bytes).substr(end));
+  const bool is_marked = mark && mark->chain == last.header.checksum;
+  const bool is_at_rest =
+      machine.gate() == nullptr && std::ranges::count(disk.unsynced(), last.file) == 0;
+  std::size_t spared = 0;
+  if (excluded("damage to the last log batch when its end mark is lost too"))
+    spared = !is_at_rest ? 2 : (is_marked ? 0 : 1);
+  std::vector<RotPlace> places;
+  for (std::size_t i = 0; i + spared < batches.size(); ++i)
+    places.push_back({.file = batches[i].file,
+                      .offset = batches[i].offset,
+                      .names_members = batches[i].has_membership,
+                      .is_near_end = i + 2 >= batches.size()});
+  return places;
+}
+
+// The end mark, if the batch before it is intact.
+std::vector<RotPlace> spare_end_mark_of(Machine& machine) {
+  const std::vector<StoredBatch> batches = stored_batches(machine.disk());
+  if (batches.empty()) return {};
+  const StoredBatch& last = batches.back();
+  const std::string bytes = readable_bytes(machine.disk(), last.file);
+  const std::string_view batch = std::string_view(bytes).substr(last.offset);
+  const std::uint64_t length = storage::batch_bytes(last.header);
+  if (length >= batch.size() || !storage::decode_batch_header(batch) ||
+      !storage::body_is_intact(last.header, batch))
+    return {};
+  const auto mark = storage::decode_end_mark(batch.substr(length));
+  if (!mark || mark->chain != last.header.checksum) return {};
+  return {{.file = last.file, .offset = last.offset + length, .is_near_end = true}};
 }
 
 // Each copy of a small state without which the other one still holds it.
@@ -107,7 +143,8 @@ std::vector<RotPlace> spare_slots_of(Machine& machine) {
 // A write that was lost at the very end of a log cannot be told from one that was never made, nor a
 // small state whose newest copy was from one that never had it.
 bool may_vanish(const RotPlace& place) {
-  return !place.file.starts_with("log-") || !excluded("lost writes to the log, vote or manifest");
+  return !place.file.starts_with("log-") ||
+         !excluded("synced writes to the log, vote or manifest that the disk drops whole");
 }
 
 // True: something else stands there now, every bit of which somebody has written.
@@ -115,7 +152,9 @@ bool displace(const Swarm& swarm, SimDisk& disk, const RotPlace& place,
               const std::vector<RotPlace>& places, Trace& trace, Rng& rng) {
   if (swarm.misplaces_writes && (!swarm.loses_writes || rng.chance(1, 3))) {
     const RotPlace& other = places[rng.below(places.size())];
-    if (other.file != place.file || !disk.misplace(place.file, other.offset, place.offset))
+    // A copy of the last batches in an earlier place can hide where the log ends.
+    if (other.file != place.file || other.is_near_end ||
+        !disk.misplace(place.file, other.offset, place.offset))
       return false;
     trace.count(Sign::misplaced_write);
     return true;
@@ -133,16 +172,12 @@ bool World::rot(std::size_t number, Rng& rng) {
   std::vector<RotPlace> places;
   // Rows stand at the end of a page; what lies before them is often nothing.
   std::uint64_t within = rng.chance(2, 3) ? 4095 - rng.below(128) : rng.below(4096);
-  // Few seeds have steady power, and only these may damage a slot that is in use.
-  const std::uint64_t kind = swarm_.steady_power && rng.chance(1, 3) ? 4 : rng.below(8);
+  const std::uint64_t kind = rng.below(8);
   if (kind < 4) {
-    places = batches_of(machine);
-    const std::size_t last = excluded("corruption of the last log batches") ? 2 : 0;
-    places.resize(places.size() - std::min(places.size(), last));
+    places = rng.chance(1, 10) ? spare_end_mark_of(machine) : log_places_of(machine);
     aim(places, rng);
     within %= storage::kBatchHeaderBytes + 13;
-  } else if (kind == 4 && (!in_use || swarm_.steady_power ||
-                           !excluded("vote or manifest corruption with power loss"))) {
+  } else if (kind == 4) {
     places = spare_slots_of(machine);
     within %= 64;
   }
@@ -169,13 +204,18 @@ bool World::rot(std::size_t number, Rng& rng) {
   return true;
 }
 
-// Of one that has rotted, and does not open. Dramas do worse things to disks than rot() does.
+// Whether a machine that has rotted may refuse to start: it has lost both copies of its vote, or
+// its log lists no peer to repair from. Scenario tests do worse things to disks than rot() does.
 bool World::is_beyond_help(Machine& machine) const {
   if (!swarm_.asks_for_grounds) return true;
-  const auto known = storage::known_members(machine.disk());
+  SimDisk copy(Rng(1));
+  copy.copy_from(machine.disk());
+  const auto vote = storage::look_at_vote(copy);
+  const bool lost_vote = !vote && vote.error().code == Errc::corrupt;
+  const auto known = storage::known_members(copy);
   const auto is_peer = [&](const raft::Member& each) { return each.id.value != machine.name(); };
-  return known && std::ranges::none_of(known->members, is_peer) &&
-         excluded("nodes whose corrupt log lists no peer");
+  const bool lost_peers = known && std::ranges::none_of(known->members, is_peer);
+  return (lost_vote || lost_peers) && excluded("nodes that cannot repair themselves");
 }
 
 // Whatever else goes wrong on a machine that has rotted is put down to that.

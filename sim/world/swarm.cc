@@ -40,7 +40,10 @@ void draw_faults(Rng rng, Swarm& swarm) {
   // A rotten machine is away until it has repaired itself from the others: only where two are left.
   const bool rot = rng.chance(2, 5);
   auto& changes = swarm.faults[static_cast<std::size_t>(Fault::change_member)];
-  if (rot && excluded("membership changes during a repair")) changes = 0;
+  // A quarter of the seeds combine the kinds of damage with each other, with membership changes and
+  // with faults during the bootstrap. The others keep them apart, which leaves each more room.
+  const bool apart = !rng.derive("combined damage").chance(1, 4);
+  if (rot && apart) changes = 0;
   if (swarm.nodes < 3 && excluded("corruption or removal with fewer than three voters"))
     changes = 0;
   auto& rotting = swarm.faults[static_cast<std::size_t>(Fault::bit_rot)];
@@ -49,29 +52,27 @@ void draw_faults(Rng rng, Swarm& swarm) {
   if (swarm.nodes < 3 && excluded("corruption or removal with fewer than three voters"))
     rotting = losing = 0;
   auto& neither = rng.chance(1, 2) ? rotting : losing;
-  if (excluded("bit rot with a lost disk")) neither = 0;
+  if (apart) neither = 0;
   swarm.fault_interval = storm ? draw_between(rng, milliseconds(150), milliseconds(500))
                                : draw_between(rng, milliseconds(500), seconds(3));
   swarm.fault_length_max = draw_between(rng, milliseconds(200), seconds(4));
   swarm.restart_max = draw_between(rng, milliseconds(20), seconds(2));
   swarm.faults_from_start = rng.chance(1, 4);
-  if (swarm.faults_from_start && excluded("corruption during bootstrap")) rotting = losing = 0;
+  if (apart && swarm.faults_from_start) rotting = losing = 0;
   auto& founder = swarm.faults[static_cast<std::size_t>(Fault::lost_founder)];
   if (!swarm.expect) founder = 0;
-  if (swarm.faults_from_start && excluded("disk loss during bootstrap with other faults"))
-    founder = 0;
   if (swarm.nodes < 3 && excluded("corruption or removal with fewer than three voters"))
     founder = 0;
-  if (rotting + losing > 0 && excluded("corruption after disk loss during bootstrap")) founder = 0;
-  if (founder > 0 && excluded("membership changes during a repair")) changes = 0;
+  if (apart && (swarm.faults_from_start || rotting + losing > 0)) founder = 0;
+  if (apart && founder > 0) changes = 0;
   auto& back = swarm.faults[static_cast<std::size_t>(Fault::roll_back)];
   if (!rng.derive("disks that go back").chance(1, 2)) back = 0;
   if (swarm.nodes < 3 && excluded("corruption or removal with fewer than three voters")) back = 0;
-  if (swarm.faults_from_start && excluded("corruption during bootstrap")) back = 0;
-  if (rotting + losing + founder > 0 && excluded("disk rollback with corruption")) back = 0;
-  if (back > 0 && excluded("disk rollback with membership changes")) changes = 0;
+  if (apart && (swarm.faults_from_start || rotting + losing + founder > 0)) back = 0;
+  if (apart && back > 0) changes = 0;
   auto& recovery = swarm.faults[static_cast<std::size_t>(Fault::recover)];
-  if (rotting + losing + founder + back > 0 && excluded("forced recovery with corruption"))
+  if (rotting + losing + founder + back > 0 &&
+      excluded("forced recovery with a node that cannot be repaired"))
     recovery = 0;
   auto& moves = swarm.faults[static_cast<std::size_t>(Fault::move)];
   auto& all_move = swarm.faults[static_cast<std::size_t>(Fault::move_all)];

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "sim/judges/committed_log.h"
+#include "sim/machine/disk/admission.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 
@@ -19,6 +20,7 @@ constexpr Duration kLateFrameInterval = milliseconds(10);
 // others were then, cannot find them.
 constexpr Duration kFramesAreLateFor = seconds(20);
 constexpr Duration kStopAfterFailedSync = seconds(10);
+constexpr Duration kReplaceFormerMemberAfter = seconds(1);
 
 }  // namespace
 
@@ -164,6 +166,7 @@ void World::roll_back_disk(std::size_t number, Duration restart_after) {
   const bool is_harmless = could_go_back(number);
   crash(number, {}, restart_after);
   SimDisk& disk = machines_[number]->disk();
+  const raft::Position admission = admission_on(disk);
   disk.wipe();
   for (const auto& [name, bytes] : lives_[number].kept_disk) disk.put(name, bytes);
   lives_[number].rolled_back = true;
@@ -175,6 +178,15 @@ void World::roll_back_disk(std::size_t number, Duration restart_after) {
   else
     wire_oracle_.forget(number);
   trace_.emit(EventKind::fault, "restore_disk", number);
+  // If the copy is from before the node was removed and admitted again, the others ignore the node.
+  const raft::Position restored = admission_on(disk);
+  if (restored == admission || !swarm_.asks_for_grounds ||
+      !excluded("nodes that cannot repair themselves"))
+    return;
+  queue_.after(restart_after + kReplaceFormerMemberAfter, [this, number, restored] {
+    if (admission_on(machines_[number]->disk()) == restored)
+      lose_disk(number, milliseconds(100), true);
+  });
 }
 
 void World::keep_for_late(const wire::Frame& frame, std::string_view bytes) {

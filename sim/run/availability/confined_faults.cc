@@ -3,7 +3,6 @@
 #include <array>
 
 #include "sim/clients/availability/limits.h"
-#include "sim/machine/util/excluded.h"
 #include "sim/world/availability.h"
 
 namespace lockstep::sim {
@@ -45,8 +44,6 @@ PlanStep ConfinedFaults::follower_fault(std::size_t machine, Duration length) {
                                  slow_disk, hang_disk,     disk_full,      disk_full, stall,
                                  stall,     fail_syncs,    clock_jump};
   PlanStep step = step_on(kVerbs.at(rng_.below(kVerbs.size())), machine);
-  const bool is_learner = machine >= world_.swarm().nodes;
-  if (step.verb == lose_disk && is_learner && excluded("corruption of a learner")) step.verb = kill;
   if (step.verb == kill || step.verb == power_loss || step.verb == lose_disk)
     return step.set(Param::restart, length);
   if (step.verb == fail_syncs) return step;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "sim/machine/util/excluded.h"
+#include "sim/run/life/damage_drill.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -129,15 +130,20 @@ void run_reopen_drill(World& world) {
   if (!swarm.any_fault() || swarm.archives || swarm.backups || swarm.changes.enabled) return;
   if (swarm.nodes < 3 && excluded("corruption or removal with fewer than three voters")) return;
   if (swarm.draws(Fault::bit_rot) && excluded("corruption of a majority")) return;
-  if (swarm.draws(Fault::change_member) && excluded("membership changes during a repair")) return;
+  const bool reaps = swarm.life.reap.voters + swarm.life.reap.read_replicas > Duration::zero();
+  if (reaps && excluded("removals that leave half of the voters damaged")) return;
   for (std::size_t i = 0; i < world.size(); ++i)
     if (world.is_lost(i) || world.machine(i).peers_file()) return;
+  // This drill comes first, because it leaves no undetected damage behind.
+  if (Rng rng = world.rng().derive("damage drill"); rng.chance(2, 3)) {
+    const LastBatchDamage damage = draw_last_batch_damage(world, rng);
+    run_damage_drill(world, damage, rng);
+  }
   Rng rng = world.rng().derive("reopen drill");
   if (!rng.chance(1, 3)) return;
   ReopenDrill drill(world, rng);
   // A short log makes a lagging node need a snapshot, and a long one keeps the rival entries.
   if (swarm.node.log_keep_entries <= 2) return drill.install_snapshot();
-  if (swarm.draws(Fault::recover) && excluded("forced recovery with corruption")) return;
   drill.damage_uncommitted_entries();
 }
 

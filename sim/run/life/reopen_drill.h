@@ -7,7 +7,8 @@ namespace lockstep::sim {
 
 class World;
 
-// Runs in some seeds. It must come last, because it may leave corruption behind.
+// Runs in some seeds, after the damage drill (sim/run/life/damage_drill.h). It must come last,
+// because it may leave corruption behind.
 void run_reopen_drill(World& world);
 
 }  // namespace lockstep::sim

@@ -90,6 +90,7 @@ constexpr FaultNames kAllFaultNames[] = {
      .event = "corruption",
      .chaos = "rot",
      .alias = "bit-rot"},
+    {.name = "corrupt_file"},
     {.name = "lose_disk", .seed = "lost disk", .event = "disk_lost", .chaos = "lost-disk"},
     {.name = "lose_disk_in_bootstrap", .seed = "lost disk during bootstrap"},
     {.name = "save_disk"},

@@ -38,8 +38,8 @@ void FaultInjector::end(const PlanStep& step) {
   }
 }
 
-std::optional<std::size_t> FaultInjector::damageable(std::size_t machine) {
-  if (machine >= world_.swarm().nodes && excluded("corruption of a learner")) return std::nullopt;
+std::size_t FaultInjector::damageable(std::size_t machine) {
+  if (machine >= world_.swarm().nodes) return machine;  // A learner is part of no quorum.
   if (std::ranges::find(damaged_, machine) != damaged_.end()) return machine;
   const bool one_more = damaged_.size() < world_.swarm().damaged_max;
   if (!one_more && excluded("corruption of a majority")) return damaged_[machine % damaged_.size()];

@@ -26,7 +26,7 @@ class FaultInjector {
   void end(const PlanStep& step);
   MessageFaults& messages() { return messages_; }
   // The machine that gets the damage that is meant for `machine`, so that a majority stays intact.
-  std::optional<std::size_t> damageable(std::size_t machine);
+  std::size_t damageable(std::size_t machine);
   // Why inject() would do nothing now, if the node or the leader that the step needs is missing.
   [[nodiscard]] std::optional<std::string> obstacle(const PlanStep& step, const Cause& cause) const;
 

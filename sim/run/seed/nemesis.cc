@@ -1,9 +1,11 @@
 #include "sim/run/seed/nemesis.h"
-#include "sim/machine/util/excluded.h"
 
 #include <algorithm>
 #include <array>
 #include <utility>
+
+#include "sim/machine/util/excluded.h"
+#include "sim/run/seed/victims.h"
 
 namespace lockstep::sim {
 namespace {
@@ -302,6 +304,9 @@ void Nemesis::stall(std::size_t machine, const Cause& cause) {
 }
 
 void Nemesis::change_member(std::size_t machine, const Cause& cause) {
+  const auto victim = victim_of_change(world_, injector_, machine);
+  if (!victim) return;
+  machine = *victim;
   if (rng_.chance(1, 2))
     remove(machine, std::nullopt, cause);
   else
@@ -312,8 +317,10 @@ void Nemesis::change_member(std::size_t machine, const Cause& cause) {
 
 // By force; or as is meant to be, and then twice at times, the second while the first is under way.
 void Nemesis::remove(std::size_t machine, std::optional<std::size_t> asked, const Cause& cause) {
+  const auto victim = victim_of_change(world_, injector_, machine);
+  if (!victim) return;
   const bool by_force = reactions_.chance(1, 2);
-  PlanStep step = step_on(Verb::remove_member, machine);
+  PlanStep step = step_on(Verb::remove_member, *victim);
   injector_.inject(step.set(Param::force, by_force).set_index(Param::via, asked), cause);
   if (by_force || reactions_.chance(1, 2)) return;
   world_.queue().after(Duration(reactions_.below(5'000'000)),
@@ -321,11 +328,15 @@ void Nemesis::remove(std::size_t machine, std::optional<std::size_t> asked, cons
 }
 
 void Nemesis::rot(std::size_t meant) {
-  const auto hit = injector_.damageable(meant);
+  const auto hit = victim_of_damage(world_, injector_, meant);
   if (!hit) return;
   const std::size_t machine = *hit;
   // Also while it runs or repairs itself, and several places at once.
-  if (rng_.chance(2, 3)) with_restart(Verb::kill, machine);
+  if (rng_.chance(2, 3)) {
+    // After a power loss nothing is unsynced, so the last log batch can be damaged too.
+    const Crash how = draw_crash(rng_.chance(1, 2));
+    crash(machine, how, draw_restart());
+  }
   const std::uint64_t places = rng_.between(1, 3);
   for (std::uint64_t i = 0; i < places; ++i) {
     if (recorder_ != nullptr) record_corruption(machine);
@@ -348,12 +359,13 @@ void Nemesis::record_corruption(std::size_t machine) {
 }
 
 void Nemesis::lose_disk(std::size_t machine) {
-  if (const auto hit = injector_.damageable(machine)) with_restart(Verb::lose_disk, *hit);
+  if (const auto hit = victim_of_damage(world_, injector_, machine))
+    with_restart(Verb::lose_disk, *hit);
 }
 
 // As by a snapshot of a virtual machine that somebody puts back.
 void Nemesis::roll_back(std::size_t machine) {
-  const auto hit = injector_.damageable(machine);
+  const auto hit = victim_of_damage(world_, injector_, machine);
   if (!hit || std::exchange(goes_back_, true)) return;
   injector_.inject(step_on(Verb::save_disk, *hit));
   world_.queue().after(draw_length(), [this, machine = *hit] { roll_back_soon(machine); });

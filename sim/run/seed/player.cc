@@ -262,12 +262,11 @@ class Player {
     warnings_.erase(step.line);
     if (step.verb == Verb::corrupt || step.verb == Verb::lose_disk ||
         step.verb == Verb::save_disk) {
-      const auto machine = injector_.damageable(step.node());
-      if (!machine) return warn(step, "dropped, because a learner's disk is never damaged");
-      if (*machine != step.node())
+      const std::size_t machine = injector_.damageable(step.node());
+      if (machine != step.node())
         warn(step, fmt::format("applied to n{} instead of n{}, because damaged_nodes_max is {}",
-                               *machine + 1, step.node() + 1, world_.swarm().damaged_max));
-      step.nodes = std::uint64_t{1} << *machine;
+                               machine + 1, step.node() + 1, world_.swarm().damaged_max));
+      step.nodes = std::uint64_t{1} << machine;
     }
     if (step.verb == Verb::save_disk) saved_disks_.insert(step.node());
     if (step.verb == Verb::restore_disk && !can_restore(step)) return;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "sim/run/seed/nemesis.h"
+#include "sim/run/seed/victims.h"
 
 namespace lockstep::sim {
 
@@ -18,8 +19,10 @@ void Nemesis::begin_founding() {
   const Duration within(reactions_.below(3'000'000'000));
   const Duration restart(reactions_.below(1'000'000'000));
   world_.queue().after(within, [this, machine, restart] {
+    const auto victim = victim_of_damage(world_, injector_, machine);
+    if (!victim) return;
     count(Fault::lost_founder);
-    injector_.inject(step_on(Verb::lose_disk, machine).set(Param::restart, restart));
+    injector_.inject(step_on(Verb::lose_disk, *victim).set(Param::restart, restart));
   });
 }
 

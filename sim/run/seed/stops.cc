@@ -4,6 +4,7 @@
 
 #include "sim/judges/life/reap_oracle.h"
 #include "sim/run/seed/nemesis.h"
+#include "sim/run/seed/victims.h"
 
 namespace lockstep::sim {
 
@@ -18,7 +19,8 @@ void Nemesis::stop_nodes() {
 void Nemesis::stop_node(std::size_t machine) {
   const Swarm& swarm = world_.swarm();
   PlanStep step = step_on(Verb::stop, machine);
-  step.set(Param::leave, swarm.draws(Fault::change_member) && rng_.chance(1, 3));
+  step.set(Param::leave, swarm.draws(Fault::change_member) && rng_.chance(1, 3) &&
+                             victim_of_change(world_, injector_, machine) == machine);
   // No other fault keeps a node away for long enough to be reaped.
   const Duration reaped_after = std::max(swarm.life.reap.voters, swarm.life.reap.read_replicas);
   const bool stays_away = reaped_after > Duration::zero() && rng_.chance(1, 2);

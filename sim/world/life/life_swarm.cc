@@ -3,6 +3,7 @@
 #include <cstddef>
 
 #include "sim/machine/util/excluded.h"
+#include "sim/world/life/damage.h"
 #include "sim/world/swarm.h"
 
 namespace lockstep::sim {
@@ -19,6 +20,11 @@ void draw_life(Rng rng, Swarm& swarm) {
   swarm.stop_drill = drills && swarm.draws(Fault::stop) && swarm.lanes.pauses_per_1k == 0;
   if (!swarm.draws(Fault::change_member)) return;
   life.stop_when_removed = rng.chance(1, 3);
+  // Reaping and the stop drill remove any node.
+  if (damages_disks(swarm) && excluded("removals that leave half of the voters damaged")) {
+    swarm.stop_drill = false;
+    return;
+  }
   if (!rng.chance(1, 2)) return;
   life.reap.voters = milliseconds(kReapMilliseconds[rng.below(kReapMilliseconds.size())]);
   life.reap.read_replicas = milliseconds(kReapMilliseconds[rng.below(kReapMilliseconds.size())]);

@@ -3,10 +3,23 @@
 
 #include <utility>
 
+#include "sim/machine/disk/admission.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
+namespace {
+
+// Whether the leader no longer lists the member that the machine's disk belongs to.
+bool was_removed(const World& world, Machine& machine) {
+  const auto leader = world.leader();
+  if (!leader) return false;
+  const raft::Member* member =
+      world.machine(*leader).node().core().membership().find(NodeId{machine.name()});
+  return member == nullptr || member->since != admission_on(machine.disk());
+}
+
+}  // namespace
 
 Membership World::usual_membership(std::size_t machine) const {
   return machine < swarm_.nodes ? Membership::voter : Membership::learner;
@@ -79,6 +92,11 @@ void World::remove_member(std::size_t number, std::optional<std::size_t> asked) 
 // As their logs say. To become what they were is their own business, and the cluster's.
 void World::restart_removed() {
   for (std::size_t i = 0; i < machines_.size(); ++i) {
+    // Peers do not repair a node that was removed, even if they have admitted it again and it has
+    // crashed before it stored that.
+    if (swarm_.asks_for_grounds && lives_[i].rotten && machines_[i]->repairing() &&
+        was_removed(*this, *machines_[i]) && excluded("nodes that cannot repair themselves"))
+      lose_disk(i, milliseconds(1), true);
     const bool removed = machines_[i]->running() && machines_[i]->node().status().removed;
     if (!removed || !excluded("removed nodes left running")) continue;
     lives_[i].told_to_join = true;

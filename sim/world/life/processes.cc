@@ -104,7 +104,12 @@ void World::check_opening(Machine& machine, const Status& started) {
   }
   trace_.emit(EventKind::node, "start_failed", number, {{"text", started.error().text}});
   if (started.error().code == Errc::corrupt && life.rotten && is_beyond_help(machine)) {
-    life.lost = true;
+    // The operator replaces the node, unless its empty disk could bootstrap a second cluster.
+    const bool has_spare_voters =
+        swarm_.discovery.mode == DiscoveryMode::dns && swarm_.discovery.expect < swarm_.nodes;
+    life.lost = !swarm_.asks_for_grounds ||
+                (has_spare_voters && excluded("crashes while DNS lists spare voters"));
+    if (!life.lost) lose_disk(number, milliseconds(100), true);
     return;
   }
   // The disk died, or failed a sync, while the node was recovering; or it has no room for that.

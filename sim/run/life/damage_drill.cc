@@ -1,0 +1,213 @@
+#include "sim/run/life/damage_drill.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "sim/clients/answer.h"
+#include "sim/machine/disk/log_layout.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr Duration kDamageDrillBound = seconds(90);
+// The manual promises one second. The rest allows for slow clocks and disks.
+constexpr Duration kDamageDrillIdle = seconds(5);
+constexpr int kDamageDrillElections = 8;
+
+class DamageDrill {
+ public:
+  DamageDrill(World& world, const LastBatchDamage& damage, Rng rng)
+      : world_(world), damage_(damage), victim_(world.machine(damage.victim)), rng_(rng) {}
+
+  void run() {
+    if (!converge()) return;
+    auto watch = [this](std::size_t machine, Promise promise) {
+      if (machine == damage_.victim && promise == Promise::vote) check_vote();
+    };
+    auto before = std::exchange(world_.on_promise, watch);
+    damage_.forces_recovery ? damage_and_recover() : damage_bare_quorum();
+    for (std::size_t i = 0; i < world_.size(); ++i) world_.start_machine(i);
+    converge();
+    world_.on_promise = std::move(before);
+  }
+
+ private:
+  void damage_bare_quorum() {
+    const std::size_t voters = world_.swarm().nodes;
+    const std::size_t first = rng_.below(voters - 1);
+    std::vector<std::size_t> lagging;
+    for (std::size_t i = 0; i < (voters - 1) / 2; ++i)
+      lagging.push_back((damage_.victim + 1 + ((first + i) % (voters - 1))) % voters);
+    for (const std::size_t each : lagging) world_.crash(each, {}, std::nullopt);
+    if (!write() || !end_victim()) return;
+    kill_all();
+    harm_last_batch();
+    world_.violations().judged("damaged node voted");
+    world_.start_machine(damage_.victim);
+    for (const std::size_t each : lagging) world_.start_machine(each);
+    world_.run_for(kDamageDrillElections * world_.swarm().node.raft.election_timeout);
+  }
+
+  // A recovery commits nothing until every node takes part. So the other nodes first snapshot their
+  // whole logs, and can then repair the victim whether or not they have compacted them.
+  void damage_and_recover() {
+    if (!write() || !converge()) return;
+    const LogIndex last = victim_.node().core().last_index();
+    const auto others_have_snapshots = [&] {
+      for (std::size_t i = 0; i < world_.size(); ++i) {
+        const Machine& other = world_.machine(i);
+        if (i != damage_.victim && (!other.running() || other.node().status().durable < last))
+          return false;
+      }
+      return true;
+    };
+    for (std::size_t i = 0; i < world_.size(); ++i)
+      if (i != damage_.victim)
+        world_.machine(i).as_step([](node::Node& node) { node.snapshot({}, nullptr); });
+    if (!world_.run_until(others_have_snapshots, kDamageDrillIdle) || !log_ends_at(last)) return;
+    kill_all();
+    harm_last_batch();
+    world_.recover_all(std::vector<Duration>(world_.size(), milliseconds(1)));
+    await([this] {
+      for (std::size_t i = 0; i < world_.size(); ++i)
+        if (world_.machine(i).peers_file()) return false;
+      return true;
+    });
+  }
+
+  // Returns whether a write was acknowledged.
+  bool write() {
+    const api::Request request{.method = "POST",
+                               .target = "/db/execute?transaction&raft_index",
+                               .headers = {{"content-type", "application/json"}},
+                               .body = R"j(["CREATE TABLE IF NOT EXISTS damage_drill(v)",)j"
+                                       R"j("INSERT INTO damage_drill VALUES(1)"])j"};
+    for (int attempt = 0; attempt < 10; ++attempt) {
+      if (!await([this] { return world_.leader().has_value(); })) return false;
+      auto response = world_.ask(*world_.leader(), request);
+      if (!response) continue;
+      const Answer answer = read_answer({.fate = Fate::answered, .response = std::move(*response)});
+      if (answer.outcome != check::Outcome::ok || !answer.raft_index) continue;
+      acknowledged_ = LogIndex{*answer.raft_index};
+      return victim_.running();
+    }
+    return false;
+  }
+
+  // Returns false if the victim's log did not stay idle.
+  bool end_victim() {
+    using enum LastBatchDamage::Ending;
+    if (damage_.ending == kill) return true;
+    if (damage_.ending == power_loss_when_idle) {
+      const LogIndex last = victim_.node().core().last_index();
+      world_.run_for(kDamageDrillIdle);
+      if (!log_ends_at(last)) return false;
+    } else if (damage_.ending == power_loss_after_stop) {
+      world_.stop(damage_.victim, false, std::nullopt);
+      if (!await([this] { return victim_.gate() == nullptr; })) return false;
+    } else {
+      cut_power();
+      world_.start_machine(damage_.victim);
+    }
+    cut_power();
+    return !world_.violations().any();
+  }
+
+  void harm_last_batch() {
+    SimDisk& disk = victim_.disk();
+    const std::vector<StoredBatch> batches = stored_batches(disk);
+    if (batches.empty()) return;  // The log was reset at a snapshot.
+    const StoredBatch& last = batches.back();
+    // From here on, the victim may repair itself, and copies of its disk need not open.
+    world_.expect_difference(damage_.victim);
+    const std::uint64_t offset =
+        last.offset + rng_.below(storage::kBatchHeaderBytes + last.header.body_bytes);
+    world_.trace().emit(EventKind::fault, "corrupt", damage_.victim,
+                        {{"file", last.file}, {"offset", offset}});
+    switch (damage_.harm) {
+      using enum LastBatchDamage::Harm;
+      case flipped_bit:
+        return disk.flip_bit(last.file, offset, static_cast<unsigned>(rng_.below(8)));
+      case unreadable_block:
+        return disk.spoil(last.file, offset);
+      case misdirected_write:
+        disk.misplace(last.file, last.offset - storage::kBlockBytes, last.offset);
+        return;
+      case zeroed_block: {
+        std::string bytes = disk.contents(last.file).value_or("");
+        bytes.replace(last.offset, storage::kBlockBytes, storage::kBlockBytes, '\0');
+        return disk.put(last.file, std::move(bytes));
+      }
+    }
+  }
+
+  // The victim was part of the only quorum, or the cluster had converged, so it held the write.
+  void check_vote() {
+    if (!victim_.disk().tampered_with()) return;
+    world_.violations().judged("damaged node voted");
+    const raft::Core& core = victim_.node().core();
+    if (core.last_index() >= acknowledged_) return;
+    world_.violations().report(
+        world_.now(), "damaged node voted",
+        fmt::format("{} held the acknowledged entry {} before its log was damaged, and voted in "
+                    "term {} with a log that ends at index {}",
+                    victim_.name(), acknowledged_.value, core.term().value,
+                    core.last_index().value));
+  }
+
+  [[nodiscard]] bool log_ends_at(LogIndex last) const {
+    return victim_.running() && victim_.node().core().last_index() == last;
+  }
+
+  void cut_power() {
+    world_.crash(damage_.victim, {.power = true, .loss = Loss::all}, std::nullopt);
+  }
+
+  void kill_all() {
+    for (std::size_t i = 0; i < world_.size(); ++i) world_.crash(i, {}, std::nullopt);
+  }
+
+  bool await(const std::function<bool()>& holds) {
+    if (world_.violations().any()) return false;
+    world_.violations().judged("no progress");
+    if (world_.run_until(holds, kDamageDrillBound)) return !world_.violations().any();
+    world_.violations().report(
+        world_.now(), "no progress",
+        fmt::format("the cluster did not converge within {} s in the damage drill: {}",
+                    kDamageDrillBound / seconds(1), world_.progress_text()));
+    return false;
+  }
+
+  bool converge() {
+    return await([this] { return world_.converged(); });
+  }
+
+  World& world_;
+  LastBatchDamage damage_;
+  Machine& victim_;
+  Rng rng_;
+  LogIndex acknowledged_;
+};
+
+}  // namespace
+
+LastBatchDamage draw_last_batch_damage(const World& world, Rng& rng) {
+  LastBatchDamage damage;
+  damage.victim = rng.below(world.swarm().nodes);
+  damage.ending = static_cast<LastBatchDamage::Ending>(rng.below(LastBatchDamage::kEndings));
+  damage.harm = static_cast<LastBatchDamage::Harm>(rng.below(LastBatchDamage::kHarms));
+  damage.forces_recovery = world.swarm().draws(Fault::recover) && rng.chance(1, 2);
+  return damage;
+}
+
+void run_damage_drill(World& world, const LastBatchDamage& damage, Rng rng) {
+  DamageDrill(world, damage, rng).run();
+}
+
+}  // namespace lockstep::sim
