@@ -84,14 +84,18 @@ inline StepReply step_to_retry(std::string cause) {
           .error = {StreamError::Kind::aborted, std::move(cause)}};
 }
 
+// The text begins with SQLite's own message for this code, which retry loops look for.
+inline StreamError conflict_error(const std::string& text) {
+  return {StreamError::Kind::conflict, "database is locked: " + text, kSqliteBusySnapshot};
+}
+
 // `is_known`: the reads were repeated, and differ.
 inline StreamError first_write_conflict(bool is_known) {
-  return {StreamError::Kind::conflict,
-          std::string("the transaction was rolled back at its first write, because ") +
-              (is_known ? "another transaction has changed what it had read"
-                        : "the database has changed and it had read too much to check") +
-              "; run it again, or start it with BEGIN IMMEDIATE",
-          kSqliteBusySnapshot};
+  return conflict_error(
+      std::string("the transaction was rolled back at its first write, because ") +
+      (is_known ? "another transaction has changed what it had read"
+                : "the database has changed and it had read too much to check") +
+      "; run it again, or start it with BEGIN IMMEDIATE");
 }
 
 }  // namespace lockstep::node

@@ -155,10 +155,8 @@ StepReply StepServer::conflict_reply(Guest& guest, std::size_t statement) {
     case Cause::first_write:
       return failed_step(first_write_conflict(true));
     case Cause::other_write:
-      return failed_step({StreamError::Kind::conflict,
-                          "the transaction was rolled back because " + changed +
-                              "; run it again, or start it with BEGIN EXCLUSIVE",
-                          kSqliteBusySnapshot});
+      return failed_step(conflict_error("the transaction was rolled back because " + changed +
+                                        "; run it again, or start it with BEGIN EXCLUSIVE"));
     case Cause::idle:
       return failed_step({StreamError::Kind::timed_out,
                           "the transaction was rolled back because it was idle for " +
