@@ -159,7 +159,8 @@ void Streams::record(Stream& s, const sql::StreamRead& read, const wire::Stamp& 
   Blob command(std::move(s.statement->command));
   recorded_bytes_ -= record.bytes;
   record.bytes += recorded_bytes(command);
-  record.is_complete = record.is_complete && record.bytes <= options_.recorded_bytes_max;
+  record.is_complete = record.is_complete && record.bytes <= options_.recorded_bytes_max &&
+                       recorded_bytes_ + record.bytes <= kAllRecordsBytesMax;
   if (record.is_complete) {
     record.transaction.statements.push_back(
         {.command = std::move(command), .stamp = stamp, .digest = read.digest, .is_read = true});

@@ -14,6 +14,8 @@ namespace lockstep::node {
 inline constexpr Duration kStreamRetryPause = milliseconds(25);
 // A read or a step that keeps failing is given up after this time, even if there is a leader.
 inline constexpr Duration kStreamRetryTime = 2 * kLeaderWait;
+// The limit for the records of all streams of a node.
+inline constexpr std::size_t kAllRecordsBytesMax = std::size_t{64} << 20U;
 
 inline StreamError write_in_read_only() {
   constexpr int kSqliteReadOnly = 8;

@@ -12,7 +12,6 @@ namespace lockstep::node {
 namespace {
 
 constexpr std::size_t kAheadBytesMax = std::size_t{256} << 10U;
-constexpr std::size_t kAllRecordsBytesMax = std::size_t{64} << 20U;
 // A step that has run for long is not given up at its first failures.
 constexpr unsigned kStepFailuresMin = 3;
 constexpr Duration kListInterval = milliseconds(150);

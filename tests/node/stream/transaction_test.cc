@@ -125,6 +125,18 @@ TEST_F(Transaction, one_that_read_too_much_can_write_only_if_nothing_has_changed
   EXPECT_EQ(values(), "b");
 }
 
+TEST_F(Transaction, reads_count_towards_the_limit_for_all_records_of_a_node) {
+  begin_streams();
+  const std::string read = "SELECT 1 -- " + std::string(1'000'000, 'x');
+  std::vector<node::StreamId> ids;
+  // The first 67 of these fit into 64 MiB.
+  for (int i = 0; i < 68; ++i)
+    ASSERT_EQ(run_all(ids.emplace_back(open()), {"BEGIN", read}), "ok | 1");
+  ASSERT_EQ(outcome(send(leader_, kSmall)), "ok");
+  EXPECT_EQ(run_all(ids[67], {"DELETE FROM t", "ROLLBACK"}), "conflict | ok");
+  EXPECT_EQ(run_all(ids[66], {"DELETE FROM t", "ROLLBACK"}), "ok | ok");
+}
+
 TEST_F(Transaction, a_read_only_one_refuses_every_form_of_write) {
   begin_streams();
   const auto id = open();
