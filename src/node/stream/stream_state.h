@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "node/stream/read_only_savepoints.h"
 #include "node/stream/step.h"
 #include "node/stream/streams.h"
 
@@ -111,6 +112,7 @@ struct Streams::Stream {
   std::shared_ptr<sql::Demand> read = nullptr;  // While a read waits or runs.
   std::optional<Snapshot> snapshot = {};
   std::optional<Record> record = {};
+  ReadOnlySavepoints savepoints = {};
   // This is a pointer so that a stream stays below 1 KiB, where malloc is much cheaper.
   std::unique_ptr<Sending> sending = nullptr;
   std::vector<Ahead> ahead = {};  // The next one is the last.
@@ -123,6 +125,7 @@ struct Streams::Stream {
   }
   void end_transaction() {
     mode = Mode::autocommit;
+    savepoints.clear();
     state.pragmas.erase("defer_foreign_keys");
   }
 };

@@ -153,6 +153,12 @@ void Streams::dispatch(Stream& s) {
     s.mode = Stream::Mode::autocommit;
     s.is_read_only = false;
   }
+  // A stream with a connection of its own runs its whole transaction on the writer.
+  if (s.is_read_only && s.in_live_transaction() && !s.state.has_connection &&
+      !s.statement->only_describes) {
+    if (auto done = s.savepoints.execute(wire::first_sql_of(s.statement->command)))
+      return reply(s, std::move(*done));
+  }
   // Dropping the record undoes everything, unless the connection or a key has to be told.
   const bool rolls_back_here = s.statement->control == sql::TransactionControl::rollback &&
                                s.record && s.record->is_complete && !s.has_key();

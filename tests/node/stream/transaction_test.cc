@@ -149,6 +149,46 @@ TEST_F(Transaction, a_read_only_one_refuses_every_form_of_write) {
   EXPECT_EQ(values(), "b");
 }
 
+TEST_F(Transaction, savepoints_of_a_read_only_one_do_not_take_the_writer) {
+  begin_streams();
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN TRANSACTION READONLY", "SELECT v FROM t"}), "ok | a,b");
+  ASSERT_EQ(outcome(send(leader_, "UPDATE t SET v='new'")), "ok");
+  EXPECT_EQ(run_all(id, {"SAVEPOINT a", "SAVEPOINT b", "SELECT v FROM t"}), "ok | ok | a,b");
+  EXPECT_FALSE(streams().status().writer);
+  EXPECT_EQ(run_all(id, {"COMMIT", "BEGIN READONLY", "RELEASE a"}),
+            "ok | ok | sql: no such savepoint: a");
+}
+
+TEST_F(Transaction, savepoints_of_a_read_only_one_have_the_results_of_sqlite) {
+  begin_streams();
+  const std::vector<std::string> statements = {"SAVEPOINT a",
+                                               "savepoint \"B\"\"\";",
+                                               "SAVEPOINT [A]",
+                                               "SAVEPOINT c -- last",
+                                               "ROLLBACK TRANSACTION TO SAVEPOINT 'a'",
+                                               "RELEASE c",
+                                               "RELEASE SAVEPOINT `a`",
+                                               "ROLLBACK TO [b\"]",
+                                               "ROLLBACK TO [b\"]",
+                                               "RELEASE a",
+                                               "RELEASE 'B\"'",
+                                               "ROLLBACK TO a",
+                                               "SAVEPOINT 1",
+                                               "SAVEPOINT d e",
+                                               "RELEASE",
+                                               "SAVEPOINT 'f",
+                                               "SAVEPOINT g; SELECT 1",
+                                               "SAVEPOINT h",
+                                               "RELEASE H",
+                                               "COMMIT"};
+  const auto id = open();
+  ASSERT_EQ(run(id, "BEGIN IMMEDIATE"), "ok");
+  const std::string on_writer = run_all(id, statements);
+  ASSERT_EQ(run(id, "BEGIN READONLY"), "ok");
+  EXPECT_EQ(run_all(id, statements), on_writer);
+}
+
 TEST_F(Transaction, a_write_without_permission_leaves_the_snapshot_as_it_is) {
   begin_streams();
   may_write_ = false;
