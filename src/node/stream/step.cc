@@ -1,6 +1,7 @@
 #include "node/stream/step.h"
 
 #include "base/bugs.h"
+#include "node/stream/connection_pragmas.h"
 
 namespace lockstep::node {
 
@@ -14,6 +15,7 @@ std::size_t add_to_record(sql::TransactionRecord& record, const Step& step,
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < reply.details.size(); ++i) {
     if (LOCKSTEP_BUG(repeat_skips_failures) && sql::failed(reply.results.statements[i])) continue;
+    if (reads_connection_pragma(sql_of(step.commands[i]))) continue;
     const StepReply::Details& details = reply.details[i];
     record.statements.push_back({.command = step.commands[i],
                                  .stamp = details.stamp,

@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "node/read/reader.h"
+#include "node/stream/connection_pragmas.h"
 #include "node/stream/step_server.h"
 #include "node/stream/stream_state.h"
 
@@ -151,6 +152,7 @@ void Streams::record(Stream& s, const sql::StreamRead& read, const wire::Stamp& 
   if (!std::holds_alternative<sql::Rows>(outcome) &&
       (error == nullptr || (error->code != kSqliteGenericError && error->code != kSqliteMismatch)))
     return;
+  if (reads_connection_pragma(wire::first_sql_of(s.statement->command))) return;
   if (LOCKSTEP_BUG(absent_row_not_validated) && error == nullptr &&
       std::get<sql::Rows>(outcome).cells.empty())
     return;

@@ -114,6 +114,21 @@ TEST_F(Transaction, its_first_write_fails_only_if_what_it_read_has_changed) {
   EXPECT_EQ(streams().status().ended.conflicts, 1u);
 }
 
+TEST_F(Transaction, reading_a_pragma_conflicts_only_if_the_database_has_changed_its_value) {
+  begin_streams();
+  const auto id = open();
+  for (const std::string name :
+       {"query_only", "cache_size", "main.cache_spill;", "data_version", "max_page_count",
+        "wal_autocheckpoint", "table_list", "user_version"}) {
+    ASSERT_TRUE(run_all(id, {"BEGIN", "PRAGMA " + name}).starts_with("ok | "));
+    ASSERT_EQ(outcome(send(leader_, kSmall)), "ok");
+    EXPECT_EQ(run_all(id, {"DELETE FROM t", "ROLLBACK"}), "ok | ok") << name;
+  }
+  ASSERT_EQ(run_all(id, {"BEGIN", "PRAGMA user_version"}), "ok | 0");
+  ASSERT_EQ(run(open(), "PRAGMA user_version=7"), "ok");
+  EXPECT_EQ(run_all(id, {"DELETE FROM t", "ROLLBACK"}), "conflict | ok");
+}
+
 TEST_F(Transaction, one_that_read_too_much_can_write_only_if_nothing_has_changed) {
   begin_streams({.recorded_bytes_max = 10});
   const auto id = open();
