@@ -149,7 +149,8 @@ Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWri
 void Differential::follow_stream(const ExecutedWrite& write, LogIndex index) {
   for (const StreamStatement& each : write.statements) {
     ReportedKeys keys(each.keys);
-    plain_->run_in_stream(wire::decode_command(each.command).value(), std::ref(keys));
+    plain_->run_in_stream(wire::decode_command(each.command).value(),
+                          each.keys.empty() ? KeyChoice() : KeyChoice(std::ref(keys)));
     violations_.judged("wrong generated key", each.keys.size());
     if (const std::string objection = keys.objection(); !objection.empty())
       violations_.report(now_, "wrong generated key",

@@ -2,6 +2,7 @@
 #include <string>
 #include <utility>
 
+#include "node/common/settings.h"
 #include "sim/machine/turn_watch.h"
 #include "sim/world/admin/users.h"
 #include "sim/world/command_text.h"
@@ -9,6 +10,17 @@
 #include "wire/command.h"
 
 namespace lockstep::sim {
+namespace {
+
+// Without concurrent mode every rowid must be SQLite's own, so the oracles are told none.
+sql::GeneratedKeys keys_for_oracles(const sql::GeneratedKeys& keys, const Swarm& swarm,
+                                    const Machine& leader) {
+  if (keys.empty() || swarm.concurrent_transactions || swarm.switches_transaction_mode) return keys;
+  const auto settings = node::settings_of(leader.node().core().membership());
+  return settings && settings->concurrent_transactions ? keys : sql::GeneratedKeys{};
+}
+
+}  // namespace
 
 void World::configure_handler(Machine& machine, api::HandlerOptions& options) {
   if (users_) users_->configure(machine.number(), options);
@@ -25,7 +37,7 @@ node::NodeOptions World::observed(std::size_t number, node::NodeOptions options)
         std::vector<StreamStatement> statements;
         statements.reserve(observed.size());
         for (const sql::ObservedStatement& each : observed)
-          statements.push_back({each.command, each.keys});
+          statements.push_back({each.command, keys_for_oracles(each.keys, swarm_, machine)});
         write_oracle_.proposed_by_stream(at, std::move(statements));
       });
     if (!trace_.enabled()) return;
@@ -47,8 +59,10 @@ node::NodeOptions World::observed(std::size_t number, node::NodeOptions options)
     }
     if (machine.running() && is_of_this_cluster(machine))
       TurnWatch::unwatched([&] {
-        write_oracle_.proposed(
-            now(), at, {.command = std::string(command), .result = result, .reserved = reserved});
+        write_oracle_.proposed(now(), at,
+                               {.command = std::string(command),
+                                .result = result,
+                                .reserved = keys_for_oracles(reserved, swarm_, machine)});
       });
     if (next) next(at, command, result, reserved);
   };

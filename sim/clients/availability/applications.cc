@@ -11,6 +11,7 @@
 
 #include "sim/clients/answer.h"
 #include "sim/clients/availability/blockers.h"
+#include "sim/clients/availability/lost_keys.h"
 #include "sim/clients/availability/pipeline.h"
 
 namespace lockstep::sim {
@@ -150,7 +151,8 @@ void Applications::plan_transaction(Application& application) {
       oracle_.has_balancer()
           ? blockers.add_transaction(holds_writer(world_.swarm(), begin) ? think_time : Duration())
           : blockers.add_owned(application.machine, begin, think_time);
-  for (Statement& each : statements) each.sql += " " + comment;
+  const std::string_view cause = lost_keys_comment(world_.swarm(), begin, statements.back().pause);
+  for (Statement& each : statements) each.sql.append(" ").append(comment).append(cause);
 }
 
 void Applications::send_statement(Application& application) {

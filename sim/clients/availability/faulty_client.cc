@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
+#include <string_view>
 #include <utility>
 
 #include "sim/clients/availability/limits.h"
@@ -102,14 +104,19 @@ void FaultyClient::stop_reading(std::size_t machine, api::Request request) {
   send(machine, std::move(request), milliseconds(rng_.between(500, 5'000)));
 }
 
-// All connections of the application begin to write at once, and share one allowance.
+// All connections of the application begin to write at once, and share one allowance. With BEGIN
+// EXCLUSIVE each has the whole idle timeout, so there are few of those.
 void FaultyClient::freeze_writers(std::size_t machine) {
   const Duration idle_timeout = world_.swarm().node.streams.idle_timeout;
   const char* const begin = draw_begin(rng_);
-  const std::string comment = oracle_.blockers().add_transaction(
-      holds_writer(world_.swarm(), begin) ? idle_timeout : Duration());
+  const bool is_exclusive = std::string_view(begin).contains("EXCLUSIVE");
   const bool is_balanced = rng_.chance(1, 2);
-  const std::uint64_t connections = rng_.between(1, kFrozenConnectionsMax);
+  const std::uint64_t connections = rng_.between(1, is_exclusive ? 2 : kFrozenConnectionsMax);
+  Duration limit = idle_timeout;
+  if (connections > 1)
+    limit += is_exclusive ? idle_timeout : std::min(idle_timeout, kShortIdleLimit);
+  const std::string comment =
+      oracle_.blockers().add_transaction(holds_writer(world_.swarm(), begin) ? limit : Duration());
   for (std::uint64_t i = 1; i <= connections; ++i)
     run(is_balanced ? (machine + i) % world_.size() : machine, "",
         {begin + comment, kFaultyUpdate + comment},

@@ -12,6 +12,9 @@ namespace lockstep::sim {
 inline constexpr Duration kWalDrainLimit = seconds(3);
 // docs/guide/transactions.md: a follower stops while one of its transactions has the writer.
 inline constexpr Duration kStoppedForwarderLimit = seconds(1);
+// docs/guide/transactions.md: the idle limit after another transaction's stall, and at a stopping
+// node.
+inline constexpr Duration kShortIdleLimit = milliseconds(750);
 // docs/guide/transactions.md: a request may fail once there has been no leader for this long.
 inline constexpr Duration kLeaderlessLimit = seconds(5);
 // docs/operations/cluster.md: a stopping leader waits this long for writes to pause.

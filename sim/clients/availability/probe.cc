@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "node/common/settings.h"
 #include "sim/clients/availability/limits.h"
 #include "sim/clients/availability/pipeline.h"
 #include "sim/world/availability.h"
@@ -68,9 +69,16 @@ void AvailabilityProbe::create_tables() {
 
 void AvailabilityProbe::begin_when_applied(LogIndex index) {
   if (world_.now() >= until_) return;
+  // A transaction that begins before concurrent mode is on stays locking.
+  const auto has_mode = [this](const Machine& machine) {
+    const auto settings = node::settings_of(machine.node().core().membership());
+    return !world_.swarm().concurrent_transactions ||
+           (settings && settings->concurrent_transactions);
+  };
   for (std::size_t i = 0; i < world_.size(); ++i) {
     const Machine& machine = world_.machine(i);
-    if (!oracle_.is_healthy(i) || (machine.running() && machine.node().applied() >= index))
+    if (!oracle_.is_healthy(i) ||
+        (machine.running() && machine.node().applied() >= index && has_mode(machine)))
       continue;
     world_.queue().after(milliseconds(10), [this, index] { begin_when_applied(index); });
     return;

@@ -39,6 +39,14 @@ bool is_bare_commit(const Call& call) {
                                [](const Operation& each) { return !each.steps.empty(); }) == 1;
 }
 
+// Three of four runs without concurrent mode have the programs of ordered_statements.h.
+std::optional<Rng> draw_order_rng(World& world) {
+  if (world.swarm().concurrent_transactions || world.swarm().switches_transaction_mode)
+    return std::nullopt;
+  Rng rng = world.rng().derive("ordered statements");
+  return rng.chance(3, 4) ? std::optional(rng) : std::nullopt;
+}
+
 }  // namespace
 
 Shared::Shared(World& of)
@@ -48,7 +56,8 @@ Shared::Shared(World& of)
               .memory_is_scarce = of.swarm().scarcity.has_value(),
               .wal_is_small = of.swarm().node.wal_bytes_max < node::NodeOptions().wal_bytes_max},
       watch(of),
-      generator(of.rng().derive("Hrana statements"), !of.swarm().draws(Act::evolve)) {}
+      generator(of.rng().derive("Hrana statements"), !of.swarm().draws(Act::evolve),
+                draw_order_rng(of)) {}
 
 Transcript& Shared::new_stream() {
   return streams.emplace_back(world.violations(), options, streams.size());
@@ -98,6 +107,8 @@ void Application::start_job() {
 // A frozen client pauses for about as long as one of the limits allows.
 Duration Application::draw_pause() {
   const node::StreamOptions& limits = shared_.options.limits;
+  if (job_.stalls && job_.drafts.size() == 1)
+    return limits.idle_timeout + milliseconds(rng_.between(30, 150));
   const bool freezes = stream_ != nullptr && !stream_->is_autocommit() && often(3);
   const Duration limit = often(70) ? limits.idle_timeout : limits.read_idle_timeout;
   return Duration(

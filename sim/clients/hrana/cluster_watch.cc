@@ -26,7 +26,8 @@ void ClusterWatch::after_step(const Machine& machine) {
   if (core.membership().members.size() != world_.size()) ++counts_.node_changes;
   if (core.role() != raft::Role::leader) return;
   const auto settings = node::settings_of(core.membership());
-  if (settings && settings->concurrent_transactions) ++counts_.concurrent_steps;
+  ++(settings && settings->concurrent_transactions ? counts_.concurrent_steps
+                                                   : counts_.locking_steps);
   // Node::streams() is not const, but status() changes nothing.
   const node::StreamsStatus status = const_cast<node::Node&>(machine.node()).streams().status();
   if (status.suspended > 0) ++counts_.suspended_steps;

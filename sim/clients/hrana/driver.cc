@@ -169,6 +169,14 @@ void Driver::add_long_request(Job& job) {
 Job Driver::draw_job(bool is_new_stream, bool has_session_objects) {
   Job job{.closes = !often(profile_.keeps_stream)};
   has_described_ = false;
+  // These are short, so that many survive a repeat after others of their kind have passed them.
+  if (generator_.depends_on_order() && often(50)) {
+    job.drafts = generator_.ordered();
+    job.drafts.push_front(*std::ranges::find(profile_.begins, Role::begin, &Draft::role));
+    job.drafts.push_back({.role = Role::commit, .sql = "COMMIT"});
+    job.stalls = often(35);
+    return job;
+  }
   // Short deferred transactions on the same rows are the most likely to conflict.
   if (generator_.is_race()) {
     job.drafts = generator_.action(false);

@@ -45,6 +45,7 @@ struct Job {
   Drafts drafts = {};  // Those that have not been sent yet.
   bool closes = false;
   bool only_reads = false;
+  bool stalls = false;  // Before its last statement, for longer than the idle timeout.
 };
 
 // The SQL that is stored on a stream, by id.

@@ -9,6 +9,7 @@
 #include "sim/clients/hrana/application.h"
 #include "sim/clients/hrana/codec.h"
 #include "sim/judges/hrana/session_oracle.h"
+#include "sim/judges/hrana/time_order.h"
 #include "sim/world/life/transaction_settings.h"
 #include "sim/world/world.h"
 
@@ -35,6 +36,7 @@ class HranaClients::Run {
                            .foreign_keys = world_.swarm().node.database.foreign_keys ||
                                            has_stream_foreign_keys(world_.swarm())},
                           world_.violations(), world_.now());
+    hrana::judge_time_order(shared_.streams, world_.violations(), world_.now());
   }
 
  private:
@@ -69,7 +71,7 @@ class HranaClients::Run {
   bool read_all_rows() {
     using hrana::Operation;
     hrana::Call call;
-    for (const hrana::Draft& draft : hrana::SqlGenerator::dump())
+    for (const hrana::Draft& draft : shared_.generator.dump())
       call.operations.push_back({.steps = {{.statement = {.sql = draft.sql}}}});
     call.operations.push_back({.kind = Operation::Kind::close});
     const TimePoint end =

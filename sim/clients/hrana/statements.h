@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,12 +33,15 @@ struct Draft {
 class SqlGenerator {
  public:
   // ALTER TABLE ... RENAME checks the whole schema, so it needs a schema that is always valid.
-  SqlGenerator(Rng rng, bool may_rename) : rng_(rng), may_rename_(may_rename) {}
+  // With `order_rng`, half of the actions that write are those of ordered_statements.h.
+  SqlGenerator(Rng rng, bool may_rename, std::optional<Rng> order_rng)
+      : rng_(rng), order_rng_(order_rng), may_rename_(may_rename) {}
 
+  [[nodiscard]] bool depends_on_order() const { return order_rng_.has_value(); }
   // Creates the tables. It may be repeated.
   Drafts schema();
   // Reads the schema and all rows.
-  static Drafts dump();
+  [[nodiscard]] Drafts dump() const;
 
   // Chooses the rows that half of the next actions compete for.
   void change_focus();
@@ -45,6 +49,8 @@ class SqlGenerator {
   [[nodiscard]] bool is_race() const { return is_race_; }
   // What an application does in one place of its code.
   Drafts action(bool only_reads);
+  // An action of ordered_statements.h. Precondition: depends_on_order().
+  Drafts ordered();
   Drafts schema_change();
   // Changes the state of a stream that is outside a transaction.
   Drafts session_setup();
@@ -78,6 +84,7 @@ class SqlGenerator {
   std::int64_t tag() { return next_tag_++; }
 
   Rng rng_;
+  std::optional<Rng> order_rng_;
   const bool may_rename_;
   std::uint64_t focus_kind_ = 0;
   std::int64_t focus_row_ = 1;

@@ -56,7 +56,7 @@ std::int64_t Statement::tag() const {
 }
 
 bool Statement::uses_clock_or_random() const {
-  return sql.contains("random") || sql.contains("'now'");
+  return sql.contains("random") || sql.contains("'now'") || sql == kHistoryTimes;
 }
 
 std::string Statement::text() const {

@@ -1,5 +1,6 @@
 #include "sim/judges/hrana/conflicts.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -46,10 +47,49 @@ bool outcomes_differ(const std::vector<SeenKeys::Run>& first,
   return false;
 }
 
+// The same with SQLite's own rowids. A client can ask for the last one after any statement.
+std::string locking_outcomes_at(States& states, const PlainSession& stream,
+                                const Transaction& transaction, std::size_t state) {
+  PlainSession session(stream.has_foreign_keys_by_default());
+  session.inherit(stream);
+  session.load(states.files[state], states.staging);
+  std::string outcomes;
+  for (const Event& event : transaction.events) {
+    if (event.shown == Event::Shown::description) continue;
+    session.set_stamp({}, {});
+    outcomes += session.run(event.statement).text();
+    outcomes += " " + std::to_string(session.last_rowid()) + "\n";
+  }
+  return outcomes;
+}
+
+// Whether a repeat of a locking transaction can differ for a reason that no state shows: the clock
+// has advanced after another workload's write, or concurrent transactions have reserved rowids.
+bool has_hidden_input(const Transaction& transaction) {
+  return std::ranges::any_of(transaction.events, [&](const Event& event) {
+    return (event.is_on_writer && event.statement.sql.contains("'now'")) ||
+           (event.statement.role == Role::write && transaction.ended.concurrent_steps > 0);
+  });
+}
+
+Conflict find_locking_conflict(States& states, const PlainSession& stream,
+                               const Transaction& transaction, std::size_t matching,
+                               std::size_t newest) {
+  if (has_hidden_input(transaction) ||
+      std::ranges::count(transaction.events, Event::Shown::nothing, &Event::shown) > 0)
+    return Conflict::unknown;
+  const std::string first = locking_outcomes_at(states, stream, transaction, matching);
+  for (std::size_t state = matching + 1; state <= newest; ++state)
+    if (locking_outcomes_at(states, stream, transaction, state) != first) return Conflict::real;
+  return Conflict::needless;
+}
+
 }  // namespace
 
 Conflict find_conflict(States& states, const PlainSession& stream, const Transaction& transaction,
                        std::size_t matching, std::size_t newest) {
+  if (transaction.may_be_locking())
+    return find_locking_conflict(states, stream, transaction, matching, newest);
   const auto first = outcomes_at(states, stream, transaction, matching);
   if (!first) return Conflict::unknown;
   for (std::size_t state = matching + 1; state <= newest; ++state) {

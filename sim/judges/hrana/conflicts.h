@@ -1,5 +1,6 @@
 // Decides whether a transaction that has failed with a conflict had one: some later state of the
-// log must change one of its outcomes. A generated rowid that another row has taken counts only
+// log must change one of its outcomes. A locking transaction has the rowids that SQLite generates
+// on each state. For a concurrent one, a generated rowid that another row has taken counts only
 // after a change of leader, or in a table into which clients insert rowids of their own.
 #pragma once
 

@@ -371,7 +371,7 @@ class SessionOracle {
     if (conflict != Conflict::unknown) violations_.judged(kConflictRule);
     if (conflict != Conflict::needless) return;
     report(kConflictRule, stream,
-           fmt::format("a transaction failed at {} s with {}, but apart from generated rowids its "
+           fmt::format("a transaction failed at {} s with {}, but its "
                        "statements return the same on every state from index {} to {}",
                        seconds_text(transaction.ended.time), transaction.conflict,
                        log_.index_of(*matching), log_.index_of(newest)));

@@ -1,14 +1,15 @@
 // The oracle for Hrana clients: plain SQLite must return everything that they saw.
 //
-// The committed transactions run in log order, with the leader's clock and random seeds. Any other
+// The committed transactions run in log order. A statement that itself asks for the time or for
+// random numbers gets the leader's; time_order.h judges the times that triggers store. Any other
 // transaction runs on some state of the log that real time allows. A transaction that was reported
 // as committed has one log entry, and one that was reported as failed has none. If the outcome is
 // unknown, an entry holds the whole transaction. A conflict needs an outcome that differs on a
 // later state, and a constraint error a committed state.
 //
-// From the nodes, the oracle learns only which stamped statements each log entry commits, and their
-// generated rowids. It uses those only if a transaction may have been suspended; otherwise SQLite
-// chooses.
+// From the nodes, the oracle learns only which stamped statements each log entry commits. Plain
+// SQLite chooses the rowids. Only in a run with concurrent mode does the oracle also learn the
+// leader's rowids, and it uses them only if a transaction may have been suspended.
 #pragma once
 
 #include <deque>

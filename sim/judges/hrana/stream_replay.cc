@@ -62,7 +62,8 @@ std::string StreamReplay::compare(const Event& event, Outcome expected) const {
 }
 
 Outcome StreamReplay::run_stamped(const Statement& statement, const Stamped& stamped) {
-  session_.set_stamp(stamped.time, stamped.seed);
+  if (statement.uses_clock_or_random()) session_.set_stamp(stamped.time, stamped.seed);
+  if (stamped.keys.empty()) return session_.run(statement);
   ReportedKeys keys(stamped.keys);
   Outcome outcome = session_.run(statement, std::ref(keys));
   if (const std::string objection = keys.objection(); key_objection_.empty() && !objection.empty())
@@ -79,7 +80,7 @@ Outcome StreamReplay::run_write(const Transaction& transaction, const Event& eve
     // The client has not seen the end of an open transaction, nor what was suspended by then.
     if (transaction.may_skip_keys() || transaction.end == Transaction::End::open)
       return run_stamped(statement, *stamped);
-    session_.set_stamp(stamped->time, stamped->seed);
+    if (statement.uses_clock_or_random()) session_.set_stamp(stamped->time, stamped->seed);
     return session_.run(statement);
   }
   Outcome outcome;

@@ -26,6 +26,7 @@ struct Moment {
   // These only grow. Two moments with the same count had no such event between them.
   std::uint64_t node_changes = 0;      // A node started or ended, or the members changed.
   std::uint64_t concurrent_steps = 0;  // A leader ran in concurrent mode.
+  std::uint64_t locking_steps = 0;     // A leader ran in the default mode.
   std::uint64_t suspended_steps = 0;   // A leader ran while a transaction was suspended.
   std::uint64_t idle_timeouts = 0;     // The writer's holder reached the idle timeout.
 };
@@ -77,9 +78,16 @@ struct Transaction {
   std::string key = {};
   bool is_rerun = false;
 
-  // Whether its generated rowids may differ from SQLite's own.
+  [[nodiscard]] bool is_exclusive() const {
+    return !events.empty() && events.front().statement.sql.contains("EXCLUSIVE");
+  }
+  [[nodiscard]] bool may_be_locking() const {
+    return is_exclusive() || began.locking_steps != ended.locking_steps;
+  }
+  // Whether its generated rowids may differ from SQLite's own. Only concurrent mode reserves any.
   [[nodiscard]] bool may_skip_keys() const {
-    return began.suspended_steps != ended.suspended_steps || may_change_leader(began, ended);
+    return ended.concurrent_steps > 0 &&
+           (began.suspended_steps != ended.suspended_steps || may_change_leader(began, ended));
   }
 };
 

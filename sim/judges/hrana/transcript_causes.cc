@@ -150,12 +150,14 @@ void Transcript::check_resource_error(const Statement& statement, const Outcome&
 void Transcript::check_suspension(const Statement& statement) {
   if (!proposals_at_write_ || statement.role == Role::rollback) return;
   violations_.judged(kSuspensionRule);
-  if (*proposals_at_write_ >= sent_.proposals || may_yield_to_writes() ||
-      may_change_leader(current().began, now_) || longest_pause_ >= kOwnerSilence)
+  if (*proposals_at_write_ >= sent_.proposals ||
+      (may_yield_to_writes() && !current().is_exclusive()) ||
+      may_change_leader(current().began, now_) ||
+      longest_pause_ >= std::min(kOwnerSilence, options_.limits.idle_timeout))
     return;
   report(kSuspensionRule,
-         fmt::format("another transaction committed between a write and {}, but concurrent mode is "
-                     "off, the leader is the same, and no client was idle for {}",
+         fmt::format("another transaction committed between a write and {}, but the transaction is "
+                     "locking, the leader is the same, and its client was not idle for {}",
                      statement.text(), to_string(options_.limits.idle_timeout)));
 }
 

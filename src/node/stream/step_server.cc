@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "node/stream/step_server_guest.h"
 #include "sql/stream/transaction_control.h"
+#include "wire/page_entry.h"
 
 namespace lockstep::node {
 namespace {
@@ -16,6 +17,8 @@ namespace {
 constexpr Duration kGuestSweepInterval = milliseconds(25);
 constexpr std::uint64_t kStepAgeMsMax = UINT32_MAX;
 constexpr int kSqliteAuth = 23;
+// An owner sends a refused commit again several times in this time.
+constexpr Duration kRefusedCommitWait = milliseconds(250);
 
 sql::CommandResult as_stored(std::string response) {
   sql::Rows rows{.columns = {{.name = "response"}}};
@@ -36,6 +39,29 @@ std::string key_command(std::string_view key, const wire::Stamp& stamp) {
 // A client's key comes from an HTTP header, so it has no line break.
 std::string fence_key(StreamId stream) {
   return "stream\n" + hex_of(stream);
+}
+
+bool begins_exclusive(const sql::TransactionRecord& record, const Step& step) {
+  if (record.statements.empty() && step.commands.empty()) return false;
+  const Blob& first =
+      record.statements.empty() ? step.commands.front() : record.statements.front().command;
+  return sql::write_lock_of(sql_of(first)) == sql::WriteLock::exclusive;
+}
+
+bool is_commit_command(const Blob& command) {
+  return sql::transaction_control_of(sql_of(command)) == sql::TransactionControl::commit;
+}
+
+// An entry that is no longer in memory is taken to have changed the database.
+bool has_changes_after(const Consensus& consensus, LogIndex index) {
+  for (LogIndex at = index.next(); at <= consensus.core().last_index(); at = at.next()) {
+    const auto entries = consensus.cache().get(at, 1);
+    if (!entries) return true;
+    if (entries->front().kind != raft::EntryKind::pages) continue;
+    const auto pages = wire::decode_page_entry(entries->front().payload.view());
+    if (!pages || !pages->changes.empty()) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -77,6 +103,7 @@ void StepServer::serve(Step step, Terms terms, StepFn done) {
     guest.show(guest.transaction->record.statements.back().command);
   guest.user = std::move(step.user);
   guest.client = std::move(step.client);
+  guest.is_on_probation = false;
   guest.suspicion.reset();
   guest.is_relayed = step.is_relayed;
   const Step& admitted =
@@ -129,18 +156,27 @@ std::optional<StepReply> StepServer::admit(Guest& guest, Step& step, bool may_wr
 
 // Replaces what the guest has, which is an earlier transaction or the result of a lost reply.
 void StepServer::adopt(Guest& guest, Step& step) {
-  const bool keys_were_reserved =
-      step.continues == 0 || (takeover_.is_active() && step.reserved_in >= previous_term_.value) ||
-      (guest.transaction && guest.transaction->keys_were_reserved);
+  Transaction adopted{.record = *std::exchange(step.record, std::nullopt)};
+  const bool is_known = step.continues != 0 && guest.transaction;
+  adopted.is_exclusive = begins_exclusive(adopted.record, step);
+  adopted.is_locking =
+      is_known ? guest.transaction->is_locking : adopted.is_exclusive || !is_concurrent();
+  adopted.keys_were_reserved =
+      adopted.keeps_keys() &&
+      (step.continues == 0 || (takeover_.is_active() && step.reserved_in >= previous_term_.value) ||
+       (guest.transaction && guest.transaction->keys_were_reserved));
+  if (is_known) {
+    adopted.times_valid_at = guest.transaction->times_valid_at;
+  } else if (step.continues == 0 || (takeover_.is_active() && step.holds_writer)) {
+    adopted.times_valid_at = consensus_.core().last_index();
+  }
   give_up_writer(guest);
   drop_transaction(guest);
   guest.failure.reset();
   guest.has_connection = guest.has_connection || step.state.has_connection;
   guest.has_lost_connection = false;
   guest.recorded_step = step.continues;
-  Transaction& transaction =
-      guest.transaction.emplace(Transaction{.record = *std::exchange(step.record, std::nullopt),
-                                            .keys_were_reserved = keys_were_reserved});
+  Transaction& transaction = guest.transaction.emplace(std::move(adopted));
   if (step.continues != 0) {
     transaction.cause = is_concurrent() ? Cause::other_write : Cause::fault;
     transaction.since = env_.clock.now() - milliseconds(std::min(step.age_ms, kStepAgeMsMax));
@@ -168,7 +204,7 @@ void StepServer::acquire(Guest& guest, bool goes_first) {
     env_.turns.post(
         life_.guard([this, &guest, answer = std::move(answer)] { on_hold_ended(guest, answer); }));
   };
-  guest.hold = Guest::Hold{.claim = claim};
+  guest.hold = Guest::Hold{.claim = claim, .is_resumed = goes_first};
   ++waiting_holds_;
   guest.hold->write_id = proposer_.acquire(command_for(guest.sql), std::move(claim),
                                            life_.guard(std::move(ended)), goes_first);
@@ -185,6 +221,13 @@ void StepServer::on_granted(Guest& guest) {
                                    step.seen != LogIndex{} &&
                                    step.seen != consensus_.core().last_index();
   if (has_unchecked_reads) return abort(guest, first_write_conflict(false));
+  // It would be told the rowids of the refused commit, and fail once the next leader has redone
+  // that.
+  if (step.continues == 0 && guest.transaction->is_locking && !guest.has_connection &&
+      env_.clock.now() < awaits_commit_until_) {
+    proposer_.stop(guest.hold->write_id, refusal_error(raft::Refusal::transferring));
+    return;
+  }
   run_step(guest);
 }
 
@@ -208,14 +251,12 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
   for (const Blob& command : step.commands)
     work->statements.push_back({command, running.stamps.emplace_back(proposer_.next_stamp())});
   work->stamp = running.stamps.empty() ? proposer_.next_stamp() : running.stamps.front();
-  if (!std::exchange(guest.hold->has_entered, true)) {
-    work->repeat = transaction.record;
-    if (step.continues == 0 && step.seen == consensus_.core().last_index())
-      work->repeat->statements.clear();
-    if (!transaction.keys_were_reserved) withhold_taken_keys(guest, *work->repeat);
-    if (step.continues != 0) ++repeats_;
-    transaction.cost = 0;
-  }
+  if (!std::exchange(guest.hold->has_entered, true)) prepare_repeat(guest, *work);
+  // If it uses this leader's clock, its commit is more than a redone one.
+  if (guest.hold->is_resumed &&
+      (!transaction.times_valid_at || !std::ranges::all_of(step.commands, is_commit_command)))
+    for (const auto& [id, each] : guests_)
+      if (each->hold) each->hold->is_resumed = false;
   reserve(transaction, false);
   work->reserved = proposer_.reservations().highest();
   reserve(transaction, true);
@@ -236,6 +277,32 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
   work->stores_fence = step.is_lookup() && fenced != 0;
   if (step.response) work->remember = as_stored(std::move(*step.response));
   return work;
+}
+
+void StepServer::prepare_repeat(Guest& guest, sql::StreamWork& work) {
+  const Step& step = guest.running->step;
+  Transaction& transaction = *guest.transaction;
+  sql::TransactionRecord& record = work.repeat.emplace(transaction.record);
+  transaction.cost = 0;
+  if (step.continues == 0) {
+    // The record has only reads from a snapshot.
+    if (step.seen == consensus_.core().last_index()) record.statements.clear();
+    return;
+  }
+  ++repeats_;
+  if (!transaction.keeps_keys()) {
+    for (sql::RecordedStatement& statement : record.statements) statement.keys.clear();
+  } else if (!transaction.keys_were_reserved) {
+    withhold_taken_keys(guest, record);
+  }
+  if (!transaction.is_locking || LOCKSTEP_BUG(locking_repeat_keeps_clock)) return;
+  // The record keeps its old times, so every later repeat needs the current clock too.
+  if (transaction.times_valid_at && !guest.hold->is_resumed &&
+      has_changes_after(consensus_, *transaction.times_valid_at))
+    transaction.times_valid_at.reset();
+  if (transaction.times_valid_at) return;
+  for (sql::RecordedStatement& statement : record.statements)
+    if (!statement.is_read) statement.stamp.now = work.stamp.now;
 }
 
 void StepServer::on_hold_ended(Guest& guest, const Result<Answer>& answer) {
@@ -283,6 +350,9 @@ void StepServer::on_hold_lost(Guest& guest, const Error& error, bool was_granted
   if (!guest.transaction) return;
   if (!guest.transaction->can_repeat()) return drop_transaction(guest);
   if (was_granted) guest.transaction->cause = Cause::fault;
+  if (was_granted && error.code == Errc::refused && guest.recorded_step != 0 &&
+      guest.transaction->is_locking)
+    awaits_commit_until_ = env_.clock.now() + kRefusedCommitWait;
   reserve(*guest.transaction, true);
 }
 

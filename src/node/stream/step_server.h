@@ -1,9 +1,9 @@
 // The leader's side of streams (docs/internals/transactions.md): it runs their steps on the writer.
 //
 // What it has of a transaction is only a cache of the owner's record. So it can suspend one, which
-// rolls it back and reserves its rowids, and repeat the record at the next step. It does that when
-// the client is idle, when the owner is silent, and in concurrent mode whenever another write
-// waits.
+// rolls it back, and repeat the record at the next step. It does that when the client is idle, when
+// the owner is silent, and in concurrent mode whenever another write waits. A concurrent
+// transaction is repeated with its old rowids and times, and a locking one with current ones.
 //
 // Event-loop thread only. Each `done` is called once, in a later task, unless the node is
 // destroyed.
@@ -67,6 +67,7 @@ class StepServer {
   void on_granted(Guest& guest);
   void run_step(Guest& guest);
   [[nodiscard]] std::shared_ptr<sql::StreamWork> work_for(Guest& guest);
+  void prepare_repeat(Guest& guest, sql::StreamWork& work);
   void on_hold_ended(Guest& guest, const Result<Answer>& answer);
   void on_hold_lost(Guest& guest, const Error& error, bool was_granted);
   void finish(Guest& guest);
@@ -111,6 +112,8 @@ class StepServer {
   StreamsStatus::Suspensions suspensions_;
   std::uint64_t repeats_ = 0;
   std::size_t waiting_holds_ = 0;
+  // Until then, a locking transaction whose commit was refused is expected to send it again.
+  TimePoint awaits_commit_until_ = {};
   Ticker sweeper_;  // While there are guests, and during a takeover.
   Lifeline life_;
 };

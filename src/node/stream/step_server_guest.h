@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/bugs.h"
 #include "node/stream/step_server.h"
 
 namespace lockstep::node {
@@ -21,8 +22,18 @@ struct StepServer::Transaction {
   bool in_transaction = true;           // If not, its commit waits for the response of its key.
   std::optional<TimePoint> since = {};  // When it first had the writer.
   Cause cause = Cause::first_write;
+  bool is_exclusive = false;  // It began with BEGIN EXCLUSIVE.
+  // It is exclusive, or concurrent mode was off when this leader first saw it. It must then do
+  // exactly what plain SQLite would do at its place in the log.
+  bool is_locking = false;
+  // No write up to this index has a later time than its record. Absent: one may have.
+  std::optional<LogIndex> times_valid_at = {};
 
   [[nodiscard]] bool can_repeat() const { return repeatable != sql::Repeatable::never; }
+  // Whether its rowids are reserved, and supplied to a repeat.
+  [[nodiscard]] bool keeps_keys() const {
+    return !is_locking || LOCKSTEP_BUG(locking_repeat_keeps_keys);
+  }
   void add_keys(const sql::GeneratedKeys& keys);
 };
 
@@ -37,6 +48,8 @@ struct StepServer::Guest {
     bool is_given_up = false;   // The server has suspended or stopped it.
     bool commits = false;       // Its entry is being sealed or replicated.
     bool is_confirmed = false;  // Everything that it can see of other writes is committed.
+    // The takeover has queued it, and the holds before it only redo the commits that preceded it.
+    bool is_resumed = false;
     std::vector<sql::ObservedStatement> observed = {};
   };
   struct Running {
@@ -60,8 +73,10 @@ struct StepServer::Guest {
   TimePoint idle_since = {};
   bool has_connection = false;
   bool has_lost_connection = false;
-  // It waited for the writer when another transaction stalled, for this cause. Its client may be
-  // the same, and has shown no sign of life since.
+  // It waited for the writer when another transaction stalled. Its client may be the same, and has
+  // shown no sign of life since. On probation it may be idle only briefly. Under suspicion, for the
+  // cause of the stall, it gives way after its step.
+  bool is_on_probation = false;
   std::optional<Cause> suspicion = {};
   bool is_relayed = false;  // Of its last step.
   std::optional<Transaction> transaction = {};
@@ -70,6 +85,8 @@ struct StepServer::Guest {
   std::optional<Running> running = {};
 
   void show(const Blob& command) { sql = sql_of(command).substr(0, RequestStatus::kSqlBytesMax); }
+  // Another transaction has stalled while this one waited.
+  void distrust(Cause cause);
   [[nodiscard]] bool holds_writer() const {
     return hold && hold->phase == Hold::Phase::holding && !hold->is_given_up;
   }

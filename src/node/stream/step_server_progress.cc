@@ -97,6 +97,7 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
     // The owner sends the step again if the error that has ended the transaction does not reach it.
     // So the transaction stays suspended, with its rowids, until the owner no longer lists it.
     const bool may_come_again = is_concurrent() && guest.recorded_step != 0 &&
+                                guest.transaction->keeps_keys() &&
                                 guest.transaction->can_repeat() && reply.ends_with_error();
     if (!may_come_again) return drop_transaction(guest);
     guest.transaction->cause = Cause::other_write;
@@ -129,10 +130,11 @@ void StepServer::record(Guest& guest, const sql::StreamProgress& progress, StepR
   transaction.in_transaction = progress.in_transaction;
   transaction.cost += progress.cost;
   transaction.repeatable = std::max(transaction.repeatable, progress.repeatable);
-  transaction.keys_were_reserved = reply.keys_are_reserved = true;
+  transaction.keys_were_reserved = reply.keys_are_reserved = transaction.keeps_keys();
   reply.is_open = true;
   reply.holds_writer = progress.writer == sql::StreamProgress::Writer::held;
   reply.seen = consensus_.core().last_index();
+  if (transaction.times_valid_at) transaction.times_valid_at = reply.seen;
   if (transaction.can_repeat()) transaction.bytes += add_to_record(transaction.record, step, reply);
   if (reply.holds_writer && transaction.bytes > options_.recorded_bytes_max)
     transaction.repeatable = sql::Repeatable::never;
@@ -177,6 +179,7 @@ StepReply StepServer::conflict_reply(Guest& guest, std::size_t statement) {
 }
 
 void StepServer::Transaction::add_keys(const sql::GeneratedKeys& keys) {
+  if (!keeps_keys()) return;
   for (const sql::GeneratedKey& key : keys) {
     const auto found = std::ranges::find(highest, key.table, &sql::GeneratedKey::table);
     if (found == highest.end()) {

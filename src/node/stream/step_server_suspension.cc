@@ -20,6 +20,8 @@ constexpr sql::Suspension kAlways{.cost_max = std::numeric_limits<std::uint64_t>
                                   .worst = sql::Repeatable::after_fault};
 // An owner reports several times in this time (streams.h).
 constexpr Duration kOwnerSilenceMax = milliseconds(750);
+// The idle limit of a transaction that waited for the writer while another one stalled.
+constexpr Duration kProbationIdleMax = milliseconds(750);
 constexpr Duration kOwnerForgottenAfter = seconds(60);
 
 bool has_reached(TimePoint since, Duration limit, TimePoint now) {
@@ -53,14 +55,10 @@ std::optional<sql::Suspension> StepServer::suspension_for(const Guest& guest) co
   for (const Blob& command : commands) bytes += recorded_bytes(command);
   if (bytes > options_.recorded_bytes_max) return std::nullopt;
   if (guest.suspicion) return kAlways;
-  if (!is_concurrent() || transaction.repeatable != sql::Repeatable::freely ||
-      transaction.cost >= kConcurrentCostMax)
+  if (transaction.is_locking || !is_concurrent() ||
+      transaction.repeatable != sql::Repeatable::freely || transaction.cost >= kConcurrentCostMax)
     return std::nullopt;
   const auto& recorded = transaction.record.statements;
-  if (!recorded.empty() || !commands.empty()) {
-    const Blob& first = recorded.empty() ? commands.front() : recorded.front().command;
-    if (sql::write_lock_of(sql_of(first)) == sql::WriteLock::exclusive) return std::nullopt;
-  }
   const TimePoint now = env_.clock.now();
   const auto is_hot = [&](const Blob& command) { return conflicts_.is_hot(sql_of(command), now); };
   if (conflicts_.is_any_hot(now) &&
@@ -195,10 +193,29 @@ void StepServer::check_limits(Guest& guest, TimePoint now) {
       transaction.can_repeat() && proposer_.has_waiting()) {
     // The waiting transactions may have come the same way, and must not each add this delay.
     for (const auto& [id, other] : guests_)
-      if (other->running && other->is_relayed) other->suspicion = Cause::fault;
+      if (other->running && other->is_relayed) other->distrust(Cause::fault);
     return suspend(guest, Cause::fault);
   }
+  if (guest.is_on_probation && !guest.running && now - guest.idle_since >= kProbationIdleMax &&
+      transaction.can_repeat() && proposer_.has_waiting()) {
+    log_stall(guest,
+              "its client sent nothing for " + to_string(kProbationIdleMax) +
+                  " after another transaction had stalled. Do slow work before the first write");
+    for (const auto& [id, other] : guests_)
+      if (other->running && other->is_on_probation) other->distrust(Cause::other_idle);
+    return suspend(guest, Cause::other_idle);
+  }
   yield_if_wanted(guest);
+}
+
+// Locking transactions that give way to each other are told the same rowids, and all but one fail.
+// So it takes a second stall to suspect them.
+void StepServer::Guest::distrust(Cause cause) {
+  if (!transaction) return;
+  const bool is_patient = transaction->is_locking && !LOCKSTEP_BUG(waiters_share_the_lock);
+  if (is_patient && transaction->is_exclusive) return;
+  if (!is_patient || is_on_probation) suspicion = cause;
+  is_on_probation = is_patient;
 }
 
 void StepServer::log_stall(const Guest& guest, const std::string& what) {
@@ -212,7 +229,7 @@ void StepServer::on_idle_holder(Guest& guest) {
                        " (-transaction-idle-timeout). Do slow work before the first write");
   if (!LOCKSTEP_BUG(waiters_each_time_out))
     for (const auto& [id, other] : guests_)
-      if (other->running) other->suspicion = Cause::other_idle;
+      if (other->running) other->distrust(Cause::other_idle);
   // If taking the lock is all that it has done, no repeat could tell its client that it lost it.
   const auto& recorded = guest.transaction->record.statements;
   const bool is_only_lock =
@@ -227,6 +244,7 @@ void StepServer::status_changed() {
   const auto term = core.role() == raft::Role::leader ? std::optional(core.term()) : std::nullopt;
   if (std::exchange(term_, term) == term) return;
   takeover_.end();
+  awaits_commit_until_ = {};
   for (const StreamId id : std::exchange(collected_, {}))
     reply(*guests_.at(id), step_to_retry("the leader has changed"));
   // The proposer ends the holds.

@@ -145,10 +145,11 @@ TEST_F(StopWithTransactions, a_transaction_that_a_stopped_node_has_relayed_gives
   begin_with_table(swarm);
   world->stop(follower_, false, std::nullopt);
   world->run_for(milliseconds(50));
-  ASSERT_TRUE(run(follower_, "BEGIN") && run(follower_, "INSERT INTO t VALUES(1)")) << reply_;
+  ASSERT_TRUE(run(follower_, "BEGIN") && run(follower_, "INSERT INTO t(rowid) VALUES(1)"))
+      << reply_;
   const std::string relayed = std::exchange(baton_, "null");
   const TimePoint began = world->now();
-  EXPECT_TRUE(run(other_, "INSERT INTO t VALUES(2)")) << reply_;
+  EXPECT_TRUE(run(other_, "INSERT INTO t(rowid) VALUES(2)")) << reply_;
   EXPECT_LT(world->now() - began, seconds(1));
   baton_ = relayed;
   EXPECT_TRUE(run(other_, "COMMIT")) << reply_;
@@ -160,13 +161,14 @@ TEST_F(StopWithTransactions, a_relayed_transaction_also_gives_way_under_the_next
   begin_with_table(swarm);
   world->stop(follower_, false, std::nullopt);
   world->run_for(milliseconds(50));
-  ASSERT_TRUE(run(follower_, "BEGIN") && run(follower_, "INSERT INTO t VALUES(1)")) << reply_;
+  ASSERT_TRUE(run(follower_, "BEGIN") && run(follower_, "INSERT INTO t(rowid) VALUES(1)"))
+      << reply_;
   const std::string relayed = std::exchange(baton_, "null");
   ASSERT_TRUE(exits_within(follower_, seconds(2))) << violation();
   world->ask(leader_, {.method = "POST", .target = "/leader?wait", .headers = {}, .body = ""});
   ASSERT_TRUE(world->run_until([&] { return world->leader() == other_; }, seconds(2)));
   const TimePoint began = world->now();
-  EXPECT_TRUE(run(other_, "INSERT INTO t VALUES(2)")) << reply_;
+  EXPECT_TRUE(run(other_, "INSERT INTO t(rowid) VALUES(2)")) << reply_;
   EXPECT_LT(world->now() - began, seconds(2));
   baton_ = relayed;
   EXPECT_TRUE(run(other_, "COMMIT")) << reply_;

@@ -234,12 +234,12 @@ TEST_F(Failover, a_silent_owner_delays_other_writes_by_less_than_a_second) {
   const Pending second = start(open(), {"BEGIN IMMEDIATE"});
   world->run_for(milliseconds(50));
   world->pause(*owner_, seconds(3));
-  EXPECT_EQ(outcome(send(leader_, "INSERT INTO t(v) VALUES('plain')"), milliseconds(950)), "ok");
+  EXPECT_EQ(outcome(send(leader_, kSmall), milliseconds(950)), "ok");
   world->run_for(seconds(3));
   const Pending commit = start(first, {"COMMIT"});
   EXPECT_EQ(wait(second), "ok");
   EXPECT_EQ(wait(commit), "ok");
-  EXPECT_EQ(values(), "a,b,new,plain");
+  EXPECT_EQ(values(), "a,b,new");
 }
 
 TEST_F(Failover, a_key_that_another_node_did_not_find_can_never_commit) {

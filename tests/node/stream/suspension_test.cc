@@ -19,8 +19,8 @@ class Suspension : public StreamScenario {
 TEST_F(Suspension, an_idle_transaction_continues_unless_what_it_saw_has_changed) {
   begin_streams();
   const auto id = open();
-  ASSERT_EQ(run_all(id, {"BEGIN", kInsert}), "ok | 3");
-  const Pending other = start(open(), {kInsert});
+  ASSERT_EQ(run_all(id, {"BEGIN", "INSERT INTO t VALUES(3,'new')"}), "ok | ok");
+  const Pending other = start(open(), {"INSERT INTO t VALUES(4,'new') RETURNING k"});
   world->run_for(milliseconds(4900));
   EXPECT_FALSE(other->has_value());
   EXPECT_EQ(wait(other), "4");
@@ -58,7 +58,7 @@ TEST_F(Suspension, a_suspended_transaction_is_rolled_back_a_minute_later) {
   EXPECT_EQ(run_all(id, {"COMMIT", kInsert}), "timed_out | 3");
 }
 
-TEST_F(Suspension, a_frozen_application_delays_writes_by_one_idle_timeout) {
+TEST_F(Suspension, a_frozen_application_delays_writes_by_about_one_idle_timeout) {
   begin_streams();
   owner_ = follower();
   for (int i = 0; i < 5; ++i) start(open(), {"BEGIN IMMEDIATE", kInsert});
@@ -66,7 +66,7 @@ TEST_F(Suspension, a_frozen_application_delays_writes_by_one_idle_timeout) {
   const auto last = open();
   const Pending read = start(last, {"BEGIN IMMEDIATE", "SELECT count(*) FROM big"});
   world->run_for(milliseconds(100));
-  EXPECT_EQ(outcome(send(leader_, kSmall), milliseconds(5100)), "ok");
+  EXPECT_EQ(outcome(send(leader_, kSmall), milliseconds(5850)), "ok");
   EXPECT_EQ(wait(read), "ok | 0");
   EXPECT_EQ(run(last, "COMMIT"), "timed_out");
 }

@@ -82,8 +82,11 @@ TEST(Availability, one_faulty_client_or_follower_must_not_block_the_others) {
 }
 
 TEST(Availability, a_failover_must_not_fail_a_transaction) {
-  for (const Bug bug : {bug_named("takeover_admits_early"), bug_named("repeat_draws_new_rowids")})
-    EXPECT_EQ(first_violation(Disturbed::leader, bug), "transaction failed without a conflict");
+  EXPECT_EQ(first_violation(Disturbed::leader, bug_named("takeover_admits_early")),
+            "transaction failed without a conflict");
+  EXPECT_EQ(first_violation(Disturbed::leader, bug_named("repeat_draws_new_rowids"),
+                            has_concurrent_applications),
+            "transaction failed without a conflict");
 }
 
 TEST(Availability, a_rolling_restart_must_not_fail_a_request) {

@@ -41,6 +41,7 @@ class HranaReplay : public testing::Test {
   }
   std::string commit_booking(std::int64_t rowid, bool was_any_suspended) {
     Transaction transaction{.events = {booked(rowid)}, .end = Transaction::End::committed};
+    transaction.ended.concurrent_steps = 1;
     transaction.ended.suspended_steps = was_any_suspended ? 1 : 0;
     const Stamped stamped{{.sql = kBook}, {}, {}, {{.rowid = rowid}}};
     replay.begin_entry();
@@ -92,6 +93,15 @@ TEST_F(HranaReplay, taken_key_is_a_conflict_only_after_a_change_of_leader) {
   commit(kBook, {{.rowid = 1}});
   EXPECT_EQ(conflict_of(books), Conflict::needless);
   books.ended.newest_term = Term{2};
+  EXPECT_EQ(conflict_of(books), Conflict::real);
+}
+
+TEST_F(HranaReplay, locking_transaction_conflicts_if_sqlite_would_choose_another_key) {
+  Transaction books = open_with(booked(1));
+  books.ended.locking_steps = 1;
+  commit("CREATE TABLE hr_other(x)");
+  EXPECT_EQ(conflict_of(books), Conflict::needless);
+  commit(kBook);
   EXPECT_EQ(conflict_of(books), Conflict::real);
 }
 

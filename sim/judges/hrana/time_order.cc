@@ -1,0 +1,59 @@
+#include "sim/judges/hrana/time_order.h"
+
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+namespace lockstep::sim::hrana {
+namespace {
+
+constexpr Rule kTimeOrderRule{"entry timestamp decreased"};
+
+// The term of each write whose whole transaction ran under one leader, by the text of its tag.
+std::map<std::string, Term> terms_of_writes(const std::deque<Transcript>& streams) {
+  std::map<std::string, Term> terms;
+  for (const Transcript& stream : streams) {
+    for (const Transaction& transaction : stream.transactions()) {
+      if (transaction.end != Transaction::End::committed ||
+          may_change_leader(transaction.began, transaction.ended))
+        continue;
+      for (const Event& event : transaction.events)
+        terms.emplace(std::to_string(event.statement.tag()), transaction.ended.newest_term);
+    }
+  }
+  return terms;
+}
+
+void judge_history_rows(const Outcome& history, const std::map<std::string, Term>& terms,
+                        Violations& violations, TimePoint now) {
+  std::map<Term, std::int64_t> latest;
+  for (const auto& row : history.rows) {
+    const auto term = terms.find(row.at(0));
+    if (term == terms.end()) continue;
+    const std::int64_t time = std::stoll(row.at(1));
+    std::int64_t& before = latest.try_emplace(term->second, time).first->second;
+    violations.judged(kTimeOrderRule);
+    if (time < before)
+      violations.report(now, kTimeOrderRule,
+                        fmt::format("the write with the tag {} stored a time {} ms before that of "
+                                    "the previous write, and both committed in term {}",
+                                    row.at(0), before - time, term->second.value));
+    before = time;
+  }
+}
+
+}  // namespace
+
+void judge_time_order(const std::deque<Transcript>& streams, Violations& violations,
+                      TimePoint now) {
+  const std::map<std::string, Term> terms = terms_of_writes(streams);
+  for (const Transcript& stream : streams)
+    for (const Transaction& transaction : stream.transactions())
+      for (const Event& event : transaction.events)
+        if (event.statement.sql == kHistoryTimes)
+          judge_history_rows(event.outcome, terms, violations, now);
+}
+
+}  // namespace lockstep::sim::hrana

@@ -1,0 +1,17 @@
+// Checks that the times in the writes of locking transactions do not go back under one leader. A
+// trigger stores the time of each tagged write in hr_history, whose rowids the session oracle has
+// found to be in log order. This oracle uses only what clients saw, and the terms at those moments.
+#pragma once
+
+#include <deque>
+
+#include "base/time.h"
+#include "sim/judges/hrana/transcript.h"
+#include "sim/judges/violation.h"
+
+namespace lockstep::sim::hrana {
+
+// Judges each result of kHistoryTimes, and reports the first time that goes back as found at `now`.
+void judge_time_order(const std::deque<Transcript>& streams, Violations& violations, TimePoint now);
+
+}  // namespace lockstep::sim::hrana

@@ -1,0 +1,41 @@
+// The oracles for locking transactions find a repeat that keeps its old keys or its old clock.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+
+#include "base/bugs.h"
+#include "sim/run/seed/run.h"
+#include "sim/world/availability.h"
+
+namespace lockstep::sim {
+namespace THIS_FILE {
+
+// The first rule that `bug` violates in the seeds with Hrana clients in the default mode, or "".
+std::string first_locking_violation(Bug bug) {
+  std::string rule;
+  switch_bug_on(bug);
+  for (std::uint64_t seed = 1, left = 60; left > 0 && rule.empty(); ++seed) {
+    const Swarm swarm = draw_seed_swarm(seed);
+    if (!swarm.hrana_clients || swarm.concurrent_transactions || swarm.switches_transaction_mode)
+      continue;
+    --left;
+    if (const auto violation = run_seed(seed, {}).violation) rule = violation->rule;
+  }
+  switch_bug_on(Bug::none);
+  return rule;
+}
+
+TEST(LockingOracles, find_a_repeat_with_old_keys) {
+  // Which comparison with plain SQLite fails first depends on the workloads of the seed.
+  const std::string rule = first_locking_violation(bug_named("locking_repeat_keeps_keys"));
+  EXPECT_TRUE(rule.contains("from plain SQLite")) << rule;
+}
+
+TEST(LockingOracles, find_a_repeat_with_the_old_clock) {
+  EXPECT_EQ(first_locking_violation(bug_named("locking_repeat_keeps_clock")),
+            "entry timestamp decreased");
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::sim
