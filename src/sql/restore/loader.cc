@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "base/check.h"
+#include "base/text/encrypted_file.h"
 #include "sql/backup/origin.h"
 #include "sql/exec/computed_indexes.h"
 #include "sql/exec/own_tables.h"
@@ -117,6 +118,7 @@ Result<CommandResult> load_content(const LoadContext& context, RequestRunner& ru
 }  // namespace
 
 std::optional<std::string> refused_file(std::string_view bytes) {
+  if (bytes.starts_with(kEncryptionMagic)) return "it is " + std::string(kEncryptedBackup);
   if (bytes.size() < kHeaderBytes || !bytes.starts_with(kMagic))
     return "it is not a SQLite database";
   if (page_bytes_of(bytes) < kPageBytesMin || !std::has_single_bit(page_bytes_of(bytes)))
