@@ -162,7 +162,7 @@ add_library(lockstep_console_files STATIC ${CMAKE_BINARY_DIR}/console_files.cc)
 file(READ LICENSE own_licence)
 configure_file(src/api/admin/licenses_text.cc.in licenses_text.cc @ONLY)
 lockstep_room(api BELOW node sql wire base LINK lockstep_console_files Boost::json ${ZLIB}
-              GENERATED ${CMAKE_BINARY_DIR}/licenses_text.cc)
+              PRIVATE_LINK OpenSSL::Crypto GENERATED ${CMAKE_BINARY_DIR}/licenses_text.cc)
 lockstep_room(migration BELOW sql storage wire raft env base LINK Boost::json ${ZLIB})
 
 # TLS, for programs of the real world only.

@@ -60,7 +60,8 @@ constexpr auto kInvariants = std::to_array<Invariant>({
     {"rolled-back row in the log", Topic::database,
      "The log holds no data of a transaction that was rolled back."},
     {"entry timestamp decreased", Topic::database,
-     "Request timestamps never decrease within a term, even if the wall clock does."},
+     "Within a term, the timestamps of requests and the times in locking transactions never "
+     "decrease, even if the wall clock does."},
     {"invalid vote or vote request", Topic::election,
      "A node grants a vote only on request, to a candidate whose log is at least as up to date as "
      "its own."},
@@ -269,7 +270,8 @@ constexpr auto kInvariants = std::to_array<Invariant>({
     {"archive has a gap", Topic::database,
      "A history holds its newest base and every later entry, whatever retention has deleted."},
     {"archive does not catch up", Topic::liveness,
-     "After the faults end, the leader's applied index can be restored from the archive."},
+     "After the faults end, the leader's applied index can be restored from the archive, also "
+     "after a key was rotated or declared lost."},
     {"archive loses part of its window", Topic::database,
      "No compaction, stop or deletion costs the archive a moment of the retention period."},
     {"archive has a wrong time", Topic::database,
@@ -279,8 +281,9 @@ constexpr auto kInvariants = std::to_array<Invariant>({
     {"archive uploads in a loop", Topic::liveness,
      "A leader starts no base before one is due, unless an object was damaged."},
     {"good backup lost", Topic::database,
-     "Before a cluster replaces another cluster's backup, it keeps that under another name. A "
-     "deposed leader that knows its successor does not replace a newer backup."},
+     "A backup of another cluster, or with a missing key, is kept under another name, and a "
+     "restore takes the latest backup. A deposed leader that knows its successor does not replace "
+     "a newer backup."},
     {"recovery chose the wrong cluster", Topic::database,
      "A recovery restores the newest data of the production cluster, and never a staging copy."},
     {"backup readable without its key", Topic::database,
@@ -290,7 +293,8 @@ constexpr auto kInvariants = std::to_array<Invariant>({
     {"commit not backed up in time", Topic::liveness,
      "Each commit reaches the backup within an interval, despite restarts and deletions."},
     {"backup status is wrong", Topic::database,
-     "The leader says when its backup is behind, unreachable or replaced."},
+     "The leader says when its backup is behind, unreachable, replaced or undecryptable, and which "
+     "keys are needed. An old backup passes no check of its age."},
     {"ready without the backup", Topic::database,
      "A node of a cluster with -auto-restore is ready only when it has the backup's data."},
     {"restored cluster has other settings", Topic::database,
