@@ -20,6 +20,7 @@ CREATE TABLE many(id INTEGER PRIMARY KEY, v);
 WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 5000)
 INSERT INTO many SELECT i, 0 FROM c;
 INSERT INTO twenty SELECT id, 0 FROM many LIMIT 20;
+CREATE TABLE one(v); INSERT INTO one VALUES(0);
 CREATE TABLE switch(v);
 CREATE TRIGGER resets AFTER INSERT ON switch BEGIN UPDATE three SET v = 0; END;
 CREATE TABLE files(v); INSERT INTO files VALUES(randomblob(1200000));)";
@@ -63,8 +64,7 @@ TEST(RequestSize, smaller_changes_and_bulk_inserts_share_their_commit) {
          {"UPDATE three SET v = 0 WHERE id < 3", "UPDATE twenty SET v = 1 WHERE k <= 9",
           "DELETE FROM many WHERE id < 1000", "INSERT INTO three(v) SELECT v FROM many",
           "INSERT INTO twenty SELECT -id, v FROM many", "INSERT INTO files VALUES(zeroblob(90000))",
-          "UPDATE paid SET cents = cents; UPDATE paid SET cents = cents; UPDATE paid SET cents = "
-          "cents"})
+          "UPDATE one SET v = 1; UPDATE one SET v = 2; UPDATE one SET v = 3"})
       EXPECT_TRUE(shares_commit(sql, captures)) << sql;
 }
 
