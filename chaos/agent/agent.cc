@@ -20,6 +20,7 @@
 
 #include "chaos/agent/bender.h"
 #include "chaos/agent/data_disk.h"
+#include "chaos/agent/file_damage.h"
 #include "chaos/agent/firewall.h"
 #include "chaos/agent/message_proxy.h"
 #include "chaos/agent/server_process.h"
@@ -111,6 +112,9 @@ class Agent {
     verbs_["room"] = [this](const Words&) { return filled_ = false, disk_.make_room(); };
     verbs_["wipe"] = [this](const Words&) { return disk_.wipe(); };
     verbs_["rot"] = [this](const Words& words) { return disk_.rot(std::stoull(words.at(1))); };
+    verbs_["damage"] = [this](const Words& words) {
+      return damage_a_file(options_.folder + "/data", std::stoull(words.at(1)));
+    };
     verbs_["clock"] = [this](const Words& words) { return bend_clock(words); };
     verbs_["sync"] = [this](const Words& words) -> Result<std::string> {
       return bender_.slow_syncs(milliseconds(std::stoul(words.at(1))));

@@ -27,6 +27,7 @@
 //    and the node runs, anew if it had stopped
 //  - fill, room: data_disk.h
 //  - wipe, rot SEED, copy, roll-back: likewise, while the node is down
+//  - damage SEED: file_damage.h, while the node is down
 //  - clock wall MS, clock rate MS, clock leap MS, clock strobe MS HALF_MS: bender.h;
 //    clock right: none of these, and syncs as the disk is
 //  - sync MS: each sync of the node's takes so much longer; syncs: how many did

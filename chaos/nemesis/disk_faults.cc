@@ -76,6 +76,62 @@ void Nemesis::rot(std::size_t node) {
       });
 }
 
+// The damaged node first restarts with only a node that lacks the newest writes. If it voted then,
+// the writes would be lost.
+void Nemesis::damage_file(std::size_t node) {
+  constexpr Duration kElectionTime = seconds(3);
+  if (!can_spare_one()) return;
+  const std::size_t lagging = rng_.chance(1, 2) ? next_to(node) : next_to(next_to(node));
+  whole_ = play(
+      name_of(node),
+      [&]() -> Result<std::string> {
+        TRY(ask(lagging, "kill"));
+        TRY(eventually([&] { return commit_nothing(place_of(node)); }, kReadyPatience));
+        // Clients get time for writes of their own.
+        std::this_thread::sleep_for(milliseconds(200));
+        for (std::size_t i = 0; i < cluster_.places().size(); ++i)
+          if (ask(i, "watch") == "running") TRY(ask(i, "kill"));
+        TRY_ASSIGN(const std::string what, ask(node, "damage " + std::to_string(rng_.next())));
+        for (const std::size_t each : {node, lagging}) TRY(ask(each, "start"));
+        return what;
+      },
+      [&]() -> Result<std::string> {
+        const auto elected = [this]() -> Result<std::string> {
+          if (!leader()) return fail(Errc::refused, "no leader");
+          return "the damaged and the lagging node elected a leader";
+        };
+        return eventually(elected, kElectionTime)
+            .value_or("the damaged and the lagging node elected no leader");
+      },
+      [&]() -> Result<std::string> {
+        for (std::size_t i = 0; i < cluster_.places().size(); ++i)
+          if (i != node) TRY(ask(i, "heal"));
+        return repair_or_replace(node);
+      });
+}
+
+Result<std::string> Nemesis::repair_or_replace(std::size_t node) {
+  const auto served_or_exited = [&]() -> Result<std::string> {
+    TRY_ASSIGN(const std::string exit, ask(node, "fell"));
+    // A backup reads every page, so that no damage stays hidden until another node's turn.
+    if (exit != "no" || (get_page(place_of(node), "/readyz?sync") &&
+                         get_page(place_of(node), "/db/backup?noleader", seconds(10))))
+      return exit;
+    return fail(Errc::refused, name_of(node) + " neither serves nor exits after the damage");
+  };
+  TRY_ASSIGN(const std::string exit, eventually(served_or_exited, kReadyPatience));
+  if (exit != "no") {
+    if (exit != "exit code 1")
+      add(verdict_, {Cause::node_ended, "a node did not exit with code 1 on a damaged file\n" +
+                                            name_of(node) + ": " + exit});
+    TRY(ask(node, "wipe"));
+    TRY(remove_member(name_of(node), next_to(node)));
+    TRY(ask(node, "start"));
+  }
+  TRY(await_voters(cluster_.places().size()));
+  return exit == "no" ? "the node serves again" : "the node refused to start and was replaced";
+}
+
 // Raft keeps no promise that only the forgetful node knew of. So the two others commit something
 // without it first: then both hold all that it acknowledged, and are past the terms it voted in.
 void Nemesis::roll_back() {

@@ -119,6 +119,9 @@ class Nemesis {
   // `line`: "fail" or "read-only".
   void fail_disk(std::size_t node, const std::string& line);
   void rot(std::size_t node);
+  void damage_file(std::size_t node);
+  // Waits until the damaged node serves again, and replaces it if it refuses to start.
+  Result<std::string> repair_or_replace(std::size_t node);
   void roll_back();
   // `line`: how it ends there, "kill" or "power".
   void crash_at_point(const std::string& line);
