@@ -79,6 +79,8 @@ class DamageDrill {
         if (world_.machine(i).peers_file()) return false;
       return true;
     });
+    if (excluded("a second forced recovery before the end of the first is durable"))
+      world_.run_for(seconds(1));
   }
 
   // Returns whether a write was acknowledged.
