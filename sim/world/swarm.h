@@ -161,7 +161,7 @@ struct Swarm {
   bool loses_writes = true;
   bool misplaces_writes = true;
   bool garbles_overwrites = true;  // at a power loss
-  // A power loss is a mere kill. Then vote and manifest may rot while they are in use, too.
+  // A power loss is a mere kill. Then a torn write never meets the other, rotten slot.
   bool steady_power = false;
   // So many machines may be damaged at a time.
   std::size_t damaged_max = 1;

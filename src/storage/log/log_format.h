@@ -1,7 +1,7 @@
 // The bytes of the Raft log: segment headers, batches, entries. Pure functions; the walk over them
 // is log_replay.h, the files are segment.h. All integers little-endian, all checksums XXH3-64.
 //
-// Segment file: header, then batches, each starting at a multiple of 4096, then zeros.
+// Segment file: header, batches and an end mark (end_mark.h), each at a multiple of 4096.
 //
 // Segment header (version 1), zero-padded to a multiple of 4096
 //   offset size  meaning

@@ -3,8 +3,8 @@
 //
 // A batch is all or nothing: its bytes start on a 4 KiB boundary, so a synced block is never
 // rewritten, and its checksum covers it whole. Recovery tells a torn tail (the last batch, never
-// acknowledged: cut) from corruption (a bad batch with a later good one: Errc::corrupt, nothing is
-// changed). Corruption that costs no entry that anybody needs is passed over, and the rest can be
+// acknowledged: cut) from corruption (a bad batch before a good one or an end mark: Errc::corrupt,
+// nothing is changed). Corruption that costs no needed entry is passed over, and the rest can be
 // healed with entries from peers. Truncation of a conflicting tail starts a new segment whose
 // header overrides the indexes from there on.
 //
