@@ -11,6 +11,7 @@
 
 #include "sim/clients/answer.h"
 #include "sim/machine/disk/log_layout.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
 namespace {
