@@ -287,6 +287,13 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
                 fmt::format("{} did not remove {}, which is down, from a healthy cluster",
                             led_by.name(), id.value)))
       return;
+    // A node that starts before its removal has committed is removed while it runs. It then rightly
+    // waits for another restart.
+    const auto is_committed = [&] {
+      return !led_by.running() ||
+             led_by.node().core().membership_index() <= led_by.node().core().commit();
+    };
+    world_.run_until(is_committed, kDrillStepBound);
     world_.start_machine(number);
     converge();
   }
