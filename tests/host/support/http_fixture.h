@@ -36,7 +36,7 @@ class HttpServerTest : public testing::Test {
         loop_, log_, socket, options_,
         [this](api::Request request, api::Responder responder) {
           requests_.push_back(request);
-          if (respond_) return respond_(request, std::move(responder));
+          if (respond_) return respond_(std::move(request), std::move(responder));
           if (request.rest != nullptr) return take_rest(std::move(request), std::move(responder));
           if (hold_) return held_.push_back(std::move(responder));
           responder.answer({.status = 200,
