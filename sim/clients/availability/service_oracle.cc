@@ -137,14 +137,18 @@ void ServiceOracle::look() {
   }
 }
 
+bool ServiceOracle::is_lost(std::size_t leader) const {
+  const Machine& machine = world_.machine(leader);
+  std::size_t reached = 0;
+  for (std::size_t i = 0; i < world_.size(); ++i)
+    if (i != leader && !world_.network().is_cut(leader, i)) ++reached;
+  return !machine.running() || machine.paused() || machine.stopping() || reached == 0;
+}
+
 void ServiceOracle::watch_leader() {
   if (failover_ || has_balancer()) return;
   const Machine& leader = world_.machine(leader_);
-  std::size_t reached = 0;
-  for (std::size_t i = 0; i < world_.size(); ++i)
-    if (i != leader_ && !world_.network().is_cut(leader_, i)) ++reached;
-  const bool is_lost = !leader.running() || leader.paused() || leader.stopping() || reached == 0;
-  if (is_lost && world_.swarm().disturbed == Disturbed::leader) return begin_failover();
+  if (is_lost(leader_) && world_.swarm().disturbed == Disturbed::leader) return begin_failover();
   world_.violations().judged(kNeedlessElection);
   for (std::size_t i = 0; i < world_.size(); ++i) {
     const Machine& machine = world_.machine(i);
@@ -197,8 +201,14 @@ void ServiceOracle::watch_failover() {
     if (victim_ == leader_) victim_.reset();  // It was back before the votes were decided.
     return failover_.reset();
   }
+  // A slow transaction can keep the writes waiting until the next fault hits the new leader.
+  if (failover_->successor && is_lost(*failover_->successor)) {
+    leader_ = *failover_->successor;
+    return begin_failover();
+  }
   const auto leader = world_.leader();
   const bool is_elected = leader && world_.machine(*leader).node().core().term() > failover_->term;
+  if (is_elected) failover_->successor = leader;
   Duration limit = failover_->stop_time + failover_->limit + undisturbed_limit(world_.swarm());
   if (is_elected && failover_->met_drain) limit += kWalDrainLimit;
   if (is_elected) limit += blockers_.allowance(failover_->blockers);

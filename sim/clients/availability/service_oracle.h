@@ -82,11 +82,13 @@ class ServiceOracle {
     bool met_drain = false;
     Blockers::Ids blockers = {};
     std::set<std::size_t> waiting = {};  // These machines have not acknowledged a write since.
+    std::optional<std::size_t> successor = {};
   };
   void finish(std::uint64_t id, const Exchange& exchange);
   void reset_lost_connections();
   void tick();
   void look();
+  [[nodiscard]] bool is_lost(std::size_t leader) const;
   void watch_leader();
   void begin_failover();
   void watch_failover();
