@@ -30,7 +30,8 @@ bool IdleSkipper::is_idle() const {
     if (machine.waits_for_disk()) return false;
     if (machine.running() && machine.node().applied() != core.last_index()) return false;
   }
-  if (has_work_()) return false;
+  // A write that is still executing has no log entry yet.
+  if (has_work_() || !world_.machine(*leader).node().writes().empty()) return false;
   // The scrubber pauses between its reads.
   for (std::size_t i = 0; i < world_.size(); ++i)
     if (world_.machine(i).running() && world_.machine(i).node().status().scrub.bytes_read > 0)
