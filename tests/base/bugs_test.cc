@@ -26,7 +26,8 @@ TEST(Bugs, names_are_unique_and_come_back) {
 TEST(Bugs, names_need_no_quoting_on_a_command_line) {
   for (const Bug bug : all_bugs())
     for (const char c : bug_name(bug))
-      EXPECT_TRUE(std::islower(static_cast<unsigned char>(c)) || c == '_') << bug_name(bug);
+      EXPECT_TRUE(std::islower(static_cast<unsigned char>(c)) || (c >= '0' && c <= '9') || c == '_')
+          << bug_name(bug);
 }
 
 TEST(Bugs, stories_are_one_line) {
