@@ -41,6 +41,15 @@ std::optional<FoundBatch> Replayer::later_batch() const {
   return batch ? batch : later_end_mark();
 }
 
+// An archive that reaches the first missing entry has more than the log would have without it.
+std::string Replayer::archive_advice() const {
+  return "If this node has an archive, first run `lockstep restore --archive FILE --list`. If the "
+         "newest history reaches index " +
+         to_string(out_.map.last().index.next()) +
+         ", restore from it instead of discarding writes: start on an empty data directory with "
+         "-auto-restore FILE";
+}
+
 // Tells the operator of the only voter how to start without a damaged last batch. Returns "" in a
 // cluster, where that could lose a write of which another node has a copy.
 std::string Replayer::how_to_discard() const {
@@ -55,8 +64,8 @@ std::string Replayer::how_to_discard() const {
   // The lost entries may have promoted another member.
   if (members->members.size() > 1 && end->header.context.membership != newest.membership) return "";
   const std::string name = segment_name(newest.header.sequence);
-  const std::string goal = ". To start without the newest entries, " + to_string(last.next()) +
-                           " to " + to_string(end->header.first.prev()) +
+  const std::string goal = ". " + archive_advice() + ". To start without the newest entries, " +
+                           to_string(last.next()) + " to " + to_string(end->header.first.prev()) +
                            ", and lose their writes, ";
   if (newest.used_bytes >= newest.header.sealed)
     return goal + "run `dd if=/dev/zero of=" + name +

@@ -66,10 +66,11 @@ Status Replayer::check_tail() const {
     TRY_ASSIGN(members, raft::decode_membership(durable_.membership));
   }
   if (members.voter_count() > 1) return {};
-  return corrupt(
-      "the disk cannot read this block, which may hold the newest writes. To discard them and "
-      "start anyway, run: dd if=/dev/zero bs=4096 count=1 conv=notrunc seek=" +
-      std::to_string(out_.tail->offset / kBlockBytes) + " of=THIS_FILE");
+  return corrupt("the disk cannot read this block, which may hold the newest writes. " +
+                 archive_advice() +
+                 ". To discard the writes and start anyway, run: dd if=/dev/zero bs=4096 count=1 "
+                 "conv=notrunc seek=" +
+                 std::to_string(out_.tail->offset / kBlockBytes) + " of=THIS_FILE");
 }
 
 const SegmentHeader* Replayer::next_header() const {

@@ -51,6 +51,7 @@ class Replayer {
   [[nodiscard]] std::optional<FoundBatch> later_end_mark() const;
   [[nodiscard]] std::optional<FoundBatch> later_batch() const;
   [[nodiscard]] std::string how_to_discard() const;
+  [[nodiscard]] std::string archive_advice() const;
   Result<bool> pass_over();
   bool begin_later_in_segment();
   Status begin_later(Error why);
