@@ -37,6 +37,7 @@ constexpr char kBeforeMistakeFile[] = "before-mistake.sqlite";
 constexpr char kAfterCommitFile[] = "after-commit.sqlite";
 constexpr char kReplayFile[] = "replay.sqlite";
 constexpr char kScriptFile[] = "restore.sql";
+constexpr char kSkippedFile[] = "skipped.txt";
 
 class Undo {
  public:
@@ -279,6 +280,7 @@ class Undo {
       return fail(Errc::refused, fmt::format("there is no commit at index {}: the log ends at {}",
                                              commit.value, present_.index.value));
     TRY(own_->restore(commit.prev(), path_of(kEarlierFile)));
+    commit_history_ = own_->history();
     TRY(examine_commits(commit.prev()));
     if (later_->replaced)
       return fail(Errc::refused,
@@ -294,8 +296,12 @@ class Undo {
                     node::time_text(after.time)));
     say(change_lines(plan.changes));
     say_skipped(plan.skipped, "cannot be reverted");
+    if (!plan.skipped.empty())
+      say("If a later commit was a mistake too, undo the later mistakes first, newest first.");
     if (plan.already_back > 0)
-      say(fmt::format("Later writes have already taken the change back in {}.",
+      say(
+          fmt::format("Already as before the commit: {}. Either a later write has "
+                      "reverted the change, or a new row has the same key and values.",
                       sql::rows_text(plan.already_back)));
     if (!plan.difference.empty()) {
       say(fmt::format("Cluster {} will get these changes:", facts_.id));
@@ -317,11 +323,48 @@ class Undo {
 
   // Lists the rows that were not listed before.
   void say_skipped(const std::vector<sql::SkippedRow>& rows, std::string_view heading) {
-    std::vector<std::string> lines;
+    std::vector<sql::SkippedRow> unlisted;
     for (const sql::SkippedRow& row : rows)
-      if (listed_rows_.emplace(row.table, row.key).second) lines.push_back(skipped_line(row));
-    if (!lines.empty()) say(fmt::format("{} {}:", sql::rows_text(lines.size()), heading));
-    say(lines);
+      if (listed_rows_.emplace(row.table, row.key).second) unlisted.push_back(row);
+    if (unlisted.empty()) return;
+    say(fmt::format("{} {}:", sql::rows_text(unlisted.size()), heading));
+    const SkippedSummary summary = summarize_skipped(unlisted);
+    say(summary.lines);
+    if (!summary.names_every_row) say_complete_list(unlisted);
+    if (std::ranges::count(unlisted, sql::ChangeKind::deleted, &sql::SkippedRow::kind) > 0)
+      say_how_to_get_deleted_rows();
+  }
+
+  void say_complete_list(const std::vector<sql::SkippedRow>& rows) {
+    const auto path = save_skipped(rows);
+    if (path) return say("The complete list is in " + *path);
+    say(fmt::format("The complete list follows, because it cannot be saved ({}):",
+                    path.error().text));
+    for (const sql::SkippedRow& row : rows) say(skipped_line(row));
+  }
+
+  // Returns the path of a file beside the scratch folder, which outlasts the command. Only its
+  // owner can read it, because keys are users' data.
+  Result<std::string> save_skipped(const std::vector<sql::SkippedRow>& rows) {
+    namespace fs = std::filesystem;
+    std::string text;
+    for (const sql::SkippedRow& row : rows) text += api::escape_controls(skipped_line(row)) + '\n';
+    TRY_ASSIGN(const auto file, scratch_.disk().open(kSkippedFile, env::OpenMode::create));
+    TRY(file->write(0, text));
+    std::string path = fmt::format("{}-skipped-{}.txt", scratch_.path(), listed_rows_.size());
+    std::error_code error;
+    fs::permissions(path_of(kSkippedFile), fs::perms::owner_read | fs::perms::owner_write, error);
+    if (!error) fs::rename(path_of(kSkippedFile), path, error);
+    if (error) return fail(Errc::io, fmt::format("cannot create {}: {}", path, error.message()));
+    return path;
+  }
+
+  void say_how_to_get_deleted_rows() {
+    const LogIndex commit = *options_.commit;
+    say("To get back the rows that stay deleted, restore the state before the commit to a file. "
+        "Insert them from there under new keys, with all rows that refer to them in that file:");
+    say("  " + extract_command(options_, commit_history_, commit.prev(),
+                               output_path("before-commit", commit)));
   }
 
   // See sql::TableRestore::before_mistake.
@@ -363,9 +406,11 @@ class Undo {
     return {};
   }
 
-  [[nodiscard]] std::string backup_name() const {
+  [[nodiscard]] std::string backup_name() const { return output_path("before-restore", secured_); }
+
+  [[nodiscard]] std::string output_path(std::string_view stem, LogIndex index) const {
     const std::string name =
-        fmt::format("before-restore-{}-{}.sqlite", facts_.id.substr(0, 8), secured_.value);
+        fmt::format("{}-{}-{}.sqlite", stem, facts_.id.substr(0, 8), index.value);
     // The working directory of a container is usually read-only.
     if (::access(".", W_OK) == 0) return name;
     return std::filesystem::path(scratch_.path()).replace_filename(name);
@@ -445,6 +490,7 @@ class Undo {
   std::optional<node::LaterCommits> later_;                    // Absent if the archive cannot tell.
   std::set<std::pair<std::string, std::string>> listed_rows_;  // Skipped rows, by table and key.
   bool is_reversible_ = false;                                 // The change is one of rows only.
+  std::string commit_history_;  // The history that has the commit to reverse.
   // The newest state before the change that is known to be recoverable.
   LogIndex secured_;
   std::string secured_history_;

@@ -212,12 +212,23 @@ Status add_point_for_commit(std::vector<std::string_view>& others) {
   return {};
 }
 
-}  // namespace
-
-std::string restore_command(const UndoOptions& options, const std::vector<std::string>& arguments) {
+std::string archive_command(const UndoOptions& options, const std::vector<std::string>& arguments) {
   std::string command = fmt::format("{} restore --archive {}", program_word(false),
                                     shell_word(absolute_path(options.restore.archive)));
   for (const std::string& argument : arguments) command += ' ' + shell_word(argument);
+  return command;
+}
+
+}  // namespace
+
+std::string extract_command(const UndoOptions& options, const std::string& history, LogIndex index,
+                            const std::string& file) {
+  return archive_command(
+      options, {"--history", history, "--to-index", to_string(index), absolute_path(file)});
+}
+
+std::string restore_command(const UndoOptions& options, const std::vector<std::string>& arguments) {
+  std::string command = archive_command(options, arguments);
   std::string extensions;
   for (const auto path : std::views::split(options.extensions_path, ','))
     if (!path.empty())

@@ -40,5 +40,8 @@ Result<UndoOptions> parse_undo_options(std::span<const std::string_view> argumen
 // `arguments` are words.
 std::string restore_command(const UndoOptions& options, const std::vector<std::string>& arguments);
 std::string load_command(const UndoOptions& options, const std::string& file);
+// The command that writes the archived state at `index` to `file`.
+std::string extract_command(const UndoOptions& options, const std::string& history, LogIndex index,
+                            const std::string& file);
 
 }  // namespace lockstep::host

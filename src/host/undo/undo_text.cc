@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <array>
+#include <map>
+#include <tuple>
 
 #include "sql/util/schema_text.h"
 
@@ -42,6 +44,29 @@ std::vector<std::string> change_lines(const std::vector<sql::CommitChange>& chan
 std::string skipped_line(const sql::SkippedRow& row) {
   return fmt::format("  {} {} stays {}, because {}", sql::name_in_quotes(row.table), row.key,
                      to_string(row.kind), row.reason);
+}
+
+SkippedSummary summarize_skipped(const std::vector<sql::SkippedRow>& rows) {
+  constexpr std::size_t kExamples = 5;
+  using Cause = std::tuple<std::string_view, sql::ChangeKind, std::string_view>;
+  std::map<Cause, std::vector<const sql::SkippedRow*>> groups;
+  for (const sql::SkippedRow& row : rows)
+    groups[Cause(row.table, row.kind, row.reason)].push_back(&row);
+  SkippedSummary summary;
+  for (const auto& [cause, group] : groups) {
+    if (group.size() <= kExamples) {
+      for (const sql::SkippedRow* const row : group) summary.lines.push_back(skipped_line(*row));
+      continue;
+    }
+    const sql::SkippedRow& first = *group.front();
+    summary.lines.push_back(fmt::format(
+        "  {}: {}, each of which stays {}, because {}", sql::name_in_quotes(first.table),
+        sql::rows_text(group.size()), to_string(first.kind), first.reason));
+    summary.lines.push_back("    for example " + first.key);
+    for (std::size_t i = 1; i < kExamples; ++i) summary.lines.back() += "; " + group[i]->key;
+    summary.names_every_row = false;
+  }
+  return summary;
 }
 
 }  // namespace lockstep::host

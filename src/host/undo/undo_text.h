@@ -19,4 +19,11 @@ std::vector<std::string> difference_lines(const sql::Difference& difference);
 std::vector<std::string> change_lines(const std::vector<sql::CommitChange>& changes);
 std::string skipped_line(const sql::SkippedRow& row);
 
+struct SkippedSummary {
+  std::vector<std::string> lines;
+  bool names_every_row = true;
+};
+// Groups the rows by table and reason. A large group gets a count and examples.
+SkippedSummary summarize_skipped(const std::vector<sql::SkippedRow>& rows);
+
 }  // namespace lockstep::host
