@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "api/backup/backup_rivals.h"
 #include "api/backup/node_requests.h"
 #include "base/bugs.h"
 #include "base/duration.h"
@@ -22,7 +23,7 @@ namespace {
 constexpr std::string_view kRestoreMarker = "restore-pending";
 constexpr Duration kRestorePollInterval = milliseconds(100);
 constexpr Duration kDownloadStallTimeout = seconds(30);
-// An archive that does not accept the lineage record delays a recovery by at most this long.
+// A target that does not accept the lineage record delays a recovery by at most this long.
 constexpr Duration kLineageRecordTimeout = seconds(10);
 
 std::string download_progress_text(const TransferProgress::State& state) {
@@ -202,36 +203,51 @@ void AutoRestore::start_empty(const Error& error) {
   }));
 }
 
-// The record comes before the load, because a later leader does not know the source.
+// The records come before the load, because a later leader does not know the source.
 bool AutoRestore::record_lineage() {
-  const ClusterId cluster = node_->core().membership().cluster;
-  const ClusterId source = (*fetched_)->source;
+  if ((*fetched_)->source.is_nil()) return true;
+  const std::string cluster = to_string(node_->core().membership().cluster);
+  const std::string source = to_string((*fetched_)->source);
+  const auto inherit = [key = backup_key_, cluster, source](env::ObjectStore& store) {
+    return inherit_rivals(store, key, cluster, source);
+  };
+  const bool has_inherited =
+      backup_store_ == nullptr ||
+      write_record(backup_record_, *backup_store_, "beside the backups", inherit);
   const bool writes_to_source = LOCKSTEP_BUG(restore_writes_to_source);
-  if ((archive_ == nullptr && !writes_to_source) || source.is_nil()) return true;
+  if (archive_ == nullptr && !writes_to_source) return has_inherited;
+  const auto record = [prefix = writes_to_source ? options_.key : archive_->prefix, cluster,
+                       source](env::ObjectStore& store) {
+    return node::Lineage::record_restore(store, prefix, cluster, source);
+  };
+  return write_record(archive_record_, writes_to_source ? store_ : archive_->workers,
+                      "in the archive", record) &&
+         has_inherited;
+}
+
+bool AutoRestore::write_record(std::shared_ptr<Record>& record, env::StoreWorkers& store,
+                               std::string_view place,
+                               const std::function<Status(env::ObjectStore&)>& write) {
+  const ClusterId cluster = node_->core().membership().cluster;
   const TimePoint now = env_.clock.now();
-  if (!record_ || record_->cluster != cluster)
-    record_ = std::make_shared<Record>(
+  if (!record || record->cluster != cluster)
+    record = std::make_shared<Record>(
         Record{.cluster = cluster, .deadline = now + kLineageRecordTimeout});
-  if (record_->is_done) return true;
-  if (now >= record_->deadline) {
-    env_.log.write(LogLevel::warning, "restore",
-                   fmt::format("cannot record in the archive that this cluster is restored from "
-                               "cluster {}, and goes on without that record: {}",
-                               to_string(source), record_->error));
-    return record_->is_done = true;
+  if (record->is_done) return true;
+  if (now >= record->deadline) {
+    env_.log.write(
+        LogLevel::warning, "restore",
+        fmt::format("cannot record {} that this cluster is restored from cluster {}, and "
+                    "goes on without that record: {}",
+                    place, to_string((*fetched_)->source), record->error));
+    return record->is_done = true;
   }
-  if (cluster.is_nil() || std::exchange(record_->is_running, true)) return false;
-  env::run_on(
-      writes_to_source ? store_ : archive_->workers,
-      [prefix = writes_to_source ? options_.key : archive_->prefix, cluster,
-       source](env::ObjectStore& store) {
-        return node::Lineage::record_restore(store, prefix, to_string(cluster), to_string(source));
-      },
-      [record = record_](const Status& written) {
-        record->is_running = false;
-        if (written) record->is_done = true;
-        if (!written) record->error = written.error().text;
-      });
+  if (cluster.is_nil() || std::exchange(record->is_running, true)) return false;
+  env::run_on(store, write, [record](const Status& written) {
+    record->is_running = false;
+    if (written) record->is_done = true;
+    if (!written) record->error = written.error().text;
+  });
   return false;
 }
 

@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "api/backup/backup_download.h"
 #include "api/backup/service_env.h"
@@ -43,6 +44,12 @@ class AutoRestore {
   // The cluster archives to `archive`, so it records there which cluster it was restored from
   // (node/common/lineage.h). `archive` may be null, and stays valid while a node is attached.
   void record_lineage_in(node::ArchiveTarget* archive) { archive_ = archive; }
+  // The cluster uploads its backups to `key`, so it inherits there what its source has noticed
+  // (backup_rivals.h). `store` outlives this object.
+  void inherit_rivals_in(env::StoreWorkers& store, const std::string& key) {
+    backup_store_ = &store;
+    backup_key_ = key;
+  }
   // Call it once, before the node is opened. `disk` is the data directory, and outlives the jobs of
   // the store.
   Status prepare(env::Disk& disk);
@@ -64,7 +71,7 @@ class AutoRestore {
     node::Lifeline running;
   };
 
-  // The attempts to write the lineage record.
+  // The attempts to write a lineage record to one target.
   struct Record {
     ClusterId cluster;
     TimePoint deadline;
@@ -79,8 +86,10 @@ class AutoRestore {
   void watch_download();
   void downloaded(Result<FetchedBackup> fetched);
   void start_empty(const Error& error);
-  // Returns false while the load has to wait for the record.
+  // Returns false while the load has to wait for a record.
   bool record_lineage();
+  bool write_record(std::shared_ptr<Record>& record, env::StoreWorkers& store,
+                    std::string_view place, const std::function<Status(env::ObjectStore&)>& write);
   void apply_settings(Term term);
   void read_piece(const std::shared_ptr<Load>& load);
   void write_step(const std::shared_ptr<Load>& load);
@@ -96,7 +105,10 @@ class AutoRestore {
   const std::function<void(const Error&)> fatal_;
   const std::shared_ptr<sql::Demand> gate_ = std::make_shared<sql::Demand>();
   node::ArchiveTarget* archive_ = nullptr;
-  std::shared_ptr<Record> record_;
+  env::StoreWorkers* backup_store_ = nullptr;
+  std::string backup_key_;
+  std::shared_ptr<Record> archive_record_;
+  std::shared_ptr<Record> backup_record_;
   env::Disk* disk_ = nullptr;
   node::Node* node_ = nullptr;
   std::unique_ptr<Download> download_;

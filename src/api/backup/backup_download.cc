@@ -87,6 +87,18 @@ std::string archive_prefix(const std::string& key) {
   return key.ends_with('/') ? key : key + "/";
 }
 
+// The errors of a restore name the options of `lockstep restore`, which lockstepd does not have.
+std::string with_configuration_keys(std::string text) {
+  using Names = std::pair<std::string_view, std::string_view>;
+  for (const auto& [option, key] :
+       {Names{" --history", R"( "history" in the file of -auto-restore)"},
+        Names{" --to-time", R"( "to_time")"}, Names{" --to-index", R"( "to_index")"},
+        Names{" use --latest", R"( remove "to_time")"}})
+    if (const auto at = text.find(option); at != std::string::npos)
+      text.replace(at, option.size(), key);
+  return text;
+}
+
 Result<FetchedBackup> rebuild_from_archive(env::ObjectStore& store,
                                            const AutoRestoreOptions& options, env::Disk& disk,
                                            TransferProgress& progress) {
@@ -104,8 +116,7 @@ Result<FetchedBackup> rebuild_from_archive(env::ObjectStore& store,
     Error error = restored.error();
     const bool is_chosen = options.point.index || options.point.time || !options.history.empty();
     if (error.code == Errc::not_found && is_chosen) error.code = Errc::corrupt;
-    if (error.text.contains(" --"))
-      error.text += R"(. In this file the keys are "history", "to_time" and "to_index")";
+    error.text = with_configuration_keys(std::move(error.text));
     return std::unexpected(std::move(error));
   }
   TRY_ASSIGN(const std::uint64_t size, file->size());

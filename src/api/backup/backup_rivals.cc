@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <cstddef>
+#include <string_view>
+#include <vector>
 
 #include "base/bugs.h"
 
@@ -22,15 +24,19 @@ Result<bool> has_rival_record(env::ObjectStore& store, const std::string& key) {
   return std::unexpected(info.error());
 }
 
-Result<bool> was_noticed_by(env::ObjectStore& store, const std::string& name,
-                            const std::string& cluster, const std::string& other) {
-  const auto text = store.get_bytes(rival_record_name(name, cluster), kRivalRecordBytesMax);
-  if (text) return text->starts_with(other);
+// Returns the IDs in a record, one on each line, or "" if it is absent or unusable.
+Result<std::string> read_witnesses(env::ObjectStore& store, const std::string& key) {
+  const auto text = store.get_bytes(key, kRivalRecordBytesMax);
+  if (text) return *text;
   const Errc code = text.error().code;
   if (code == Errc::not_found || code == Errc::refused || code == Errc::corrupt ||
       code == Errc::invalid)
-    return false;
+    return "";
   return std::unexpected(text.error());
+}
+
+Status ignoring_refusal(const Status& status) {
+  return !status && status.error().code == Errc::refused ? Status{} : status;
 }
 
 }  // namespace
@@ -41,12 +47,30 @@ Status record_rival(env::ObjectStore& store, const std::string& name, const std:
   const std::string key = rival_record_name(name, other);
   TRY_ASSIGN(const bool is_recorded, has_rival_record(store, key));
   if (is_recorded) return {};
-  if (is_order_known) {
-    TRY_ASSIGN(const bool came_second, was_noticed_by(store, name, cluster, other));
-    if (came_second) return {};
+  TRY_ASSIGN(const std::string witnesses, read_witnesses(store, rival_record_name(name, cluster)));
+  if (witnesses.contains("\n" + other) || (is_order_known && witnesses.starts_with(other)))
+    return {};
+  return ignoring_refusal(store.put(key, cluster + "\n"));
+}
+
+Status inherit_rivals(env::ObjectStore& store, const std::string& name, const std::string& cluster,
+                      const std::string& source) {
+  std::vector<std::string> keys;
+  TRY(ignoring_refusal(store.list(rival_record_name(name, ""), "", [&keys](std::string_view key) {
+    keys.emplace_back(key);
+    return true;
+  })));
+  if (keys.empty()) return {};
+  TRY_ASSIGN(const bool is_disputed, has_rival_record(store, rival_record_name(name, source)));
+  if (is_disputed) return {};
+  for (const std::string& key : keys) {
+    TRY_ASSIGN(const std::string witnesses, read_witnesses(store, key));
+    const std::string extended = witnesses + cluster + "\n";
+    if (witnesses.contains(source) && !witnesses.contains(cluster) &&
+        extended.size() <= kRivalRecordBytesMax)
+      TRY(ignoring_refusal(store.put(key, extended)));
   }
-  const Status written = store.put(key, cluster + "\n");
-  return !written && written.error().code == Errc::refused ? Status{} : written;
+  return {};
 }
 
 Result<std::optional<std::string>> find_objection(env::ObjectStore& store, const std::string& name,

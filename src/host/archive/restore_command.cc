@@ -15,11 +15,16 @@
 #include "host/archive/verify_command.h"
 #include "host/archive/wall_time.h"
 #include "host/extensions/extension_loader.h"
+#include "node/archive/place.h"
+#include "node/common/lineage.h"
 
 namespace lockstep::host {
 namespace {
 
-std::string listing_text(const std::vector<node::ArchiveHistory>& histories) {
+std::string listing_text(const node::ArchiveSource& source,
+                         const std::vector<node::ArchiveHistory>& histories) {
+  const auto lineage = node::Lineage::read(source.store, source.prefix, node::kListingAttempts);
+  if (!lineage) print_restore_message("warning: cannot read the lineage: " + lineage.error().text);
   std::string text;
   for (const node::ArchiveHistory& history : histories) {
     text += fmt::format("history {}\n", history.name);
@@ -34,6 +39,8 @@ std::string listing_text(const std::vector<node::ArchiveHistory>& histories) {
       if (const auto parts = history.parts_of(base); !parts)
         text += fmt::format("  damaged: {}\n", parts.error().text);
     if (ranges.empty()) text += "  nothing can be restored: no base is complete\n";
+    const std::string facts = lineage ? lineage->describe(std::string(history.cluster())) : "";
+    if (!facts.empty()) text += fmt::format("  lineage: {}\n", facts);
   }
   return text;
 }
@@ -123,13 +130,13 @@ Status use_archive(OpenArchive& archive, const RestoreOptions& options, std::str
   archive.progress().clear();
   if (options.events) return print_events(archive, listing, options.query);
   if (options.list) {
-    std::fputs(listing_text(listing.histories()).c_str(), stdout);
+    std::fputs(listing_text(archive.source(), listing.histories()).c_str(), stdout);
     return {};
   }
   const auto restored = restore_to_file(archive, listing, options, options.output);
   if (!restored) {
     if (restored.error().code == Errc::refused || restored.error().code == Errc::corrupt)
-      details = listing_text(listing.histories());
+      details = listing_text(archive.source(), listing.histories());
     return std::unexpected(restored.error());
   }
   const node::RestoredDatabase& database = restored->database;

@@ -30,6 +30,7 @@ Status BackupServices::configure(std::function<void(const Error&)> fatal) {
   if (!config_.auto_backup.empty()) {
     TRY_ASSIGN(BackupConfig backup, read_backup_config(config_.auto_backup));
     backup_store_ = thread_for(std::move(backup.store));
+    if (restore_) restore_->inherit_rivals_in(*backup_store_, backup.options.key);
     backup_.emplace(env_, *backup_store_, std::move(backup.options), draw_seed());
   }
   return {};

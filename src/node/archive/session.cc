@@ -1,6 +1,7 @@
 #include "node/archive/session.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
@@ -102,6 +103,9 @@ void ArchiveSession::choose_history(const HistoryEnds& found) {
   if (furthest != nullptr) {
     std::string why = furthest->state ? "it ends with another entry than this log"
                                       : "its last objects are corrupt";
+    if (const auto& keys = context_.keys.file(); !furthest->state && keys && !keys->lost.empty())
+      why = fmt::format("its last objects need the lost key {}, or are damaged",
+                        fmt::join(keys->lost, " or "));
     if (is_ahead) why = "it is ahead of this cluster's log";
     if (index.next() < context_.consensus.core().first_index())
       why = fmt::format("the entries after index {} were compacted before they could be archived",

@@ -59,13 +59,23 @@ void KeyWatch::note(env::KeyIds found) {
   const std::string before = current();
   if (file_ && *file_ != found) ++changes_;
   file_ = std::move(found);
-  if (!before.empty() && before != current()) report_new_key();
+  if (before.empty() || before == current()) return;
+  // A rotation keeps the previous key in the file.
+  if (std::ranges::count(file_->held, before) + std::ranges::count(file_->lost, before) > 0)
+    return report_new_key();
+  log_.write(
+      LogLevel::warning, module_,
+      fmt::format("the key file for {} no longer has the key {}, which was its first key, and "
+                  "now begins with the key {}. This node cannot read objects that need the "
+                  "old key. Check that it has the same key file as the other nodes",
+                  target_, before, current()));
 }
 
 void KeyWatch::report_new_key() {
   if (!is_encrypted() || std::exchange(reported_, current()) == current()) return;
   log_.write(LogLevel::warning, module_,
-             fmt::format("new objects in {} are now encrypted with the key {}. Add that key to the "
+             fmt::format("whenever this node leads, it now encrypts new objects in {} with the key "
+                         "{}. Add that key to the "
                          "copy of the key file that you keep away from the cluster, because "
                          "nothing new can be restored without it",
                          target_, current()));

@@ -1,6 +1,7 @@
 #include "node/common/lineage.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstddef>
@@ -88,6 +89,41 @@ std::set<std::string> Lineage::descendants(const std::string& cluster) const {
   return found;
 }
 
+std::set<std::string> Lineage::ancestors(const std::string& cluster) const {
+  Lineage reversed;
+  for (const auto& [child, source] : restores_) reversed.restores_.emplace(source, child);
+  return reversed.descendants(cluster);
+}
+
+bool Lineage::is_accused_by(const std::string& cluster, const std::string& witness) const {
+  if (!notices_.contains({cluster, witness})) return false;
+  std::set<std::string> line = ancestors(cluster);
+  if (line.contains(witness)) return true;
+  line.insert(cluster);
+  std::set<std::string> witness_line = ancestors(witness);
+  witness_line.insert(witness);
+  return std::ranges::none_of(line, [&](const std::string& ancestor) {
+    if (ancestor == cluster || !notices_.contains({witness, ancestor})) return false;
+    // A cluster that ran beside its ancestor is no successor, and inherits nothing from it.
+    const std::set<std::string> later = descendants(ancestor);
+    for (const std::string& each : line)
+      if (later.contains(each) && notices_.contains({each, ancestor})) return false;
+    // The ancestor must have been there first. Otherwise it may be the copy.
+    return later.contains(witness) || std::ranges::none_of(witness_line, [&](const auto& each) {
+             return notices_.contains({ancestor, each});
+           });
+  });
+}
+
+std::string Lineage::describe(const std::string& cluster) const {
+  std::vector<std::string> facts;
+  for (const auto& [child, source] : restores_)
+    if (child == cluster) facts.push_back("restored from cluster " + source);
+  for (const std::string& other : contemporaries(cluster))
+    if (is_accused_by(cluster, other)) facts.push_back("noticed by cluster " + other);
+  return fmt::format("{}", fmt::join(facts, ", "));
+}
+
 std::set<std::string> Lineage::contemporaries(const std::string& cluster) const {
   std::set<std::string> found;
   for (const auto& [noticed, by] : notices_)
@@ -107,7 +143,7 @@ std::optional<std::string> Lineage::objection(const std::string& chosen, const s
         "may have been wrong",
         chosen, other);
   }
-  if (notices_.contains({chosen, other}))
+  if (is_accused_by(chosen, other))
     return fmt::format(
         "cluster {} may be a staging copy, because cluster {} ran at the same time and noticed it",
         chosen, other);

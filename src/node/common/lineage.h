@@ -39,8 +39,16 @@ class Lineage {
   [[nodiscard]] std::optional<std::string> objection(const std::string& chosen,
                                                      const std::string& other,
                                                      bool wants_latest) const;
+  // The recorded facts about `cluster`, such as "restored from cluster A, noticed by cluster A", or
+  // "". It leaves out notices that do not count.
+  [[nodiscard]] std::string describe(const std::string& cluster) const;
 
  private:
+  [[nodiscard]] std::set<std::string> ancestors(const std::string& cluster) const;
+  // Whether `witness` has noticed `cluster`, and is not a copy that has merely outlived an ancestor
+  // of `cluster`.
+  [[nodiscard]] bool is_accused_by(const std::string& cluster, const std::string& witness) const;
+
   using Pairs = std::set<std::pair<std::string, std::string>>;
 
   Pairs restores_;  // The new cluster, and its source.

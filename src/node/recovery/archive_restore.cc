@@ -292,6 +292,21 @@ class HistoryChooser {
     return has_used_output;
   }
 
+  // The refusal stands even if the lineage cannot be read.
+  std::unexpected<Error> refuse_contemporaries(const std::string& first, const std::string& last) {
+    const Lineage lineage =
+        Lineage::read(source_.store, source_.prefix, kListingAttempts).value_or(Lineage{});
+    std::string text =
+        fmt::format("the clusters {} and {} wrote to the archive at the same time", first, last);
+    for (const auto& [cluster, other] : {std::pair(first, last), std::pair(last, first)}) {
+      const std::string facts = lineage.describe(cluster);
+      if (!facts.empty()) text += fmt::format(". Cluster {} was {}", cluster, facts);
+      if (!facts.empty() && lineage.objection(cluster, other, false))
+        text += ", so it may be a staging copy";
+    }
+    return fail(Errc::refused, text + ". Choose a cluster with --history");
+  }
+
   Result<RestoredDatabase> restore_last_cluster(const std::vector<ClusterHistories>& clusters) {
     std::vector<std::string> notes;
     const ClusterHistories* chosen = nullptr;  // The last with a schema.
@@ -320,10 +335,8 @@ class HistoryChooser {
                                 "not with the data of cluster {}: choose one with --history",
                                 (*chosen)[0]->cluster(), cluster[0]->cluster()));
       if (chosen != nullptr)
-        return fail(Errc::refused,
-                    fmt::format("the clusters {} and {} wrote to the archive at the same time: "
-                                "choose one with --history",
-                                cluster[0]->cluster(), (*chosen)[0]->cluster()));
+        return refuse_contemporaries(std::string(cluster[0]->cluster()),
+                                     std::string((*chosen)[0]->cluster()));
       chosen = &cluster;
       chosen_start = cluster.back()->newest_time();
       for (const auto* each : cluster) chosen_start = std::min(chosen_start, oldest_time(*each));

@@ -299,6 +299,53 @@ TEST_F(ArchiveRestoreTest, a_copy_does_not_win_over_the_successor_of_a_deleted_p
   EXPECT_TRUE(following().contains("may be a staging copy"));
 }
 
+TEST_F(ArchiveRestoreTest, a_copy_that_outlived_production_does_not_accuse_its_successor) {
+  use_history('b', 1);
+  add_base(1);
+  use_history('c', 1);
+  add_base(5);
+  add_record("restored", 'b', "from", 'a');
+  add_record("restored", 'c', "from", 'a');
+  add_record("noticed", 'c', "by", 'b');
+  EXPECT_TRUE(following().contains("c may be a staging copy"));
+  add_record("noticed", 'b', "by", 'a');
+  EXPECT_EQ(following(), "5");
+  add_record("noticed", 'a', "by", 'b');
+  EXPECT_EQ(following(), "5");
+  EXPECT_EQ(problems(0), "");
+  use_history('b', 1);
+  add_log(2, 7);
+  const std::string a(32, 'a');
+  EXPECT_TRUE(following().contains(fmt::format(
+      "c was restored from cluster {0}. Cluster {1} was restored from cluster {0}, noticed by "
+      "cluster {0}, so it may be a staging copy. Choose",
+      a, std::string(32, 'b'))));
+  EXPECT_TRUE(problems(0).contains("b may be a staging copy"));
+}
+
+TEST_F(ArchiveRestoreTest, a_copy_inherits_no_protection_from_the_notices_of_its_ancestors) {
+  using Records = std::vector<std::string_view>;
+  // Production is 'b' and has noticed the copy 'c'. "c<a" is a restore, and "b?a" a notice by 'a'.
+  for (const Records& records :
+       {Records{"b<a", "b?a", "c<b"},         // Production has moved.
+        Records{"b<a", "b?a", "c<a", "c?a"},  // The copy is older than the move.
+        Records{"d<b", "d?b", "b?d", "c<d"},  // It is the copy of a copy.
+        Records{"d?b", "b?d", "c<d"},         // The first copy started empty.
+        Records{"d?a", "b<a", "b?d", "c<d"},  // Production was recovered since.
+        Records{"d<a", "d?a", "b<a", "b?d", "c<d"}}) {
+    store_.objects.clear();
+    use_history('b', 1);
+    add_base(1);
+    use_history('c', 1);
+    add_base(5);
+    add_record("noticed", 'c', "by", 'b');
+    for (const std::string_view each : records)
+      add_record(each[1] == '<' ? "restored" : "noticed", each[0], each[1] == '<' ? "from" : "by",
+                 each[2]);
+    EXPECT_TRUE(following().contains("c may be a staging copy"));
+  }
+}
+
 TEST_F(ArchiveRestoreTest, a_lost_cluster_whose_clock_was_ahead_does_not_win_over_its_successor) {
   add_base(1, 1000, 1);
   use_history('b', 1);
