@@ -155,7 +155,8 @@ void Transcript::on_results(const Reply& reply) {
   undecided_.clear();
   is_call_undecided_ = has_call_committed_ = has_baton_sent_end_ = false;
   baton_uses_ = next_step_ = 0;
-  if (!is_autocommit()) longest_pause_ = std::max(longest_pause_, elapsed(last_answered_, now_));
+  pause_ = is_autocommit() ? Duration() : pause_ + elapsed(last_answered_, now_);
+  longest_pause_ = std::max(longest_pause_, pause_);
   last_answered_ = sent_;
   // A driver sends no ROLLBACK after a COMMIT that never arrived.
   const std::vector<Statement> statements = call_.statements();
@@ -176,7 +177,10 @@ void Transcript::on_results(const Reply& reply) {
 
 bool Transcript::on_operation(const Operation& operation, const std::vector<Outcome>& outcomes) {
   using enum Operation::Kind;
-  if (operation.kind == sequence) return on_sequence(operation, outcomes.front());
+  if (operation.kind == sequence) {
+    pause_ = {};
+    return on_sequence(operation, outcomes.front());
+  }
   for (std::size_t i = 0; i < operation.steps.size(); ++i) {
     const Step& step = operation.steps[i];
     const bool has_run = outcomes[i].status != Outcome::Status::skipped;
@@ -192,6 +196,7 @@ bool Transcript::on_operation(const Operation& operation, const std::vector<Outc
                         : step.wants_rows ? Shown::all
                                           : Shown::no_rows;
     ++next_step_;
+    if (has_run) pause_ = {};
     if (has_run && !on_statement(describes ? Statement{.sql = step.statement.sql} : step.statement,
                                  outcomes[i], shown))
       return false;

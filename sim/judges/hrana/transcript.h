@@ -138,6 +138,7 @@ class Transcript {
   std::optional<std::size_t> proposals_at_write_;
   bool began_with_savepoint_ = false;
   std::vector<std::string> savepoints_;
+  Duration pause_{};          // Only a statement ends it, and no other request does.
   Duration longest_pause_{};  // An upper bound, by the fastest clock.
 };
 
