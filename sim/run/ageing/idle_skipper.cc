@@ -16,6 +16,9 @@ void IdleSkipper::pass(Duration span) {
     if (!await_heartbeat(rest)) continue;
     const Duration round_trip = 2 * world_.swarm().network.delay_max;
     world_.queue().skip(std::min(stride_, end - rest - world_.now()), round_trip + microseconds(1));
+    // The overdue heartbeat comes first, and must not start the next stride before the other
+    // timers.
+    world_.run_for(round_trip + microseconds(2));
     stride_ = std::min(2 * stride_, kStrideMax);
   }
   world_.run_for(end - std::min(end, world_.now()));
