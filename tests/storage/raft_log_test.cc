@@ -82,8 +82,8 @@ TEST(RaftLog, a_write_without_entries_changes_nothing) {
 TEST(RaftLog, a_batch_on_written_blocks_is_one_write_one_sync_and_the_end_mark) {
   SimDisk disk(Rng(1));
   Model model;
+  std::vector<std::string> seen;  // It outlives the log, which syncs when it is closed.
   auto opened = open_log(disk);
-  std::vector<std::string> seen;
   disk.observe([&](std::string_view op, std::string_view, std::uint64_t, std::string_view) {
     seen.emplace_back(op);
   });
