@@ -255,6 +255,7 @@ TEST(RaftLog, a_batch_that_is_read_in_parts_is_read_once) {
                 model.range(from, end));
     }
   EXPECT_EQ(reads, 1);
+  disk.observe(nullptr);
   raft::Write other;
   other.truncate_after = LogIndex{50};
   for (std::uint64_t i = 51; i <= 100; ++i) other.entries.push_back(command(i, 2, "other"));

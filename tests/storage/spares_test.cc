@@ -61,6 +61,7 @@ TEST(Spares, a_new_segment_on_one_is_a_small_write_a_sync_and_a_rename) {
   seen.clear();
   bench.batch(1, 5);
   EXPECT_EQ(seen, (std::vector<std::string>{"write", "sync", "write"}));
+  bench.disk().observe(nullptr);
 }
 
 TEST(Spares, one_is_written_ahead_when_the_segment_is_half_full) {
