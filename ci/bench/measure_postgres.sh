@@ -7,8 +7,9 @@
 
 source ci/bench/postgres_cluster.sh
 
-# Each system is a cluster of SYSTEM1 to SYSTEM3: concurrent, default, previous or postgres. Lockstep's are used
-# through libsql-client-go. The system go-driver is the cluster `concurrent` through the driver of clients/go.
+# Each system is a cluster of SYSTEM1 to SYSTEM3: concurrent, default, previous-concurrent, previous or postgres.
+# Lockstep's are used through libsql-client-go. The systems go-driver and previous-go-driver are the clusters
+# `concurrent` and `previous-concurrent` through the driver of clients/go.
 declare -A medians=()
 transfer_keys=(per_second retry_percent fairness lone_p50_us server_cpu_us client_cpu_us)
 
@@ -25,19 +26,19 @@ start_lockstep() {
 # start_contenders SYSTEM...: starts those that do not run yet.
 start_contenders() {
   local system
-  for system in "${@/#go-driver/concurrent}"; do
+  for system in "${@/go-driver/concurrent}"; do
     [[ -z ${pid_of[${system}1]:-} ]] || continue
     case $system in
       postgres)
         start_postgres
         figure postgres "$("$postgres_bin/postgres" --version)"
         ;;
-      previous) start_lockstep previous "$previous" ;;
+      previous*) start_lockstep "$system" "$previous" ;;
       *) start_lockstep "$system" "$bin/lockstepd" ;;
     esac
-    [[ $system != concurrent ]] ||
-      curl -sf -m 30 -o /dev/null "127.0.0.1:${http[concurrent1]}/settings" -d '{"concurrent_transactions":true}' ||
-      die "cannot turn on concurrent transactions"
+    [[ $system != *concurrent ]] ||
+      curl -sf -m 30 -o /dev/null "127.0.0.1:${http[${system}1]}/settings" -d '{"concurrent_transactions":true}' ||
+      die "cannot turn on concurrent transactions in the cluster '$system'"
   done
 }
 
@@ -56,9 +57,9 @@ node_of() {
 # run_client SYSTEM leader|follower ARGUMENT...: runs ci/bench/transfers, and leaves its results for `field`.
 run_client() {
   local node url=${postgres_url:-} driver=libsql
-  if [[ $1 == go-driver ]]; then
+  if [[ $1 == *go-driver ]]; then
     driver=lockstep
-    set -- concurrent "${@:2}"
+    set -- "${1/go-driver/concurrent}" "${@:2}"
   fi
   if [[ $1 != postgres ]]; then
     node=$(node_of "$1" "$2")
@@ -71,11 +72,11 @@ run_client() {
 
 sample_transfers() {
   local key
-  run_client "$1" leader -lone "${@:2}" transfers
+  run_client "$1" leader -lone "${@:2}"
   for key in "${transfer_keys[@]}"; do sample "$1" "$key" "$(field "$key")"; done
 }
 
-# measure_transfers TITLE FLAG...: measures the array `contenders`, prints their figures and fills `medians`.
+# measure_transfers TITLE FLAG... WORKLOAD: measures the array `contenders`, prints their figures and fills `medians`.
 measure_transfers() {
   local system key value
   start_contenders "${contenders[@]}"
@@ -104,11 +105,13 @@ ratio() {
 many_clients() {
   local contenders=(go-driver concurrent default postgres)
   title="64 clients, pause $1"
-  measure_transfers "$title" -clients 64 -pause "$1"
+  [[ -z $previous ]] || contenders+=(previous)
+  measure_transfers "$title" -clients 64 -pause "$1" transfers
   ratio "$title, commits/s" per_second go-driver postgres '>=' 0.8
   ratio "$title, client CPU per commit" client_cpu_us go-driver concurrent '<=' 0.5
   ratio "$title, commits/s" per_second concurrent postgres '>=' "$2"
   ratio "$title, commits/s" per_second default postgres
+  [[ -z $previous ]] || ratio "$title, commits/s" per_second default previous '>=' 0.9
   ratio "$title, lone write p50" lone_p50_us concurrent postgres '<=' 5
   ratio "$title, lone write p50" lone_p50_us default postgres
   ratio "$title, server CPU per commit" server_cpu_us concurrent postgres
@@ -128,14 +131,38 @@ postgres_row_5ms() {
 
 postgres_row_hot() {
   local system fairness title="16 clients, pause 1ms, 20 accounts" contenders=(concurrent default postgres)
-  [[ -z $previous ]] || contenders+=(previous)
-  measure_transfers "$title" -clients 16 -pause 1ms -accounts 20
+  [[ -z $previous ]] || contenders+=(previous previous-concurrent)
+  measure_transfers "$title" -clients 16 -pause 1ms -accounts 20 transfers
+  [[ -z $previous ]] || ratio "$title, commits/s" per_second concurrent previous-concurrent
   for system in concurrent default; do
     ratio "$title, commits/s" per_second $system postgres
     [[ -z $previous ]] || ratio "$title, commits/s" per_second $system previous '>=' 0.9
     fairness=${medians[$system fairness]}
     figure postgres "$title, commits of the slowest client: $system has $(calc "$fairness" 2) x the mean" \
       ">= 0.5 x" "$(verdict "$fairness >= 0.5")"
+  done
+}
+
+postgres_row_orders() {
+  local system retries title="orders, 64 clients, pause 5ms" contenders=(go-driver postgres)
+  [[ -z $previous ]] || contenders+=(previous-go-driver)
+  measure_transfers "$title" -clients 64 -pause 5ms orders
+  ratio "$title, commits/s" per_second go-driver postgres '>=' 0.6
+  [[ -z $previous ]] || ratio "$title, commits/s" per_second go-driver previous-go-driver
+  for system in "${contenders[@]}"; do
+    retries=${medians[$system retry_percent]}
+    figure postgres "$title, conflicts: $system has $(calc "100 * $retries / (100 + $retries)") % of its attempts"
+  done
+}
+
+postgres_row_concurrent() {
+  local pause system title contenders=(go-driver previous-go-driver concurrent previous-concurrent)
+  for pause in 5ms 1ms; do
+    title="64 clients, pause $pause"
+    measure_transfers "$title" -clients 64 -pause $pause transfers
+    for system in go-driver concurrent; do
+      ratio "$title, commits/s" per_second $system previous-$system '>=' 0.9
+    done
   done
 }
 

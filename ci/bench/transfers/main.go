@@ -1,6 +1,7 @@
 // Command transfers is the client of the case "postgres" of ci/measure. It prints one JSON object.
 //
 //	transfers [flags] transfers   interactive transactions through database/sql (transfers.go)
+//	transfers [flags] orders      the same with orders, items and contended stocks (orders.go)
 //	transfers [flags] lone        single writes, until its input ends (lone.go)
 //	transfers [flags] batch       Hrana batches of 1,000 inserts (batch.go)
 //
@@ -75,9 +76,11 @@ func medianMicroseconds(times []time.Duration) float64 {
 
 func main() {
 	flag.Parse()
-	run := map[string]func() figures{"transfers": runTransfers, "lone": runLoneWrites, "batch": runBatches}[flag.Arg(0)]
+	run := map[string]func() figures{
+		"transfers": runTransfers, "orders": runOrders, "lone": runLoneWrites, "batch": runBatches,
+	}[flag.Arg(0)]
 	if run == nil || flag.NArg() != 1 || *url == "" || *clients < 1 || *accounts < 2 || *duration <= 0 {
-		fmt.Fprintln(os.Stderr, "usage: transfers -url URL [flags] transfers|lone|batch")
+		fmt.Fprintln(os.Stderr, "usage: transfers -url URL [flags] transfers|orders|lone|batch")
 		flag.PrintDefaults()
 		os.Exit(2)
 	}
