@@ -7,9 +7,11 @@
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
+#include <cerrno>
 #include <csignal>
 #include <cstdio>
 #include <fstream>
@@ -110,6 +112,29 @@ class CabledCluster final : public AgentCluster {
   }
 };
 
+// Each agent leads a process group with its node. A killed process keeps its ports until it has
+// exited, which a slow sync can delay, so the next run could not bind them if this did not wait.
+class ProcessCluster final : public AgentCluster {
+ public:
+  using AgentCluster::AgentCluster;
+  ~ProcessCluster() override {
+    for (const pid_t group : groups_) ::kill(-group, SIGKILL);
+    for (const pid_t group : groups_) {
+      while (::waitpid(-group, nullptr, 0) > 0 || errno == EINTR) {
+      }
+    }
+  }
+
+  // The agent does the same, so that the group exists whichever of the two runs first.
+  void adopt(pid_t agent) {
+    ::setpgid(agent, agent);
+    groups_.push_back(agent);
+  }
+
+ private:
+  std::vector<pid_t> groups_;
+};
+
 // An agent as a child of this process, which ends with it. `before` runs in the child.
 Result<pid_t> fork_agent(const AgentOptions& options, const std::function<Status()>& before) {
   std::fflush(nullptr);
@@ -148,7 +173,7 @@ std::vector<std::string> founding_flags(const ClusterOptions& options,
 }
 
 template <class Made>
-std::unique_ptr<Cluster> cluster_of(const ClusterOptions& options, std::vector<Place> places) {
+std::unique_ptr<Made> cluster_of(const ClusterOptions& options, std::vector<Place> places) {
   std::optional<Place> spare;
   if (options.spare) {
     spare = std::move(places.back());
@@ -251,6 +276,8 @@ Result<std::unique_ptr<Cluster>> raise_processes(const ClusterOptions& options) 
                       .agent_port = static_cast<std::uint16_t>(options.first_port + 2)});
   }
   const auto founding = founding_flags(options, places);
+  ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // The nodes become children when their agents are killed.
+  auto cluster = cluster_of<ProcessCluster>(options, places);
   for (std::size_t i = 0; i < all; ++i) {
     const Place& place = places[i];
     AgentOptions agent = agent_of(options, i, place);
@@ -264,9 +291,12 @@ Result<std::unique_ptr<Cluster>> raise_processes(const ClusterOptions& options) 
     agent.command.insert(agent.command.end(), founding.begin(), founding.end());
     agent.command.insert(agent.command.end(), options.flags.begin(), options.flags.end());
     agent.command.push_back(agent.folder + "/data");
-    TRY(fork_agent(agent, [] { return Status(); }));
+    TRY_ASSIGN(const pid_t pid, fork_agent(agent, [] {
+                 ::setpgid(0, 0);
+                 return Status();
+               }));
+    cluster->adopt(pid);
   }
-  auto cluster = cluster_of<AgentCluster>(options, std::move(places));
   TRY(await_agents(*cluster));
   return cluster;
 }

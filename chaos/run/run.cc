@@ -137,9 +137,10 @@ class Run {
       return;
     }
     if (!workload_.set_up(kFormingBound)) {
-      verdict = {
-          Cause::no_progress,
-          "no progress\nthe cluster accepted no write within 60 s of starting; see the node logs"};
+      verdict = nemesis_.heal();  // It tells of a node that has exited.
+      add(verdict, {Cause::no_progress,
+                    "no progress\nthe cluster accepted no write within 60 s of starting; see the "
+                    "node logs"});
       return;
     }
     std::vector<Place> places = cluster_.places();
