@@ -114,7 +114,7 @@ else()
   endif()
 endif()
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
-             ${CMAKE_SOURCE_DIR}/ci/sources ${folder}/sqlite3.c deps/shim_internal.c)
+             ${CMAKE_SOURCE_DIR}/ci/sources ${folder}/sqlite3.c deps/shim_internal.c deps/shim_programs.c)
 file(STRINGS ${folder}/sqlite3.h sqlite_version REGEX "^#define SQLITE_VERSION ")
 string(REGEX MATCH "[0-9][0-9.]+" sqlite_version "${sqlite_version}")
 if(NOT sqlite_version VERSION_GREATER_EQUAL oldest_sqlite)
@@ -185,6 +185,8 @@ endif()
 # A later SQLite may rename what the shim uses. This check finds that early, and says what the user can do.
 file(SHA256 ${folder}/sqlite3.c source_hash)
 file(SHA256 ${CMAKE_SOURCE_DIR}/deps/shim_internal.c shim_hash)
+file(SHA256 ${CMAKE_SOURCE_DIR}/deps/shim_programs.c programs_hash)
+string(APPEND shim_hash ${programs_hash})
 if(LOCKSTEP_SQLITE_DEFENCES AND NOT LOCKSTEP_SHIM_COMPILES STREQUAL "${source_hash}${shim_hash}")
   list(TRANSFORM options PREPEND -D OUTPUT_VARIABLE definitions)
   execute_process(COMMAND ${CMAKE_C_COMPILER} -fsyntax-only -Werror=implicit-function-declaration -Werror=int-conversion

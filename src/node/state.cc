@@ -84,7 +84,8 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
       proposer(env, proposer_options(options), {options.secure_random, rng.derive("stamps")},
                consensus, *database,
                {.room = [this](std::uint64_t pages) { return room.for_entry(pages); },
-                .failed = on_failure()}),
+                .failed = on_failure(),
+                .reserved_keys = [this] { return step_server.reserved_keys(); }}),
       comparison(env, options.self, run_number(rng), options.hash_mark, consensus,
                  {.damaged = [this](std::string why) { condemn(std::move(why)); },
                   .doubt_changed =

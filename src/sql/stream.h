@@ -108,10 +108,30 @@ struct StreamStatement {
   wire::Stamp stamp = {};
 };
 
+// A hash of a table's name and of a row's key. A collision costs only time.
+using RowId = std::uint64_t;
+
+// An update or a deletion by a concurrent transaction. Only its first kChangedRowsMax are known.
+struct ChangedRow {
+  RowId row = 0;
+  std::uint64_t change = 0;  // A hash of the old and new values.
+
+  friend bool operator==(const ChangedRow&, const ChangedRow&) = default;
+};
+inline constexpr std::size_t kChangedRowsMax = 32;
+
 // A job suspends its open transaction if its statements stay within these bounds.
 struct Suspension {
   std::uint64_t cost_max = 0;
   Repeatable worst = Repeatable::freely;
+  std::vector<RowId> hot_rows = {};  // Sorted. The transaction must not have changed any.
+};
+
+// Rows that other transactions have changed. If a new statement changes one, the job is undone and
+// its transaction is suspended, unless it exceeds `cost_max` or cannot be repeated freely.
+struct LockedRows {
+  std::vector<RowId> rows = {};  // Sorted.
+  std::uint64_t cost_max = 0;
 };
 
 // One job of the stream that holds the executor. Its parts are done in this order.
@@ -127,7 +147,12 @@ struct StreamWork {
   std::string fence_command = {};
   // Only in the first job. It replaces `state`.
   std::optional<TransactionRecord> repeat = {};
-  bool keys_were_reserved = false;  // See RequestRunner::StreamMode.
+  // The reads in `repeat` had their recorded outcomes at this index. Zero: that is not known.
+  LogIndex reads_valid_at = {};
+  // Likewise only in the first job. The transaction may be repeated with its old rowids and times,
+  // so it must not depend on their order (docs/internals/transactions.md).
+  bool is_concurrent = false;
+  LockedRows locked = {};
   // The job ends after one that fails, returns many rows, or leaves the stream in another state
   // than `expects_transaction` says.
   std::vector<StreamStatement> statements = {};
@@ -168,8 +193,12 @@ struct StreamProgress {
   // Of all statements of the job, including the repeated ones.
   std::uint64_t cost = 0;
   Repeatable repeatable = Repeatable::freely;
-  // The statement of StreamWork::repeat that had another outcome.
+  // The statement of the transaction's record that had another outcome, or with `is_overtaken` the
+  // one that inserted into a table which was then overtaken and scanned.
   std::optional<std::size_t> conflict = {};
+  bool is_overtaken = false;
+  std::vector<ChangedRow> rows = {};        // Of a concurrent transaction, from its beginning.
+  std::optional<RowId> locked_row = {};     // The job was undone because of StreamWork::locked.
   std::optional<CommandResult> known = {};  // What the lookup of the key found.
   bool is_fenced = false;
   // Without the reads from a snapshot. A failed statement is listed only for a constraint error,

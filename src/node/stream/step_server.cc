@@ -76,11 +76,13 @@ StepServer::StepServer(env::Env env, StreamOptions options, const raft::Options&
       proposer_(proposer),
       aborted_(std::move(aborted)),
       takeover_(raft),
-      sweeper_(env, kGuestSweepInterval, [this] { sweep(); }) {}
+      sweeper_(env, kGuestSweepInterval, [this] { sweep(); }),
+      row_waker_(env, kGuestSweepInterval, [this] { wake_row_waiters(); }) {}
 
 StepServer::~StepServer() = default;
 
 void StepServer::serve(Step step, Terms terms, StepFn done) {
+  const Checked checked(*this);
   const auto turn_away = [&](StepReply reply) {
     env_.turns.post(life_.guard(
         [done = std::move(done), reply = std::move(reply)]() mutable { done(std::move(reply)); }));
@@ -165,6 +167,7 @@ void StepServer::adopt(Guest& guest, Step& step) {
       adopted.keeps_keys() &&
       (step.continues == 0 || (takeover_.is_active() && step.reserved_in >= previous_term_.value) ||
        (guest.transaction && guest.transaction->keys_were_reserved));
+  if (step.continues == 0) adopted.reads_valid_at = step.seen;
   if (is_known) {
     adopted.times_valid_at = guest.transaction->times_valid_at;
   } else if (step.continues == 0 || (takeover_.is_active() && step.holds_writer)) {
@@ -183,9 +186,8 @@ void StepServer::adopt(Guest& guest, Step& step) {
   }
   for (const sql::RecordedStatement& statement : transaction.record.statements) {
     transaction.bytes += recorded_bytes(statement.command, statement.keys.size());
-    transaction.add_keys(statement.keys);
+    keep_highest(transaction.highest, statement.keys);
   }
-  reserve(transaction, true);
 }
 
 // A guest is not destroyed while it has a hold or a step, so the callbacks may refer to it.
@@ -200,7 +202,7 @@ void StepServer::acquire(Guest& guest, bool goes_first) {
     // The next write starts before on_hold_ended(), and must not skip a cancelled one's rowids.
     if (!answer && answer.error().code == Errc::invalid && guest.transaction &&
         !guest.hold->is_given_up)
-      reserve(*guest.transaction, false);
+      guest.transaction->keys_were_reserved = false;
     env_.turns.post(
         life_.guard([this, &guest, answer = std::move(answer)] { on_hold_ended(guest, answer); }));
   };
@@ -211,6 +213,7 @@ void StepServer::acquire(Guest& guest, bool goes_first) {
 }
 
 void StepServer::on_granted(Guest& guest) {
+  const Checked checked(*this);
   CHECK(guest.running && guest.transaction && !guest.hold->is_given_up);
   --waiting_holds_;
   guest.hold->phase = Guest::Hold::Phase::holding;
@@ -257,10 +260,7 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
       (!transaction.times_valid_at || !std::ranges::all_of(step.commands, is_commit_command)))
     for (const auto& [id, each] : guests_)
       if (each->hold) each->hold->is_resumed = false;
-  reserve(transaction, false);
-  work->reserved = proposer_.reservations().highest();
-  reserve(transaction, true);
-  work->keys_were_reserved = transaction.keys_were_reserved;
+  work->reserved = reserved_keys(&guest);
   work->only_describes = step.only_describes;
   work->is_read_only = step.is_read_only;
   work->expects_transaction = step.expects_transaction;
@@ -269,6 +269,8 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
   if (!step.is_recorded || !step.may_record || step.state.has_connection)
     transaction.repeatable = sql::Repeatable::never;
   if (proposer_.has_waiting()) work->suspension = suspension_for(guest);
+  work->locked.cost_max = can_suspend(guest) ? concurrent_cost_left(transaction) : 0;
+  if (work->locked.cost_max > 0) work->locked.rows = rows_to_wait_for(guest);
   if (!step.key) return work;
   work->key_command = key_command(step.key->key, work->stamp);
   work->key_digest = step.key->digest;
@@ -284,17 +286,16 @@ void StepServer::prepare_repeat(Guest& guest, sql::StreamWork& work) {
   Transaction& transaction = *guest.transaction;
   sql::TransactionRecord& record = work.repeat.emplace(transaction.record);
   transaction.cost = 0;
+  work.reads_valid_at = transaction.reads_valid_at;
+  work.is_concurrent = !transaction.is_locking;
   if (step.continues == 0) {
     // The record has only reads from a snapshot.
     if (step.seen == consensus_.core().last_index()) record.statements.clear();
     return;
   }
   ++repeats_;
-  if (!transaction.keeps_keys()) {
+  if (!transaction.keys_were_reserved)
     for (sql::RecordedStatement& statement : record.statements) statement.keys.clear();
-  } else if (!transaction.keys_were_reserved) {
-    withhold_taken_keys(guest, record);
-  }
   if (!transaction.is_locking || LOCKSTEP_BUG(locking_repeat_keeps_clock)) return;
   // The record keeps its old times, so every later repeat needs the current clock too.
   if (transaction.times_valid_at && !guest.hold->is_resumed &&
@@ -306,15 +307,15 @@ void StepServer::prepare_repeat(Guest& guest, sql::StreamWork& work) {
 }
 
 void StepServer::on_hold_ended(Guest& guest, const Result<Answer>& answer) {
+  const Checked checked(*this);
   const Guest::Hold hold = *std::exchange(guest.hold, std::nullopt);
   const bool was_granted = hold.phase != Guest::Hold::Phase::waiting;
   if (!was_granted) --waiting_holds_;
   const bool has_step = guest.running && !guest.running->is_confirming;
   const bool is_confirmed = answer || (LOCKSTEP_BUG(commit_after_step_down) && hold.commits);
   if (is_confirmed && has_step && guest.running->reply) {
-    if (hold.commits && guest.transaction && !conflicts_.is_empty())
-      for (const sql::RecordedStatement& statement : guest.transaction->record.statements)
-        conflicts_.committed(sql_of(statement.command));
+    if (hold.commits && guest.transaction)
+      conflicts_.committed(guest.transaction->record.statements, guest.transaction->rows);
     if (hold.commits) drop_transaction(guest);
     return finish(guest);
   }
@@ -326,6 +327,8 @@ void StepServer::on_hold_ended(Guest& guest, const Result<Answer>& answer) {
   if (!answer && !hold.is_given_up) on_hold_lost(guest, answer.error(), was_granted);
   if (!guest.running || guest.running->is_confirming) return erase_if_done(guest);
   if (guest.failure) return reply(guest, failed_step(*guest.failure));
+  if (answer && guest.running->wait && !guest.running->has_started && guest.transaction)
+    return add_row_waiter(guest);
   if (hold.is_given_up && !guest.running->has_started && guest.transaction && term_)
     return acquire(guest, false);
   reply(guest, step_to_retry(answer ? "the leader has changed" : answer.error().text));
@@ -353,7 +356,6 @@ void StepServer::on_hold_lost(Guest& guest, const Error& error, bool was_granted
   if (was_granted && error.code == Errc::refused && guest.recorded_step != 0 &&
       guest.transaction->is_locking)
     awaits_commit_until_ = env_.clock.now() + kRefusedCommitWait;
-  reserve(*guest.transaction, true);
 }
 
 // Sends the step's prepared reply. A constraint error waits for an empty entry, which confirms both

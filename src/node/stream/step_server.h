@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "env/env.h"
@@ -53,12 +54,27 @@ class StepServer {
   void status_changed();
   // Fills in what only the leader knows.
   void add_to(StreamsStatus& status) const;
+  // The highest rowid of each table that a transaction would get again in a repeat, sorted by
+  // table. Other writes generate higher ones.
+  [[nodiscard]] sql::GeneratedKeys reserved_keys() const { return reserved_keys(nullptr); }
 
  private:
   struct Guest;
   struct Transaction;
   // Why a transaction must be repeated.
   enum class Cause : std::uint8_t { first_write, other_write, idle, other_idle, fault };
+  using RowLocks = std::vector<std::pair<sql::RowId, StreamId>>;  // Sorted.
+  // Lasts for an event, and checks the invariants at its end.
+  class Checked {
+   public:
+    explicit Checked(StepServer& server);
+    ~Checked();
+    Checked(const Checked&) = delete;
+    Checked& operator=(const Checked&) = delete;
+
+   private:
+    StepServer& server_;
+  };
 
   // step_server.cc
   std::optional<StepReply> admit(Guest& guest, Step& step, bool may_write);
@@ -77,12 +93,22 @@ class StepServer {
   void on_progress(Guest& guest, sql::StreamProgress progress);
   void share_replication(const Guest& guest, sql::StreamProgress::Writer writer);
   void record(Guest& guest, const sql::StreamProgress& progress, StepReply& reply);
-  [[nodiscard]] StepReply conflict_reply(Guest& guest, std::size_t statement);
-  void reserve(Transaction& transaction, bool is_reserved);
-  void withhold_taken_keys(const Guest& guest, sql::TransactionRecord& record) const;
+  void log_conflict(const Transaction& transaction, const sql::StreamProgress& progress);
+  [[nodiscard]] StepReply conflict_reply(Cause cause, bool is_overtaken) const;
   void drop_transaction(Guest& guest);
+  // step_server_rows.cc
+  [[nodiscard]] sql::GeneratedKeys reserved_keys(const Guest* except) const;
+  [[nodiscard]] RowLocks row_locks() const;
+  [[nodiscard]] static std::optional<StreamId> holder_of(const RowLocks& locks, sql::RowId row);
+  [[nodiscard]] std::vector<sql::RowId> rows_to_wait_for(const Guest& guest) const;
+  void begin_row_wait(Guest& guest, sql::RowId row);
+  void add_row_waiter(const Guest& guest);
+  [[nodiscard]] bool is_deadlocked(const Guest& guest, const RowLocks& locks) const;
+  void wake_row_waiters();
   // step_server_suspension.cc
   [[nodiscard]] bool is_concurrent() const;
+  [[nodiscard]] bool can_suspend(const Guest& guest) const;
+  [[nodiscard]] std::uint64_t concurrent_cost_left(const Transaction& transaction) const;
   [[nodiscard]] std::optional<sql::Suspension> suspension_for(const Guest& guest) const;
   void yield_if_wanted(Guest& guest);
   void suspend(Guest& guest, Cause cause);
@@ -95,6 +121,8 @@ class StepServer {
   void log_stall(const Guest& guest, const std::string& what);
   void on_idle_holder(Guest& guest);
   void check_takeover();
+  // step_server_invariants.cc
+  void check_invariants() const;
 
   env::Env env_;
   const StreamOptions options_;
@@ -107,14 +135,17 @@ class StepServer {
   std::map<StreamId, std::unique_ptr<Guest>> guests_;
   std::map<std::uint64_t, TimePoint> heard_;  // When each owner last sent anything.
   Takeover takeover_;
-  std::vector<StreamId> collected_;  // Their steps wait for the end of the takeover.
+  std::vector<StreamId> collected_;    // Their steps wait for the end of the takeover.
+  std::vector<StreamId> row_waiters_;  // Their steps wait for a row. The oldest is first.
   ConflictLog conflicts_;
   StreamsStatus::Suspensions suspensions_;
   std::uint64_t repeats_ = 0;
   std::size_t waiting_holds_ = 0;
   // Until then, a locking transaction whose commit was refused is expected to send it again.
   TimePoint awaits_commit_until_ = {};
-  Ticker sweeper_;  // While there are guests, and during a takeover.
+  Ticker sweeper_;       // While there are guests, and during a takeover.
+  Ticker row_waker_;     // While there are row waiters.
+  unsigned events_ = 0;  // That have begun and not ended.
   Lifeline life_;
 };
 

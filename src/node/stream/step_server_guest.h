@@ -14,13 +14,16 @@ namespace lockstep::node {
 struct StepServer::Transaction {
   sql::TransactionRecord record;  // Without statements once it can never be repeated.
   sql::Repeatable repeatable = sql::Repeatable::freely;
-  std::size_t bytes = 0;                // Of the record.
-  std::uint64_t cost = 0;               // Of repeating it, as far as that is known.
-  sql::GeneratedKeys highest = {};      // Its highest generated rowid in each table.
-  bool is_reserved = false;             // `highest` is among the reservations.
-  bool keys_were_reserved = true;       // No write has run since without regard for them.
-  bool in_transaction = true;           // If not, its commit waits for the response of its key.
-  std::optional<TimePoint> since = {};  // When it first had the writer.
+  std::size_t bytes = 0;            // Of the record.
+  std::uint64_t cost = 0;           // Of repeating it, as far as that is known.
+  sql::GeneratedKeys highest = {};  // Its highest generated rowid in each table.
+  // No write has run without regard for them. Only then are they reserved, and supplied to a
+  // repeat.
+  bool keys_were_reserved = true;
+  std::vector<sql::ChangedRow> rows = {};  // As of its last step on this leader.
+  LogIndex reads_valid_at = {};            // See sql::StreamWork.
+  bool in_transaction = true;              // If not, its commit waits for the response of its key.
+  std::optional<TimePoint> since = {};     // When it first had the writer.
   Cause cause = Cause::first_write;
   bool is_exclusive = false;  // It began with BEGIN EXCLUSIVE.
   // It is exclusive, or concurrent mode was off when this leader first saw it. It must then do
@@ -30,11 +33,9 @@ struct StepServer::Transaction {
   std::optional<LogIndex> times_valid_at = {};
 
   [[nodiscard]] bool can_repeat() const { return repeatable != sql::Repeatable::never; }
-  // Whether its rowids are reserved, and supplied to a repeat.
   [[nodiscard]] bool keeps_keys() const {
     return !is_locking || LOCKSTEP_BUG(locking_repeat_keeps_keys);
   }
-  void add_keys(const sql::GeneratedKeys& keys);
 };
 
 struct StepServer::Guest {
@@ -52,6 +53,12 @@ struct StepServer::Guest {
     bool is_resumed = false;
     std::vector<sql::ObservedStatement> observed = {};
   };
+  // The step has changed a row of another transaction, and was undone.
+  struct RowWait {
+    TimePoint since;
+    sql::RowId row = 0;
+    bool is_given_up = false;  // The step waits for no further row.
+  };
   struct Running {
     Step step;
     Terms terms;
@@ -61,6 +68,7 @@ struct StepServer::Guest {
     std::optional<StepReply> reply = {};   // It is sent once the log has confirmed what it must.
     bool needs_confirmation = false;
     bool is_confirming = false;
+    std::optional<RowWait> wait = {};
   };
 
   StreamId id = 0;
@@ -87,10 +95,17 @@ struct StepServer::Guest {
   void show(const Blob& command) { sql = sql_of(command).substr(0, RequestStatus::kSqlBytesMax); }
   // Another transaction has stalled while this one waited.
   void distrust(Cause cause);
+  // The pages of a commit make its rowids and rows visible to later writes.
+  [[nodiscard]] bool may_be_repeated() const {
+    return transaction && transaction->can_repeat() && !(hold && hold->commits);
+  }
   [[nodiscard]] bool holds_writer() const {
     return hold && hold->phase == Hold::Phase::holding && !hold->is_given_up;
   }
 };
+
+// Raises `highest` to the highest rowid of each table in `keys`.
+void keep_highest(sql::GeneratedKeys& highest, const sql::GeneratedKeys& keys);
 
 inline StepReply failed_step(StreamError why) {
   return {.status = StepReply::Status::failed, .error = std::move(why)};

@@ -1,7 +1,6 @@
 // What the StepServer makes of the writer's work on a step: its reply, its record and its rowids.
 #include <algorithm>
 #include <iterator>
-#include <set>
 #include <utility>
 
 #include "base/bugs.h"
@@ -9,6 +8,8 @@
 #include "node/stream/step_codec.h"
 #include "node/stream/step_server_guest.h"
 #include "sql/long_result.h"
+#include "sql/stream/transaction_control.h"
+#include "sql/util/sql_text.h"
 
 namespace lockstep::node {
 namespace {
@@ -63,6 +64,7 @@ wire::Receipt receipt_for(const wire::AttemptId& attempt, const StepReply& reply
 
 void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
   using Writer = sql::StreamProgress::Writer;
+  const Checked checked(*this);
   Guest::Hold& hold = *guest.hold;
   Guest::Running& running = *guest.running;
   hold.commits = progress.writer == Writer::sealing;
@@ -71,6 +73,8 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
   share_replication(guest, progress.writer);
   // The executor is about to undo the step.
   if (hold.is_given_up) return;
+  if (!row_waiters_.empty()) row_waker_.poke();
+  if (progress.locked_row) return begin_row_wait(guest, *progress.locked_row);
   std::ranges::move(progress.observed, std::back_inserter(hold.observed));
   if (progress.known || progress.is_fenced) {
     hold.observed.clear();
@@ -81,13 +85,12 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
     return drop_transaction(guest);
   }
   if (progress.conflict) {
-    running.reply = conflict_reply(guest, *progress.conflict);
+    log_conflict(*guest.transaction, progress);
+    running.reply = conflict_reply(guest.transaction->cause, progress.is_overtaken);
     return drop_transaction(guest);
   }
   StepReply& reply = running.reply.emplace(done_reply(progress, running.stamps));
   if (hold.commits) {
-    // The entry's pages now keep its rowids from being generated again.
-    reserve(*guest.transaction, false);
     if (running.terms.attempt) hold.claim->receipt = receipt_for(*running.terms.attempt, reply);
     return;
   }
@@ -101,6 +104,7 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
                                 guest.transaction->can_repeat() && reply.ends_with_error();
     if (!may_come_again) return drop_transaction(guest);
     guest.transaction->cause = Cause::other_write;
+    guest.transaction->rows.clear();
     return;
   }
   record(guest, progress, reply);
@@ -134,26 +138,43 @@ void StepServer::record(Guest& guest, const sql::StreamProgress& progress, StepR
   reply.is_open = true;
   reply.holds_writer = progress.writer == sql::StreamProgress::Writer::held;
   reply.seen = consensus_.core().last_index();
+  transaction.reads_valid_at = reply.seen;
+  if (!reply.details.empty() || !progress.rows.empty()) transaction.rows = progress.rows;
   if (transaction.times_valid_at) transaction.times_valid_at = reply.seen;
   if (transaction.can_repeat()) transaction.bytes += add_to_record(transaction.record, step, reply);
   if (reply.holds_writer && transaction.bytes > options_.recorded_bytes_max)
     transaction.repeatable = sql::Repeatable::never;
   reply.is_recorded = transaction.can_repeat();
-  reserve(transaction, false);
   if (!reply.is_recorded) {
     transaction.record.statements = {};
     return;
   }
-  for (const StepReply::Details& details : reply.details) transaction.add_keys(details.keys);
-  reserve(transaction, true);
+  for (const StepReply::Details& details : reply.details)
+    keep_highest(transaction.highest, details.keys);
 }
 
-StepReply StepServer::conflict_reply(Guest& guest, std::size_t statement) {
-  const Transaction& transaction = *guest.transaction;
-  conflicts_.conflicted(sql_of(transaction.record.statements.at(statement).command),
-                        transaction.cause == Cause::other_write, env_.clock.now());
-  const std::string changed = "another transaction has changed what it had seen";
-  switch (transaction.cause) {
+void StepServer::log_conflict(const Transaction& transaction, const sql::StreamProgress& progress) {
+  // The record of a transaction that has outgrown it is empty.
+  if (*progress.conflict >= transaction.record.statements.size()) return;
+  const Blob& command = transaction.record.statements[*progress.conflict].command;
+  const TimePoint now = env_.clock.now();
+  if (transaction.cause != Cause::other_write) return conflicts_.count(command, now);
+  if (progress.is_overtaken) return conflicts_.blame_insert(command, now);
+  // The repeat has stopped at the command. A change that it lacks is the command's own only if that
+  // is a write, such as an UPDATE whose condition no longer holds.
+  const auto [before, repeated] = std::ranges::mismatch(transaction.rows, progress.rows);
+  const bool is_known =
+      before != transaction.rows.end() &&
+      (repeated != progress.rows.end() || sql::is_writing_word(sql::first_word(sql_of(command))));
+  conflicts_.blame(command, is_known ? std::optional(before->row) : std::nullopt, now);
+}
+
+StepReply StepServer::conflict_reply(Cause cause, bool is_overtaken) const {
+  const std::string changed =
+      is_overtaken ? "it scanned a table in which another transaction has committed a higher key "
+                     "than that of its own new row"
+                   : "another transaction has changed what it had seen";
+  switch (cause) {
     case Cause::first_write:
       return failed_step(first_write_conflict(true));
     case Cause::other_write:
@@ -178,43 +199,8 @@ StepReply StepServer::conflict_reply(Guest& guest, std::size_t statement) {
   std::unreachable();
 }
 
-void StepServer::Transaction::add_keys(const sql::GeneratedKeys& keys) {
-  if (!keeps_keys()) return;
-  for (const sql::GeneratedKey& key : keys) {
-    const auto found = std::ranges::find(highest, key.table, &sql::GeneratedKey::table);
-    if (found == highest.end()) {
-      highest.push_back(key);
-    } else {
-      found->rowid = std::max(found->rowid, key.rowid);
-    }
-  }
-}
-
-void StepServer::reserve(Transaction& transaction, bool is_reserved) {
-  if (LOCKSTEP_BUG(keys_not_reserved)) return;
-  if (std::exchange(transaction.is_reserved, is_reserved) == is_reserved) return;
-  KeyReservations& reservations = proposer_.reservations();
-  is_reserved ? reservations.add(transaction.highest) : reservations.remove(transaction.highest);
-}
-
-// The guest has missed the takeover, so another transaction may have been told its rowids since.
-// That one keeps them.
-void StepServer::withhold_taken_keys(const Guest& guest, sql::TransactionRecord& record) const {
-  std::set<std::pair<std::uint32_t, std::int64_t>> taken;
-  for (const auto& [id, other] : guests_) {
-    if (id == guest.id || !other->transaction || !other->transaction->keys_were_reserved) continue;
-    for (const sql::RecordedStatement& statement : other->transaction->record.statements)
-      for (const sql::GeneratedKey& key : statement.keys) taken.emplace(key.table, key.rowid);
-  }
-  const auto is_taken = [&](const sql::GeneratedKey& key) {
-    return taken.contains({key.table, key.rowid});
-  };
-  for (sql::RecordedStatement& statement : record.statements)
-    if (std::ranges::any_of(statement.keys, is_taken)) statement.keys.clear();
-}
-
 void StepServer::drop_transaction(Guest& guest) {
-  if (guest.transaction) reserve(*guest.transaction, false);
+  if (!row_waiters_.empty()) row_waker_.poke();
   guest.transaction.reset();
 }
 

@@ -16,13 +16,16 @@ namespace {
 // Repeating at every step takes quadratic time, so in concurrent mode a transaction that costs more
 // keeps the writer. The unit is a step of SQLite's virtual machine.
 constexpr std::uint64_t kConcurrentCostMax = 50'000;
-constexpr sql::Suspension kAlways{.cost_max = std::numeric_limits<std::uint64_t>::max(),
-                                  .worst = sql::Repeatable::after_fault};
 // An owner reports several times in this time (streams.h).
 constexpr Duration kOwnerSilenceMax = milliseconds(750);
 // The idle limit of a transaction that waited for the writer while another one stalled.
 constexpr Duration kProbationIdleMax = milliseconds(750);
 constexpr Duration kOwnerForgottenAfter = seconds(60);
+
+sql::Suspension any_suspension() {
+  return {.cost_max = std::numeric_limits<std::uint64_t>::max(),
+          .worst = sql::Repeatable::after_fault};
+}
 
 bool has_reached(TimePoint since, Duration limit, TimePoint now) {
   return limit > Duration::zero() && now - since >= limit;
@@ -42,31 +45,44 @@ bool StepServer::is_concurrent() const {
          LOCKSTEP_BUG(default_mode_suspends);
 }
 
+// Whether the transaction can be repeated, also after the guest's step if it has one.
+bool StepServer::can_suspend(const Guest& guest) const {
+  const Transaction& transaction = *guest.transaction;
+  if (!transaction.can_repeat() || !transaction.in_transaction) return false;
+  std::size_t bytes = transaction.bytes;
+  if (guest.running)
+    for (const Blob& command : guest.running->step.commands) bytes += recorded_bytes(command);
+  return bytes <= options_.recorded_bytes_max;
+}
+
+// How much more the transaction may cost and still give way to other writes. Zero: it does not.
+std::uint64_t StepServer::concurrent_cost_left(const Transaction& transaction) const {
+  if (transaction.is_locking || !is_concurrent() ||
+      transaction.repeatable != sql::Repeatable::freely)
+    return 0;
+  return kConcurrentCostMax - std::min(transaction.cost, kConcurrentCostMax);
+}
+
 // What the guest's step, if it has one, may still do without the transaction keeping the writer.
 std::optional<sql::Suspension> StepServer::suspension_for(const Guest& guest) const {
+  if (!can_suspend(guest) || (guest.running && guest.running->step.key)) return std::nullopt;
+  if (guest.suspicion) return any_suspension();
   const Transaction& transaction = *guest.transaction;
-  if (!transaction.can_repeat() || !transaction.in_transaction) return std::nullopt;
-  std::span<const Blob> commands;
-  if (guest.running) {
-    if (guest.running->step.key) return std::nullopt;
-    commands = guest.running->step.commands;
-  }
-  std::size_t bytes = transaction.bytes;
-  for (const Blob& command : commands) bytes += recorded_bytes(command);
-  if (bytes > options_.recorded_bytes_max) return std::nullopt;
-  if (guest.suspicion) return kAlways;
-  if (transaction.is_locking || !is_concurrent() ||
-      transaction.repeatable != sql::Repeatable::freely || transaction.cost >= kConcurrentCostMax)
-    return std::nullopt;
-  const auto& recorded = transaction.record.statements;
+  sql::Suspension suspension{.cost_max = concurrent_cost_left(transaction)};
+  if (suspension.cost_max == 0) return std::nullopt;
   const TimePoint now = env_.clock.now();
-  const auto is_hot = [&](const Blob& command) { return conflicts_.is_hot(sql_of(command), now); };
-  if (conflicts_.is_any_hot(now) &&
-      (std::ranges::any_of(commands, is_hot) ||
-       std::ranges::any_of(recorded, is_hot, &sql::RecordedStatement::command)))
+  if (!conflicts_.is_any_hot(now)) return suspension;
+  suspension.hot_rows = conflicts_.hot_rows(now);
+  const auto is_hot = [&](const Blob& command) { return conflicts_.is_hot(command, now); };
+  const auto is_hot_row = [&](const sql::ChangedRow& changed) {
+    return std::ranges::binary_search(suspension.hot_rows, changed.row);
+  };
+  if ((guest.running && std::ranges::any_of(guest.running->step.commands, is_hot)) ||
+      std::ranges::any_of(transaction.record.statements, is_hot,
+                          &sql::RecordedStatement::command) ||
+      std::ranges::any_of(transaction.rows, is_hot_row))
     return std::nullopt;
-  return sql::Suspension{.cost_max = kConcurrentCostMax - transaction.cost,
-                         .worst = sql::Repeatable::freely};
+  return suspension;
 }
 
 void StepServer::yield_if_wanted(Guest& guest) {
@@ -102,7 +118,7 @@ void StepServer::give_up_writer(Guest& guest) {
   // This is much cheaper than stopping the hold, which makes the executor reconnect.
   auto work = std::make_shared<sql::StreamWork>(guest.id);
   work->keeps_writer = true;
-  work->suspension = kAlways;
+  work->suspension = any_suspension();
   proposer_.execution().run_held(guest.hold->write_id, std::move(work),
                                  [](const sql::StreamProgress&) {});
 }
@@ -127,6 +143,7 @@ void StepServer::forget(Guest& guest) {
 }
 
 void StepServer::on_list(const NodeId& from, const wire::OpenStreams& list) {
+  const Checked checked(*this);
   if (list.term != term_) return;
   if (const auto heard = heard_.find(list.owner); heard != heard_.end())
     heard->second = env_.clock.now();
@@ -150,6 +167,7 @@ void StepServer::on_list(const NodeId& from, const wire::OpenStreams& list) {
 }
 
 void StepServer::sweep() {
+  const Checked checked(*this);
   check_takeover();
   if (guests_.empty() && !takeover_.is_active()) {
     heard_.clear();
@@ -240,6 +258,7 @@ void StepServer::on_idle_holder(Guest& guest) {
 }
 
 void StepServer::status_changed() {
+  const Checked checked(*this);
   const raft::Core& core = consensus_.core();
   const auto term = core.role() == raft::Role::leader ? std::optional(core.term()) : std::nullopt;
   if (std::exchange(term_, term) == term) return;

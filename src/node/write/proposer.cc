@@ -231,7 +231,7 @@ void Proposer::start_batch() {
     wire::stamp_command(write.command, {last_stamp_, seeds_.next(), foreign_keys, room});
     wire::stamp_cluster(write.command, consensus_.identity().cluster());
   }
-  sql::GeneratedKeys reserved = reservations_.highest();
+  sql::GeneratedKeys reserved = listener_.reserved_keys();
   if (options_.observer) batch_reserved_ = reserved;
   execution_.run(std::move(batch), room, std::move(reserved));
 }

@@ -22,7 +22,6 @@
 #include "node/consensus/consensus.h"
 #include "node/write/backlog.h"
 #include "node/write/execution.h"
-#include "node/write/key_reservations.h"
 #include "wire/command.h"
 
 namespace lockstep::node {
@@ -44,7 +43,8 @@ class Proposer {
   struct Listener {
     // What a batch may take of the disk, behind entries that will write so many pages.
     std::function<wire::Room(std::uint64_t)> room;
-    std::function<void(Error)> failed;  // final
+    std::function<void(Error)> failed;                  // final
+    std::function<sql::GeneratedKeys()> reserved_keys;  // See sql::Executor::reserve_keys().
   };
 
   Proposer(env::Env env, Options options, RequestSeeds seeds, Consensus& consensus,
@@ -68,7 +68,6 @@ class Proposer {
   // While a new leader collects the open transactions, writes are taken and wait.
   void await_takeover(bool awaits);
   [[nodiscard]] bool has_waiting() const { return !queue_.empty(); }
-  [[nodiscard]] KeyReservations& reservations() { return reservations_; }
   // Why no write is taken for now (Errc::no_space or busy); nullopt: they are taken again. Those
   // that have been executed go on.
   void close(std::optional<Error> reason);
@@ -152,8 +151,7 @@ class Proposer {
   Execution execution_;
   std::uint64_t last_id_ = 0;
   WallTime last_stamp_;
-  wire::Room held_room_;  // Of the stream that holds the executor.
-  KeyReservations reservations_;
+  wire::Room held_room_;               // Of the stream that holds the executor.
   sql::GeneratedKeys batch_reserved_;  // For the observer: what was reserved for the last batch.
   Term applied_term_;
   TimePoint moved_at_{};  // the queue last had a good reason to wait

@@ -64,6 +64,7 @@ Result<ExecutedBatch> BatchExecutor::execute(std::span<const WriteRequest> reque
   if (auto failure = shared_.failure()) return std::unexpected(std::move(*failure));
   overlay_.drop_applied_layers();
   overlay_.limit_pages_written(room.writes_max);
+  versions_.settle(LogIndex{at.value - 1});
   must_end_ = false;
   batch_ = {.at = at, .room = room};
   auto executed = latched(requests.empty() ? execute_empty() : execute_prefix(requests));
@@ -85,7 +86,7 @@ void BatchExecutor::begin_sealing() {
 Status BatchExecutor::open_session() {
   if (session_ != nullptr) return {};
   TRY_ASSIGN(session_, WriteSession::open({files_, options_, overlay_, interruption_, uploads_,
-                                           key_index_, changes_, reserved_keys_},
+                                           key_index_, changes_, reserved_keys_, versions_},
                                           counters_));
   return {};
 }

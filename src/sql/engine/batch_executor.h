@@ -72,6 +72,7 @@ class BatchExecutor final : public Executor {
   std::optional<KeyIndex> key_index_;
   ChangeBuffer changes_;
   GeneratedKeys reserved_keys_;
+  TableVersions versions_;
   std::unique_ptr<WriteSession> session_;  // Null: to be opened.
   std::optional<StreamId> holder_;         // The stream that is using `session_`.
   std::map<StreamId, std::unique_ptr<WriteSession>> set_aside_;  // Of streams with TEMP objects.

@@ -1,5 +1,6 @@
 // The executor's work for streams. While a stream holds the executor, its changes collect in the
 // top layer of the overlay, like those of a batch, and are sealed when its transaction commits.
+#include <algorithm>
 #include <utility>
 
 #include "base/bugs.h"
@@ -26,6 +27,14 @@ std::size_t bytes_up_to_limit(const StatementResult& result) {
     if (bytes >= kAheadResultBytesMax) break;
   }
   return bytes;
+}
+
+bool allows(const Suspension& suspension, const StreamProgress& progress) {
+  const auto is_hot = [&](const ChangedRow& changed) {
+    return std::ranges::binary_search(suspension.hot_rows, changed.row);
+  };
+  return progress.cost < suspension.cost_max && progress.repeatable <= suspension.worst &&
+         std::ranges::none_of(progress.rows, is_hot);
 }
 
 }  // namespace
@@ -109,6 +118,7 @@ Result<bool> BatchExecutor::run_statements(const StreamWork& work, StreamProgres
       break;
     }
     TRY(session_->run_for_stream(statement, work, progress, batch_));
+    if (progress.conflict || progress.locked_row) break;
     const StatementResult& result = progress.executed.back().outcome.result;
     const bool is_open = session_->in_transaction();
     if (was_open && !is_open) return failed(result) || begins_with_word(sql, "rollback");
@@ -124,7 +134,10 @@ Result<StreamProgress> BatchExecutor::run_stream(const StreamWork& work, LogInde
                                                  const wire::Room& room) {
   CHECK(!holder_ || !work.repeat);
   reserved_keys_ = work.reserved;
-  if (!holder_) TRY(enter_stream(work, room));
+  if (!holder_) {
+    versions_.settle(LogIndex{at.value - 1});
+    TRY(enter_stream(work, room));
+  }
   CHECK(holder_ == work.stream);
   batch_.at = at;
   StreamProgress progress{.state = work.state};
@@ -135,15 +148,15 @@ Result<StreamProgress> BatchExecutor::run_stream(const StreamWork& work, LogInde
   if (work.repeat) TRY(session_->repeat(work, progress, batch_));
   if (progress.conflict) return end_stream(std::move(progress), StreamEnd::undo);
   TRY_ASSIGN(const bool is_rolled_back, run_statements(work, progress));
+  if (progress.conflict) return end_stream(std::move(progress), StreamEnd::undo);
+  if (progress.locked_row) return end_stream(std::move(progress), StreamEnd::suspend);
   progress.in_transaction = session_->in_transaction();
   if (progress.in_transaction || work.keeps_writer) {
     // The response of a request with a key, and so its baton, is made before the stream ends.
     if (!progress.in_transaction && !work.key_command.empty()) {
       TRY_ASSIGN(progress.state.has_connection, session_->has_private_objects());
     }
-    if (!work.suspension || progress.cost >= work.suspension->cost_max ||
-        progress.repeatable > work.suspension->worst)
-      return progress;
+    if (!work.suspension || !allows(*work.suspension, progress)) return progress;
     return end_stream(std::move(progress), StreamEnd::suspend);
   }
   TRY_ASSIGN(progress,

@@ -41,6 +41,7 @@ Result<std::unique_ptr<WriteSession>> WriteSession::open(const Context& context,
 }
 
 Status WriteSession::connect(CounterState counters) {
+  concurrent_.reset();
   keys_.reset();
   runner_.reset();
   change_log_.reset();
@@ -61,6 +62,7 @@ Status WriteSession::connect(CounterState counters) {
   request_size_.attach(*connection_, capture_ ? &*capture_ : nullptr);
   runner_.emplace(*connection_, context_.options.limits, &request_size_);
   runner_->reserve_keys(&context_.reserved_keys);
+  runner_->keep_versions(context_.versions);
   keys_.emplace(*connection_, context_.key_index, context_.options.keys);
   return {};
 }
@@ -208,6 +210,7 @@ Result<std::optional<CommandResult>> WriteSession::carry_out(const wire::Command
 Result<CommandResult> WriteSession::upload(const wire::Command& command, ClusterId cluster,
                                            const Batch& batch) {
   if (wire::load_form(command)) {
+    context_.versions.change_all();
     if (replaces_database(command)) context_.key_index.reset();
     const LoadContext load{.connection = *connection_,
                            .options = context_.options,
@@ -227,6 +230,7 @@ Result<CommandResult> WriteSession::upload(const wire::Command& command, Cluster
 
 Status WriteSession::refresh_indexes(std::vector<std::string>& warnings) {
   TRY(keep_pragmas({}));
+  context_.versions.change_all();
   const CountersKept counters(connection_->handle());
   const TrustScope trust(connection_->authorizer(), Trust::host);
   connection_->limit_write(Duration::zero());

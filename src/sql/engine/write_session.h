@@ -16,11 +16,14 @@
 #include "sql/exec/connection.h"
 #include "sql/exec/counters.h"
 #include "sql/exec/request_runner.h"
+#include "sql/exec/table_versions.h"
 #include "sql/executor.h"
 #include "sql/idempotency/keyed_answers.h"
 #include "sql/pages/overlay.h"
 #include "sql/pages/rollback_journal.h"
 #include "sql/restore/uploads.h"
+#include "sql/stream/overtaken_tables.h"
+#include "sql/stream/row_changes.h"
 #include "sql/vfs/virtual_file.h"
 
 namespace lockstep::sql {
@@ -38,6 +41,7 @@ class WriteSession {
     std::optional<KeyIndex>& key_index;
     ChangeBuffer& changes;
     const GeneratedKeys& reserved_keys;
+    TableVersions& versions;
   };
   // What a request needs to know of its batch, and adds to it.
   struct Batch {
@@ -85,7 +89,8 @@ class WriteSession {
                                                        const CommandResult* to_store = nullptr);
   // Runs the statements of `work.repeat`, up to the first that has another outcome.
   Status repeat(const StreamWork& work, StreamProgress& progress, Batch& batch);
-  // Runs a statement of `work`, and appends it to `progress.executed`.
+  // Runs a statement of `work`, and appends it to `progress.executed`. It may also set
+  // `progress.conflict` or `progress.locked_row`.
   Status run_for_stream(const StreamStatement& statement, const StreamWork& work,
                         StreamProgress& progress, Batch& batch);
   Status roll_back();
@@ -120,6 +125,7 @@ class WriteSession {
   Result<ExecutedStatement> run_traced(const Blob& command, const wire::Stamp& stamp,
                                        RequestRunner::StreamMode mode, bool is_observed,
                                        StreamProgress& progress, Batch& batch);
+  void note_concurrency(StreamProgress& progress) const;
   Status reset_connection();
   Status ignore_references_to_keys();
 
@@ -137,6 +143,12 @@ class WriteSession {
   PragmaValues kept_pragmas_;
   std::string undo_kept_pragmas_;   // SQL.
   CounterState counters_at_begin_;  // Of the shared transaction.
+  // Present while the stream that has the connection is concurrent.
+  struct Concurrent {
+    RowChanges changes;
+    OvertakenTables overtaken = {};
+  };
+  std::optional<Concurrent> concurrent_;
 };
 
 // Whether the command replaces the whole database.

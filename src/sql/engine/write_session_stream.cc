@@ -71,6 +71,11 @@ Status WriteSession::enter_stream(const StreamWork& work, const wire::Room& room
   const bool keeps_pragmas = std::ranges::all_of(std::views::keys(state.pragmas), can_be_kept);
   TRY(keeps_pragmas ? prepare_for(settings, false, room, state.pragmas)
                     : prepare_for(settings, false, room));
+  concurrent_.reset();
+  if (work.is_concurrent)
+    concurrent_.emplace(
+        RowChanges(*connection_, capture_ ? RowChanges::Hook{&ChangeCapture::on_row, &*capture_}
+                                          : RowChanges::Hook{}));
   if (!LOCKSTEP_BUG(stream_counters_shared))
     set_counters(connection_->handle(), {.last_insert_id = state.counters.last_insert_id,
                                          .rows_affected = state.counters.rows_affected});
@@ -96,11 +101,22 @@ Status WriteSession::repeat(const StreamWork& work, StreamProgress& progress, Ba
   progress.state = record.start;
   for (std::size_t i = 0; i < record.statements.size(); ++i) {
     const RecordedStatement& statement = record.statements[i];
+    if (statement.is_read && work.reads_valid_at != LogIndex{}) {
+      TRY_ASSIGN(const wire::Command read, wire::decode_command(statement.command.view()));
+      TRY_ASSIGN(const bool is_unchanged, runner_->is_unchanged_since(read, work.reads_valid_at));
+      if (is_unchanged && in_transaction()) {
+        progress.cost += kStatementCost;
+        continue;
+      }
+    }
+    if (concurrent_) {
+      concurrent_->changes.begin_statement({});
+      concurrent_->overtaken.begin_statement(i);
+    }
     wire::Stamp stamp = work.stamp;
     stamp.now = statement.stamp.now;
     stamp.seed = statement.stamp.seed;
-    RequestRunner::StreamMode mode{.is_read_only = statement.is_read || work.is_read_only,
-                                   .keys_were_reserved = work.keys_were_reserved};
+    RequestRunner::StreamMode mode{.is_read_only = statement.is_read || work.is_read_only};
     if (!LOCKSTEP_BUG(repeat_draws_new_rowids)) mode.keys = statement.keys;
     TRY_ASSIGN(const ExecutedStatement executed,
                run_traced(statement.command, stamp, mode, work.is_observed && !statement.is_read,
@@ -111,21 +127,34 @@ Status WriteSession::repeat(const StreamWork& work, StreamProgress& progress, Ba
                   !LOCKSTEP_BUG(upgrade_not_validated)
             : executed.digest != statement.digest && !LOCKSTEP_BUG(repeat_ignores_digests);
     // Otherwise the next statement would commit by itself.
-    if (differs || (statement.is_read && !in_transaction())) {
-      progress.conflict = i;
-      break;
-    }
+    if (differs || (statement.is_read && !in_transaction())) progress.conflict = i;
+    note_concurrency(progress);
+    if (progress.conflict) break;
   }
   return {};
 }
 
+// A scan of an overtaken table is blamed on the insert, because keeping the writer from the scan on
+// would come too late.
+void WriteSession::note_concurrency(StreamProgress& progress) const {
+  if (!concurrent_) return;
+  progress.rows = concurrent_->changes.rows();
+  progress.is_overtaken = concurrent_->overtaken.conflict().has_value();
+  if (progress.is_overtaken) progress.conflict = concurrent_->overtaken.conflict();
+}
+
 Status WriteSession::run_for_stream(const StreamStatement& statement, const StreamWork& work,
                                     StreamProgress& progress, Batch& batch) {
+  if (concurrent_) concurrent_->changes.begin_statement(work.locked.rows);
   TRY_ASSIGN(ExecutedStatement executed,
              run_traced(statement.command, statement.stamp,
                         {.only_describes = work.only_describes, .is_read_only = work.is_read_only},
                         work.is_observed && !work.only_describes, progress, batch));
   progress.executed.push_back(std::move(executed));
+  note_concurrency(progress);
+  if (concurrent_ && !progress.conflict && progress.cost < work.locked.cost_max &&
+      progress.repeatable == Repeatable::freely)
+    progress.locked_row = concurrent_->changes.locked_row();
   return {};
 }
 
@@ -142,6 +171,11 @@ Result<ExecutedStatement> WriteSession::run_traced(const Blob& command, const wi
   const bool was_open = in_transaction();
   StatementTrace trace;
   mode.trace = &trace;
+  if (concurrent_) {
+    mode.changes = &concurrent_->changes;
+    mode.overtaken = &concurrent_->overtaken;
+  }
+  const std::uint64_t clock_reads = connection_->vfs().clock_reads();
   TRY_ASSIGN(StatementOutcome outcome, runner_->run_for_stream(decoded, mode, progress.state));
   batch.rolled_back = runner_->take_rolled_back() || batch.rolled_back;
   if (!in_transaction()) TRY(connection_->check_rolled_back());
@@ -157,7 +191,14 @@ Result<ExecutedStatement> WriteSession::run_traced(const Blob& command, const wi
   } else if (is_observed && was_open && !in_transaction()) {
     progress.observed.push_back(as_observed("ROLLBACK"));
   }
-  const std::uint64_t digest = digest_on_writer(outcome, in_transaction());
+  std::uint64_t digest = digest_on_writer(outcome, in_transaction());
+  // A key or a time places the statement among the commits of others. A repeat keeps both, so the
+  // changes up to here must not move behind a later commit that has changed the same rows.
+  const bool has_key = concurrent_ && !trace.keys.empty() && concurrent_->changes.has_inserted() &&
+                       !LOCKSTEP_BUG(changes_not_final_at_key);
+  const bool has_time = concurrent_ && connection_->vfs().clock_reads() != clock_reads &&
+                        !LOCKSTEP_BUG(changes_not_final_at_time);
+  if (has_key || has_time) digest ^= concurrent_->changes.hash();
   return ExecutedStatement{
       .outcome = std::move(outcome), .digest = digest, .keys = std::move(trace.keys)};
 }

@@ -9,6 +9,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "sql/exec/counters.h"
+#include "sql/exec/table_versions.h"
 #include "sql/extensions.h"
 #include "sql/util/sql_text.h"
 
@@ -234,6 +235,7 @@ int RequestRunner::step(Statement& statement, std::optional<Rows>& rows, std::st
   std::size_t bytes = result_bytes_;
   const bool is_plain = !is_for_stream_ && (reserved_keys_ == nullptr || reserved_keys_->empty());
   int code = is_plain ? statement.step() : first_step(statement);
+  if (versions_ != nullptr) versions_->add_writes_of(statement);
   if (rows && (code == SQLITE_ROW || code == SQLITE_DONE)) rows = statement.no_rows();
   // rqlite steps a read among writes once, and drops its rows.
   for (; code == SQLITE_ROW && (rows || !statement.is_read_only()); code = statement.step()) {

@@ -21,6 +21,10 @@
 
 namespace lockstep::sql {
 
+class OvertakenTables;
+class RowChanges;
+class TableVersions;
+
 // Is told of each statement of a client. A failure is the runner's.
 class StatementObserver {
  public:
@@ -55,10 +59,12 @@ class RequestRunner {
   struct StreamMode {
     bool only_describes = false;
     bool is_read_only = false;
-    // For a statement that is repeated: the rowids of its earlier run, and whether other writes
-    // have had to skip them since (sql/stream/generated_keys.h).
+    // For a statement that is repeated: the rowids of its earlier run
+    // (sql/stream/generated_keys.h).
     std::span<const GeneratedKey> keys = {};
-    bool keys_were_reserved = false;
+    // A concurrent transaction has both, and a trace.
+    RowChanges* changes = nullptr;
+    OvertakenTables* overtaken = nullptr;
     // If not null, it is overwritten with the trace of this run. `keys` must not refer to it.
     StatementTrace* trace = nullptr;
   };
@@ -68,6 +74,11 @@ class RequestRunner {
   // From now on every statement generates rowids above these, which are sorted by table. Null means
   // none. `highest` must stay valid until the next call.
   void reserve_keys(const GeneratedKeys* highest) { reserved_keys_ = highest; }
+  // From now on `versions`, which must outlive this object, learns what each statement writes.
+  void keep_versions(TableVersions& versions) { versions_ = &versions; }
+  // Whether the stream's statement is a query whose tables have not changed after `index`. It is
+  // only prepared. Precondition: keep_versions().
+  Result<bool> is_unchanged_since(const wire::Command& command, LogIndex index);
   // Whether anything may have been rolled back since the last call.
   bool take_rolled_back() { return std::exchange(rolled_back_, false); }
   // Whether a user's table mentions the table of idempotency keys or of changes.
@@ -109,6 +120,7 @@ class RequestRunner {
   bool rolled_back_ = false;
   bool has_uncommitted_schema_ = false;  // The open transaction may have changed the schema.
   const GeneratedKeys* reserved_keys_ = nullptr;
+  TableVersions* versions_ = nullptr;
   // Of the running request.
   StreamMode stream_mode_;
   bool is_shared_ = false;

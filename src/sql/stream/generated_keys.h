@@ -11,17 +11,18 @@
 
 namespace lockstep::sql {
 
+class OvertakenTables;
+
 // What the spans and the pointer refer to must outlive the KeyChooser.
 struct KeyRules {
   // The highest reserved rowid of each table, sorted by table.
   std::span<const GeneratedKey> reserved;
-  // The Nth generated rowid is the Nth of these, if it is for the same table and is free.
+  // The Nth generated rowid is the Nth of these, if it is for the same table and is free. All other
+  // writes must have skipped them, because AUTOINCREMENT promises never to reuse a rowid.
   std::span<const GeneratedKey> supplied;
-  // AUTOINCREMENT promises never to reuse a rowid. A supplied one that the sequence has passed may
-  // belong to a deleted row, unless other writes had to skip it.
-  bool supplied_were_reserved = false;
-  // Receives every rowid that is chosen. It may be null.
+  // These two receive every rowid that is chosen. They may be null.
   GeneratedKeys* chosen = nullptr;
+  OvertakenTables* overtaken = nullptr;
 };
 
 class KeyChooser {
@@ -39,7 +40,6 @@ class KeyChooser {
  private:
   static sqlite3_int64 on_new_rowid(void* self, lockstep_sqlite3_new_rowid* request);
   std::int64_t choose(lockstep_sqlite3_new_rowid& request);
-  bool can_use(const GeneratedKey& key, lockstep_sqlite3_new_rowid& request) const;
 
   KeyRules rules_;  // `supplied` loses its first key with each choice.
   lockstep_sqlite3_rowid_hook hook_;

@@ -7,8 +7,11 @@
 
 #include "sql/exec/counters.h"
 #include "sql/exec/request_runner.h"
+#include "sql/exec/table_versions.h"
 #include "sql/extensions.h"
 #include "sql/stream/generated_keys.h"
+#include "sql/stream/overtaken_tables.h"
+#include "sql/stream/row_changes.h"
 #include "sql/stream/stream_statement.h"
 #include "sql/stream/transaction_control.h"
 #include "sql/util/sql_text.h"
@@ -64,11 +67,32 @@ int RequestRunner::first_step(Statement& statement) {
   KeyChooser chooser(
       {.reserved = reserved_keys_ == nullptr ? std::span<const GeneratedKey>() : *reserved_keys_,
        .supplied = stream_mode_.keys,
-       .supplied_were_reserved = stream_mode_.keys_were_reserved,
-       .chosen = trace == nullptr ? nullptr : &trace->keys});
+       .chosen = trace == nullptr ? nullptr : &trace->keys,
+       .overtaken = stream_mode_.overtaken});
+  const bool is_concurrent = stream_mode_.changes != nullptr;
+  if (is_concurrent) {
+    stream_mode_.overtaken->check(statement.get());
+    stream_mode_.changes->watch();
+  }
   const int code = statement.step(chooser.hook());
+  if (is_concurrent) {
+    stream_mode_.changes->unwatch();
+    stream_mode_.overtaken->check(statement.get());
+  }
   if (trace != nullptr) trace->repeatable = repeatability_of(statement, chooser);
   return code;
+}
+
+Result<bool> RequestRunner::is_unchanged_since(const wire::Command& command, LogIndex index) {
+  const MeterScope meter(connection_.meter());
+  const TrustScope trust(connection_.authorizer(), Trust::alone);
+  begin_request(command);
+  // SQLite carries out a PRAGMA when it prepares it.
+  if (!is_row_word(first_word(command.statements.front().sql))) return false;
+  SingleStatement single(connection_, &cache_, command.statements.front());
+  const int code = single.prepare();
+  if (connection_.is_fatal(code)) return std::unexpected(connection_.failure());
+  return code == SQLITE_OK && versions_->is_unchanged_since(single.statement(), index);
 }
 
 Result<StatementOutcome> RequestRunner::run_for_stream(const wire::Command& command,

@@ -147,7 +147,8 @@ struct VfsCalls {
     // Julian day of the epoch in milliseconds; the bounds are those of SQLite's date functions.
     constexpr std::int64_t kEpoch = 210'866'760'000'000;
     constexpr std::int64_t kLast = 464'269'060'799'999;
-    const Vfs& vfs = self(base);
+    Vfs& vfs = self(base);
+    ++vfs.clock_reads_;
     if (vfs.asked_ != nullptr) *vfs.asked_ = true;
     *out = std::clamp(vfs.now_.unix_ms, -kEpoch, kLast - kEpoch) + kEpoch;
     return SQLITE_OK;

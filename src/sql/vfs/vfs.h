@@ -100,6 +100,8 @@ class Vfs {
   void limit_temp_files(std::uint64_t bytes) { temp_room_.bytes_max = bytes; }
   // See DatabaseOptions::asked_chance.
   void watch_time(bool* asked) { asked_ = asked; }
+  // How often SQLite has asked for the time.
+  [[nodiscard]] std::uint64_t clock_reads() const { return clock_reads_; }
   // What a reader's `VACUUM INTO 'copy'` has written, until the next one or drop_copy().
   [[nodiscard]] const KeptFile& copy() const { return copy_; }
   void drop_copy() { drop(copy_); }
@@ -119,6 +121,7 @@ class Vfs {
   Rng rng_;
   WallTime now_;
   bool* asked_ = nullptr;
+  std::uint64_t clock_reads_ = 0;
   TempRoom temp_room_;
   KeptFile copy_;
   KeptFile candidate_;

@@ -50,10 +50,9 @@ class KeyRig {
     const std::string bytes = command({text});
     return show(runner_->run_alone(wire::decode_command(bytes).value()).value());
   }
-  Ran run(const Text& text, const GeneratedKeys& keys = {}, bool were_reserved = true) {
+  Ran run(const Text& text, const GeneratedKeys& keys = {}) {
     Ran ran;
-    ran.shown =
-        run_as(text, {.keys = keys, .keys_were_reserved = were_reserved, .trace = &ran.trace});
+    ran.shown = run_as(text, {.keys = keys, .trace = &ran.trace});
     return ran;
   }
   std::string run_as(const Text& text, RequestRunner::StreamMode mode) {
@@ -212,12 +211,10 @@ TEST_F(GeneratedRowids, a_supplied_key_that_is_taken_or_for_another_table_is_rep
   EXPECT_EQ(rig.value("PRAGMA integrity_check"), "ok");
 }
 
-TEST_F(GeneratedRowids, autoincrement_reuses_no_key_unless_it_was_reserved) {
+TEST_F(GeneratedRowids, a_supplied_key_does_not_lower_the_sequence) {
   KeyRig rig(std::string(kAuto) + "INSERT INTO t(id) VALUES(7);DELETE FROM t");
-  const GeneratedKeys seven = {{rig.root("t"), 7}};
-  EXPECT_EQ(rig.run("INSERT INTO t DEFAULT VALUES", seven, false).shown, "{}; (8,1)");
-  EXPECT_EQ(rig.run("INSERT INTO t DEFAULT VALUES", seven, true).shown, "{}; (7,1)");
-  EXPECT_EQ(rig.value("SELECT seq FROM sqlite_sequence"), "8");
+  EXPECT_EQ(rig.run("INSERT INTO t DEFAULT VALUES", {{rig.root("t"), 6}}).shown, "{}; (6,1)");
+  EXPECT_EQ(rig.value("SELECT seq FROM sqlite_sequence"), "7");
 }
 
 TEST_F(GeneratedRowids, a_cached_statement_skips_keys_only_while_they_are_reserved) {

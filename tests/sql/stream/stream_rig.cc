@@ -86,7 +86,8 @@ StreamWork StreamRig::job(const TransactionRecord& record,
                   .stamp = next_stamp(),
                   .reserved = reserved,
                   .repeat = record,
-                  .keys_were_reserved = true,
+                  .reads_valid_at = reads_valid_at,
+                  .is_concurrent = is_concurrent,
                   .expects_transaction = true};
   for (const std::string& sql : statements) {
     wire::CommandWriter writer(wire::CommandKind::request, false, false, {});

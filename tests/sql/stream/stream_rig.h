@@ -36,6 +36,8 @@ class StreamRig {
   std::vector<std::string> payloads;  // Of all applied entries.
   GeneratedKeys reserved;             // For all later writes and jobs.
   bool foreign_keys = true;
+  LogIndex reads_valid_at;  // This and the next are for all later jobs.
+  bool is_concurrent = false;
 
  private:
   void apply();
