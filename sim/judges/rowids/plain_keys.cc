@@ -30,8 +30,10 @@ int step_with_keys(sqlite3_stmt* statement, const KeyChoice& choice) {
   const auto choose = [](void* given, lockstep_sqlite3_new_rowid* request) -> sqlite3_int64 {
     return (**static_cast<const KeyChoice**>(given))(NewKey(*request));
   };
-  lockstep_sqlite3_rowid_hook hook{
-      .choose = choose, .context = static_cast<void*>(&context), .virtual_table_chose = 0};
+  lockstep_sqlite3_rowid_hook hook{.choose = choose,
+                                   .context = static_cast<void*>(&context),
+                                   .virtual_table_chose = 0,
+                                   .reports_all_rows = 0};
   return lockstep_sqlite3_step(statement, &hook);
 }
 
