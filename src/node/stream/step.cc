@@ -11,7 +11,7 @@ std::size_t recorded_bytes(const Blob& command, std::size_t keys) {
 
 std::size_t add_to_record(sql::TransactionRecord& record, const Step& step,
                           const StepReply& reply) {
-  if (step.only_describes) return 0;
+  if (step.kind == Step::Kind::describe) return 0;
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < reply.details.size(); ++i) {
     if (LOCKSTEP_BUG(repeat_skips_failures) && sql::failed(reply.results.statements[i])) continue;

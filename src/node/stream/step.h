@@ -16,6 +16,14 @@
 namespace lockstep::node {
 
 struct Step {
+  enum class Kind : std::uint8_t {
+    statements,   // Runs `commands`.
+    describe,     // Prepares `commands`, and does not run them.
+    handover,     // Gives a new leader the record, or asks why the transaction has failed.
+    lookup,       // Looks up `key`.
+    end_request,  // Commits the writes of a request together with `key` and `response`.
+  };
+
   std::uint64_t owner = 0;  // Drawn at each start of a node.
   StreamId stream = 0;
   std::uint64_t number = 0;  // Grows with each step that the owner sends, or sends again.
@@ -36,19 +44,17 @@ struct Step {
   std::string client = {};
   sql::StreamState state = {};
 
-  std::vector<Blob> commands = {};  // See sql::StreamWork for these.
-  bool only_describes = false;
-  bool is_read_only = false;
+  Kind kind = Kind::statements;
+  std::vector<Blob> commands = {};  // Empty unless the kind is `statements` or `describe`.
+  bool is_read_only = false;        // See sql::StreamWork for these two.
   bool expects_transaction = false;
 
-  // Without commands, a step does one of three things. With `response` it ends a request that has a
-  // key. With only a key it looks that up. Otherwise it hands its record to a new leader.
-  std::optional<IdempotencyKey> key = {};
+  std::optional<IdempotencyKey> key = {};  // The request's. A handover has none.
   std::optional<std::string> response = {};
   StreamId fenced = 0;  // If the lookup finds nothing, this stream can never commit with a key.
 
-  [[nodiscard]] bool is_handover() const { return commands.empty() && !key; }
-  [[nodiscard]] bool is_lookup() const { return commands.empty() && key && !response; }
+  [[nodiscard]] bool is_handover() const { return kind == Kind::handover; }
+  [[nodiscard]] bool is_lookup() const { return kind == Kind::lookup; }
 };
 
 struct StepReply {

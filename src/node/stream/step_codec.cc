@@ -53,10 +53,10 @@ void members(auto& io, Is<StreamError> auto& m) {
   io.choice(m.kind, StreamError::Kind::repeated);
   io(m.text, m.sqlite_code, m.is_transient);
 }
-void members(auto& io, Is<Step> auto& m) {
+void members(auto& io, Is<Step> auto& m, auto& only_describes) {
   io(m.owner, m.stream, m.number, m.continues, m.seen, m.record, m.is_recorded, m.may_record,
      m.age_ms, m.reserved_in, m.holds_writer, m.is_relayed, m.user, m.client, m.state, m.commands,
-     m.only_describes, m.is_read_only, m.expects_transaction, m.key, m.response, m.fenced);
+     only_describes, m.is_read_only, m.expects_transaction, m.key, m.response, m.fenced);
 }
 void members(auto& io, Is<StepReply> auto& m) {
   io.choice(m.status, StepReply::Status::undecided);
@@ -203,11 +203,22 @@ class StepReader {
   bool is_valid_ = true;
 };
 
+// Returns nullopt if the members fit no kind.
+std::optional<Step::Kind> kind_on_wire(const Step& step, bool only_describes) {
+  if (step.response && !step.key) return std::nullopt;
+  if (!step.commands.empty()) return only_describes ? Step::Kind::describe : Step::Kind::statements;
+  if (only_describes) return std::nullopt;
+  if (step.key) return step.response ? Step::Kind::end_request : Step::Kind::lookup;
+  if (step.continues == 0) return std::nullopt;
+  return Step::Kind::handover;
+}
+
 }  // namespace
 
 std::string encode_step(const Step& step) {
   StepWriter writer;
-  writer(step);
+  const bool only_describes = step.kind == Step::Kind::describe;
+  members(writer, step, only_describes);
   return writer.take();
 }
 
@@ -220,12 +231,14 @@ std::string encode_step_reply(const StepReply& reply) {
 Result<Step> decode_step(std::string_view bytes) {
   Step step;
   StepReader reader(bytes);
-  reader(step);
+  bool only_describes = false;
+  members(reader, step, only_describes);
+  const std::optional<Step::Kind> kind = kind_on_wire(step, only_describes);
   const bool has_valid_key =
-      step.key ? !step.key->key.empty() && step.key->key.size() <= wire::kKeyBytesMax
-               : !step.response;
-  if (!reader.is_complete() || !has_valid_key || (step.is_handover() && step.continues == 0))
+      !step.key || (!step.key->key.empty() && step.key->key.size() <= wire::kKeyBytesMax);
+  if (!reader.is_complete() || !has_valid_key || !kind)
     return fail(Errc::corrupt, "malformed step");
+  step.kind = *kind;
   return step;
 }
 

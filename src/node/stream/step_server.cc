@@ -261,7 +261,7 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
     for (const auto& [id, each] : guests_)
       if (each->hold) each->hold->is_resumed = false;
   work->reserved = reserved_keys(&guest);
-  work->only_describes = step.only_describes;
+  work->only_describes = step.kind == Step::Kind::describe;
   work->is_read_only = step.is_read_only;
   work->expects_transaction = step.expects_transaction;
   work->keeps_writer = step.is_handover() || (step.key && !step.commands.empty());

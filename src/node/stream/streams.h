@@ -11,6 +11,8 @@
 // another, and end_request(). A request with an idempotency key commits all its writes at its
 // end, in one entry with the key and the response.
 //
+// This class is the table of a node's streams. The classes in owner/ do the work of each stream.
+//
 // Event-loop thread only. Each `done` is called once, in a later task, unless the node is
 // destroyed.
 #pragma once
@@ -19,7 +21,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -37,12 +38,12 @@ namespace lockstep::node {
 class Applier;
 class Consensus;
 class Forwarder;
+class OwnedStream;
 class ReadGate;
 class ReadPool;
 class StepLink;
 class StepServer;
-struct Step;
-struct StepReply;
+struct StreamServices;
 
 class Streams {
  public:
@@ -133,89 +134,19 @@ class Streams {
   [[nodiscard]] std::optional<Duration> oldest_snapshot() const;
 
  private:
-  struct Stream;
-
-  // streams.cc
-  Stream& stream(StreamId id);
-  Stream* longest_idle(bool with_connection);
-  [[nodiscard]] bool can_reach_writer() const;
-  [[nodiscard]] bool may_wait_for_leader() const;
-  void submit(Stream& stream, std::string command, bool only_describes, StatementFn done,
-              LookAheadFn look_ahead);
-  void dispatch(Stream& stream);
-  bool handle_control(Stream& stream);
-  void reply(Stream& stream, StatementReply reply);
-  StatementFn end_statement(Stream& stream, const StatementReply& reply);
-  void continue_ending(Stream& stream);
-  void finish_request(Stream& stream);
-  void leave_request(Stream& stream);
-  void close(Stream& stream, StreamError why);
-  void abort(Stream& stream, StreamError why);
-  void fail_transaction(Stream& stream, const StreamError& why);
-  void erase_if_done(Stream& stream);
-
-  // stream_limits.cc
+  [[nodiscard]] OwnedStream& stream(StreamId id) const;
+  [[nodiscard]] const OwnedStream* longest_idle(bool with_connection) const;
   void sweep();
-  void check_limits(Stream& stream, TimePoint now);
-
-  // stream_reads.cc
-  void read(Stream& stream);
-  void start_read(Stream& stream);
-  void resume_held();
-  void ask_index(Stream& stream);
-  void read_at(Stream& stream, LogIndex index);
-  void query(Stream& stream);
-  void on_read(Stream& stream, const Result<Answer>& answer, sql::StreamRead& read,
-               const wire::Stamp& stamp);
-  void fail_read(Stream& stream, const Error& error);
-  void record(Stream& stream, const sql::StreamRead& read, const wire::Stamp& stamp);
-  void release_snapshot(Stream& stream);
-
-  // stream_steps.cc
-  [[nodiscard]] Step step_for(const Stream& stream) const;
-  void write(Stream& stream);
-  void look_ahead(Stream& stream, Step& step);
-  void begin_step(Stream& stream, Step step, bool may_commit);
-  void send_step(Stream& stream);
-  void on_step_reply(Stream& stream, StepReply reply);
-  void retry_step(Stream& stream, const StepReply& reply);
-  void end_step(Stream& stream, StepReply reply);
   void hand_over();
-  void update_listing(const Stream& stream);
-  // Tells the leader at once if the stream no longer needs it.
-  void release_leader(const Stream& stream);
-  void report();
+  void settle(OwnedStream& stream);
+  void end_event(OwnedStream& stream);
+  void check_totals() const;
 
-  // stream_replies.cc
-  void apply_done(Stream& stream, const Step& step, StepReply reply);
-  void apply_last(Stream& stream, sql::TransactionControl control, bool in_transaction,
-                  const StatementReply& last);
-  void apply_refusal(Stream& stream, StreamError why);
-  void apply_known(Stream& stream, StepReply reply);
-  void apply_failure(Stream& stream, const Step& step, StreamError why, bool has_lost_connection);
-  void update_record(Stream& stream, const Step& step, const StepReply& reply);
-  void drop_record(Stream& stream);
-
-  env::Env env_;
-  const StreamOptions options_;
-  RequestSeeds seeds_;
   const Parts parts_;
-  std::map<StreamId, std::unique_ptr<Stream>> streams_;
-  std::vector<std::unique_ptr<sql::ReadSnapshot>> spare_snapshots_;
-  std::size_t snapshots_ = 0;  // That streams have.
-  bool holds_snapshots_ = false;
-  std::vector<StreamId> held_;  // They wait to take a snapshot, in order of arrival.
+  const std::unique_ptr<StreamServices> services_;  // The streams refer to it.
+  std::map<StreamId, std::unique_ptr<OwnedStream>> streams_;
   StreamId last_id_;
-  std::uint64_t last_step_ = 0;
-  std::size_t recorded_bytes_ = 0;  // Of all streams.
   bool is_stopping_ = false;
-  Term leader_term_;  // The last term whose leader was known.
-  // The streams that need the leader. It is told of them regularly, and a few more times after each
-  // change that it must not miss.
-  std::set<StreamId> listed_;
-  unsigned reports_due_ = 0;
-  TimePoint next_report_ = {};
-  StreamsStatus::Ended ended_;
   Ticker sweeper_;  // While there are streams, or reports are due.
   Lifeline life_;
 };

@@ -37,6 +37,51 @@ TEST(StepCodec, a_step_keeps_its_record) {
   EXPECT_EQ(step.state.pragmas.at("query_only"), "0");
 }
 
+// A step of cluster version 2 whose members before the commands are those of `blank_step()`.
+std::string step_bytes(std::string_view from_commands) {
+  constexpr char kHead[] = {1, 2, 4, 3, 0, 0, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0};
+  return std::string(kHead, sizeof(kHead)).append(from_commands);
+}
+
+Step blank_step(Step::Kind kind) {
+  return {.owner = 1, .stream = 2, .number = 4, .continues = 3, .kind = kind};
+}
+
+void expect_bytes(const Step& step, const std::string& from_commands) {
+  EXPECT_EQ(encode_step(step), step_bytes(from_commands));
+  const Result<Step> decoded = decode_step(step_bytes(from_commands));
+  ASSERT_TRUE(decoded);
+  EXPECT_EQ(decoded->kind, step.kind);
+}
+
+// After the commands come three flags, the key, the response and the fenced stream.
+TEST(StepCodec, each_kind_has_the_bytes_of_cluster_version_2) {
+  const std::string command = command_for("SELECT 1");
+  const std::string commands = std::string{1, static_cast<char>(command.size())} + command;
+  Step step = blank_step(Step::Kind::statements);
+  step.commands = {Blob(command)};
+  expect_bytes(step, commands + std::string{0, 0, 0, 0, 0, 0});
+  step.kind = Step::Kind::describe;
+  expect_bytes(step, commands + std::string{1, 0, 0, 0, 0, 0});
+  expect_bytes(blank_step(Step::Kind::handover), {0, 0, 0, 0, 0, 0, 0});
+  step = blank_step(Step::Kind::lookup);
+  step.key = {.key = "k", .digest = 5};
+  expect_bytes(step, {0, 0, 0, 0, 1, 1, 'k', 5, 0, 0});
+  step.kind = Step::Kind::end_request;
+  step.response = "r";
+  expect_bytes(step, {0, 0, 0, 0, 1, 1, 'k', 5, 1, 1, 'r', 0});
+}
+
+TEST(StepCodec, a_step_that_fits_no_kind_is_refused) {
+  const std::string describes_nothing{0, 1, 0, 0, 0, 0, 0};
+  EXPECT_FALSE(decode_step(step_bytes(describes_nothing)));
+  const std::string response_without_key{0, 0, 0, 0, 0, 1, 1, 'r', 0};
+  EXPECT_FALSE(decode_step(step_bytes(response_without_key)));
+  Step hands_over_nothing = blank_step(Step::Kind::handover);
+  hands_over_nothing.continues = 0;
+  EXPECT_FALSE(decode_step(encode_step(hands_over_nothing)));
+}
+
 TEST(StepCodec, a_reply_keeps_error_codes_and_declared_types) {
   StepReply reply{.details = {{.counters = {.last_insert_id = 4}, .digest = 8}, {}},
                   .is_recorded = true};

@@ -1,4 +1,4 @@
-#include "node/stream/read_only_savepoints.h"
+#include "node/stream/owner/read_only_savepoints.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,0 +1,597 @@
+#include "node/stream/owner/owned_stream.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bugs.h"
+#include "base/check.h"
+#include "base/duration.h"
+#include "node/stream/owner/statement_rules.h"
+#include "sql/util/sql_text.h"
+
+namespace lockstep::node {
+namespace {
+
+using ErrorKind = StreamError::Kind;
+using Control = sql::TransactionControl;
+
+// A client that only closes its half of the connection still gets the result of a short statement.
+constexpr Duration kDisconnectGrace = milliseconds(100);
+constexpr std::size_t kAheadStatementsMax = 1024;
+
+}  // namespace
+
+OwnedStream::OwnedStream(StreamServices& services, StreamId id, Streams::Owner owner,
+                         sql::StreamState state, std::optional<StreamError> lost)
+    : services_(services),
+      id_(id),
+      owner_(std::move(owner)),
+      idle_since_(services.now()),
+      state_(std::move(state)),
+      transaction_(services.ended, std::move(lost)) {}
+
+// --- Requests and statements
+
+bool OwnedStream::is_autocommit() const {
+  return ahead_.empty() ? transaction_.is_autocommit() : ahead_.back().follows_autocommit;
+}
+
+void OwnedStream::begin_request(StreamRequest request) {
+  CHECK(!request_ && !closed_);
+  if (transaction_.is_autocommit()) is_relayed_ = request.is_relayed;
+  request_.emplace(Request{.given = std::move(request), .started = services_.now()});
+}
+
+void OwnedStream::submit(Step::Kind kind, std::string command, StatementFn done,
+                         LookAheadFn look_ahead) {
+  CHECK(request_ && !request_->done && !statement_);
+  Statement& statement =
+      statement_.emplace(std::move(command), kind, Control::none, std::move(done), services_.now(),
+                         std::move(look_ahead));
+  if (!ahead_.empty()) {
+    CHECK(!statement.only_describes() && ahead_.back().command.view() == statement.command);
+    reply(std::move(ahead_.back().reply));
+    return ahead_.pop_back();
+  }
+  if (!statement.only_describes())
+    statement.control = sql::transaction_control_of(wire::first_sql_of(statement.command));
+  // During a handover the statement waits.
+  if (work_ == Work::none) dispatch();
+}
+
+void OwnedStream::dispatch() {
+  if (auto error = services_.node.out_of_service())
+    close({ErrorKind::closed, std::move(error->text)});
+  if (closed_) return reply(std::unexpected(*closed_));
+  const std::string_view text = wire::first_sql_of(statement_->command);
+  const bool executes = !statement_->only_describes();
+  // The client knows that its transaction is gone, and begins another one. Go's database/sql sends
+  // no ROLLBACK after a COMMIT that did not arrive.
+  if (transaction_.mode() == ClientTransaction::Mode::reported && !request_->has_replied &&
+      executes && sql::begins_with_word(text, "begin"))
+    transaction_.start_over();
+  // A stream with a connection of its own runs its whole transaction on the writer.
+  if (executes && !state_.has_connection) {
+    if (auto done = transaction_.execute_savepoint(text)) return reply(std::move(*done));
+  }
+  // Dropping the record undoes everything, unless the connection or a key has to be told.
+  const bool rolls_back_here =
+      statement_->control == Control::rollback && record_ && record_->is_complete() && !has_key();
+  if (has_written() && !rolls_back_here && !transaction_.has_failed()) return write();
+  if (handle_control()) return;
+  const std::string word = sql::first_word(text);
+  const bool writes = executes && (sql::is_writing_word(word) || sql::is_transaction_word(word));
+  if (transaction_.is_read_only() && writes && !sql::is_transaction_word(word))
+    return reply(std::unexpected(write_in_read_only()));
+  if (writes || state_.has_connection) return write();
+  read();
+}
+
+// Returns false if the statement needs a connection.
+bool OwnedStream::handle_control() {
+  const Control control = statement_->control;
+  const bool ends = control == Control::commit || control == Control::rollback;
+  if (transaction_.has_failed()) {
+    StreamError error = transaction_.failure();
+    if (ends) transaction_.leave();
+    if (!ends) error.text += ". Statements are refused until ROLLBACK";
+    reply(control == Control::rollback ? StatementReply() : std::unexpected(std::move(error)));
+  } else if (ends && transaction_.is_autocommit()) {
+    const std::string verb = control == Control::commit ? "commit" : "rollback";
+    reply(std::unexpected(misuse_error("cannot " + verb + " - no transaction is active")));
+  } else if (ends) {
+    release_snapshot();
+    record_.reset();
+    end_transaction(control == Control::commit);
+    release_leader();
+    reply({});
+  } else if (control != Control::none && transaction_.is_live()) {
+    reply(std::unexpected(misuse_error("cannot start a transaction within a transaction")));
+  } else if (control != Control::none && !state_.has_connection) {
+    transaction_.begin_reading(services_.now(), control == Control::begin_read_only);
+    reply({});
+  } else {
+    return false;
+  }
+  return true;
+}
+
+// Returns the function that the reply is for.
+StatementFn OwnedStream::end_statement(const StatementReply& reply) {
+  CHECK(statement_);
+  transaction_.note_reply(reply);
+  request_->has_replied = true;
+  StatementFn done = std::move(statement_->done);
+  statement_.reset();
+  return done;
+}
+
+void OwnedStream::reply(StatementReply reply) {
+  StatementFn done = end_statement(reply);
+  services_.env.turns.post(services_.life.guard(
+      [done = std::move(done), reply = std::move(reply)]() mutable { done(std::move(reply)); }));
+}
+
+std::optional<RequestEnd> OwnedStream::try_end_request() {
+  CHECK(request_ && !request_->done && !statement_ && ahead_.empty());
+  if (request_->has_unsealed_commit) return std::nullopt;
+  std::optional<RequestEnd> end(std::in_place, std::move(request_->end));
+  leave_request();
+  return end;
+}
+
+void OwnedStream::end_request(std::string response, RequestEndFn done) {
+  CHECK(request_ && !request_->done && !statement_ && ahead_.empty());
+  request_->done = std::move(done);
+  if (!request_->has_unsealed_commit) return finish_request();
+  request_->response = std::move(response);
+  if (work_ == Work::none) continue_ending();
+}
+
+void OwnedStream::continue_ending() {
+  if (!request_->has_unsealed_commit || !has_written()) return finish_request();
+  if (!transaction_.is_autocommit()) {
+    close(
+        misuse_error("a request with an Idempotency-Key cannot commit and then leave another "
+                     "transaction open; nothing was committed"));
+    return finish_request();
+  }
+  Step step = make_step(Step::Kind::end_request);
+  step.response = std::move(request_->response);
+  send(std::move(step));
+}
+
+void OwnedStream::finish_request() {
+  services_.env.turns.post(
+      services_.life.guard([done = std::move(request_->done),
+                            end = std::move(request_->end)]() mutable { done(std::move(end)); }));
+  leave_request();
+}
+
+void OwnedStream::leave_request() {
+  request_.reset();
+  idle_since_ = services_.now();
+  // The last reply has come from an earlier leader.
+  if (has_written() && record_->term() < services_.leader_term) services_.table.hand_over();
+}
+
+void OwnedStream::find_key(StreamId fenced, RequestEndFn done) {
+  CHECK(has_key() && !request_->has_replied && !request_->done && !statement_);
+  request_->done = std::move(done);
+  Step step = make_step(Step::Kind::lookup);
+  step.fenced = fenced;
+  send(std::move(step));
+}
+
+// --- The end of a transaction or of the stream
+
+void OwnedStream::close(StreamError why) {
+  if (closed_) return;
+  closed_ = why;
+  abort(std::move(why));
+}
+
+void OwnedStream::on_aborted(const StreamError& why) {
+  if (work_ != Work::step && has_written()) abort(why);
+}
+
+void OwnedStream::abort(StreamError why) {
+  if (work_ == Work::step) return services_.sender.stop(id_, std::move(why));
+  if (read_demand_ != nullptr) read_demand_->end();
+  const bool had_written = has_written();
+  if (transaction_.is_live()) fail_transaction(why);
+  record_.reset();
+  // The executor drops the stream's connection, and the request's earlier commits.
+  const bool fails_request = had_written && request_ && request_->has_unsealed_commit;
+  if (fails_request && request_->end) request_->end = std::unexpected(why);
+  if (!closed_ && (fails_request || (had_written && state_.has_connection)))
+    closed_ = {ErrorKind::closed, std::move(why.text)};
+  release_leader();
+}
+
+void OwnedStream::end_transaction(bool is_committed) {
+  transaction_.end(is_committed);
+  state_.pragmas.erase("defer_foreign_keys");
+}
+
+void OwnedStream::fail_transaction(const StreamError& why) {
+  transaction_.fail(why);
+  state_.pragmas.erase("defer_foreign_keys");
+  // A worker may still be reading from the snapshot.
+  if (read_demand_ == nullptr) release_snapshot();
+}
+
+void OwnedStream::release_snapshot() {
+  CHECK(work_ != Work::read);
+  if (snapshot_) services_.snapshots.give_back(*std::exchange(snapshot_, std::nullopt));
+}
+
+bool OwnedStream::needs_leader() const {
+  return work_ == Work::step || has_written() || (state_.has_connection && !closed_);
+}
+
+// Tells the leader at once if the stream no longer needs it.
+void OwnedStream::release_leader() {
+  if (needs_leader() || !services_.listing.set(id_, false)) return;
+  services_.listing.repeat_reports();
+  services_.listing.report();
+}
+
+bool OwnedStream::check_limits() {
+  const StreamOptions& options = services_.options;
+  const TimePoint now = services_.now();
+  const auto was_idle_for = [&](Duration limit) {
+    return limit > Duration::zero() && now - idle_since_ >= limit;
+  };
+  const auto time_out = [&](Duration limit) {
+    if (!was_idle_for(limit)) return false;
+    abort({ErrorKind::timed_out,
+           "the transaction was rolled back because it was idle for " + to_string(limit)});
+    return true;
+  };
+  if (statement_ && request_->given.client != nullptr && request_->given.client->has_ended() &&
+      now - statement_->started >= kDisconnectGrace) {
+    close({ErrorKind::closed, "its client disconnected during a request"});
+    return true;
+  }
+  if (request_) return false;
+  // The leader has suspended it after the first of these.
+  if (has_written())
+    return options.idle_timeout > Duration::zero() &&
+           time_out(options.idle_timeout + options.read_idle_timeout);
+  if (snapshot_ && time_out(options.read_idle_timeout)) return true;
+  if (!was_idle_for(options.stream_idle_timeout)) return false;
+  close({ErrorKind::closed, "it was idle for " + to_string(options.stream_idle_timeout)});
+  return true;
+}
+
+// A stream that is closed during a step keeps its snapshot if the reply says that its key is known.
+void OwnedStream::retire() {
+  CHECK(is_finished());
+  check_invariants();
+  release_snapshot();
+  if (owner_.on_closed) owner_.on_closed(closed_->text);
+}
+
+// --- Reads
+
+void OwnedStream::read() {
+  if (!services_.snapshots.is_held() || !transaction_.is_reading() || snapshot_)
+    return start_read();
+  work_ = Work::snapshot;
+  read_demand_ = std::make_shared<sql::Demand>();
+  services_.snapshots.wait({statement_->started, read_demand_, [this] { resume_read(); }});
+}
+
+void OwnedStream::resume_read() {
+  CHECK(work_ == Work::snapshot);
+  if (read_demand_->has_ended()) {
+    fail_read({Errc::busy, "the transaction has ended"});
+  } else {
+    work_ = Work::none;
+    read_demand_ = nullptr;
+    start_read();
+  }
+  services_.table.end_event(*this);
+}
+
+void OwnedStream::start_read() {
+  if (transaction_.is_reading() && !snapshot_) {
+    snapshot_ = services_.snapshots.take();
+    if (!snapshot_)
+      return reply(std::unexpected(StreamError{
+          ErrorKind::busy, "the limit of " + std::to_string(services_.options.snapshots_max) +
+                               " open read transactions was reached; try again later"}));
+  }
+  work_ = Work::read;
+  read_demand_ = std::make_shared<sql::Demand>();
+  if (LOCKSTEP_BUG(snapshot_moves) && transaction_.is_read_only() && snapshot_)
+    snapshot_->connection->end();
+  services_.reader.run(
+      {.command = statement_->command,
+       .state = state_,
+       .snapshot = snapshot_ ? &*snapshot_ : nullptr,
+       .only_describes = statement_->only_describes(),
+       .started = statement_->started,
+       .demand = read_demand_,
+       .done = [this](Result<StreamReader::Outcome> outcome) { on_read(std::move(outcome)); }});
+}
+
+void OwnedStream::on_read(Result<StreamReader::Outcome> outcome) {
+  CHECK(work_ == Work::read);
+  if (!outcome) {
+    fail_read(outcome.error());
+    return services_.table.end_event(*this);
+  }
+  work_ = Work::none;
+  read_demand_ = nullptr;
+  sql::StreamRead& read = outcome->read;
+  const bool executes = !statement_->only_describes();
+  if (read.needs_writer) {
+    transaction_.is_read_only() && executes ? reply(std::unexpected(write_in_read_only()))
+                                            : write();
+    return services_.table.end_event(*this);
+  }
+  if (snapshot_ && executes &&
+      must_record_read(wire::first_sql_of(statement_->command), *read.outcome)) {
+    if (!record_) record_.emplace(services_.record_memory, snapshot_->floor);
+    record_->add_read({.command = Blob(std::move(statement_->command)),
+                       .stamp = outcome->stamp,
+                       .digest = read.digest,
+                       .is_read = true},
+                      services_.options.recorded_bytes_max);
+  }
+  state_ = std::move(read.state);
+  StatementReply result = reply_of(std::move(*read.outcome));
+  StatementFn done = end_statement(result);
+  services_.table.end_event(*this);
+  // A read that has run has taken a task already. The call may destroy the stream.
+  done(std::move(result));
+}
+
+void OwnedStream::fail_read(const Error& error) {
+  work_ = Work::none;
+  const bool was_ended = std::exchange(read_demand_, nullptr)->has_ended();
+  if (was_ended) release_snapshot();
+  if (closed_) return reply(std::unexpected(*closed_));
+  if (was_ended) return reply(std::unexpected(transaction_.failure()));
+  const bool lacks_leader = error.code == Errc::no_leader || error.code == Errc::not_leader;
+  reply(std::unexpected(
+      StreamError{.kind = ErrorKind::busy, .text = error.text, .is_transient = lacks_leader}));
+}
+
+// --- Steps
+
+Step OwnedStream::make_step(Step::Kind kind) const {
+  Step step{.owner = services_.node.run,
+            .stream = id_,
+            .may_record = services_.record_memory.has_room(),
+            .is_relayed = is_relayed_,
+            .user = owner_.user,
+            .client = owner_.client,
+            .state = state_,
+            .kind = kind,
+            .is_read_only = transaction_.is_read_only()};
+  if (kind != Step::Kind::handover) step.key = request_->given.key;
+  if (record_) record_->describe_in(step, services_.now());
+  // The leader has taken the writer from a transaction that was idle for this long.
+  const Duration limit = services_.options.idle_timeout;
+  if (!request_ && limit != Duration::zero() && services_.now() - idle_since_ >= limit)
+    step.holds_writer = false;
+  return step;
+}
+
+void OwnedStream::write() {
+  if (request_->given.may_write) release_snapshot();
+  if (statement_->control == Control::begin_read_only) {
+    statement_->command = command_for("BEGIN");
+    transaction_.expect_read_only();
+  }
+  Step step = make_step(statement_->kind);
+  step.commands.emplace_back(std::move(statement_->command));
+  step.expects_transaction =
+      transaction_.is_live() ||
+      (!statement_->only_describes() &&
+       sql::write_lock_of(sql_of(step.commands.front())) != sql::WriteLock::none);
+  add_look_ahead(step, statement_->control, statement_->look_ahead, request_->ahead_max);
+  send(std::move(step));
+}
+
+void OwnedStream::send(Step step) {
+  CHECK(work_ == Work::none && !closed_);
+  work_ = Work::step;
+  services_.listing.set(id_, true);
+  const bool commits = may_commit(step);
+  auto done = [this](StepSender::Outcome outcome) {
+    on_step(std::move(outcome));
+    services_.table.end_event(*this);
+  };
+  services_.sender.send({.step = std::move(step),
+                         .may_commit = commits,
+                         .record = record_ ? &*record_ : nullptr,
+                         .begins = transaction_.is_reading(),
+                         .request = [this] { return request_ ? &request_->given : nullptr; },
+                         .done = done});
+}
+
+void OwnedStream::on_new_leader() {
+  if (work_ == Work::step) return;
+  if (state_.has_connection) {
+    close({ErrorKind::closed, "the leader has changed, and the stream's TEMP objects were lost"});
+  } else if (has_written() && !record_->is_complete()) {
+    abort(unrepeatable_error("the leader has changed"));
+  }
+}
+
+void OwnedStream::hand_over() {
+  if (work_ == Work::none && !statement_ && has_written() && record_->is_complete() &&
+      record_->term() < services_.leader_term)
+    send(make_step(Step::Kind::handover));
+}
+
+void OwnedStream::ask_why_aborted(std::uint64_t last_step) {
+  if (work_ == Work::none && !statement_ && has_written() && record_->last_step() <= last_step)
+    send(make_step(Step::Kind::handover));
+}
+
+void OwnedStream::on_step(StepSender::Outcome outcome) {
+  using Status = StepReply::Status;
+  CHECK(work_ == Work::step);
+  work_ = Work::none;
+  const Step& step = outcome.step;
+  StepReply& reply = outcome.reply;
+  const bool is_left_open = outcome.is_left_open();
+  if (outcome.is_stopped()) {
+    apply_failure(step, *outcome.stop, true);
+  } else if (reply.status == Status::done) {
+    apply_done(step, std::move(reply), outcome.term);
+  } else if (reply.status == Status::known) {
+    apply_known(std::move(reply));
+  } else if (reply.status == Status::refused && !step.commands.empty()) {
+    apply_refusal(std::move(reply.error));
+  } else {
+    apply_failure(step, std::move(reply.error), reply.has_lost_connection);
+  }
+  const bool has_other_leader = outcome.term != services_.leader_term;
+  if (is_left_open || outcome.was_retried) services_.listing.repeat_reports();
+  services_.listing.set(id_, needs_leader());
+  if (is_left_open || has_other_leader) services_.listing.report();
+  if (step.is_handover() && statement_) return dispatch();
+  if (request_ && request_->done) return step.is_handover() ? continue_ending() : finish_request();
+  // The reply of an earlier leader has come late.
+  if (!request_ && has_written() && has_other_leader) services_.table.hand_over();
+}
+
+void OwnedStream::apply_done(const Step& step, StepReply reply, Term term) {
+  if (reply.is_open) {
+    if (!record_) record_.emplace(services_.record_memory, LogIndex{});
+    record_->add_step(step, reply, term, transaction_.is_reading(), services_.now());
+  } else {
+    record_.reset();
+  }
+  if (step.is_handover()) return;
+  release_snapshot();
+  state_ = std::move(reply.state);
+  if (step.commands.empty()) return;
+  const std::size_t count = reply.details.size();
+  if (step.commands.size() > 1) request_->ahead_max = std::min(2 * count, kAheadStatementsMax);
+  if (reply.is_open && (!reply.in_transaction || (count > 1 && !step.expects_transaction)))
+    request_->has_unsealed_commit = true;
+  if (reply.in_transaction || (count > 1 && step.expects_transaction))
+    transaction_.continue_writing(statement_->started);
+  StatementReply last = take_reply(reply, count - 1);
+  if (!reply.in_transaction && transaction_.is_live()) {
+    const Control control = count == 1
+                                ? statement_->control
+                                : sql::transaction_control_of(sql_of(step.commands[count - 1]));
+    if (is_unforeseen_rollback(control, last))
+      fail_transaction(
+          {ErrorKind::aborted, "the transaction was rolled back: " + last.error().text});
+    else
+      end_transaction(last && control != Control::rollback);
+  }
+  for (std::size_t i = count - 1; i > 0; --i)
+    ahead_.push_back({.command = step.commands[i],
+                      .reply = std::exchange(last, take_reply(reply, i - 1)),
+                      .follows_autocommit = !step.expects_transaction});
+  this->reply(std::move(last));
+}
+
+// The leader does not let the user write.
+void OwnedStream::apply_refusal(StreamError why) {
+  // This node would have let it, and has released the snapshot that later reads would need.
+  if (transaction_.is_reading() && record_ && !snapshot_) {
+    fail_transaction({ErrorKind::aborted, "the transaction was rolled back: " + why.text});
+    record_.reset();
+  }
+  reply(std::unexpected(std::move(why)));
+}
+
+void OwnedStream::apply_known(StepReply reply) {
+  StreamError why = std::move(reply.error);
+  record_.reset();
+  request_->end = std::unexpected(why);
+  if (reply.response) {
+    request_->end = std::move(reply.response);
+    why = {ErrorKind::repeated, "the request was carried out before"};
+  }
+  close(why);
+  if (statement_) this->reply(std::unexpected(std::move(why)));
+}
+
+void OwnedStream::apply_failure(const Step& step, StreamError why, bool has_lost_connection) {
+  const bool is_unknown = why.kind == ErrorKind::unknown;
+  const bool has_statement = !step.commands.empty();
+  const Control control = has_statement ? statement_->control : Control::none;
+  // Any of the statements after a BEGIN may have failed. If the BEGIN got the error, the rest would
+  // run outside a transaction.
+  const bool has_begun = !is_unknown && step.commands.size() > 1 && step.expects_transaction &&
+                         !transaction_.is_live();
+  if (transaction_.is_live() || has_begun) fail_transaction(why);
+  record_.reset();
+  if (control == Control::commit || control == Control::rollback) transaction_.leave();
+  const bool ends_only_transaction =
+      step.is_handover() || why.kind == ErrorKind::conflict || why.kind == ErrorKind::timed_out;
+  const bool fails_key = has_key() && (!ends_only_transaction || request_->has_unsealed_commit);
+  // Otherwise the statements after the first would be reported as not having run.
+  const bool fails_request = fails_key || (is_unknown && step.commands.size() > 1);
+  if (fails_request && request_->end) request_->end = std::unexpected(why);
+  if ((is_unknown || fails_key || (has_lost_connection && state_.has_connection)) && !closed_)
+    closed_ = {ErrorKind::closed, why.text};
+  if (!has_statement) return;
+  reply(control == Control::rollback || has_begun ? StatementReply()
+                                                  : std::unexpected(std::move(why)));
+}
+
+// --- Status and invariants
+
+std::optional<TimePoint> OwnedStream::unused_since() const {
+  if (request_ || closed_ || transaction_.is_live()) return std::nullopt;
+  return idle_since_;
+}
+
+std::optional<Duration> OwnedStream::snapshot_age() const {
+  if (!snapshot_ || snapshot_->phase == StreamSnapshot::Phase::reserved) return std::nullopt;
+  return services_.now() - snapshot_->since;
+}
+
+void OwnedStream::add_to(StreamsStatus& status) const {
+  const bool is_live = transaction_.is_live();
+  if (is_live) ++status.in_transaction;
+  if (!is_live && !request_) return;
+  const TimePoint now = services_.now();
+  status.active.push_back({.age = now - (is_live ? transaction_.began() : request_->started),
+                           .idle = request_ ? Duration::zero() : now - idle_since_});
+}
+
+void OwnedStream::add_to(Usage& usage) const {
+  if (snapshot_) ++usage.snapshots;
+  if (work_ == Work::snapshot) ++usage.waiters;
+  if (work_ == Work::step) ++usage.steps;
+  if (needs_leader()) ++usage.listed;
+  if (record_) usage.recorded_bytes += record_->bytes();
+}
+
+void OwnedStream::check_invariants() const {
+  // Whatever the client waits for, some work is under way that will end the wait.
+  if (statement_) CHECK(request_ && !request_->done && work_ != Work::none && ahead_.empty());
+  if (request_ && request_->done) CHECK(work_ == Work::step);
+  if (!ahead_.empty()) CHECK(request_ && !request_->done);
+
+  const bool reads = work_ == Work::snapshot || work_ == Work::read;
+  CHECK(reads == (read_demand_ != nullptr));
+  if (reads) CHECK(statement_ && !has_written());
+  if (reads && closed_) CHECK(read_demand_->has_ended());
+  CHECK((work_ == Work::step) == services_.sender.is_sending(id_));
+  CHECK(needs_leader() == services_.listing.contains(id_));
+
+  // A transaction reads either from its snapshot or on the writer.
+  if (snapshot_) CHECK(!has_written() && work_ != Work::snapshot);
+  if (snapshot_ && !transaction_.is_reading()) CHECK(reads && read_demand_->has_ended());
+  if (!record_) return;
+  CHECK(has_written() || transaction_.is_reading());
+  CHECK(!closed_ || work_ == Work::step);
+  CHECK(record_->last_step() <= services_.sender.last_number());
+}
+
+}  // namespace lockstep::node

@@ -1,0 +1,52 @@
+#include "node/stream/owner/snapshot_pool.h"
+
+#include <utility>
+
+#include "base/check.h"
+
+namespace lockstep::node {
+namespace {
+
+constexpr Duration kHeldTimeMax = seconds(3);  // Longer than a drain of the WAL.
+constexpr std::size_t kSpareSnapshotsMax = 16;
+
+}  // namespace
+
+std::optional<StreamSnapshot> SnapshotPool::take() {
+  if (taken_ >= limit_) return std::nullopt;
+  ++taken_;
+  if (spare_.empty()) return StreamSnapshot{std::make_unique<sql::ReadSnapshot>()};
+  StreamSnapshot snapshot{std::move(spare_.back())};
+  spare_.pop_back();
+  return snapshot;
+}
+
+void SnapshotPool::give_back(StreamSnapshot snapshot) {
+  CHECK(taken_ > 0 && snapshot.connection != nullptr);
+  --taken_;
+  snapshot.connection->end();
+  if (spare_.size() < kSpareSnapshotsMax) spare_.push_back(std::move(snapshot.connection));
+}
+
+void SnapshotPool::wait(Waiter waiter) {
+  CHECK(is_held_);
+  waiters_.push_back(std::move(waiter));
+}
+
+// More transactions may have gathered than can have a snapshot at once. They leave a quarter of the
+// snapshots to those that arrive now, which do not wait for one.
+void SnapshotPool::resume_waiters(TimePoint now) {
+  const std::size_t share = limit_ - limit_ / 4;
+  for (auto next = waiters_.begin(); next != waiters_.end();) {
+    if (!next->demand->has_ended() && (is_held_ || taken_ >= share) &&
+        now - next->since < kHeldTimeMax) {
+      ++next;
+      continue;
+    }
+    auto resume = std::move(next->resume);
+    next = waiters_.erase(next);
+    resume();
+  }
+}
+
+}  // namespace lockstep::node

@@ -1,0 +1,74 @@
+#include "node/stream/owner/stream_reader.h"
+
+#include <utility>
+
+#include "base/bugs.h"
+#include "node/read/reader.h"
+#include "node/stream/owner/leader_wait.h"
+
+namespace lockstep::node {
+namespace {
+
+constexpr Duration kStreamReadWait = seconds(10);  // For the read index to be applied.
+constexpr Duration kReadIndexWait = seconds(1);    // For one response of the leader.
+
+}  // namespace
+
+StreamReader::StreamReader(env::Env env, RequestSeeds seeds, const Streams::Parts& node)
+    : env_(env), seeds_(std::move(seeds)), node_(node) {}
+
+void StreamReader::run(Job job) {
+  const auto shared = std::make_shared<Job>(std::move(job));
+  if (shared->snapshot != nullptr && shared->snapshot->phase == StreamSnapshot::Phase::open)
+    return query(shared);
+  node_.applier.expect_readers();
+  if (LOCKSTEP_BUG(owner_reads_unconfirmed) && node_.consensus.core().role() != raft::Role::leader)
+    return read_at(shared, node_.applier.applied());
+  ask_index(shared);
+}
+
+void StreamReader::ask_index(const JobPtr& job) {
+  node_.gate.ask_index(kReadIndexWait, life_.guard([this, job](Result<LogIndex> index) {
+    if (index) return read_at(job, *index);
+    const TimePoint now = env_.clock.now();
+    if (job->demand->has_ended() || !may_wait_for_leader(node_) ||
+        index.error().code == Errc::busy || now - job->started >= kStreamRetryTime)
+      return job->done(std::unexpected(std::move(index).error()));
+    env_.turns.at(now + kStreamRetryPause, life_.guard([this, job] { ask_index(job); }));
+  }));
+}
+
+void StreamReader::read_at(const JobPtr& job, LogIndex index) {
+  node_.applier.when_applied(
+      index, env_.clock.now() + kStreamReadWait, life_.guard([this, job](bool is_applied) {
+        if (!is_applied || job->demand->has_ended())
+          return job->done(fail(Errc::timeout, "this node has not applied its log in time"));
+        // A read that has failed may already have opened the snapshot, so the first floor stays.
+        StreamSnapshot* const snapshot = job->snapshot;
+        if (snapshot != nullptr && snapshot->phase == StreamSnapshot::Phase::reserved) {
+          snapshot->phase = StreamSnapshot::Phase::submitted;
+          snapshot->floor = node_.applier.applied();
+          snapshot->since = env_.clock.now();
+        }
+        query(job);
+      }));
+}
+
+void StreamReader::query(const JobPtr& job) {
+  const wire::Stamp stamp{env_.clock.wall(), seeds_.next(), node_.consensus.foreign_keys(), {}};
+  wire::stamp_command(job->command, stamp);
+  const auto read = std::make_shared<sql::StreamRead>(
+      job->state, job->snapshot != nullptr ? job->snapshot->connection.get() : nullptr,
+      job->only_describes);
+  auto done = [job, read, stamp](const Result<Answer>& answer) {
+    if (!answer) return job->done(std::unexpected(answer.error()));
+    if (!read->outcome || job->demand->has_ended())
+      return job->done(fail(Errc::busy, answer->result.error));
+    if (job->snapshot != nullptr) job->snapshot->phase = StreamSnapshot::Phase::open;
+    job->done(Outcome{*read, stamp});
+  };
+  node_.pool.query(job->command, {.demand = job->demand, .stream_read = read}, {},
+                   life_.guard(std::move(done)));
+}
+
+}  // namespace lockstep::node

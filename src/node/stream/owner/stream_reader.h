@@ -1,0 +1,51 @@
+// Runs the statements of streams on the read pool. A statement outside a transaction, and the first
+// one on a snapshot, waits until this node has applied a read index, so both are linearizable.
+// Event-loop thread only.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "node/stream/owner/snapshot_pool.h"
+#include "node/stream/streams.h"
+
+namespace lockstep::node {
+
+class StreamReader {
+ public:
+  struct Outcome {
+    sql::StreamRead& read;  // It has an outcome, and is valid during the call.
+    wire::Stamp stamp;
+  };
+  // What a job refers to must stay unchanged until `done` is called.
+  struct Job {
+    std::string& command;  // The reader stamps it.
+    const sql::StreamState& state;
+    StreamSnapshot* snapshot;  // Null outside a transaction. The reader advances its phase.
+    bool only_describes;
+    TimePoint started;
+    std::shared_ptr<sql::Demand> demand;  // If it ends, the job fails.
+    // Is called once, unless the node stops. Only an error may come inside run().
+    std::move_only_function<void(Result<Outcome>)> done;
+  };
+
+  // `node` outlives the reader.
+  StreamReader(env::Env env, RequestSeeds seeds, const Streams::Parts& node);
+
+  void run(Job job);
+
+ private:
+  using JobPtr = std::shared_ptr<Job>;
+
+  void ask_index(const JobPtr& job);
+  void read_at(const JobPtr& job, LogIndex index);
+  void query(const JobPtr& job);
+
+  env::Env env_;
+  RequestSeeds seeds_;
+  const Streams::Parts& node_;
+  Lifeline life_;
+};
+
+}  // namespace lockstep::node
