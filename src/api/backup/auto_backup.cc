@@ -11,6 +11,7 @@
 #include "api/backup/backup_rivals.h"
 #include "api/backup/node_requests.h"
 #include "base/bugs.h"
+#include "base/check.h"
 #include "base/duration.h"
 #include "sql/result_stream.h"
 #include "wire/command.h"
@@ -58,6 +59,15 @@ class SpoolingStream final : public sql::ResultStream {
   sql::Demand ended_;
 };
 
+// A check makes at most one copy, and has at most one outcome.
+void check_backup_counts(const BackupCounts& counts, bool is_checking) {
+  CHECK(counts.uploaded <= counts.copies);
+  CHECK(counts.copies + counts.copies_failed <= counts.checks);
+  const std::uint64_t outcomes =
+      counts.uploaded + counts.skipped + counts.skipped_by_id + counts.failed;
+  CHECK(outcomes + (is_checking ? 1 : 0) <= counts.checks);
+}
+
 bool has_restore_failed(const node::Node& node) {
   return cluster_settings(node).restore_failed && !LOCKSTEP_BUG(failed_restore_uploads);
 }
@@ -73,6 +83,7 @@ AutoBackup::AutoBackup(ServiceEnv env, env::StoreWorkers& store, BackupOptions o
       key_watch_(store, env.log, "backup", options_.key) {}
 
 void AutoBackup::attach(node::Node& node) {
+  CHECK(!attached_);
   node_ = &node;
   attached_.emplace();
   tick();
@@ -90,6 +101,8 @@ void AutoBackup::detach() {
 void AutoBackup::tick() {
   const raft::Core& core = node_->core();
   const TimePoint now = env_.clock.now();
+  CHECK(!leadership_ || leadership_->term <= core.term());
+  check_backup_counts(counts_, attempt_.has_value());
   if (core.role() != raft::Role::leader || core.membership().cluster.is_nil()) {
     leadership_.reset();
     counts_.consecutive_failures = 0;
@@ -140,6 +153,7 @@ void AutoBackup::watch_keys() {
 }
 
 void AutoBackup::search_keys() {
+  CHECK(leadership_ && !is_searching_keys_);
   is_searching_keys_ = true;
   leadership_->key_search_due =
       env_.clock.now() + std::min(kKeySearchIntervals * options_.interval, kKeySearchPeriodMax);
@@ -203,6 +217,7 @@ std::string AutoBackup::next_timestamped_key(const Survey& survey) const {
 }
 
 void AutoBackup::check() {
+  CHECK(leadership_ && !attempt_);
   ++counts_.checks;
   attempt_ = Attempt{.began = env_.clock.now(), .logged_at = env_.clock.now()};
   UploadPlan& plan = attempt_->plan;
@@ -251,6 +266,7 @@ void AutoBackup::check() {
 }
 
 void AutoBackup::compare(const Survey& survey) {
+  CHECK(is_attempt_current());
   const Result<StoredBackup>& found = survey.found;
   const BackupState state = database_state();
   const bool is_hidden = !found && found.error().code == Errc::refused;
@@ -357,6 +373,8 @@ void AutoBackup::copy() {
 }
 
 void AutoBackup::upload(std::shared_ptr<env::ScratchFile> copy) {
+  // A deposed leader must not begin to replace its successor's backup.
+  CHECK(is_attempt_current());
   attempt_->copy_bytes = copy->size();
   const auto work = [plan = attempt_->plan, copy = std::move(copy), scratch = store_.scratch(),
                      progress = attempt_->progress](env::ObjectStore& store) {
@@ -370,6 +388,7 @@ void AutoBackup::upload(std::shared_ptr<env::ScratchFile> copy) {
 }
 
 void AutoBackup::uploaded(const UploadOutcome& outcome) {
+  CHECK(attempt_);
   const UploadPlan plan = attempt_->plan;
   last_index_ = plan.label.index;
   last_duration_ = env_.clock.now() - attempt_->began;
@@ -439,6 +458,7 @@ void AutoBackup::give_up(const Error& error) {
 }
 
 bool AutoBackup::is_attempt_current() const {
+  CHECK(attempt_);
   const raft::Core& core = node_->core();
   return leadership_ && core.role() == raft::Role::leader && core.term() == leadership_->term &&
          core.term() == attempt_->plan.label.term;

@@ -10,6 +10,7 @@
 #include "api/backup/backup_rivals.h"
 #include "api/backup/node_requests.h"
 #include "base/bugs.h"
+#include "base/check.h"
 #include "base/duration.h"
 #include "base/hash.h"
 #include "node/archive/target.h"
@@ -72,6 +73,7 @@ AutoRestore::AutoRestore(ServiceEnv env, env::StoreWorkers& store, AutoRestoreOp
       fatal_(std::move(fatal)) {}
 
 Status AutoRestore::prepare(env::Disk& disk) {
+  CHECK(disk_ == nullptr);
   disk_ = &disk;
   TRY_ASSIGN(const auto names, disk.list());
   if (std::ranges::count(names, kRestoreMarker) > 0) return {};
@@ -86,6 +88,7 @@ Status AutoRestore::prepare(env::Disk& disk) {
 }
 
 void AutoRestore::attach(node::Node& node) {
+  CHECK(disk_ != nullptr && !attached_);
   node_ = &node;
   attached_.emplace();
   if (!gate_->has_ended()) look();
@@ -124,6 +127,7 @@ void AutoRestore::look_later() {
 }
 
 void AutoRestore::start_download() {
+  CHECK(!download_ && !fetched_);
   env_.log.write(LogLevel::info, "restore",
                  "downloading the backup " + store_.describe(options_.key));
   download_ = std::make_unique<Download>();
@@ -167,6 +171,7 @@ void AutoRestore::watch_download() {
 }
 
 void AutoRestore::downloaded(Result<FetchedBackup> fetched) {
+  CHECK(download_ && !fetched_);
   download_->progress->cancel();
   download_.reset();
   if (!fetched) {
@@ -253,6 +258,7 @@ bool AutoRestore::write_record(std::shared_ptr<Record>& record, env::StoreWorker
 
 // The settings come first, so a later leader that finds the data loaded finds them too.
 void AutoRestore::apply_settings(Term term) {
+  CHECK(fetched_ && *fetched_);
   const FetchedBackup& backup = **fetched_;
   if (!backup.is_sqlite) return stop_start("it is not a SQLite database file");
   const auto load =
@@ -279,6 +285,8 @@ void AutoRestore::read_piece(const std::shared_ptr<Load>& load) {
 }
 
 void AutoRestore::write_step(const std::shared_ptr<Load>& load) {
+  // Once the gate is open, a load could overwrite a client's write.
+  CHECK(!gate_->has_ended() && fetched_ && *fetched_);
   if (!load->command) return stop_start(load->command.error().text);
   // The database is known to be empty only in the term in which it was read.
   if (node_->core().term() != load->term) return look_later();
@@ -326,6 +334,7 @@ void AutoRestore::load_failed(const Load& load, const Error& error) {
 }
 
 void AutoRestore::finish() {
+  CHECK(!gate_->has_ended());
   gate_->end();
   if (download_) download_->progress->cancel();
   download_.reset();

@@ -12,6 +12,7 @@
 #include "api/backup/node_requests.h"
 #include "api/json/json_request.h"
 #include "base/bugs.h"
+#include "base/check.h"
 #include "base/duration.h"
 
 namespace lockstep::api {
@@ -36,6 +37,7 @@ std::optional<WallTime> read_due_time(env::Disk& disk, const std::string& name) 
 }  // namespace
 
 void PeriodicStatement::attach(node::Node& node, env::Disk& disk) {
+  CHECK(!attached_);
   node_ = &node;
   disk_ = &disk;
   attached_.emplace();

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/check.h"
 #include "sql/util/script.h"
 
 namespace lockstep::api::hrana {
@@ -27,6 +28,7 @@ std::size_t command_bytes_of(const Step& step) {
 std::vector<std::string> Predictor::predict(const Pipeline& pipeline, const Position& at,
                                             const node::LookAhead& wanted) {
   using enum Operation::Kind;
+  CHECK(commands_.empty() && at.operation < pipeline.operations.size());
   wanted_ = wanted;
   const Operation& current = pipeline.operations[at.operation];
   bool goes_on = current.kind != sequence || add_script(at.script);

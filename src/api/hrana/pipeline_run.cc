@@ -15,6 +15,7 @@
 #include "api/request/forwarding.h"
 #include "api/request/replies.h"
 #include "base/bugs.h"
+#include "base/check.h"
 #include "base/no_memory.h"
 #include "node/stream/streams.h"
 #include "sql/util/script.h"
@@ -94,17 +95,28 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     std::string results;  // To be stored with the key.
   };
 
-  Operation& operation() { return pipeline_.operations[next_]; }
-  Step& step() { return operation().steps[steps_.size()]; }
+  Operation& operation() {
+    CHECK(next_ < pipeline_.operations.size());
+    return pipeline_.operations[next_];
+  }
+  Step& step() {
+    CHECK(steps_.size() < operation().steps.size());
+    return operation().steps[steps_.size()];
+  }
 
   [[nodiscard]] bool is_autocommit() const {
     return ended_while_closed_ || streams_.is_autocommit(stream_);
   }
 
-  // A callback that keeps this object alive, and does nothing once the handler is gone.
+  // A callback that keeps this object alive, and does nothing once the handler is gone. A run
+  // waits for one such callback at a time.
   template <class Argument>
   auto then(void (PipelineRun::*method)(Argument)) {
+    CHECK(!is_waiting_);
+    is_waiting_ = true;
     return context_.life.guard([self = shared_from_this(), method](Argument argument) {
+      CHECK(self->is_waiting_);
+      self->is_waiting_ = false;
       ((*self).*method)(std::move(argument));
     });
   }
@@ -261,6 +273,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   }
 
   void finish() {
+    CHECK(steps_.empty() && sequence_ == nullptr && !has_run_ahead_);
     std::optional<std::string> baton;
     if (!pipeline_.closes()) baton = issue_baton();
     const bool is_long = body_.size() >= kLongBody || exchange_->request.body.size() >= kLongBody;
@@ -312,6 +325,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   const bool has_key_;
   Loss loss_;                  // Until the client ends its lost transaction.
   bool keeps_stream_ = false;  // The response's baton names this node as the owner.
+  bool is_waiting_ = false;    // See then().
   bool has_executed_ = false;
   bool ends_transaction_ = false;  // The current statement is COMMIT or ROLLBACK.
   // Such a statement has met a closed stream. The client may send no other, so it counts.

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/text/go_format.h"
+#include "base/check.h"
 
 namespace lockstep::api::hrana {
 namespace {
@@ -77,6 +78,7 @@ void ResponseBody::add_only_result(Rendered result) {
 }
 
 void ResponseBody::add(Operation::Kind kind, Rendered result) {
+  CHECK(!is_in_batch_);
   if (is_version_1(endpoint_)) {
     if (kind == Operation::Kind::execute) add_only_result(std::move(result));
     return;
@@ -90,11 +92,14 @@ void ResponseBody::add(Operation::Kind kind, Rendered result) {
 }
 
 void ResponseBody::add_autocommit(bool is_autocommit) {
+  CHECK(!is_in_batch_);
   begin_result(ok_prefix(Operation::Kind::get_autocommit));
   results_.append(is_autocommit ? R"(,"is_autocommit":true}})" : R"(,"is_autocommit":false}})");
 }
 
 void ResponseBody::begin_batch() {
+  CHECK(!is_in_batch_);
+  is_in_batch_ = true;
   steps_ = 0;
   if (endpoint_ == Endpoint::cursor) return;
   if (endpoint_ == Endpoint::pipeline) begin_result(ok_prefix(Operation::Kind::batch) + ",");
@@ -102,6 +107,7 @@ void ResponseBody::begin_batch() {
 }
 
 void ResponseBody::add_step(std::optional<Rendered> result) {
+  CHECK(is_in_batch_);
   const std::size_t step = steps_++;
   const bool is_ok = result && result->has_value();
   const bool has_failed = result && !is_ok;
@@ -121,6 +127,8 @@ void ResponseBody::add_step(std::optional<Rendered> result) {
 }
 
 void ResponseBody::end_batch() {
+  CHECK(is_in_batch_);
+  is_in_batch_ = false;
   if (endpoint_ == Endpoint::cursor) return;
   results_.append(R"(],"step_errors":[)");
   for (std::string& piece : step_errors_.all) results_.append(std::move(piece));
@@ -129,6 +137,7 @@ void ResponseBody::end_batch() {
 }
 
 std::string ResponseBody::take(std::string head) {
+  CHECK(!is_in_batch_);
   if (endpoint_ == Endpoint::pipeline) results_.append("]}");
   head.reserve(head.size() + results_.size);
   for (std::string& piece : results_.all) head += std::string(std::move(piece));

@@ -54,6 +54,7 @@ class ResponseBody {
   Pieces results_;
   Pieces step_errors_;  // Of the current batch. They follow its results.
   std::size_t operations_ = 0;
+  bool is_in_batch_ = false;
   std::size_t steps_ = 0;  // Of the current batch.
 };
 

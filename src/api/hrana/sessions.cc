@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/check.h"
 #include "base/hash.h"
 
 namespace lockstep::api::hrana {
@@ -27,12 +28,16 @@ std::size_t Sessions::SpentHash::operator()(const SpentKey& key) const {
 }
 
 void Sessions::add(node::StreamId stream, std::string user, bool is_relayed) {
-  sessions_.emplace(stream, Session{.user = std::move(user), .is_relayed = is_relayed});
+  const bool is_new =
+      sessions_.emplace(stream, Session{.user = std::move(user), .is_relayed = is_relayed}).second;
+  CHECK(is_new);
 }
 
 void Sessions::remove(node::StreamId stream, const std::string& reason) {
   expire(stream, reason);
-  stored_bytes_ -= sessions_.extract(stream).mapped().stored.bytes;
+  const std::size_t bytes = sessions_.extract(stream).mapped().stored.bytes;
+  CHECK(sessions_.empty() ? bytes == stored_bytes_ : bytes <= stored_bytes_);
+  stored_bytes_ -= bytes;
 }
 
 void Sessions::expire(node::StreamId stream, const std::string& reason) {
@@ -44,6 +49,7 @@ void Sessions::expire(node::StreamId stream, const std::string& reason) {
 void Sessions::remember(const SpentKey& key, Spent spent) {
   if (!spent_.insert_or_assign(key, std::move(spent)).second) return;
   spent_order_.push_back(key);
+  CHECK(spent_order_.size() == spent_.size());
   if (spent_order_.size() <= kSpentBatonsMax) return;
   spent_.erase(spent_order_.front());
   spent_order_.pop_front();
@@ -87,6 +93,7 @@ std::string Sessions::issue(Baton baton, std::string_view user) {
   baton.nonce = draw_nonce();
   if (baton.owner) {
     Session& session = sessions_.at(baton.owner->stream);
+    CHECK(!session.valid);  // The request that gets this baton has used up the one before.
     session.valid = baton.nonce;
     session.in_transaction = baton.in_transaction;
   }
@@ -143,6 +150,7 @@ std::expected<void, Failure> Sessions::resolve_stored_sql(node::StreamId stream,
   StoredSql stored = session.stored;
   for (Operation& operation : pipeline.operations)
     if (auto applied = stored.apply(operation); !applied) return applied;
+  CHECK(stored.texts.empty() == (stored.bytes == 0));
   const std::size_t all_bytes = stored_bytes_ - session.stored.bytes + stored.bytes;
   if (all_bytes > kAllStoredBytesMax)
     return std::unexpected(

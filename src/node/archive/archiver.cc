@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/check.h"
 #include "node/archive/session.h"
 #include "node/archive/standby.h"
 
@@ -33,7 +34,10 @@ Archiver::Archiver(ArchiveParts parts)
       ran_at_(context_->now()),
       ticker_(context_->env, context_->period(), [this] { tick(); }),
       drain_ticker_(context_->env, kDrainPoll, [this] { continue_drain(); }) {
-  context_->changed = [this] { publish(); };
+  context_->changed = [this] {
+    publish();
+    check_invariants();
+  };
   context_->target.drain = std::bind_front(&Archiver::begin_drain, this);
   context_->hold_log_after({});
   const WallTime now = context_->env.clock.wall();
@@ -53,6 +57,7 @@ Archiver::~Archiver() {
 
 // The time of a commit is the moment at which its leader applies it, and responds to the client.
 void Archiver::applied(LogIndex index) {
+  CHECK(index >= led_through_);
   watch_for_pause();
   const raft::Core& core = context_->consensus.core();
   const WallTime now = context_->env.clock.wall();
@@ -71,6 +76,7 @@ void Archiver::applied(LogIndex index) {
   watch_for_empty_database();
   ArchiveStatus& status = context_->target.status;
   if (session_ && !status.pending_since && index > status.archived) status.pending_since = now;
+  check_invariants();
 }
 
 // A leader that is to restore a backup is not in service while its database is empty.
@@ -140,6 +146,7 @@ void Archiver::tick() {
   if (session_) session_->tick();
   if (standby_) standby_->tick();
   publish();
+  check_invariants();
 }
 
 void Archiver::publish() {
@@ -165,9 +172,11 @@ void Archiver::begin_drain(std::function<void()> done) {
                  .done = std::move(done)};
   context_->is_draining = !LOCKSTEP_BUG(archive_stop_drops_tail);
   drain_ticker_.poke();
+  check_invariants();
 }
 
 void Archiver::continue_drain() {
+  CHECK(drain_);
   if (context_->is_draining) tick();
   const ArchiveStatus& status = context_->target.status;
   const bool is_behind = context_->is_draining && ((session_ && !session_->has_caught_up()) ||
@@ -186,6 +195,16 @@ void Archiver::continue_drain() {
   context_->is_draining = false;
   drain_ticker_.stop();
   std::exchange(drain_, std::nullopt)->done();
+}
+
+void Archiver::check_invariants() const {
+  CHECK(!session_ || !standby_);
+  CHECK(drain_.has_value() == drain_ticker_.running());
+  CHECK(drain_ || !context_->is_draining);
+  if (session_) session_->check_invariants();
+  if (!shipper_) return;
+  CHECK(session_ || standby_);
+  shipper_->check_invariants();
 }
 
 }  // namespace lockstep::node

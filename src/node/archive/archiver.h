@@ -64,6 +64,8 @@ class Archiver {
   void publish();
   void begin_drain(std::function<void()> done);
   void continue_drain();
+  // Runs after each tick, applied batch and job. It takes constant time.
+  void check_invariants() const;
 
   const std::unique_ptr<ArchiveContext> context_;
   bool is_database_empty_ = true;  // This node has not seen it with data yet.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/check.h"
 
 namespace lockstep::node {
 namespace {
@@ -26,6 +27,7 @@ BaseCopier::BaseCopier(ArchiveContext& context, const LogShipper& shipper,
       job_(context) {}
 
 void BaseCopier::tick() {
+  CHECK(done_);
   if (!job_.is_ready()) return;
   if (resumes_after_) return resume();
   if (!copy_) return begin();
@@ -113,6 +115,8 @@ void BaseCopier::read_more() {
   const std::uint32_t count = std::min(wanted, kPagesPerRead);
   job_.read_pages(copy_->pages_read + 1, count,
                   [this, count](const sql::PageRange& range, std::optional<ArchivedState>) {
+                    CHECK(range.bytes.size() == std::size_t{count} * wire::kPageSize);
+                    CHECK(range.index >= copy_->name.last);
                     *part_ += range.bytes;
                     copy_->pages_read += count;
                     if (!LOCKSTEP_BUG(archive_base_ends_early)) copy_->name.last = range.index;
@@ -148,6 +152,8 @@ void BaseCopier::upload_state(const ObjectName& name) {
       },
       [this](const Status&) {
         if (std::exchange(start_, std::nullopt)) return tick();
+        CHECK(copy_->pages_read == copy_->state.pages && part_->empty());
+        CHECK(shipper_.archived() >= copy_->name.last);
         ++context_.target.status.bases;
         context_.log(LogLevel::info, fmt::format("archived a base of {} pages at index {}",
                                                  copy_->state.pages, copy_->name.last.value));

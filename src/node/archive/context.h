@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "node/archive/archiver.h"
 #include "node/archive/history_ends.h"
 #include "node/archive/target.h"
@@ -90,6 +91,7 @@ class ArchiveJob {
   // `next` may destroy this job.
   template <class Next>
   auto step(Next next) {
+    CHECK(!is_busy_);
     is_busy_ = true;
     return life_.guard([this, &context = context_, next = std::move(next)](auto result) mutable {
       is_busy_ = false;

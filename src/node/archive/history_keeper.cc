@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/check.h"
 #include "node/archive/catalog.h"
 
 namespace lockstep::node {
@@ -246,6 +247,7 @@ void HistoryKeeper::delete_more() {
   retention_.run(
       [expiry = expired_.back()](ArchivePlace& place) { return delete_expired(place, expiry); },
       [this](Result<std::optional<Expiry>> rest) {
+        CHECK(!expired_.empty());
         expired_.pop_back();
         if (*rest) expired_.push_back(std::move(**rest));
         if (expired_.empty()) search_keys_again();
@@ -267,6 +269,14 @@ void HistoryKeeper::describe(ArchiveStatus& status) const {
   status.restorable_from = std::min(restorable_from_.value_or(base_->time), base_->time);
   const auto last = tail();
   status.restorable_until = last ? std::max(last->time, base_->time) : base_->time;
+}
+
+void HistoryKeeper::check_invariants() const {
+  // Retention deletes older bases only while the newest one is usable.
+  CHECK(base_ || !is_base_usable_ || LOCKSTEP_BUG(archive_upload_loops));
+  CHECK(!base_ || !owes_first_base_);
+  CHECK(!base_ || damage_.empty());
+  CHECK(unlisted_since_ || listing_error_.empty());
 }
 
 }  // namespace lockstep::node

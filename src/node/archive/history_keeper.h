@@ -25,6 +25,7 @@ class HistoryKeeper {
   [[nodiscard]] bool has_base() const { return base_.has_value(); }
   // Sets the times, used keys and warning of `status`, and its error if that is empty.
   void describe(ArchiveStatus& status) const;
+  void check_invariants() const;
 
  private:
   [[nodiscard]] bool is_base_due() const;

@@ -4,8 +4,14 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/check.h"
 
 namespace lockstep::node {
+namespace {
+
+constexpr std::size_t kEncodedObjectsMax = 2;
+
+}  // namespace
 
 LogShipper::LogShipper(ArchiveContext& context, std::string history, LogIndex archived,
                        ArchivedState state)
@@ -33,7 +39,7 @@ void LogShipper::ship_through(LogIndex index) {
 
 void LogShipper::advance() {
   if (!encoded_.empty() && upload_.is_ready()) upload_next();
-  if (encoded_.size() < 2 && encoded_through_ < goal_ && break_ == Break::none &&
+  if (encoded_.size() < kEncodedObjectsMax && encoded_through_ < goal_ && break_ == Break::none &&
       encoding_.is_ready())
     encode_next();
 }
@@ -110,6 +116,21 @@ void LogShipper::upload_next() {
                 context_.hold_log_after(archived_);
                 advance();
               });
+}
+
+void LogShipper::check_invariants() const {
+  // The log keeps every entry that the history lacks.
+  CHECK(context_.held == archived_);
+  CHECK(encoded_.size() <= kEncodedObjectsMax);
+  if (LOCKSTEP_BUG(archive_gap_ignored)) return;
+  // The waiting objects continue the history without a hole.
+  LogIndex end = archived_;
+  for (const Encoded& object : encoded_) {
+    CHECK(object.name.first == end.next() && object.name.last > end);
+    end = object.name.last;
+  }
+  CHECK(end == encoded_through_);
+  CHECK(encoded_through_ <= goal_);
 }
 
 }  // namespace lockstep::node

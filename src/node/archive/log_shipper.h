@@ -35,6 +35,7 @@ class LogShipper {
   [[nodiscard]] const std::string& error() const {
     return upload_.error().empty() ? encoding_.error() : upload_.error();
   }
+  void check_invariants() const;
 
  private:
   struct Encoded {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/check.h"
 
 namespace lockstep::node {
 namespace {
@@ -150,6 +151,7 @@ void ArchiveSession::start_history() {
 
 void ArchiveSession::use_history(const std::string& history, LogIndex index,
                                  const ArchivedState& state, const HistoryEnd* end) {
+  CHECK(!keeper_);  // It would refer to the shipper that is replaced here.
   needs_new_history_ = false;
   wait_.reset();
   upload_due_ = {};
@@ -172,6 +174,13 @@ void ArchiveSession::describe(ArchiveStatus& status) const {
   if (status.archived < context_.applier.applied())
     status.pending_since = context_.times.of(status.archived.next(), context_.env.clock.wall());
   keeper_->describe(status);
+}
+
+void ArchiveSession::check_invariants() const {
+  CHECK((keeper_ != nullptr) == (shipper_ != nullptr));
+  if (!keeper_) return;
+  CHECK(!needs_new_history_ && !wait_);
+  keeper_->check_invariants();
 }
 
 }  // namespace lockstep::node

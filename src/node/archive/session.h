@@ -23,6 +23,7 @@ class ArchiveSession {
   [[nodiscard]] bool has_caught_up() const;
   // Sets the leader's fields of `status`, and its error if that is empty.
   void describe(ArchiveStatus& status) const;
+  void check_invariants() const;
 
  private:
   // A series of searches that found no history to continue, and the same furthest end.

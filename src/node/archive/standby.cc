@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/bugs.h"
+#include "base/check.h"
 
 namespace lockstep::node {
 namespace {
@@ -103,6 +104,7 @@ void ArchiveStandby::note(const HistoryEnds& found, const HistoryQuery& query) {
   context_.log(LogLevel::info,
                fmt::format("uploading the entries {} to {}, which history {} lacks",
                            end->index().next().value, goal.value, end->tail.history));
+  CHECK(!shipper_);
   shipper_ = std::make_unique<LogShipper>(context_, end->tail.history, end->index(), *end->state);
   shipper_->ship_through(goal);
 }

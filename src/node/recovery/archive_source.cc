@@ -7,6 +7,8 @@
 #include <tuple>
 #include <utility>
 
+#include "base/check.h"
+
 namespace lockstep::node {
 namespace {
 
@@ -96,6 +98,7 @@ std::vector<ClusterHistories> group_by_cluster(const std::vector<ArchiveHistory>
 }
 
 ArchiveHistory merge_histories(const ClusterHistories& histories) {
+  CHECK(!histories.empty());
   ArchiveHistory merged;
   merged.name = histories.back()->name;
   for (auto list : {&ArchiveHistory::bases, &ArchiveHistory::parts, &ArchiveHistory::logs}) {

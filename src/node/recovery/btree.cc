@@ -8,6 +8,7 @@
 #include <set>
 #include <span>
 
+#include "base/check.h"
 #include "sql/util/file_header.h"
 
 namespace lockstep::node {
@@ -144,6 +145,7 @@ std::uint32_t BtreePage::rows() const {
 
 // From the start of the cell to the end of the page, which is at least 4 bytes.
 Result<std::string_view> BtreePage::cell_bytes(std::uint32_t position) const {
+  CHECK(position < cells());
   const std::size_t pointers = header_ + (is_leaf() ? 8 : 12);
   const std::uint32_t offset = sql::big16(&bytes_[pointers + 2 * std::size_t{position}]);
   if (offset + 4 > kUsable) return malformed_page(number_);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/check.h"
 #include "node/recovery/restore_replay.h"
 #include "node/recovery/restore_time.h"
 
@@ -115,6 +116,7 @@ class Restorer {
     }
     RestoredDatabase restored = replay.at();
     if (log_end) TRY(stop_early(*log_end, restored));
+    CHECK(restored.index >= required_);
     is_too_new_ = restored.index < base.last;
     TRY(replay.verify());
     is_too_new_ = false;
@@ -127,8 +129,10 @@ class Restorer {
   // The entry after `restored` cannot be read.
   Status stop_early(const Error& why, RestoredDatabase& restored) {
     Status stopped = std::unexpected(why);
-    if (why.code == Errc::corrupt && restored.index >= required_)
+    if (why.code == Errc::corrupt && restored.index >= required_) {
+      CHECK(time_);  // A restore to an index reads nothing after it.
       stopped = check_unchanged_until(history_, reader_, *time_, why, restored);
+    }
     if (!stopped) unavailable_ = restored.index.next();
     return stopped;
   }

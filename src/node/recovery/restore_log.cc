@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace lockstep::node {
 namespace {
 
@@ -88,6 +90,7 @@ void LogCursor::announce() {
 }
 
 Status LogCursor::load(const ObjectName& object) {
+  CHECK(object.first <= index_ && index_ <= object.last);
   const auto log = reader_.read_log(object);
   if (!log && log.error().code != Errc::corrupt) return std::unexpected(log.error());
   if (!log) {

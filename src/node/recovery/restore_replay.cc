@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/check.h"
 #include "base/hash.h"
 #include "sql/checksum/page_hash.h"
 
@@ -21,6 +22,7 @@ std::uint64_t offset_of(std::uint32_t page) {
 }  // namespace
 
 Status Replay::copy_base(const ObjectName& base) {
+  CHECK(!is_usable_);
   const auto parts = history_.parts_of(base);
   if (!parts) return fail(Errc::corrupt, parts.error().text);
   TRY_ASSIGN(const ArchivedLog start, reader_.read_log(base));
@@ -37,7 +39,8 @@ Status Replay::copy_base(const ObjectName& base) {
     offset += pages.size();
   }
   file_pages_ = start.state.pages;
-  if (offset == std::uint64_t{file_pages_} * wire::kPageSize) return {};
+  is_usable_ = offset == std::uint64_t{file_pages_} * wire::kPageSize;
+  if (is_usable_) return {};
   return fail(Errc::corrupt, fmt::format("the parts of the base {} do not add up to {} pages",
                                          to_string(base), file_pages_));
 }
@@ -55,6 +58,13 @@ Result<std::string> Replay::read_part(const ObjectName& base, const ObjectName& 
 }
 
 Status Replay::apply(const ArchivedEntry& entry) {
+  CHECK(is_usable_);
+  Status applied = apply_entry(entry);
+  is_usable_ = applied.has_value();
+  return applied;
+}
+
+Status Replay::apply_entry(const ArchivedEntry& entry) {
   at_.index = at_.index.next();
   at_.time = entry.time;
   if (std::exchange(at_.state.term, entry.term) != entry.term) run_.reset();
@@ -95,6 +105,8 @@ Status Replay::commit(const wire::PageEntry& last) {
 }
 
 Status Replay::patch_earlier_entries() {
+  // The entries come either from memory or from the archive, and none is applied twice.
+  CHECK(run_->entries.empty() || run_->bytes <= kBufferedRunBytesMax);
   for (const Blob& entry : run_->entries) TRY(patch(entry));
   if (run_->bytes <= kBufferedRunBytesMax) return {};
   const LogIndex first = run_->transaction.first;
@@ -138,6 +150,7 @@ Status Replay::malformed() const {
 }
 
 Status Replay::verify() {
+  CHECK(is_usable_);
   ArchivedState counted = at_.state;
   counted.page_sum = 0;
   wire::Page page;

@@ -35,7 +35,7 @@ class Replay {
   Replay(const ArchiveHistory& history, ArchiveReader& reader, env::File& out)
       : history_(history), reader_(reader), out_(out) {}
 
-  // Replaces the content of the file. The next entry to apply is the one after `base.first`.
+  // Replaces the content of the file, once. The next entry to apply is the one after `base.first`.
   Status copy_base(const ObjectName& base);
   // Applies the entry after at().index.
   Status apply(const ArchivedEntry& entry);
@@ -54,6 +54,7 @@ class Replay {
   };
 
   Result<std::string> read_part(const ObjectName& base, const ObjectName& part);
+  Status apply_entry(const ArchivedEntry& entry);
   Status commit(const wire::PageEntry& last);
   Status patch_earlier_entries();
   Status patch(const Blob& entry);
@@ -66,6 +67,7 @@ class Replay {
   env::File& out_;
   ReplayObserver* observer_ = nullptr;
   RestoredDatabase at_;
+  bool is_usable_ = false;  // A base has been copied, and every entry since has been applied.
   std::uint32_t file_pages_ = 0;
   std::optional<Run> run_;
 };
