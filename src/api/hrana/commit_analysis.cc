@@ -10,6 +10,7 @@
 namespace lockstep::api::hrana {
 
 bool may_commit(const Pipeline& pipeline, bool in_transaction) {
+  bool is_protected = in_transaction;
   for (const Operation& operation : pipeline.operations) {
     if (operation.kind == Operation::Kind::sequence) return true;
     if (operation.kind == Operation::Kind::describe) continue;
@@ -17,10 +18,13 @@ bool may_commit(const Pipeline& pipeline, bool in_transaction) {
       if (step.stored.id) return true;
       const std::string word = sql::first_word(wire::first_sql_of(step.command));
       if (word == "select" || word == "begin") continue;
-      if (word == "commit" || word == "end" || word == "release") return true;
+      if (word == "commit" || word == "end" || word == "release") {
+        // A transaction that this pipeline has begun has only read so far.
+        if (in_transaction) return true;
+        continue;
+      }
       // Any other statement may end the transaction, as ON CONFLICT ROLLBACK does.
-      const bool is_protected = std::exchange(in_transaction, false);
-      if (!is_protected && word != "rollback") return true;
+      if (!std::exchange(is_protected, false) && word != "rollback") return true;
     }
   }
   return false;

@@ -255,6 +255,7 @@ void identify_writer(Context& context, ExchangePtr exchange) {
               }));
 }
 
+// The code is kUnavailable only for a request outside a transaction that has had no effect.
 Failure failure_of_lost_reply(const Parsed& pipeline, const std::string& cause) {
   if (!pipeline && pipeline.error().code.name != kUnavailable.name) return pipeline.error();
   const bool in_transaction = pipeline && was_issued_in_transaction(pipeline->baton.value_or(""));
@@ -283,19 +284,28 @@ void answer_lost_reply(Context& context, ExchangePtr exchange, const Error& erro
   auto parse = [endpoint = endpoint_of(*exchange)](const std::string& body) {
     return parse_if_there_is_memory(body, endpoint);
   };
-  auto answer = [&context, cause = error.code == Errc::unknown
-                                       ? "the leader changed before it responded"
-                                       : error.text](ExchangePtr asked, Parsed pipeline) {
+  const bool has_lost_leader = error.code == Errc::unknown;
+  auto answer = [&context, has_lost_leader,
+                 cause = has_lost_leader ? "the leader changed before it responded" : error.text](
+                    ExchangePtr asked, Parsed pipeline) {
     const bool has_baton = pipeline && pipeline->baton && !has_key(*asked);
     auto baton = has_baton ? decode_baton(*pipeline->baton, asked->user) : std::nullopt;
     if (baton && baton->in_transaction)
       return answer_lost_stream(context, std::move(asked), std::move(*pipeline), std::move(*baton),
                                 {.cause = cause});
+    // If it has had no effect, a failover only delays a request that opens a stream. A baton may
+    // have been spent.
+    const bool may_start_again =
+        has_lost_leader && pipeline && !pipeline->baton && survives_failover(context, *asked);
     const bool is_long = asked->request.body.size() >= kLongBody;
     work_then(
         context, is_long,
         [pipeline = std::move(pipeline), cause] { return failure_of_lost_reply(pipeline, cause); },
-        [asked = std::move(asked)](const Failure& why) { refuse(*asked, why); });
+        [&context, may_start_again, cause, asked = std::move(asked)](const Failure& why) mutable {
+          if (may_start_again && why.code.name == kUnavailable.name)
+            return serve_later(context, std::move(asked), cause);
+          refuse(*asked, why);
+        });
   };
   with_body(context, std::move(exchange), parse, std::move(answer));
 }

@@ -172,6 +172,11 @@ TEST(HranaPipeline, only_a_request_that_cannot_commit_is_called_harmless) {
   EXPECT_FALSE(may_commit(parsed(insert), true));
   EXPECT_FALSE(may_commit(parsed(execute("BEGIN") + "," + execute("SELECT 1")), false));
   EXPECT_FALSE(may_commit(parsed(insert + "," + execute("ROLLBACK")), true));
+  const std::string reads = execute("BEGIN") + "," + execute("SELECT 1") + ",";
+  EXPECT_FALSE(may_commit(parsed(reads + execute("COMMIT")), false));
+  EXPECT_TRUE(may_commit(parsed(reads + execute("COMMIT")), true));
+  EXPECT_TRUE(may_commit(parsed(reads + insert + "," + execute("COMMIT")), false));
+  EXPECT_TRUE(may_commit(parsed(reads + execute("COMMIT") + "," + insert), false));
   EXPECT_TRUE(may_commit(parsed(insert), false));
   for (const std::string& requests :
        {insert + "," + insert, execute("ROLLBACK") + "," + insert, execute("/**/ ;Commit"),
