@@ -83,6 +83,7 @@ void Applications::later(Application& application) {
 
 void Applications::begin_operation(Application& application) {
   oracle_.begin_operation();
+  application.locked_keys.reset();
   const std::uint64_t choice = rng_.below(10);
   if (choice < 2) return write_plainly(application);
   if (choice < 3) return read_plainly(application);
@@ -151,8 +152,9 @@ void Applications::plan_transaction(Application& application) {
       oracle_.has_balancer()
           ? blockers.add_transaction(holds_writer(world_.swarm(), begin) ? think_time : Duration())
           : blockers.add_owned(application.machine, begin, think_time);
-  const std::string_view cause = lost_keys_comment(world_.swarm(), begin, statements.back().pause);
-  for (Statement& each : statements) each.sql.append(" ").append(comment).append(cause);
+  for (Statement& each : statements) each.sql.append(" ").append(comment);
+  if (holds_writer(world_.swarm(), begin))
+    application.locked_keys = {.term = world_.raft_oracle().committed().back().term};
 }
 
 void Applications::send_statement(Application& application) {
@@ -163,6 +165,8 @@ void Applications::send_statement(Application& application) {
     if (!oracle_.has_balancer() &&
         world_.machine(application.machine).starts() != application.start)
       application.is_judged = false;
+    if (application.locked_keys) application.locked_keys->pause = statement.pause;
+    const bool has_keys = !ledger_[application.write].keys.empty();
     // A connection pool keeps most of its streams.
     const bool closes = commits && rng_.chance(1, 4);
     oracle_.send(
@@ -171,7 +175,8 @@ void Applications::send_statement(Application& application) {
          .request = pipeline_of(application.baton, {statement.sql}, closes),
          .writes = true,
          .is_in_transaction = true,
-         .is_judged = application.is_judged},
+         .is_judged = application.is_judged,
+         .locked_keys = has_keys ? application.locked_keys : std::nullopt},
         [this, &application](const ProbeResult& result) { on_statement(application, result); });
   });
 }
@@ -186,14 +191,22 @@ void Applications::on_statement(Application& application, const ProbeResult& res
   if (kind == Statement::Result::counter && result.is_judged)
     check_counter(application, text_of_member(body, "value"));
   if (kind == Statement::Result::returned_key)
-    write.keys.push_back(number_in(text_of_member(body, "value")));
+    note_key(application, number_in(text_of_member(body, "value")));
   if (kind == Statement::Result::last_insert_rowid)
-    write.keys.push_back(number_in(text_of_member(body, "last_insert_rowid")));
+    note_key(application, number_in(text_of_member(body, "last_insert_rowid")));
   application.statements.pop_front();
   if (!application.statements.empty()) return send_statement(application);
   write.outcome = check::Outcome::ok;
+  acknowledged_keys_.insert(write.keys.begin(), write.keys.end());
   if (write.counter) ++application.increments;
   end_operation(application, true);
+}
+
+void Applications::note_key(Application& application, std::int64_t key) {
+  std::vector<std::int64_t>& keys = ledger_[application.write].keys;
+  const bool follows = keys.empty() ? acknowledged_keys_.contains(key - 1) : keys.back() == key - 1;
+  if (application.locked_keys && !follows) application.locked_keys->may_have_skipped = true;
+  keys.push_back(key);
 }
 
 void Applications::write_plainly(Application& application) {
@@ -216,6 +229,7 @@ void Applications::write_plainly(Application& application) {
         ledger_[write].keys = {
             at == std::string::npos ? -1 : std::strtoll(&text[at + kLabel.size()], nullptr, 10)};
         ledger_[write].outcome = check::Outcome::ok;
+        acknowledged_keys_.insert(ledger_[write].keys.front());
         ++application.increments;
         end_operation(application, true);
       });

@@ -10,6 +10,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
+#include <set>
 #include <string>
 
 #include "base/rng.h"
@@ -43,6 +45,7 @@ class Applications {
     // The present operation on its stream, and that operation's number in the ledger.
     std::deque<Statement> statements = {};
     std::size_t write = 0;
+    std::optional<LockedKeys> locked_keys = {};  // If the operation is a locking transaction.
   };
 
   void replace(Application& application);
@@ -55,6 +58,7 @@ class Applications {
   void plan_transaction(Application& application);
   void send_statement(Application& application);
   void on_statement(Application& application, const ProbeResult& result);
+  void note_key(Application& application, std::int64_t key);
   void write_plainly(Application& application);
   void read_plainly(Application& application);
   void check_counter(const Application& application, const std::string& value);
@@ -68,6 +72,7 @@ class Applications {
   std::deque<Application> applications_;
   std::int64_t last_counter_ = 0;
   WriteLedger ledger_;
+  std::set<std::int64_t> acknowledged_keys_ = {0};  // The first key follows 0.
 };
 
 }  // namespace lockstep::sim

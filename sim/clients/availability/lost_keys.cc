@@ -2,15 +2,11 @@
 
 #include <cstddef>
 
-#include "sim/clients/availability/blockers.h"
 #include "sim/clients/availability/limits.h"
-#include "sim/world/availability.h"
 
 namespace lockstep::sim {
 namespace {
 
-constexpr std::string_view kLockingComment = "/* locking */";
-constexpr std::string_view kExposedComment = "/* may lose its keys */";
 // What the network and the nodes add to the pause of a client.
 constexpr Duration kPauseOverheadMax = milliseconds(50);
 // A leader proposes fewer entries than this that it cannot commit.
@@ -31,21 +27,16 @@ bool has_lost_an_insert(const World& world) {
 
 }  // namespace
 
-std::string_view lost_keys_comment(const Swarm& swarm, std::string_view begin,
-                                   Duration longest_pause) {
-  if (!holds_writer(swarm, begin)) return "";
-  // It may skip reserved keys that the next leader does not know as such.
-  const bool skips_keys = swarm.concurrent_transactions && changes_leader(swarm);
-  const bool stalls = swarm.disturbed == Disturbed::rolling_restart &&
-                      longest_pause + kPauseOverheadMax >= kShortIdleLimit;
-  return skips_keys || stalls ? kExposedComment : kLockingComment;
-}
-
-bool has_lost_keys_for_a_cause(const World& world, std::string_view sql,
+bool has_lost_keys_for_a_cause(const World& world, const LockedKeys& keys,
                                std::string_view response) {
-  return response.contains("has changed what it had seen") &&
-         (sql.contains(kExposedComment) ||
-          (sql.contains(kLockingComment) && has_lost_an_insert(world)));
+  if (!response.contains("has changed what it had seen")) return false;
+  const Swarm& swarm = world.swarm();
+  if (swarm.disturbed == Disturbed::rolling_restart &&
+      keys.pause + kPauseOverheadMax >= kShortIdleLimit)
+    return true;
+  if (world.raft_oracle().leaders().rbegin()->first == keys.term) return false;
+  // The next leader may not know that the keys which the transaction has skipped are reserved.
+  return (swarm.concurrent_transactions && keys.may_have_skipped) || has_lost_an_insert(world);
 }
 
 }  // namespace lockstep::sim

@@ -4,15 +4,22 @@
 
 #include <string_view>
 
+#include "base/ids.h"
 #include "base/time.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
 
-// A comment for the statements of a transaction, or "" if it is concurrent.
-std::string_view lost_keys_comment(const Swarm& swarm, std::string_view begin,
-                                   Duration longest_pause);
-// Whether `response` reports such a failure, and the comment in `sql` and the run justify it.
-bool has_lost_keys_for_a_cause(const World& world, std::string_view sql, std::string_view response);
+// What a locking transaction that has been told a key knows when it sends a statement.
+struct LockedKeys {
+  Term term = {};  // Of the newest committed entry when the transaction began.
+  // One of its keys does not follow its own previous key or that of an acknowledged write.
+  bool may_have_skipped = false;
+  Duration pause = {};  // Before the statement.
+};
+
+// Whether `response` reports such a failure, and `keys` and the run justify it.
+bool has_lost_keys_for_a_cause(const World& world, const LockedKeys& keys,
+                               std::string_view response);
 
 }  // namespace lockstep::sim

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "sim/clients/availability/limits.h"
-#include "sim/clients/availability/lost_keys.h"
 #include "sim/world/availability.h"
 
 namespace lockstep::sim {
@@ -83,7 +82,8 @@ void ServiceOracle::finish(std::uint64_t id, const Exchange& exchange) {
   const bool has_succeeded =
       exchange.fate == Fate::answered && response.status == 200 && !has_error;
   const bool may_fail = call.met_long_outage || (call.failover && call.probe.has_large_result) ||
-                        has_lost_keys_for_a_cause(world_, call.probe.name, response.body);
+                        (call.probe.locked_keys &&
+                         has_lost_keys_for_a_cause(world_, *call.probe.locked_keys, response.body));
   const bool is_judged = call.probe.is_judged && !may_fail;
   if (call.probe.is_judged) {
     world_.violations().judged(blockers_.has_transaction(call.blockers) ? kBlocked : kDelayed);

@@ -16,6 +16,7 @@
 #include "base/rng.h"
 #include "sim/clients/availability/balancer.h"
 #include "sim/clients/availability/blockers.h"
+#include "sim/clients/availability/lost_keys.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -29,6 +30,7 @@ struct ProbeRequest {
   bool has_large_result = false;  // The manual lets it fail if the leader is lost.
   bool is_in_transaction = false;
   bool is_judged = true;  // False if its stream has been served by a node with a fault.
+  std::optional<LockedKeys> locked_keys = {};
 };
 
 struct ProbeResult {
