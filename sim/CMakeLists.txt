@@ -12,6 +12,7 @@ target_link_libraries(lockstep_check PUBLIC lockstep_base_sim)
 
 add_library(lockstep_sim STATIC ${sim_sources})
 lockstep_batch_by_folder(lockstep_sim)
+set_source_files_properties(judges/hrana/plain_session.cc PROPERTIES COMPILE_DEFINITIONS SQLITE_ENABLE_PREUPDATE_HOOK)
 # The timeline page is compiled in.
 foreach(file page.html model.js plots.js view.js)
   string(MAKE_C_IDENTIFIER ${file} variable)

@@ -1,53 +1,99 @@
 #include "sim/judges/hrana/conflicts.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "sim/judges/hrana/iterated_tables.h"
 #include "sim/judges/hrana/seen_keys.h"
 
 namespace lockstep::sim::hrana {
 namespace {
 
-// All that the events return on a state, including what the client did not ask for. Nullopt if one
-// of them depends on a rowid that the client has not seen.
-std::optional<std::vector<SeenKeys::Run>> outcomes_at(States& states, const PlainSession& stream,
-                                                      const Transaction& transaction,
-                                                      std::size_t state) {
+// What one event does on a state, including what the client did not ask for.
+struct Effect {
+  SeenKeys::Run run;
+  // The transaction's row changes so far, if the statement has drawn a key or a time.
+  std::string final_changes = {};
+};
+
+// The lowest rowid that each draw can have had, by the numbers of its event and of the draw.
+using LowestKeys = std::map<std::pair<std::size_t, std::size_t>, std::int64_t>;
+
+struct Repeat {
+  std::vector<Effect> effects;
+  bool scans_overtaken_table = false;
+};
+
+bool scans_any_of(PlainSession& session, const Statement& statement,
+                  const std::set<std::uint32_t>& tables) {
+  return !tables.empty() &&
+         std::ranges::any_of(iterated_tables(session, statement),
+                             [&tables](std::uint32_t table) { return tables.contains(table); });
+}
+
+// Nullopt if one of the events depends on a rowid that the client has not seen. The states must be
+// visited from the oldest on, with the same `lowest`.
+std::optional<Repeat> repeat_at(States& states, const PlainSession& stream,
+                                const Transaction& transaction, std::size_t state,
+                                LowestKeys& lowest) {
+  std::string changes;
   PlainSession session(stream.has_foreign_keys_by_default());
   session.inherit(stream);
   session.load(states.files[state], states.staging);
+  session.trace_changes(changes);
   SeenKeys seen;
-  std::vector<SeenKeys::Run> runs;
+  Repeat repeat;
+  std::set<std::uint32_t> overtaken;
   for (const Event& event : transaction.events) {
     if (event.shown == Event::Shown::description) continue;
     if (event.shown == Event::Shown::nothing || !seen.can_replay(event.statement))
       return std::nullopt;
     session.set_stamp({}, {});
-    runs.push_back(event.statement.role == Role::write
-                       ? seen.run(session, event)
-                       : SeenKeys::Run{.outcome = session.run(event.statement)});
-    if (runs.back().is_rowid_unknown) return std::nullopt;
+    Effect effect{.run = event.statement.role == Role::write
+                             ? seen.run(session, event)
+                             : SeenKeys::Run{.outcome = session.run(event.statement)}};
+    if (effect.run.is_rowid_unknown) return std::nullopt;
     const std::string& sql = event.statement.sql;
-    const bool may_be_taken = may_change_leader(transaction.began, transaction.ended) ||
-                              sql.contains(kClaimTable) || sql.contains(kChangingTable);
-    if (may_be_taken) runs.back().was_taken = false;
+    if (sql.contains(kClaimTable) || sql.contains(kChangingTable)) effect.run.was_taken = false;
+    if (!effect.run.draws.empty() || sql.contains("'now'")) effect.final_changes = changes;
+    for (std::size_t i = 0; i < effect.run.draws.size(); ++i) {
+      const SeenKeys::Draw& draw = effect.run.draws[i];
+      std::int64_t& key =
+          lowest.try_emplace({repeat.effects.size(), i}, draw.natural).first->second;
+      key = std::min(key, draw.natural);
+      if (draw.seen.value_or(key) < draw.natural) overtaken.insert(draw.table);
+    }
+    if (scans_any_of(session, event.statement, overtaken)) repeat.scans_overtaken_table = true;
+    repeat.effects.push_back(std::move(effect));
   }
-  return runs;
+  for (const Statement& statement : transaction.conflicting)
+    if (scans_any_of(session, statement, overtaken)) repeat.scans_overtaken_table = true;
+  return repeat;
 }
 
-bool outcomes_differ(const std::vector<SeenKeys::Run>& first,
-                     const std::vector<SeenKeys::Run>& later) {
+// No other write may take a rowid that the transaction has reserved.
+bool has_lost_reserved_key(const Repeat& repeat) {
+  return std::ranges::any_of(repeat.effects, [](const Effect& each) { return each.run.was_taken; });
+}
+
+bool effects_differ(const std::vector<Effect>& first, const std::vector<Effect>& later) {
   for (std::size_t i = 0; i < first.size(); ++i) {
-    if (first[i].has_inserted != later[i].has_inserted) return true;
-    if (later[i].was_taken) return false;
-    if (first[i].outcome.text() != later[i].outcome.text()) return true;
+    if (first[i].run.has_inserted != later[i].run.has_inserted) return true;
+    if (later[i].run.was_taken) return false;
+    if (first[i].run.outcome.text() != later[i].run.outcome.text() ||
+        first[i].final_changes != later[i].final_changes)
+      return true;
   }
   return false;
 }
 
-// The same with SQLite's own rowids. A client can ask for the last one after any statement.
+// The outcomes on a state with SQLite's own rowids. A client can ask for the last one after any
+// statement.
 std::string locking_outcomes_at(States& states, const PlainSession& stream,
                                 const Transaction& transaction, std::size_t state) {
   PlainSession session(stream.has_foreign_keys_by_default());
@@ -90,12 +136,19 @@ Conflict find_conflict(States& states, const PlainSession& stream, const Transac
                        std::size_t matching, std::size_t newest) {
   if (transaction.may_be_locking())
     return find_locking_conflict(states, stream, transaction, matching, newest);
-  const auto first = outcomes_at(states, stream, transaction, matching);
+  LowestKeys lowest;
+  const auto first = repeat_at(states, stream, transaction, matching, lowest);
   if (!first) return Conflict::unknown;
+  // A transaction that has missed a takeover gets new keys, which skip those that others reserve.
+  if (!lowest.empty() && may_change_leader(transaction.began, transaction.ended))
+    return Conflict::unknown;
+  if (first->scans_overtaken_table && !has_lost_reserved_key(*first)) return Conflict::real;
   for (std::size_t state = matching + 1; state <= newest; ++state) {
-    const auto later = outcomes_at(states, stream, transaction, state);
+    const auto later = repeat_at(states, stream, transaction, state, lowest);
     if (!later) return Conflict::unknown;
-    if (outcomes_differ(*first, *later)) return Conflict::real;
+    if (effects_differ(first->effects, later->effects) ||
+        (later->scans_overtaken_table && !has_lost_reserved_key(*later)))
+      return Conflict::real;
   }
   return Conflict::needless;
 }

@@ -80,6 +80,32 @@ bool is_insert_update_or_delete(sqlite3_stmt* statement, std::string_view sql) {
          std::ranges::any_of(kWords, [sql](const char* word) { return sql.starts_with(word); });
 }
 
+std::string text_of_value(sqlite3_value* value) {
+  // Reading a value as text would convert the one that SQLite is about to store.
+  sqlite3_value* const copy = sqlite3_value_dup(value);
+  const int type = sqlite3_value_type(copy);
+  const auto* const bytes = static_cast<const char*>(sqlite3_value_blob(copy));
+  std::string text =
+      fmt::format(" {}:{}", type, std::string_view(bytes, bytes + sqlite3_value_bytes(copy)));
+  sqlite3_value_free(copy);
+  return text;
+}
+
+void trace_row(void* context, sqlite3* db, int action, const char*, const char* table,
+               sqlite3_int64 old_rowid, sqlite3_int64 new_rowid) {
+  std::string& text = *static_cast<std::string*>(context);
+  const bool hides_rowid = action == SQLITE_INSERT && std::string_view(table) == kEventTable;
+  text += fmt::format("\n{} {}", action, table);
+  if (!hides_rowid) text += fmt::format(" {} {}", old_rowid, new_rowid);
+  for (int column = hides_rowid ? 1 : 0; column < sqlite3_preupdate_count(db); ++column) {
+    sqlite3_value* value = nullptr;
+    if (action != SQLITE_INSERT && sqlite3_preupdate_old(db, column, &value) == SQLITE_OK)
+      text += text_of_value(value);
+    if (action != SQLITE_DELETE && sqlite3_preupdate_new(db, column, &value) == SQLITE_OK)
+      text += text_of_value(value);
+  }
+}
+
 }  // namespace
 
 // Small pages make the copies of the database cheap.
@@ -174,6 +200,10 @@ std::int64_t PlainSession::last_rowid() const {
 
 void PlainSession::set_last_rowid(std::int64_t rowid) {
   sqlite3_set_last_insert_rowid(sqlite_.handle(), rowid);
+}
+
+void PlainSession::trace_changes(std::string& trace) {
+  sqlite3_preupdate_hook(sqlite_.handle(), &trace_row, &trace);
 }
 
 std::uint32_t PlainSession::root_page(const std::string& table) {

@@ -36,6 +36,9 @@ class PlainSession {
   void roll_back();
   [[nodiscard]] std::int64_t last_rowid() const;
   void set_last_rowid(std::int64_t rowid);
+  // From now on, appends the old and new values of each row change to `trace`, also if it is later
+  // undone. The rowids of new rows of kEventTable are left out. `trace` outlives the session.
+  void trace_changes(std::string& trace);
   // These return 0 or nothing if there is no such table.
   [[nodiscard]] std::uint32_t root_page(const std::string& table);
   [[nodiscard]] std::set<std::int64_t> rowids(const std::string& table);

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace lockstep::sim::hrana {
 
@@ -20,7 +21,9 @@ SeenKeys::Run SeenKeys::run(PlainSession& session, const Event& event) {
     session.set_last_rowid(kNoInsert);
   unsigned generated = 0;
   bool is_taken = false;
+  std::vector<Draw> draws;
   Run run{.outcome = session.run(statement, [&](const NewKey& key) {
+    draws.push_back({.table = key.table(), .natural = key.natural()});
     if (key.table() == trigger_table) {
       are_events_unknown_ = true;
       return key.natural();
@@ -38,6 +41,9 @@ SeenKeys::Run SeenKeys::run(PlainSession& session, const Event& event) {
   const bool is_known = generated == 1 && seen.has_value();
   run.was_taken = run.has_inserted && is_known && is_taken;
   run.is_rowid_unknown = run.has_inserted && !is_known;
+  run.draws = std::move(draws);
+  for (Draw& draw : run.draws)
+    if (run.has_inserted && is_known && draw.table != trigger_table) draw.seen = seen;
   const bool keeps_rows = run.outcome.is_ok() || statement.sql.contains("OR FAIL");
   if (run.is_rowid_unknown && keeps_rows) is_all_unknown_ = true;
   return run;

@@ -5,6 +5,10 @@
 // could show it cannot be replayed.
 #pragma once
 
+#include <cstdint>
+#include <optional>
+#include <vector>
+
 #include "sim/judges/hrana/call.h"
 #include "sim/judges/hrana/plain_session.h"
 #include "sim/judges/hrana/transaction.h"
@@ -13,8 +17,15 @@ namespace lockstep::sim::hrana {
 
 class SeenKeys {
  public:
+  // A rowid that a statement or one of its triggers has generated.
+  struct Draw {
+    std::uint32_t table = 0;  // The root page.
+    std::int64_t natural = 0;
+    std::optional<std::int64_t> seen = {};
+  };
   struct Run {
     Outcome outcome;
+    std::vector<Draw> draws = {};
     bool has_inserted = false;      // A row with a generated rowid, outside of triggers.
     bool was_taken = false;         // Another row has the rowid that the client saw.
     bool is_rowid_unknown = false;  // last_insert_rowid() may now differ from the stream's.

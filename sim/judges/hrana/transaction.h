@@ -72,6 +72,8 @@ struct Transaction {
   bool is_read_only = false;
   // The error that ended it, if only a repeat with another outcome can justify that error.
   std::string conflict = {};
+  // The statements of the request that got this error.
+  std::vector<Statement> conflicting = {};
   Moment began = {};  // When its first request was sent.
   Moment ended = {};  // When the response to its last request arrived.
   // These describe its last request.

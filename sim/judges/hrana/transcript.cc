@@ -68,6 +68,22 @@ bool can_only_roll_back(const std::vector<Statement>& statements) {
   return may_have_ended;
 }
 
+// A request that executes no write does not look its key up.
+bool skips_all_its_writes(const Call& call, const Reply& reply) {
+  bool has_skipped = false;
+  for (std::size_t i = 0; i < call.operations.size(); ++i) {
+    const Operation& operation = call.operations[i];
+    for (std::size_t step = 0; step < operation.steps.size(); ++step) {
+      if (operation.steps[step].statement.role != Role::write) continue;
+      if (operation.kind != Operation::Kind::batch ||
+          reply.results[i][step].status != Outcome::Status::skipped)
+        return false;
+      has_skipped = true;
+    }
+  }
+  return has_skipped;
+}
+
 }  // namespace
 
 void Transcript::report(Rule rule, const std::string& text) {
@@ -121,8 +137,9 @@ void Transcript::receive(const Reply& reply, Moment now) {
     return report(kProtocolRule,
                   "the baton must be null exactly after close, got '" + reply.baton + "'");
   // Outside a transaction, each attempt can have its own stream. An earlier one may still do
-  // better.
-  if (!is_open() && is_call_undecided_ && reply.first_error() != nullptr) {
+  // better, or take another branch of a batch because one of its statements has failed.
+  if (!is_open() && is_call_undecided_ &&
+      (reply.first_error() != nullptr || skips_all_its_writes(call_, reply))) {
     is_usable_ = false;
     return;
   }
@@ -265,6 +282,7 @@ bool Transcript::on_rollback_error(const Statement& statement, const Outcome& ou
   if (is_failed()) violations_.judged(kAbortedRule);
   const bool was_open = is_open();
   if (was_open) {
+    current().conflicting = call_.statements();
     end_transaction(End::aborted);
     state_ = State::failed;
   }

@@ -93,7 +93,8 @@ void Transcript::check_cause(const Statement& statement, const Outcome& error) {
     return refute("no transaction was open");
   if (!is_open()) return;
   const bool is_conflict = error.code == "SQLITE_BUSY_SNAPSHOT";
-  if (is_recordable() && (is_conflict || error.message.contains("has changed what it had")))
+  if (is_recordable() && (is_conflict || error.message.contains("has changed what it had") ||
+                          error.message.contains("has committed a higher key")))
     current().conflict = error.text();
   if (is_recordable() &&
       (error.message.contains("cannot be repeated") || error.message.contains("out of contact")))

@@ -216,7 +216,7 @@ constexpr auto kInvariants = std::to_array<Invariant>({
     {"transaction outcome contradicts response", Topic::requests,
      "A transaction commits as a whole and at most once, and only as its client was told."},
     {"needless conflict", Topic::requests,
-     "A transaction conflicts only if an outcome that its client saw would now be different."},
+     "A transaction conflicts only if a repeat would change its outcomes or misplace its rows."},
     {"transaction suspended without a cause", Topic::requests,
      "Outside concurrent mode, only a failure or an idle timeout suspends a transaction."},
     {"wrong generated key", Topic::database,

@@ -88,12 +88,37 @@ TEST_F(HranaReplay, conflict_needs_an_outcome_that_differs) {
   EXPECT_EQ(conflict_of(open_with(booked(1))), Conflict::needless);
 }
 
-TEST_F(HranaReplay, taken_key_is_a_conflict_only_after_a_change_of_leader) {
+TEST_F(HranaReplay, taken_key_may_be_a_conflict_only_after_a_change_of_leader) {
   Transaction books = open_with(booked(1));
   commit(kBook, {{.rowid = 1}});
   EXPECT_EQ(conflict_of(books), Conflict::needless);
   books.ended.newest_term = Term{2};
+  EXPECT_EQ(conflict_of(books), Conflict::unknown);
+}
+
+TEST_F(HranaReplay, overtaken_key_is_a_conflict_only_for_a_scan_of_its_table) {
+  Transaction books = open_with(booked(1));
+  books.conflicting = {{.sql = "SELECT max(id) FROM hr_bookings"}};
+  commit("CREATE TABLE hr_other(x)");
+  EXPECT_EQ(conflict_of(books), Conflict::needless);
+  commit(kBook, {{.rowid = 2}});
   EXPECT_EQ(conflict_of(books), Conflict::real);
+  books.conflicting = {{.sql = "SELECT op FROM hr_bookings WHERE id = 1"},
+                       {.sql = "SELECT * FROM hr_other"}};
+  EXPECT_EQ(conflict_of(books), Conflict::needless);
+}
+
+TEST_F(HranaReplay, changed_old_value_is_a_conflict_only_before_a_key) {
+  commit("CREATE TABLE hr_other AS SELECT 1 AS x");
+  const Event update{.statement = {.role = Role::write, .sql = "UPDATE hr_other SET x = 0"},
+                     .outcome = {}};
+  Transaction updates_first = open_with(update);
+  updates_first.events.push_back(booked(1));
+  Transaction books_first = open_with(booked(1));
+  books_first.events.push_back(update);
+  commit("UPDATE hr_other SET x = 2");
+  EXPECT_EQ(find_conflict(states, replay.session(), updates_first, 2, 3), Conflict::real);
+  EXPECT_EQ(find_conflict(states, replay.session(), books_first, 2, 3), Conflict::needless);
 }
 
 TEST_F(HranaReplay, locking_transaction_conflicts_if_sqlite_would_choose_another_key) {
