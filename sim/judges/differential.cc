@@ -147,6 +147,14 @@ Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWri
 }
 
 void Differential::follow_stream(const ExecutedWrite& write, LogIndex index) {
+  // A stream's PRAGMAs are not reported. The programs of sim/judges/hrana/program_tables.h turn
+  // foreign keys on wherever they matter.
+  if (write.command.contains(" pr_")) {
+    wire::CommandWriter writer(wire::CommandKind::request, false, false, {});
+    writer.statement("PRAGMA foreign_keys = ON");
+    const std::string pragma = writer.take();
+    plain_->run_in_stream(wire::decode_command(pragma).value(), {});
+  }
   for (const StreamStatement& each : write.statements) {
     ReportedKeys keys(each.keys);
     plain_->run_in_stream(wire::decode_command(each.command).value(),

@@ -13,11 +13,16 @@ namespace {
 
 Stamped stamped_of(const StreamStatement& observed) {
   const wire::Command command = wire::decode_command(observed.command).value();
-  const wire::Statement& text = command.statements.front();
-  Stamped stamped{.statement = {.sql = std::string(text.sql)},
-                  .time = command.stamp,
-                  .seed = command.seed,
-                  .keys = observed.keys};
+  return {.statement = statement_of(command.statements.front()),
+          .time = command.stamp,
+          .seed = command.seed,
+          .keys = observed.keys};
+}
+
+}  // namespace
+
+Statement statement_of(const wire::Statement& text) {
+  Statement statement{.sql = std::string(text.sql)};
   const auto copy = []<class T>(const T& value) -> sql::Cell {
     if constexpr (std::is_same_v<T, std::string_view>)
       return std::string(value);
@@ -27,11 +32,9 @@ Stamped stamped_of(const StreamStatement& observed) {
       return value;
   };
   for (const wire::Parameter& each : text.parameters)
-    stamped.statement.arguments.push_back({std::string(each.name), std::visit(copy, each.value)});
-  return stamped;
+    statement.arguments.push_back({std::string(each.name), std::visit(copy, each.value)});
+  return statement;
 }
-
-}  // namespace
 
 std::string Entry::text() const {
   std::string all;

@@ -27,6 +27,9 @@ struct Stamped {
   sql::GeneratedKeys keys = {};
 };
 
+// A copy of the text and the arguments.
+Statement statement_of(const wire::Statement& text);
+
 struct Entry {
   LogIndex index;
   std::vector<Stamped> statements = {};

@@ -13,11 +13,12 @@ constexpr std::string_view kLeaderTransfers = "leader_transfers";
 constexpr std::string_view kSqlDumps = "sql_dumps";
 constexpr std::string_view kExpiringKeys = "expiring_keys";
 constexpr std::string_view kHranaClients = "hrana_clients";
+constexpr std::string_view kPrograms = "programs";
 constexpr std::string_view kChangeFeed = "change_feed";
 constexpr std::string_view kAvailabilityProbe = "availability_probe";
-constexpr std::array kWorkloadNames = {kInvalidRestores, kAdminRequests,    kLeaderTransfers,
-                                       kSqlDumps,        kExpiringKeys,     kHranaClients,
-                                       kChangeFeed,      kAvailabilityProbe};
+constexpr std::array kWorkloadNames = {kInvalidRestores, kAdminRequests,     kLeaderTransfers,
+                                       kSqlDumps,        kExpiringKeys,      kHranaClients,
+                                       kChangeFeed,      kAvailabilityProbe, kPrograms};
 
 }  // namespace
 
@@ -25,7 +26,7 @@ std::span<const std::string_view> Workloads::names() {
   return kWorkloadNames;
 }
 
-std::vector<std::string_view> Workloads::wanted_by(const Swarm& swarm) {
+std::vector<std::string_view> Workloads::wanted_by(std::uint64_t seed, const Swarm& swarm) {
   std::vector<std::string_view> wanted;
   if (swarm.loads) wanted.push_back(kInvalidRestores);
   // Generated SQL has step limits that no dump fits.
@@ -34,6 +35,7 @@ std::vector<std::string_view> Workloads::wanted_by(const Swarm& swarm) {
   if (swarm.admin.requests && swarm.draws(Fault::hand_over)) wanted.push_back(kLeaderTransfers);
   if (swarm.expires_keys) wanted.push_back(kExpiringKeys);
   if (swarm.hrana_clients) wanted.push_back(kHranaClients);
+  if (has_program_workload(seed, swarm)) wanted.push_back(kPrograms);
   if (swarm.changes.enabled) wanted.push_back(kChangeFeed);
   if (swarm.disturbed != Disturbed::anything) wanted.push_back(kAvailabilityProbe);
   return wanted;
@@ -46,6 +48,7 @@ void Workloads::start(std::string_view name, TimePoint until) {
   if (name == kSqlDumps) return dump_loader_.start(until);
   if (name == kAvailabilityProbe) return probe_.start(until);
   if (name == kHranaClients) return hrana_clients_.start(until);
+  if (name == kPrograms) return programs_.start(until);
   if (name == kChangeFeed) return change_client_.start(until);
   CHECK(name == kExpiringKeys);
   key_sender_.start(until);

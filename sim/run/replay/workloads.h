@@ -2,6 +2,7 @@
 // starts those that its swarm asks for, and a plan starts them by name.
 #pragma once
 
+#include <cstdint>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "sim/clients/changes/change_client.h"
 #include "sim/clients/dump_loader.h"
 #include "sim/clients/hrana/hrana_clients.h"
+#include "sim/clients/hrana/program_workload.h"
 #include "sim/clients/key_sender.h"
 #include "sim/clients/loader.h"
 #include "sim/world/world.h"
@@ -26,11 +28,12 @@ class Workloads {
         dump_loader_(world),
         key_sender_(world),
         hrana_clients_(world),
+        programs_(world),
         change_client_(world),
         probe_(world) {}
 
   static std::span<const std::string_view> names();
-  static std::vector<std::string_view> wanted_by(const Swarm& swarm);
+  static std::vector<std::string_view> wanted_by(std::uint64_t seed, const Swarm& swarm);
   // At most once for each of names(). The workload begins no request after `until`.
   void start(std::string_view name, TimePoint until);
 
@@ -40,6 +43,7 @@ class Workloads {
   DumpLoader dump_loader_;
   KeySender key_sender_;
   HranaClients hrana_clients_;
+  ProgramWorkload programs_;
   ChangeClient change_client_;
   AvailabilityProbe probe_;
 };

@@ -54,8 +54,9 @@ void pause_faults(World& world, Nemesis& nemesis, TimePoint end, PlanRecorder* r
   if (recorder != nullptr) recorder->count_requests(true);
 }
 
-void start_workloads(World& world, Workloads& workloads, PlanRecorder* recorder) {
-  for (const std::string_view name : Workloads::wanted_by(world.swarm())) {
+void start_workloads(std::uint64_t seed, World& world, Workloads& workloads,
+                     PlanRecorder* recorder) {
+  for (const std::string_view name : Workloads::wanted_by(seed, world.swarm())) {
     PlanStep step{.verb = Verb::workload, .name = std::string(name)};
     if (recorder != nullptr) recorder->add(step.set(Param::length, world.swarm().safety));
     workloads.start(name, world.now() + world.swarm().safety);
@@ -115,7 +116,7 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
   swarm.safety *= options.scale;
   SeedReport report;
   report.seed = seed;
-  report.swarm = describe(swarm);
+  report.swarm = describe(swarm) + (has_program_workload(seed, swarm) ? "\nprograms: on" : "");
   World world(seed, std::move(swarm), options.events);
   PlanRecorder* const recorder = options.recorder;
   if (recorder != nullptr) {
@@ -137,7 +138,7 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
   const bool is_set_up = form_cluster(world);
   if (is_set_up && !world.violations().any()) {
     record_marker(recorder, Verb::ready);
-    start_workloads(world, workloads, recorder);
+    start_workloads(seed, world, workloads, recorder);
     confined_faults.start(world.now() + world.swarm().safety);
     safety_phase(world, nemesis, record, clients, recorder);
   }
