@@ -100,6 +100,8 @@ std::string rows_text(const sql::CommandResult& rows) {
 
 // The events include what triggers did, so the copy has none.
 ChangeCopy::ChangeCopy(std::string file) : copy_(std::move(file)) {
+  // A stream may have written its rows with this PRAGMA.
+  RowStatement().run(copy_, "PRAGMA ignore_check_constraints = ON");
   const sql::StatementResult objects =
       RowStatement().run(copy_,
                          "SELECT type, name FROM sqlite_schema WHERE type = 'trigger' OR sql LIKE "
