@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "base/duration.h"
+#include "base/utf8.h"
 #include "node/stream/step_codec.h"
 #include "node/stream/step_server_guest.h"
 #include "sql/long_result.h"
@@ -52,6 +53,11 @@ bool ends_with_constraint_error(const StepReply& reply) {
          sql::is_constraint_error(std::get<sql::SqlError>(reply.results.statements.back().outcome));
 }
 
+std::string beginning_of(const Blob& command) {
+  constexpr std::size_t kBytesMax = 80;
+  return to_valid_utf8(sql_of(command).substr(0, kBytesMax));
+}
+
 wire::Receipt receipt_for(const wire::AttemptId& attempt, const StepReply& reply) {
   wire::Receipt receipt{.sender = attempt.sender, .request = attempt.request};
   if (sql::is_long(reply.results)) return receipt;
@@ -87,6 +93,10 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
   if (progress.conflict) {
     log_conflict(*guest.transaction, progress);
     running.reply = conflict_reply(guest.transaction->cause, progress.is_overtaken);
+    const auto& recorded = guest.transaction->record.statements;
+    if (progress.is_overtaken && *progress.conflict < recorded.size())
+      running.reply->error.text +=
+          ". The row is from: " + beginning_of(recorded[*progress.conflict].command);
     return drop_transaction(guest);
   }
   StepReply& reply = running.reply.emplace(done_reply(progress, running.stamps));

@@ -120,6 +120,10 @@ TEST_F(ConcurrentRepeat, a_scan_of_an_overtaken_table_is_a_conflict_of_the_inser
            "SELECT count(*)>=0 FROM orders WHERE city='2'",
            "SELECT count(*)>=0 FROM orders WHERE city=2",
            "SELECT count(*)>=0 FROM orders WHERE city=CASE WHEN random() THEN '2' ELSE '1' END",
+           "SELECT token FROM orders WHERE token IN ('own','other') ORDER BY id LIMIT 1",
+           "SELECT token FROM orders WHERE token='own' OR token='other' ORDER BY id LIMIT 1",
+           "SELECT ifnull((SELECT id FROM orders WHERE token='other'),9)>1",
+           "SELECT count(*)>0 FROM named JOIN orders ON city=name",
            "SELECT seq>0 FROM sqlite_sequence",
            "INSERT INTO probe VALUES(1)",
        }) {
@@ -136,21 +140,30 @@ TEST_F(ConcurrentRepeat, a_scan_of_an_overtaken_table_is_a_conflict_of_the_inser
   }
 }
 
-TEST_F(ConcurrentRepeat, deleting_the_overtaking_rows_by_their_value_is_a_conflict_too) {
-  place_overtaken_order();
-  EXPECT_EQ(rig_->run(rig_->job(record_, {"DELETE FROM items WHERE parent=2"})).conflict, 1U);
+TEST_F(ConcurrentRepeat, a_lookup_that_finds_an_overtaking_row_is_a_conflict) {
+  for (const char* const lookup :
+       {"DELETE FROM items WHERE parent=2", "SELECT rowid FROM items WHERE parent=2 AND n=1",
+        "SELECT n FROM orders LEFT JOIN items ON parent=id WHERE id=2"}) {
+    place_overtaken_order();
+    EXPECT_EQ(rig_->run(rig_->job(record_, {lookup})).conflict, 1U) << lookup;
+  }
 }
 
 TEST_F(ConcurrentRepeat, lookups_that_cannot_find_an_overtaking_row_do_not_conflict) {
-  const std::vector<std::string> lookups = {"SELECT n FROM items WHERE parent=1 ORDER BY rowid",
-                                            "SELECT max(n) FROM items WHERE parent='1'",
-                                            "SELECT n FROM items WHERE parent=1 AND n>1",
-                                            "SELECT n FROM items WHERE parent=7",
-                                            "UPDATE items SET n=n+1 WHERE parent=1",
-                                            "SELECT id FROM orders WHERE city='1'",
-                                            "SELECT id FROM orders WHERE token='own'",
-                                            "SELECT token FROM orders WHERE id=1",
-                                            "SELECT count(*) FROM stock"};
+  const std::vector<std::string> lookups = {
+      "SELECT n FROM items WHERE parent=1 ORDER BY rowid",
+      "SELECT max(n) FROM items WHERE parent='1'",
+      "SELECT n FROM items WHERE parent=1 AND n>1",
+      "SELECT n FROM items WHERE parent=7",
+      "UPDATE items SET n=n+1 WHERE parent=1",
+      "SELECT id FROM orders WHERE city='1'",
+      "SELECT id FROM orders WHERE token='own'",
+      "SELECT token FROM orders WHERE id=1",
+      "SELECT city FROM orders WHERE token IN ('own','none')",
+      "SELECT count(n) FROM orders LEFT JOIN items ON parent=id WHERE id=1",
+      "SELECT token FROM items JOIN orders ON parent=id WHERE parent=1",
+      "SELECT rowid FROM items WHERE parent=2 AND n=7",
+      "SELECT count(*) FROM stock"};
   place_overtaken_order(lookups);
   run({"INSERT INTO orders(token,city) VALUES('second','1')", "INSERT INTO items VALUES(1,9)"});
   run(lookups);
