@@ -5,24 +5,34 @@ It moves to another node when one fails, and applies each commit exactly once.
 import datetime
 import time
 
-from ._connection import Connection, connect, is_retryable, retry, run_transaction
+from ._connection import (LEGACY_TRANSACTION_CONTROL, Connection, connect, is_retryable, retry,
+                          run_transaction)
 from ._cursor import Cursor, Row
 from ._errors import (DatabaseError, DataError, Error, IntegrityError, InterfaceError,
                       InternalError, NotSupportedError, OperationalError, OutcomeUnknownError,
                       PositionLostError, ProgrammingError, RetryableError, Warning)
 from ._feed import Commit, Position, follow_changes
+from ._limits import (SQLITE_LIMIT_ATTACHED, SQLITE_LIMIT_COLUMN, SQLITE_LIMIT_COMPOUND_SELECT,
+                      SQLITE_LIMIT_EXPR_DEPTH, SQLITE_LIMIT_FUNCTION_ARG, SQLITE_LIMIT_LENGTH,
+                      SQLITE_LIMIT_LIKE_PATTERN_LENGTH, SQLITE_LIMIT_SQL_LENGTH,
+                      SQLITE_LIMIT_TRIGGER_DEPTH, SQLITE_LIMIT_VARIABLE_NUMBER,
+                      SQLITE_LIMIT_VDBE_OP, SQLITE_LIMIT_WORKER_THREADS)
 from ._values import (PARSE_COLNAMES, PARSE_DECLTYPES, PrepareProtocol, register_adapter,
                       register_converter)
 
 __all__ = [
     "Binary", "Commit", "Connection", "Cursor", "DataError", "DatabaseError", "Date",
     "DateFromTicks", "Error", "IntegrityError", "InterfaceError", "InternalError",
-    "NotSupportedError", "OperationalError", "OutcomeUnknownError", "PARSE_COLNAMES",
-    "PARSE_DECLTYPES", "Position", "PositionLostError", "PrepareProtocol", "ProgrammingError",
-    "RetryableError", "Row", "Time", "TimeFromTicks", "Timestamp", "TimestampFromTicks", "Warning",
-    "apilevel", "connect", "follow_changes", "is_retryable", "paramstyle", "register_adapter",
-    "register_converter", "retry", "run_transaction", "sqlite_version", "sqlite_version_info",
-    "threadsafety"]
+    "LEGACY_TRANSACTION_CONTROL", "NotSupportedError", "OperationalError", "OutcomeUnknownError",
+    "PARSE_COLNAMES", "PARSE_DECLTYPES", "Position", "PositionLostError", "PrepareProtocol",
+    "ProgrammingError", "RetryableError", "Row", "SQLITE_LIMIT_ATTACHED", "SQLITE_LIMIT_COLUMN",
+    "SQLITE_LIMIT_COMPOUND_SELECT", "SQLITE_LIMIT_EXPR_DEPTH", "SQLITE_LIMIT_FUNCTION_ARG",
+    "SQLITE_LIMIT_LENGTH", "SQLITE_LIMIT_LIKE_PATTERN_LENGTH", "SQLITE_LIMIT_SQL_LENGTH",
+    "SQLITE_LIMIT_TRIGGER_DEPTH", "SQLITE_LIMIT_VARIABLE_NUMBER", "SQLITE_LIMIT_VDBE_OP",
+    "SQLITE_LIMIT_WORKER_THREADS", "Time", "TimeFromTicks", "Timestamp", "TimestampFromTicks",
+    "Warning", "apilevel", "connect", "follow_changes", "is_retryable", "paramstyle",
+    "register_adapter", "register_converter", "retry", "run_transaction", "sqlite_version",
+    "sqlite_version_info", "threadsafety"]
 
 __version__ = "0.4.0.dev0"
 

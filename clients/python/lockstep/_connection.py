@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import json
+import operator
 import ssl
 import threading
 from collections.abc import Callable, Iterable
@@ -12,14 +13,19 @@ from ._cluster import NODE_TIMEOUT, TIMEOUT, Backoff, File, Hosts, check_seconds
 from ._cursor import Cursor, CursorT, RowFactory
 from ._hrana import Result
 from ._http import NetworkError
+from ._limits import FUNCTION_ARG_QUERY, LIMITS, SQLITE_LIMIT_FUNCTION_ARG
 from ._sql import parse
 from ._stream import Stream
-from ._values import bind
+from ._values import bind, decode_row
 
 T = TypeVar("T")
 ConnectionT = TypeVar("ConnectionT", bound="Connection")
 
-_COMMIT = parse("COMMIT")
+LEGACY_TRANSACTION_CONTROL = -1
+# Locking earlier would cost concurrent mode most of its throughput.
+CONFLICTS_BEFORE_LOCKING = 6
+
+_BEGIN, _COMMIT, _ROLLBACK = parse("BEGIN"), parse("COMMIT"), parse("ROLLBACK")
 
 
 class Connection:
@@ -42,7 +48,7 @@ class Connection:
                  key_file: File = None, timeout: float = TIMEOUT,
                  node_timeout: float = NODE_TIMEOUT, isolation_level: str | None = "",
                  detect_types: int = 0, check_same_thread: bool = True,
-                 cached_statements: int = 0) -> None:
+                 cached_statements: int = 0, autocommit: int = LEGACY_TRANSACTION_CONTROL) -> None:
         check_seconds("timeout", timeout)
         cluster = find_cluster(hosts, user, password, tls, ca_file, cert_file, key_file,
                                node_timeout)
@@ -53,7 +59,10 @@ class Connection:
         self._thread = threading.get_ident() if check_same_thread else None
         self._detect_types = detect_types
         self._is_closed = False
+        self._autocommit: int = LEGACY_TRANSACTION_CONTROL
+        self._failed_commit: tuple[type[_errors.Error], str] | None = None  # Class and code.
         self.isolation_level = isolation_level
+        self._set_autocommit(autocommit)
 
     def __repr__(self) -> str:
         return f"<lockstep.Connection {','.join(node.url for node in self._stream.cluster.nodes)}>"
@@ -78,6 +87,7 @@ class Connection:
     @isolation_level.setter
     def isolation_level(self, level: str | None) -> None:
         if level is None:
+            self._failed_commit = None
             self.commit()
         elif not isinstance(level, str) or level.upper() not in (
                 "", "DEFERRED", "IMMEDIATE", "EXCLUSIVE"):
@@ -85,20 +95,69 @@ class Connection:
                              f"'EXCLUSIVE', not {level!r}")
         self._isolation_level = level and level.upper()
 
-    def _begin_implicitly(self) -> None:
-        if self._isolation_level is not None and not self._stream.in_transaction:
-            self._stream.begin_with_next(parse(f"BEGIN {self._isolation_level}".strip()))
+    @property
+    def autocommit(self) -> int:
+        """As in Python 3.12. With False a transaction is always open, and with True none is begun.
+
+        With LEGACY_TRANSACTION_CONTROL, `isolation_level` decides.
+        """
+        self._check()
+        return self._autocommit
+
+    @autocommit.setter
+    def autocommit(self, mode: int) -> None:
+        self._set_autocommit(mode)
+
+    def _set_autocommit(self, mode: int) -> None:
+        if not isinstance(mode, bool) and not (
+                isinstance(mode, int) and mode == LEGACY_TRANSACTION_CONTROL):
+            raise ValueError("autocommit must be True, False, or "
+                             f"lockstep.LEGACY_TRANSACTION_CONTROL, not {mode!r}")
+        self._check()
+        with self._lock:
+            try:
+                if mode is True:
+                    self._commit()  # If this fails, the mode stays, so that rollback() still works.
+                self._autocommit = mode
+            finally:
+                self._keep_transaction_open()
+
+    def _keep_transaction_open(self) -> None:
+        if self._autocommit is False and not self._stream.in_transaction:
+            self._stream.begin_with_next(_BEGIN)
+
+    def _begin_implicitly(self) -> bool:
+        """Precedes a change of rows. Returns whether it began a transaction."""
+        if self._isolation_level is None or self._stream.in_transaction or (
+                self._autocommit != LEGACY_TRANSACTION_CONTROL):
+            return False
+        self._stream.begin_with_next(parse(f"BEGIN {self._isolation_level}".strip()))
+        return True
+
+    def _ask_server(self, query: str) -> list[tuple[Any, ...]]:
+        """Runs a query on a stream of its own, so that it is no part of the open transaction."""
+        sql = parse(query)
+        results: list[Result] = []
+        Stream(self._stream.cluster, self._stream.timeout).execute(sql, bind(sql), results)
+        return [decode_row(row) for row in results[0]["rows"]]
 
     @property
     def sqlite_version(self) -> str:
         """The server's version of SQLite. It is requested once per process."""
         cluster = self._stream.cluster
         if not cluster.sqlite_version:
-            sql = parse("SELECT sqlite_version()")
-            results: list[Result] = []
-            Stream(cluster, self._stream.timeout).execute(sql, bind(sql), results)
-            cluster.sqlite_version = results[0]["rows"][0][0]["value"]
+            cluster.sqlite_version = self._ask_server("SELECT sqlite_version()")[0][0]
         return cluster.sqlite_version
+
+    def getlimit(self, category: int, /) -> int:
+        """Returns a limit of the server. Only SQLITE_LIMIT_FUNCTION_ARG needs a request."""
+        self._check()
+        if operator.index(category) not in LIMITS:
+            raise _errors.ProgrammingError(
+                f"'category' is out of bounds: {category} is no SQLITE_LIMIT_ constant")
+        compiled = self._ask_server(FUNCTION_ARG_QUERY) if (
+            category == SQLITE_LIMIT_FUNCTION_ARG) else []
+        return min([LIMITS[category], *(int(maximum) for maximum, in compiled)])
 
     @property
     def cluster_id(self) -> str | None:
@@ -149,25 +208,51 @@ class Connection:
         """Commits the open transaction. If that fails, the transaction no longer blocks others."""
         self._check()
         with self._lock:
-            stream = self._stream
-            if not stream.in_transaction:
+            if self._autocommit is True:
                 return
+            if self._failed_commit:
+                # With sqlite3, a program can repeat a commit that found the database locked.
+                kind, code = self._failed_commit
+                raise _errors.server_error(
+                    code, "the previous commit() failed and ended the transaction, so it cannot be "
+                    "repeated; call rollback() before the next transaction", kind)
+            if self._autocommit is False and not self._stream.in_transaction:
+                self._stream.execute(_COMMIT, bind(_COMMIT), [])  # It fails as with sqlite3.
             try:
-                stream.execute(_COMMIT, bind(_COMMIT), [])
-            except _errors.Error as error:
-                if stream.in_transaction:
-                    # SQLite would let the application repair the violation and commit again. That
-                    # must fail here, or it would commit the repair alone.
-                    stream.rollback()
-                    stream.refuse_until_rollback(
-                        f"the transaction was rolled back because its commit failed: {error}")
-                raise
+                self._commit()
+            finally:
+                self._keep_transaction_open()
+
+    def _commit(self) -> None:
+        stream = self._stream
+        if not stream.in_transaction:
+            return
+        try:
+            stream.execute(_COMMIT, bind(_COMMIT), [])
+        except _errors.Error as error:
+            if stream.in_transaction:
+                # SQLite would let the application repair the violation and commit again. That
+                # must fail here, or it would commit the repair alone.
+                stream.rollback()
+                stream.refuse_until_rollback(
+                    f"the transaction was rolled back because its commit failed: {error}")
+            else:
+                self._failed_commit = type(error), error.code or "TRANSACTION_ABORTED"
+            raise
 
     def rollback(self) -> None:
         """Ends the open transaction. It succeeds even if no node can be reached."""
         self._check()
         with self._lock:
-            self._stream.rollback()
+            if self._autocommit is True:
+                return
+            self._failed_commit = None
+            if self._autocommit is False and not self._stream.in_transaction:
+                self._stream.execute(_ROLLBACK, bind(_ROLLBACK), [])  # It fails as with sqlite3.
+            try:
+                self._stream.rollback()
+            finally:
+                self._keep_transaction_open()
 
     def close(self) -> None:
         """Rolls back the open transaction."""
@@ -186,11 +271,14 @@ class Connection:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> Literal[False]:
-        try:
-            if kind is None:
-                self.commit()
-        finally:
+        if kind is not None:
             self.rollback()
+            return False
+        try:
+            self.commit()
+        except BaseException:
+            self.rollback()
+            raise
         return False
 
     def _needs_local_sqlite(self, *arguments: object, **options: object) -> NoReturn:
@@ -202,27 +290,34 @@ class Connection:
     create_collation = set_authorizer = set_progress_handler = _needs_local_sqlite
     enable_load_extension = load_extension = backup = serialize = deserialize = _needs_local_sqlite
 
+    def _is_unsupported(self, *arguments: object, **options: object) -> NoReturn:
+        raise _errors.NotSupportedError(
+            "this method needs a SQLite inside the application's process. The server offers "
+            "GET /db/backup?fmt=sql for a dump, and /statements to list and cancel statements")
+
+    blobopen = getconfig = setconfig = setlimit = _is_unsupported
+    interrupt = iterdump = set_trace_callback = _is_unsupported
+
 
 def connect(hosts: Hosts, *, user: str | None = None, password: str | None = None,
             tls: bool | ssl.SSLContext = False, ca_file: File = None, cert_file: File = None,
             key_file: File = None, timeout: float = TIMEOUT, node_timeout: float = NODE_TIMEOUT,
             isolation_level: str | None = "", detect_types: int = 0, check_same_thread: bool = True,
-            cached_statements: int = 0, factory: type[Connection] = Connection) -> Connection:
+            cached_statements: int = 0, factory: type[Connection] = Connection,
+            autocommit: int = LEGACY_TRANSACTION_CONTROL) -> Connection:
     """Returns a connection to the cluster at `hosts`, such as "db1:4001,db2:4001,db3:4001"."""
+    # A factory that was written for release 0.3.0 may not take this option.
+    newer = {} if autocommit == LEGACY_TRANSACTION_CONTROL else {"autocommit": autocommit}
     return factory(hosts, user=user, password=password, tls=tls, ca_file=ca_file,
                    cert_file=cert_file, key_file=key_file, timeout=timeout,
                    node_timeout=node_timeout, isolation_level=isolation_level,
                    detect_types=detect_types, check_same_thread=check_same_thread,
-                   cached_statements=cached_statements)
+                   cached_statements=cached_statements, **newer)
 
 
 def is_retryable(error: BaseException | None) -> bool:
     """Tells whether `error` is a RetryableError, or a framework's wrapper around one."""
-    seen = set()
-    while error is not None and not isinstance(error, _errors.Error) and id(error) not in seen:
-        seen.add(id(error))
-        error = error.__cause__
-    return isinstance(error, _errors.RetryableError)
+    return isinstance(_errors.unwrap(error), _errors.RetryableError)
 
 
 def retry(function: Callable[[], T], *, timeout: float = TIMEOUT) -> T:
@@ -245,14 +340,29 @@ def run_transaction(connection: ConnectionT, function: Callable[[ConnectionT], T
     """Calls `function(connection)` in a transaction, commits it, and returns the function's result.
 
     After a conflict or a failover the function is called again, so it should have no effects
-    outside the database. Any other exception rolls the transaction back and is passed on.
+    outside the database. After CONFLICTS_BEFORE_LOCKING conflicts it runs in BEGIN EXCLUSIVE, which
+    other writers wait for. Any other exception rolls the transaction back and is passed on.
     """
-    if connection.in_transaction:
+    mode = connection.autocommit
+    if connection.in_transaction and not (mode is False and connection._stream.is_untouched):
         raise _errors.ProgrammingError("run_transaction() cannot repeat a part of a transaction; "
                                        "commit or roll back the open one first")
+    conflicts = 0
 
     def attempt() -> T:
-        with connection:
-            connection.execute("BEGIN IMMEDIATE" if immediate else "BEGIN")
-            return function(connection)
-    return retry(attempt, timeout=connection._stream.timeout if timeout is None else timeout)
+        nonlocal conflicts
+        try:
+            with connection:
+                connection.execute("BEGIN EXCLUSIVE" if conflicts >= CONFLICTS_BEFORE_LOCKING
+                                   else "BEGIN IMMEDIATE" if immediate else "BEGIN")
+                return function(connection)
+        except Exception as error:
+            conflicts += _errors.is_conflict(error)
+            raise
+    connection._autocommit = LEGACY_TRANSACTION_CONTROL
+    try:
+        connection._stream.rollback()  # With autocommit=False, an empty transaction is open.
+        return retry(attempt, timeout=connection._stream.timeout if timeout is None else timeout)
+    finally:
+        connection._autocommit = mode
+        connection._keep_transaction_open()

@@ -44,6 +44,7 @@ class Cursor:
 
     def _reset(self) -> None:
         self._check()
+        self.connection._failed_commit = None
         self.description, self.rowcount, self._rows = None, -1, iter(())
 
     def execute(self: CursorT, sql: str, parameters: Any = (), /) -> CursorT:
@@ -113,7 +114,8 @@ class Cursor:
             raise ValueError("the script contains a null character; if it was read from a UTF-16 "
                              "file, open that file with encoding='utf-16'")
         with self.connection._lock:
-            self.connection.commit()
+            if not isinstance(self.connection._autocommit, bool):
+                self.connection.commit()
             self._run_all((sql, bind(sql)) for sql in map(Sql, split_script(script)))
         return self
 

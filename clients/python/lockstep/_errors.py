@@ -88,6 +88,22 @@ _CONSTRAINTS = (("UNIQUE constraint failed", "SQLITE_CONSTRAINT_UNIQUE", 2067),
                 ("cannot store ", "SQLITE_CONSTRAINT_DATATYPE", 3091))
 
 
+def unwrap(error: BaseException | None) -> Error | None:
+    """Returns `error` if it is this package's, or else the one that a framework wrapped in it."""
+    seen = set()
+    while error is not None and not isinstance(error, Error) and id(error) not in seen:
+        seen.add(id(error))
+        error = error.__cause__
+    return error if isinstance(error, Error) else None
+
+
+def is_conflict(error: BaseException | None) -> bool:
+    """Tells whether `error` is a RetryableError that other transactions can cause."""
+    found = unwrap(error)
+    return isinstance(found, RetryableError) and found.code in (
+        "SQLITE_BUSY_SNAPSHOT", "TRANSACTION_TIMEOUT")
+
+
 def server_error(code: str, message: str, kind: type[Error] | None = None) -> Error:
     """Returns the exception for an error of the server. `kind` overrides its class."""
     chosen: type[Error] = _CLASSES.get(code, OperationalError) if kind is None else kind

@@ -48,6 +48,11 @@ class Stream:
         """A rollback would undo nothing, and hide no error."""
         return not self._has_written and not self._failure
 
+    @property
+    def is_untouched(self) -> bool:
+        """No statement has run in the current transaction, if there is one."""
+        return not self._is_open and not self._failure
+
     def begin_with_next(self, sql: Sql) -> None:
         self._has_written, self._has_locked = False, sql.kind is not Kind.BEGIN_DEFERRED
         self._unsent_begin = sql.json + b"}"

@@ -183,6 +183,89 @@ class Api(ClusterTest):
             lockstep.run_transaction(connection, lambda c: (c.execute("DELETE FROM t"), 1 / 0))
         self.assertEqual(other.execute("SELECT v FROM t").fetchall(), [(11,)])
 
+    def test_run_transaction_locks_after_six_conflicts(self):
+        connection, other = self.connect(), self.connect(isolation_level=None)
+        other.executescript(f"{TABLE}; INSERT INTO t(v) VALUES (0)")
+        begins, execute = [], connection.execute
+
+        def noting(sql):
+            begins.extend([sql] * sql.startswith("BEGIN"))
+            return execute(sql)
+
+        def starve(connection):
+            connection.execute("SELECT v FROM t")
+            if begins[-1] == "BEGIN":
+                other.execute("UPDATE t SET v = v + 1")
+            connection.execute("UPDATE t SET n = n + 1")
+        connection.execute = noting
+        lockstep.run_transaction(connection, starve)
+        self.assertEqual(begins[-1], "BEGIN EXCLUSIVE")
+        self.assertEqual(other.execute("SELECT n FROM t").fetchall(), [(2,)])
+        if not HAS_FAULTS:
+            self.assertEqual(begins[:-1], ["BEGIN"] * 6)
+
+    def test_autocommit_attribute(self):
+        connection, other = self.connect(), self.connect(isolation_level=None)
+        other.execute(TABLE)
+
+        def insert(value):
+            connection.execute("INSERT INTO t(v) VALUES (?)", [value])
+
+        def check(in_transaction, *values):
+            self.assertEqual((connection.in_transaction, [v for v, _ in other.execute(ALL)]),
+                             (in_transaction, [*values]))
+        self.assertEqual(connection.autocommit, lockstep.LEGACY_TRANSACTION_CONTROL)
+        insert(1)
+        connection.autocommit = True
+        insert(2)
+        connection.rollback()
+        lockstep.run_transaction(connection, lambda _: insert(3))
+        check(False, 1, 2, 3)
+        connection.execute("BEGIN")
+        insert(4)
+        connection.commit()
+        check(True, 1, 2, 3)
+        connection.autocommit = False
+        connection.executescript("DROP TABLE t")
+        self.assertRaises(lockstep.ProgrammingError, lockstep.run_transaction, connection, id)
+        connection.rollback()
+        lockstep.run_transaction(connection, lambda _: insert(5))
+        check(True, 1, 2, 3, 5)
+        with connection:
+            insert(6)
+        insert(7)
+        check(True, 1, 2, 3, 5, 6)
+        self.assertRaises(ValueError, setattr, connection, "autocommit", 1)
+        self.assertTrue(self.connect(autocommit=False).in_transaction)
+
+    def test_commit_that_failed_never_succeeds_when_it_is_repeated(self):
+        connection = self.connect()
+        connection.executescript(f"{FAMILY}; PRAGMA foreign_keys = ON")
+        connection.execute("INSERT INTO child VALUES (1)")
+        self.assertRaises(lockstep.IntegrityError, connection.commit)
+        for _ in range(3):
+            self.assertRaises(lockstep.OperationalError, connection.commit)
+        connection.execute("INSERT INTO parent VALUES (1)")
+        connection.commit()
+
+    def test_getlimit_gives_the_limits_of_the_server(self):
+        connection = self.connect()
+        for name, query in {
+                "VARIABLE_NUMBER": lambda n: f"EXPLAIN SELECT ?{n}",
+                "COLUMN": lambda n: "SELECT 1" + ",1" * (n - 1),
+                "EXPR_DEPTH": lambda n: "SELECT 1" + "+1" * (n - 1),
+                "COMPOUND_SELECT": lambda n: " UNION ALL ".join(["SELECT 1"] * n),
+                "FUNCTION_ARG": lambda n: f"SELECT char(1{',1' * (n - 1)})",
+                "LIKE_PATTERN_LENGTH": lambda n: f"SELECT 'a' LIKE '{'b' * n}'",
+                "LENGTH": lambda n: f"SELECT length(zeroblob({n}))"}.items():
+            category = getattr(lockstep, f"SQLITE_LIMIT_{name}")
+            self.assertEqual(category, getattr(sqlite3, f"SQLITE_LIMIT_{name}"))
+            connection.execute(query(connection.getlimit(category)))
+            with self.assertRaises(lockstep.DatabaseError, msg=name):
+                connection.execute(query(connection.getlimit(category) + 1))
+        self.assertRaises(lockstep.ProgrammingError, connection.getlimit, -1)
+        self.assertRaises(lockstep.NotSupportedError, connection.setlimit, 0, 1)
+
     def test_each_write_takes_effect_once(self):
         connection = self.connect(isolation_level=None)
         connection.execute("CREATE TABLE log(id INTEGER PRIMARY KEY, number)")

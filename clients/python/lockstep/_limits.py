@@ -1,0 +1,34 @@
+"""The categories of Connection.getlimit, and the limits that every server sets for them."""
+from __future__ import annotations
+
+SQLITE_LIMIT_LENGTH = 0
+SQLITE_LIMIT_SQL_LENGTH = 1
+SQLITE_LIMIT_COLUMN = 2
+SQLITE_LIMIT_EXPR_DEPTH = 3
+SQLITE_LIMIT_COMPOUND_SELECT = 4
+SQLITE_LIMIT_VDBE_OP = 5
+SQLITE_LIMIT_FUNCTION_ARG = 6
+SQLITE_LIMIT_ATTACHED = 7
+SQLITE_LIMIT_LIKE_PATTERN_LENGTH = 8
+SQLITE_LIMIT_VARIABLE_NUMBER = 9
+SQLITE_LIMIT_TRIGGER_DEPTH = 10
+SQLITE_LIMIT_WORKER_THREADS = 11
+
+# These are kLimits of src/sql/exec/connection.cc. The protocol has no request for them.
+LIMITS = {
+    SQLITE_LIMIT_LENGTH: 64 << 20,
+    SQLITE_LIMIT_SQL_LENGTH: 64 << 20,
+    SQLITE_LIMIT_COLUMN: 2000,
+    SQLITE_LIMIT_EXPR_DEPTH: 1000,
+    SQLITE_LIMIT_COMPOUND_SELECT: 500,
+    SQLITE_LIMIT_VDBE_OP: 250_000_000,
+    SQLITE_LIMIT_FUNCTION_ARG: 1000,
+    SQLITE_LIMIT_ATTACHED: 10,
+    SQLITE_LIMIT_LIKE_PATTERN_LENGTH: 50_000,
+    SQLITE_LIMIT_VARIABLE_NUMBER: 32_766,
+    SQLITE_LIMIT_TRIGGER_DEPTH: 1000,
+    SQLITE_LIMIT_WORKER_THREADS: 0}
+
+# The server's SQLite may have been compiled with a lower maximum, as version 3.46 is by default.
+FUNCTION_ARG_QUERY = ("SELECT CAST(substr(compile_options, 18) AS INTEGER) "
+                      "FROM pragma_compile_options WHERE compile_options GLOB 'MAX_FUNCTION_ARG=*'")
