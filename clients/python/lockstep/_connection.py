@@ -9,12 +9,13 @@ from collections.abc import Callable, Iterable
 from typing import Any, Literal, NoReturn, TypeVar, overload
 
 from . import _errors
+from ._batch import Batch
 from ._cluster import NODE_TIMEOUT, TIMEOUT, Backoff, File, Hosts, check_seconds, find_cluster
 from ._cursor import Cursor, CursorT, RowFactory
 from ._hrana import Result
 from ._http import NetworkError
 from ._limits import FUNCTION_ARG_QUERY, LIMITS, SQLITE_LIMIT_FUNCTION_ARG
-from ._sql import parse
+from ._sql import Sql, Statement, parse
 from ._stream import Stream
 from ._values import bind, decode_row
 
@@ -26,6 +27,7 @@ LEGACY_TRANSACTION_CONTROL = -1
 CONFLICTS_BEFORE_LOCKING = 6
 
 _BEGIN, _COMMIT, _ROLLBACK = parse("BEGIN"), parse("COMMIT"), parse("ROLLBACK")
+_TOTAL_CHANGES = parse("SELECT total_changes()")
 
 
 class Connection:
@@ -61,6 +63,8 @@ class Connection:
         self._is_closed = False
         self._autocommit: int = LEGACY_TRANSACTION_CONTROL
         self._failed_commit: tuple[type[_errors.Error], str] | None = None  # Class and code.
+        self._batch: Batch | None = None  # That of a running executemany or executescript.
+        self._read_ahead: tuple[object, list[Statement]] = None, []  # See Cursor._take_read_ahead.
         self.isolation_level = isolation_level
         self._set_autocommit(autocommit)
 
@@ -75,9 +79,30 @@ class Connection:
                 f"the connection was created in thread {self._thread} and is used in thread "
                 f"{threading.get_ident()}; open another, or pass check_same_thread=False")
 
+    def _flush(self) -> None:
+        """The iterator of executemany may use the connection, and must see its earlier rows."""
+        if self._batch:
+            self._batch.may_have_effects = True
+            self._batch.flush()
+
+    def _prepare_statement(self) -> Stream:
+        self._flush()
+        self._failed_commit = None
+        return self._stream
+
     @property
     def in_transaction(self) -> bool:
         return self._stream.in_transaction
+
+    @property
+    def total_changes(self) -> int:
+        """The number of rows that this connection has changed. Reading it sends a request."""
+        self._check()
+        results: list[Result] = []
+        with self._lock:
+            self._flush()
+            self._stream.execute(_TOTAL_CHANGES, bind(_TOTAL_CHANGES), results)
+        return int(decode_row(results[0]["rows"][0])[0])
 
     @property
     def isolation_level(self) -> str | None:
@@ -115,6 +140,7 @@ class Connection:
                              f"lockstep.LEGACY_TRANSACTION_CONTROL, not {mode!r}")
         self._check()
         with self._lock:
+            self._flush()
             try:
                 if mode is True:
                     self._commit()  # If this fails, the mode stays, so that rollback() still works.
@@ -133,6 +159,30 @@ class Connection:
             return False
         self._stream.begin_with_next(parse(f"BEGIN {self._isolation_level}".strip()))
         return True
+
+    def _undo_begin_if_invalid(self, sql: Sql, error: _errors.Error) -> None:
+        """Follows an error of the statement for which a transaction was begun implicitly.
+
+        The sqlite3 module compiles a statement first, and begins no transaction if that fails.
+        """
+        if error.code not in ("SQLITE_ERROR", "SQLITE_MISUSE") or not self._stream.in_transaction:
+            return
+        self._stream.rollback()
+        explain = Sql(f"EXPLAIN {sql.text}")
+        try:
+            self._stream.execute(explain, bind(explain), [])
+        except _errors.Error as second:
+            if second.code == error.code:
+                return
+        self._begin_implicitly()
+
+    def _take_writer(self) -> None:
+        """Precedes a framework's FOR UPDATE query. Does nothing where writes autocommit."""
+        self._check()
+        with self._lock:
+            self._prepare_statement()
+            self._begin_implicitly()
+            self._stream.take_writer()
 
     def _ask_server(self, query: str) -> list[tuple[Any, ...]]:
         """Runs a query on a stream of its own, so that it is no part of the open transaction."""
@@ -191,6 +241,8 @@ class Connection:
     def cursor(self, factory: Callable[[Connection], Cursor] = Cursor) -> Cursor:
         self._check()
         cursor = factory(self)
+        if not isinstance(cursor, Cursor):
+            raise TypeError(f"factory must return a cursor, not {type(cursor).__name__}")
         if self.row_factory is not None:
             cursor.row_factory = self.row_factory
         return cursor
@@ -210,6 +262,7 @@ class Connection:
         with self._lock:
             if self._autocommit is True:
                 return
+            self._flush()
             if self._failed_commit:
                 # With sqlite3, a program can repeat a commit that found the database locked.
                 kind, code = self._failed_commit
@@ -246,6 +299,7 @@ class Connection:
         with self._lock:
             if self._autocommit is True:
                 return
+            self._flush()
             self._failed_commit = None
             if self._autocommit is False and not self._stream.in_transaction:
                 self._stream.execute(_ROLLBACK, bind(_ROLLBACK), [])  # It fails as with sqlite3.
@@ -259,6 +313,7 @@ class Connection:
         if not self._is_closed:
             self._check()
             with self._lock:
+                self._flush()
                 self._is_closed = True
                 self._stream.rollback(closes=True)
 
@@ -336,25 +391,30 @@ def retry(function: Callable[[], T], *, timeout: float = TIMEOUT) -> T:
 
 
 def run_transaction(connection: ConnectionT, function: Callable[[ConnectionT], T], *,
-                    immediate: bool = False, timeout: float | None = None) -> T:
+                    immediate: bool = False, exclusive: bool = False,
+                    timeout: float | None = None) -> T:
     """Calls `function(connection)` in a transaction, commits it, and returns the function's result.
 
     After a conflict or a failover the function is called again, so it should have no effects
-    outside the database. After CONFLICTS_BEFORE_LOCKING conflicts it runs in BEGIN EXCLUSIVE, which
-    other writers wait for. Any other exception rolls the transaction back and is passed on.
+    outside the database. Any other exception rolls the transaction back and is passed on.
+
+    The transaction is as strong as the options or the connection's isolation_level ask. After
+    CONFLICTS_BEFORE_LOCKING conflicts it is EXCLUSIVE, so that other writers wait for it.
     """
     mode = connection.autocommit
     if connection.in_transaction and not (mode is False and connection._stream.is_untouched):
         raise _errors.ProgrammingError("run_transaction() cannot repeat a part of a transaction; "
                                        "commit or roll back the open one first")
+    asked = {connection.isolation_level, immediate and "IMMEDIATE", exclusive and "EXCLUSIVE"}
+    begin = next((f"BEGIN {kind}" for kind in ("EXCLUSIVE", "IMMEDIATE") if kind in asked), "BEGIN")
     conflicts = 0
 
     def attempt() -> T:
         nonlocal conflicts
         try:
             with connection:
-                connection.execute("BEGIN EXCLUSIVE" if conflicts >= CONFLICTS_BEFORE_LOCKING
-                                   else "BEGIN IMMEDIATE" if immediate else "BEGIN")
+                is_starving = conflicts >= CONFLICTS_BEFORE_LOCKING
+                connection.execute("BEGIN EXCLUSIVE" if is_starving else begin)
                 return function(connection)
         except Exception as error:
             conflicts += _errors.is_conflict(error)

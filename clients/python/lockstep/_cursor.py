@@ -2,13 +2,15 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Optional, TypeVar
 
-from ._errors import Error, OperationalError, ProgrammingError, RetryableError
+from ._batch import Batch
+from ._errors import Error, ProgrammingError
 from ._hrana import Result
 from ._paging import TOO_LARGE, fetch_in_parts
-from ._sql import Kind, Sql, parse, split_script
+from ._pragmas import complete_result
+from ._sql import Kind, Sql, Statement, parse, split_script
 from ._values import PARSE_COLNAMES, as_bytes, bind, decode_row, find_converter
 
 if TYPE_CHECKING:
@@ -18,16 +20,13 @@ Description = tuple[tuple[str, None, None, None, None, None, None], ...]
 RowFactory = Optional[Callable[[Any, Any], Any]]
 CursorT = TypeVar("CursorT", bound="Cursor")
 
-# A request of this size is far below the server's limits, and its response can be stored whole
-# with an idempotency key.
-_BATCH_STATEMENTS_MAX = 2000
-_BATCH_BYTES_MAX = 4 << 20
-
 
 class Cursor:
     """Runs statements. A result arrives whole, so fetching needs no request."""
 
     def __init__(self, connection: Connection) -> None:
+        if not hasattr(connection, "_stream"):
+            raise TypeError(f"a cursor needs a Connection, not {type(connection).__name__}")
         self.connection = connection
         self.arraysize = 1
         self.description: Description | None = None
@@ -44,25 +43,28 @@ class Cursor:
 
     def _reset(self) -> None:
         self._check()
-        self.connection._failed_commit = None
         self.description, self.rowcount, self._rows = None, -1, iter(())
 
     def execute(self: CursorT, sql: str, parameters: Any = (), /) -> CursorT:
         self._reset()
         connection, parsed = self.connection, parse(sql)
-        statement = bind(parsed, parameters)
         results: list[Result] = []
         with connection._lock:
-            if parsed.changes_rows:
-                connection._begin_implicitly()
+            stream = connection._prepare_statement()
+            has_begun = parsed.changes_rows and connection._begin_implicitly()
+            statement = bind(parsed, parameters)
             try:
-                connection._stream.execute(parsed, statement, results)
+                stream.execute(parsed, statement, results)
             except Error as error:
+                if has_begun:
+                    connection._undo_begin_if_invalid(parsed, error)
                 if error.code != TOO_LARGE or not (
-                        whole := fetch_in_parts(connection._stream, parsed, parameters)):
+                        whole := fetch_in_parts(stream, parsed, parameters)):
                     raise
                 results = [whole]
-            self.lastrowid = connection._stream.last_rowid
+            if parsed.pragma and results:
+                results = [complete_result(stream, parsed, results[0])]
+            self.lastrowid = stream.counters.last_rowid
         for result in results:
             if parsed.changes_rows:
                 self.rowcount = int(result["affected_row_count"])
@@ -71,73 +73,92 @@ class Cursor:
         return self
 
     def _set_rows(self, result: Result) -> None:
-        detect_types, text_factory = self.connection._detect_types, self.connection.text_factory
+        connection = self.connection
+        detect_types = connection._detect_types
         names = [column["name"] for column in result["cols"]]
         if detect_types & PARSE_COLNAMES:
             names = [name.partition("[")[0].removesuffix(" ") if "[" in name else name
                      for name in names]
         self.description = tuple([(name, None, None, None, None, None, None) for name in names])
-        self._rows = map(decode_row, result["rows"])
-        if not detect_types and text_factory is str:
-            return
         converters = [find_converter(column["name"], column["decltype"], detect_types)
-                      for column in result["cols"]]
-        if text_factory is str and not any(converters):
-            return
+                      if detect_types else None for column in result["cols"]]
+        has_converters = any(converters)
 
-        def convert(row: tuple[Any, ...]) -> tuple[Any, ...]:
+        def convert(cells: list[dict[str, Any]]) -> tuple[Any, ...]:
+            row, text_factory = decode_row(cells), connection.text_factory
+            if text_factory is str and not has_converters:
+                return row
             return tuple([
                 (None if value in (None, "") or value == b"" else converter(as_bytes(value)))
                 if converter else text_factory(value.encode())
                 if text_factory is not str and isinstance(value, str) else value
                 for converter, value in zip(converters, row)])
-        self._rows = map(convert, self._rows)
+        self._rows = map(convert, result["rows"])
 
     def executemany(self: CursorT, sql: str, rows: Iterable[Any], /) -> CursorT:
         self._reset()
-        parsed = parse(sql)
+        connection, parsed, rest = self.connection, parse(sql), iter(rows)
         if parsed.kind is not Kind.WRITE:
             raise ProgrammingError("executemany() can only execute DML statements.")
-        with self.connection._lock:
-            if parsed.changes_rows:
-                self.connection._begin_implicitly()
-            count = self._run_all((parsed, bind(parsed, row)) for row in rows)
-        self.rowcount = count if parsed.changes_rows else -1
+        with connection._lock:
+            batch = Batch(connection._prepare_statement())
+            has_begun = parsed.changes_rows and connection._begin_implicitly()
+            self._rows = iter(_refuse_own_rows, None)
+            earlier = self._take_read_ahead(rest, parsed)
+            try:
+                self._run_all(batch, itertools.chain(
+                    earlier, ((parsed, bind(parsed, row)) for row in rest)))
+            except Error as error:
+                if rest is rows:
+                    connection._read_ahead = rest, [*batch.skipped, *earlier]
+                if has_begun and not batch.may_have_effects:
+                    connection._undo_begin_if_invalid(parsed, error)
+                raise
+            finally:
+                self._rows = iter(())
+        self.rowcount = batch.changed_rows if parsed.changes_rows else -1
         return self
 
+    def _take_read_ahead(self, rows: Iterator[Any], sql: Sql) -> Iterator[Statement]:
+        """Returns the rows that a failed executemany took from this iterator and did not run.
+
+        With sqlite3, a program can skip a bad row by passing the same iterator again.
+        """
+        source, skipped = self.connection._read_ahead
+        if source is not rows:
+            return iter(())
+        self.connection._read_ahead = None, []
+        return ((sql, sql.json + statement[len(old.json):]) for old, statement in skipped)
+
     def executescript(self: CursorT, script: str, /) -> CursorT:
-        """Commits an open transaction, and then runs the statements until one fails."""
-        self._reset()
+        """Runs the statements until one fails. By default it first commits an open transaction."""
+        self._check()
         if not isinstance(script, str):
             raise TypeError(f"the script must be a str, not {type(script).__name__}")
         if "\0" in script:
             raise ValueError("the script contains a null character; if it was read from a UTF-16 "
                              "file, open that file with encoding='utf-16'")
+        script.encode()  # As with sqlite3, a lone surrogate fails the script before it starts.
         with self.connection._lock:
+            batch = Batch(self.connection._prepare_statement())
             if not isinstance(self.connection._autocommit, bool):
                 self.connection.commit()
-            self._run_all((sql, bind(sql)) for sql in map(Sql, split_script(script)))
+            self._run_all(batch, ((sql, bind(sql)) for sql in map(Sql, split_script(script))))
         return self
 
-    def _run_all(self, statements: Iterator[tuple[Sql, bytes]]) -> int:
-        """Runs statements in few requests, and returns the number of rows that they changed."""
-        stream = self.connection._stream
-        changed = committed = 0
-        for batch in _batches(statements):
-            results: list[Result] = []
-            texts = list(dict.fromkeys(sql for sql, _ in batch))
+    def _run_all(self, batch: Batch, statements: Iterator[Statement]) -> None:
+        connection = self.connection
+        outer, connection._batch = connection._batch, batch
+        try:
             try:
-                if len(batch) == 1:
-                    stream.execute(*batch[0], results)
-                else:
-                    stream.run(texts, [statement for _, statement in batch], results)
-            except RetryableError as error:
-                if committed or (results and not stream.in_transaction):
-                    raise _partly_done(error) from error
+                for sql, statement in statements:
+                    batch.add(sql, statement)
+            except Exception:
+                batch.flush()  # As with sqlite3, the rows before an invalid one are executed.
                 raise
-            changed += sum(int(result["affected_row_count"]) for result in results)
-            committed += 0 if stream.in_transaction else len(results)
-        return changed
+            batch.flush()
+        finally:
+            connection._batch = outer
 
     def __iter__(self: CursorT) -> CursorT:
         return self
@@ -171,37 +192,9 @@ class Cursor:
         """Does nothing, as DB-API 2.0 allows."""
 
 
-def _partly_done(cause: Error) -> Error:
-    error = OperationalError(f"earlier statements of this call have committed, but then: {cause}")
-    error.code = cause.code
-    return error
-
-
-def _batches(statements: Iterator[tuple[Sql, bytes]]) -> Iterator[list[tuple[Sql, bytes]]]:
-    """Groups reads and writes. Any other statement changes the connection, and stays alone."""
-    batch: list[tuple[Sql, bytes]] = []
-    size = 0
-    while True:
-        try:
-            sql, statement = next(statements)
-        except StopIteration:
-            break
-        except Exception:
-            # As with SQLite, the rows before an invalid one are executed.
-            if batch:
-                yield batch
-            raise
-        is_alone = sql.kind not in (Kind.READ, Kind.WRITE) or sql.word in ("pragma", "vacuum")
-        size += len(statement)
-        if batch and (is_alone or len(batch) == _BATCH_STATEMENTS_MAX or size > _BATCH_BYTES_MAX):
-            yield batch
-            batch, size = [], len(statement)
-        batch.append((sql, statement))
-        if is_alone:
-            yield batch
-            batch, size = [], 0
-    if batch:
-        yield batch
+def _refuse_own_rows() -> tuple[Any, ...]:
+    raise ProgrammingError("Recursive use of cursors not allowed. executemany() has discarded this "
+                           "cursor's rows; read them with another cursor")
 
 
 class Row:
@@ -210,6 +203,9 @@ class Row:
     __slots__ = ("_description", "_values")
 
     def __init__(self, cursor: Cursor, values: tuple[Any, ...], /) -> None:
+        if not isinstance(cursor, Cursor) or not isinstance(values, tuple):
+            raise TypeError(f"a Row needs a Cursor and a tuple, not {type(cursor).__name__} and "
+                            f"{type(values).__name__}")
         self._description, self._values = cursor.description or (), values
 
     def keys(self) -> list[str]:
@@ -219,7 +215,9 @@ class Row:
         if not isinstance(key, str):
             return self._values[key]
         for column, value in zip(self._description, self._values):
-            if column[0].lower() == key.lower():
+            name = column[0]
+            # As with sqlite3, case is ignored only in ASCII names.
+            if name == key or (name.isascii() and key.isascii() and name.lower() == key.lower()):
                 return value
         raise IndexError(f"the row has no column {key!r}")
 
@@ -239,3 +237,6 @@ class Row:
 
     def __repr__(self) -> str:
         return f"<lockstep.Row {dict(zip(self.keys(), self._values))}>"
+
+
+Sequence.register(Row)

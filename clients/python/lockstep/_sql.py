@@ -16,6 +16,8 @@ _TOKEN = re.compile(r"""
   | ( '[^']*'? | "[^"]*"? | `[^`]*`? | \[[^\]]*\]? | \?[0-9]*
     | [:@]?[0-9A-Za-z_$\x80-\U0010ffff]+ | . )""", re.VERBOSE | re.DOTALL)
 
+COUNTERS = ("last_insert_rowid", "changes", "total_changes")
+
 _CHANGES_ROWS = frozenset({"insert", "update", "delete", "replace"})
 # These PRAGMAs belong to the connection, so a new stream must be given them again.
 _SETTINGS = frozenset({
@@ -24,6 +26,7 @@ _SETTINGS = frozenset({
     "recursive_triggers", "reverse_unordered_selects", "short_column_names", "trusted_schema"})
 _SWITCHES = _SETTINGS - {"analysis_limit", "query_only"}
 _BOOLEANS = frozenset({"on", "off", "1", "0", "true", "false", "yes", "no"})
+_NUMBER = re.compile("(0x[0-9a-f]{1,8})|[0-9]{1,10}")
 _VOLATILE = frozenset({"random", "randomblob", "rand", "'now'", "current_date", "current_time",
                        "current_timestamp"})
 _CACHED_LENGTH_MAX = 4096
@@ -51,6 +54,13 @@ def _words(sql: str) -> Iterator[str]:
     return itertools.dropwhile(";".__eq__, map(str.lower, _tokens(sql)))
 
 
+def _value_of_setting(words: list[str]) -> int:
+    word = next((each for each in words if each != "+"), "").strip("\"'`[]")
+    if number := _NUMBER.fullmatch(word):
+        return int(word, 16 if number[1] else 10)
+    return int(word in ("on", "true", "yes"))
+
+
 class Sql:
     """An SQL text with one statement, and what the client knows about it."""
 
@@ -59,8 +69,10 @@ class Sql:
             raise ProgrammingError("the SQL contains a null character; pass it as a parameter")
         self.text = text
         self.json: bytes = b'{"sql":' + encode_basestring(text).encode()
-        self.setting = ""
-        self.turns_on = False  # The value of the setting is true.
+        self.pragma = ""
+        self.setting = ""  # The PRAGMA, if it changes the connection.
+        self.value = 0  # That of the setting.
+        self.turns_on = False
         self.creates_objects = False  # It may create a TEMP object or attach a database.
         words = _words(text)
         self.word = next(words, "")
@@ -81,7 +93,8 @@ class Sql:
             return Kind.WRITE
         rest = [each for each in words if each != ";"]
         if word == "pragma":
-            return self._classify_pragma(rest[2:] if rest[1:2] == ["."] else rest)
+            schema, rest = (rest[0], rest[2:]) if rest[1:2] == ["."] else ("main", rest)
+            return self._classify_pragma(schema, rest)
         if word == "begin":
             is_plain = rest in ([], ["transaction"], ["deferred"], ["deferred", "transaction"])
             return Kind.BEGIN_DEFERRED if is_plain else Kind.BEGIN
@@ -93,13 +106,14 @@ class Sql:
             return Kind.WRITE  # The server reports the syntax error.
         return Kind.ROLLBACK if word == "rollback" else Kind.COMMIT
 
-    def _classify_pragma(self, words: list[str]) -> Kind:
-        name = words[0].strip("\"'`[]") if words else ""
+    def _classify_pragma(self, schema: str, words: list[str]) -> Kind:
+        name = self.pragma = words[0].strip("\"'`[]") if words else ""
         if name in _SETTINGS and len(words) > 1:
             self.setting = name
-            self.turns_on = any(each.strip("\"'") in ("on", "1", "true", "yes") for each in words)
+            self.value = _value_of_setting(words[2:])
+            self.turns_on = self.value != 0
             is_switch = name in _SWITCHES and len(words) == 3 and words[1] == "=" and (
-                words[2] in _BOOLEANS)
+                words[2] in _BOOLEANS) and schema == "main"
             return Kind.SWITCH if is_switch else Kind.SETTING
         writes = name in ("optimize", "incremental_vacuum") or (
             name in ("user_version", "application_id", "schema_version") and len(words) > 1)
@@ -110,10 +124,17 @@ class Sql:
         """The distinct placeholders, with their prefixes."""
         return tuple(dict.fromkeys(token for token in _tokens(self.text) if token[0] in "?:@$"))
 
-    def calls(self, function: str) -> bool:
-        words = list(_words(self.text))
-        return (function, "(") in zip(words, words[1:])
+    @functools.cached_property
+    def counters(self) -> tuple[str, ...]:
+        """The COUNTERS that running the statement calls."""
+        text = self.text.lower()
+        if self.word == "create" or not any(name in text for name in COUNTERS):
+            return ()
+        words = list(_words(text))
+        return tuple(name for name in COUNTERS if (name, "(") in zip(words, words[1:]))
 
+
+Statement = tuple[Sql, bytes]  # The bytes are its JSON, with the arguments.
 
 _cached = functools.lru_cache(maxsize=512)(Sql)
 

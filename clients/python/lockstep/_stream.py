@@ -8,13 +8,15 @@ from __future__ import annotations
 import os
 
 from ._cluster import Cluster
+from ._counters import Counters
 from ._errors import (TRANSIENT_CODES, Error, OperationalError, OutcomeUnknownError,
                       RetryableError, server_error)
 from ._hrana import Call, Reply, Result, format_request
 from ._http import Node
-from ._sql import Kind, Sql
+from ._sql import Kind, Sql, Statement, parse
 
 _ROLLBACK = b'{"sql":"ROLLBACK"}'
+_BEGIN_IMMEDIATE, _LOCK = parse("BEGIN IMMEDIATE"), parse("SAVEPOINT lockstep_lock")
 _OBJECTS_LOST = "the connection lost its TEMP objects and attached databases; create them again"
 
 
@@ -23,13 +25,13 @@ class Stream:
 
     def __init__(self, cluster: Cluster, timeout: float) -> None:
         self.cluster, self.timeout = cluster, timeout
-        self.last_rowid = 0
+        self.counters = Counters()
         self._pid = os.getpid()
         self._baton: str | None = None
         self._owner: Node | None = None  # The node that ran the last request.
-        self._settings: dict[str, bytes] = {}
-        self._unsent_settings: dict[str, bytes] = {}
-        self._unsent_begin: bytes | None = None
+        self._settings: dict[str, Statement] = {}
+        self._unsent_settings: dict[str, Statement] = {}
+        self._unsent_begin: Statement | None = None
         self._is_open = False  # The server may have a transaction for `_baton`.
         self._began_with_savepoint = False
         self._has_written = False  # These two describe the current transaction.
@@ -37,7 +39,6 @@ class Stream:
         self._failure: tuple[type[Error], str, str] | None = None  # Class, code and message.
         self._has_objects = False
         self._has_lost_objects = False
-        self._lost_counters: tuple[str, ...] = ()
 
     @property
     def in_transaction(self) -> bool:
@@ -55,7 +56,20 @@ class Stream:
 
     def begin_with_next(self, sql: Sql) -> None:
         self._has_written, self._has_locked = False, sql.kind is not Kind.BEGIN_DEFERRED
-        self._unsent_begin = sql.json + b"}"
+        self._unsent_begin = sql, sql.json + b"}"
+
+    def take_writer(self) -> None:
+        """Makes the open transaction take the writer, unless it has written or locked."""
+        if not self.in_transaction or self._has_written or self._has_locked:
+            return
+        if self.is_untouched:
+            self.begin_with_next(_BEGIN_IMMEDIATE)
+        else:
+            self.execute(_LOCK, _LOCK.json + b"}", [])
+
+    def value_of(self, setting: str) -> int:
+        """Returns the value that the application has given a PRAGMA, or 0."""
+        return self._settings[setting][0].value if setting in self._settings else 0
 
     def execute(self, sql: Sql, statement: bytes, results: list[Result]) -> None:
         """Runs a statement of any kind. Appends its result, unless it needed no request."""
@@ -66,7 +80,8 @@ class Stream:
                 if kind is Kind.BEGIN_DEFERRED:
                     return self.begin_with_next(sql)
                 if kind is Kind.SWITCH:
-                    self._settings[sql.setting] = self._unsent_settings[sql.setting] = statement
+                    self._settings[sql.setting] = sql, statement
+                    self._unsent_settings[sql.setting] = sql, statement
                     return
             elif kind is Kind.ROLLBACK:
                 return self.rollback()
@@ -78,19 +93,20 @@ class Stream:
                 return
             elif kind is Kind.ROLLBACK_TO and self._failure:
                 return  # The error that is unwinding nested blocks stays the only one.
-        self.run([sql], [statement], results)
+        self.run([(sql, statement)], results)
         if sql.setting and not (sql.setting == "foreign_keys" and self._is_open):
-            self._settings[sql.setting] = statement
+            self._settings[sql.setting] = sql, statement
 
-    def run(self, texts: list[Sql], statements: list[bytes], results: list[Result]) -> None:
+    def run(self, statements: list[Statement], results: list[Result]) -> None:
         """Runs statements in one request until one fails, and appends the results of the others.
 
-        `texts` has the distinct SQL of `statements`. If there are several, all are reads or writes.
+        If there are several, all are reads or writes.
         """
         self._check_process()
         if self._failure:
             kind, code, message = self._failure
             raise server_error(code, f"{message}. Statements are refused until rollback()", kind)
+        texts = [sql for sql, _ in statements]
         first, was_in_transaction = texts[0].kind, self.in_transaction
         if not was_in_transaction:
             self._has_written, self._has_locked = False, True
@@ -107,7 +123,7 @@ class Stream:
             self._began_with_savepoint = first is Kind.SAVEPOINT and not self._unsent_begin
             commits = not self._unsent_begin and any(sql.kind is Kind.WRITE for sql in texts)
         try:
-            reply = self._run(texts, statements, commits, results)
+            reply = self._run(statements, commits, results)
         except Error as error:
             if isinstance(error, OutcomeUnknownError):
                 self._replace()
@@ -120,24 +136,25 @@ class Stream:
         elif reply.code:
             raise self._error_of(reply, was_in_transaction, first is Kind.COMMIT)
 
-    def _run(self, texts: list[Sql], statements: list[bytes], commits: bool,
-             results: list[Result]) -> Reply:
+    def _run(self, statements: list[Statement], commits: bool, results: list[Result]) -> Reply:
         was_open = self._is_open
         call = Call(self.cluster, self.timeout, None)
         while True:
-            if self._has_lost_objects or self._lost_counters:
-                self._check_losses(texts)
+            if self._has_lost_objects:
+                self._has_lost_objects = False
+                raise OperationalError(_OBJECTS_LOST)
+            self.counters.check(statements)
             call.node = self._owner if was_open or self._has_objects else None
             prelude = list(self._unsent_settings.values())
             if self._unsent_begin:
                 prelude.append(self._unsent_begin)
-            request = format_request(self._baton, prelude + statements)
+            request = format_request(self._baton, [json for _, json in prelude + statements])
             reply = call.commit(request, was_open) if commits else call.send(request)
             done = reply.results[len(prelude):]
             is_transient = reply.code in TRANSIENT_CODES
             self._note(reply, call.node, is_transient)
             if was_open or not is_transient or commits:
-                self._note_results(texts, done, reply)
+                self._note_results(statements, done)
                 results += done
                 statements = statements[len(done):]
             if was_open or not is_transient:
@@ -163,28 +180,12 @@ class Stream:
                 reply.code != "UNAVAILABLE"):
             self._replace()
 
-    def _note_results(self, texts: list[Sql], results: list[Result], reply: Reply) -> None:
-        for result in results:
-            if result["last_insert_rowid"] is not None:
-                rowid = int(result["last_insert_rowid"])
-                if rowid != self.last_rowid and reply.baton:
-                    self._lost_counters = ()
-                self.last_rowid = rowid
-        if results and reply.baton and self._lost_counters and texts[-1].changes_rows:
-            self._lost_counters = tuple(each for each in self._lost_counters if each != "changes")
-        if results and any(sql.creates_objects for sql in texts):
-            self._has_objects = reply.baton is not None
-            self._has_lost_objects = reply.baton is None
-
-    def _check_losses(self, texts: list[Sql]) -> None:
-        if self._has_lost_objects:
-            self._has_lost_objects = False
-            raise OperationalError(_OBJECTS_LOST)
-        for name in self._lost_counters:
-            if any(name in sql.text.lower() and sql.word != "create" and sql.calls(name)
-                   for sql in texts):
-                raise OperationalError(f"the value of {name}() was lost when a node failed; use "
-                                       "the cursor's lastrowid and rowcount, which are never lost")
+    def _note_results(self, statements: list[Statement], results: list[Result]) -> None:
+        has_stream = self._baton is not None
+        for (sql, _), result in zip(statements, results):
+            self.counters.note_result(sql, result, has_stream)
+            if sql.creates_objects:
+                self._has_objects, self._has_lost_objects = has_stream, not has_stream
 
     def _error_of(self, reply: Reply, was_in_transaction: bool, ends_transaction: bool) -> Error:
         code, message = reply.code, reply.message
@@ -235,7 +236,7 @@ class Stream:
         self._unsent_settings = dict(self._settings)
         self._has_lost_objects = self._has_lost_objects or self._has_objects
         self._has_objects = False
-        self._lost_counters = ("last_insert_rowid", "changes")
+        self.counters.note_new_stream()
 
     def _end_on_server(self, closes: bool = False) -> None:
         """Makes one attempt, because the server ends a transaction whose client is silent."""

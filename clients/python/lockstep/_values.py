@@ -4,26 +4,30 @@ from __future__ import annotations
 import binascii
 import datetime
 import math
+import re
 from collections.abc import Callable, Mapping
 from json.encoder import encode_basestring  # type: ignore[attr-defined]
 from typing import Any
 
 from ._errors import ProgrammingError
-from ._sql import Sql
+from ._sql import Kind, Sql
 
 PARSE_DECLTYPES = 1
 PARSE_COLNAMES = 2
 
 Converter = Callable[[bytes], Any]
 
+_COLUMN_TYPE = re.compile(r"\[([^\[\]]*)\]")
 _NULL = '{"type":"null"}'
-_adapters: dict[type, Callable[[Any], Any]] = {
-    datetime.date: datetime.date.isoformat,
-    datetime.datetime: lambda value: value.isoformat(" ")}
 
 
 class PrepareProtocol:
     """The argument of an object's `__conform__` method, as in the sqlite3 module."""
+
+
+adapters: dict[tuple[type, type], Callable[[Any], Any]] = {
+    (datetime.date, PrepareProtocol): datetime.date.isoformat,
+    (datetime.datetime, PrepareProtocol): lambda value: value.isoformat(" ")}
 
 
 def _parse_timestamp(text: bytes) -> datetime.datetime:
@@ -32,35 +36,35 @@ def _parse_timestamp(text: bytes) -> datetime.datetime:
     return datetime.datetime.fromisoformat(whole).replace(microsecond=microseconds)
 
 
-_converters: dict[str, Converter] = {
+converters: dict[str, Converter] = {
     "DATE": lambda text: datetime.date.fromisoformat(text.decode()),
     "TIMESTAMP": _parse_timestamp}
 
 
 def register_adapter(kind: type, adapter: Callable[[Any], Any], /) -> None:
     """Makes `adapter` turn parameters of exactly this type into values that SQLite can store."""
-    _adapters[kind] = adapter
+    adapters[kind, PrepareProtocol] = adapter
 
 
 def register_converter(name: str, converter: Converter, /) -> None:
     """Makes `converter` turn the bytes of a column of this type into an object."""
-    _converters[name.upper()] = converter
+    converters[name.upper()] = converter
 
 
 def find_converter(name: str, declared: str | None, detect_types: int) -> Converter | None:
-    if detect_types & PARSE_COLNAMES and "[" in name:
-        found = _converters.get(name.partition("[")[2].partition("]")[0].upper())
+    if detect_types & PARSE_COLNAMES and (bracketed := _COLUMN_TYPE.search(name)):
+        found = converters.get(bracketed[1].upper())
         if found:
             return found
     if detect_types & PARSE_DECLTYPES and declared:
-        return _converters.get(declared.partition(" ")[0].partition("(")[0].upper())
+        return converters.get(declared.partition(" ")[0].partition("(")[0].upper())
     return None
 
 
 def _encode(value: Any, position: object) -> str:
     kind = type(value)
-    if kind in _adapters:
-        value = _adapters[kind](value)
+    if (adapter := adapters.get((kind, PrepareProtocol))) is not None:
+        value = adapter(value)
     elif kind is not str and kind is not int and hasattr(value, "__conform__"):
         adapted = value.__conform__(PrepareProtocol)
         value = value if adapted is None else adapted
@@ -107,6 +111,10 @@ def bind(sql: Sql, parameters: Any = ()) -> bytes:
         parameters = [parameters[index] for index in range(len(parameters))]
     if not parameters:
         return sql.json + b"}"
+    if sql.kind is not Kind.READ and sql.kind is not Kind.WRITE:
+        # The server would refuse it too, but such a statement may be sent only with a later one.
+        raise ProgrammingError(f"Incorrect number of bindings supplied. {sql.word.upper()} takes "
+                               f"no parameters, and there are {len(parameters)} supplied.")
     values = ",".join([_encode(value, position) for position, value in enumerate(parameters, 1)])
     return b'%b,"args":[%b]}' % (sql.json, values.encode())
 

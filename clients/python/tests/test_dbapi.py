@@ -43,6 +43,17 @@ def observe(connection, step):
     return seen, connection.in_transaction
 
 
+def note_begins(connection):
+    """Returns a list to which each later BEGIN of the connection is added."""
+    begins, execute = [], connection.execute
+
+    def noting(sql):
+        begins.extend([sql] * sql.startswith("BEGIN"))
+        return execute(sql)
+    connection.execute = noting
+    return begins
+
+
 class LikeSqlite(ClusterTest):
     def compare(self, *steps, **options):
         ours, theirs = self.connect(**options), sqlite3.connect(":memory:", **options)
@@ -145,6 +156,17 @@ class Api(ClusterTest):
         connection.close()
         self.assertRaisesRegex(lockstep.ProgrammingError, "closed database", connection.cursor)
 
+    def test_executemany_refuses_the_rows_of_its_own_cursor(self):
+        cursor = self.connect().execute(TABLE)
+        with self.assertRaisesRegex(lockstep.ProgrammingError, "another cursor"):
+            cursor.executemany("INSERT INTO t(v) VALUES (?)", cursor.execute("VALUES (1), (2)"))
+
+    def test_pragmas_of_files_return_the_value_in_effect(self):
+        connection = self.connect()
+        self.assertEqual([connection.execute(f"PRAGMA {each}").fetchall() for each in (
+            "journal_mode = WAL", "main.journal_mode = DELETE", "locking_mode = EXCLUSIVE",
+            "wal_checkpoint(TRUNCATE)")], [[("wal",)], [("wal",)], [("normal",)], [(0, -1, -1)]])
+
     def test_errors_name_the_constraint(self):
         connection = self.connect(isolation_level=None)
         connection.executescript(f"{TABLE}; {FAMILY}; PRAGMA foreign_keys = ON")
@@ -186,23 +208,29 @@ class Api(ClusterTest):
     def test_run_transaction_locks_after_six_conflicts(self):
         connection, other = self.connect(), self.connect(isolation_level=None)
         other.executescript(f"{TABLE}; INSERT INTO t(v) VALUES (0)")
-        begins, execute = [], connection.execute
-
-        def noting(sql):
-            begins.extend([sql] * sql.startswith("BEGIN"))
-            return execute(sql)
+        begins = note_begins(connection)
 
         def starve(connection):
             connection.execute("SELECT v FROM t")
             if begins[-1] == "BEGIN":
                 other.execute("UPDATE t SET v = v + 1")
             connection.execute("UPDATE t SET n = n + 1")
-        connection.execute = noting
         lockstep.run_transaction(connection, starve)
         self.assertEqual(begins[-1], "BEGIN EXCLUSIVE")
         self.assertEqual(other.execute("SELECT n FROM t").fetchall(), [(2,)])
         if not HAS_FAULTS:
             self.assertEqual(begins[:-1], ["BEGIN"] * 6)
+
+    def test_run_transaction_takes_the_strongest_lock_that_is_asked_for(self):
+        for level, options, begin in [("DEFERRED", {}, "BEGIN"),
+                                      ("IMMEDIATE", {}, "BEGIN IMMEDIATE"),
+                                      (None, {"immediate": True}, "BEGIN IMMEDIATE"),
+                                      ("IMMEDIATE", {"exclusive": True}, "BEGIN EXCLUSIVE"),
+                                      ("EXCLUSIVE", {"immediate": True}, "BEGIN EXCLUSIVE")]:
+            connection = self.connect(isolation_level=level)
+            begins = note_begins(connection)
+            lockstep.run_transaction(connection, id, **options)
+            self.assertEqual(begins[0], begin)
 
     def test_autocommit_attribute(self):
         connection, other = self.connect(), self.connect(isolation_level=None)
