@@ -1,5 +1,8 @@
 """The SQLAlchemy dialect and Alembic. The tests work with SQLAlchemy 1.4 and 2.0."""
 import datetime
+import sqlite3
+import threading
+import unittest
 
 import sqlalchemy as sa
 from alembic.migration import MigrationContext
@@ -8,7 +11,7 @@ from sqlalchemy import orm
 
 import lockstep
 from lockstep.sqlalchemy import run_transaction
-from support import OPTIONS, URLS, USER_TABLES, ClusterTest
+from support import HAS_FAULTS, OPTIONS, URLS, USER_TABLES, ClusterTest
 
 Base = orm.declarative_base()
 
@@ -20,6 +23,34 @@ class Account(Base):
     balance = sa.Column(sa.BigInteger, default=0)
     opened = sa.Column(sa.Date)
     photo = sa.Column(sa.LargeBinary)
+
+
+Shop = orm.declarative_base()
+tagging = sa.Table("tagging", Shop.metadata, sa.Column("item", sa.ForeignKey("item.id")),
+                   sa.Column("tag", sa.ForeignKey("tag.id")))
+
+
+class Tag(Shop):
+    __tablename__ = "tag"
+    id = sa.Column(sa.Integer, primary_key=True)
+    name = sa.Column(sa.String)
+
+
+class Item(Shop):
+    __tablename__ = "item"
+    id = sa.Column(sa.Integer, primary_key=True)
+    name = sa.Column(sa.String)
+    whole_id = sa.Column(sa.ForeignKey("item.id"))
+    parts = orm.relationship("Item", backref=orm.backref("whole", remote_side=id))
+    tags = orm.relationship(Tag, secondary=tagging)
+    kind = sa.Column(sa.String)
+    __mapper_args__ = {"polymorphic_on": kind, "polymorphic_identity": "item"}
+
+
+class Book(Item):
+    __tablename__ = "book"
+    id = sa.Column(sa.ForeignKey("item.id"), primary_key=True)
+    __mapper_args__ = {"polymorphic_identity": "book"}
 
 
 FAMILY = """
@@ -38,10 +69,11 @@ FAMILY_ROWS = """SELECT (SELECT count(*) FROM "the parent"), (SELECT count(*) FR
                  FROM cascades, nulls, restricts, defers"""
 
 
-class Dialect(ClusterTest):
-    def engine(self, foreign_keys=False, **options):
+class EngineTest(ClusterTest):
+    def engine(self, foreign_keys=False, query="", connect_args={}, **options):
         hosts = "&".join(f"host={url}" for url in URLS.split(","))
-        engine = sa.create_engine(f"lockstep:///?{hosts}", connect_args=OPTIONS,
+        engine = sa.create_engine(f"lockstep:///?{hosts}&{query}",
+                                  connect_args=OPTIONS | connect_args,
                                   **{"future": True} | options)
         if foreign_keys:
             sa.event.listen(engine, "connect", lambda c, _: c.execute("PRAGMA foreign_keys=ON"))
@@ -51,6 +83,8 @@ class Dialect(ClusterTest):
     def rows(self, sql):
         return self.connect().execute(sql).fetchall()
 
+
+class Dialect(EngineTest):
     def test_urls(self):
         def arguments(url):
             engine = sa.create_engine(url)
@@ -62,7 +96,8 @@ class Dialect(ClusterTest):
         found = arguments("lockstep://app:p%40ss@a/?tls=false&timeout=2.5")
         self.assertEqual([found[name] for name in ("user", "password", "tls", "timeout")],
                          ["app", "p@ss", False, 2.5])
-        for url in ("lockstep://", "lockstep://a/db", "lockstep://a/?x=1", "lockstep://a/?tls=x"):
+        for url in ("lockstep://", "lockstep://a/db", "lockstep://a/?x=1", "lockstep://a/?tls=x",
+                    "lockstep://a/?isolation_level=x", "lockstep://a/?foreign_keys=x"):
             self.assertRaises(sa.exc.ArgumentError, arguments, url)
 
     def test_orm_with_savepoints_and_rollback(self):
@@ -165,3 +200,196 @@ class Dialect(ClusterTest):
             raise caught.exception
         self.assertRegex(str(caught.exception), "IntegrityError.*row [0-9]+ of table 'defers'")
         self.assertEqual(self.rows('SELECT count(extra) FROM "the parent", defers'), [(2,)])
+
+
+@unittest.skipIf(HAS_FAULTS, "faults add nothing to these tests")
+class Connecting(EngineTest):
+    def has_foreign_keys(self, engine):
+        with engine.connect() as connection:
+            return connection.exec_driver_sql("PRAGMA foreign_keys").scalar()
+
+    def test_the_url_turns_foreign_keys_on_and_off(self):
+        for arguments in {}, {"autocommit": False}, {"autocommit": True}:
+            for value, expected in ("on", 1), ("off", 0):
+                engine = self.engine(query=f"foreign_keys={value}", connect_args=arguments)
+                self.assertEqual(self.has_foreign_keys(engine), expected)
+
+    def test_a_listener_that_tests_for_sqlite3_runs(self):
+        def listener(connection, _):
+            if isinstance(connection, sqlite3.Connection):
+                connection.create_function("twice", 1, lambda number: 2 * number)
+                mode, connection.autocommit = connection.autocommit, True
+                connection.cursor().execute("PRAGMA foreign_keys=ON")
+                connection.autocommit = mode
+        for arguments in {}, {"autocommit": False}:
+            engine = self.engine(connect_args=arguments)
+            sa.event.listen(engine, "connect", listener)
+            with self.assertWarnsRegex(RuntimeWarning, "has no effect"):
+                self.assertEqual(self.has_foreign_keys(engine), 1)
+
+    def test_a_listener_that_adds_a_function_to_every_connection_fails(self):
+        engine = self.engine()
+        sa.event.listen(engine, "connect", lambda c, _: c.create_function("one", 0, lambda: 1))
+        self.assertRaises(sa.exc.NotSupportedError, engine.connect)
+
+    def test_writes_commit_with_each_kind_of_transaction_control(self):
+        self.connect().execute("CREATE TABLE t(a)")
+        engines = [self.engine(connect_args={"autocommit": mode}) for mode in (True, False)]
+        engines.append(recipe := self.engine())
+        sa.event.listen(recipe, "connect", lambda c, _: setattr(c, "isolation_level", None))
+        sa.event.listen(recipe, "begin", lambda c: c.exec_driver_sql("BEGIN"))
+        for engine in engines:
+            run_transaction(engine, lambda c: c.exec_driver_sql("INSERT INTO t VALUES (1)"))
+        self.assertEqual(self.rows("SELECT count(*) FROM t"), [(3,)])
+
+
+@unittest.skipIf(HAS_FAULTS, "these tests cause their own conflicts")
+class Contention(EngineTest):
+    READ_COMMITTED = "isolation_level=READ_COMMITTED"
+
+    def accounts(self, **options):
+        """Returns a sessionmaker for one account. `self.other` is a second connection."""
+        engine, self.other = self.engine(**options), self.connect(isolation_level=None,
+                                                                  check_same_thread=False)
+        Base.metadata.create_all(engine)
+        self.other.execute("REPLACE INTO account(id, balance) VALUES (1, 0)")
+        return orm.sessionmaker(engine)
+
+    def add_elsewhere(self):
+        self.other.execute("UPDATE account SET balance = balance + 100")
+
+    def test_read_committed_begins_at_the_first_write_and_the_conflict_names_it(self):
+        def rename(maker):
+            with maker.begin() as session:
+                account = session.get(Account, 1)
+                self.add_elsewhere()
+                account.name = "ada"
+            with maker() as session:
+                session.get(Account, 1).name = "rolled back"
+                session.flush()
+        with self.assertRaisesRegex(sa.exc.OperationalError, self.READ_COMMITTED):
+            rename(self.accounts())
+        for options in {"query": self.READ_COMMITTED}, {"isolation_level": "READ COMMITTED"}:
+            rename(self.accounts(**options))
+            self.assertEqual(self.rows("SELECT name, balance FROM account"), [("ada", 100)])
+
+    def test_the_level_of_the_url_returns_after_another_was_set(self):
+        engine = self.engine(query=self.READ_COMMITTED)
+        with engine.execution_options(isolation_level="SERIALIZABLE").connect() as connection:
+            self.assertEqual(connection.get_isolation_level(), "SERIALIZABLE")
+        with engine.connect() as connection:
+            self.assertEqual(connection.get_isolation_level(), "READ COMMITTED")
+
+    def test_run_transaction_is_serializable_and_locks_after_six_conflicts(self):
+        def last_balance_seen(query, uses_engine):
+            maker, seen = self.accounts(query=query), []
+            other = threading.Thread(target=self.add_elsewhere)
+
+            def increment(opened):
+                seen.append(opened.scalar(sa.select(Account.balance)))
+                if seen[-1] < 600:
+                    self.add_elsewhere()
+                elif other.ident is None:
+                    other.start()
+                    other.join(0.2)
+                opened.execute(sa.update(Account).values(balance=seen[-1] + 1))
+            run_transaction(maker.kw["bind"] if uses_engine else maker, increment, timeout=90)
+            other.join()
+            self.assertEqual(self.rows("SELECT balance FROM account"), [(701,)])
+            return seen[-1]
+        for case in ("", True), (self.READ_COMMITTED, False):
+            # An attempt that stalls loses the writer, and so needs another chance.
+            self.assertIn(600, (last_balance_seen(*case) for _ in range(3)))
+
+    def test_another_writer_waits_for_with_for_update(self):
+        def add(query, options):
+            maker, other = self.accounts(query=query), threading.Thread(target=self.add_elsewhere)
+            try:
+                with maker.begin() as session:
+                    account = session.query(Account).with_for_update(**options).one()
+                    other.start()
+                    other.join(0.2)
+                    account.balance += 1
+            finally:
+                if other.ident is not None:
+                    other.join()
+        for case in ("", {}), (self.READ_COMMITTED, {"nowait": True, "of": Account}):
+            # With the lock, only an attempt that stalls has a conflict.
+            lockstep.retry(lambda: add(*case), timeout=30)
+            self.assertEqual(self.rows("SELECT balance FROM account"), [(101,)])
+
+    def test_a_transaction_can_be_exclusive_from_its_start(self):
+        def has_locked(connection):
+            return connection.connection.dbapi_connection._stream._has_locked
+        engine = self.engine()
+        self.assertFalse(run_transaction(engine, has_locked))
+        self.assertTrue(run_transaction(engine, has_locked, exclusive=True))
+        engine = self.engine(query="isolation_level=EXCLUSIVE")
+        engine.execution_options(isolation_level="AUTOCOMMIT").connect().close()
+        self.assertTrue(run_transaction(engine, has_locked))
+
+    def test_with_for_update_outside_a_transaction_only_reads(self):
+        with self.accounts(isolation_level="AUTOCOMMIT")() as session:
+            session.query(Account).with_for_update(skip_locked=True).one()
+            self.assertFalse(session.connection().connection.in_transaction)
+
+    def run_twice(self, target, function):
+        """Loses the first attempt after its flush. Another connection then takes the keys."""
+        steps = []
+
+        def attempt(session):
+            if steps == ["lost"]:
+                steps.append(self.connect().executescript(
+                    "INSERT INTO item(name) VALUES ('theirs'), ('theirs'), ('theirs');"
+                    "INSERT INTO tag(name) VALUES ('theirs')"))
+            function(session)
+            session.flush()
+            if not steps:
+                steps.append("lost")
+                raise lockstep.RetryableError("the node failed")
+        run_transaction(target, attempt)
+
+    def shop(self):
+        self.clean_up()
+        engine = self.engine()
+        Shop.metadata.create_all(engine)
+        return orm.sessionmaker(engine, expire_on_commit=False)
+
+    def test_new_objects_get_new_keys_and_keep_their_relationships(self):
+        for is_reused in False, True:
+            maker = self.shop()
+            book = Book(name="book", parts=[Item(name="page")], tags=[Tag(name="new")])
+            with maker() as session:
+                self.run_twice(session if is_reused else maker, lambda s: s.add(book))
+            self.assertEqual(self.rows(
+                "SELECT i.id, i.name, part.name, tag.name FROM book JOIN item AS i USING (id) "
+                "JOIN item AS part ON part.whole_id = i.id JOIN tagging ON item = i.id "
+                "JOIN tag ON tag.id = tag"), [(book.id, "book", "page", "new")])
+            self.assertEqual(self.rows("SELECT count(*) FROM item WHERE name = 'theirs'"), [(3,)])
+
+    def test_an_object_that_a_failed_commit_flushed_gets_a_new_key(self):
+        maker, tag, keys = self.shop(), Tag(name="ours"), []
+
+        def fail_once(connection):
+            if len(keys) == 1:
+                raise lockstep.RetryableError("the node failed")
+        sa.event.listen(maker.kw["bind"], "commit", fail_once)
+        run_transaction(maker, lambda session: (keys.append(tag.id), session.add(tag)))
+        self.assertEqual((keys[:2], self.rows("SELECT name FROM tag")), ([None, None], [("ours",)]))
+
+    def test_objects_of_a_bulk_save_get_new_keys(self):
+        tag = Tag(name="ours")
+        self.run_twice(self.shop(), lambda s: s.bulk_save_objects([tag], return_defaults=True))
+        self.assertEqual(self.rows("SELECT * FROM tag"), [(1, "theirs"), (2, "ours")])
+
+    def test_a_detached_object_keeps_its_changes(self):
+        for is_reused in False, True:
+            maker, item = self.shop(), Item(name="old", tags=[])
+            run_transaction(maker, lambda session: session.add(item))
+            item.name = "changed"
+            item.tags.append(Tag(name="new"))
+            with maker() as session:
+                self.run_twice(session if is_reused else maker, lambda s: s.add(item))
+            self.assertEqual(self.rows(
+                "SELECT item.name, tag.name FROM item JOIN tagging ON item = item.id "
+                "JOIN tag ON tag.id = tag"), [("changed", "new")])

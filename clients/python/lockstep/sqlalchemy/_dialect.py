@@ -1,16 +1,19 @@
 """SQLAlchemy's SQLite dialect on top of this package, with transactions that include everything.
 
 The sqlite3 module begins a transaction only before a change of rows. Here it begins where
-SQLAlchemy begins it, so that reads, DDL and savepoints belong to it.
+SQLAlchemy begins it, so that reads, DDL and savepoints belong to it. The level READ
+COMMITTED leaves the beginning to the DB-API module, and so behaves like sqlite3.
 """
 from __future__ import annotations
 
+import contextlib
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from types import ModuleType
 from typing import Any
 
+from sqlalchemy.dialects.sqlite.base import SQLiteCompiler
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 from sqlalchemy.exc import ArgumentError
 from sqlalchemy.pool import QueuePool
@@ -19,14 +22,18 @@ import lockstep
 
 from .._sql import Sql, parse
 from . import _rebuild
-from ._url import connect_arguments
+from ._url import LEVELS, parse_url
 
-_LEVELS = ("AUTOCOMMIT", "READ UNCOMMITTED", "SERIALIZABLE")
+_CONFLICT_ADVICE = (". Use lockstep.sqlalchemy.run_transaction(), or add "
+                    "isolation_level=READ_COMMITTED to the URL so that, as with sqlite3, a "
+                    "transaction begins at its first write")
 
 
 @dataclass
 class _State:
     level: str = "SERIALIZABLE"  # READ UNCOMMITTED has no effect, as with a SQLite file.
+    begin_mode: str = ""  # The connection's isolation_level before AUTOCOMMIT replaced it.
+    is_retried: bool = False  # The transaction is one of run_transaction().
     has_rebuilt_table: bool = False
     after_transaction: str = ""  # A PRAGMA that SQLite would ignore inside the transaction.
 
@@ -39,10 +46,48 @@ def _unwrap(pooled: Any) -> tuple[lockstep.Connection, _State]:
     return connection, _states.get(connection) or _states.setdefault(connection, _State())
 
 
+def _is_autocommit(connection: lockstep.Connection) -> bool:
+    return connection.isolation_level is None or connection.autocommit is True
+
+
+@contextlib.contextmanager
+def _without_transaction(connection: lockstep.Connection) -> Iterator[None]:
+    """Rolls back. With autocommit=False, the next transaction begins only after the block."""
+    mode, connection.autocommit = connection.autocommit, lockstep.LEGACY_TRANSACTION_CONTROL
+    try:
+        connection.rollback()
+        yield
+    finally:
+        connection.autocommit = mode
+
+
+@contextlib.contextmanager
+def _advising(connection: lockstep.Connection) -> Iterator[None]:
+    """Names the remedy if a transaction's first write conflicts with its earlier reads."""
+    has_only_read = connection.in_transaction and connection._stream.can_restart
+    try:
+        yield
+    except lockstep.RetryableError as error:
+        state = _unwrap(connection)[1]
+        if has_only_read and error.code == "SQLITE_BUSY_SNAPSHOT" and not (
+                state.is_retried or state.level == "READ COMMITTED"):
+            error.args = (f"{error}{_CONFLICT_ADVICE}",)
+        raise
+
+
+class _Compiler(SQLiteCompiler):
+    takes_writer = False
+
+    def for_update_clause(self, select: Any, **options: Any) -> str:
+        self.takes_writer = True
+        return ""
+
+
 class LockstepDialect(SQLiteDialect_pysqlite):
     """Its name stays "sqlite", so that Alembic and the application's SQLite options apply."""
 
     driver = "lockstep"
+    statement_compiler = _Compiler
     supports_statement_cache = True
 
     @classmethod
@@ -56,15 +101,28 @@ class LockstepDialect(SQLiteDialect_pysqlite):
         return QueuePool
 
     def create_connect_args(self, url: Any) -> tuple[list[Any], dict[str, Any]]:
-        return [], connect_arguments(url)
+        return [], parse_url(url).connect_arguments
 
-    def on_connect(self) -> Callable[[Any], None] | None:
-        # The server has REGEXP and floor(). Only SQLAlchemy 1.4 leaves the level to the dialect.
-        level: str = getattr(self, "isolation_level", None) or ""
-        return (lambda connection: self.set_isolation_level(connection, level)) if level else None
+    def on_connect_url(self, url: Any) -> Callable[[Any], None]:
+        """Unlike SQLite's dialect it adds no functions, because the server has REGEXP and floor."""
+        options = parse_url(url)
+        # These attributes hold the argument of create_engine() in SQLAlchemy 1.4 and in 2.0.
+        level = (getattr(self, "isolation_level", None)
+                 or getattr(self, "_on_connect_isolation_level", None) or options.level)
+
+        def prepare(connection: lockstep.Connection) -> None:
+            if level:
+                self.set_isolation_level(connection, level.upper())
+            if options.foreign_keys is not None:
+                with _without_transaction(connection):
+                    connection.execute(f"PRAGMA foreign_keys = {int(options.foreign_keys)}")
+        return prepare
 
     def _get_server_version_info(self, connection: Any) -> tuple[int, ...]:
         return tuple(map(int, _unwrap(connection.connection)[0].sqlite_version.split(".")))
+
+    def get_isolation_level_values(self, pooled: Any) -> list[str]:
+        return list(LEVELS)
 
     def get_isolation_level(self, pooled: Any) -> str:
         connection, state = _unwrap(pooled)
@@ -73,13 +131,15 @@ class LockstepDialect(SQLiteDialect_pysqlite):
     def set_isolation_level(self, pooled: Any, level: str) -> None:
         connection, state = _unwrap(pooled)
         level = level.replace("_", " ")
-        if level not in _LEVELS:
+        if level not in LEVELS:
             raise ArgumentError(f"Invalid value '{level}' for isolation_level. Valid isolation "
-                                f"levels for {self.name} are {', '.join(_LEVELS)}")
+                                f"levels for {self.name} are {', '.join(LEVELS)}")
+        if connection.isolation_level is not None:
+            state.begin_mode = connection.isolation_level
         if level == "AUTOCOMMIT":
             connection.isolation_level = None
         else:
-            connection.isolation_level, state.level = connection.isolation_level or "", level
+            connection.isolation_level, state.level = state.begin_mode, level
 
     def get_table_names(self, connection: Any, schema: str | None = None,
                         **options: Any) -> list[str]:
@@ -87,9 +147,20 @@ class LockstepDialect(SQLiteDialect_pysqlite):
                 if not name.startswith("sqlite_lockstep_")]
 
     def do_begin(self, pooled: Any) -> None:
-        connection = _unwrap(pooled)[0]
-        if connection.isolation_level is not None and not connection.in_transaction:
+        connection, state = _unwrap(pooled)
+        if not (connection.in_transaction or _is_autocommit(connection)) and (
+                state.level != "READ COMMITTED" or state.is_retried):
             connection.execute(f"BEGIN {connection.isolation_level}")
+
+    def begin_serializable(self, pooled: Any, is_exclusive: bool) -> bool:
+        """Follows do_begin() in run_transaction(). Returns whether a transaction is open."""
+        connection, state = _unwrap(pooled)
+        state.is_retried = True
+        self.do_begin(connection)
+        if is_exclusive and connection.in_transaction and connection._stream.can_restart:
+            with _without_transaction(connection):
+                connection.execute("BEGIN EXCLUSIVE")
+        return connection.in_transaction
 
     def do_commit(self, pooled: Any) -> None:
         connection, state = _unwrap(pooled)
@@ -104,9 +175,15 @@ class LockstepDialect(SQLiteDialect_pysqlite):
         connection, state = _unwrap(pooled)
         connection.rollback()
         pragma, state.after_transaction = state.after_transaction, ""
-        state.has_rebuilt_table = False
+        state.has_rebuilt_table = state.is_retried = False
         if pragma:
-            connection.execute(pragma)
+            with _without_transaction(connection):
+                connection.execute(pragma)
+
+    def do_executemany(self, cursor: lockstep.Cursor, statement: str, parameters: Any,
+                       context: Any = None) -> None:
+        with _advising(cursor.connection):
+            cursor.executemany(statement, parameters)
 
     def do_execute_no_params(self, cursor: lockstep.Cursor, statement: str,
                              context: Any = None) -> None:
@@ -125,16 +202,20 @@ class LockstepDialect(SQLiteDialect_pysqlite):
         elif connection.in_transaction and (
                 sql.word in ("begin", "vacuum") or sql.setting == "foreign_keys"):
             return self._execute_outside_transaction(cursor, sql, parameters)
-        cursor.execute(statement, parameters)
+        with _advising(connection):
+            if getattr(getattr(context, "compiled", None), "takes_writer", False) and (
+                    context.root_connection.in_transaction()):
+                connection._take_writer()
+            cursor.execute(statement, parameters)
 
     def _execute_outside_transaction(self, cursor: lockstep.Cursor, sql: Sql,
                                      parameters: Any) -> None:
         """With the sqlite3 module, these statements work until the first write."""
         connection, state = _unwrap(cursor.connection)
-        if connection._stream.can_restart and connection.isolation_level is not None:
-            connection.rollback()
+        if connection._stream.can_restart and not _is_autocommit(connection):
             try:
-                cursor.execute(sql.text, parameters)
+                with _without_transaction(connection):
+                    cursor.execute(sql.text, parameters)
             finally:
                 self.do_begin(connection)
             return
