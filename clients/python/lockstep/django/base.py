@@ -5,12 +5,13 @@ Opening and closing a connection sends no request, so a view pays only for its s
 import sqlite3
 from typing import Any, Optional
 
+from django.db import OperationalError
 from django.db.backends.sqlite3 import base
 from django.utils.asyncio import async_unsafe
 
 import lockstep
 
-from . import options
+from . import aliases, get_or_create, options, versions
 from .client import DatabaseClient
 from .cursor import FormatCursor
 from .features import DatabaseFeatures
@@ -19,6 +20,10 @@ from .operations import DatabaseOperations
 from .schema import DatabaseSchemaEditor
 from .testing import guard, simulator
 from .testing.creation import DatabaseCreation, test_state
+from .testing.mirror import Mirror
+
+versions.warn_if_untested()
+get_or_create.install()
 
 # Importing Django's back end has registered its conversions of dates and decimals with sqlite3.
 for _name, _converter in sqlite3.converters.items():
@@ -42,6 +47,8 @@ class DatabaseWrapper(base.DatabaseWrapper):
     _is_simulated = False
     _is_guarded = False
     _has_paused_faults = False
+    _begins_exclusively = False
+    _mirror: Optional[Mirror] = None
 
     def get_connection_params(self) -> dict[str, Any]:
         self.transaction_mode = options.transaction_mode(self.settings_dict)
@@ -55,6 +62,7 @@ class DatabaseWrapper(base.DatabaseWrapper):
         self._is_test_cluster = state is not None
         self._is_simulated = state is not None and state["is_simulated"]
         self._is_guarded = False
+        self._mirror = Mirror(state["source"]) if state and "source" in state else None
         connection = lockstep.connect(**conn_params)
         connection.execute("PRAGMA foreign_keys = ON")  # It travels with the first statement.
         return connection
@@ -82,6 +90,8 @@ class DatabaseWrapper(base.DatabaseWrapper):
         return True
 
     def create_cursor(self, name: Optional[str] = None) -> Any:
+        if self._mirror and (shared := self._mirror.shared_connection()):
+            return shared.cursor(FormatCursor)
         is_guarded = not self._is_test_cluster and guard.are_tests_running()
         if is_guarded != self._is_guarded:
             self.connection.execute(f"PRAGMA query_only = {int(is_guarded)}")
@@ -91,13 +101,44 @@ class DatabaseWrapper(base.DatabaseWrapper):
     def prepare_database(self) -> None:
         """`migrate` calls this. Outside tests, it makes a kept test cluster an ordinary one."""
         if test_state(self.settings_dict) is None:
+            aliases.refuse_second_alias(self)
             self.creation.unmark()
 
+    def begin_next_exclusively(self) -> None:
+        """The next outermost atomic block uses BEGIN EXCLUSIVE, and so cannot conflict."""
+        self._begins_exclusively = True
+
     def _start_transaction_under_autocommit(self) -> None:
+        mode = "EXCLUSIVE" if self._begins_exclusively else self.transaction_mode
+        self._begins_exclusively = False
         if self._is_simulated and simulator.is_called_by_runner():
             simulator.allow_faults(False)
             self._has_paused_faults = True
-        self.cursor().execute(f"BEGIN {self.transaction_mode or ''}".rstrip())
+        if self._mirror:
+            with self.wrap_database_errors:
+                self._mirror.begin(self.connection)
+        else:
+            self.cursor().execute(f"BEGIN {mode or ''}".rstrip())
+
+    def _commit(self) -> None:
+        self._end_mirror(commits=True)
+        super()._commit()
+
+    def _rollback(self) -> None:
+        self._end_mirror(commits=False)
+        super()._rollback()
+
+    def _end_mirror(self, commits: bool) -> None:
+        if self._mirror:
+            with self.wrap_database_errors:
+                self._mirror.end(commits)
+
+    def run_and_clear_commit_hooks(self) -> None:
+        try:
+            super().run_and_clear_commit_hooks()
+        except OperationalError as error:
+            error.is_after_commit = True  # get_or_create() must not be repeated for it.
+            raise
 
     def _set_autocommit(self, autocommit: bool) -> None:
         super()._set_autocommit(autocommit)

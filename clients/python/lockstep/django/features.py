@@ -15,6 +15,7 @@ class DatabaseFeatures(features.DatabaseFeatures):
     can_return_columns_from_insert = django.VERSION >= (4, 0)
     requires_compound_order_by_subquery = False
     supports_aggregate_filter_clause = True
+    supports_aggregate_order_by_clause = True
     supports_atomic_references_rename = True
     supports_frame_exclusion = True
     supports_frame_range_fixed_distance = True
@@ -28,3 +29,8 @@ class DatabaseFeatures(features.DatabaseFeatures):
     supports_update_conflicts_with_target = True
     supports_virtual_generated_columns = True
     test_db_allows_multiple_connections = True
+    # The server lacks these functions of Django 6. Django then raises NotSupportedError.
+    supports_any_value = False
+    supports_bit_aggregations = False
+    supports_uuid4_function = False
+    supports_uuid7_function = False

@@ -18,11 +18,18 @@ FILE_PRAGMA = re.compile(r"pragma\s+(busy_timeout|cache_size|journal_mode|journa
 
 
 def addresses(settings: Settings) -> list[str]:
-    """The entries of HOST. Each `host` without a port gets PORT."""
+    """The entries of HOST. Those without a port get PORT, which may list one port for each."""
     host = settings.get("HOST") or ""
     entries = [entry.strip() for entry in (host.split(",") if isinstance(host, str) else host)]
-    port = settings.get("PORT")
-    return [with_port(entry, port) if port else entry for entry in entries if entry]
+    entries = [entry for entry in entries if entry]
+    ports = [port.strip() for port in str(settings.get("PORT") or "").split(",")]
+    if len(ports) == 1:
+        ports *= len(entries)
+    if entries and len(ports) != len(entries):
+        raise ImproperlyConfigured(
+            f"PORT in settings.DATABASES lists {len(ports)} ports, but HOST lists {len(entries)}. "
+            "Give one port for all hosts, or one for each.")
+    return [with_port(entry, port) if port else entry for entry, port in zip(entries, ports)]
 
 
 def with_port(address: str, port: object) -> str:

@@ -5,54 +5,68 @@ import functools
 from collections.abc import Callable
 from typing import Any, TypeVar, cast, overload
 
-from django.db import OperationalError, transaction
+from django.db import DEFAULT_DB_ALIAS, OperationalError, transaction
 
 from .. import RetryableError
 from .._cluster import TIMEOUT, Backoff
+from .._connection import CONFLICTS_BEFORE_LOCKING
+from .._errors import is_conflict
+from .keys import SavedInstances
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 
 
 @overload
-def retry_atomic(function: Function, *, using: str | None = ..., timeout: float = ...) -> Function:
+def retry_atomic(function: Function, *, using: str | None = ..., timeout: float = ...,
+                 exclusive: bool = ...) -> Function:
     ...
 
 
 @overload
-def retry_atomic(*, using: str | None = ...,
-                 timeout: float = ...) -> Callable[[Function], Function]:
+def retry_atomic(*, using: str | None = ..., timeout: float = ...,
+                 exclusive: bool = ...) -> Callable[[Function], Function]:
     ...
 
 
 def retry_atomic(function: Callable[..., Any] | None = None, *, using: str | None = None,
-                 timeout: float = TIMEOUT) -> Any:
+                 timeout: float = TIMEOUT, exclusive: bool = False) -> Any:
     """Like the decorator `transaction.atomic`, but repeats a call after a conflict or a failover.
 
     An attempt is repeated only if it certainly did not commit, for up to `timeout` seconds after
-    the first failure. Inside another transaction the function runs once, because only a whole
-    transaction can be repeated. With other database back ends this equals `transaction.atomic`.
+    the first failure. The instances that it inserted lose their keys. With `exclusive`, or after
+    six conflicts, the transaction begins with BEGIN EXCLUSIVE. Inside another transaction the
+    function runs once, because only a whole transaction can be repeated. With other database back
+    ends this equals `transaction.atomic`.
     """
     if function is None:
-        return functools.partial(retry_atomic, using=using, timeout=timeout)
+        return functools.partial(retry_atomic, using=using, timeout=timeout, exclusive=exclusive)
     if not callable(function):
         raise TypeError(f"retry_atomic() takes a function, not {function!r}. Name a database "
                         "with using=.")
-    return _retrying(function, using, timeout)
+    return _retrying(function, using, timeout, exclusive)
 
 
-def _retrying(function: Function, using: str | None, timeout: float) -> Function:
+def _retrying(function: Function, using: str | None, timeout: float, exclusive: bool) -> Function:
     @functools.wraps(function)
     def wrapper(*args: Any, **kwargs: Any) -> Any:
         if not transaction.get_autocommit(using):
             with transaction.atomic(using):
                 return function(*args, **kwargs)
-        backoff = Backoff(timeout)
+        backoff, conflicts = Backoff(timeout), 0
+        connection = transaction.get_connection(using)
+        can_lock = hasattr(connection, "begin_next_exclusively")
         while True:
+            if can_lock and (exclusive or conflicts >= CONFLICTS_BEFORE_LOCKING):
+                connection.begin_next_exclusively()
             attempt = _Attempt(using)
             try:
                 return attempt.run(functools.partial(function, *args, **kwargs))
             except Exception:
-                if attempt.loss is None or not backoff.wait():
+                if attempt.loss is None:
+                    raise
+                attempt.saved.restore()
+                conflicts += is_conflict(attempt.loss)
+                if not backoff.wait():
                     raise
 
     return cast(Function, wrapper)
@@ -68,6 +82,7 @@ class _Attempt:
     def __init__(self, using: str | None) -> None:
         self.using = using
         self.loss: Exception | None = None
+        self.saved = SavedInstances(using or DEFAULT_DB_ALIAS)
         self._is_committing = False
 
     def run(self, function: Callable[[], Any]) -> Any:
@@ -75,7 +90,8 @@ class _Attempt:
             with transaction.atomic(self.using):
                 transaction.on_commit(self._committed, self.using)
                 with transaction.get_connection(self.using).execute_wrapper(self._execute):
-                    result = function()
+                    with self.saved.recording():
+                        result = function()
                 if self.loss is not None:
                     raise self.loss
                 self._is_committing = True

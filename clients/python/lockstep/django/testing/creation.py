@@ -73,7 +73,8 @@ class DatabaseCreation(BaseDatabaseCreation):
                 self._kept_file().unlink()
         self.connection.close()
         settings.update(target)
-        settings[STATE] = {"configured": configured, "is_simulated": is_simulated, "clones": {}}
+        settings[STATE] = {"configured": configured, "is_simulated": is_simulated, "clones": {},
+                           "alias": self.connection.alias}
         return self._get_test_db_name()
 
     def _gets_simulator(self) -> bool:
@@ -127,7 +128,8 @@ class DatabaseCreation(BaseDatabaseCreation):
         configured = {key: _configured(settings)[key] for key in ADDRESS_KEYS}
         self.connection.close()
         settings.update({key: primary_settings_dict[key] for key in ("NAME", *ADDRESS_KEYS)})
-        settings[STATE] = {**primary_settings_dict[STATE], "configured": configured}
+        primary = primary_settings_dict[STATE]
+        settings[STATE] = {**primary, "configured": configured, "source": primary["alias"]}
 
     def _clone_test_db(self, suffix: str, verbosity: int, keepdb: bool = False) -> None:
         if self._shared:

@@ -14,3 +14,21 @@ class Entry(models.Model):
     price = models.DecimalField(max_digits=8, decimal_places=2, null=True)
     receipt = models.BinaryField(null=True)
     details = models.JSONField(null=True)
+
+
+class Person(models.Model):
+    name = models.TextField(unique=True)
+
+
+class Clerk(Person):
+    pass
+
+
+class Desk(models.Model):
+    """Its primary key is a copy of another."""
+
+    clerk = models.OneToOneField(Clerk, models.CASCADE, primary_key=True)
+
+
+class Task(models.Model):
+    desk = models.ForeignKey(Desk, models.CASCADE, null=True)

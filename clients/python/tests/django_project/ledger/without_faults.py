@@ -3,12 +3,14 @@ import threading
 
 from django.db import IntegrityError, OperationalError, connection, transaction
 from django.db.models import F
-from django.test import TransactionTestCase
+from django.db.models.functions import Coalesce
+from django.test import TestCase, TransactionTestCase
+from django.test.utils import CaptureQueriesContext
 
 from lockstep import RetryableError
 from lockstep.django import retry_atomic
 
-from .models import Account, Entry
+from .models import Account, Entry, Person
 
 
 def add_elsewhere(amount):
@@ -89,6 +91,29 @@ class Retries(TransactionTestCase):
         self.assertRaises(IntegrityError, add)
         add_elsewhere(1)
         self.assertEqual((self.calls, Account.objects.get().balance), (1, 1))
+
+
+class BulkCreate(TestCase):
+    def inserts(self, instances):
+        """Stores the instances, and returns the number of statements."""
+        with CaptureQueriesContext(connection) as log:
+            instances[0]._meta.model.objects.bulk_create(instances)
+        stored = instances[0]._meta.model.objects.order_by("pk")
+        self.assertEqual([each.name for each in stored], [each.name for each in instances])
+        if connection.features.can_return_rows_from_bulk_insert:
+            self.assertEqual(list(stored), instances)
+        return len(log)
+
+    def test_a_batch_has_as_many_parameters_as_the_server_allows(self):
+        self.assertEqual(self.inserts([Account(name=str(n)) for n in range(3000)]), 1)
+
+    def test_a_batch_is_split_if_expressions_have_too_many_parameters(self):
+        balance = Coalesce(*range(100))
+        self.assertEqual(self.inserts([Account(name=str(n), balance=balance)
+                                       for n in range(330)]), 2)
+
+    def test_a_batch_of_long_values_is_split(self):
+        self.assertEqual(self.inserts([Person(name=letter * 1_500_000) for letter in "abc"]), 2)
 
 
 class Schema(TransactionTestCase):
