@@ -13,6 +13,8 @@ Result = dict[str, Any]
 
 # The server writes the REAL -0.0 as -0 and 1.0 as 1. An INTEGER is a string.
 _decode = json.JSONDecoder(parse_int=float).decode
+# After these codes, the same request may succeed later or on another node.
+UNSETTLED_CODES = ("OUTCOME_UNKNOWN", "UNAVAILABLE", "SQLITE_BUSY")
 _EMPTY_TRANSACTION = [b'{"sql":"BEGIN IMMEDIATE"}', b'{"sql":"COMMIT"}']
 
 
@@ -39,6 +41,13 @@ class Reply:
         self.code, self.message = code, message
         self.has_run = False  # If false, the request failed as a whole.
         self.in_transaction = False
+
+    @property
+    def is_stream_lost(self) -> bool:
+        """The stream's node is gone, or a response was lost. The server did not decide to abort."""
+        # Only the message tells this TRANSACTION_ABORTED from a cancellation or a full disk.
+        return self.code in ("STREAM_EXPIRED", "BATON_REUSED") or (
+            self.code in TRANSIENT_CODES and self.message.startswith("the stream was lost"))
 
 
 def _parse(node: Node, response: Response) -> Reply:
@@ -103,7 +112,7 @@ class Call:
         """
         while True:
             reply = self.attempt(request)
-            if reply.has_run or reply.code not in ("OUTCOME_UNKNOWN", "UNAVAILABLE", "SQLITE_BUSY"):
+            if reply.has_run or reply.code not in UNSETTLED_CODES:
                 return reply
             if not self.backoff.wait():
                 return reply

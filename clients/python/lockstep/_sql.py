@@ -73,6 +73,7 @@ class Sql:
         self.setting = ""  # The PRAGMA, if it changes the connection.
         self.value = 0  # That of the setting.
         self.turns_on = False
+        self.is_exclusive = False
         self.creates_objects = False  # It may create a TEMP object or attach a database.
         words = _words(text)
         self.word = next(words, "")
@@ -96,6 +97,7 @@ class Sql:
             schema, rest = (rest[0], rest[2:]) if rest[1:2] == ["."] else ("main", rest)
             return self._classify_pragma(schema, rest)
         if word == "begin":
+            self.is_exclusive = rest[:1] == ["exclusive"]
             is_plain = rest in ([], ["transaction"], ["deferred"], ["deferred", "transaction"])
             return Kind.BEGIN_DEFERRED if is_plain else Kind.BEGIN
         if word in ("savepoint", "release"):

@@ -1,7 +1,8 @@
 """The state of one connection: its stream, its transaction and its PRAGMAs.
 
-A stream that is lost is replaced by a new one with the same PRAGMAs. A transaction that is lost
-refuses statements until it is ended, so that its rest never commits by itself.
+A stream that is lost is replaced by a new one with the same PRAGMAs, on which its open transaction
+is repeated. A transaction that is lost for good refuses statements until it is ended, so that its
+rest never commits by itself.
 """
 from __future__ import annotations
 
@@ -11,13 +12,23 @@ from ._cluster import Cluster
 from ._counters import Counters
 from ._errors import (TRANSIENT_CODES, Error, OperationalError, OutcomeUnknownError,
                       RetryableError, server_error)
-from ._hrana import Call, Reply, Result, format_request
+from ._hrana import UNSETTLED_CODES, Call, Reply, Result, format_request
 from ._http import Node
+from ._record import Record, is_recordable
 from ._sql import Kind, Sql, Statement, parse
 
 _ROLLBACK = b'{"sql":"ROLLBACK"}'
 _BEGIN_IMMEDIATE, _LOCK = parse("BEGIN IMMEDIATE"), parse("SAVEPOINT lockstep_lock")
+_STREAM_LOST = "the transaction has no effect, because it was lost, for example with its node"
 _OBJECTS_LOST = "the connection lost its TEMP objects and attached databases; create them again"
+
+
+class _Mismatch(Exception):
+    """Ends an attempt to repeat a transaction. Without an `obstacle`, another may succeed."""
+
+    def __init__(self, obstacle: str, is_stream_lost: bool = False) -> None:
+        super().__init__(obstacle)
+        self.obstacle, self.is_stream_lost = obstacle, is_stream_lost
 
 
 class Stream:
@@ -33,6 +44,7 @@ class Stream:
         self._unsent_settings: dict[str, Statement] = {}
         self._unsent_begin: Statement | None = None
         self._is_open = False  # The server may have a transaction for `_baton`.
+        self._record: Record | None = None  # That of the open transaction, if it can be repeated.
         self._began_with_savepoint = False
         self._has_written = False  # These two describe the current transaction.
         self._has_locked = False
@@ -122,6 +134,9 @@ class Stream:
         else:
             self._began_with_savepoint = first is Kind.SAVEPOINT and not self._unsent_begin
             commits = not self._unsent_begin and any(sql.kind is Kind.WRITE for sql in texts)
+        if self._record and (ends_snapshot or self._record.is_stale or (
+                commits and self._record.has_only_locked) or not is_recordable(texts[0])):
+            self._record = None
         try:
             reply = self._run(statements, commits, results)
         except Error as error:
@@ -129,7 +144,7 @@ class Stream:
                 self._replace()
             raise
         except BaseException:
-            self._interrupt(commits)
+            self._interrupt(was_in_transaction or self.in_transaction, commits)
             raise
         if ends_snapshot and reply.code in TRANSIENT_CODES:
             self.rollback()
@@ -145,14 +160,22 @@ class Stream:
                 raise OperationalError(_OBJECTS_LOST)
             self.counters.check(statements)
             call.node = self._owner if was_open or self._has_objects else None
-            prelude = list(self._unsent_settings.values())
-            if self._unsent_begin:
-                prelude.append(self._unsent_begin)
-            request = format_request(self._baton, [json for _, json in prelude + statements])
+            settings = list(self._unsent_settings.values())
+            sent = [self._unsent_begin, *statements] if self._unsent_begin else statements
+            request = format_request(self._baton, [json for _, json in settings + sent])
             reply = call.commit(request, was_open) if commits else call.send(request)
-            done = reply.results[len(prelude):]
+            # Only STREAM_EXPIRED proves that a commit has had no effect, and never will have.
+            if was_open and self._record and reply.is_stream_lost and not reply.results and (
+                    not commits or reply.code == "STREAM_EXPIRED"):
+                if not (obstacle := self._repeat(self._record, call)):
+                    continue
+                self._record = None
+                return Reply(reply.code if commits else "TRANSACTION_ABORTED",
+                             f"{_STREAM_LOST}. {obstacle}. Run it again")
+            done = reply.results[len(settings) + len(sent) - len(statements):]
             is_transient = reply.code in TRANSIENT_CODES
             self._note(reply, call.node, is_transient)
+            self._note_in_record(sent, reply, len(settings), was_open)
             if was_open or not is_transient or commits:
                 self._note_results(statements, done)
                 results += done
@@ -165,6 +188,58 @@ class Stream:
             self._end_on_server()
             if not call.backoff.wait():
                 return reply
+
+    def _repeat(self, record: Record, call: Call) -> str:
+        """Continues a lost transaction on a new stream. Returns "", or why that is not possible."""
+        last_rowid, obstacle = self.counters.last_rowid, ""
+        while not obstacle:
+            self._replace()
+            if not call.backoff.wait():
+                return f"No node could repeat it within {self.timeout:g} s"
+            try:
+                self._send_record(record, call)
+                self._unsent_settings.clear()
+                return ""
+            except _Mismatch as mismatch:
+                if not mismatch.is_stream_lost:
+                    self._end_on_server()
+                obstacle = mismatch.obstacle
+            finally:
+                self.counters.last_rowid = last_rowid
+        self._replace()
+        return obstacle
+
+    def _send_record(self, record: Record, call: Call) -> None:
+        """Sends one request at a time, so that nothing runs after a result has differed."""
+        settings, call.node = record.settings, None
+        for request in record.requests:
+            if name := self.counters.find_lost(request.statements):
+                raise _Mismatch(f"The client cannot repeat it, because it calls {name}()")
+            reply = call.send(format_request(
+                self._baton, [json for _, json in settings + request.statements]))
+            if reply.baton:
+                self._baton, self._owner = reply.baton, call.node
+                self._is_open = reply.in_transaction
+            passing = TRANSIENT_CODES if request is record.requests[0] else UNSETTLED_CODES
+            if reply.is_stream_lost or reply.code in passing:
+                raise _Mismatch("", reply.is_stream_lost)
+            if not request.is_matched_by(reply, len(settings)):
+                raise _Mismatch("When the client repeated it, its results differed"
+                                + (f": {reply.message}" if reply.code else ""))
+            self._note_results(request.statements, reply.results[len(settings):])
+            settings = []
+
+    def _note_in_record(self, sent: list[Statement], reply: Reply, skipped: int,
+                        was_open: bool) -> None:
+        if not self._is_open or self._has_objects:
+            self._record = None
+        elif reply.has_run:
+            if not was_open:
+                self._record = Record(list(self._settings.values()), self.counters.last_rowid)
+            # A commit that has failed a deferred constraint could succeed if it were repeated.
+            has_failed_commit = reply.code and sent[-1][0].kind in (Kind.COMMIT, Kind.RELEASE)
+            if self._record and (has_failed_commit or not self._record.add(sent, reply, skipped)):
+                self._record = None
 
     def _note(self, reply: Reply, node: Node | None, is_transient: bool) -> None:
         if reply.has_run and reply.baton:
@@ -196,7 +271,9 @@ class Stream:
         # The server's text allows for a commit, but the client knows that there was none.
         if code == "BATON_REUSED" or (code == "OUTCOME_UNKNOWN" and reply.has_run):
             code = "TRANSACTION_ABORTED"
-            message = "a response was lost, so the transaction was rolled back; run it again"
+            message = f"{_STREAM_LOST}. Run it again"
+        elif reply.is_stream_lost and not message.startswith(_STREAM_LOST):
+            message = f"{_STREAM_LOST}. Run it again. The server reported: {message}"
         elif code in ("OUTCOME_UNKNOWN", "UNAVAILABLE"):
             code = "UNAVAILABLE"
             message = (f"no node could run the statement within {self.timeout:g} s, and it had no "
@@ -213,12 +290,12 @@ class Stream:
     def refuse_until_rollback(self, message: str) -> None:
         self._failure = (OperationalError, "TRANSACTION_ABORTED", message)
 
-    def _interrupt(self, commits: bool) -> None:
+    def _interrupt(self, in_transaction: bool, commits: bool) -> None:
         """The application stopped waiting, for example with KeyboardInterrupt."""
-        if self.in_transaction and commits:
+        if in_transaction and commits:
             self._failure = (OutcomeUnknownError, "OUTCOME_UNKNOWN",
                              "the commit was interrupted, and may or may not take effect")
-        elif self.in_transaction:
+        elif in_transaction:
             self.refuse_until_rollback("a statement was interrupted, which ended the transaction")
         elif self._has_objects:
             self._replace()

@@ -1,0 +1,81 @@
+"""The statements of an open transaction, and a hash of all that the application saw of each.
+
+A transaction whose stream is lost runs again on a new stream. If every hash is the same, the
+application would have sent the same statements had it begun then, so it can continue.
+"""
+from __future__ import annotations
+
+import hashlib
+import marshal
+import time
+from typing import NamedTuple
+
+from ._hrana import Reply
+from ._sql import Kind, Sql, Statement
+
+_BYTES_MAX = 1 << 20
+# The server rolls back a transaction that is idle for this many seconds. It later closes the
+# stream, and then no longer tells whether the transaction timed out or was cancelled.
+_IDLE_MAX = 60.0
+# These errors depend only on the statement and the data. Others may be a cancellation.
+_REPEATABLE_CODES = frozenset({
+    "", "RESPONSE_TOO_LARGE", "SQLITE_AUTH", "SQLITE_CONSTRAINT", "SQLITE_ERROR", "SQLITE_MISMATCH",
+    "SQLITE_MISUSE", "SQLITE_RANGE", "SQLITE_READONLY", "SQLITE_TOOBIG"})
+
+
+def is_recordable(sql: Sql) -> bool:
+    # A COMMIT in a form that the client does not recognize has no idempotency key.
+    may_commit = sql.word in ("commit", "end") and sql.kind is not Kind.COMMIT
+    return not (sql.is_exclusive or sql.creates_objects or may_commit)
+
+
+class Request(NamedTuple):
+    statements: list[Statement]
+    rowid_before: int
+    digest: bytes
+
+    def is_matched_by(self, reply: Reply, skipped: int) -> bool:
+        return _digest(reply, skipped, self.rowid_before)[0] == self.digest
+
+
+class Record:
+    def __init__(self, settings: list[Statement], last_rowid: int) -> None:
+        self.settings = settings  # The connection's PRAGMAs when the transaction began.
+        self.requests: list[Request] = []
+        self._last_rowid = last_rowid
+        self._size = 0
+        self._active_at = time.monotonic()
+
+    @property
+    def is_stale(self) -> bool:
+        return time.monotonic() - self._active_at > _IDLE_MAX
+
+    @property
+    def has_only_locked(self) -> bool:
+        """No result would show that another transaction has had the lock meanwhile."""
+        return len(self.requests) == 1 and len(self.requests[0].statements) == 1
+
+    def add(self, statements: list[Statement], reply: Reply, skipped: int) -> bool:
+        """Returns false if the transaction can no longer be repeated.
+
+        The first `skipped` results of the reply are those of PRAGMAs before the transaction.
+        """
+        self._size += sum([len(json) for _, json in statements])
+        if self._size > _BYTES_MAX or reply.code not in _REPEATABLE_CODES or not all(
+                [is_recordable(sql) for sql, _ in statements]):
+            return False
+        digest, rowid = _digest(reply, skipped, self._last_rowid)
+        self.requests.append(Request(statements, self._last_rowid, digest))
+        self._last_rowid, self._active_at = rowid, time.monotonic()
+        return True
+
+
+def _digest(reply: Reply, skipped: int, rowid: int) -> tuple[bytes, int]:
+    """Returns the hash of a reply, and the last inserted rowid after it."""
+    seen: list[object] = [reply.code, reply.message, reply.in_transaction]
+    for result in reply.results[skipped:]:
+        # Where the old stream repeats a rowid from before the transaction, a new one has none or 0.
+        rowid = int(result["last_insert_rowid"] or 0) or rowid
+        seen.append((result["cols"], result["rows"], result["affected_row_count"], rowid))
+    # Version 2 of this format does not depend on which objects are shared or interned.
+    return hashlib.sha256(marshal.dumps(seen, 2)).digest(), rowid
