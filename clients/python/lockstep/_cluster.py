@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import base64
 import functools
+import logging
 import os
 import random
 import re
@@ -27,8 +28,11 @@ NODE_TIMEOUT = 3.0
 _LOOKUP_INTERVAL_MIN = 16
 _LOOKUP_INTERVAL_MAX = 2048
 _LOOKUPS_WITHOUT_SILENT_NODE = 8
+_SECONDS_BEFORE_WARNING = 2.0
 _HOST = re.compile(r"[0-9A-Za-z_.:%-]+")
+_HOLDS_NO_PASSWORD = re.compile(r"(?:[^@?=:]|://|:[0-9]{1,5}(?![^,/]))*")
 _jitter = random.SystemRandom()
+_log = logging.getLogger("lockstep")
 
 
 class Backoff:
@@ -51,6 +55,36 @@ class Backoff:
         return True
 
 
+class ClusterBackoff(Backoff):
+    """Also logs the cause of the wait, if no node has ever responded to this process.
+
+    A wrong address looks like a cluster that is starting, and a web server may end its worker
+    before the timeout reports it. `first_contact_timeout` is a shorter limit for that case.
+    """
+
+    def __init__(self, cluster: Cluster, timeout: float,
+                 first_contact_timeout: float | None = None) -> None:
+        super().__init__(timeout)
+        self._cluster, self._first_contact_timeout = cluster, first_contact_timeout
+        self._started_at = time.monotonic()
+        self._has_logged = False
+
+    def wait(self) -> bool:
+        if self._cluster.has_responded:
+            return super().wait()
+        waited = time.monotonic() - self._started_at
+        limit = self._first_contact_timeout
+        if limit is not None and limit <= self.timeout and waited >= limit:
+            self.timeout = limit
+            return False
+        if waited >= _SECONDS_BEFORE_WARNING and not self._has_logged:
+            self._has_logged = True
+            _log.warning("No Lockstep node has responded yet, after %.0f s. Still trying; check "
+                         "the addresses. %s", waited,
+                         "; ".join(filter(None, (n.last_failure for n in self._cluster.nodes))))
+        return super().wait()
+
+
 class Cluster:
     """Is shared by all connections of a process that have the same options.
 
@@ -64,6 +98,10 @@ class Cluster:
         self._requests_left = 0
         self._interval = _LOOKUP_INTERVAL_MIN
         self._skips: dict[Node, int] = {}
+
+    @property
+    def has_responded(self) -> bool:
+        return any(node.has_responded for node in self.nodes)
 
     def choose(self) -> Node:
         """Returns the leader if it is a configured node that responds, or else another node."""
@@ -154,9 +192,13 @@ def _make_cluster(hosts: str, user: str, password: str, tls: bool | ssl.SSLConte
         except (ValueError, KeyError):
             is_valid = False
         if not is_valid:
-            shown = "" if "@" in hosts or "?" in hosts else f", {address!r},"
+            # The text may be a login, or a connection string of another database.
+            shown = f", {address!r}," if _HOLDS_NO_PASSWORD.fullmatch(hosts) else ""
             raise InterfaceError(f"address {number}{shown} is not HOST, HOST:PORT, or an http:// "
                                  "or https:// URL without a path. Percent-encode a password in it")
+        if address.isdigit():
+            raise InterfaceError(f"address {number} is only a number; write each node as "
+                                 "HOST:PORT, such as 'db1:4001,db2:4003'")
         if wants_tls and url.scheme == "http":
             raise InterfaceError(f"address {number} starts with http://, but TLS options are set")
         if url.username and not user:

@@ -59,6 +59,7 @@ class Connection:
         self._stream = Stream(cluster, timeout)
         self._lock = threading.RLock()
         self._thread = threading.get_ident() if check_same_thread else None
+        self._native_thread = threading.get_native_id()
         self._detect_types = detect_types
         self._is_closed = False
         self._autocommit: int = LEGACY_TRANSACTION_CONTROL
@@ -74,7 +75,9 @@ class Connection:
     def _check(self) -> None:
         if self._is_closed:
             raise _errors.ProgrammingError("Cannot operate on a closed database.")
-        if self._thread is not None and self._thread != threading.get_ident():
+        # Under gevent, get_ident() names a greenlet. After a fork, only the native ID changes.
+        if self._thread is not None and self._thread != threading.get_ident() and (
+                self._native_thread != threading.get_native_id()):
             raise _errors.ProgrammingError(
                 f"the connection was created in thread {self._thread} and is used in thread "
                 f"{threading.get_ident()}; open another, or pass check_same_thread=False")
@@ -188,7 +191,9 @@ class Connection:
         """Runs a query on a stream of its own, so that it is no part of the open transaction."""
         sql = parse(query)
         results: list[Result] = []
-        Stream(self._stream.cluster, self._stream.timeout).execute(sql, bind(sql), results)
+        stream = Stream(self._stream.cluster, self._stream.timeout)
+        stream.first_contact_timeout = self._stream.first_contact_timeout
+        stream.execute(sql, bind(sql), results)
         return [decode_row(row) for row in results[0]["rows"]]
 
     @property
@@ -212,7 +217,7 @@ class Connection:
     @property
     def cluster_id(self) -> str | None:
         """The cluster's ID, or None if the user lacks `status` and change capture is off."""
-        cluster, backoff = self._stream.cluster, Backoff(self._stream.timeout)
+        cluster, backoff = self._stream.cluster, self._stream.new_backoff()
         while True:
             node, is_silence = cluster.choose(), False
             try:

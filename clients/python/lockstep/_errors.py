@@ -87,6 +87,13 @@ _CONSTRAINTS = (("UNIQUE constraint failed", "SQLITE_CONSTRAINT_UNIQUE", 2067),
                 ("CHECK constraint failed", "SQLITE_CONSTRAINT_CHECK", 275),
                 ("cannot store ", "SQLITE_CONSTRAINT_DATATYPE", 3091))
 
+# The server's advice is for users of its protocol.
+_ADVICE = {
+    "UNAUTHORIZED": ("send Basic credentials or the bearer token USER:PASSWORD",
+                     "check the connection's user and password"),
+    "SQLITE_MISUSE": ("send them one by one, or as a sequence",
+                      "you can only execute one statement at a time, except with executescript()")}
+
 
 def unwrap(error: BaseException | None) -> Error | None:
     """Returns `error` if it is this package's, or else the one that a framework wrapped in it."""
@@ -107,7 +114,7 @@ def is_conflict(error: BaseException | None) -> bool:
 def server_error(code: str, message: str, kind: type[Error] | None = None) -> Error:
     """Returns the exception for an error of the server. `kind` overrides its class."""
     chosen: type[Error] = _CLASSES.get(code, OperationalError) if kind is None else kind
-    error = chosen(message)
+    error = chosen(message.replace(*_ADVICE[code]) if code in _ADVICE else message)
     error.code = code
     if code in _NUMBERS:
         error.sqlite_errorname, error.sqlite_errorcode = code, _NUMBERS[code]

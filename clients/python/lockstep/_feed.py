@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 from urllib.parse import urlencode
 
-from ._cluster import Backoff, check_seconds
+from ._cluster import ClusterBackoff, check_seconds
 from ._connection import Connection
 from ._errors import OperationalError, PositionLostError, ProgrammingError
 from ._http import Channel, NetworkError, Node, Response, is_network_error
@@ -55,7 +55,8 @@ def follow_changes(connection: Connection, since: Position | int | None = None, 
 
 def _follow(connection: Connection, position: Position | None, tables: Sequence[str], follow: bool,
             heartbeats: bool, timeout: float) -> Generator[Commit, None, None]:
-    cluster, backoff = connection._stream.cluster, Backoff(timeout)
+    cluster = connection._stream.cluster
+    backoff = ClusterBackoff(cluster, timeout)
     while True:
         node = cluster.choose()
         try:
@@ -63,7 +64,7 @@ def _follow(connection: Connection, position: Position | None, tables: Sequence[
                 is_idle = not commit.events and commit.position == position
                 position = commit.position
                 if count:
-                    backoff = Backoff(timeout)
+                    backoff = ClusterBackoff(cluster, timeout)
                 if commit.events or heartbeats:
                     yield commit
                 # A node that is cut off from the leader goes on reporting its old position.

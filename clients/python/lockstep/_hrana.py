@@ -5,7 +5,7 @@ import json
 import os
 from typing import Any
 
-from ._cluster import Backoff, Cluster
+from ._cluster import Cluster, ClusterBackoff
 from ._errors import TRANSIENT_CODES, OutcomeUnknownError
 from ._http import NetworkError, Node, Response
 
@@ -80,9 +80,9 @@ def _parse(node: Node, response: Response) -> Reply:
 class Call:
     """The attempts to run one list of statements, which share one time limit."""
 
-    def __init__(self, cluster: Cluster, timeout: float, node: Node | None) -> None:
+    def __init__(self, cluster: Cluster, backoff: ClusterBackoff, node: Node | None) -> None:
         self.node = node  # Gets the next attempt. None lets the cluster choose.
-        self.backoff = Backoff(timeout)
+        self.backoff = backoff
         self._cluster = cluster
         self._tls_refusals: set[Node] = set()
 

@@ -10,6 +10,7 @@ import re
 import select
 import socket
 import ssl
+import threading
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -28,13 +29,21 @@ class NetworkError(Exception):
     """No whole response arrived. Unless `was_sent` is false, the request may have been executed."""
 
     def __init__(self, node: Node, cause: OSError, was_sent: bool) -> None:
-        super().__init__(f"{node.url}: {cause}")
         self.was_sent = was_sent
         self.is_refusal = isinstance(cause, ConnectionRefusedError)
         self.is_silence = isinstance(cause, (socket.timeout, TimeoutError))
         self.is_tls_refusal = isinstance(cause, ssl.SSLError) and not isinstance(
             cause, (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError)) and (
             "EOF" not in str(cause))
+        message = f"{node.url}: {cause}"
+        # A Raft port accepts the connection, and closes it without a response.
+        was_closed = isinstance(cause, (ConnectionError, ssl.SSLError)) and not (
+            self.is_refusal or self.is_tls_refusal)
+        if was_closed and not node.has_responded:
+            message += (". If this is a node's Raft port (by default 4002), use its HTTP port (by "
+                        "default 4001)")
+        super().__init__(message)
+        node.last_failure = message
 
 
 class Response(NamedTuple):
@@ -54,6 +63,7 @@ class Channel:
         self._node = node
         self._buffer = b""
         self.is_reusable = True
+        self.thread = _owning_thread()
         self.may_be_slow = False  # Silence is accepted for as long as the node proves alive.
         self.socket = socket.create_connection((node.host, node.port), node.timeout)
         try:
@@ -126,6 +136,7 @@ class Channel:
         status = _STATUS.match(head)
         if not status:
             raise ConnectionError("the response is not HTTP/1.1")
+        self._node.has_responded = True
         if b"\r\nconnection: close" in head or head.startswith(b"http/1.0"):
             self.is_reusable = False
         return int(status[1]), head
@@ -161,6 +172,8 @@ class Node:
         self.host, self.port, self.tls, self.timeout = host, port, tls, timeout
         authority = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
         self.url = f"{'https' if tls else 'http'}://{authority}"
+        self.has_responded = False
+        self.last_failure = ""
         self._headers = b"Host: %b\r\n%b" % (authority.encode(), authorization)
         self._idle: list[Channel] = []
         self._pid = os.getpid()
@@ -178,14 +191,18 @@ class Node:
             # Closing the child's descriptors sends nothing, so the parent's sockets stay usable.
             self._close_idle()
             self._pid = os.getpid()
-        while True:
+        thread = _owning_thread()
+        for channel in self._idle[::-1]:
+            if channel.thread != thread:
+                continue
             try:
-                channel = self._idle.pop()
-            except IndexError:
-                return Channel(self)
+                self._idle.remove(channel)
+            except ValueError:
+                continue  # Another thread has taken it.
             if not channel.is_closed_by_peer():
                 return channel
             channel.socket.close()
+        return Channel(self)
 
     def format_get(self, path: bytes) -> bytes:
         return b"GET %b HTTP/1.1\r\n%b\r\n" % (path, self._headers)
@@ -236,6 +253,11 @@ class Node:
             # A stopping node refuses connections while it finishes its requests.
             return error.is_refusal
         return True
+
+
+def _owning_thread() -> int:
+    """Returns 0 if any thread can use a socket. One of gevent belongs to its thread's loop."""
+    return 0 if socket.socket.__module__ == "socket" else threading.get_native_id()
 
 
 def is_network_error(error: OSError) -> bool:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 
-from ._cluster import Cluster
+from ._cluster import Cluster, ClusterBackoff
 from ._counters import Counters
 from ._errors import (TRANSIENT_CODES, Error, OperationalError, OutcomeUnknownError,
                       RetryableError, server_error)
@@ -36,6 +36,7 @@ class Stream:
 
     def __init__(self, cluster: Cluster, timeout: float) -> None:
         self.cluster, self.timeout = cluster, timeout
+        self.first_contact_timeout: float | None = None  # See ClusterBackoff.
         self.counters = Counters()
         self._pid = os.getpid()
         self._baton: str | None = None
@@ -65,6 +66,9 @@ class Stream:
     def is_untouched(self) -> bool:
         """No statement has run in the current transaction, if there is one."""
         return not self._is_open and not self._failure
+
+    def new_backoff(self) -> ClusterBackoff:
+        return ClusterBackoff(self.cluster, self.timeout, self.first_contact_timeout)
 
     def begin_with_next(self, sql: Sql) -> None:
         self._has_written, self._has_locked = False, sql.kind is not Kind.BEGIN_DEFERRED
@@ -137,8 +141,9 @@ class Stream:
         if self._record and (ends_snapshot or self._record.is_stale or (
                 commits and self._record.has_only_locked) or not is_recordable(texts[0])):
             self._record = None
+        call = Call(self.cluster, self.new_backoff(), None)
         try:
-            reply = self._run(statements, commits, results)
+            reply = self._run(call, statements, commits, results)
         except Error as error:
             if isinstance(error, OutcomeUnknownError):
                 self._replace()
@@ -149,11 +154,12 @@ class Stream:
         if ends_snapshot and reply.code in TRANSIENT_CODES:
             self.rollback()
         elif reply.code:
-            raise self._error_of(reply, was_in_transaction, first is Kind.COMMIT)
+            raise self._error_of(reply, call.backoff.timeout, was_in_transaction,
+                                 first is Kind.COMMIT)
 
-    def _run(self, statements: list[Statement], commits: bool, results: list[Result]) -> Reply:
+    def _run(self, call: Call, statements: list[Statement], commits: bool,
+             results: list[Result]) -> Reply:
         was_open = self._is_open
-        call = Call(self.cluster, self.timeout, None)
         while True:
             if self._has_lost_objects:
                 self._has_lost_objects = False
@@ -262,7 +268,8 @@ class Stream:
             if sql.creates_objects:
                 self._has_objects, self._has_lost_objects = has_stream, not has_stream
 
-    def _error_of(self, reply: Reply, was_in_transaction: bool, ends_transaction: bool) -> Error:
+    def _error_of(self, reply: Reply, timeout: float, was_in_transaction: bool,
+                  ends_transaction: bool) -> Error:
         code, message = reply.code, reply.message
         if code == "ALREADY_COMMITTED":
             message = f"the statement committed, but its result was lost: {message}"
@@ -276,7 +283,7 @@ class Stream:
             message = f"{_STREAM_LOST}. Run it again. The server reported: {message}"
         elif code in ("OUTCOME_UNKNOWN", "UNAVAILABLE"):
             code = "UNAVAILABLE"
-            message = (f"no node could run the statement within {self.timeout:g} s, and it had no "
+            message = (f"no node could run the statement within {timeout:g} s, and it had no "
                        f"effect. The last attempt failed with: {message}")
         if ends_transaction:
             self.rollback()
@@ -322,7 +329,8 @@ class Stream:
         reply = Reply()
         try:
             request = format_request(self._baton, [_ROLLBACK], closes)
-            reply = Call(self.cluster, 0, self._owner).attempt(request, may_be_slow=False)
+            call = Call(self.cluster, self.new_backoff(), self._owner)
+            reply = call.attempt(request, may_be_slow=False)
         finally:
             if reply.baton and not reply.in_transaction and reply.code not in TRANSIENT_CODES:
                 self._baton, self._is_open = reply.baton, False

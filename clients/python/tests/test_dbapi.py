@@ -152,6 +152,7 @@ class Api(ClusterTest):
         self.assertEqual((row["one"], row[-1:], dict(row)["two"]), (1, (b"\xc3\xa9",), b"\xc3\xa9"))
         cursor.close()
         self.assertRaisesRegex(lockstep.ProgrammingError, "closed cursor", cursor.fetchall)
+        self.assertRaisesRegex(lockstep.Error, "executescript", connection.execute, "END; END")
         self.assertRaises(lockstep.NotSupportedError, connection.create_function, "f", 0, int)
         connection.close()
         self.assertRaisesRegex(lockstep.ProgrammingError, "closed database", connection.cursor)
@@ -321,7 +322,8 @@ class Api(ClusterTest):
                 ("http://127.0.0.1", {"tls": True}), ("127.0.0.1", {"tls": "false"}),
                 ("127.0.0.1", {"ca_file": __file__}), ("127.0.0.1", {"ca_file": f"{__file__}.no"}),
                 ("127.0.0.1", {"password": "secret"}), ("127.0.0.1", {"timeout": "5"}),
-                ("127.0.0.1", {"user": "u:secret"}), ("127.0.0.1", {"node_timeout": 0})]:
+                ("127.0.0.1", {"user": "u:secret"}), ("127.0.0.1", {"node_timeout": 0}),
+                ("127.0.0.1:4001,4003", {}), ("u:secret", {}), ("host=db password=secret", {})]:
             with self.assertRaises(lockstep.InterfaceError, msg=(hosts, options)) as caught:
                 lockstep.connect(hosts, **options)
             self.assertNotRegex(str(caught.exception), "u:se|cret")
