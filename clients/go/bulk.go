@@ -28,20 +28,21 @@ func ExecMany(ctx context.Context, db Execer, query string, rows [][]any) (int64
 // bulkRows passes through database/sql as a single argument.
 type bulkRows [][]any
 
-func (c *conn) runMany(ctx context.Context, parsed []statement, rows bulkRows) (answer reply, err error) {
+func (c *conn) runMany(ctx context.Context, parsed []statement, rows bulkRows) (err error) {
 	if len(parsed) != 1 || parsed[0].verb.mayOpen() || parsed[0].verb.mayEnd() {
-		return reply{}, newError(codeInvalid, "ExecMany takes one statement, which must not begin or end a transaction")
+		return newError(codeInvalid, "ExecMany takes one statement, which must not begin or end a transaction")
 	}
 	if len(rows) == 0 {
-		return reply{}, nil
+		return nil
 	}
 	statements := make([]statement, len(rows)+2)
 	for i, row := range rows {
 		statements[i+1] = parsed[0]
 		if err := bindRow(statements[i+1:i+2], row); err != nil {
-			return reply{}, fmt.Errorf("row %d: %w", i+1, err)
+			return fmt.Errorf("row %d: %w", i+1, err)
 		}
 	}
+	var answer reply
 	first, last := &statements[0], &statements[len(rows)+1]
 	if c.inTransaction() {
 		// This savepoint neither begins nor ends a transaction, so it counts as an ordinary write.
@@ -55,8 +56,8 @@ func (c *conn) runMany(ctx context.Context, parsed []statement, rows bulkRows) (
 			return err
 		})
 	}
-	answer.changes = answer.allChanges
-	return answer, err
+	c.result.changes = answer.allChanges
+	return err
 }
 
 func (c *conn) runInSavepoint(ctx context.Context, statements []statement) (reply, error) {

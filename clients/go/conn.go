@@ -18,17 +18,22 @@ const (
 
 type conn struct {
 	stream stream
-	rowid  int64 // As in SQLite, the last inserted rowid outlasts other statements.
+	result result // As in SQLite, the last rowid and count of changed rows outlast other statements.
 	tx     transaction
+
+	lastCallFailed bool
 }
 
-// transaction describes the open transaction. It is zero if there is none.
+// transaction describes the open transaction, or else the last one.
 type transaction struct {
 	ctx         context.Context // Set if BeginTx began it.
 	pending     string          // A BEGIN that will travel with the first statement.
 	bySavepoint bool            // SAVEPOINT began it, so a RELEASE may commit it.
-	hasWritten  bool
-	failure     error // Why it is gone. Every statement fails until the client ends it.
+	hasWritten  bool            // Judged by the statements' first words. A SELECT can write too.
+	isReadOnly  bool            // The server refuses its writes.
+	isPooled    bool            // It stays open while its connection is in the pool.
+	wasGivenUp  bool            // IsValid has rolled it back, which the program's next statement may still ask for.
+	failure     error           // Why it is gone. Every statement fails until the client ends it.
 }
 
 func (c *conn) inTransaction() bool {
@@ -81,6 +86,10 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 		}
 		return reply{}, failure
 	}
+	if c.tx.wasGivenUp && first == verbRollback {
+		c.tx.wasGivenUp = false
+		return reply{succeeded: 1}, nil
+	}
 	wasOpen, added := c.inTransaction(), 0
 	if c.tx.pending != "" {
 		statements, added = append([]statement{{sql: c.tx.pending, verb: verbBegin}}, statements...), 1
@@ -102,7 +111,10 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 		c.tx.pending = ""
 	}
 	if answer.hasRowid {
-		c.rowid = answer.rowid
+		c.result.rowid = answer.rowid
+	}
+	if answer.hasChanges {
+		c.result.changes = answer.changes
 	}
 	if err == nil && answer.err == nil {
 		answer.succeeded -= added
@@ -149,14 +161,15 @@ func (c *conn) rollBack() {
 	}
 }
 
-func (c *conn) runText(ctx context.Context, text string, args []driver.NamedValue, wantsRows bool) (reply, error) {
+func (c *conn) runText(ctx context.Context, text string, args []driver.NamedValue, wantsRows bool) (_ reply, err error) {
+	defer func() { c.lastCallFailed = err != nil }()
 	statements, err := splitStatements(text)
 	if err != nil {
 		return reply{}, err
 	}
 	if len(args) == 1 && !wantsRows {
 		if many, ok := args[0].Value.(bulkRows); ok {
-			return c.runMany(ctx, statements, many)
+			return reply{succeeded: len(many)}, c.runMany(ctx, statements, many)
 		}
 	}
 	if err := bind(statements, args); err != nil {
@@ -170,7 +183,10 @@ func (c *conn) ExecContext(ctx context.Context, text string, args []driver.Named
 	if err != nil {
 		return nil, err
 	}
-	return result{c.rowid, answer.changes}, nil
+	if answer.succeeded == 0 { // The text has no statement.
+		return result{}, nil
+	}
+	return c.result, nil
 }
 
 // QueryContext runs all statements of the text, and returns the rows of the last.
@@ -199,13 +215,6 @@ func (c *conn) Ping(ctx context.Context) error {
 	_, err := c.runText(ctx, "SELECT 1", nil, false)
 	return err
 }
-
-// IsValid keeps a connection with an open transaction out of the pool, where it would hold the
-// writer and swallow the statements of its next user.
-func (c *conn) IsValid() bool { return !c.inTransaction() }
-
-// ResetSession tells database/sql that it may keep a connection after a cancelled transaction.
-func (c *conn) ResetSession(context.Context) error { return nil }
 
 func (c *conn) Close() error {
 	c.stream.close()

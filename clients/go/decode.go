@@ -18,7 +18,8 @@ type reply struct {
 	isAutocommit bool
 
 	last       table // The result of the last statement that succeeded.
-	changes    int64 // The rows that it changed.
+	changes    int64 // The rows that the last INSERT, UPDATE or DELETE changed. 0 if it failed.
+	hasChanges bool
 	allChanges int64 // The rows that all statements changed.
 	rowid      int64 // The last one that any statement reported.
 	hasRowid   bool
@@ -32,11 +33,12 @@ type table struct {
 type replyReader struct {
 	jsonReader
 	reply
+	statements    []statement
 	hasAutocommit bool
 }
 
-func decodeReply(body []byte, statements int) (reply, error) {
-	r := replyReader{jsonReader: jsonReader{data: body}}
+func decodeReply(body []byte, statements []statement) (reply, error) {
+	r := replyReader{jsonReader: jsonReader{data: body}, statements: statements}
 	for key := range r.members {
 		switch string(key) {
 		case "baton":
@@ -51,12 +53,22 @@ func decodeReply(body []byte, statements int) (reply, error) {
 			r.skip()
 		}
 	}
-	isComplete := r.hasAutocommit && r.succeeded <= statements && (r.succeeded == statements) == (r.reply.err == nil)
+	isComplete := r.hasAutocommit && r.succeeded <= len(statements) && (r.succeeded == len(statements)) == (r.reply.err == nil)
 	// Without a baton, the rest of a transaction would go to a new stream and commit by itself.
 	if r.peek(); r.at != len(body) || !isComplete || (r.baton == "" && !r.isAutocommit) {
 		r.fail()
 	}
+	if r.reply.err != nil && r.reply.err.Is(ErrConstraint) {
+		r.noteChanges(0)
+	}
 	return r.reply, r.jsonReader.err
+}
+
+// noteChanges takes the count of the statement after those that have succeeded.
+func (r *replyReader) noteChanges(count int64) {
+	if r.succeeded < len(r.statements) && r.statements[r.succeeded].countsRows {
+		r.changes, r.hasChanges = count, true
+	}
 }
 
 func (r *replyReader) readOutcome() {
@@ -126,8 +138,9 @@ func (r *replyReader) readResult(mayBeBatch bool) {
 	if len(result.cells) > 0 && (len(result.names) == 0 || len(result.cells)%len(result.names) != 0) {
 		r.fail()
 	}
+	r.noteChanges(changes)
 	r.succeeded++
-	r.last, r.changes, r.allChanges = result, changes, r.allChanges+changes
+	r.last, r.allChanges = result, r.allChanges+changes
 }
 
 func (r *replyReader) readSteps(areErrors bool) {

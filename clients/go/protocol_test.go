@@ -47,18 +47,20 @@ const sampleReply = `{"results":[{"response":{"result":{"step_errors":[null,{"co
 	"affected_row_count":2,"last_insert_rowid":"7","future":[{"x":1.5}]},null,null]}},"type":"ok"},
 	{"response":{"is_autocommit":true}}],"baton":"b"}`
 
+var sampleStatements = []statement{{countsRows: true}, {}, {}}
+
 func TestReplyIsReadInAnyOrder(t *testing.T) {
-	r, err := decodeReply([]byte(sampleReply), 3)
+	r, err := decodeReply([]byte(sampleReply), sampleStatements)
 	got := fmt.Sprintln(r.baton, r.succeeded, r.err, r.isAutocommit, r.last.cells, r.changes, r.rowid, err)
 	if got != "b 1 m true [é😀 [0 255]] 2 7 <nil>\n" {
 		t.Errorf("got %s", got)
 	}
 	for length := range len(sampleReply) {
-		if _, err := decodeReply([]byte(sampleReply[:length]), 3); err == nil {
+		if _, err := decodeReply([]byte(sampleReply[:length]), sampleStatements); err == nil {
 			t.Errorf("accepted the first %d bytes", length)
 		}
 	}
-	if _, err := decodeReply([]byte(`{"results":[{"response":{"is_autocommit":true}}]}`), 1); err == nil {
+	if _, err := decodeReply([]byte(`{"results":[{"response":{"is_autocommit":true}}]}`), sampleStatements[:1]); err == nil {
 		t.Error("accepted a reply without the statement's result")
 	}
 }
@@ -67,7 +69,7 @@ func TestReplyIsReadInAnyOrder(t *testing.T) {
 func FuzzDecodeReply(f *testing.F) {
 	f.Add([]byte(sampleReply))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		if r, err := decodeReply(body, 3); err == nil {
+		if r, err := decodeReply(body, sampleStatements); err == nil {
 			result := rows{table: r.last}
 			for result.Next(r.last.cells) == nil {
 			}

@@ -90,6 +90,9 @@ func parseTime(text string) (time.Time, bool) {
 // ColumnTypeDatabaseTypeName returns the declared type, which is empty for an expression.
 func (r *rows) ColumnTypeDatabaseTypeName(column int) string { return r.types[column] }
 
+// ColumnTypeNullable is true for every column, as with SQLite's drivers, because a result does not tell.
+func (r *rows) ColumnTypeNullable(int) (nullable, ok bool) { return true, true }
+
 // ColumnTypeScanType follows SQLite's rules for the affinity of a column.
 func (r *rows) ColumnTypeScanType(column int) reflect.Type {
 	declared := strings.ToLower(r.types[column])

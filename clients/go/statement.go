@@ -15,16 +15,6 @@ import (
 
 const parametersMax = 32766
 
-// connectionPragmas are the PRAGMAs that the server keeps with a stream beyond a transaction.
-var connectionPragmas = []string{
-	"automatic_index", "case_sensitive_like", "count_changes", "foreign_keys",
-	"full_column_names", "ignore_check_constraints", "legacy_alter_table", "query_only",
-	"recursive_triggers", "reverse_unordered_selects", "short_column_names", "trusted_schema",
-}
-
-// setting is one of connectionPragmas. The assignment is the SQL after its name, such as "=on".
-type setting struct{ name, assignment string }
-
 type verb int
 
 const (
@@ -46,6 +36,7 @@ type statement struct {
 	parameters []string // By position: the name with its prefix, or "".
 	setting    setting  // What the statement sets, if anything.
 	mayAddTemp bool     // It may create a TEMP object or attach a database.
+	countsRows bool     // It is an INSERT, UPDATE or DELETE, and so sets the count of changed rows.
 	args       []driver.NamedValue
 }
 
@@ -69,6 +60,7 @@ func scanStatement(scanner *sqltext.Scanner, first sqltext.Token) (s statement) 
 	var previous, beforePrevious sqltext.Token
 	isWith, isCreate := first.Is("with"), first.Is("create")
 	s.verb, s.mayAddTemp = verbOf(first), first.Is("attach")
+	s.countsRows = first.Is("insert", "update", "delete", "replace")
 	for count, token := 0, first; token.Kind != sqltext.End; count, token = count+1, scanner.Next() {
 		if token.Text == ";" && (!isTrigger(head[:]) || (previous.Is("end") && beforePrevious.Is(";"))) {
 			break
@@ -79,7 +71,9 @@ func scanStatement(scanner *sqltext.Scanner, first sqltext.Token) (s statement) 
 		switch {
 		case token.Kind == sqltext.Parameter:
 			s.addParameter(token.Text)
-		case isWith && token.Is("into", "update", "delete"), s.verb == verbRollback && token.Is("to"):
+		case isWith && token.Is("into", "update", "delete"):
+			s.verb, s.countsRows = verbWrite, true
+		case s.verb == verbRollback && token.Is("to"):
 			s.verb = verbWrite
 		case isCreate && (token.Is("temporary") || sqltext.SameName(token.Name(), "temp")):
 			s.mayAddTemp = true
@@ -88,16 +82,7 @@ func scanStatement(scanner *sqltext.Scanner, first sqltext.Token) (s statement) 
 	}
 	s.sql = scanner.Text[first.Start:previous.End()]
 	if first.Is("pragma") {
-		name, next := head[1], head[2]
-		if next.Is(".") {
-			name, next = head[3], head[4]
-		}
-		if lower := strings.ToLower(name.Name()); slices.Contains(connectionPragmas, lower) {
-			s.verb = verbRead
-			if next.Is("=", "(") {
-				s.setting = setting{lower, scanner.Text[next.Start:previous.End()]}
-			}
-		}
+		s.classifyPragma(head[:])
 	}
 	return s
 }
@@ -159,6 +144,9 @@ func bind(statements []statement, args []driver.NamedValue) error {
 			named[arg.Name] = arg
 		}
 	}
+	if err := checkDollarOrder(statements); err != nil {
+		return err
+	}
 	for i := range statements {
 		s := &statements[i]
 		if count := len(s.parameters); named == nil && count <= len(positional) {
@@ -179,6 +167,38 @@ func bind(statements []statement, args []driver.NamedValue) error {
 	}
 	if len(positional) > 0 {
 		return newError("SQLITE_RANGE", "the SQL text has no parameter for argument %d of %d", positional[0].Ordinal, len(args))
+	}
+	return nil
+}
+
+// checkDollarOrder refuses $2 before $1. To SQLite and mattn/go-sqlite3 these are names, so $2 would
+// take the first argument, while modernc.org/sqlite and PostgreSQL give it the second. A later
+// statement of the text may start again with a number that has been used.
+func checkDollarOrder(statements []statement) error {
+	var used map[int]bool
+	highest := 0
+	for i := range statements {
+		previous := 0
+		for _, name := range statements[i].parameters {
+			if !strings.HasPrefix(name, "$") {
+				continue
+			}
+			number, err := strconv.Atoi(name[1:])
+			if err != nil {
+				continue
+			}
+			if number < previous || (number < highest && !used[number]) {
+				return newError(codeInvalid, "the parameter $%d comes before $%d, and SQLite's drivers disagree on which "+
+					"arguments they then take; write ?%[1]d and ?%[2]d instead", highest, number)
+			}
+			if len(statements) > 1 {
+				if used == nil {
+					used = map[int]bool{}
+				}
+				used[number] = true
+			}
+			previous, highest = number, max(highest, number)
+		}
 	}
 	return nil
 }

@@ -2,7 +2,7 @@
 //
 // Sending a request again is safe in each of these cases:
 //   - It has an idempotency key, so it commits at most once.
-//   - It is sent outside a transaction and has no key, so it commits nothing.
+//   - It begins a transaction, or only reads, so it commits nothing.
 //   - It continues a transaction. Its baton then works only once, and a second use rolls the
 //     transaction back, which also frees the writer.
 
@@ -63,7 +63,9 @@ func (s *stream) send(ctx context.Context, r request) (reply, error) {
 	if err := ctx.Err(); err != nil {
 		return reply{}, err
 	}
-	if r.mayCommit {
+	// A SELECT can write, so it has a key too. The server stores a key only with a write, except on a
+	// stream with TEMP objects, where it would store the rows of every read.
+	if r.mayCommit || (len(r.statements) > 0 && !d.continues && !r.mayOpen() && !s.mayHaveTemp) {
 		var err error
 		if d.key, err = newKey(); err != nil {
 			return reply{}, err
@@ -228,7 +230,7 @@ func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
 		for i, each := range s.settings {
 			pragmas[i].sql = "PRAGMA " + each.name + each.assignment
 		}
-		answer, failure := s.post(ctx, target, "", appendRequests(nil, pragmas, false), len(pragmas))
+		answer, failure := s.post(ctx, target, "", appendRequests(nil, pragmas, false), pragmas)
 		if failure == nil {
 			failure = answer.err
 		}
@@ -240,10 +242,10 @@ func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
 			return answer, nil
 		}
 	}
-	return s.post(ctx, target, d.key, d.body, len(d.statements))
+	return s.post(ctx, target, d.key, d.body, d.statements)
 }
 
-func (s *stream) post(ctx context.Context, target, key string, requests []byte, statements int) (reply, *Error) {
+func (s *stream) post(ctx context.Context, target, key string, requests []byte, statements []statement) (reply, *Error) {
 	node := s.choice.node
 	if s.http == nil || s.http.node != node {
 		s.disconnect()

@@ -23,7 +23,7 @@ func (c *conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx
 	}
 	switch lock := c.stream.cluster.config.TxLock; {
 	case options.ReadOnly:
-		c.tx = transaction{pending: "BEGIN TRANSACTION READONLY"}
+		c.tx = transaction{pending: "BEGIN TRANSACTION READONLY", isReadOnly: true}
 	case lock == "deferred":
 		c.tx = transaction{pending: "BEGIN"}
 	default: // The caller may rely on having the lock when this function returns.
@@ -45,17 +45,20 @@ func (t txHandle) Commit() error {
 	c := t.conn
 	defer t.Rollback()
 	// Reads from a snapshot are valid without a commit. A stream with TEMP objects has no snapshot.
-	if c.tx.failure != nil || c.tx.pending != "" || (!c.tx.hasWritten && !c.stream.mayHaveTemp) {
+	if c.tx.failure != nil || c.tx.pending != "" || (c.tx.isReadOnly && !c.stream.mayHaveTemp) {
 		return c.tx.failure
 	}
 	_, err := c.runRequest(c.tx.ctx, []statement{{sql: "COMMIT", verb: verbCommit}}, false)
 	return err
 }
 
-func (t txHandle) Rollback() error {
+func (t txHandle) Rollback() (err error) {
+	if !t.conn.inTransaction() { // The program has ended it in SQL, and may have committed it.
+		err = newError("SQLITE_ERROR", "cannot rollback - no transaction is active")
+	}
 	t.conn.rollBack()
 	t.conn.tx.ctx = nil
-	return nil
+	return err
 }
 
 // Beginner is a *sql.DB or a *sql.Conn.

@@ -3,6 +3,7 @@ module lockstep/drivertests
 go 1.23
 
 require (
+	github.com/mattn/go-sqlite3 v1.14.22
 	gorm.io/gorm v1.31.2
 	lockstep v0.0.0
 )
