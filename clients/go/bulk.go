@@ -49,8 +49,11 @@ func (c *conn) runMany(ctx context.Context, parsed []statement, rows bulkRows) (
 		first.sql, last.sql = "SAVEPOINT lockstep_many", "RELEASE lockstep_many"
 		answer, err = c.runInSavepoint(ctx, statements)
 	} else {
-		*first, *last = statement{sql: "BEGIN IMMEDIATE", verb: verbBegin}, statement{sql: "COMMIT", verb: verbCommit}
-		err = Retry(ctx, func() (err error) {
+		*first, *last = beginStatement("immediate"), statement{sql: "COMMIT", verb: verbCommit}
+		err = RetryTx(ctx, nil, func(exclusive *sql.TxOptions) (err error) {
+			if exclusive != nil {
+				*first = beginStatement("exclusive")
+			}
 			defer c.rollBack()
 			answer, err = c.run(ctx, statements, false)
 			return err

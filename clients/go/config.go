@@ -152,6 +152,9 @@ func (p *dsnParser) addAddress(text string) error {
 	if port == "" {
 		return errors.New("must have the scheme http, https or lockstep, or none")
 	}
+	if _, err := strconv.ParseUint(parsed.Host, 10, 16); err == nil {
+		return errors.New("is only a port; write each address as host:port")
+	}
 	address := net.JoinHostPort(parsed.Hostname(), cmp.Or(parsed.Port(), port))
 	if !isAddress(address) {
 		return errors.New("must have a host, and a port from 1 to 65535")

@@ -23,7 +23,7 @@ func TestDSNForms(t *testing.T) {
 
 func TestBadDSNIsExplainedWithoutThePassword(t *testing.T) {
 	for dsn, wanted := range map[string]string{
-		"": "must have a host", "a,,b": "must have a host", "a:99999": "port from 1", "ws://a": "scheme", "a/app.db": "without a path",
+		"": "must have a host", "a,,b": "must have a host", "a:4001,4003": "only a port", "a:99999": "port from 1", "ws://a": "scheme", "a/app.db": "without a path",
 		"a?colour=red": `"colour=red"`, "a?timeout=5": "duration", "a?tls=maybe": "on or off", "a?txlock=now": "deferred",
 		"a?foreign_keys=onn": "on, off", "http://a?tls=on": "asks for TLS", "a?ca_file=missing.pem": "missing.pem",
 		"a?ca_file=go.mod": "no certificate", "a?key_file=k": "needs cert_file", "a?loc=Nowhere": "time zone",

@@ -7,6 +7,9 @@ import (
 	"context"
 	"database/sql/driver"
 	"errors"
+	"slices"
+
+	"lockstep/internal/undo"
 )
 
 // A request has at most this many statements and about this many bytes. The response of such a
@@ -33,6 +36,7 @@ type transaction struct {
 	isReadOnly  bool            // The server refuses its writes.
 	isPooled    bool            // It stays open while its connection is in the pool.
 	wasGivenUp  bool            // IsValid has rolled it back, which the program's next statement may still ask for.
+	undos       []func()        // To be called if it fails with ErrRetryable.
 	failure     error           // Why it is gone. Every statement fails until the client ends it.
 }
 
@@ -97,6 +101,7 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 	if !wasOpen {
 		c.tx = transaction{ctx: c.tx.ctx, bySavepoint: first == verbSavepoint}
 	}
+	hasOnlyRead := wasOpen && !c.tx.hasWritten && first == verbCommit
 	writes := false
 	for i := added; i < len(statements); i++ {
 		writes = writes || statements[i].verb != verbRead
@@ -105,7 +110,7 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 	isInside := wasOpen || first.mayOpen()
 	mayCommit := (writes && !isInside) || last == verbCommit || (last == verbRelease && c.tx.bySavepoint)
 
-	answer, err := c.stream.send(ctx, request{statements: statements, wantsRows: wantsRows, mayCommit: mayCommit})
+	answer, err := c.stream.send(ctx, request{statements: statements, wantsRows: wantsRows, mayCommit: mayCommit, hasOnlyRead: hasOnlyRead})
 	for i := range answer.succeeded {
 		c.stream.remember(&statements[i], isInside)
 		c.tx.pending = ""
@@ -117,6 +122,9 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 		c.result.changes = answer.changes
 	}
 	if err == nil && answer.err == nil {
+		if each := undo.From(ctx); each != nil && c.inTransaction() {
+			c.tx.undos = append(c.tx.undos, each)
+		}
 		answer.succeeded -= added
 		return answer, nil
 	}
@@ -136,6 +144,12 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 func (c *conn) noteFailure(err error, isOfStatement bool, first verb) {
 	var failure *Error
 	isFault := errors.As(err, &failure) && failure.isFault()
+	if errors.Is(err, ErrRetryable) {
+		for _, each := range slices.Backward(c.tx.undos) {
+			each()
+		}
+		c.tx.undos = nil
+	}
 	switch {
 	case isFault && (first == verbCommit || first == verbRollback):
 		c.rollBack()

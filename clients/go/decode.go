@@ -7,6 +7,7 @@ import (
 	"database/sql/driver"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"strconv"
 )
 
@@ -16,6 +17,7 @@ type reply struct {
 	succeeded    int    // The number of statements that succeeded.
 	err          *Error // Of the statement after those.
 	isAutocommit bool
+	digest       uint64 // Of all results, if they leave a transaction open.
 
 	last       table // The result of the last statement that succeeded.
 	changes    int64 // The rows that the last INSERT, UPDATE or DELETE changed. 0 if it failed.
@@ -46,8 +48,12 @@ func decodeReply(body []byte, statements []statement) (reply, error) {
 				r.baton = string(r.text())
 			}
 		case "results":
+			start := r.at
 			for range r.elements {
 				r.readOutcome()
+			}
+			if !r.isAutocommit {
+				r.digest = digestOf(body[start:r.at])
 			}
 		default:
 			r.skip()
@@ -234,6 +240,10 @@ func readError(r *jsonReader) *Error {
 func decodeFailure(address string, status int, body []byte) *Error {
 	r := jsonReader{data: body}
 	if failure := readError(&r); r.err == nil && failure.Code != "" {
+		if status == 401 { // The server's advice is for those who write the HTTP headers themselves.
+			failure.Message = fmt.Sprintf("%s refused the user or password of the data source name, or that user lacks "+
+				"the query permission (%s)", address, failure.Code)
+		}
 		return failure
 	}
 	code := codeUnknown

@@ -4,8 +4,9 @@
 //
 // The driver prefers the leader, and moves to another node when its node fails. Every commit has an
 // idempotency key and is repeated until its outcome is known, so it takes effect at most once. An
-// open transaction can fail with an error that matches [ErrRetryable]; [RunTransaction] then runs it
-// again. The package lockstep/lockstepgorm has the dialector for GORM.
+// open transaction continues on the new node if its statements give the same results there. If they
+// do not, or after a conflict, its error matches [ErrRetryable], and [RunTransaction] runs it again.
+// The package lockstep/lockstepgorm has the dialector for GORM.
 package lockstep
 
 import (

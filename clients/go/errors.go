@@ -42,6 +42,20 @@ const (
 	codeUnknown     = "OUTCOME_UNKNOWN"
 )
 
+// Parts of the server's messages, for causes that have no code of their own.
+const (
+	lostStream = "the stream was lost"
+	byOperator = "by an operator"
+)
+
+// inOwnTerms replaces the server's words for Hrana clients with those of database/sql.
+var inOwnTerms = strings.NewReplacer(
+	"one of its batons was used twice", "a response was lost",
+	"the stream has expired, and nothing was committed with this Idempotency-Key", "the connection was lost before the commit",
+	"the stream has expired", "the connection has expired", "the stream was", "the connection was", "the stream's", "the connection's",
+	"TEMP objects and stored SQL", "TEMP objects",
+)
+
 // Error is a failure of a statement or of the cluster.
 type Error struct {
 	// Code is SQLite's primary result code, such as SQLITE_CONSTRAINT, or one of Lockstep's own,
@@ -96,12 +110,24 @@ func (e *Error) isFault() bool {
 // isDeliberate reports a rollback for a limit or by an operator, which the driver must not undo by
 // running the statement again.
 func (e *Error) isDeliberate() bool {
-	for _, reason := range []string{"by an operator", "disk is full", "execute timeout", "out of memory"} {
+	for _, reason := range []string{byOperator, "disk is full", "execute timeout", "out of memory"} {
 		if e.Code == codeAborted && strings.Contains(e.Message, reason) {
 			return true
 		}
 	}
 	return e.Code == codeTimeout
+}
+
+func (e *Error) isCancelled() bool { return strings.Contains(e.Message, byOperator) }
+
+// isLoss reports that a stream is gone, and that neither an operator nor a limit has
+// ended it.
+func (e *Error) isLoss() bool {
+	if e.isCancelled() || strings.Contains(e.Message, "was idle for") {
+		return false
+	}
+	return e.Code == codeExpired || e.Code == codeBatonReused ||
+		((e.Code == codeAborted || e.Code == codeUnknown) && strings.HasPrefix(e.Message, lostStream))
 }
 
 // keepsBaton reports that the server refused the request before it looked at the stream.
@@ -112,6 +138,10 @@ func (e *Error) keepsBaton() bool {
 // withoutEffect restates the failure of a request that cannot have committed. The server and the
 // network do not always know that, and then report an unknown outcome.
 func (e *Error) withoutEffect() *Error {
+	if !e.isFault() {
+		return e
+	}
+	e.Message = inOwnTerms.Replace(e.Message)
 	if e.Code != codeUnknown && e.Code != codeBatonReused {
 		return e
 	}
@@ -124,9 +154,18 @@ func (e *Error) withoutEffect() *Error {
 	return restated
 }
 
+// neverResponded explains an address that accepts connections, but has not spoken HTTP yet.
+func neverResponded(last *Error) *Error {
+	failure := newError(codeUnavailable, "%s; if this is a Raft port (4002 by default), use the node's HTTP port (4001 by default), "+
+		"and otherwise check the TLS options", last.Message)
+	failure.cause = last.cause
+	return failure
+}
+
 // outcomeUnknown does not wrap a failure of the driver, which might match ErrRetryable.
 func outcomeUnknown(last error) *Error {
-	unknown := newError(codeUnknown, "the outcome of the commit is unknown, so check the data before you repeat it: %v", last)
+	unknown := newError(codeUnknown, "the outcome of the commit is unknown, so check the data before you repeat it: %s",
+		inOwnTerms.Replace(last.Error()))
 	unknown.cause = last
 	if failure, ok := last.(*Error); ok {
 		unknown.cause = failure.cause

@@ -135,7 +135,7 @@ func readLine(reader *bufio.Reader) ([]byte, error) {
 }
 
 func malformed(line []byte) error {
-	return fmt.Errorf("the response is not valid HTTP/1.1 at %.60q; check the port and the TLS setting", line)
+	return fmt.Errorf("the response is not valid HTTP/1.1 at %.60q", line)
 }
 
 func readHead(reader *bufio.Reader) (response, error) {

@@ -31,13 +31,14 @@ func (v verb) mayOpen() bool { return v == verbBegin || v == verbSavepoint }
 func (v verb) mayEnd() bool  { return v == verbCommit || v == verbRelease || v == verbRollback }
 
 type statement struct {
-	sql        string
-	verb       verb
-	parameters []string // By position: the name with its prefix, or "".
-	setting    setting  // What the statement sets, if anything.
-	mayAddTemp bool     // It may create a TEMP object or attach a database.
-	countsRows bool     // It is an INSERT, UPDATE or DELETE, and so sets the count of changed rows.
-	args       []driver.NamedValue
+	sql         string
+	verb        verb
+	parameters  []string // By position: the name with its prefix, or "".
+	setting     setting  // What the statement sets, if anything.
+	mayAddTemp  bool     // It may create a TEMP object or attach a database.
+	isExclusive bool     // It is BEGIN EXCLUSIVE.
+	countsRows  bool     // It is an INSERT, UPDATE or DELETE, and so sets the count of changed rows.
+	args        []driver.NamedValue
 }
 
 func splitStatements(text string) (statements []statement, err error) {
@@ -81,6 +82,7 @@ func scanStatement(scanner *sqltext.Scanner, first sqltext.Token) (s statement) 
 		beforePrevious, previous = previous, token
 	}
 	s.sql = scanner.Text[first.Start:previous.End()]
+	s.isExclusive = s.verb == verbBegin && head[1].Is("exclusive")
 	if first.Is("pragma") {
 		s.classifyPragma(head[:])
 	}

@@ -14,13 +14,15 @@ import (
 	"encoding/base64"
 	"errors"
 	"slices"
+	"syscall"
 )
 
 type request struct {
-	statements []statement
-	wantsRows  bool // Those of the last statement.
-	mayCommit  bool
-	isOneShot  bool // It is not worth repeating.
+	statements  []statement
+	wantsRows   bool // Those of the last statement.
+	mayCommit   bool
+	hasOnlyRead bool // It commits a transaction whose statements all look like reads.
+	isOneShot   bool // It is not worth repeating.
 }
 
 func (r *request) mayOpen() bool { return len(r.statements) > 0 && r.statements[0].verb.mayOpen() }
@@ -34,6 +36,7 @@ type stream struct {
 	inTransaction bool
 	mayHaveTemp   bool      // The server may keep TEMP objects for the stream.
 	settings      []setting // Applied to every new stream.
+	recorded      record
 
 	head, body []byte // Buffers for the two parts of a request.
 }
@@ -53,31 +56,37 @@ type delivery struct {
 	continues        bool // The request belongs to a transaction that an earlier request began.
 	mayHaveCommitted bool
 	staysOnNode      bool
+	baton            string // That of the last attempt.
+
+	mayRepeat  bool   // The transaction can be repeated if its stream is lost.
+	isLost     bool   // The transaction has ended with its stream, and can never commit.
+	strayBaton string // Set if that stream's node is out of reach, and so may still have it.
 }
 
-// send repeats a request until there is a final answer. The failure of a statement is in the reply.
-// A reply without an error may cover only the first statements, which have then committed. After
-// an error, an open transaction is gone unless the field inTransaction is still set.
-func (s *stream) send(ctx context.Context, r request) (reply, error) {
-	d := delivery{request: r, continues: s.inTransaction, staysOnNode: s.inTransaction}
+func (s *stream) newDelivery(ctx context.Context, r request) (d delivery, err error) {
 	if err := ctx.Err(); err != nil {
-		return reply{}, err
+		return d, err
 	}
+	d = delivery{request: r, continues: s.inTransaction, staysOnNode: s.inTransaction}
 	// A SELECT can write, so it has a key too. The server stores a key only with a write, except on a
 	// stream with TEMP objects, where it would store the rows of every read.
 	if r.mayCommit || (len(r.statements) > 0 && !d.continues && !r.mayOpen() && !s.mayHaveTemp) {
-		var err error
-		if d.key, err = newKey(); err != nil {
-			return reply{}, err
-		}
+		d.key, err = newKey()
 	}
 	d.body = appendRequests(s.body[:0], r.statements, r.wantsRows)
 	s.body = keepIfSmall(d.body)
+	return d, err
+}
+
+// deliver sends a request until there is a final answer. The failure of a statement is in the reply.
+// A reply without an error may cover only the first statements, which have then committed. After
+// an error, an open transaction is gone unless the field inTransaction is still set.
+func (s *stream) deliver(ctx context.Context, d *delivery) (reply, error) {
 	for {
-		answer, failure := s.attempt(ctx, &d)
+		answer, failure := s.attempt(ctx, d)
 		switch {
 		case failure != nil:
-		case !s.settle(&d, &answer):
+		case !s.settle(d, &answer):
 			failure = answer.err
 		case answer.err != nil && d.mayHaveCommitted && !d.continues && answer.baton != "":
 			failure = s.useUpKey(ctx, d.key) // The error is not a stored one.
@@ -85,8 +94,8 @@ func (s *stream) send(ctx context.Context, r request) (reply, error) {
 		if failure == nil {
 			return answer, nil
 		}
-		if !s.prepareRepeat(&d, failure) || !s.cluster.mayRepeat(ctx, &d.backoff) {
-			return reply{}, s.giveUp(ctx, &d, failure)
+		if !s.prepareRepeat(d, failure) || !s.cluster.mayRepeat(ctx, &d.backoff) {
+			return reply{}, s.giveUp(ctx, d, failure)
 		}
 	}
 }
@@ -102,6 +111,8 @@ func (s *stream) settle(d *delivery, answer *reply) bool {
 	switch {
 	case !isFault:
 	case d.continues:
+		// The server also ends reads that take too long. Their Commit succeeds if they are still valid.
+		d.isLost = (!d.mayCommit && failure.isLoss()) || (d.hasOnlyRead && failure.isRollback() && !failure.isCancelled())
 		answer.err = failure.withoutEffect()
 	case !d.mayOpen() && answer.succeeded > 0:
 		answer.err = nil
@@ -148,6 +159,8 @@ func (s *stream) prepareRepeat(d *delivery, failure *Error) bool {
 	switch {
 	case !failure.isFault() || d.isOneShot, isSilent && d.continues && !d.mayCommit:
 		return false
+	case s.ownerIsDown(d, failure):
+		return false
 	case isSilent && d.continues:
 		s.cluster.closeStream(s.choice.node, s.baton)
 	case isSilent && (d.mayOpen() || s.mayHaveTemp):
@@ -172,14 +185,25 @@ func (s *stream) prepareRepeat(d *delivery, failure *Error) bool {
 	return true
 }
 
+// ownerIsDown reports that the transaction should be repeated at once. Another node would wait 2.5 s
+// for the owner before it declared the stream lost.
+func (s *stream) ownerIsDown(d *delivery, failure *Error) bool {
+	return d.mayRepeat && !d.mayCommit && s.choice.isLeader && errors.Is(failure, syscall.ECONNREFUSED)
+}
+
 // giveUp makes sure that the request leaves no transaction behind, and returns the caller's error.
 func (s *stream) giveUp(ctx context.Context, d *delivery, failure *Error) error {
 	if failure.keepsBaton() && !d.mayHaveCommitted {
 		return failure
 	}
-	if errors.Is(failure, errSilent) && ctx.Err() == nil {
+	isOutOfReach := errors.Is(failure, errSilent) || s.ownerIsDown(d, failure)
+	if isOutOfReach && ctx.Err() == nil {
 		s.choice.failed.Store(true)
+		d.strayBaton = s.baton
 	}
+	// In response to a key, STREAM_EXPIRED says that the stream has been fenced without a commit.
+	d.isLost = d.continues && ctx.Err() == nil && !d.mayHaveCommitted && (isOutOfReach || failure.isLoss()) &&
+		(!d.mayCommit || failure.Code == codeExpired)
 	// A request that the server has failed with one of these codes has closed its stream.
 	s.abandon((d.continues || d.mayOpen() || s.mayHaveTemp) && !failure.isRollback() && failure.Code != codeExpired)
 	var last error = failure
@@ -189,10 +213,12 @@ func (s *stream) giveUp(ctx context.Context, d *delivery, failure *Error) error 
 	switch {
 	case d.mayHaveCommitted && failure.Code != "ALREADY_COMMITTED":
 		return outcomeUnknown(last)
-	case last == error(failure):
-		return failure.withoutEffect()
+	case last != error(failure):
+		return last
+	case !s.cluster.hasResponded.Load() && failure.Code == codeUnknown && failure.cause != nil:
+		return neverResponded(failure)
 	}
-	return last
+	return failure.withoutEffect()
 }
 
 // abandon makes the next request open a new stream.
@@ -242,6 +268,7 @@ func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
 			return answer, nil
 		}
 	}
+	d.baton = s.baton
 	return s.post(ctx, target, d.key, d.body, d.statements)
 }
 
@@ -284,6 +311,6 @@ func (s *stream) remember(done *statement, inTransaction bool) {
 	s.mayHaveTemp = s.mayHaveTemp || done.mayAddTemp
 	// SQLite ignores PRAGMA foreign_keys inside a transaction.
 	if name := done.setting.name; name != "" && (name != "foreign_keys" || !inTransaction) {
-		s.settings = append(slices.DeleteFunc(s.settings, func(old setting) bool { return old.name == name }), done.setting)
+		s.settings = append(slices.DeleteFunc(slices.Clone(s.settings), func(old setting) bool { return old.name == name }), done.setting)
 	}
 }

@@ -38,24 +38,10 @@ func New(pool gorm.ConnPool) gorm.Dialector {
 	return &Dialector{func() (gorm.ConnPool, error) { return pool, nil }}
 }
 
-// RunTransaction is db.Transaction, run again after a conflict or a fault as by [lockstep.Retry].
-// Inside another transaction it runs once, because only the outermost one can be repeated.
-func RunTransaction(db *gorm.DB, work func(*gorm.DB) error, options ...*sql.TxOptions) error {
-	if inTransaction(db) {
-		return db.Transaction(work, options...)
-	}
-	return lockstep.Retry(db.Statement.Context, func() error { return db.Transaction(work, options...) })
-}
-
-func inTransaction(db *gorm.DB) bool {
-	_, ok := db.Statement.ConnPool.(gorm.TxCommitter)
-	return ok
-}
-
 // Name is "sqlite", because applications and libraries choose their SQL by it.
 func (*Dialector) Name() string { return "sqlite" }
 
-// Initialize opens the pool and registers SQLite's clauses.
+// Initialize opens the pool and registers SQLite's clauses and Lockstep's callbacks.
 func (d *Dialector) Initialize(db *gorm.DB) error {
 	pool, err := d.pool()
 	if err != nil {
@@ -73,7 +59,13 @@ func (d *Dialector) Initialize(db *gorm.DB) error {
 			db.ClauseBuilders[name] = build
 		}
 	}
-	return nil
+	create := db.Callback().Create()
+	return errors.Join(
+		create.Replace("gorm:create", trackInserts(create.Get("gorm:create"))),
+		db.Callback().Query().Before("gorm:query").Register("lockstep:take_writer", takeWriter),
+		db.Callback().Query().Before("gorm:preload").Register("lockstep:track_reads", trackReads),
+		db.Callback().Row().Before("gorm:row").Register("lockstep:take_writer", takeWriter),
+	)
 }
 
 // buildInsert names the table plainly, because a table expression with an alias is not valid here.
@@ -102,13 +94,6 @@ func buildLimit(c clause.Clause, out clause.Builder) {
 		out.WriteString("LIMIT " + strconv.Itoa(count) + " OFFSET " + strconv.Itoa(limit.Offset))
 	case count >= 0:
 		out.WriteString("LIMIT " + strconv.Itoa(count))
-	}
-}
-
-// buildLock omits FOR UPDATE. Serializable transactions need no row locks.
-func buildLock(c clause.Clause, out clause.Builder) {
-	if _, isLock := c.Expression.(clause.Locking); !isLock {
-		c.Build(out)
 	}
 }
 

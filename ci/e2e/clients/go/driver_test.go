@@ -230,6 +230,11 @@ func TestPragmasOfTheDSN(t *testing.T) {
 	}
 	expect(t, open(t, "case_sensitive_like=on"), "SELECT 'a' LIKE 'A'", "0")
 	says(t, errorOf(open(t, "query_only=on").Exec("CREATE TABLE refused(n)")), "readonly")
+	db := open(t)
+	run(t, db, "PRAGMA query_only=ON")
+	says(t, errorOf(db.Exec("CREATE TABLE refused(n)")), "readonly")
+	ok(t, lockstep.RunTransaction(ctx, db, nil, func(tx *sql.Tx) error { return errorOf(tx.Exec("SELECT 1")) }))
+	run(t, db, "PRAGMA query_only=OFF")
 }
 
 func TestTempTablesLastWithTheConnection(t *testing.T) {
@@ -242,6 +247,7 @@ func TestTempTablesLastWithTheConnection(t *testing.T) {
 
 func TestCredentialsAndCertificatesAreChecked(t *testing.T) {
 	err := open(t, "password=wrong-secret").Ping()
+	says(t, err, "user or password of the data source name")
 	if says(t, err, "UNAUTHORIZED"); strings.Contains(err.Error(), "wrong-secret") {
 		t.Errorf("the error has the password: %v", err)
 	}

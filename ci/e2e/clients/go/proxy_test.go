@@ -29,6 +29,8 @@ const (
 	goSilent     // The request is executed, and then its node responds to nothing until `silent` is cleared.
 	delayRequest // The connection breaks, and the request arrives when `late` is called.
 	badGateway   // The request is executed, and a proxy's own error page replaces the response.
+	refuse       // The transaction is rolled back instead of committed, and the response reports a conflict.
+	timeOut      // The same, but the response reports a time limit.
 )
 
 // proxy stands before every node.
@@ -38,6 +40,7 @@ type proxy struct {
 	fault    fault
 	times    int
 	late     func()
+	before   func()       // Called before a request or its response is lost.
 	silent   atomic.Value // The address of a node.
 	held     chan struct{}
 	requests []string // The node's address and the body of each request.
@@ -46,7 +49,14 @@ type proxy struct {
 func (p *proxy) arm(f fault, part string, times int) {
 	p.Lock()
 	defer p.Unlock()
-	p.fault, p.part, p.times, p.requests = f, part, times, nil
+	p.fault, p.part, p.times, p.requests, p.before = f, part, times, nil, func() {}
+}
+
+func (p *proxy) armWith(f fault, part string, before func()) {
+	p.arm(f, part, 1)
+	p.Lock()
+	defer p.Unlock()
+	p.before = before
 }
 
 // seen returns the requests since the last call of arm that contain this text.
@@ -69,7 +79,7 @@ func (p *proxy) forward(client *http.Transport, address string) http.HandlerFunc
 			return
 		}
 		p.Lock()
-		hit := none
+		hit, before := none, p.before
 		if p.requests = append(p.requests, address+" "+string(body)); p.times > 0 && bytes.Contains(body, []byte(p.part)) {
 			hit, p.times = p.fault, p.times-1
 		}
@@ -80,7 +90,12 @@ func (p *proxy) forward(client *http.Transport, address string) http.HandlerFunc
 		}
 		p.Unlock()
 		if hit == loseRequest || hit == delayRequest {
+			before()
 			panic(http.ErrAbortHandler)
+		}
+		if hit == refuse || hit == timeOut {
+			body = bytes.Replace(body, []byte(`"COMMIT"`), []byte(`"ROLLBACK"`), 1)
+			r.Header.Del("Idempotency-Key")
 		}
 		request := must(http.NewRequestWithContext(r.Context(), r.Method, "https://"+address+r.RequestURI, bytes.NewReader(body)))
 		request.Header = r.Header
@@ -96,7 +111,11 @@ func (p *proxy) forward(client *http.Transport, address string) http.HandlerFunc
 		case holdResponse:
 			p.held <- struct{}{}
 			<-r.Context().Done()
+		case refuse, timeOut:
+			code := map[fault]string{refuse: "SQLITE_BUSY_SNAPSHOT", timeOut: "TRANSACTION_TIMEOUT"}[hit]
+			io.WriteString(w, `{"baton":null,"results":[{"error":{"message":"rolled back","code":"`+code+`"}},{"response":{"is_autocommit":true}}]}`)
 		case loseResponse:
+			before()
 			panic(http.ErrAbortHandler)
 		case badGateway:
 			http.Error(w, "<h1>Bad Gateway</h1>", http.StatusBadGateway)
@@ -175,6 +194,7 @@ func TestLossInsideATransaction(t *testing.T) {
 
 	p.arm(loseResponse, "VALUES(4)", 1)
 	tx = must(db.Begin())
+	read(t, tx, "SELECT random()") // A repeat gives another result.
 	run(t, tx, "INSERT INTO inside VALUES(3)")
 	is(t, errorOf(tx.Exec("INSERT INTO inside VALUES(4)")), lockstep.ErrRetryable)
 	writerIsFree(t)
@@ -241,14 +261,25 @@ func TestSilentNodeIsToldToRollBack(t *testing.T) {
 	db, p := openProxied(t, "node_timeout=2s")
 	run(t, db, "CREATE TABLE silence(n)")
 	p.arm(goSilent, "VALUES(2)", 1)
-	tx := must(db.Begin())
-	run(t, tx, "INSERT INTO silence VALUES(1)")
-	is(t, errorOf(tx.Exec("INSERT INTO silence VALUES(2)")), lockstep.ErrRetryable)
-	ok(t, tx.Rollback())
+	run(t, db, "BEGIN EXCLUSIVE; INSERT INTO silence VALUES(1)") // This one is not repeated.
+	is(t, errorOf(db.Exec("INSERT INTO silence VALUES(2)")), lockstep.ErrRetryable)
+	run(t, db, "ROLLBACK")
 	time.Sleep(2500 * time.Millisecond) // The first request to close the stream gets no response either.
 	p.silent.Store("")
 	writerIsFree(t)
 	expect(t, db, "SELECT count(*) FROM silence", "0")
+}
+
+func TestTransactionLeavesASilentNode(t *testing.T) {
+	db, p := openProxied(t, "node_timeout=2s")
+	defer p.silent.Store("")
+	run(t, db, "CREATE TABLE moved(n)")
+	p.arm(goSilent, "VALUES(2)", 1)
+	tx := must(db.Begin())
+	run(t, tx, "INSERT INTO moved VALUES(1)")
+	run(t, tx, "INSERT INTO moved VALUES(2)")
+	ok(t, tx.Commit())
+	expect(t, db, "SELECT n FROM moved", "1 2")
 }
 
 func TestDelayedAttemptCannotCommitAfterAnError(t *testing.T) {
@@ -282,4 +313,11 @@ func TestUnreachableClusterIsReportedQuickly(t *testing.T) {
 	defer cancel()
 	address := server.Listener.Addr().String()
 	says(t, openConfig(t, lockstep.Config{Addresses: []string{address}, Timeout: time.Hour}).PingContext(limited), address)
+}
+
+func TestRaftPortIsExplained(t *testing.T) {
+	err := openConfig(t, lockstep.Config{Addresses: []string{control(t, "raft/leader")}, User: "app", Password: "hush"}).Ping()
+	if says(t, err, "use the node's HTTP port"); strings.Contains(err.Error(), "hush") {
+		t.Errorf("the error has the password: %v", err)
+	}
 }

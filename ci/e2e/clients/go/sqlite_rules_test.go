@@ -40,7 +40,7 @@ func TestUsualPragmasReturnARow(t *testing.T) {
 	ok(t, db.QueryRow("PRAGMA wal_checkpoint(TRUNCATE)").Scan(&busy, &frames, &moved))
 }
 
-// add_note() comes from the extension note.c, and inserts a row into the table notes.
+// add_note() comes from an extension that go_driver_test builds, and inserts a row into the table notes.
 func TestSelectThatWritesTakesEffectOnce(t *testing.T) {
 	db, p := openProxied(t)
 	run(t, db, "CREATE TABLE notes(n)")

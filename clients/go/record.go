@@ -1,0 +1,127 @@
+// Continues a transaction whose stream is lost, usually because its node has died.
+//
+// The driver records the requests of the open transaction and a hash of each response. It sends
+// them again on a new stream. If every response is the same, the program cannot tell the new
+// transaction from the old one, and the request that failed is sent next.
+//
+// The transaction commits at most once:
+//   - A request that may commit is sent again only after the cluster has looked its key up and
+//     fenced the old stream. It keeps that key.
+//   - The old stream gets no other request that could commit it.
+//   - No recorded request can commit, even if its statements now have other results.
+
+package lockstep
+
+import (
+	"context"
+	"hash/maphash"
+)
+
+const (
+	recordBytesMax = 1 << 20
+	// A request repeats its transaction at most this often.
+	repeatsMax = 4
+)
+
+var digestSeed = maphash.MakeSeed()
+
+func digestOf(results []byte) uint64 { return maphash.Bytes(digestSeed, results) }
+
+type record struct {
+	isComplete bool // It has all that the open transaction has done and seen.
+	// The stream before the transaction. Such a baton works on every node, and holds the PRAGMAs and
+	// the value of last_insert_rowid().
+	baton    string
+	settings []setting
+	bodies   []byte // As sent, so the caller may reuse the memory of its arguments.
+	requests []recordedRequest
+}
+
+type recordedRequest struct {
+	end, statements int // `end` is an offset in `bodies`.
+	digest          uint64
+}
+
+// record adds a request that has left a transaction open.
+func (s *stream) record(d *delivery, answer *reply) {
+	r := &s.recorded
+	if !d.continues {
+		// BEGIN EXCLUSIVE promises that no other transaction writes before it ends.
+		*r = record{isComplete: !d.statements[0].isExclusive, baton: d.baton, settings: s.settings,
+			bodies: keepIfSmall(r.bodies)[:0], requests: r.requests[:0]}
+	}
+	// A COMMIT that has failed, or that a failure has skipped, might succeed in a repeat.
+	if len(r.bodies)+len(d.body) > recordBytesMax || (answer.err != nil && (d.mayCommit || answer.err.isFault())) {
+		r.isComplete = false
+	}
+	if r.isComplete {
+		r.bodies = append(r.bodies, d.body...)
+		r.requests = append(r.requests, recordedRequest{len(r.bodies), len(d.statements), answer.digest})
+	}
+}
+
+// send delivers a request, and repeats its transaction if the stream is lost. See deliver for the result.
+func (s *stream) send(ctx context.Context, r request) (reply, error) {
+	d, err := s.newDelivery(ctx, r)
+	if err != nil {
+		return reply{}, err
+	}
+	mayRepeat := d.continues && s.recorded.isComplete && !s.mayHaveTemp && !r.isOneShot && r.statements[0].verb != verbRollback
+	for repeats := 0; ; repeats++ {
+		d.mayRepeat = mayRepeat && repeats < repeatsMax
+		answer, err := s.deliver(ctx, &d)
+		if !d.isLost || !d.mayRepeat {
+			if err == nil && s.inTransaction {
+				s.record(&d, &answer)
+			}
+			return answer, err
+		}
+		s.closeStray(ctx, &d)
+		if err := s.repeat(ctx); err != nil {
+			return reply{}, err
+		}
+		d = delivery{request: r, key: d.key, body: d.body, continues: true, staysOnNode: true}
+	}
+}
+
+// closeStray asks another node to close the lost stream. If the owner is alive, it then frees the writer.
+func (s *stream) closeStray(ctx context.Context, d *delivery) {
+	if d.isLost && d.strayBaton != "" {
+		s.cluster.closeStream(s.cluster.choose(ctx).node, d.strayBaton)
+	}
+}
+
+// repeat rebuilds the transaction on a new stream. After an error, no transaction is open.
+func (s *stream) repeat(ctx context.Context) (err error) {
+	defer func(current []setting) { s.settings = current }(s.settings)
+	s.settings = s.recorded.settings
+	for isLost, tries := true, 0; isLost && tries < repeatsMax; tries++ {
+		s.baton, s.inTransaction = s.recorded.baton, false
+		if isLost, err = s.sendRecord(ctx); err != nil {
+			s.abandon(s.inTransaction)
+		}
+	}
+	return err
+}
+
+func (s *stream) sendRecord(ctx context.Context) (isLost bool, err error) {
+	start := 0
+	for i, each := range s.recorded.requests {
+		d := delivery{request: request{statements: make([]statement, each.statements)}, continues: i > 0, staysOnNode: i > 0}
+		if d.body, start = s.recorded.bodies[start:each.end], each.end; i == 0 {
+			d.statements[0].verb = verbBegin
+		}
+		answer, err := s.deliver(ctx, &d)
+		s.closeStray(ctx, &d)
+		switch {
+		case err != nil:
+			return d.isLost, err
+		case answer.err != nil && answer.err.isFault():
+			return d.isLost, answer.err
+		case answer.digest != each.digest || !s.inTransaction:
+			return false, newError(codeAborted, "the transaction was interrupted, and a repeat of its statements gave other results; "+
+				"it had no effect, so run it again (%s)", codeAborted)
+		}
+	}
+	return false, nil
+}
