@@ -22,6 +22,9 @@ from .testing import guard, simulator
 from .testing.creation import DatabaseCreation, test_state
 from .testing.mirror import Mirror
 
+# A wrong address should fail a request before gunicorn ends its worker, which it does after 30 s.
+FIRST_CONTACT_TIMEOUT = 10  # seconds
+
 versions.warn_if_untested()
 get_or_create.install()
 
@@ -64,6 +67,8 @@ class DatabaseWrapper(base.DatabaseWrapper):
         self._is_guarded = False
         self._mirror = Mirror(state["source"]) if state and "source" in state else None
         connection = lockstep.connect(**conn_params)
+        if "timeout" not in conn_params:
+            connection._stream.first_contact_timeout = FIRST_CONTACT_TIMEOUT
         connection.execute("PRAGMA foreign_keys = ON")  # It travels with the first statement.
         return connection
 
