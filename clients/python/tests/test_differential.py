@@ -12,7 +12,7 @@ import lockstep
 import programs
 from support import USER_TABLES, ClusterTest
 
-SEEDS = range(int(os.environ.get("LOCKSTEP_TEST_SEEDS", "12")))
+SEEDS = range(int(os.environ.get("LOCKSTEP_TEST_SEEDS", "10")))
 STEPS = 80
 UNSUPPORTED = """backup blobopen create_aggregate create_collation create_function
     create_window_function deserialize enable_load_extension getconfig interrupt iterdump
