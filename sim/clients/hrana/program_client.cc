@@ -72,7 +72,7 @@ void ProgramClient::send_as_request() {
   std::string body;
   for (ProgramCursor cursor(*program_, run().inputs); !cursor.is_done(); cursor.advance({}))
     body += fmt::format(R"({}"{}")", body.empty() ? "[" : ",", cursor.statement().sql);
-  shared_.world.clients().send(node_, json_post("/db/execute?transaction", body + "]"),
+  shared_.world.clients().send(node_, json_post("/db/execute?transaction&timeout=10s", body + "]"),
                                shared_.world.swarm().client_timeout,
                                [this](const Exchange& exchange) {
                                  if (has_executed_all(read_answer(exchange)))

@@ -101,13 +101,14 @@ class ProgramWorkload::Run {
 
   void create_tables() {
     if (world_.now() >= shared_.until) return;
-    world_.clients().send(
-        world_.leader().value_or(0), request_of("/db/execute?transaction", history_.schema),
-        world_.swarm().client_timeout + seconds(1), [this](const Exchange& exchange) {
-          shared_.has_schema = hrana::has_executed_all(read_answer(exchange));
-          if (shared_.has_schema) return schedule_burst();
-          world_.queue().after(kRetryPause, [this] { create_tables(); });
-        });
+    world_.clients().send(world_.leader().value_or(0),
+                          request_of("/db/execute?transaction&timeout=10s", history_.schema),
+                          world_.swarm().client_timeout + seconds(1),
+                          [this](const Exchange& exchange) {
+                            shared_.has_schema = hrana::has_executed_all(read_answer(exchange));
+                            if (shared_.has_schema) return schedule_burst();
+                            world_.queue().after(kRetryPause, [this] { create_tables(); });
+                          });
   }
 
   void schedule_burst() {
