@@ -188,6 +188,8 @@ class Importer {
     if (has_other_writes(committed_before, key)) return false;
     if (!differs.empty()) return report(import.rule, fmt::format("after {}: {}", told, differs));
     if (!is_loaded_) return true;
+    // A dump adds to the workload's tables, whose rows may have been written with this PRAGMA.
+    state.rows("PRAGMA ignore_check_constraints=ON");
     const auto integrity = state.rows("PRAGMA integrity_check");
     if (integrity.empty() || integrity[0][0] != "ok")
       return report(import.rule, fmt::format("after {}, the database fails integrity_check", told));
