@@ -28,6 +28,7 @@ constexpr Duration kBackupRetryMax = std::chrono::minutes(5);
 constexpr int kKeySearchIntervals = 10;
 constexpr Duration kKeySearchPeriodMax = std::chrono::hours(1);
 constexpr Duration kKeySearchRetry = seconds(10);
+constexpr Duration kKeySearchAfterRotation = seconds(10);
 // Listings find only the names of this century.
 constexpr WallTime kLastTimestamp{4'102'444'799'000};
 
@@ -144,7 +145,11 @@ void AutoBackup::watch_keys() {
   if (!previous.empty() && previous != key_) {
     leadership_->due = std::min(leadership_->due, now);
     if (is_upload_only_) leadership_->stored.reset();
+    // The previous key counts as needed until the next search. The check asks for one only if the
+    // stored backup lacks the new key, and another leader may have uploaded with it already.
     leadership_->keys.used.insert(previous);
+    leadership_->key_search_due =
+        std::min(leadership_->key_search_due, now + kKeySearchAfterRotation);
   }
   const bool has_keys = key_watch_.is_encrypted() || !leadership_->keys.used.empty();
   if (has_keys && leadership_->has_compared && !is_searching_keys_ &&
