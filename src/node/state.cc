@@ -214,6 +214,7 @@ Consensus::Listener Node::State::consensus_listener() {
           .disk_idle = [this] { proposer.disk_idle(); },
           .image_wanted =
               [this](const auto& wanted) {
+                can_tell_lag = true;
                 staging_cleaner.postpone();
                 if (!installer.busy()) fetcher.fetch(wanted.from, wanted.at.index);
               },

@@ -136,6 +136,8 @@ struct Node::State {
   Vigil vigil;
   Scrubber scrubber;
   Lag lag = {};
+  // Since the node opened, a leader has sent its commit index or offered a snapshot that is needed.
+  bool can_tell_lag = false;
   Stall stall = {};
   std::optional<DnsDiscovery> dns_discovery;
   std::optional<KeyDiscovery> key_discovery;

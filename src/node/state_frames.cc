@@ -40,6 +40,7 @@ struct Node::State::FrameVisitor {
       return node.doorkeeper.turn_away_lie(from, address);
     const raft::Core& core = node.consensus.core();
     if (!commit || core.term() != term || core.leader() != from) return;
+    node.can_tell_lag = true;
     node.lag.told(node.env.clock.now(), std::max(*commit, core.commit()), node.applier.applied());
     node.step_server.heard_leader(from);
   }

@@ -69,8 +69,11 @@ NodeStatus Node::State::status() const {
   return status;
 }
 
+// After a snapshot is installed, the leader's first message may be another offer of it. That is
+// contact without a commit index, and no sign that this node is behind.
 bool Node::State::is_lagging() const {
-  return node::is_lagging(consensus.core().leader_contact(), lag.current_at(applier.applied()));
+  return can_tell_lag &&
+         node::is_lagging(consensus.core().leader_contact(), lag.current_at(applier.applied()));
 }
 
 std::optional<LogIndex> Node::State::stalled_behind() const {
