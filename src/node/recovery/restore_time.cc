@@ -46,12 +46,14 @@ std::vector<const ObjectName*> suspects_of(const ArchiveHistory& history, WallTi
     // Objects overlap, so the one before this may be a late copy of early entries.
     const bool crosses =
         is_late ? log.first <= early_through.next() || previous.time <= time : previous.time > time;
+    // Retention may have deleted the late object before the oldest one.
+    const bool is_oldest = i == 0;
     if (!is_late) early_through = std::max(early_through, log.last);
     const bool may_step = log.time < previous.time || log.writer != previous.writer;
     const bool is_near =
         std::min(distance_ms(log.time, time), distance_ms(previous.time, time)) <= kClockErrorMaxMs;
     const bool is_neighbour = i + kNeighbours >= here && i < here + kNeighbours;
-    if (crosses || is_neighbour || (may_step && is_near)) suspects.push_back(&log);
+    if (crosses || is_oldest || is_neighbour || (may_step && is_near)) suspects.push_back(&log);
   }
   std::ranges::sort(suspects, {}, [time](const ObjectName* log) {
     return std::tuple(distance_ms(log->time, time), log->first, log->last);
