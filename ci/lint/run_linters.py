@@ -101,6 +101,8 @@ def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
             checked = "|".join(re.escape("/".join(file.parts[-2:])) for file in [first, *others])
             yield ["clang-tidy-19", "--quiet", "--config-file=.clang-tidy", "-p", DATABASE,
                    f"--extra-arg=-I{ROOT}", f"--header-filter=(^|/)({checked})$",
+                   # A batch gets the flags of its first file, and another one may need this.
+                   "--extra-arg=-DSQLITE_ENABLE_PREUPDATE_HOOK",
                    f"--extra-arg=-include{write_prelude(first, others)}", str(first)]
     elif language == "shell":
         yield ["shellcheck", "--external-sources", *names]
