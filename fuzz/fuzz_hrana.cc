@@ -22,6 +22,8 @@
 #include "base/check.h"
 #include "base/codec.h"
 #include "base/hash.h"
+#include "sql/util/sql_text.h"
+#include "wire/command.h"
 
 namespace hrana = lockstep::api::hrana;
 namespace sql = lockstep::sql;
@@ -102,10 +104,23 @@ void check_look_ahead(const hrana::Pipeline& pipeline) {
   CHECK(outcomes.empty());
 }
 
+bool has_commit_word(const hrana::Pipeline& pipeline) {
+  for (const hrana::Operation& operation : pipeline.operations) {
+    for (const hrana::Step& step : operation.steps) {
+      const std::string word =
+          lockstep::sql::first_word(lockstep::wire::first_sql_of(step.command));
+      if (word == "commit" || word == "end" || word == "release") return true;
+    }
+  }
+  return false;
+}
+
 std::string response_to(std::string_view request, hrana::Endpoint endpoint) {
   auto pipeline = hrana::parse_pipeline(request, endpoint);
   if (!pipeline) return hrana::error_response(pipeline.error()).body;
-  CHECK(hrana::may_commit(*pipeline, false) || !hrana::may_commit(*pipeline, true));
+  // Only a statement that ends a transaction can commit inside one and not outside.
+  CHECK(hrana::may_commit(*pipeline, false) || !hrana::may_commit(*pipeline, true) ||
+        has_commit_word(*pipeline));
   const auto baton = hrana::decode_baton(pipeline->baton.value_or(""), "");
   check_refusal(*pipeline, baton.value_or(hrana::Baton{.in_transaction = true}));
   hrana::Sessions sessions([] { return 0; });
