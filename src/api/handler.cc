@@ -18,6 +18,7 @@
 #include "api/request/aside.h"
 #include "api/request/audit.h"
 #include "api/request/context.h"
+#include "api/request/identity.h"
 #include "api/request/replies.h"
 #include "api/request/request_note.h"
 #include "api/request/routes.h"
@@ -33,7 +34,7 @@ namespace {
 using namespace std::string_view_literals;
 
 // Counts the answer, also one that nobody gave, and adds the headers that every one carries.
-Responder for_client(const Context& context, const Destination& destination, const Request& request,
+Responder for_client(Context& context, const Destination& destination, const Request& request,
                      Responder&& responder) {
   const Route* const route = destination.route;
   const auto& params = destination.params;
@@ -41,8 +42,10 @@ Responder for_client(const Context& context, const Destination& destination, con
   if (params && params->q && request.method == "GET"sv) q = *params->q;
   auto note = RequestNote::make(context.options, request, route != nullptr && is_sql(*route), q);
   auto outlet = note ? note->tag(responder.outlet()) : responder.outlet();
+  auto common = route != nullptr && is_hrana(*route) ? hrana_headers(context, request)
+                                                     : context.common_headers;
   return Responder(
-      [common = context.common_headers, counters = context.options.counters, &clock = context.clock,
+      [common = std::move(common), counters = context.options.counters, &clock = context.clock,
        route = number_of(route), began = context.clock.now(), note = std::move(note),
        inner = std::move(responder)](Response&& response) mutable {
         const Duration took = clock.now() - began;
@@ -112,8 +115,9 @@ void judge(Context& context, const Route& route, ExchangePtr exchange) {
         if (let_in) return enter(context, route, std::move(exchange));
         if (route.serve == serve_dump && verdict != Access::Verdict::busy)
           return exchange->responder.answer(dump_refusal());
-        exchange->responder.answer(
-            in_event_source_form(exchange->request, refusal(verdict, route.json)));
+        Response response = in_event_source_form(exchange->request, refusal(verdict, route.json));
+        response.common = context.common_headers;  // The cluster's ID needs a login.
+        exchange->responder.answer(std::move(response));
       }));
 }
 

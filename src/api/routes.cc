@@ -13,6 +13,7 @@
 #include "api/db/queued_writes.h"
 #include "api/db/statements.h"
 #include "api/hrana/endpoints.h"
+#include "api/request/identity.h"
 #include "api/request/replies.h"
 #include "base/bugs.h"
 
@@ -30,8 +31,9 @@ void serve_root(Context&, ExchangePtr exchange) {
 // fail for lack of a leader, but it must fail while the node stops.
 void serve_health(Context& context, ExchangePtr exchange) {
   const bool is_stopping = context.options.is_stopping && context.options.is_stopping();
-  exchange->responder.answer(is_stopping ? text_response(503, "shutting down")
-                                         : empty_response(200));
+  Response response = is_stopping ? text_response(503, "shutting down") : empty_response(200);
+  add_node_facts(context, exchange->request, response);
+  exchange->responder.answer(std::move(response));
 }
 
 void serve_release(Context& context, ExchangePtr exchange) {

@@ -249,6 +249,11 @@ wire::ClusterVersion Node::cluster_version() const {
   return state_->consensus.cluster_version();
 }
 
+ClusterId Node::cluster_id() const {
+  const ClusterIdentity& identity = state_->consensus.identity();
+  return identity.is_recovering() ? ClusterId{} : identity.cluster();
+}
+
 std::optional<Duration> Node::leaderless_for() const {
   return state_->forwarder.leaderless_for();
 }

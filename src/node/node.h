@@ -90,6 +90,8 @@ class Node {
                   std::shared_ptr<sql::Demand> demand = nullptr);
   // The newest cluster version that this node knows to be committed.
   [[nodiscard]] wire::ClusterVersion cluster_version() const;
+  // The ID of this node's cluster. It is nil before the node has one, and during a forced recovery.
+  [[nodiscard]] ClusterId cluster_id() const;
   // For how long no leader has been known: nullopt if one is, Duration::max() if none ever was.
   [[nodiscard]] std::optional<Duration> leaderless_for() const;
   // Leader only: adds, changes or (member empty) removes a member, whatever becomes of the

@@ -14,6 +14,20 @@ struct CellHash {
   void operator()(const Bytes& v) const { hash.add(std::string_view(v.value)); }
 };
 
+void add_columns(RunningHash& hash, const Columns& columns) {
+  for (const auto text : {&Column::name, &Column::type, &Column::table}) {
+    hash.add(std::uint64_t{columns.size()});
+    for (const Column& column : columns) hash.add(std::string_view(column.*text));
+  }
+}
+
+void add_cells(RunningHash& hash, const std::vector<Cell>& cells) {
+  for (const Cell& cell : cells) {
+    hash.add(std::uint64_t{cell.index()});
+    std::visit(CellHash{hash}, cell);
+  }
+}
+
 struct OutcomeHash {
   RunningHash& hash;
   void operator()(std::monostate) const {}
@@ -22,15 +36,9 @@ struct OutcomeHash {
     hash.add(static_cast<std::uint64_t>(v.rows_affected));
   }
   void operator()(const Rows& v) const {
-    for (const auto text : {&Column::name, &Column::type, &Column::table}) {
-      hash.add(std::uint64_t{v.columns.size()});
-      for (const Column& column : v.columns) hash.add(std::string_view(column.*text));
-    }
+    add_columns(hash, v.columns);
     hash.add(std::uint64_t{v.cells.size()});
-    for (const Cell& cell : v.cells) {
-      hash.add(std::uint64_t{cell.index()});
-      std::visit(CellHash{hash}, cell);
-    }
+    add_cells(hash, v.cells);
   }
   void operator()(const SqlError& v) const {
     hash.add(std::string_view(v.text));
@@ -61,6 +69,11 @@ void add_to(RunningHash& hash, const CommandResult& result) {
 void add_to(RunningHash& hash, const StatementResult& result) {
   hash.add(std::uint64_t{result.outcome.index()});
   std::visit(OutcomeHash{hash}, result.outcome);
+}
+
+void RowsHash::add(const Rows& part) {
+  if (!std::exchange(has_columns_, true)) add_columns(hash_, part.columns);
+  add_cells(hash_, part.cells);
 }
 
 constexpr std::string_view kLeftOpen = "transaction left open by the request: rolled back";

@@ -115,6 +115,17 @@ inline CommandResult whole_error(std::string text) {
 void add_to(RunningHash& hash, const CommandResult& result);
 void add_to(RunningHash& hash, const StatementResult& result);
 
+// A hash of rows that arrive in parts. It does not depend on where the parts end.
+class RowsHash {
+ public:
+  void add(const Rows& part);
+  [[nodiscard]] std::uint64_t value() const { return hash_.value(); }
+
+ private:
+  RunningHash hash_;
+  bool has_columns_ = false;
+};
+
 // In place of what a request came to that has left its transaction open, and is rolled back. Mostly
 // that was for a statement's error, which nobody would be told otherwise: the text names it.
 CommandResult left_open(const CommandResult& result);

@@ -222,6 +222,10 @@ wire::ClusterVersion Node::cluster_version() const {
   return state_->script.cluster_version;
 }
 
+ClusterId Node::cluster_id() const {
+  return status().cluster;
+}
+
 std::optional<Duration> Node::leaderless_for() const {
   return core().leader() ? std::nullopt : std::optional(Duration::max());
 }

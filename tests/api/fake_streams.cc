@@ -52,7 +52,10 @@ void Streams::begin_request(StreamId /*id*/, StreamRequest /*request*/) {
   std::abort();
 }
 void Streams::execute(StreamId /*id*/, std::string /*command*/, StatementFn /*done*/,
-                      LookAheadFn /*look_ahead*/) {
+                      LookAheadFn /*look_ahead*/, std::shared_ptr<sql::ResultStream> /*parts*/) {
+  std::abort();
+}
+bool Streams::has_used_writer(StreamId /*id*/) const {
   std::abort();
 }
 void Streams::describe(StreamId /*id*/, std::string /*command*/, StatementFn /*done*/) {

@@ -81,6 +81,7 @@ std::optional<Reply> Shared::record(Transcript& stream, const Exchange& exchange
 Application::Application(Shared& shared, Rng rng)
     : shared_(shared),
       rng_(rng),
+      asks_for_facts_(rng.derive("facts").chance(1, 3)),
       profile_(draw_profile(rng_)),
       route_(static_cast<Route>(rng_.below(3))),
       node_(rng_.below(shared.world.size())) {}
@@ -230,7 +231,7 @@ void Application::make_mistake() {
   if (!is_possible) return advance();
   if (stream_ == nullptr) stream_ = &shared_.new_stream();
   Call call = driver_.single(shared_.generator.plain_write());
-  call.flaw = flaw;
+  call.flaw = flaw == Flaw::invalid_body && asks_for_facts_ ? Flaw::other_cluster : flaw;
   if (flaw == Flaw::taken_key) call.key = shared_.committed_key;
   if (flaw == Flaw::old_baton) call.baton = used_baton_;
   if (flaw == Flaw::unknown_baton)
@@ -282,6 +283,7 @@ void Application::drop_stream() {
 
 void Application::send(Call call, Then then) {
   if (call.flaw != Flaw::old_baton && call.flaw != Flaw::unknown_baton) call.baton = baton_;
+  call.asks_for_facts = asks_for_facts_;
   api::Request request = encode_call(call);
   if (call.flaw == Flaw::invalid_body) damage_body(request, rng_.next());
   const bool is_long = call.statements().size() > 2 && has_role(call, Role::write);

@@ -75,6 +75,7 @@ class Application {
 
   Shared& shared_;
   Rng rng_;
+  const bool asks_for_facts_;
   const Profile profile_;
   Driver driver_{profile_, shared_.generator, rng_};
   const Route route_;

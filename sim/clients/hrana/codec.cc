@@ -129,6 +129,13 @@ class ReplyDecoder {
     Reply reply{.status = response.status};
     std::string_view rest = response.body;
     const bool has_lines = response.status == 200 && call_.endpoint == Call::Endpoint::cursor;
+    Outcome parts;
+    while (call_.asks_for_facts && rest.starts_with('[')) {
+      const json::value rows = parse(take_line(rest));
+      for (const json::value& row : list_of(rows)) add_row(row, parts);
+    }
+    require(has_header(response, "Content-Type", "application/x-ndjson") == !parts.rows.empty());
+    is_lost_ = has_header(response, "X-Lockstep-Stream", "lost");
     const json::value head = parse(has_lines ? take_line(rest) : rest);
     if (response.status != 200) {
       reply.error = error_of(head);
@@ -140,11 +147,49 @@ class ReplyDecoder {
       require(at(head, "base_url").is_null());
       if (has_lines) reply.results.push_back(cursor_of(rest));
       if (!has_lines) reply.results = results_of(list_at(head, "results"));
+      if (!parts.rows.empty()) put_first(std::move(parts), reply);
     }
+    const Outcome* const error = reply.first_error();
+    require(is_lost_ ? call_.asks_for_facts
+                     : !call_.asks_for_facts || error == nullptr ||
+                           !error->message.starts_with("the stream was lost"));
     return is_valid_ ? std::optional(std::move(reply)) : std::nullopt;
   }
 
  private:
+  static bool has_header(const api::Response& response, const char* name, const char* value) {
+    return std::ranges::count(response.headers, api::Headers::value_type(name, value)) > 0;
+  }
+  // The rows of the parts belong to the last statement, unless that has failed.
+  void put_first(Outcome parts, Reply& reply) {
+    std::size_t end = reply.results.size();
+    while (end > 0 && call_.operations[end - 1].steps.empty()) --end;
+    if (!require(end > 0)) return;
+    Outcome& last = reply.results[end - 1].back();
+    require(last.status != Status::skipped);
+    if (last.is_ok()) last.rows.insert(last.rows.begin(), parts.rows.begin(), parts.rows.end());
+  }
+  // Judges `used_writer` by the statements of this request that precede the operation.
+  void check_writer_use(const json::value& response,
+                        const std::vector<std::vector<Outcome>>& done) {
+    if (!call_.asks_for_facts || is_lost_) {
+      require(response.is_object() && !response.get_object().contains("used_writer"));
+      return;
+    }
+    bool has_written = false;
+    bool only_reads = call_.baton.empty();
+    for (std::size_t i = 0; i < done.size(); ++i) {
+      const Operation& operation = call_.operations[i];
+      if (operation.kind == Operation::Kind::describe) continue;
+      for (std::size_t step = 0; step < operation.steps.size(); ++step) {
+        const Role role = operation.steps[step].statement.role;
+        has_written |= role == Role::write && done[i][std::min(step, done[i].size() - 1)].is_ok();
+        only_reads &= role == Role::read;
+      }
+    }
+    require(flag_at(response, "used_writer") ? !only_reads : !has_written);
+  }
+
   bool require(bool condition) {
     is_valid_ = is_valid_ && condition;
     return condition;
@@ -268,8 +313,11 @@ class ReplyDecoder {
     // The transcript reports a request that should have been refused.
     if (call_.flaw == Flaw::invalid_body || !require(results.size() == call_.operations.size()))
       return all;
-    for (std::size_t i = 0; i < results.size(); ++i)
+    for (std::size_t i = 0; i < results.size(); ++i) {
+      if (call_.operations[i].kind == Operation::Kind::get_autocommit)
+        check_writer_use(at(results[i], "response"), all);
       all.push_back(outcomes_of(results[i], call_.operations[i]));
+    }
     return all;
   }
 
@@ -302,6 +350,7 @@ class ReplyDecoder {
   const json::value null_;
   const json::array empty_;
   bool is_valid_ = true;
+  bool is_lost_ = false;
 };
 
 }  // namespace
@@ -322,6 +371,10 @@ api::Request encode_call(const Call& call) {
       .headers = {{"content-type", "application/json"}},
       .body = "{" + baton + operations + "}"};
   if (!call.key.empty()) request.headers.emplace_back("idempotency-key", call.key);
+  if (call.asks_for_facts)
+    request.headers.emplace_back("x-lockstep-options", "identity, writer, bytes, loss, parts");
+  if (call.flaw == Flaw::other_cluster)
+    request.headers.emplace_back("x-lockstep-cluster-id", std::string(32, 'f'));
   return request;
 }
 

@@ -135,6 +135,7 @@ enum class Flaw : std::uint8_t {
   old_baton,      // A successful request has used the baton.
   unknown_baton,  // No node has issued it.
   taken_key,      // Another request has committed with the key.
+  other_cluster,  // The request names a cluster that does not exist.
 };
 
 // One HTTP request, which may be sent more than once.
@@ -147,6 +148,7 @@ struct Call {
   // An earlier run of the transaction, on another stream, has sent this COMMIT with this key.
   bool is_rerun = false;
   Flaw flaw = Flaw::none;
+  bool asks_for_facts = false;  // It has all of X-Lockstep-Options, as our own clients do.
 
   [[nodiscard]] bool closes() const {
     return !operations.empty() && operations.back().kind == Operation::Kind::close;

@@ -22,6 +22,7 @@ constexpr auto kStatusOfCode =
     std::to_array<std::pair<std::string_view, unsigned>>({{"SQLITE_BUSY_SNAPSHOT", 409},
                                                           {"TRANSACTION_TIMEOUT", 409},
                                                           {"TRANSACTION_ABORTED", 409},
+                                                          {"WRONG_CLUSTER", 409},
                                                           {"STREAM_EXPIRED", 400},
                                                           {"SQLITE_BUSY", 503},
                                                           {"UNAVAILABLE", 503},
@@ -127,9 +128,10 @@ void Transcript::receive(const Reply& reply, Moment now) {
   if (call_.flaw != Flaw::none || was_baton_reused_)
     return report(kProtocolRule,
                   fmt::format("expected an error, got HTTP 200 for a request with {}",
-                              call_.flaw == Flaw::invalid_body ? "an invalid body or sql_id"
-                              : call_.flaw == Flaw::taken_key  ? "the key of another request"
-                                                               : "a baton that is not valid"));
+                              call_.flaw == Flaw::invalid_body    ? "an invalid body or sql_id"
+                              : call_.flaw == Flaw::other_cluster ? "the ID of another cluster"
+                              : call_.flaw == Flaw::taken_key     ? "the key of another request"
+                                                                  : "a baton that is not valid"));
   // A node that gets no response from the stream's owner looks the key up itself.
   const bool may_be_stored =
       !call_.key.empty() && (is_call_undecided_ || call_.is_rerun || may_be_lost());

@@ -34,6 +34,7 @@ bool Transcript::is_expected_request_error(const std::string& code) const {
   if (code == "UNAVAILABLE" || code == "OUTCOME_UNKNOWN") return true;
   if (code == "INVALID_REQUEST" || code == "REQUEST_TOO_LARGE")
     return call_.flaw == Flaw::invalid_body;
+  if (code == "WRONG_CLUSTER") return call_.flaw == Flaw::other_cluster;
   if (code == "IDEMPOTENCY_KEY_REUSED") return call_.flaw == Flaw::taken_key;
   if (code == "BATON_REUSED")
     return call_.flaw == Flaw::old_baton || (baton_uses_ > 1 && call_.flaw != Flaw::unknown_baton);

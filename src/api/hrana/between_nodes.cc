@@ -9,6 +9,7 @@
 
 #include "api/request/access.h"
 #include "api/request/aside.h"
+#include "api/request/client_options.h"
 #include "api/request/replies.h"
 #include "node/stream/streams.h"
 
@@ -26,11 +27,6 @@ constexpr unsigned kStreamMissing = 299;
 constexpr char kUnusedHeader[] = "lockstep-baton-unused";
 constexpr char kEndedHeader[] = "lockstep-transaction-ended";
 
-const std::string* header_named(const Headers& headers, std::string_view name) {
-  const auto found = std::ranges::find(headers, name, &Headers::value_type::first);
-  return found == headers.end() ? nullptr : &found->second;
-}
-
 void on_owner_reply(ExchangePtr exchange, const NodeId& owner, Result<wire::ForwardReply> reply,
                     LostFn on_lost) {
   if (!reply && reply.error().code == Errc::busy)
@@ -44,8 +40,8 @@ void on_owner_reply(ExchangePtr exchange, const NodeId& owner, Result<wire::Forw
   if (reply->status == kStreamMissing)
     return on_lost(std::move(exchange),
                    {.cause = std::move(reply->body),
-                    .is_unused = header_named(reply->headers, kUnusedHeader) != nullptr,
-                    .is_ended = header_named(reply->headers, kEndedHeader) != nullptr});
+                    .is_unused = find_header(reply->headers, kUnusedHeader) != nullptr,
+                    .is_ended = find_header(reply->headers, kEndedHeader) != nullptr});
   exchange->responder.answer({.status = reply->status,
                               .headers = std::move(reply->headers),
                               .body = std::move(reply->body)});
@@ -103,6 +99,8 @@ void ask_owner(Context& context, ExchangePtr exchange, NodeId owner, LostFn on_l
     forward.headers = credentials_of(*asked);
     if (std::string key = key_of(asked->request).value(); !key.empty())
       forward.headers.emplace_back("idempotency-key", std::move(key));
+    for (const auto& header : asked->request.headers)
+      if (header.first == kOptionsHeader) forward.headers.push_back(header);
     forward.body = std::move(body);
     context.options.counters->passed_on(asked->route);
     auto demand = asked->request.demand;
@@ -125,7 +123,7 @@ void mark_kind(wire::Forward& request) {
 }
 
 bool is_for_owner(const Exchange& exchange) {
-  return exchange.forwarded && header_named(exchange.request.headers, kForOwnerHeader) != nullptr;
+  return exchange.forwarded && find_header(exchange.request.headers, kForOwnerHeader) != nullptr;
 }
 
 Response stream_missing(const LostStream& lost) {
@@ -138,7 +136,7 @@ Response stream_missing(const LostStream& lost) {
 void serve_step(Context& context, wire::Forward request, std::shared_ptr<sql::Demand> demand,
                 std::move_only_function<void(wire::ForwardReply)> done) {
   Access* const access = context.options.access;
-  const std::string* const user = header_named(request.headers, kUserHeader);
+  const std::string* const user = find_header(request.headers, kUserHeader);
   const bool may_write = access == nullptr || access->may(kWriteRule, user != nullptr ? *user : "");
   std::optional<Login> login = may_write ? std::nullopt : login_of(request.headers);
   if (!login)

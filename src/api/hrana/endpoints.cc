@@ -11,7 +11,9 @@
 #include "api/hrana/sessions.h"
 #include "api/request/access.h"
 #include "api/request/aside.h"
+#include "api/request/client_options.h"
 #include "api/request/forwarding.h"
+#include "api/request/identity.h"
 #include "api/request/replies.h"
 #include "api/request/routes.h"
 #include "base/hash.h"
@@ -113,7 +115,10 @@ void answer_lost_stream(Context& context, ExchangePtr exchange, Pipeline pipelin
   };
   work_then(context, is_long, std::move(render),
             [exchange = std::move(exchange)](std::string body) {
-              exchange->responder.answer(json_response(200, std::move(body)));
+              Response response = json_response(200, std::move(body));
+              if (client_options_of(exchange->request).loss)
+                response.headers.emplace_back("X-Lockstep-Stream", "lost");
+              exchange->responder.answer(std::move(response));
             });
 }
 
@@ -275,6 +280,9 @@ void serve_version(Context&, ExchangePtr exchange) {
 void serve_pipeline(Context& context, ExchangePtr exchange) {
   if (const auto key = key_of(exchange->request); !key)
     return refuse(*exchange, failure(kInvalidRequest, key.error().text));
+  if (const auto other = check_cluster(context, exchange->request))
+    return refuse(*exchange,
+                  failure(other->is_certain ? kWrongCluster : kUnavailable, other->message));
   exchange->is_write = true;
   if (belongs_to_leader(context, *exchange)) return pass_on(context, std::move(exchange));
   identify_writer(context, std::move(exchange));
@@ -311,9 +319,12 @@ void answer_lost_reply(Context& context, ExchangePtr exchange, const Error& erro
 }
 
 Responder with_protocol_errors(Responder responder) {
-  return Responder([inner = std::move(responder)](Response&& response) mutable {
-    inner.answer(in_protocol_form(std::move(response)));
-  });
+  std::shared_ptr<Outlet> outlet = responder.outlet();
+  return Responder(
+      [inner = std::move(responder)](Response&& response) mutable {
+        inner.answer(in_protocol_form(std::move(response)));
+      },
+      std::move(outlet));
 }
 
 }  // namespace lockstep::api::hrana

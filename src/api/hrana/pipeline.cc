@@ -127,14 +127,15 @@ Status read_argument(Json value, std::string_view name, wire::CommandWriter& wri
   } else if (type == ValueType::real) {
     TRY_ASSIGN(const Json number, member(value, "value", JsonType::number));
     writer.parameter(name, real_of(number.text()));
-  } else if (type == ValueType::text) {
+  } else if (type == ValueType::text && (value.find("value") || !value.find("base64"))) {
     TRY_ASSIGN(const Json text, member(value, "value", JsonType::string));
     writer.parameter(name, text.text());
   } else {
     TRY_ASSIGN(const Json base64, member(value, "base64", JsonType::string));
     const std::optional<std::string> bytes = from_lenient_base64(base64.text());
     if (!bytes) return wrong("base64", "is not valid base64");
-    writer.parameter(name, wire::BlobBytes{*bytes});
+    writer.parameter(name, type == ValueType::text ? wire::Value(std::string_view(*bytes))
+                                                   : wire::BlobBytes{*bytes});
   }
   return {};
 }

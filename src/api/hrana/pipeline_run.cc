@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -9,10 +10,13 @@
 #include "api/hrana/look_ahead.h"
 #include "api/hrana/response_body.h"
 #include "api/hrana/response_budget.h"
+#include "api/hrana/result_parts.h"
 #include "api/hrana/results.h"
 #include "api/hrana/sessions.h"
 #include "api/request/aside.h"
+#include "api/request/client_options.h"
 #include "api/request/forwarding.h"
+#include "api/request/identity.h"
 #include "api/request/replies.h"
 #include "base/bugs.h"
 #include "base/check.h"
@@ -60,6 +64,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
         pipeline_(std::move(pipeline)),
         baton_(std::move(baton)),
         has_key_(has_key),
+        options_(client_options_of(exchange_->request)),
         loss_(baton_ ? baton_->loss : Loss::none),
         body_(pipeline_.endpoint) {}
 
@@ -81,7 +86,9 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
         body_.end_batch();
         steps_.clear();
       } else if (kind == get_autocommit) {
-        body_.add_autocommit(is_autocommit());
+        body_.add_autocommit(is_autocommit(), options_.writer
+                                                  ? std::optional(streams_.has_used_writer(stream_))
+                                                  : std::nullopt);
       } else {
         body_.add(kind, "");
       }
@@ -171,9 +178,28 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     if (!std::exchange(has_executed_, true) && loss_ != Loss::none &&
         sql::first_word(text) == "begin")
       return begin_after_loss(std::move(command));
+    if (may_send_parts())
+      parts_ = std::make_shared<ResultParts>(exchange_->responder.outlet(),
+                                             hrana_headers(context_, exchange_->request),
+                                             options_.bytes);
     // The stream drops the function with the statement, and the reply's callback keeps this alive.
-    streams_.execute(stream_, std::move(command), then(&PipelineRun::on_reply),
-                     [this](const node::LookAhead& wanted) { return predict(wanted); });
+    streams_.execute(
+        stream_, std::move(command), then(&PipelineRun::on_reply),
+        [this](const node::LookAhead& wanted) { return predict(wanted); }, parts_);
+  }
+
+  // Nothing that follows the first part may replace the response, as the lookup of a key would. So
+  // only the last statement has parts, and only if no other one has used the writer.
+  bool may_send_parts() {
+    using enum Operation::Kind;
+    if (!options_.parts || pipeline_.endpoint != Endpoint::pipeline || sequence_ != nullptr ||
+        exchange_->responder.outlet() == nullptr || streams_.has_used_writer(stream_))
+      return false;
+    return step().wants_rows && steps_.size() + 1 == operation().steps.size() &&
+           std::ranges::all_of(std::span(pipeline_.operations).subspan(next_ + 1),
+                               [](const Operation& later) {
+                                 return later.kind == get_autocommit || later.kind == close;
+                               });
   }
 
   // An earlier response has told the client that its transaction is lost, and it begins another
@@ -204,6 +230,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     // Some statements, such as INSERT OR FAIL, keep a part of their changes when they fail.
     const Kind kind = reply ? Kind::sql : reply.error().kind;
     if (kind == Kind::sql || kind == Kind::unknown) may_have_effect_ = true;
+    if (parts_ != nullptr && parts_->lacked_memory())
+      return record(std::unexpected(no_memory_for_result()));
     if (!reply) return record(std::unexpected(note_error(reply.error())));
     const std::uint64_t weight = weight_of(*reply);
     if (operation().kind == Operation::Kind::sequence) {
@@ -219,6 +247,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
         .bytes_max = std::max(ResponseBudget::bytes_left(body_.size()), kShortResultBytes)};
     if (has_run_ahead_) format.bytes_max = SIZE_MAX;
     format.updates_or_deletes = step().updates_or_deletes();
+    format.has_exact_text = options_.bytes;
     if (pipeline_.endpoint == Endpoint::cursor) format.cursor_step = steps_.size();
     auto render = [outcome = std::move(*reply), format,
                    must_succeed = has_run_ahead_]() -> Rendered {
@@ -302,7 +331,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
                   (has_key_ || !may_have_effect_);
     // Without a key, earlier statements of the request may have committed by themselves.
     if (!end && !has_key_ && !had_no_effect) end.error().kind = Kind::unknown;
-    const bool starts_again = (!baton_ || !baton_->owner) && had_no_effect && !streams_.can_own();
+    const bool starts_again = (!baton_ || !baton_->owner) && had_no_effect && !streams_.can_own() &&
+                              (parts_ == nullptr || !parts_->has_sent());
     if (!keeps_stream_ || !end || is_repeated || starts_again)
       streams_.close(stream_, keeps_stream_ ? "its last request failed" : "its client closed it");
     if (starts_again) {
@@ -323,6 +353,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   Pipeline pipeline_;
   const std::optional<Baton> baton_;  // That the request came with.
   const bool has_key_;
+  const ClientOptions options_;
   Loss loss_;                  // Until the client ends its lost transaction.
   bool keeps_stream_ = false;  // The response's baton names this node as the owner.
   bool is_waiting_ = false;    // See then().
@@ -339,6 +370,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   Predictor predictor_;
   bool has_run_ahead_ = false;  // The next statement has run, because the last one succeeded.
 
+  std::shared_ptr<ResultParts> parts_;  // Only for the last statement.
   ResponseBody body_;
   std::string response_;
   ResponseBudget budget_{context_.options};

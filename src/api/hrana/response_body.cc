@@ -91,9 +91,11 @@ void ResponseBody::add(Operation::Kind kind, Rendered result) {
   results_.append("}}");
 }
 
-void ResponseBody::add_autocommit(bool is_autocommit) {
+void ResponseBody::add_autocommit(bool is_autocommit, std::optional<bool> used_writer) {
   CHECK(!is_in_batch_);
   begin_result(ok_prefix(Operation::Kind::get_autocommit));
+  if (used_writer)
+    results_.append(*used_writer ? R"(,"used_writer":true)" : R"(,"used_writer":false)");
   results_.append(is_autocommit ? R"(,"is_autocommit":true}})" : R"(,"is_autocommit":false}})");
 }
 

@@ -9,6 +9,7 @@
 #include "api/text/go_format.h"
 #include "base/base64.h"
 #include "base/bugs.h"
+#include "base/utf8.h"
 
 namespace lockstep::api::hrana {
 namespace {
@@ -25,7 +26,14 @@ std::size_t content_size(const sql::Cell& cell) {
 
 struct ValueWriter {
   std::string& out;
+  bool has_exact_text;
 
+  void add_base64(std::string_view bytes) const {
+    out += R"(,"base64":")";
+    append_base64(out, bytes);
+    while (out.back() == '=') out.pop_back();
+    out += '"';
+  }
   void operator()(wire::Null) const { out += R"({"type":"null"})"; }
   void operator()(std::int64_t value) const {
     out += R"({"type":"integer","value":")";
@@ -44,13 +52,13 @@ struct ValueWriter {
   void operator()(const std::string& value) const {
     out += R"({"type":"text","value":)";
     append_json_string(out, value);
+    if (has_exact_text && !is_valid_utf8(value)) add_base64(value);
     out += '}';
   }
   void operator()(const sql::Bytes& value) const {
-    out += R"({"type":"blob","base64":")";
-    append_base64(out, value.value);
-    while (out.back() == '=') out.pop_back();
-    out += "\"}";
+    out += R"({"type":"blob")";
+    add_base64(value.value);
+    out += '}';
   }
 };
 
@@ -76,7 +84,7 @@ bool append_rows(std::string& out, const sql::Rows& rows, const ResultFormat& fo
     out += format.cursor_step ? R"({"type":"row","row":[)" : first == 0 ? "[" : ",[";
     for (const sql::Cell& cell : std::span(rows.cells).subspan(first, width)) {
       if (out.size() + content_size(cell) > format.bytes_max) return false;
-      std::visit(ValueWriter{out}, cell);
+      std::visit(ValueWriter{out, format.has_exact_text}, cell);
       out += ',';
     }
     out.back() = ']';
@@ -134,6 +142,13 @@ std::optional<std::string> render_result(const sql::StatementOutcome& outcome,
     out += step ? "}\n" : "}";
   }
   if (out.size() > format.bytes_max) return std::nullopt;
+  return out;
+}
+
+std::string render_part(const sql::Rows& rows, bool has_exact_text) {
+  std::string out = "[";
+  append_rows(out, rows, {.has_exact_text = has_exact_text});
+  out += "]\n";
   return out;
 }
 

@@ -1,7 +1,8 @@
 // The JSON of what statements return. Pure; any thread.
 //
 // An integer is a string of digits, and a blob is base64 without padding. An infinite float is
-// 1e999 or -1e999. In text, each byte that is not valid UTF-8 becomes U+FFFD.
+// 1e999 or -1e999. In text, each byte that is not valid UTF-8 becomes U+FFFD. With
+// `has_exact_text`, such a value also has its bytes in base64.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +19,11 @@ struct ResultFormat {
   std::optional<std::size_t> cursor_step = {};  // If set, the result is a cursor's entries.
   std::size_t bytes_max = SIZE_MAX;
   bool updates_or_deletes = false;  // The statement is an UPDATE or a DELETE.
+  bool has_exact_text = false;
 };
+
+// Returns a JSON array of the rows, and a line feed.
+std::string render_part(const sql::Rows& rows, bool has_exact_text);
 
 // Returns a StmtResult, a DescribeResult if the outcome has a description, or the lines of a
 // cursor. Returns nullopt if that is longer than `bytes_max`.

@@ -28,8 +28,9 @@ class BodyRest {
 
 // The headers of a request that mean something here. Others need not be passed on.
 inline constexpr std::string_view kHeededHeaders[] = {
-    "accept",        "authorization", "content-type", "idempotency-key",
-    "last-event-id", "x-namespace",   "x-request-id"};
+    "accept",        "authorization",         "content-type",    "idempotency-key",
+    "last-event-id", "x-lockstep-cluster-id", "x-lockstep-node", "x-lockstep-options",
+    "x-namespace",   "x-request-id"};
 
 struct Request {
   std::string method;  // "GET", "POST", ...

@@ -36,6 +36,12 @@ struct Context {
   std::uint64_t loads = 0;  // that began to come in pieces
   PieceOrder piece_order = {};
   std::shared_ptr<hrana::Sessions> sessions = {};  // Null until this node serves a stream.
+  // A cache of request/identity.cc.
+  struct Identity {
+    ClusterId cluster = {};
+    std::string text = {};
+    std::shared_ptr<const Headers> headers = {};
+  } identity = {};
 
   [[nodiscard]] bool leads() const { return node.core().role() == raft::Role::leader; }
 };

@@ -46,6 +46,7 @@ class TaggedOutlet final : public Outlet {
     inner_->begin(std::move(head));
   }
   bool put(std::string piece) override { return inner_->put(std::move(piece)); }
+  bool has_room() override { return inner_->has_room(); }
   void close() override { inner_->close(); }
 
  private:

@@ -31,6 +31,7 @@
 #include "node/common/ticker.h"
 #include "node/common/types.h"
 #include "node/stream/stream_types.h"
+#include "sql/result_stream.h"
 #include "sql/stream/transaction_control.h"
 
 namespace lockstep::node {
@@ -95,9 +96,13 @@ class Streams {
   // Precondition: is_open(), and the stream has no request.
   void begin_request(StreamId id, StreamRequest request);
   // `command` is a statement as sql/stream.h describes it, without a key. `look_ahead` may be
-  // empty. It is called at most once, before `done`.
-  void execute(StreamId id, std::string command, StatementFn done,
-               LookAheadFn look_ahead = nullptr);
+  // empty. It is called at most once, before `done`. If the statement does not use the writer and
+  // its result is large, `parts` takes its first rows, and the reply has the rest.
+  void execute(StreamId id, std::string command, StatementFn done, LookAheadFn look_ahead = nullptr,
+               std::shared_ptr<sql::ResultStream> parts = nullptr);
+  // Whether a statement of the current request, or of the open transaction, was sent to the writer.
+  // Precondition: the stream has a request.
+  [[nodiscard]] bool has_used_writer(StreamId id) const;
   // Whether the statement after the last reply has already run. That reply is then a short success,
   // and the caller must pass exactly the next command from its LookAheadFn to execute().
   [[nodiscard]] bool has_run_ahead(StreamId id) const;

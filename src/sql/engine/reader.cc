@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/no_memory.h"
 #include "sql/backup/backup.h"
 #include "sql/exec/request_runner.h"
@@ -198,7 +199,10 @@ Status ConnectionReader::read_statements(const wire::Command& command, Found& fo
 // `rows`: of the statement under way; null: none is.
 Status ConnectionReader::count(std::uint64_t bytes, Rows* rows, Found& found) {
   found.bytes += bytes;
-  if (found.asker.stream == nullptr || found.bytes < part_bytes_) return {};
+  // A statement of a stream gives only rows that are sent at once.
+  const bool holds_all = found.asker.stream_read != nullptr && !found.sends;
+  if (found.asker.stream == nullptr || found.bytes < (holds_all ? whole_bytes_ : part_bytes_))
+    return {};
   return give(rows, found);
 }
 
@@ -213,6 +217,9 @@ Status ConnectionReader::give(Rows* rows, Found& found) {
   }
   // Who has no time left does not begin to wait for the client.
   if (interruption_.asked()) return {};
+  const StreamRead* const read = found.asker.stream_read;
+  if (read != nullptr && read->snapshot != nullptr && !LOCKSTEP_BUG(streamed_digest_incomplete))
+    found.given_rows.add(*rows);
   auto& statements = found.result.statements;
   if (rows != nullptr) statements.push_back({.outcome = std::move(*rows), .time = {}});
   interruption_.wait(found.sends);

@@ -53,8 +53,9 @@ class ConnectionReader final : public Reader {
     std::uint64_t of_columns = 0;  // of the last statement
     bool sends = false;
     bool tried_to_write = false;
-    bool ended = false;  // the stream wants no more
-    Origin origin = {};  // For a backup.
+    bool ended = false;        // the stream wants no more
+    Origin origin = {};        // For a backup.
+    RowsHash given_rows = {};  // For a statement on a snapshot.
   };
   Result<CommandResult> run(std::string_view command, const Asker& asker);
   bool finds_new_schema();

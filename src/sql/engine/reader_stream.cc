@@ -157,9 +157,16 @@ Result<CommandResult> ConnectionReader::read_for_stream(const wire::Command& com
   if (error != nullptr && asker.trial_steps > 0 &&
       (connection_->budget().spent() || found.share.was_short()))
     return fail(Errc::not_short, "not short");
-  read.needs_writer = error != nullptr && found.tried_to_write;
+  // The writer would return the rows that have been sent a second time.
+  read.needs_writer = error != nullptr && found.tried_to_write && !found.sends;
   outcome->counters.last_insert_id = read.state.counters.last_insert_id;
-  if (read.snapshot != nullptr) read.digest = digest_of(outcome->result);
+  const auto* const rest = found.sends ? std::get_if<Rows>(&outcome->result.outcome) : nullptr;
+  if (read.snapshot != nullptr && rest != nullptr) {
+    found.given_rows.add(*rest);
+    read.digest = found.given_rows.value();
+  } else if (read.snapshot != nullptr) {
+    read.digest = digest_of(outcome->result);
+  }
   read.outcome = std::move(*outcome);
   return CommandResult{};
 }
@@ -178,6 +185,8 @@ Result<StatementOutcome> ConnectionReader::read_single(const wire::Statement& te
   }
   if (auto early = single.bind_or_describe(read.only_describes)) return std::move(*early);
   TRY_ASSIGN(outcome.result, read_rows(single.statement(), found));
+  if (found.ended)
+    outcome.result.outcome = SqlError{.text = kReadInterrupted, .code = SQLITE_INTERRUPT};
   const auto* const error = std::get_if<SqlError>(&outcome.result.outcome);
   if (error == nullptr) single.note_setting(read.state);
   // A function may have missed a table that the executor has yet to create.

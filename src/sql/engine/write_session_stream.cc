@@ -123,7 +123,7 @@ Status WriteSession::repeat(const StreamWork& work, StreamProgress& progress, Ba
                           progress, batch));
     const bool differs =
         statement.is_read
-            ? digest_of(executed.outcome.result) != statement.digest &&
+            ? !matches_read(executed.outcome.result, statement.digest) &&
                   !LOCKSTEP_BUG(upgrade_not_validated)
             : executed.digest != statement.digest && !LOCKSTEP_BUG(repeat_ignores_digests);
     // Otherwise the next statement would commit by itself.

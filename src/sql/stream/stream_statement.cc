@@ -134,4 +134,13 @@ std::uint64_t digest_of(const StatementResult& result) {
   return hash.value();
 }
 
+bool matches_read(const StatementResult& result, std::uint64_t digest) {
+  if (digest_of(result) == digest) return true;
+  const auto* const rows = std::get_if<Rows>(&result.outcome);
+  if (rows == nullptr) return false;
+  RowsHash streamed;
+  streamed.add(*rows);
+  return streamed.value() == digest;
+}
+
 }  // namespace lockstep::sql

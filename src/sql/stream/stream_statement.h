@@ -41,5 +41,8 @@ Status apply_pragmas(Connection& connection, const StreamState& state);
 
 // Equal for statements that have returned the same rows, or the same error.
 std::uint64_t digest_of(const StatementResult& result);
+// Whether a read on a snapshot that had this digest had the same result. The digest of a streamed
+// result is a RowsHash, because digest_of() begins with the number of rows.
+bool matches_read(const StatementResult& result, std::uint64_t digest);
 
 }  // namespace lockstep::sql

@@ -43,11 +43,11 @@ void OwnedStream::begin_request(StreamRequest request) {
 }
 
 void OwnedStream::submit(Step::Kind kind, std::string command, StatementFn done,
-                         LookAheadFn look_ahead) {
+                         LookAheadFn look_ahead, std::shared_ptr<sql::ResultStream> parts) {
   CHECK(request_ && !request_->done && !statement_);
   Statement& statement =
       statement_.emplace(std::move(command), kind, Control::none, std::move(done), services_.now(),
-                         std::move(look_ahead));
+                         std::move(look_ahead), std::move(parts));
   if (!ahead_.empty()) {
     CHECK(!statement.only_describes() && ahead_.back().command.view() == statement.command);
     reply(std::move(ahead_.back().reply));
@@ -314,6 +314,7 @@ void OwnedStream::start_read() {
        .only_describes = statement_->only_describes(),
        .started = statement_->started,
        .demand = read_demand_,
+       .parts = statement_->parts,
        .done = [this](Result<StreamReader::Outcome> outcome) { on_read(std::move(outcome)); }});
 }
 
@@ -383,6 +384,8 @@ Step OwnedStream::make_step(Step::Kind kind) const {
 
 void OwnedStream::write() {
   if (request_->given.may_write) release_snapshot();
+  if (!statement_->only_describes() && !LOCKSTEP_BUG(writer_use_not_reported))
+    request_->has_used_writer = true;
   if (statement_->control == Control::begin_read_only) {
     statement_->command = command_for("BEGIN");
     transaction_.expect_read_only();

@@ -40,9 +40,11 @@ class OwnedStream {
   [[nodiscard]] bool is_autocommit() const;
   [[nodiscard]] const sql::StreamState& state() const { return state_; }
   [[nodiscard]] bool has_run_ahead() const { return !ahead_.empty(); }
+  [[nodiscard]] bool has_used_writer() const { return request_->has_used_writer || has_written(); }
   void begin_request(StreamRequest request);
   // `kind` is `statements` or `describe`.
-  void submit(Step::Kind kind, std::string command, StatementFn done, LookAheadFn look_ahead);
+  void submit(Step::Kind kind, std::string command, StatementFn done, LookAheadFn look_ahead,
+              std::shared_ptr<sql::ResultStream> parts);
   void end_request(std::string response, RequestEndFn done);
   std::optional<RequestEnd> try_end_request();
   // Ends the request, which has had no statement, with the lookup of its key.
@@ -90,13 +92,15 @@ class OwnedStream {
     StatementFn done;
     TimePoint started;
     LookAheadFn look_ahead;
+    std::shared_ptr<sql::ResultStream> parts;
 
     [[nodiscard]] bool only_describes() const { return kind == Step::Kind::describe; }
   };
   struct Request {
     StreamRequest given;
     TimePoint started;
-    bool has_replied = false;          // To a statement.
+    bool has_replied = false;  // To a statement.
+    bool has_used_writer = false;
     bool has_unsealed_commit = false;  // It waits for end_request() to join the key's entry.
     RequestEnd end = std::nullopt;
     RequestEndFn done = nullptr;  // Set by end_request().

@@ -67,8 +67,8 @@ void StreamReader::query(const JobPtr& job) {
     if (job->snapshot != nullptr) job->snapshot->phase = StreamSnapshot::Phase::open;
     job->done(Outcome{*read, stamp});
   };
-  node_.pool.query(job->command, {.demand = job->demand, .stream_read = read}, {},
-                   life_.guard(std::move(done)));
+  node_.pool.query(job->command, {.demand = job->demand, .stream = job->parts, .stream_read = read},
+                   {}, life_.guard(std::move(done)));
 }
 
 }  // namespace lockstep::node

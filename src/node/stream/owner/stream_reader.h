@@ -25,7 +25,8 @@ class StreamReader {
     StreamSnapshot* snapshot;  // Null outside a transaction. The reader advances its phase.
     bool only_describes;
     TimePoint started;
-    std::shared_ptr<sql::Demand> demand;  // If it ends, the job fails.
+    std::shared_ptr<sql::Demand> demand;       // If it ends, the job fails.
+    std::shared_ptr<sql::ResultStream> parts;  // May be null.
     // Is called once, unless the node stops. Only an error may come inside run().
     std::move_only_function<void(Result<Outcome>)> done;
   };

@@ -134,21 +134,27 @@ bool Streams::has_run_ahead(StreamId id) const {
   return stream(id).has_run_ahead();
 }
 
+bool Streams::has_used_writer(StreamId id) const {
+  return stream(id).has_used_writer();
+}
+
 void Streams::begin_request(StreamId id, StreamRequest request) {
   OwnedStream& s = stream(id);
   s.begin_request(std::move(request));
   end_event(s);
 }
 
-void Streams::execute(StreamId id, std::string command, StatementFn done, LookAheadFn look_ahead) {
+void Streams::execute(StreamId id, std::string command, StatementFn done, LookAheadFn look_ahead,
+                      std::shared_ptr<sql::ResultStream> parts) {
   OwnedStream& s = stream(id);
-  s.submit(Step::Kind::statements, std::move(command), std::move(done), std::move(look_ahead));
+  s.submit(Step::Kind::statements, std::move(command), std::move(done), std::move(look_ahead),
+           std::move(parts));
   end_event(s);
 }
 
 void Streams::describe(StreamId id, std::string command, StatementFn done) {
   OwnedStream& s = stream(id);
-  s.submit(Step::Kind::describe, std::move(command), std::move(done), nullptr);
+  s.submit(Step::Kind::describe, std::move(command), std::move(done), nullptr, nullptr);
   end_event(s);
 }
 

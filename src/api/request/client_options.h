@@ -1,0 +1,28 @@
+// What a client asks to be told with the header X-Lockstep-Options (docs/reference/http-api.md).
+// The responses to other clients do not have these facts. Pure; any thread.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "api/http/message.h"
+
+namespace lockstep::api {
+
+inline constexpr std::string_view kOptionsHeader = "x-lockstep-options";
+
+struct ClientOptions {
+  bool identity = false;  // Which cluster and which node respond.
+  bool writer = false;    // Whether a statement has used the writer.
+  bool bytes = false;     // The exact bytes of text that is not UTF-8.
+  bool loss = false;      // Whether a stream was lost with its node.
+  bool parts = false;     // A large result, while it is being read.
+};
+
+// Unknown words are ignored, so that a later client works with this server.
+ClientOptions client_options_of(const Request& request);
+
+// The value of the first header with this name, or null.
+const std::string* find_header(const Headers& headers, std::string_view name);
+
+}  // namespace lockstep::api
